@@ -104,6 +104,6 @@ fn a_daemon_serves_as_soon_as_its_certificate_can_be_read() {
     std::fs::write(project.path("key.pem"), made.signing_key.serialize_pem()).unwrap();
     std::fs::write(project.path("cert.pem"), made.cert.pem()).unwrap();
     daemon.await_line("the dashboard and the HTTP API are now available at https://");
-    // The second obstacle may have been that the key was there and the certificate half written, but never plain HTTP.
+    // The daemon may have retried while the certificate was half written, but it must never have served plain HTTP.
     assert!(!daemon.log().contains("http://"), "{}", daemon.log());
 }

@@ -34,7 +34,7 @@ pub(crate) struct Served {
     pub(crate) address: SocketAddr,
 }
 
-/// An answer.
+/// An HTTP response with its whole body.
 #[derive(Debug)]
 pub(crate) struct Response {
     pub(crate) status: u16,
@@ -68,14 +68,14 @@ impl Served {
         Self::by(project, daemon)
     }
 
-    /// By a daemon that has been started.
+    /// Waits until an already started daemon listens, and wraps it.
     pub(crate) fn by(project: TestProject, mut daemon: Daemon) -> Self {
         let ready = daemon.await_line("dashboard at http://");
         let address = ready.rsplit("http://").next().unwrap().trim().parse().unwrap();
         Self { project, daemon, address }
     }
 
-    /// With the plugins of the tests as types of the same names.
+    /// Starts a daemon that serves each of the test guests `plugins` as a job type of the same name.
     pub(crate) fn with(settings: &str, plugins: &[&str]) -> Self {
         let project = TestProject::new(settings);
         plugins.iter().for_each(|name| _ = project.plugin(name, name));
@@ -109,7 +109,7 @@ impl Served {
         response.unwrap_or_else(|error| panic!("{method} {path}: {error}"))
     }
 
-    /// Sends a request with these headers besides `Host`, which can be replaced.
+    /// Sends a request and reads the response. `Host` is set automatically unless `headers` has it.
     pub(crate) fn send(&self, method: &str, path: &str, headers: &[(&str, &str)], body: &str) -> Response {
         let (head, mut body) = self.request(method, path, headers, body).into_parts();
         Response { status: head.status.as_u16(), headers: head.headers, body: body.read_to_string().unwrap() }
@@ -156,7 +156,7 @@ impl Served {
         assert!(response.starts_with("HTTP/1.1 413") && response.contains(r#""code":"too_large""#), "{response}");
     }
 
-    /// The JSON at `path`.
+    /// Sends a `GET`, asserts status 200, and returns the body as JSON.
     pub(crate) fn get(&self, path: &str) -> Value {
         let response = self.send("GET", path, &[], "");
         assert_eq!(response.status, 200, "{path}: {response:?}");
@@ -203,7 +203,7 @@ impl Events {
         }
     }
 
-    /// Reads up to the next event of this name that fits, and returns its data and its id.
+    /// Skips to the next event called `name` whose data `fits` accepts, and returns its data and its id.
     pub(crate) fn next(&mut self, name: &str, fits: impl Fn(&Value) -> bool) -> (Value, Option<String>) {
         loop {
             self.read_until(|line| line == format!("event: {name}"));
@@ -216,7 +216,7 @@ impl Events {
         }
     }
 
-    /// Whether the server has closed the stream.
+    /// Waits until the server closes the stream.
     pub(crate) fn await_end(mut self) {
         let mut rest = Vec::new();
         _ = self.0.read_to_end(&mut rest);

@@ -24,7 +24,7 @@ fn a_daemon_on_a_full_disk_is_not_ready_and_reports_why() {
     };
     ready(200);
 
-    // The root directory of the daemon, with its mounts.
+    // The small disk is mounted only in the daemon's namespace, so reach it through `/proc`.
     let root = PathBuf::from(format!("/proc/{}/root", served.daemon.pid()));
     let disk = root.join(served.project.path("disk").canonicalize().unwrap().strip_prefix("/").unwrap());
     let mut filler = File::create(disk.join("filler")).unwrap();

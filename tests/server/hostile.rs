@@ -1,4 +1,4 @@
-//! Clients that are slow, many or silent take nothing from the queue, nor from other clients.
+//! Slow, numerous or silent clients can't stall the queue or other clients.
 
 use std::io::{Read, Write};
 use std::net::TcpStream;

@@ -54,7 +54,7 @@ fn the_metrics_have_what_the_dashboard_and_the_alerts_ask_for() {
         r#"jobq_attempts_total{type="answers",outcome="failed"} 1"#,
         r#"jobq_wait_seconds_bucket{type="echo",le="+Inf"} 1"#,
         r#"jobq_jobs{type="answers",status="dead"} 1"#,
-        // What the alerts compare with when the first job dies, or the first version is quarantined.
+        // These series must start at 0, so that alerts see the first dead job or quarantined version as an increase.
         r#"jobq_jobs{type="echo",status="dead"} 0"#,
         r#"jobq_jobs{type="idle",status="dead"} 0"#,
         r#"jobq_plugin_versions{type="idle",state="quarantined"} 0"#,
@@ -72,7 +72,7 @@ fn the_metrics_have_what_the_dashboard_and_the_alerts_ask_for() {
 #[test]
 fn the_guide_the_alerts_and_the_dashboard_only_use_metrics_that_exist() {
     let read = |file| std::fs::read_to_string(jobq_harness::repository().join("docs").join(file)).unwrap();
-    // Generated from a daemon's response.
+    // The reference is generated from a daemon's response, so it lists exactly the metrics that exist.
     let reference = read("reference/metrics.md");
     let exists = |name: &str| reference.contains(&format!("`{}`", name.trim_end_matches("_bucket")));
     for file in ["guides/monitoring.md", "monitoring/alerts.yml", "monitoring/grafana.json"] {

@@ -4,7 +4,7 @@ use serde_json::{Value, json};
 
 use super::client::Served;
 
-/// Every operation. A change here is a change for programs.
+/// Every operation of the API. Changing this list changes the public interface.
 const OPERATIONS: &[&str] = &[
     "get /livez",
     "get /metrics",
@@ -59,7 +59,7 @@ const OPERATIONS: &[&str] = &[
     "get /v1/workers",
 ];
 
-/// The schema of an answer, with what it refers to.
+/// Returns the schema of a response, together with the schemas that it refers to.
 fn schema(description: &Value, method: &str, path: &str, status: u16) -> Value {
     let response = &description["paths"][path][method]["responses"];
     let response = response.get(status.to_string()).unwrap_or(&response["default"]);

@@ -73,7 +73,7 @@ fn the_state_of_the_queue_is_reported() {
                     secrets = { KEY = { env = \"JOBQ_TEST_KEY\" } }\n[schedules.nightly]\ntype = \"echo\"\ncron = \"30 2 * * *\"\n";
     let project = TestProject::new(settings);
     project.plugin("echo", "echo").plugin("answers", "answers");
-    // The variable must be there for the daemon.
+    // The daemon doesn't start without the secret, and the variable isn't set, so read the secret from a file.
     let project = {
         let file = project.path("key");
         std::fs::write(&file, "very secret").unwrap();

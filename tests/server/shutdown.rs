@@ -69,7 +69,7 @@ fn a_paused_daemon_claims_nothing_whichever_daemon_is_asked() {
     eventually("the daemon to be not ready", || {
         Some(()).filter(|()| served.send("GET", "/readyz", &[], "").status == 503)
     });
-    eventually("the daemon to notice", || Some(()).filter(|()| served.daemon.log().contains("paused by an operator")));
+    eventually("the daemon to notice", || served.daemon.log().contains("paused by an operator").then_some(()));
     let waiting = served.project.enqueue("echo", "1", &[]);
     let why = served.get(&format!("/v1/jobs/{waiting}/why"));
     assert!(why.to_string().contains("is paused and claims no jobs"), "{why}");
@@ -85,7 +85,7 @@ fn a_daemon_that_stops_leaves_only_the_database() {
     let line = format!("{{\"type\": \"echo\", \"payload\": \"{}\", \"in\": \"1h\"}}\n", "x".repeat(3_000));
     let output = served.project.jobq_with_input(&["enqueue", "--bulk", "-"], line.repeat(1_500).as_bytes());
     assert_eq!(output.code, 0, "{output:?}");
-    // Every thread of the HTTP interface has read from the database.
+    // Send enough requests for each of the server's reader threads to have used its connection.
     (0..8).for_each(|_| _ = served.get("/v1/jobs"));
     served.daemon.stop();
     for file in ["jobq.db-wal", "jobq.db-shm"] {

@@ -1,4 +1,4 @@
-//! Workers outside the daemon: how their jobs begin, go on and end.
+//! External workers: claiming jobs, renewing leases and reporting outcomes.
 
 use std::collections::BTreeSet;
 use std::io::{self, Write};
@@ -205,7 +205,7 @@ fn a_killed_daemon_takes_no_lease_with_it() {
     let lease = served.lease();
     let Served { project, daemon, .. } = served;
     daemon.kill();
-    // As if nobody had answered renewals for longer than the lease.
+    // Expire the lease, as if no daemon had been there to renew it.
     project.execute(&format!("UPDATE jobs SET lease_until = {}", project.instant(1)));
     let served = Served::start(project);
     let renewed = format!("SELECT count(*) FROM jobs WHERE lease_until > {}", served.project.instant(1));
@@ -281,7 +281,7 @@ fn every_worker_that_waits_is_served() {
     let ids: BTreeSet<String> = std::thread::scope(|scope| {
         let waiting: Vec<_> = (0..WORKERS).map(|_| scope.spawn(|| served.claim("60s", 1))).collect();
         for number in 0..WORKERS {
-            // Half of them are due later, which nobody announces.
+            // Half of the jobs become due later, without a write that would wake the long polls.
             served.add(&json!({ "in": if number % 2 == 0 { "0s" } else { "1s" } }));
         }
         let taken = waiting.into_iter().flat_map(|claim| claim.join().unwrap());
@@ -394,7 +394,7 @@ fn a_type_for_workers_is_served_by_no_daemon_and_reports_it() {
     let check = served.project.jobq(&["check"]);
     assert!(check.stdout.contains("types that can be served: echo; by external workers: invoice"), "{check:?}");
 
-    // An hour without any worker.
+    // Pretend that no worker has polled for an hour.
     let hour = if served.project.server.is_some() { "interval '1 hour'" } else { "3600000" };
     served.project.execute(&format!("UPDATE jobs__plugins SET since = since - {hour}"));
     let types = served.get("/v1/types")["types"].clone();

@@ -6,7 +6,7 @@ use super::client::Served;
 
 const CHILDREN: [&str; 2] = ["0193a5c2-7f3b-7c1e-9d0a-000000000001", "0193a5c2-7f3b-7c1e-9d0a-000000000002"];
 
-/// Leases outlast a slow test, which never renews them.
+/// The lease is long because these tests never renew it.
 fn start() -> Served {
     Served::external("[worker]\nlease = '5m'\n[defaults]\ntimeout = '5m'")
 }

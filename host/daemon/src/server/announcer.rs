@@ -74,7 +74,7 @@ pub(super) async fn run(app: Arc<App>) {
         let mut notifier = app.notifier.listen();
         let mut seen = Seen::new(app.failures.subscribe());
         while app.feed.has_readers() {
-            // The next poll picks up whatever this one missed.
+            // An error can be ignored, because the next poll announces whatever this poll missed.
             _ = seen.announce(&app).await;
             tokio::time::sleep(PAUSE).await;
             tokio::select! {
@@ -85,7 +85,7 @@ pub(super) async fn run(app: Arc<App>) {
     }
 }
 
-/// What has been announced.
+/// The state of the queue at the previous poll, so that only changes are announced.
 struct Seen {
     status: Option<StateCounts>,
     /// The ids and fencing tokens of the most recently finished jobs.
@@ -127,7 +127,9 @@ impl Seen {
         let key = |job: &JobSummary| (job.id.as_str().to_owned(), job.lease);
         let keys = ended.iter().map(key).collect();
         ended.retain(|job| !self.ended.contains(&key(job)));
-        (self.ended, self.since) = (keys, self.since.max(now.before(OVERLAP)));
+        self.ended = keys;
+        self.since = self.since.max(now.before(OVERLAP));
+
         let mut events: Vec<JobEvent> = ended.into_iter().map(JobEvent::from).collect();
         while let Ok(failed) = self.failures.try_recv() {
             events.push(failed.into());
@@ -137,7 +139,9 @@ impl Seen {
         if skipped > 0 {
             app.feed.add("skipped", &Skipped { count: skipped });
         }
-        events.iter().take(MAX_ANNOUNCED).rev().for_each(|event| app.feed.add("job", event));
+        for event in events.iter().take(MAX_ANNOUNCED).rev() {
+            app.feed.add("job", event);
+        }
         Ok(())
     }
 
@@ -168,12 +172,14 @@ impl From<JobSummary> for JobEvent {
             Status::Cancelled => Some(Outcome::Cancelled),
             _ => None,
         };
+        // A completed job may still have the error of an earlier attempt.
+        let error = if job.status == Status::Completed { None } else { job.error };
         Self {
             id: job.id.as_str().to_owned(),
             r#type: job.job_type,
             status: JobStatus(job.status),
             outcome: outcome.map(AttemptOutcome),
-            error: job.error.filter(|_| job.status != Status::Completed).map(|error| first_line(&error, MAX_ERROR)),
+            error: error.map(|error| first_line(&error, MAX_ERROR)),
             at: Instant(job.completed_at.unwrap_or(Timestamp::now())),
         }
     }

@@ -40,9 +40,9 @@ pub(crate) struct Setup {
 
 /// The state of the HTTP interface.
 pub(super) struct App {
-    /// For writes.
+    /// The daemon's own store, which is used for writes.
     pub(super) store: Arc<dyn Store>,
-    /// For reads.
+    /// A second store for the same queue, so that long reads don't delay the daemon.
     pub(super) reads: Arc<dyn Store>,
     settings: watch::Sender<Arc<Settings>>,
     /// The daemon's name in the `worker` column.
@@ -53,13 +53,13 @@ pub(super) struct App {
     pub(super) notifier: ChangeNotifier,
     /// The number of jobs in each state. Counting millions of completed jobs takes a while.
     counts: Cached<Counts>,
-    /// Dead jobs in groups.
+    /// The dead jobs, grouped by type and error.
     pub(super) dead: Cached<DeadGroups>,
     /// Limits concurrent requests and the memory for their bodies.
     pub(super) capacity: Capacity,
     /// Enforces `max_pending`.
     pub(super) backlog: Backlog,
-    /// What clients of `/v1/events` read.
+    /// The events that `/v1/events` streams.
     pub(super) feed: Arc<Feed>,
     pub(super) failures: Failures,
     pub(super) health: Health,

@@ -12,7 +12,7 @@ const COOLDOWN_FACTOR: u32 = 20;
 /// A value that takes longer to read than this is refreshed in the background.
 const TIMEOUT: Duration = Duration::from_millis(20);
 
-/// Older values are never served.
+/// A stale value that is older than this isn't served while it is being refreshed.
 const MAX_AGE: Duration = Duration::from_secs(60);
 
 /// A value that is refreshed when it becomes stale.
@@ -66,7 +66,7 @@ impl<T: Clone + Send + 'static> Cached<T> {
         *self.latest.lock() = None;
     }
 
-    /// The last value, if it `fits`.
+    /// Returns the cached value if there is one and `fits` accepts it.
     fn latest(&self, fits: impl Fn(&Latest<T>) -> bool) -> Option<T> {
         self.latest.lock().as_ref().filter(|latest| fits(latest)).map(|latest| latest.value.clone())
     }
@@ -103,7 +103,7 @@ mod tests {
             let reads = reads.clone();
             async move { Ok(reads.fetch_add(1, Ordering::SeqCst)) }
         };
-        // No clock decides: a value took as long to read as the test says.
+        // Overwrite the measured times, so that the test doesn't depend on the speed of the machine.
         let took = |took: Duration, age: Duration| {
             let mut latest = cached.latest.lock();
             let latest = latest.as_mut().unwrap();

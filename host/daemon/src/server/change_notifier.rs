@@ -11,10 +11,10 @@ use tokio_util::task::AbortOnDropHandle;
 /// The minimum time between notifications. A busy queue changes thousands of times a second.
 const PAUSE: Duration = Duration::from_millis(25);
 
-/// How often to check for writes where the system doesn't report them.
+/// How often to poll for writes if change notifications aren't available.
 const POLL: Duration = Duration::from_millis(100);
 
-/// How often to check for writes that the system should have reported.
+/// How often to poll for writes despite change notifications, in case a notification was lost.
 const MAX_POLL: Duration = Duration::from_secs(1);
 
 /// The pause after an error.

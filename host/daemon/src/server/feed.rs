@@ -16,7 +16,7 @@ const KEPT: usize = 1_000;
 /// A buffer of recent events, already encoded.
 pub(super) struct Feed {
     latest: Mutex<Latest>,
-    /// The number of the next event.
+    /// Publishes the sequence number of the next event, which wakes the readers.
     end: watch::Sender<u64>,
     /// Notified when a reader subscribes.
     joined: Notify,
@@ -27,7 +27,7 @@ pub(super) struct Feed {
 #[derive(Default)]
 struct Latest {
     events: VecDeque<String>,
-    /// The number of the event after the last.
+    /// The sequence number that the next event will get.
     end: u64,
 }
 
@@ -52,7 +52,7 @@ impl Default for Feed {
 }
 
 impl Feed {
-    /// Adds an event.
+    /// Appends an event and wakes the readers. If the buffer is full, the oldest event is dropped.
     pub(super) fn add(&self, name: &str, data: &impl Serialize) {
         let mut latest = self.latest.lock();
         let id = format!("{}-{}", self.epoch, latest.end);
@@ -67,8 +67,14 @@ impl Feed {
     /// Returns a reader that starts after the event with the id `last`, or with the next new event.
     pub(super) fn read(self: &Arc<Self>, last: Option<&str>) -> FeedReader {
         let end = self.latest.lock().end;
-        let known = last.and_then(|last| last.split_once('-')).filter(|(epoch, _)| *epoch == self.epoch.to_string());
-        let after = known.and_then(|(_, number)| number.parse::<u64>().ok()).map(|number| number.saturating_add(1));
+        let mut after = None;
+        if let Some(last) = last
+            && let Some((epoch, number)) = last.split_once('-')
+            && epoch == self.epoch.to_string()
+            && let Ok(number) = number.parse::<u64>()
+        {
+            after = Some(number.saturating_add(1));
+        }
         let reader =
             FeedReader { feed: self.clone(), end: self.end.subscribe(), position: after.unwrap_or(end).min(end) };
         self.joined.notify_one();

@@ -53,7 +53,9 @@ impl Server {
     /// Fails if the listener has no address.
     pub(crate) fn start(listener: TcpListener, certificate: Option<Certificate>, setup: Setup) -> io::Result<Self> {
         let address = listener.local_addr()?;
-        certificate.iter().for_each(warn_of);
+        if let Some(certificate) = &certificate {
+            warn_if_not_valid(certificate);
+        }
         let tls = Arc::new(ArcSwapOption::new(certificate.map(Arc::new)));
         let app = Arc::new(App::new(setup));
         let stop = CancellationToken::new();
@@ -82,11 +84,11 @@ impl Server {
         self.app.set_settings(settings);
         match certificate? {
             Ok(certificate) => {
-                warn_of(&certificate);
+                warn_if_not_valid(&certificate);
                 let is_new = self.tls.load().as_ref().is_none_or(|old| !old.is(&certificate));
                 let certificate = Arc::new(certificate);
                 self.tls.store(Some(certificate.clone()));
-                is_new.then_some(certificate)
+                if is_new { Some(certificate) } else { None }
             }
             Err(error) => {
                 tracing::error!("keeping the previous certificate for the HTTP API: {error}; {}", error.hint());
@@ -110,6 +112,8 @@ impl Server {
     }
 }
 
-fn warn_of(certificate: &Certificate) {
-    certificate.problem(Timestamp::now()).iter().for_each(|problem| tracing::warn!("{problem}"));
+fn warn_if_not_valid(certificate: &Certificate) {
+    if let Some(problem) = certificate.problem(Timestamp::now()) {
+        tracing::warn!("{problem}");
+    }
 }

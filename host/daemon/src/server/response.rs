@@ -25,13 +25,16 @@ pub(crate) struct IfReadable<T>(Option<T>);
 
 impl<T> IfReadable<T> {
     pub(super) fn new(client: &Client, object: T) -> Self {
-        Self(client.may_read().then_some(object))
+        if client.may_read() { Self(Some(object)) } else { Self(None) }
     }
 }
 
 impl<T: Serialize> IntoResponse for IfReadable<T> {
     fn into_response(self) -> Response {
-        self.0.map(Json).ok_or(StatusCode::NO_CONTENT).into_response()
+        match self.0 {
+            Some(object) => Json(object).into_response(),
+            None => StatusCode::NO_CONTENT.into_response(),
+        }
     }
 }
 

@@ -12,7 +12,7 @@ use axum::http::header::CONTENT_TYPE;
 use axum::http::{HeaderMap, Method, StatusCode, Uri};
 use axum::middleware::{Next, from_fn, from_fn_with_state};
 use axum::response::{IntoResponse, Response};
-use axum::routing::{MethodFilter, get, on, post};
+use axum::routing::{MethodFilter, get, on};
 
 use super::app::App;
 use super::handlers::{
@@ -35,7 +35,7 @@ const REQUEST_KEY: &str = "A unique value of up to 255 characters that makes the
 
 const TRACE: &str = "The trace to continue, for jobs that have no `traceparent` field.";
 
-/// The routes so far, and their description.
+/// Builds the router and its OpenAPI description together, so that they can't disagree.
 struct Routes {
     app: Arc<App>,
     router: Router<Arc<App>>,
@@ -79,11 +79,11 @@ impl Routes {
 /// Adds what the handler's signature doesn't say: the role, scope, limits, query parameters and headers.
 type Describe = fn(Operation) -> Operation;
 
-/// Every route.
+/// Returns the router with all routes and their middleware.
 pub(super) fn router(app: Arc<App>) -> Router {
     let routes = Routes { app: app.clone(), router: Router::new(), description: Description::default() };
     let Routes { router, description, .. } = working(changing(reading(routes)));
-    // Serialized once, because anyone may request it.
+    // The OpenAPI document is serialized only once, because clients can request it without a token.
     let document = ([(CONTENT_TYPE, "application/json")], Bytes::from(description.document().to_string()));
     router
         .route("/openapi.json", get(move || std::future::ready(document.clone())))

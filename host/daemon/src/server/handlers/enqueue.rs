@@ -59,7 +59,9 @@ pub(crate) async fn add(
     let object = EnqueuedObject::from(result);
     let location = HeaderValue::from_str(&format!("/v1/jobs/{}", object.id));
     let mut headers = replay_headers(is_replay);
-    headers.extend(location.ok().map(|location| (LOCATION, location)));
+    if let Ok(location) = location {
+        headers.insert(LOCATION, location);
+    }
     Ok((headers, Created { is_new: object.added, object }))
 }
 
@@ -116,7 +118,11 @@ async fn validate_many(
     let known = known(force, FORCE, client, &settings);
     let parse = move || -> Result<_, Problem> {
         let mut jobs = bulk::parse(&body.bytes, format, MAX_JOBS, ManyJobs::new(&settings, &known))?;
-        jobs.iter_mut().for_each(|job| job.trace_parent = job.trace_parent.take().or_else(|| trace.clone()));
+        for job in &mut jobs {
+            if job.trace_parent.is_none() {
+                job.trace_parent.clone_from(&trace);
+            }
+        }
         Ok(jobs)
     };
     let jobs = tokio::task::spawn_blocking(parse).await??;
@@ -142,12 +148,16 @@ fn force(parameters: &mut Parameters) -> Result<bool, Problem> {
     Ok(parameters.word("force", &[("true", true), ("false", false)])?.unwrap_or(false))
 }
 
-/// The types that count as known. A limited token is checked against its own list instead, which reveals no other
-/// types.
+/// Returns the types that may be enqueued. A limited token skips this check, because the error could suggest other
+/// types; its own list of types restricts it instead.
 pub(super) fn known(force: bool, remedy: &'static str, client: &Client, settings: &Settings) -> KnownTypes {
     if force || client.is_limited() { KnownTypes::All } else { KnownTypes::of(settings, remedy) }
 }
 
 fn replay_headers(is_replay: bool) -> HeaderMap {
-    HeaderMap::from_iter(is_replay.then_some((REPLAYED, HeaderValue::from_static("true"))))
+    let mut headers = HeaderMap::new();
+    if is_replay {
+        headers.insert(REPLAYED, HeaderValue::from_static("true"));
+    }
+    headers
 }

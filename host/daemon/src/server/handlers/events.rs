@@ -64,7 +64,7 @@ fn respond(stream: EventStream) -> Events {
         stream?.next().await.map(|(text, rest)| (Ok::<_, Infallible>(text), rest))
     };
     // The first bytes tell the client that the stream is open.
-    let start = unfold(Some(()), |start| async move { start.map(|()| (Ok(COMMENT), None)) });
+    let start = futures_util::stream::iter([Ok(COMMENT)]);
     let body = futures_util::StreamExt::chain(start, unfold(Some(stream), next));
     Events(([(CONTENT_TYPE, EVENT_STREAM), (PROXY_BUFFERING, "no")], Body::from_stream(body)).into_response())
 }
@@ -101,7 +101,8 @@ impl EventStream {
             () = tokio::time::sleep(ALIVE) => (COMMENT, true),
             () = stopping.cancelled() => return None,
         };
-        Some((text, continues.then_some(self)))
+        let rest = if continues { Some(self) } else { None };
+        Some((text, rest))
     }
 }
 

@@ -24,7 +24,10 @@ pub(crate) async fn readyz(State(app): State<Arc<App>>) -> Result<String, (Statu
     }
 }
 
-/// The daemon writes a report about itself when it has started and at least every 30 s, which proves that it can write.
+/// Returns why the daemon isn't ready, or `None` if it is.
+///
+/// A daemon writes a report about itself at startup and at least every 30 s, so a recent report proves that it can
+/// write.
 async fn obstacle(app: &App) -> Option<&'static str> {
     if app.stopping.is_cancelled() {
         return Some("the daemon is stopping");
@@ -49,8 +52,10 @@ async fn obstacle(app: &App) -> Option<&'static str> {
     if Timestamp::now().since(own.seen_at) >= Daemon::SILENT {
         return Some("the daemon has not written to the database recently");
     }
-    let is_compiling = |state: &str, digest: &Option<String>| state == "compiling" && digest.is_none();
-    own.plugins.iter().any(|plugin| is_compiling(&plugin.state, &plugin.digest)).then_some("a plugin is being compiled")
+    if own.plugins.iter().any(|plugin| plugin.state == "compiling" && plugin.digest.is_none()) {
+        return Some("a plugin is being compiled");
+    }
+    None
 }
 
 const fn describe(error: &StoreError) -> &'static str {

@@ -39,7 +39,7 @@ impl Range {
     }
 
     /// The length of a bucket: the finest resolution that the queue keeps for this range.
-    const fn step(self) -> Duration {
+    const fn bucket_length(self) -> Duration {
         match self {
             Self::QuarterHour => Activities::PERIOD,
             Self::Hour => Duration::from_secs(60),
@@ -121,7 +121,10 @@ pub(crate) async fn history(
     let range = parameters.word("range", &Range::WORDS)?.unwrap_or(Range::Hour);
     let job_type = parameters.one("type")?;
     parameters.end()?;
-    job_type.iter().try_for_each(|job_type| client.check_type(job_type))?;
+    if let Some(job_type) = &job_type {
+        client.check_type(job_type)?;
+    }
+
     let mut activities = app.reads.activity(range.length()).await?;
     activities.periods.retain(|period| client.covers(&period.job_type));
     let mut versions = app.reads.versions().await?;
@@ -150,31 +153,34 @@ fn deployments(versions: &[VersionRecord], from: Instant) -> Vec<Deployment> {
 impl History {
     /// Builds the buckets for one type, or for all types.
     fn new(activities: &Activities, range: Range, job_type: Option<&str>) -> Self {
-        let step = range.step();
-        let to = activities.now.floor(step).after(step);
+        let bucket_length = range.bucket_length();
+        let to = activities.now.floor(bucket_length).after(bucket_length);
         let from = to.before(range.length());
-        let mut steps: BTreeMap<Timestamp, BTreeMap<&str, Activity>> = BTreeMap::new();
+        let mut by_bucket: BTreeMap<Timestamp, BTreeMap<&str, Activity>> = BTreeMap::new();
         let mut time = from;
         while time < to {
-            steps.insert(time, BTreeMap::new());
-            time = time.after(step);
+            by_bucket.insert(time, BTreeMap::new());
+            time = time.after(bucket_length);
         }
         for period in &activities.periods {
             if job_type.is_none_or(|wanted| wanted == period.job_type)
-                && let Some(by_type) = steps.get_mut(&period.start.floor(step))
+                && let Some(by_type) = by_bucket.get_mut(&period.start.floor(bucket_length))
             {
                 by_type.entry(&period.job_type).or_default().merge(&period.activity);
             }
         }
-        let buckets = steps.iter().map(|(time, by_type)| Bucket::new(*time, by_type)).collect();
-        Self { from: Instant(from), to: Instant(to), step_ms: millis(step), buckets, deployments: Vec::new() }
+        let buckets = by_bucket.iter().map(|(time, by_type)| Bucket::new(*time, by_type)).collect();
+        Self { from: Instant(from), to: Instant(to), step_ms: millis(bucket_length), buckets, deployments: Vec::new() }
     }
 }
 
 impl Bucket {
     fn new(time: Timestamp, by_type: &BTreeMap<&str, Activity>) -> Self {
         let mut activity = Activity::default();
-        by_type.values().for_each(|of_type| activity.merge(of_type));
+        for of_type in by_type.values() {
+            activity.merge(of_type);
+        }
+        let oldest_due_ms = millis(activity.oldest_due);
         Self {
             time: Instant(time),
             enqueued: activity.enqueued,
@@ -184,7 +190,7 @@ impl Bucket {
             wait_p95_ms: percentile(&activity.waits, 95),
             run_p50_ms: percentile(&activity.runs, 50),
             run_p95_ms: percentile(&activity.runs, 95),
-            oldest_due_ms: Some(millis(activity.oldest_due)).filter(|age| *age > 0),
+            oldest_due_ms: if oldest_due_ms > 0 { Some(oldest_due_ms) } else { None },
             depth: by_type.values().map(|of_type| of_type.depth).sum(),
         }
     }

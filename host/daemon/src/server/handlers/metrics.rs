@@ -62,16 +62,15 @@ impl Facts {
         })
     }
 
-    /// The metrics as text.
     fn render(&self) -> prometheus::Result<String> {
         let mut families = Vec::from(of_activity(&self.activities));
         families.extend(self.of_jobs());
-        families.extend(of_gates(&self.states));
+        families.extend(of_pauses_and_limits(&self.states));
         families.extend(self.of_daemons());
         families.push(self.of_loads());
         families.extend(self.of_health());
         families.extend(of_storage(&self.storage));
-        // A family without a metric has no text form.
+        // The encoder rejects a family that has no metrics.
         families.retain(|family| !family.get_metric().is_empty());
         TextEncoder::new().encode_to_string(&families)
     }
@@ -263,24 +262,32 @@ fn of_activity(activities: &Activities) -> [MetricFamily; 6] {
     ]
 }
 
-fn of_gates(states: &TypeStates) -> [MetricFamily; 4] {
+fn of_pauses_and_limits(states: &TypeStates) -> [MetricFamily; 4] {
     let mut paused = vec![];
     let mut limits = vec![];
     let mut starts = vec![];
     let mut used = vec![];
-    paused.extend(states.all.iter().map(|_| gauge(&[("type", "*")], 1.0)));
+    if states.all.is_some() {
+        paused.push(gauge(&[("type", "*")], 1.0));
+    }
     for (job_type, state) in &states.by_type {
         let labels = [("type", job_type.as_str())];
-        paused.extend(state.pause.iter().map(|_| gauge(&labels, 1.0)));
-        limits.extend(state.limits.total.max_running.map(|limit| gauge(&labels, f64::from(limit.get()))));
-        starts.extend(state.starts_left.map(|left| gauge(&labels, left as f64)));
         let used_of = |limit, used: f64, max: NonZeroU32| {
             gauge(&[("type", job_type), ("limit", limit)], (used / f64::from(max.get())).min(1.0))
         };
-        let total = state.limits.total;
-        used.extend(total.max_running.map(|max| used_of("max_running", state.running as f64, max)));
-        let burst = total.rate.map(|rate| rate.burst).zip(state.starts_left);
-        used.extend(burst.map(|(max, left)| used_of("rate", f64::from(max.get()) - left as f64, max)));
+        if state.pause.is_some() {
+            paused.push(gauge(&labels, 1.0));
+        }
+        if let Some(max) = state.limits.total.max_running {
+            limits.push(gauge(&labels, f64::from(max.get())));
+            used.push(used_of("max_running", state.running as f64, max));
+        }
+        if let Some(left) = state.starts_left {
+            starts.push(gauge(&labels, left as f64));
+            if let Some(rate) = state.limits.total.rate {
+                used.push(used_of("rate", f64::from(rate.burst.get()) - left as f64, rate.burst));
+            }
+        }
     }
     [
         family(
@@ -345,17 +352,21 @@ fn of_storage(storage: &Storage) -> [MetricFamily; 5] {
     ]
 }
 
-/// Bounds label cardinality. Types with activity get their own label, as do others while there is room. The rest are
-/// summed under one label.
+/// Limits the number of `type` labels. Each type with recent activity gets its own label, and so do further types up to
+/// [`Activity::MAX_TYPES`]. The remaining types are summed under one label.
 fn bounded(types: impl Iterator<Item = TypeOverview>, activities: &Activities) -> BTreeMap<String, TypeOverview> {
     let mut named: BTreeSet<String> = activities.periods.iter().map(|period| period.job_type.clone()).collect();
     let mut bounded = BTreeMap::<String, TypeOverview>::new();
     for found in types {
         let has_room = (named.len() as u64) < Activity::MAX_TYPES;
-        let is_named = named.contains(&found.job_type) || (has_room && named.insert(found.job_type.clone()));
-        let name = if is_named { found.job_type } else { Activity::OTHER_TYPES.to_owned() };
+        if has_room {
+            named.insert(found.job_type.clone());
+        }
+        let name = if named.contains(&found.job_type) { found.job_type } else { Activity::OTHER_TYPES.to_owned() };
         let sum = bounded.entry(name).or_default();
-        found.counts.iter().for_each(|(status, count)| *sum.counts.entry(*status).or_default() += count);
+        for (status, count) in &found.counts {
+            *sum.counts.entry(*status).or_default() += count;
+        }
         sum.oldest_due = sum.oldest_due.into_iter().chain(found.oldest_due).min();
     }
     bounded

@@ -28,10 +28,14 @@ impl Rates {
     pub(crate) fn new(activities: &Activities) -> Self {
         let to = activities.now.floor(Self::MINUTE);
         let from = to.before(Self::MINUTE * Self::MINUTES);
-        let periods = activities.periods.iter().filter(|period| (from..to).contains(&period.start));
-        let (completed, failed) = periods.fold((0, 0), |(completed, failed), period| {
-            (completed + period.activity.completed(), failed + period.activity.failed())
-        });
+        let mut completed = 0;
+        let mut failed = 0;
+        for period in &activities.periods {
+            if (from..to).contains(&period.start) {
+                completed += period.activity.completed();
+                failed += period.activity.failed();
+            }
+        }
         let per_minute = |count: u64| count as f64 / f64::from(Self::MINUTES);
         Self { completed_per_minute: per_minute(completed), failed_per_minute: per_minute(failed) }
     }
@@ -77,7 +81,7 @@ impl Recent {
         let completed = activity.completed();
         let failed = activity.failed();
         let ended = completed + failed;
-        Self { durations: durations(), error_rate: (ended > 0).then(|| failed as f64 / ended as f64) }
+        Self { durations: durations(), error_rate: if ended > 0 { Some(failed as f64 / ended as f64) } else { None } }
     }
 }
 

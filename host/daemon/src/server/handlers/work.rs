@@ -45,8 +45,8 @@ const MAX_LEASES: usize = 1_000;
 /// The maximum number of jobs that a step or a completion can enqueue.
 const MAX_FOLLOW_UPS: usize = 10_000;
 
-/// The room for follow-up jobs in a completion, in bytes, as for plugins, unless `max_payload` allows a larger single
-/// job.
+/// The maximum size of the follow-up jobs in one request, in bytes. Plugins have the same limit. It is raised if
+/// `max_payload` allows a single job to be larger.
 const MAX_FOLLOW_UP_BYTES: usize = 16 << 20;
 
 /// The maximum size of a claim's body in bytes. The body stays in memory while the request waits.
@@ -170,11 +170,30 @@ fn wanted(body: ClaimBody, wait: Duration, client: &Client, settings: &Settings)
             format!("`worker` is not a valid name: expected at most {MAX_NAME} characters and no control characters");
         return Err(Problem::bad_request(detail));
     }
-    let check = |name: &String| client.check_type(name).and_then(|()| external(name, settings));
-    let types: BTreeSet<JobType> = body.types.iter().map(check).collect::<Result<_, _>>().map_err(|problem| {
-        problem.about_types(body.types.iter().filter(|name| check(name).is_err()).cloned().collect())
-    })?;
+    let types = claimable_types(&body.types, client, settings)?;
     Ok(Wanted { types: types.into_iter().collect(), limit, worker, owner: client.name().map(str::to_owned), wait })
+}
+
+/// Checks the types of a claim. The problem describes the first type that is refused, and lists all refused types.
+fn claimable_types(names: &[String], client: &Client, settings: &Settings) -> Result<BTreeSet<JobType>, Problem> {
+    let mut types = BTreeSet::new();
+    let mut refused = Vec::new();
+    let mut first_problem = None;
+    for name in names {
+        match client.check_type(name).and_then(|()| external(name, settings)) {
+            Ok(job_type) => {
+                types.insert(job_type);
+            }
+            Err(problem) => {
+                first_problem.get_or_insert(problem);
+                refused.push(name.clone());
+            }
+        }
+    }
+    match first_problem {
+        Some(problem) => Err(problem.about_types(refused)),
+        None => Ok(types),
+    }
 }
 
 /// Checks that a type is configured for external workers.
@@ -259,7 +278,7 @@ pub(crate) async fn renew(
     let over = app.external.renew(held.clone()).await?;
     held.retain(|lease| !over.iter().any(|(ended, _)| ended == lease));
     let over = over.into_iter().map(|(lease, reason)| EndedLease { lease: lease.into(), reason: reason.into() });
-    // Failing the whole request would cost the worker its other jobs.
+    // A lease that the client may not use is reported as lost, so that the worker's other leases are still renewed.
     let refused = leases.into_iter().filter_map(Result::err).map(|lease| EndedLease { lease, reason: EndReason::Lost });
     Ok(Json(Renewed { held: held.into_iter().map(WorkLease::from).collect(), ended: over.chain(refused).collect() }))
 }
@@ -336,10 +355,10 @@ pub(crate) async fn progress(
     client: Client,
     JsonBody(ProgressBody { lease, percent, message }): JsonBody<ProgressBody>,
 ) -> Result<NoContent, Problem> {
-    let whole = (0..=100_u8).rev().find(|whole| f64::from(*whole) <= percent).filter(|_| percent <= 100.0);
-    let Some(percent) = whole else {
+    if !(0.0..=100.0).contains(&percent) {
         return Err(Problem::bad_request(format!("`percent` is {percent}: expected 0 to 100")));
-    };
+    }
+    let percent = percent as u8;
     let mut message = message.unwrap_or_default();
     message.truncate(message.floor_char_boundary(MAX_MESSAGE));
     let lease = lease.authorize(&app, &client).await?;

@@ -59,13 +59,24 @@ pub(crate) async fn complete(
     }
     let (leases, results): (Vec<_>, Vec<_>) = completions.into_iter().map(|it| (it.lease, it.result)).unzip();
     let leases = WorkLease::authorize_each(leases, &app, &client).await?;
-    let mut errors: Vec<_> = leases.iter().map(|lease| lease.is_err().then(WorkLease::not_allowed)).collect();
-    let report =
-        |(lease, result): (Result<_, _>, _)| Some((lease.ok()?, Report::Completed(json_text(result), Vec::new())));
-    let reported = app.external.report_many(leases.into_iter().zip(results).filter_map(report).collect()).await?;
+
+    let mut errors = Vec::with_capacity(leases.len());
+    let mut reports = Vec::with_capacity(leases.len());
+    for (lease, result) in leases.into_iter().zip(results) {
+        match lease {
+            Ok(lease) => {
+                reports.push((lease, Report::Completed(json_text(result), Vec::new())));
+                errors.push(None);
+            }
+            Err(_) => errors.push(Some(WorkLease::not_allowed())),
+        }
+    }
+
+    let reported = app.external.report_many(reports).await?;
     if let Some(error) = reported.iter().find_map(|reported| reported.as_ref().err()) {
         app.health.request_failed(error);
     }
+    // `reported` has one entry for each authorised lease, and those are the completions without an error so far.
     for (error, reported) in errors.iter_mut().filter(|error| error.is_none()).zip(reported) {
         *error = reported.map_err(Problem::from).and_then(to_response).err();
     }

@@ -37,10 +37,11 @@ impl WorkLease {
         app: &App,
         client: &Client,
     ) -> Result<Vec<Result<Lease, Self>>, Problem> {
-        // A limited token may have lost a type since the claim.
-        let states = match client.is_limited() {
-            true => app.store.lease_states(leases.iter().map(|lease| lease.0.clone()).collect()).await?,
-            false => Vec::new(),
+        // A reload may have removed a job's type from a limited token since the claim, so look up the types again.
+        let states = if client.is_limited() {
+            app.store.lease_states(leases.iter().map(|lease| lease.0.clone()).collect()).await?
+        } else {
+            Vec::new()
         };
         let authorize = |(index, lease): (usize, Self)| match states.get(index) {
             Some(LeaseState::Held(job)) if !client.covers(job.job_type.as_str()) => Err(lease),
@@ -50,8 +51,8 @@ impl WorkLease {
         Ok(leases.into_iter().enumerate().map(authorize).collect())
     }
 
-    /// A lease has no owner if it was claimed without a token, or from an older daemon. Any token then passes this
-    /// check.
+    /// Returns whether `client` has the token that claimed the lease. The check passes if the claim or this request was
+    /// made without a token.
     fn belongs_to(&self, client: &Client) -> bool {
         lease_owner(&self.0).zip(client.name()).is_none_or(|(owner, name)| owner == name)
     }

@@ -18,9 +18,9 @@ use crate::server::problem::Problem;
 pub(crate) struct Backlog {
     /// The number of waiting jobs, and the value of `settled` just before they were counted.
     counted: Cached<(u64, u64)>,
-    /// All jobs that were ever admitted.
+    /// The number of jobs that this server has admitted since it started.
     admitted: AtomicU64,
-    /// The admitted jobs whose transaction has ended.
+    /// The number of admitted jobs whose transaction has ended.
     settled: Arc<AtomicU64>,
 }
 
@@ -46,18 +46,15 @@ impl Backlog {
         };
         let (counted, settled) = self.counted.get(recount).await?;
         let waiting = |admitted: u64| counted + (admitted - settled);
-        let admit = |admitted| (waiting(admitted) + jobs <= limit).then_some(admitted + jobs);
+        let admit = |admitted| if waiting(admitted) + jobs <= limit { Some(admitted + jobs) } else { None };
         if self.admitted.try_update(SeqCst, SeqCst, admit).is_ok() {
             return Ok(Reservation { backlog: self, jobs });
         }
         let detail = format!(
             "the queue has no room for {jobs} more: `max_pending` in [server] of jobq.toml allows {limit} waiting jobs"
         );
-        Err(Problem::too_many_requests(detail, 5).hint(if jobs > limit {
-            "split the request"
-        } else {
-            "try again later"
-        }))
+        let hint = if jobs > limit { "split the request" } else { "try again later" };
+        Err(Problem::too_many_requests(detail, 5).hint(hint))
     }
 }
 

@@ -4,27 +4,30 @@ use super::quota::{Permit, Quota};
 use crate::server::problem::Problem;
 use crate::server::transport::slots::MAX_CONNECTIONS;
 
-/// Claims, other long polls and streams together.
+/// The maximum number of open claims, other long polls and streams together.
 const WAITING: u32 = 288;
-/// Long polls and streams, excluding claims. Clients that wait for results must not starve workers.
+/// How many of the [`WAITING`] requests may be other than claims, so that clients that wait for results can't starve
+/// workers.
 const WATCHING: u32 = 128;
 const ORDINARY: u32 = 112;
 const RENEWALS: u32 = 32;
 const PROBES: u32 = 16;
 
-// Only admitted requests protect their connections from eviction, so a new connection always finds room.
+// Only a connection with an admitted request is safe from eviction. The limits add up to less than the number of
+// connections, so a new connection always finds room.
 const _: () = assert!((WAITING + ORDINARY + RENEWALS + PROBES) as usize + 64 <= MAX_CONNECTIONS);
 
 /// Bodies larger than this many bytes have their own quota, so they can't delay smaller ones.
 const LARGE_BODY: usize = 4 << 20;
 
-/// Bytes of large bodies in memory.
+/// The total size of the large bodies in memory, in bytes.
 const LARGE_BODIES: u32 = 128 << 20;
 
-/// Bytes of smaller bodies in memory, excluding those too small to be metered.
+/// The total size of the other bodies in memory, in bytes. Bodies of up to 128 KiB aren't counted.
 const SMALL_BODIES: u32 = 32 << 20;
 
-/// Bytes of the bodies that handlers are working on. Parsing can multiply their size.
+/// The total size of the bodies that handlers are working on, in bytes. It is low because parsing can multiply their
+/// size.
 const PARSED: u32 = 4 << 20;
 
 /// Bodies up to this many bytes don't count against [`PARSED`].
@@ -33,7 +36,7 @@ const TINY_BODY: usize = 16 << 10;
 /// A kind of request with its own concurrency limit.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Lane {
-    /// Does no I/O, and needs no limit.
+    /// A request that does no I/O, and so needs no limit.
     Immediate,
     Probe,
     Renewal,
@@ -74,7 +77,8 @@ impl Default for Capacity {
 impl Capacity {
     /// Waits until there is memory for a body of `len` bytes.
     pub(crate) async fn buffer(&self, token: Option<&str>, len: usize) -> Permit {
-        if len > LARGE_BODY { &self.large_bodies } else { &self.small_bodies }.acquire(token, len).await
+        let quota = if len > LARGE_BODY { &self.large_bodies } else { &self.small_bodies };
+        quota.acquire(token, len).await
     }
 
     /// Acquires permits for a request with a body of `len` bytes. Long polls and streams fail instead of waiting.

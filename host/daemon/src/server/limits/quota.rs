@@ -6,7 +6,8 @@ use std::sync::Arc;
 use parking_lot::Mutex;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 
-/// Units of a resource. One token gets at most its share; clients without a token can use all.
+/// A limited number of units of a resource. Each token may use at most `share` of them. Clients without a token may use
+/// all.
 pub(crate) struct Quota {
     share: u32,
     all: Arc<Semaphore>,
@@ -34,15 +35,20 @@ impl Quota {
         let mut held = Vec::new();
         for semaphore in self.semaphores(token) {
             // The semaphores are never closed.
-            held.extend(semaphore.acquire_many_owned(units).await.ok());
+            if let Ok(permit) = semaphore.acquire_many_owned(units).await {
+                held.push(permit);
+            }
         }
         Permit { _held: held }
     }
 
     /// Takes one unit if it is available now.
     pub(crate) fn try_acquire(&self, token: Option<&str>) -> Option<Permit> {
-        let held = self.semaphores(token).into_iter().map(|semaphore| semaphore.try_acquire_owned().ok());
-        Some(Permit { _held: held.collect::<Option<_>>()? })
+        let mut held = Vec::new();
+        for semaphore in self.semaphores(token) {
+            held.push(semaphore.try_acquire_owned().ok()?);
+        }
+        Some(Permit { _held: held })
     }
 
     /// The token's own semaphore comes first, so that its excess requests don't queue ahead of other tokens.

@@ -45,7 +45,7 @@ pub(super) struct Operation {
 }
 
 impl Operation {
-    /// What `method` does at `path`.
+    /// Describes the route for `method` and `path`, with the default role and limits.
     pub(super) fn new(method: Method, path: &'static str, summary: &'static str) -> Self {
         let named = path.split(['{', '}']).skip(1).step_by(2);
         let parameter = |name| json!({ "name": name, "in": "path", "required": true, "schema": { "type": "string" } });
@@ -71,7 +71,7 @@ impl Operation {
         Self { policy: Policy { role: Some(role), ..self.policy }, ..self }
     }
 
-    /// Clients need no token.
+    /// Lets clients call the route without a token.
     pub(super) fn unauthenticated(self) -> Self {
         Self { policy: Policy { role: None, ..self.policy }, ..self }
     }
@@ -101,7 +101,7 @@ impl Operation {
         self.parameter(name, "query", about)
     }
 
-    /// Adds a header that changes what happens.
+    /// Documents a request header.
     pub(super) fn header(self, name: &str, about: &str) -> Self {
         self.parameter(name, "header", about)
     }
@@ -117,18 +117,18 @@ impl Operation {
         Self { has_filter: true, ..self }
     }
 
-    /// The body is a JSON value of this type.
+    /// Declares the request body as JSON of type `T`.
     fn takes<T: JsonSchema>(self) -> Self {
         let limit = self.policy.max_body.unwrap_or(|settings| JobFields::max_len(settings).max(MIN_BODY_LIMIT));
         Self { body: Some(SchemaGenerator::subschema_for::<T>), ..self.max_body(limit) }
     }
 
-    /// The response is a JSON value of this type.
+    /// Declares the response as JSON of type `T`.
     fn responds_with<T: JsonSchema>(self) -> Self {
         Self { response: Some(SchemaGenerator::subschema_for::<T>), ..self }
     }
 
-    /// The response is text of this type.
+    /// Declares the response as text with the given content type.
     fn responds_with_text(self, text: &'static str) -> Self {
         Self { text: Some(text), ..self }
     }
@@ -138,7 +138,7 @@ impl Operation {
         self.has_filter || self.parameters.iter().any(|parameter| parameter["in"] == "query")
     }
 
-    /// The status of a success, if it isn't 200.
+    /// Sets the status of a successful response. The default is 200.
     fn with_status(self, status: u16) -> Self {
         Self { status, ..self }
     }
@@ -211,11 +211,16 @@ impl Description {
     fn filter_parameters(&mut self) -> Vec<Value> {
         let schema = JobFilter::json_schema(&mut self.requests);
         let fields = schema.get("properties").and_then(Value::as_object).cloned().unwrap_or_default();
-        let parameter = |(name, field): (String, Value)| json!({ "name": name, "in": "query", "description": field["description"], "schema": { "type": "string" } });
-        fields.into_iter().map(parameter).collect()
+        let mut parameters = Vec::new();
+        for (name, field) in fields {
+            let about = &field["description"];
+            parameters
+                .push(json!({ "name": name, "in": "query", "description": about, "schema": { "type": "string" } }));
+        }
+        parameters
     }
 
-    /// The whole document.
+    /// Returns the finished OpenAPI document.
     pub(super) fn document(mut self) -> Value {
         let mut schemas = self.requests.take_definitions(true);
         schemas.extend(self.responses.take_definitions(true));

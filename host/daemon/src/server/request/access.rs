@@ -43,10 +43,13 @@ impl Client {
         Self::holding(&Sha256::digest(token.trim()), tokens)
     }
 
-    /// The holder of the token with this SHA-256.
+    /// Identifies the client whose token has this SHA-256. Digests are compared in constant time.
     fn holding(digest: &[u8], tokens: &BTreeMap<String, AccessToken>) -> Self {
         let known = tokens.iter().find(|(_, known)| known.sha256.ct_eq(digest).into());
-        known.map_or(Self::Anonymous, |(name, token)| Self::Known { name: name.as_str().into(), token: token.clone() })
+        match known {
+            Some((name, token)) => Self::Known { name: name.as_str().into(), token: token.clone() },
+            None => Self::Anonymous,
+        }
     }
 
     /// Refuses a client that lacks this role.
@@ -67,46 +70,53 @@ impl Client {
         }
     }
 
-    /// The name of its token. It owns leases and idempotency keys, so they survive a change of the secret.
+    /// Returns the name of the client's token. Leases and idempotency keys belong to the name, so they survive a change
+    /// of the secret.
     pub(crate) fn name(&self) -> Option<&str> {
         if let Self::Known { name, .. } = self { Some(name) } else { None }
     }
 
-    /// The job types that it is limited to, if any.
+    /// Returns the job types that the client is limited to, or `None` if it isn't limited.
     pub(crate) fn types(&self) -> Option<&BTreeSet<JobType>> {
         if let Self::Known { token, .. } = self { token.types.as_ref() } else { None }
     }
 
-    /// Whether it is limited to some job types.
     pub(crate) fn is_limited(&self) -> bool {
         self.types().is_some()
     }
 
-    /// Whether its roles apply to this job type.
+    /// Returns whether the client's roles apply to this job type.
     pub(crate) fn covers(&self, job_type: &str) -> bool {
         self.types().is_none_or(|types| types.iter().any(|own| own.as_str() == job_type))
     }
 
-    /// Whether it may read the jobs that it [covers](Self::covers).
+    /// Returns whether the client may read the jobs that it [covers](Self::covers).
     pub(crate) fn may_read(&self) -> bool {
         self.check(Role::Read).is_ok()
     }
 
-    /// Whether it may read everything. Only then can lookups complete a prefix or suggest a name.
+    /// Returns whether the client may read jobs of every type. Only then may a lookup complete an id prefix or suggest
+    /// a name.
     pub(crate) fn may_read_all(&self) -> bool {
         self.may_read() && !self.is_limited()
     }
 
     /// Refuses a job type that the client doesn't cover, whether or not the type exists.
     pub(crate) fn check_type(&self, job_type: &str) -> Result<(), Problem> {
-        let Some(name) = self.name().filter(|_| !self.covers(job_type)) else { return Ok(()) };
+        let Some(name) = self.name() else { return Ok(()) };
+        if self.covers(job_type) {
+            return Ok(());
+        }
         let problem = Problem::forbidden(format!("the token `{name}` may not use the job type `{job_type}`"));
         Err(problem.hint(format!("add it to `types` in [server.tokens.{name}] of jobq.toml")))
     }
 
     /// Refuses a client that is limited to some job types.
     pub(crate) fn check_all_types(&self) -> Result<(), Problem> {
-        let Some(name) = self.name().filter(|_| self.is_limited()) else { return Ok(()) };
+        let Some(name) = self.name() else { return Ok(()) };
+        if !self.is_limited() {
+            return Ok(());
+        }
         let detail =
             format!("the token `{name}` is limited to some job types, and this request concerns the whole queue");
         Err(Problem::forbidden(detail).hint("use a token without `types`"))

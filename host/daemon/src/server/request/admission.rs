@@ -21,7 +21,7 @@ use crate::server::transport::slots::{Busy, Slot};
 /// Who may call a route, and what a request may use.
 #[derive(Clone, Copy)]
 pub(crate) struct Policy {
-    /// `None`: no token is needed.
+    /// The role that the client must have, or `None` if the route needs no token.
     pub(crate) role: Option<Role>,
     /// Whether the handler restricts itself to the client's job types. Otherwise, limited tokens are refused.
     pub(crate) is_scoped: bool,
@@ -48,16 +48,20 @@ pub(crate) async fn admit(
     policy.authorize(&client)?;
     let mut revoked = Box::pin(revoked(app.clone(), policy, client.clone()));
     let (mut head, body) = request.into_parts();
-    let slot = head.extensions.remove::<Arc<Slot>>().inspect(|slot| slot.assign(client.name()));
+    let slot = head.extensions.remove::<Arc<Slot>>();
+    if let Some(slot) = &slot {
+        slot.assign(client.name());
+    }
+
     let lane = (policy.lane)(&head);
-    let (body, permits) = unless(&mut revoked, enter(&app, policy, lane, &client, body)).await??;
+    let (body, permits) = unless_revoked(&mut revoked, enter(&app, policy, lane, &client, body)).await??;
     let held = (slot.map(Busy::new), permits);
     let response = next.run(Request::from_parts(head, body));
     match lane {
         Lane::Immediate => Ok(response.await),
-        Lane::Claim | Lane::LongPoll => unless(revoked, response).await,
+        Lane::Claim | Lane::LongPoll => unless_revoked(revoked, response).await,
         Lane::Stream => {
-            let response = unless(&mut revoked, response).await?;
+            let response = unless_revoked(&mut revoked, response).await?;
             Ok(response.map(|body| Body::from_stream(body.into_data_stream().take_until(holding(held, revoked)))))
         }
         // The store finishes its work even if the client disconnects, so the permits must outlive the connection.
@@ -65,7 +69,7 @@ pub(crate) async fn admit(
     }
 }
 
-/// Reads the body and then acquires a permit for the lane, so that a slow sender doesn't hold one.
+/// Reads the body, and only then acquires the lane's permits, so that a slow sender doesn't occupy the lane.
 async fn enter(
     app: &App,
     policy: Policy,
@@ -78,11 +82,13 @@ async fn enter(
         None => (Vec::new(), None),
     };
     let mut permits = app.capacity.enter(lane, client.name(), bytes.len()).await?;
-    permits.extend(memory);
+    if let Some(memory) = memory {
+        permits.push(memory);
+    }
     Ok((bytes.into(), permits))
 }
 
-/// Completes when a reload removes or changes the client's token, with the response to its waiting requests.
+/// Waits until a reload removes or changes the client's token, and returns the problem that ends its open request.
 async fn revoked(app: Arc<App>, policy: Policy, client: Client) -> Problem {
     let mut settings = app.watch_settings();
     loop {
@@ -96,7 +102,10 @@ async fn revoked(app: Arc<App>, policy: Policy, client: Client) -> Problem {
     }
 }
 
-async fn unless<T>(revoked: impl Future<Output = Problem>, work: impl Future<Output = T>) -> Result<T, Problem> {
+async fn unless_revoked<T>(
+    revoked: impl Future<Output = Problem>,
+    work: impl Future<Output = T>,
+) -> Result<T, Problem> {
     tokio::select! {
         biased;
         problem = revoked => Err(problem),

@@ -11,7 +11,8 @@ use super::guard::FETCH_SITE;
 use crate::server::problem::Problem;
 use crate::server::transport::peer::Peer;
 
-/// The name of the client's token, or else `dashboard` or `http`, and its address: `dashboard@127.0.0.1`.
+/// Who made a request, as `NAME@ADDRESS`. `NAME` is the token's name. Without a token, it is `dashboard` for a browser
+/// and `http` for other clients.
 pub(crate) struct Author(Arc<str>);
 
 impl<S: Sync> FromRequestParts<S> for Author {
@@ -21,7 +22,7 @@ impl<S: Sync> FromRequestParts<S> for Author {
         let address = parts.extensions.get::<Peer>().map_or_else(|| "unknown".to_owned(), |peer| peer.0.to_string());
         let name = match parts.extensions.get() {
             Some(Client::Known { name, .. }) => name,
-            // Only browsers send it.
+            // Only browsers send `Sec-Fetch-Site`.
             _ if parts.headers.contains_key(FETCH_SITE) => "dashboard",
             _ => "http",
         };
@@ -30,7 +31,7 @@ impl<S: Sync> FromRequestParts<S> for Author {
 }
 
 impl Author {
-    /// Runs `change` in the name of the client.
+    /// Runs `change`, so that the audit log attributes its writes to this author.
     pub(crate) async fn scope<T>(self, change: impl Future<Output = T>) -> T {
         acting_for(self.0, change).await
     }

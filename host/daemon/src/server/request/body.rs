@@ -54,7 +54,7 @@ impl<T, S: Sync> FromRequest<S> for RawBody<T> {
 }
 
 impl<T> RawBody<T> {
-    /// The bytes, which must be empty or declared as JSON.
+    /// Returns the body. Fails if it isn't empty and its content type isn't JSON.
     pub(crate) fn json(&self) -> Result<&[u8], Problem> {
         if !self.bytes.is_empty() {
             require_type(&self.headers, &["application/json"])?;
@@ -71,7 +71,7 @@ pub(crate) async fn read(
     token: Option<&str>,
 ) -> Result<(Vec<u8>, Option<Permit>), Problem> {
     let declared = body.size_hint().upper().and_then(|len| usize::try_from(len).ok());
-    // Reading would tell a client that has sent `Expect: 100-continue` to go ahead.
+    // Refuse before reading, because reading tells a client that sent `Expect: 100-continue` to start uploading.
     if declared.is_some_and(|len| len > limit) {
         return Err(too_large(limit));
     }
@@ -92,7 +92,8 @@ fn too_large(limit: usize) -> Problem {
     problem.hint("`max_payload` in [queue] of jobq.toml limits the payload of a job")
 }
 
-/// Reads until the body ends or `bytes` is longer than `len`. Copies each chunk, since tiny ones cost more to keep.
+/// Reads until the body ends or `bytes` is longer than `len`. Chunks are copied, because keeping many tiny chunks would
+/// use far more memory than their content.
 async fn fill(bytes: &mut Vec<u8>, body: &mut Body, len: usize) -> Result<(), Problem> {
     let copy = async {
         while bytes.len() <= len

@@ -24,7 +24,7 @@ use crate::server::problem::Problem;
 const CONTENT_POLICY: &str = "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self' data:; \
      connect-src 'self'; base-uri 'none'; form-action 'none'; frame-ancestors 'none'";
 
-/// The `Retry-After` of a stopping daemon, in seconds. By then it may have been replaced.
+/// The `Retry-After` of a stopping daemon, in seconds. By then, a new daemon may have taken its place.
 const STOPPED: u32 = 5;
 
 /// The relation between a browser request's origin and its target. Scripts can't set this header.
@@ -83,7 +83,8 @@ fn is_own_name(host: &str, hosts: &[String]) -> bool {
     address.parse::<IpAddr>().is_ok() || name == "localhost" || name.ends_with(".localhost") || hosts.contains(&name)
 }
 
-/// A non-browser client sends neither header.
+/// Returns whether a request is same-origin or not from a browser. Other clients send neither `Sec-Fetch-Site` nor
+/// `Origin`.
 fn is_from_own_page(headers: &HeaderMap, host: &Authority) -> bool {
     match (headers.get(FETCH_SITE), headers.get(ORIGIN)) {
         (Some(site), _) => site == "same-origin",

@@ -21,7 +21,7 @@ pub(crate) fn key_of(headers: &HeaderMap, body: &[u8], client: &Client) -> Resul
     if key.is_empty() || key.len() > MAX_KEY {
         return Err(Problem::bad_request(format!("the `Idempotency-Key` header must have 1 to {MAX_KEY} characters")));
     }
-    // Neither a name nor a header can contain NUL.
+    // NUL separates the token's name from the key unambiguously, because neither can contain it.
     let owner = client.name().map(|name| format!("{name}\0")).unwrap_or_default();
     Ok(Some(RequestKey { key: Digest::of(&[owner.as_bytes(), key.as_bytes()].concat()), body: Digest::of(body) }))
 }
@@ -38,6 +38,7 @@ pub(crate) async fn enqueue(
     lock_timeout: Option<Duration>,
 ) -> Result<(Vec<Enqueued>, bool), Problem> {
     let response = match (admit(app, jobs).await, key) {
+        // `_room` keeps the jobs' reservation until they have been written.
         (Ok((jobs, _room)), key) => match lock_timeout {
             None => write(app, key, jobs).await?,
             Some(timeout) => match with_lock_timeout(timeout, write(app, key, jobs)).await {

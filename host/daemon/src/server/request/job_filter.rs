@@ -72,7 +72,7 @@ impl JobFilter {
         })
     }
 
-    /// Whether it names states, and all of them are final.
+    /// Returns whether the filter names at least one state, and only final states.
     pub(crate) fn is_for_ended(&self) -> bool {
         !self.status.is_empty() && self.status.iter().all(|word| Status::parse(word).is_some_and(Status::is_terminal))
     }

@@ -4,13 +4,15 @@
 //! gives no access.
 
 use std::fmt::Write as _;
+use std::ops::RangeInclusive;
 
 use jobq_queue::JobRef;
 use schemars::JsonSchema;
 use serde::{Deserialize, Deserializer, Serialize, de};
 
 /// An opaque string that identifies a set of jobs.
-// Runs of consecutive rows as `GAP` or `GAP+MORE`, separated by dots. `GAP` counts from the end of the previous run.
+// The string lists runs of consecutive row numbers as `GAP` or `GAP+MORE`, each followed by a dot. `GAP` is the
+// distance from the end of the previous run, so rows 3, 4, 5 and 9 are written as `3+2.4.`.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(into = "String", try_from = "String")]
 pub(crate) struct JobSet(Vec<i64>);
@@ -21,11 +23,12 @@ impl JobSet {
 
     /// Returns `None` if there are too many jobs.
     pub(crate) fn of(jobs: &[JobRef]) -> Option<Self> {
-        (jobs.len() <= Self::MAX_JOBS).then(|| {
-            let mut rows: Vec<i64> = jobs.iter().map(|job| job.seq()).collect();
-            rows.sort_unstable();
-            Self(rows)
-        })
+        if jobs.len() > Self::MAX_JOBS {
+            return None;
+        }
+        let mut rows: Vec<i64> = jobs.iter().map(|job| job.seq()).collect();
+        rows.sort_unstable();
+        Some(Self(rows))
     }
 
     /// Deserializes an optional field, but refuses `null`: passing on a dry run's missing set must not select every
@@ -63,17 +66,27 @@ impl TryFrom<String> for JobSet {
 
     fn try_from(text: String) -> Result<Self, Self::Error> {
         let mut rows: Vec<i64> = Vec::new();
-        let add = |run: &str| {
-            let (gap, more) = run.split_once('+').unwrap_or((run, "0"));
-            let start = rows.last().unwrap_or(&0).wrapping_add(gap.parse().ok()?);
-            let more = more.parse::<u32>().ok().filter(|more| rows.len() + (*more as usize) < Self::MAX_JOBS)?;
-            let end = start.checked_add(more.into())?;
-            let is_ascending = rows.last() < Some(&start);
-            is_ascending.then(|| rows.extend(start..=end))
-        };
-        text.split_terminator('.').try_for_each(add).ok_or("`only` is not the `selection` of a dry run")?;
+        for run in text.split_terminator('.') {
+            let run = parse_run(run, &rows).ok_or("`only` is not the `selection` of a dry run")?;
+            rows.extend(run);
+        }
         Ok(Self(rows))
     }
+}
+
+/// Parses the run that follows `rows`. Returns `None` if it is malformed, out of order, or makes the set too large.
+fn parse_run(run: &str, rows: &[i64]) -> Option<RangeInclusive<i64>> {
+    let (gap, more) = run.split_once('+').unwrap_or((run, "0"));
+    let start = rows.last().unwrap_or(&0).wrapping_add(gap.parse().ok()?);
+    let more: u32 = more.parse().ok()?;
+    if rows.len() + more as usize >= JobSet::MAX_JOBS {
+        return None;
+    }
+    let end = start.checked_add(more.into())?;
+    if rows.last().is_some_and(|last| *last >= start) {
+        return None;
+    }
+    Some(start..=end)
 }
 
 #[cfg(test)]

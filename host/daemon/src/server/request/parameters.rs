@@ -12,7 +12,7 @@ use crate::server::problem::Problem;
 #[derive(Debug)]
 pub(crate) struct Parameters {
     given: Vec<(String, String)>,
-    /// The names that were asked for.
+    /// The names that the handler has looked up, for the hint about an unknown parameter.
     known: Vec<&'static str>,
 }
 

@@ -1,4 +1,4 @@
-//! The jobs of the queue as one client sees them. A job of a type that it doesn't cover looks like a missing one.
+//! The queue as one client sees it. A job whose type the client's token doesn't cover appears not to exist.
 
 use std::collections::HashSet;
 
@@ -105,7 +105,8 @@ impl<'a> View<'a> {
         Ok(count)
     }
 
-    /// Like [`Inspector::select`], but type by type for a limited client, and without ids unless it may read.
+    /// Like [`Inspector::select`], but only selects visible jobs. The sample of ids is empty if the client may not
+    /// read.
     pub(crate) async fn select(&self, filter: &Filter) -> Result<Selected, Problem> {
         let mut all = Selected { jobs: Vec::new(), first: Vec::new() };
         for part in self.split(filter)? {

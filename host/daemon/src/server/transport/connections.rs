@@ -42,7 +42,7 @@ const MAX_HEADERS: usize = 64;
 const PAUSE: Duration = Duration::from_millis(100);
 
 /// How long responses may take to reach their clients when the daemon stops.
-const DRAIN_TIMEOUT: Duration = Duration::from_millis(100);
+const SHUTDOWN_TIMEOUT: Duration = Duration::from_millis(100);
 
 /// How long unread input is discarded before a connection is closed.
 const LINGER_TIMEOUT: Duration = Duration::from_secs(2);
@@ -75,7 +75,7 @@ pub(crate) async fn accept(
     drop(listener);
     let all = async { while tasks.join_next().await.is_some() {} };
     // Tasks that are still running after that are aborted when the set is dropped.
-    _ = tokio::time::timeout(DRAIN_TIMEOUT, all).await;
+    _ = tokio::time::timeout(SHUTDOWN_TIMEOUT, all).await;
 }
 
 /// A client, and what is needed to serve it.
@@ -100,8 +100,10 @@ impl Connection {
         }
     }
 
-    /// Closing a socket with unread input resets it, and a client that is still uploading then loses the response that
-    /// says why. RFC 9112, section 9.6, therefore has the server keep reading for a while.
+    /// Serves requests, and then discards any remaining input for a while, as RFC 9112, section 9.6, recommends.
+    ///
+    /// Closing a socket with unread input resets it, and a client that is still uploading would lose the error
+    /// response.
     async fn serve(self, stream: impl AsyncRead + AsyncWrite) {
         let mut stream = TimeoutStream::new(stream);
         stream.set_write_timeout(Some(WRITE_TIMEOUT));

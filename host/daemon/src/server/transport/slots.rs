@@ -29,17 +29,17 @@ pub(super) struct Slots(Vec<Weak<Slot>>);
 /// An open connection, as an extension of each of its requests. Dropping it makes room for another.
 pub(crate) struct Slot {
     peer: IpAddr,
-    /// The name of the token of its latest authorised request.
+    /// The name of the token that authorised the connection's latest request.
     token: Mutex<Option<String>>,
     opened_at: Instant,
-    /// `None` while it is [`Busy`].
+    /// When the connection last became idle, or `None` while it is [`Busy`].
     idle_since: Mutex<Option<Instant>>,
     pub(super) evicted: CancellationToken,
 }
 
 impl Slot {
-    /// Counts this connection as one of `token`'s, so that it isn't evicted for the excess of others at the same
-    /// address.
+    /// Attributes this connection to `token`, so that it isn't evicted when another token at the same address is
+    /// greedy.
     pub(crate) fn assign(&self, token: Option<&str>) {
         *self.token.lock() = token.map(str::to_owned);
     }
