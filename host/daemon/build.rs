@@ -12,17 +12,23 @@ const BUNDLE: &str = "embedded/dashboard";
 fn main() -> Result<(), Box<dyn std::error::Error>> {
     println!("cargo::rerun-if-changed={BUNDLE}");
     let out = PathBuf::from(env::var("OUT_DIR")?);
-    let bundle = Path::new(BUNDLE).is_dir().then(|| WalkDir::new(BUNDLE).sort_by_file_name());
     let mut entries = String::new();
-    for (number, entry) in bundle.into_iter().flatten().enumerate() {
-        let file = entry?.into_path();
-        if file.is_file() {
-            let compressed = out.join(format!("{number}.gz"));
-            let mut encoder = GzEncoder::new(fs::File::create(&compressed)?, Compression::best());
-            io::copy(&mut fs::File::open(&file)?, &mut encoder)?;
-            encoder.finish()?;
-            entries += &format!("({:?}, include_bytes!({compressed:?})),\n", file.strip_prefix(BUNDLE)?);
+    if Path::new(BUNDLE).is_dir() {
+        for (number, entry) in WalkDir::new(BUNDLE).sort_by_file_name().into_iter().enumerate() {
+            let file = entry?.into_path();
+            if file.is_file() {
+                let compressed = out.join(format!("{number}.gz"));
+                compress(&file, &compressed)?;
+                entries += &format!("({:?}, include_bytes!({compressed:?})),\n", file.strip_prefix(BUNDLE)?);
+            }
         }
     }
     Ok(fs::write(out.join("dashboard.rs"), format!("&[{entries}]"))?)
+}
+
+fn compress(from: &Path, to: &Path) -> io::Result<()> {
+    let mut encoder = GzEncoder::new(fs::File::create(to)?, Compression::best());
+    io::copy(&mut fs::File::open(from)?, &mut encoder)?;
+    encoder.finish()?;
+    Ok(())
 }

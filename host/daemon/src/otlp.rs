@@ -28,7 +28,7 @@ use tokio::runtime::Handle;
 
 use crate::config::credentials::redact;
 
-/// Either names the collector. Without them nothing is exported.
+/// The variables that can name the collector. If neither is set, no spans are exported.
 const ENDPOINTS: [&str; 2] = ["OTEL_EXPORTER_OTLP_TRACES_ENDPOINT", "OTEL_EXPORTER_OTLP_ENDPOINT"];
 
 /// The request timeout, unless `OTEL_EXPORTER_OTLP_TIMEOUT` is set.
@@ -56,7 +56,7 @@ pub enum OtlpError {
 pub(crate) struct SpanExporter(SdkTracerProvider);
 
 impl SpanExporter {
-    /// `None` if the environment doesn't ask for one.
+    /// Creates an exporter from the `OTEL_*` variables. Returns `None` if they name no collector or disable tracing.
     pub(crate) fn of_environment() -> Result<Option<Self>, OtlpError> {
         let is = |name: &str, value: &str| env::var(name).is_ok_and(|found| found.eq_ignore_ascii_case(value));
         let has = |name: &&str| env::var_os(name).is_some_and(|value| !value.is_empty());
@@ -89,7 +89,7 @@ impl SpanExporter {
     }
 }
 
-/// The exporter has a thread of its own, but connections need the runtime.
+/// An HTTP client that sends its requests on the tokio runtime. The SDK calls it from a thread that has no runtime.
 #[derive(Debug)]
 struct OnRuntime {
     client: HyperClient<HttpsConnector<HttpConnector>>,

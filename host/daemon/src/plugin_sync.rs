@@ -1,7 +1,7 @@
 //! Syncs the plugin directory with the plugins pushed to the queue. The registry then picks up the changed files.
 //!
-//! Manually installed files are preserved: one that a pushed plugin replaces is set aside, and restored when that
-//! plugin is removed.
+//! Manually installed files are preserved. If a pushed plugin replaces such a file, a backup is kept and is restored
+//! when the plugin is removed.
 
 use std::collections::BTreeMap;
 use std::fs::{self, Permissions};
@@ -17,7 +17,7 @@ use tokio::task::spawn_blocking;
 /// How often the queue is polled for changes.
 const INTERVAL: Duration = Duration::from_secs(2);
 
-/// The pause after a plugin couldn't be fetched: each attempt transfers its content.
+/// The delay after a failed sync. It is long because each try downloads the plugin again.
 const RETRY: Duration = Duration::from_secs(30);
 
 #[derive(Debug, thiserror::Error)]
@@ -36,7 +36,7 @@ fn cannot(action: &'static str, file: &Path, error: io::Error) -> SyncError {
     SyncError::File { action, file: file.to_owned(), error }
 }
 
-/// Syncs forever. Each error is logged once, and retried.
+/// Syncs until the task is aborted. A failed sync is retried, and a repeated error is logged only once.
 pub(crate) async fn run(store: Arc<dyn Fleet>, dir: PathBuf) {
     let mut last_error = None;
     loop {
@@ -47,7 +47,9 @@ pub(crate) async fn run(store: Arc<dyn Fleet>, dir: PathBuf) {
             Err(error) => Some(error.into()),
         };
         let error = error.map(|error| error.to_string());
-        if let Some(error) = error.as_ref().filter(|error| last_error.as_ref() != Some(*error)) {
+        if let Some(error) = &error
+            && last_error.as_ref() != Some(error)
+        {
             tracing::warn!("cannot fetch pushed plugins: {error}");
         }
         tokio::time::sleep(if error.is_some() { RETRY } else { INTERVAL }).await;
@@ -78,14 +80,14 @@ async fn follow(store: &dyn Fleet, dir: &Path, pushed: Vec<PushedPlugin>) -> Res
     first_error
 }
 
-/// The plugins that were fetched into a directory. The list is a file there.
+/// The plugins that were fetched into a directory, as recorded in its `.fetched` file.
 struct Fetched {
     dir: PathBuf,
     plugins: BTreeMap<JobType, (Digest, Timestamp)>,
 }
 
 impl Fetched {
-    /// Malformed lines are skipped. Their plugins stay, and count as manually installed.
+    /// Reads the `.fetched` file. A malformed line is skipped, so its plugin counts as manually installed.
     fn read(dir: PathBuf) -> Self {
         let entry = |line: &str| {
             let mut words = line.split_whitespace();
@@ -121,7 +123,7 @@ impl Fetched {
             return Err(SyncError::Damaged(name.clone()));
         }
         if !self.is_ours(name)? {
-            // A link, so that the file is never missing.
+            // The backup is a hard link instead of a rename, so that the plugin's file is never missing.
             remove(&self.replaced(name))?;
             fs::hard_link(&file, self.replaced(name)).map_err(|error| cannot("keep", &file, error))?;
             tracing::warn!("`{name}.wasm` was added manually: it is replaced until the pushed plugin is removed");
@@ -136,7 +138,12 @@ impl Fetched {
     fn remove_others(&mut self, pushed: &[PushedPlugin]) -> Result<(), SyncError> {
         let is_removed = |name: &&JobType| pushed.iter().all(|plugin| plugin.name != **name);
         let removed: Vec<JobType> = self.plugins.keys().filter(is_removed).cloned().collect();
-        removed.iter().map(|name| self.remove(name)).fold(Ok(()), Result::and)
+        let mut first_error = Ok(());
+        for name in &removed {
+            let result = self.remove(name);
+            first_error = first_error.and(result);
+        }
+        first_error
     }
 
     fn remove(&mut self, name: &JobType) -> Result<(), SyncError> {
@@ -156,7 +163,8 @@ impl Fetched {
         self.write()
     }
 
-    /// Whether a file is missing, or still as it was fetched.
+    /// Returns whether the plugin's file can be replaced without loss: it is missing, or unchanged since it was
+    /// fetched.
     fn is_ours(&self, name: &JobType) -> Result<bool, SyncError> {
         match fs::read(self.file(name)) {
             Ok(content) => Ok(self.plugins.get(name).is_some_and(|(fetched, _)| *fetched == Digest::of(&content))),

@@ -14,7 +14,7 @@ pub const HELP_WITH_PLUGIN: &str =
 
 /// A type that the settings need and that nothing serves.
 pub struct Unserved<'a> {
-    /// The path of the setting that names it.
+    /// The path of the setting that names the type, such as `["worker", "types"]`.
     pub path: Vec<&'a str>,
     /// What is wrong.
     pub message: String,
@@ -24,29 +24,34 @@ pub struct Unserved<'a> {
 
 /// Returns the types that `worker.types` or a schedule names, and that nothing serves.
 pub fn unserved<'a>(settings: &'a Settings, types: &PluginTypes) -> Vec<Unserved<'a>> {
-    let served = match &settings.worker.types {
-        ServedTypes::All => None,
-        ServedTypes::Only(named) => Some(named),
-    };
-    let served = served.into_iter().flatten().map(|name| (name.as_str(), vec!["worker", "types"]));
-    let schedules = settings.worker.schedules.iter().flatten();
-    let scheduled = schedules.map(|spec| (spec.job_type.as_str(), vec!["schedules", spec.name.as_str(), "type"]));
-    let named = served.chain(scheduled).filter(|(name, _)| !is_external(name, settings));
-    let unserved = named.filter_map(|(name, path)| {
-        let why = types.serving(name).err()?;
+    let mut named = Vec::new();
+    if let ServedTypes::Only(served) = &settings.worker.types {
+        for name in served {
+            named.push((name.as_str(), vec!["worker", "types"]));
+        }
+    }
+    for spec in settings.worker.schedules.iter().flatten() {
+        named.push((spec.job_type.as_str(), vec!["schedules", spec.name.as_str(), "type"]));
+    }
+
+    let mut unserved = Vec::new();
+    for (name, path) in named {
+        if is_external(name, settings) {
+            continue;
+        }
+        let Err(why) = types.serving(name) else { continue };
+        let setting = path.join(".");
         let help = match (&why, suggest::closest(name, types.names())) {
             // A configured type whose file is missing is reported separately.
-            (NotServed::FileMissing { .. }, _) => return None,
-            (NotServed::ServesOthers { .. }, _) => {
-                format!("add `[jobs.{name}]`, or remove `{name}` from `{}`", path.join("."))
-            }
+            (NotServed::FileMissing { .. }, _) => continue,
+            (NotServed::ServesOthers { .. }, _) => format!("add `[jobs.{name}]`, or remove `{name}` from `{setting}`"),
             (_, Some(near)) => format!("did you mean `{near}`?"),
             (_, None) => HELP_WITH_PLUGIN.to_owned(),
         };
-        let message = format!("`{}` names `{name}`, but {}", path.join("."), why.message(name));
-        Some(Unserved { path, message, help })
-    });
-    unserved.collect()
+        let message = format!("`{setting}` names `{name}`, but {}", why.message(name));
+        unserved.push(Unserved { path, message, help });
+    }
+    unserved
 }
 
 /// Returns the external types that also have a plugin file, each with a message.
@@ -74,7 +79,9 @@ pub fn missing_directories(settings: &Settings) -> Vec<(&str, String)> {
 
 /// Logs a warning for each finding, and for each note of the settings.
 pub fn log_warnings(settings: &Settings) {
-    settings.notes.iter().for_each(|note| tracing::warn!("{note}"));
+    for note in &settings.notes {
+        tracing::warn!("{note}");
+    }
     // A plugin that is missing now may yet be fetched.
     if !settings.plugins.fetches {
         for Unserved { message, help, .. } in unserved(settings, &PluginTypes::read(&settings.plugins)) {

@@ -61,7 +61,7 @@ impl ScheduleObject {
         let Schedule { spec, is_from_settings, next_at, last_at, paused_at, error } = schedule;
         let plan = Plan::of(&spec);
         let error = error.or_else(|| plan.as_ref().err().map(ToString::to_string));
-        let plan = plan.ok().filter(|_| paused_at.is_none());
+        let plan = if paused_at.is_some() { None } else { plan.ok() };
         let upcoming = plan.as_ref().map_or(Vec::new(), |plan| upcoming(plan, next_at, now));
         Self {
             name: spec.name,

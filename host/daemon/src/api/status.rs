@@ -83,7 +83,7 @@ impl StatusObject {
             failed: count(&found.counts, Status::Failed),
             dead: count(&found.counts, Status::Dead),
             oldest_due: found.oldest_due.map(Instant),
-            unserved: found.oldest_due.and_then(|_| unserved(&found.job_type, running, settings)),
+            unserved: if found.oldest_due.is_some() { unserved(&found.job_type, running, settings) } else { None },
         };
         Self {
             counts: StateCounts::from(&overview.counts),

@@ -16,42 +16,45 @@ use crate::config::Settings;
 use crate::server::{Certificate, Server, Setup};
 
 /// The delay between attempts to start the server.
-const PAUSE: Duration = Duration::from_secs(2);
+const RETRY_DELAY: Duration = Duration::from_secs(2);
 
-/// How long its connections to the database may take to open.
+/// How long the server's read-only connections wait for a database lock.
 const TIMEOUT: Duration = Duration::from_secs(1);
 
 /// The listen backlog. With the default of 128, a burst makes the kernel drop connections from health probes.
 const BACKLOG: u32 = 4096;
 
-/// The HTTP interface, or why there is none yet.
+/// The daemon's HTTP server, which may be disabled or may not have started yet.
 pub(crate) struct Http {
     /// `None` if the server is disabled.
     address: Option<SocketAddr>,
     plugins: Arc<Registry>,
     sandbox: Arc<Sandbox>,
     server: Option<Server>,
-    /// Why the last try failed, as it was logged.
+    /// Why the last try to start failed. It is kept so that the same error is logged only once.
     obstacle: Option<String>,
 }
 
 impl Http {
-    /// Not started yet.
+    /// Prepares a server for `address` without starting it.
     pub(crate) fn at(address: Option<SocketAddr>, plugins: Arc<Registry>, sandbox: Arc<Sandbox>) -> Self {
         Self { address, plugins, sandbox, server: None, obstacle: None }
     }
 
     /// Waits until it is time to retry [`start`](Self::start). Never completes if the server is running or disabled.
-    pub(crate) async fn pause(&self) {
+    pub(crate) async fn wait_for_retry(&self) {
         match (self.address, &self.server) {
-            (Some(_), None) => tokio::time::sleep(PAUSE).await,
+            (Some(_), None) => tokio::time::sleep(RETRY_DELAY).await,
             _ => std::future::pending().await,
         }
     }
 
     /// Starts the server, unless it is running or disabled. Logs each new failure, and the recovery.
     pub(crate) async fn start(&mut self, settings: &Settings, store: &Arc<dyn Store>, pool: &Pool) {
-        let Some(address) = self.address.filter(|_| self.server.is_none()) else { return };
+        let Some(address) = self.address else { return };
+        if self.server.is_some() {
+            return;
+        }
         match serve(address, settings, store, pool, self.plugins.clone()).await {
             Ok(server) => {
                 if self.obstacle.take().is_some() {
@@ -79,7 +82,8 @@ impl Http {
 
     /// Applies new settings. Returns a description of the certificate if it has been renewed.
     pub(crate) fn reconfigure(&self, settings: &Settings) -> Option<String> {
-        // Block guests before the last token is removed, and unblock them after the first one takes effect.
+        // Guests must never reach an API that needs no token. So deny them the address before the last token is
+        // removed, and allow it only after the first token has taken effect.
         let is_open = settings.server.tokens.is_empty();
         if is_open {
             self.hide_from_guests(true, settings);
@@ -91,14 +95,16 @@ impl Http {
     }
 
     fn hide_from_guests(&self, is_hidden: bool, settings: &Settings) {
-        // If this daemon doesn't serve the configured address, another one with the same settings may.
+        // Hide the configured address even if this daemon doesn't listen there, because another daemon might.
         let address = self.server.as_ref().map(Server::address).or(self.address).or(settings.server.listen);
-        self.sandbox.set_unauthenticated_api(address.filter(|_| is_hidden));
+        self.sandbox.set_unauthenticated_api(if is_hidden { address } else { None });
     }
 
-    /// The daemon is stopping.
+    /// Makes the server reject changes and fail readiness checks.
     pub(crate) fn begin_shutdown(&self) {
-        self.server.iter().for_each(Server::begin_shutdown);
+        if let Some(server) = &self.server {
+            server.begin_shutdown();
+        }
     }
 
     /// Closes every connection. Returns the store that was used for reads, which the caller must close.

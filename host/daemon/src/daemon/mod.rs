@@ -72,9 +72,15 @@ impl Daemon {
             #[cfg(not(feature = "otlp"))]
             tracer: None,
         });
-        let sync = settings.plugins.fetches.then(|| plugin_sync::run(store.clone(), settings.plugins.dir.clone()));
-        let sync = sync.map(|sync| AbortOnDropHandle::new(pool.health().spawn(sync)));
-        let mut http = Http::at(settings.server.listen.filter(|_| !options.is_one_off), registry.clone(), sandbox);
+        let sync = if settings.plugins.fetches {
+            let task = pool.health().spawn(plugin_sync::run(store.clone(), settings.plugins.dir.clone()));
+            Some(AbortOnDropHandle::new(task))
+        } else {
+            None
+        };
+
+        let address = if options.is_one_off { None } else { settings.server.listen };
+        let mut http = Http::at(address, registry.clone(), sandbox);
         http.start(&settings, &store, &pool).await;
         Ok(Self {
             is_one_off: options.is_one_off,
@@ -119,7 +125,7 @@ impl Daemon {
             tokio::select! {
                 () = self.pool.gone() => return self.pool.fatal_error(),
                 () = self.registry.stopped() => return None,
-                () = self.http.pause() => self.http.start(&self.settings, &self.store, &self.pool).await,
+                () = self.http.wait_for_retry() => self.http.start(&self.settings, &self.store, &self.pool).await,
             }
         }
     }
@@ -139,7 +145,9 @@ impl Daemon {
 
     /// Applies new settings and logs what changed. Settings that need a restart get a warning.
     pub fn reload(&mut self, mut new: Settings) {
-        if let (None, Some(file)) = (&new.file, &self.settings.file) {
+        if new.file.is_none()
+            && let Some(file) = &self.settings.file
+        {
             let file = file.display();
             return tracing::error!(
                 "nothing was changed: `{file}` no longer exists; a restart without it would use the defaults"
@@ -163,7 +171,9 @@ impl Daemon {
         let concurrency = new.worker.concurrency.min(self.started_with.worker.concurrency);
         self.pool.reconfigure(WorkerOptions { concurrency, keeps_schedules: self.is_one_off, ..new.worker.clone() });
         let mut changes = self.settings.changes(&new);
-        changes.extend(self.http.reconfigure(&new));
+        if let Some(certificate) = self.http.reconfigure(&new) {
+            changes.push(certificate);
+        }
         match &changes[..] {
             [] => tracing::info!("settings reloaded; nothing has changed"),
             changes => tracing::info!("settings reloaded; changed: {}", changes.join(", ")),
@@ -190,7 +200,8 @@ impl Daemon {
                 if let Some(reads) = reads {
                     reads.close().await;
                 }
-                // SQLite removes the write-ahead log with the last connection, which has to be one that may write.
+                // Close the writing store last. SQLite removes the write-ahead log only if the last connection may
+                // write.
                 self.store.close().await;
             };
             tokio::select! {

@@ -68,7 +68,9 @@ pub fn describe(daemons: &[Daemon]) -> String {
     };
     let mut each: Vec<String> = daemons.iter().take(LISTED_DAEMONS).map(describe_one).collect();
     let more = daemons.len().saturating_sub(LISTED_DAEMONS);
-    each.extend((more > 0).then(|| format!("and {more} more")));
+    if more > 0 {
+        each.push(format!("and {more} more"));
+    }
     format!("{count}: {}", each.join("; "))
 }
 
@@ -88,13 +90,15 @@ fn describe_one(daemon: &Daemon) -> String {
 
 /// The plugins that serve their type, or will once they are compiled.
 fn served(daemon: &Daemon) -> impl Iterator<Item = &PluginReport> {
-    daemon.plugins.iter().filter(|_| daemon.paused_at.is_none()).filter(|plugin| {
-        // A missing, broken or refused file with a digest has an older version that still serves.
+    let plugins: &[PluginReport] = if daemon.paused_at.is_some() { &[] } else { &daemon.plugins };
+    plugins.iter().filter(|plugin| {
+        // If a missing, broken or refused plugin still has a digest, an older version is serving its type.
         plugin.digest.is_some() || !matches!(plugin.state.as_str(), "missing" | "broken" | "refused")
     })
 }
 
-/// How long daemons may serve different versions of a type before that is reported. A rollout reaches them one by one.
+/// How long daemons may serve different versions of a type without a warning, since a rollout reaches each at a
+/// different time.
 const SWAP: Duration = Duration::from_secs(60);
 
 /// Returns a message for each type whose daemons serve different versions.
@@ -107,17 +111,25 @@ pub fn mixed_versions(daemons: &[Daemon], now: Timestamp) -> Vec<String> {
             }
         }
     }
-    let describe = |(job_type, versions): (&str, BTreeMap<&str, Vec<&str>>)| {
-        let each = versions.iter().map(|(digest, workers)| {
-            let digest = digest.chars().take(12).collect::<String>();
-            let first = cell(workers.first()?, 80);
-            let more = workers.len() - 1;
-            Some(format!("{digest} on {first}{}", if more > 0 { format!(" and {more} more") } else { String::new() }))
-        });
-        let each: Vec<String> = each.flatten().collect();
-        format!("the daemons serve {} versions of `{}`: {}", each.len(), cell(job_type, 64), each.join("; "))
-    };
-    types.into_iter().filter(|(_, versions)| versions.len() > 1).map(describe).collect()
+    let mut messages = Vec::new();
+    for (job_type, versions) in types {
+        if versions.len() < 2 {
+            continue;
+        }
+        let each: Vec<String> = versions.iter().map(|(digest, workers)| describe_version(digest, workers)).collect();
+        let job_type = cell(job_type, 64);
+        messages.push(format!("the daemons serve {} versions of `{job_type}`: {}", each.len(), each.join("; ")));
+    }
+    messages
+}
+
+fn describe_version(digest: &str, workers: &[&str]) -> String {
+    let digest: String = digest.chars().take(12).collect();
+    let first = cell(workers.first().copied().unwrap_or_default(), 80);
+    match workers.len() {
+        0 | 1 => format!("{digest} on {first}"),
+        count => format!("{digest} on {first} and {} more", count - 1),
+    }
 }
 
 /// The daemons that serve a type.
@@ -146,17 +158,17 @@ pub enum Service {
 impl Service {
     /// Looks up which of `daemons` serves `job_type`.
     pub fn of(job_type: &str, daemons: &[Daemon]) -> Self {
-        let is_it = |plugin: &PluginReport| plugin.job_type == job_type;
-        let is_there = |state: &str| {
-            daemons.iter().flat_map(|daemon| &daemon.plugins).any(|plugin| is_it(plugin) && plugin.state == state)
+        let is_of_type = |plugin: &PluginReport| plugin.job_type == job_type;
+        let has_state = |state: &str| {
+            daemons.iter().flat_map(|daemon| &daemon.plugins).any(|plugin| is_of_type(plugin) && plugin.state == state)
         };
         if daemons.is_empty() {
             Self::NoDaemon
-        } else if daemons.iter().flat_map(served).any(is_it) {
+        } else if daemons.iter().flat_map(served).any(is_of_type) {
             Self::Served
-        } else if is_there("refused") {
+        } else if has_state("refused") {
             Self::Refused
-        } else if is_there("broken") {
+        } else if has_state("broken") {
             Self::Broken
         } else {
             Self::Unserved { running: describe(daemons) }

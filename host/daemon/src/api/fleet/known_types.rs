@@ -29,9 +29,9 @@ pub enum KnownTypes {
     All,
     /// Only the types that a daemon with the current settings would serve.
     Only {
-        /// Their names.
+        /// The names of these types.
         names: Vec<String>,
-        /// How to enqueue others anyway, such as "`--force` enqueues it anyway".
+        /// The hint on how to enqueue an unknown type, such as "`--force` enqueues it anyway".
         force: &'static str,
     },
 }

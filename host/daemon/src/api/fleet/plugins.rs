@@ -78,8 +78,13 @@ impl PluginFacts {
 impl PluginObject {
     /// Returns every plugin of every daemon.
     pub fn all(facts: &PluginFacts) -> Vec<Self> {
-        let each = |daemon: &Daemon| daemon.plugins.iter().map(|plugin| Self::new(plugin, daemon, facts)).collect();
-        facts.daemons.iter().flat_map::<Vec<_>, _>(each).collect()
+        let mut all = Vec::new();
+        for daemon in &facts.daemons {
+            for plugin in &daemon.plugins {
+                all.push(Self::new(plugin, daemon, facts));
+            }
+        }
+        all
     }
 
     fn new(plugin: &PluginReport, daemon: &Daemon, facts: &PluginFacts) -> Self {

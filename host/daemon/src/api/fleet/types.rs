@@ -109,7 +109,7 @@ impl TypeObject {
             version: newest.map(|version| PluginVersionState(version.state)),
             paused_at: found.states.pause_of(&name).map(|pause| Instant(pause.since)),
             external: is_external(&name, settings),
-            unserved: overview.oldest_due.and_then(|_| unserved(&name, &found.daemons, settings)),
+            unserved: if overview.oldest_due.is_some() { unserved(&name, &found.daemons, settings) } else { None },
             r#type: name,
         }
     }

@@ -34,10 +34,10 @@ pub enum Format {
 /// Why a body was rejected.
 #[derive(Debug, Error)]
 pub enum BulkError {
-    /// It isn't a JSON array.
+    /// The body isn't a JSON array.
     #[error("expected an array of jobs: {0}")]
     Syntax(String),
-    /// It exceeds a limit, and has to be split.
+    /// The body exceeds a limit and has to be split. Holds the limit and what it counts, such as "jobs".
     #[error("the request has more than {0} {1}")]
     TooMany(usize, &'static str),
     /// The first 20 invalid jobs, each with its zero-based index.
@@ -60,9 +60,11 @@ pub fn parse(body: &[u8], format: Format, max_jobs: usize, mut many: ManyJobs<'_
         if index == max_jobs {
             return Err(BulkError::TooMany(max_jobs, "jobs"));
         }
-        let job = match item.len() {
-            len if len > max_len => Err(format!("the job has {len} bytes, more than `queue.max_payload` allows")),
-            _ => many.add(item),
+        let len = item.len();
+        let job = if len > max_len {
+            Err(format!("the job has {len} bytes, more than `queue.max_payload` allows"))
+        } else {
+            many.add(item)
         };
         match job {
             Ok(job) => {
@@ -90,7 +92,7 @@ fn split(body: &[u8], format: Format, count: usize) -> Result<Vec<&[u8]>, BulkEr
             .take(count)
             .collect());
     }
-    // serde's own error would quote a string of any length.
+    // Check the first byte here, because serde's error for a JSON string would quote the whole string.
     if !body.trim_ascii_start().starts_with(b"[") {
         return Err(BulkError::Syntax("it does not start with `[`".to_owned()));
     }
@@ -99,7 +101,7 @@ fn split(body: &[u8], format: Format, count: usize) -> Result<Vec<&[u8]>, BulkEr
     items.map_err(|error| BulkError::Syntax(error.to_string()))
 }
 
-/// Borrows this many items of an array, and skips the rest.
+/// A visitor that borrows up to the given number of an array's items, and skips the rest.
 struct FirstItems(usize);
 
 impl<'de> Visitor<'de> for FirstItems {

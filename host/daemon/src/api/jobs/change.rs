@@ -26,24 +26,24 @@ const LISTED_STEPS: usize = 20;
 /// A manual change to jobs.
 #[derive(Clone, Debug)]
 pub enum Change {
-    /// Retry them, after deleting these steps.
+    /// Retries the jobs, after deleting the given steps.
     Retry(DropSteps),
-    /// Cancel them.
+    /// Cancels the jobs.
     Cancel,
-    /// Delete them with their attempts and logs.
+    /// Deletes the jobs with their attempts and logs.
     Delete,
 }
 
 /// The wording for a kind of change, and the states that it applies to.
 #[derive(Debug)]
 pub struct OperationWords {
-    /// The command.
+    /// The name of the command, such as `retry`.
     pub name: &'static str,
-    /// Its past participle.
+    /// The past participle of `name`, such as `retried`.
     pub done: &'static str,
     /// The job's state after the change.
     pub now: &'static str,
-    /// The states of jobs that it can change.
+    /// The states in which a job can be changed.
     pub from: &'static [Status],
     /// The states that a filter without states selects.
     pub default: &'static [Status],
@@ -95,7 +95,7 @@ pub struct Batch {
     pub no_step: usize,
     /// Jobs that cannot be deleted.
     pub kept: usize,
-    /// The reasons why they can't be deleted.
+    /// The reasons why the `kept` jobs can't be deleted.
     pub obstacles: BTreeSet<String>,
 }
 
@@ -187,7 +187,7 @@ impl Change {
             progress(sum.changed);
         }
         if matches!(self, Self::Delete) {
-            // Once for all jobs, because it waits for readers.
+            // Erasing waits for the database's readers, so it is done once at the end instead of after each batch.
             queue.store.erase_deleted().await;
         }
         Ok(sum)
@@ -357,7 +357,7 @@ pub struct ChangedJob {
 }
 
 impl ChangedJob {
-    /// A job that `was` in this state and is `now` in another one.
+    /// Describes a job whose state has changed from `was` to `now`.
     pub(crate) fn new(id: &Id, was: Status, now: &'static str) -> Self {
         Self { id: id.as_str().to_owned(), was: Some(was.as_str()), status: Some(now), error: None }
     }

@@ -65,7 +65,7 @@ impl DeadGroups {
         Filter { states: vec![Status::Dead], order: Order::Ended, limit: GROUPED, ..Filter::default() }
     }
 
-    /// The jobs of a group.
+    /// Returns the jobs of the group with this fingerprint, or `None` if there is no such group.
     pub(crate) fn jobs_of(self, fingerprint: &str) -> Option<Vec<JobRef>> {
         self.groups.into_iter().find(|group| group.fingerprint == fingerprint).map(|group| group.jobs)
     }
@@ -83,27 +83,22 @@ fn group(jobs: Vec<JobSummary>) -> Vec<DeadGroup> {
     let mut indexes = HashMap::new();
     for job in jobs {
         let error = first_line(job.error.as_deref().unwrap_or_default(), MAX_ERROR);
-        let same = error_pattern(&error);
+        let pattern = error_pattern(&error);
         let at = job.completed_at.unwrap_or(Timestamp::from_millis(0));
-        let index = *indexes.entry((job.job_type.clone(), same.clone())).or_insert_with(|| {
-            let r#type = job.job_type.clone();
-            let fingerprint = fingerprint(&job.job_type, &same);
-            let first_at = Instant(at);
-            let last_at = Instant(at);
-            let example = job.id.as_str().to_owned();
+        let index = *indexes.entry((job.job_type.clone(), pattern.clone())).or_insert(groups.len());
+        if index == groups.len() {
             groups.push(DeadGroup {
-                r#type,
+                r#type: job.job_type.clone(),
                 error,
-                pattern: same,
-                fingerprint,
+                fingerprint: fingerprint(&job.job_type, &pattern),
+                pattern,
                 count: 0,
-                first_at,
-                last_at,
-                example,
+                first_at: Instant(at),
+                last_at: Instant(at),
+                example: job.id.as_str().to_owned(),
                 jobs: Vec::new(),
             });
-            groups.len() - 1
-        });
+        }
         groups[index].count += 1;
         groups[index].first_at = Instant(at);
         groups[index].jobs.push(job.reference);

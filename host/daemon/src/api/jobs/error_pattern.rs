@@ -6,7 +6,7 @@ use hyper::StatusCode;
 
 const PLACEHOLDER: &str = "…";
 
-/// Longer quotations are usually a message of their own, such as the body of an HTTP response.
+/// The most words that a quoted value can have. Longer quotations are usually messages, such as an HTTP response.
 const MAX_QUOTED_WORDS: usize = 2;
 
 /// Words after which a quotation is a name in the program, not a value.
@@ -59,7 +59,7 @@ fn mask_quoted(text: &str) -> String {
         let opens = matches!(c, '"' | '\'' | '`') && !masked.ends_with(char::is_alphanumeric);
         masked.push(c);
         rest = &rest[c.len_utf8()..];
-        if let Some((quoted, after)) = rest.split_once(c).filter(|_| opens) {
+        if opens && let Some((quoted, after)) = rest.split_once(c) {
             masked += &if is_value(quoted, &masked) { PLACEHOLDER.to_owned() } else { mask_quoted(quoted) };
             masked.push(c);
             rest = after;
@@ -96,10 +96,14 @@ fn mask(token: &str, before: &str) -> String {
         return format!("{scheme}://{}/{PLACEHOLDER}", mask(host, ""));
     }
     let is_assigned = before.ends_with('=');
-    let is_path = token.len() > "i/o".len() && token.contains(['/', '\\'])
-        || token.rsplit_once('.').is_some_and(|(_, extension)| is_one_of(extension, &FILE_EXTENSIONS));
-    if is_assigned || is_path || token.len() > 1 && token.contains('@') || is_id(token) { PLACEHOLDER } else { token }
-        .to_owned()
+    let is_path = token.len() > "i/o".len() && token.contains(['/', '\\']);
+    let is_file = token.rsplit_once('.').is_some_and(|(_, extension)| is_one_of(extension, &FILE_EXTENSIONS));
+    let is_email = token.len() > 1 && token.contains('@');
+    if is_assigned || is_path || is_file || is_email || is_id(token) {
+        PLACEHOLDER.to_owned()
+    } else {
+        token.to_owned()
+    }
 }
 
 /// Whether `token` is a number or an id, unlike `S3UploadError` or `psycopg2.errors`.
@@ -108,7 +112,7 @@ fn is_id(token: &str) -> bool {
         && token.ends_with(|c: char| c.is_ascii_alphabetic())
         && token.matches(|c: char| c.is_ascii_digit()).count() <= 2;
     let is_hex = token.len() >= 8 && token.chars().all(|c| c.is_ascii_hexdigit() || c == '-');
-    // Ids such as `cus_NffrFeUfNVaHib`.
+    // Some services prefix a random id with its kind, as in `cus_NffrFeUfNVaHib`.
     let is_prefixed = token
         .rsplit_once('_')
         .is_some_and(|(_, id)| id.len() >= 12 && id.contains(char::is_uppercase) && id.contains(char::is_lowercase));

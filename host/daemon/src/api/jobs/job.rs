@@ -275,7 +275,7 @@ pub struct Step {
 
 impl Step {
     fn of(job: &jobq_queue::Job, step: jobq_queue::StepRecord) -> Self {
-        let running = (job.status == Status::Running).then_some(job.lease);
+        let running = if job.status == Status::Running { Some(job.lease) } else { None };
         let state = match step.finished_at {
             Some(_) => "finished",
             None if step.is_wait && !job.status.is_terminal() => "waiting",

@@ -6,7 +6,7 @@ use jobq_queue::{Id, Inspector, LogLine, StoreError};
 /// find the position again.
 #[derive(Debug, Default)]
 pub struct LogReader {
-    /// Lines that were read and are still kept.
+    /// The number of lines that have been read and that the store still has.
     seen: usize,
     last: Option<LogLine>,
     /// The number of lines read from the attempt that wrote `last`.
@@ -16,6 +16,7 @@ pub struct LogReader {
 impl LogReader {
     /// Returns the lines written since the last call.
     pub async fn next(&mut self, store: &dyn Inspector, id: &Id) -> Result<Vec<LogLine>, StoreError> {
+        // Read the last known line again. If another line is in its place, the store has deleted older attempts.
         let mut lines = store.logs(id, self.seen.saturating_sub(1)).await?;
         if lines.first() == self.last.as_ref() || self.last.is_none() {
             lines.drain(..self.seen.min(1));
@@ -23,7 +24,7 @@ impl LogReader {
             lines = store.logs(id, 0).await?;
             self.seen = self.drop_seen(&mut lines);
         }
-        self.take(&lines);
+        self.advance(&lines);
         Ok(lines)
     }
 
@@ -37,7 +38,7 @@ impl LogReader {
         known
     }
 
-    fn take(&mut self, lines: &[LogLine]) {
+    fn advance(&mut self, lines: &[LogLine]) {
         self.seen += lines.len();
         let Some(last) = lines.last() else { return };
         let of_last = lines.iter().filter(|line| line.lease == last.lease).count();
@@ -62,7 +63,7 @@ mod tests {
     #[test]
     fn a_reader_finds_its_position_again_when_attempts_were_forgotten() {
         let mut reader = LogReader::default();
-        reader.take(&[line(1, "a"), line(2, "b"), line(2, "b")]);
+        reader.advance(&[line(1, "a"), line(2, "b"), line(2, "b")]);
         let mut kept = vec![line(2, "b"), line(2, "b"), line(2, "b"), line(3, "c")];
         assert_eq!(reader.drop_seen(&mut kept), 2);
         assert_eq!(kept, [line(2, "b"), line(3, "c")]);
@@ -74,10 +75,10 @@ mod tests {
     #[test]
     fn a_reader_counts_the_lines_of_its_last_attempt() {
         let mut reader = LogReader::default();
-        reader.take(&[line(1, "a"), line(1, "b")]);
-        reader.take(&[line(1, "c")]);
+        reader.advance(&[line(1, "a"), line(1, "b")]);
+        reader.advance(&[line(1, "c")]);
         assert_eq!((reader.seen, reader.of_last), (3, 3));
-        reader.take(&[line(2, "d")]);
+        reader.advance(&[line(2, "d")]);
         assert_eq!((reader.seen, reader.of_last), (4, 1));
     }
 }

@@ -92,7 +92,7 @@ impl JobFields {
         serde_json::from_slice(object).map_err(|error| error.to_string().replace(" at line 1 column", " at column"))
     }
 
-    /// The payload as text.
+    /// Returns the payload as JSON text, or `{}` if there is none.
     pub(crate) fn payload(&self) -> String {
         self.payload.as_ref().map_or_else(|| "{}".to_owned(), |raw| raw.get().to_owned())
     }
@@ -155,7 +155,8 @@ impl JobFields {
     }
 }
 
-/// Checks the parents that a batch of jobs has in the queue. One that doesn't exist is left for the store to refuse.
+/// Checks the parents of `jobs` that are already in the queue. A missing parent is ignored here, because the store
+/// refuses it.
 ///
 /// # Errors
 ///
@@ -207,21 +208,25 @@ impl<'s> ManyJobs<'s> {
         self.job(fields).map_err(|failure| failure.in_one_line())
     }
 
-    /// The next job.
+    /// Validates the next job of the batch, and resolves the names of its parents.
     ///
     /// # Errors
     ///
     /// Fails if a field is wrong.
     fn job(&mut self, mut fields: JobFields) -> Result<NewJob, Failure> {
-        let id = fields.id.take_if(|_| self.accepts_ids);
+        let id = if self.accepts_ids { fields.id.take() } else { None };
         let mut job = fields.job(fields.payload(), self.settings)?;
         if let Some(id) = id {
             job.id = chosen_id(&id)?;
         }
-        // Any other name is the id of a job.
-        let parent = |name: &String| self.refs.get(name).cloned().map_or_else(|| Id::parse(name).map_err(usage), Ok);
-        let parents = fields.parents().map(|(name, any_end)| Ok(Dependency { parent: parent(name)?, any_end }));
-        job.after = parents.collect::<Result<_, Failure>>()?;
+        for (name, any_end) in fields.parents() {
+            // A parent is named either by the `ref` of an earlier job in the batch, or by its id.
+            let parent = match self.refs.get(name) {
+                Some(id) => id.clone(),
+                None => Id::parse(name).map_err(usage)?,
+            };
+            job.after.push(Dependency { parent, any_end });
+        }
         self.known.require(&job.job_type, self.settings)?;
         if let Some(name) = &fields.r#ref
             && self.refs.insert(name.clone(), job.id.clone()).is_some()
@@ -239,7 +244,7 @@ fn chosen_id(text: &str) -> Result<Id, Failure> {
     id.ok_or_else(|| Failure::usage("`id` is not a UUID: expected 36 lowercase characters, including hyphens"))
 }
 
-/// When a job is due; `None` if neither is given.
+/// Parses `at` or `delay` into a due time. Returns `None` if neither is given.
 pub(crate) fn due(at: Option<&str>, delay: Option<&str>) -> Result<Option<Due>, Failure> {
     match (at, delay) {
         (Some(_), Some(_)) => Err(Failure::usage("`at` and `in` cannot be used together")),

@@ -8,7 +8,7 @@ use crate::api::Failure;
 /// The jobs that a user has asked to change.
 #[derive(Debug)]
 pub struct Selection {
-    /// Without states, it selects the operation's default states.
+    /// The conditions that jobs must match. If the filter names no states, the operation's default states apply.
     pub filter: Filter,
     /// Confirms that a filter without conditions is intended.
     pub all: bool,

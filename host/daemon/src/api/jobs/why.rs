@@ -28,7 +28,8 @@ const MAX_ERROR: usize = 200;
 /// The maximum number of running jobs to count.
 const COUNTED: usize = 100_000;
 
-/// The maximum number of running jobs to scan for suspects. A daemon that is isolating one runs nothing else.
+/// The number of running jobs to scan for suspects. A few are enough, because a daemon that is isolating a suspect runs
+/// nothing else.
 const SAMPLED: usize = 16;
 
 /// An explanation of why a job isn't running.
@@ -84,17 +85,16 @@ impl Why {
 struct Facts {
     now: Timestamp,
     job: Job,
-    /// The jobs that it waits for.
+    /// The jobs that this job depends on.
     parents: Vec<Relative>,
-    /// What its handler is waiting for.
+    /// The signal or jobs that the job's handler is waiting for.
     wait: Option<Wait>,
-    /// A pause or a limit.
+    /// What keeps claims from taking the job, such as a pause or a limit.
     obstacle: Option<Obstacle>,
-    /// The daemons that run.
     daemons: Vec<Daemon>,
-    /// How many jobs of its type a daemon runs at once; `None`: its default share of the slots.
+    /// How many jobs of the type a daemon runs at once, or `None` if the type gets the default share of the slots.
     concurrency: Option<NonZeroU32>,
-    /// The running jobs of its type.
+    /// The number of running jobs of the same type.
     running: usize,
     /// The most recently started running jobs of any type.
     latest: Vec<Job>,
@@ -164,7 +164,7 @@ fn state(Facts { now, job, daemons, .. }: &Facts) -> Option<Reason> {
             let message = "the daemon that ran it has stopped: start one with `jobq run`, and the job runs again";
             Reason::new("no_daemon", message.to_owned())
         }
-        // External workers aren't daemons.
+        // An external worker is never in the list of daemons, so its absence there means nothing.
         Status::Running
             if !daemons.iter().any(|it| Some(&it.worker) == job.worker.as_ref())
                 && last_polled(&job.job_type, daemons).is_none() =>
@@ -198,7 +198,7 @@ fn state(Facts { now, job, daemons, .. }: &Facts) -> Option<Reason> {
     })
 }
 
-/// The database refuses to change its row.
+/// The database refuses to change the job's row.
 fn set_aside(Facts { now, obstacle, .. }: &Facts) -> Option<Reason> {
     let Some(Obstacle::SetAside { error, retry_at }) = obstacle else { return None };
     let error = first_line(error, MAX_ERROR);
@@ -210,7 +210,7 @@ fn set_aside(Facts { now, obstacle, .. }: &Facts) -> Option<Reason> {
     Some(Reason { until: Some(*retry_at), ..Reason::new("set_aside", message) })
 }
 
-/// Its handler is waiting for a signal or for the results of other jobs.
+/// The job's handler is waiting for a signal or for the results of other jobs.
 fn wait(Facts { now, job, wait, .. }: &Facts) -> Option<Reason> {
     let wait = wait.as_ref()?;
     let waits = format!("it is waiting for {}", wait.describe(*now));
@@ -233,7 +233,7 @@ fn wait(Facts { now, job, wait, .. }: &Facts) -> Option<Reason> {
     })
 }
 
-/// Other jobs have to end first.
+/// The job is blocked until its parents finish.
 fn parents(Facts { job, parents, .. }: &Facts) -> Option<Reason> {
     let waiting: Vec<&Relative> =
         parents.iter().filter(|parent| parent.dependency == DependencyState::Waiting).collect();
@@ -273,7 +273,7 @@ fn due(Facts { now, job, .. }: &Facts) -> Option<Reason> {
     Some(Reason { until: Some(job.scheduled_at), ..reason })
 }
 
-/// No daemon can run its type.
+/// No daemon can run the job's type.
 fn service(Facts { job, daemons, .. }: &Facts) -> Option<Reason> {
     let service = Service::of(&job.job_type, daemons);
     let word = match service {
@@ -286,14 +286,17 @@ fn service(Facts { job, daemons, .. }: &Facts) -> Option<Reason> {
                 daemons.iter().flat_map(|daemon| &daemon.plugins).filter(|it| it.job_type == job.job_type).collect();
             let is_compiling =
                 plugins.iter().all(|plugin| plugin.digest.is_none() && plugin.state != PluginReport::EXTERNAL);
-            let message = || format!("the plugin of `{}` is being compiled", cell(&job.job_type, 64));
-            return is_compiling.then(|| Reason::new("compiling", message()));
+            if !is_compiling {
+                return None;
+            }
+            let message = format!("the plugin of `{}` is being compiled", cell(&job.job_type, 64));
+            return Some(Reason::new("compiling", message));
         }
     };
     Some(Reason::new(word, service.advice(&job.job_type)?))
 }
 
-/// Its type is paused, or has reached a limit that applies across daemons.
+/// The job's type is paused, or its type or group is throttled by a limit or a group hold.
 fn pause_or_limit(Facts { now, job, obstacle, .. }: &Facts) -> Option<Reason> {
     let job_type = cell(&job.job_type, 64);
     let used_up = |word, whose: String, quota: &Quota, until: Option<Timestamp>| {
@@ -326,7 +329,7 @@ fn pause_or_limit(Facts { now, job, obstacle, .. }: &Facts) -> Option<Reason> {
     })
 }
 
-/// The claims or writes of every daemon that serves its type are failing.
+/// Every daemon that serves the job's type is failing to claim or to write.
 fn failing(Facts { job, daemons, .. }: &Facts) -> Option<Reason> {
     let failures: Option<Vec<_>> = daemons::serving(&job.job_type, daemons)
         .map(|daemon| Some((&daemon.worker, daemon.failure.as_ref()?)))
@@ -351,23 +354,25 @@ fn external(Facts { now, job, daemons, .. }: &Facts) -> Option<Reason> {
     Some(Reason::new("external_worker", message))
 }
 
-/// Every daemon that serves its type is giving a suspect its head start.
+/// Every daemon that serves the job's type is running a suspect alone, to see whether it causes a crash.
 fn isolation(Facts { now, job, daemons, latest, .. }: &Facts) -> Option<Reason> {
     let is_isolating = |daemon: &Daemon| {
         let running: Vec<&Job> = latest.iter().filter(|job| job.worker.as_ref() == Some(&daemon.worker)).collect();
-        // `started_at` is the time of the claim. The wait for other attempts can take as long as the head start.
+        // `started_at` is the time of the claim, after which the suspect may first have waited up to one head start for
+        // other attempts to end. So the isolation can last twice the head start.
         let is_early = |job: &Job| job.started_at.is_some_and(|at| now.since(at) < 2 * job.crashes.head_start());
         matches!(running[..], [only] if only.crashes.is_suspect() && is_early(only))
     };
     let serving: Vec<&Daemon> = daemons::serving(&job.job_type, daemons).collect();
-    (!serving.is_empty() && serving.into_iter().all(is_isolating)).then(|| {
-        let message = "a job suspected of crashing the daemon is running in isolation: `jobq list --status running` \
-             shows it";
-        Reason::new("isolation", message.to_owned())
-    })
+    if serving.is_empty() || !serving.into_iter().all(is_isolating) {
+        return None;
+    }
+    let message =
+        "a job suspected of crashing the daemon is running in isolation: `jobq list --status running` shows it";
+    Some(Reason::new("isolation", message.to_owned()))
 }
 
-/// The daemons that serve its type are busy.
+/// All slots that the job's type may use are busy.
 fn slots(Facts { job, daemons, concurrency, running, .. }: &Facts) -> Option<Reason> {
     let serving: Vec<&Daemon> = daemons::serving(&job.job_type, daemons).collect();
     let job_type = cell(&job.job_type, 64);
@@ -380,25 +385,26 @@ fn slots(Facts { job, daemons, concurrency, running, .. }: &Facts) -> Option<Rea
         return Some(Reason::new("slots_full", message));
     }
     let share = |daemon: &&Daemon| match concurrency {
-        Some(max_attempts) => max_attempts.get() as usize,
+        Some(limit) => limit.get() as usize,
         None => default_share(daemon.slots as usize, daemon.plugins.len()),
     };
-    let max_attempts: usize = serving.iter().map(share).sum();
+    let limit: usize = serving.iter().map(share).sum();
     let has_only_reserved = |daemon: &&Daemon| {
         let idle_types = daemon.plugins.len().saturating_sub(1);
         daemon.slots.saturating_sub(daemon.busy) as usize <= reserved_slots(daemon.slots as usize, idle_types)
     };
     let leaves_reserve = concurrency.is_none() && *running > 0 && serving.iter().all(has_only_reserved);
-    (*running >= max_attempts || leaves_reserve).then(|| {
-        let message = format!(
-            "{running} jobs of `{job_type}` are running, which is the most that this type may run: raise \
-             `jobs.{job_type}.concurrency`, or wait until one finishes"
-        );
-        Reason::new("type_full", message)
-    })
+    if *running < limit && !leaves_reserve {
+        return None;
+    }
+    let message = format!(
+        "{running} jobs of `{job_type}` are running, which is the most that this type may run: raise \
+         `jobs.{job_type}.concurrency`, or wait until one finishes"
+    );
+    Some(Reason::new("type_full", message))
 }
 
-/// Nothing blocks the job, so it is waiting for its turn.
+/// Nothing keeps the job from running, so it is waiting for its turn.
 fn next(Facts { now, job, .. }: &Facts) -> Reason {
     let message = format!(
         "it has been due for {}, and will start after jobs that have a higher priority or were due earlier",
