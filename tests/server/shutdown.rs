@@ -66,9 +66,7 @@ fn a_paused_daemon_claims_nothing_whichever_daemon_is_asked() {
         assert_eq!(served.project.await_status(&job, "completed")["worker"], Value::from(own.as_str()));
     }
     ask(&own, "pause");
-    eventually("the daemon to be not ready", || {
-        Some(()).filter(|()| served.send("GET", "/readyz", &[], "").status == 503)
-    });
+    eventually("the daemon to be not ready", || (served.send("GET", "/readyz", &[], "").status == 503).then_some(()));
     eventually("the daemon to notice", || served.daemon.log().contains("paused by an operator").then_some(()));
     let waiting = served.project.enqueue("echo", "1", &[]);
     let why = served.get(&format!("/v1/jobs/{waiting}/why"));
