@@ -16,6 +16,7 @@ mod machine;
 mod maintenance;
 mod options;
 mod pool;
+mod retry;
 mod schedule;
 #[cfg(test)]
 mod simulation;

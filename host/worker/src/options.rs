@@ -248,6 +248,11 @@ impl JobTypeOptions {
         own.map_or(self.limits.timeout, |own| own.min(self.max_timeout))
     }
 
+    /// Returns how many attempts a job may use: its `own` limit, or else the type's.
+    pub(crate) fn max_attempts(&self, own: Option<u32>) -> u32 {
+        own.unwrap_or(self.policy.max_attempts)
+    }
+
     /// Caps the delay that a failed attempt has asked for at [`max_retry_after`](Self::max_retry_after).
     pub(crate) fn retry_after(&self, asked: Option<Duration>) -> Option<Duration> {
         asked.map(|delay| delay.min(self.max_retry_after))

@@ -1,5 +1,6 @@
-//! Decides what the end of an attempt means for its job. Pure: an outcome goes in, exactly one store call comes out.
+//! Decides what the end of an attempt means for its job. An outcome goes in, and exactly one store call comes out.
 
+use std::str::Utf8Error;
 use std::time::Duration;
 
 use jobq_queue::{AttemptFailure, Next, Outcome, Tries};
@@ -66,6 +67,18 @@ pub fn decide(outcome: GuestOutcome, tries: Tries<'_>, type_options: &JobTypeOpt
         GuestOutcome::HostShortage(_) => AttemptEnd::Snooze(SHORTAGE_DELAY.mul_f64(1.0 + chance.clamp(0.0, 1.0))),
         GuestOutcome::Stopped => AttemptEnd::Requeue,
     }
+}
+
+/// Returns the outcome for a job whose payload isn't UTF-8. Only a direct write to the table can store such a payload.
+pub(crate) fn unreadable_payload(error: &Utf8Error) -> GuestOutcome {
+    let message = format!("the payload is not UTF-8 text, so no handler can read it: {error}");
+    GuestOutcome::Failed { message, after: None }
+}
+
+/// Returns the outcome for a native handler or an external worker that has run for longer than `limit`.
+pub(crate) fn timed_out(limit: Duration) -> GuestOutcome {
+    let limit = jobq_duration::format(limit);
+    GuestOutcome::TimedOut(format!("it reached its time limit of {limit}"))
 }
 
 #[cfg(test)]

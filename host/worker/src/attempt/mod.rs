@@ -1,8 +1,12 @@
 //! One attempt, from its lease to the write that records its outcome.
 
 pub(crate) mod end;
+mod guards;
+mod invocation;
+pub(crate) mod log;
 pub(crate) mod outbox;
 pub(crate) mod record;
 pub(crate) mod run;
 pub(crate) mod steps;
+mod trial;
 pub(crate) mod wait;

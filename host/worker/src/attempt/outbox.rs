@@ -61,11 +61,13 @@ impl Outbox {
                 "the follow-up jobs of one attempt can have at most {MAX_DEPENDENCIES} dependencies in total"
             )));
         }
-        let capacity = &self.pool.capacity;
+        let gate = &self.pool.follow_ups;
         let store = &*self.pool.store;
         let reserve = self.job_types.of(parent.as_str()).limits.disk_reserve;
         // Half, so that a guest that fills the disk up to the reserve doesn't stop the follow-ups of others.
-        if capacity.disk(store).await.is_some_and(|(free, total)| free < reserve.bytes(total) / 2) {
+        if let Some(disk) = gate.disk(store).await
+            && disk.free < reserve.bytes(disk.total) / 2
+        {
             return Err(FollowUpError::Denied(
                 "less than half of `disk_reserve` is free on the database's disk; free some space".into(),
             ));
@@ -77,7 +79,7 @@ impl Outbox {
         if is_bounded && !commits.include_step() {
             return Ok(());
         }
-        let pending = capacity.pending(store, job.job_type.as_str()).await;
+        let pending = gate.pending(store, job.job_type.as_str()).await;
         self.job_types.check_backlog(parent.as_str(), job.job_type.as_str(), pending + siblings)
     }
 
@@ -142,6 +144,13 @@ impl JobTypes {
     }
 }
 
+/// Lets a follow-up continue the trace of the job that enqueued it, unless the follow-up names a trace of its own.
+pub(crate) fn inherit_trace(follow_up: &mut NewJob, trace_parent: Option<&TraceParent>) {
+    if follow_up.trace_parent.is_none() {
+        follow_up.trace_parent = trace_parent.cloned();
+    }
+}
+
 fn invalid(error: &JobOptionError) -> FollowUpError {
     FollowUpError::Invalid(error.hint().map_or_else(|| error.to_string(), |hint| format!("{error}; {hint}")))
 }
@@ -159,7 +168,7 @@ impl FollowUps for Outbox {
     async fn enqueue(&self, job: FollowUp, owner: Owner) -> Result<String, FollowUpError> {
         let commits = self.jobs().commits(&owner)?;
         let mut job = self.job_types.follow_up(job)?;
-        job.trace_parent = job.trace_parent.or_else(|| self.trace_parent.clone());
+        inherit_trace(&mut job, self.trace_parent.as_ref());
         if let Some(parent) = &self.plugin_type {
             self.check_limits(parent, &job, &commits).await?;
         }

@@ -3,57 +3,49 @@
 //! A full disk or a locked database must not lose an outcome, so both are retried until they succeed or fail
 //! permanently.
 
-use std::sync::atomic::Ordering;
-use std::time::Duration;
+use std::sync::Arc;
 
 use jobq_queue::{AttemptFailure, AttemptWrite, Claimed, Id, Lease, NewJob, Next, Outcome, Receipt, StoreError, Tries};
 use jobq_sandbox::GuestOutcome;
 
 use super::end::{AttemptEnd, decide};
 use crate::JobTypeOptions;
+use crate::retry::retry_transient;
 use crate::state::PoolState;
 
-/// The pause before the first retry. It doubles with each retry.
-const INITIAL_BACKOFF: Duration = Duration::from_millis(50);
-
-/// The longest pause between two retries.
-const MAX_BACKOFF: Duration = Duration::from_secs(5);
-
-/// Results and steps with more follow-up jobs and dependencies than this are written one at a time.
-///
-/// The store commits all waiting writes together. Several large ones would delay lease renewals until the leases expire.
-const LARGE_WRITE: usize = 100;
-
-/// Decides what follows the outcome of an attempt of job `id`. `max_attempts` is the job's own limit.
+/// Decides how an attempt of job `id` ends, and notes any group hold in `receipt`. `max_attempts` is the job's own limit.
 pub(crate) async fn conclude(
     pool: &PoolState,
     id: &Id,
-    receipt: &Receipt,
+    receipt: &mut Receipt,
     max_attempts: Option<u32>,
     outcome: GuestOutcome,
     type_options: &JobTypeOptions,
 ) -> AttemptEnd {
+    if let GuestOutcome::Failed { after, .. } = &outcome {
+        receipt.group_hold = type_options.group_hold(*after);
+    }
+
+    // Earlier outcomes cost a query, and only a policy with rules for specific outcomes uses them.
     let has_failed = !matches!(outcome, GuestOutcome::Completed(_));
-    let matters = has_failed && receipt.attempt > 1 && !type_options.policy.by_outcome.is_empty();
-    let earlier = if matters { earlier_outcomes(pool, id).await } else { Vec::new() };
+    let needs_earlier = has_failed && receipt.attempt > 1 && !type_options.policy.by_outcome.is_empty();
+    let earlier = if needs_earlier { earlier_outcomes(pool, id).await } else { Vec::new() };
+
     let tries = Tries { attempt: receipt.attempt, max_attempts, earlier: &earlier };
     decide(outcome, tries, type_options, fastrand::f64())
 }
 
-/// How the earlier attempts of a job ended.
+/// Returns how the earlier attempts of a job ended.
+///
+/// A permanent error is ignored here, because the write that follows will fail too and report it.
 async fn earlier_outcomes(pool: &PoolState, id: &Id) -> Vec<Outcome> {
-    let mut retry = RetryPause::default();
-    loop {
-        match pool.store.attempts(id).await {
-            Ok(attempts) => return attempts.iter().map(|attempt| attempt.outcome).collect(),
-            Err(error) if error.is_transient() => {
-                pool.store_failed(format_args!("read the earlier attempts of job {id}"), &error);
-                retry.sleep().await;
-            }
-            // The outcome cannot be recorded either.
-            Err(_) => return Vec::new(),
+    let report = |error: &StoreError| {
+        if error.is_transient() {
+            pool.health.store_failed(format_args!("read the earlier attempts of job {id}"), error);
         }
-    }
+    };
+    let attempts = retry_transient(|| pool.store.attempts(id), report).await.unwrap_or_default();
+    attempts.iter().map(|attempt| attempt.outcome).collect()
 }
 
 /// Records the outcome of an attempt of job `id`, however long that takes. Returns whether it was recorded.
@@ -64,19 +56,10 @@ pub(crate) async fn record(
     end: &AttemptEnd,
     follow_ups: &[NewJob],
 ) -> bool {
-    let mut retry = RetryPause::default();
-    loop {
-        match try_record(pool, id, receipt, end, follow_ups).await {
-            Ok(written) => return written == AttemptWrite::Done,
-            Err(error) => {
-                pool.store_failed(format_args!("record the outcome of job {id}"), &error);
-                if !error.is_transient() {
-                    return false;
-                }
-                retry.sleep().await;
-            }
-        }
-    }
+    let write = move || try_record(pool, id, receipt, end, follow_ups);
+    let report =
+        move |error: &StoreError| pool.health.store_failed(format_args!("record the outcome of job {id}"), error);
+    matches!(retry_transient(write, report).await, Ok(AttemptWrite::Done))
 }
 
 /// Records the outcome of an attempt of job `id`, and logs it. A job whose result the table refuses is dead.
@@ -103,8 +86,7 @@ pub(crate) async fn try_record(
     pool.store.ended(&receipt.lease);
     match written {
         AttemptWrite::Done => {
-            pool.recorded.fetch_add(1, Ordering::Relaxed);
-            pool.recorded_changed.notify_waiters();
+            pool.attempts.count_recorded();
             pool.events.recorded(id, receipt, end);
         }
         AttemptWrite::LeaseLost => tracing::debug!("an attempt of job {id} ended after its lease was lost"),
@@ -134,66 +116,40 @@ pub(crate) async fn with_follow_ups<T>(
     follow_ups: &[NewJob],
     write: impl Future<Output = Result<T, StoreError>>,
 ) -> Result<T, StoreError> {
-    let rows: usize = follow_ups.iter().map(|job| 1 + job.after.len()).sum();
-    let _turn = if rows > LARGE_WRITE { Some(pool.large_write.lock().await) } else { None };
+    let _turn = pool.follow_ups.turn_to_write(follow_ups).await;
     let written = write.await?;
-    if rows > 0 {
-        pool.wake.notify_one();
+    if !follow_ups.is_empty() {
+        pool.wakeups.wake_dispatcher();
     }
     Ok(written)
 }
 
 /// Unclaims leases whose guests never started: their jobs are pending again, and no attempt is counted.
 pub(crate) async fn unclaim(pool: &PoolState, leases: Vec<Lease>) {
-    let what = format!("unclaim {} jobs", leases.len());
-    if until_written(pool, &what, || pool.store.unclaim(leases.clone())).await.is_some() {
+    let write = || pool.store.unclaim(leases.clone());
+    let report = |error: &StoreError| pool.health.store_failed(format_args!("unclaim {} jobs", leases.len()), error);
+    if retry_transient(write, report).await.is_ok() {
         pool.events.unclaimed(leases.len());
     }
+
     let mut held = pool.leases();
-    leases.iter().for_each(|lease| held.remove(lease));
+    for lease in &leases {
+        held.remove(lease);
+    }
+}
+
+/// Runs [`unclaim`] in a task that a shutdown waits for.
+pub(crate) fn spawn_unclaim(pool: &Arc<PoolState>, leases: Vec<Lease>) {
+    let shared = pool.clone();
+    pool.attempts.spawn(async move { unclaim(&shared, leases).await });
 }
 
 /// Cancels a claimed job that has missed its start deadline.
 pub(crate) async fn expire(pool: &PoolState, job: &Claimed) {
-    let what = format!("cancel the expired job {}", job.id);
-    let written = until_written(pool, &what, || pool.store.expire_claimed(job.lease.clone())).await;
-    if written == Some(AttemptWrite::Done) {
+    let write = || pool.store.expire_claimed(job.lease.clone());
+    let report =
+        |error: &StoreError| pool.health.store_failed(format_args!("cancel the expired job {}", job.id), error);
+    if let Ok(AttemptWrite::Done) = retry_transient(write, report).await {
         pool.events.expired(&job.id, job.job_type.as_str());
-    }
-}
-
-/// Retries a write until it succeeds. Returns `None` if it fails permanently.
-async fn until_written<T, F>(pool: &PoolState, what: &str, write: impl Fn() -> F) -> Option<T>
-where
-    F: Future<Output = Result<T, StoreError>>,
-{
-    let mut retry = RetryPause::default();
-    loop {
-        match write().await {
-            Ok(written) => return Some(written),
-            Err(error) => {
-                pool.store_failed(what, &error);
-                if !error.is_transient() {
-                    return None;
-                }
-                retry.sleep().await;
-            }
-        }
-    }
-}
-
-/// The pause before the next retry.
-pub(crate) struct RetryPause(Duration);
-
-impl Default for RetryPause {
-    fn default() -> Self {
-        Self(INITIAL_BACKOFF)
-    }
-}
-
-impl RetryPause {
-    pub(crate) async fn sleep(&mut self) {
-        tokio::time::sleep(self.0).await;
-        self.0 = (self.0 * 2).min(MAX_BACKOFF);
     }
 }

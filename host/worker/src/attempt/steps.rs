@@ -12,10 +12,11 @@ use jobq_sandbox::{StartedStep, StepError, Steps, WaitFor, Waited};
 use tokio::sync::{MappedMutexGuard, Mutex, MutexGuard};
 
 use super::outbox::Outbox;
-use super::record::{RetryPause, with_follow_ups};
+use super::record::with_follow_ups;
 use super::wait;
 use crate::JobTypeOptions;
 use crate::machine::steps::{Begin, StepCache, StepReuse};
+use crate::retry::retry_transient;
 use crate::state::PoolState;
 
 /// The steps of one attempt.
@@ -108,19 +109,16 @@ impl JobSteps {
     where
         F: Future<Output = Result<T, StoreError>>,
     {
-        let mut retry = RetryPause::default();
-        loop {
-            match call().await {
-                Ok(reply) => return Ok(reply),
-                Err(StoreError::Refused(reason)) => return Err(StepError::Invalid(reason)),
-                Err(error) => {
-                    self.pool.store_failed(format_args!("{what} of job {}", self.id), &error);
-                    if !error.is_transient() {
-                        return Err(StepError::LeaseLost);
-                    }
-                    retry.sleep().await;
-                }
+        let report = |error: &StoreError| {
+            // A refusal is the guest's mistake, and says nothing about the health of the store.
+            if !matches!(error, StoreError::Refused(_)) {
+                self.pool.health.store_failed(format_args!("{what} of job {}", self.id), error);
             }
+        };
+        match retry_transient(call, report).await {
+            Ok(reply) => Ok(reply),
+            Err(StoreError::Refused(reason)) => Err(StepError::Invalid(reason)),
+            Err(_) => Err(StepError::LeaseLost),
         }
     }
 }

@@ -9,6 +9,7 @@ use jobq_queue::{
 };
 use jobq_sandbox::GuestOutcome;
 
+use crate::attempt::end::timed_out;
 use crate::attempt::record;
 use crate::state::PoolState;
 
@@ -56,8 +57,7 @@ pub(crate) async fn end(
 ) -> Result<AttemptWrite, StoreError> {
     let job_types = pool.job_types.load_full();
     let type_options = job_types.of(job.job_type.as_str());
-    let after = if let GuestOutcome::Failed { after, .. } = &outcome { *after } else { None };
-    let receipt = Receipt {
+    let mut receipt = Receipt {
         lease: lease.clone(),
         job_type: job.job_type.clone(),
         scheduled_at: job.scheduled_at,
@@ -70,9 +70,9 @@ pub(crate) async fn end(
         drops_steps: job.has_steps && !type_options.keep_steps,
         trial: None,
         trace_parent: job.trace_parent.clone(),
-        group_hold: type_options.group_hold(after),
+        group_hold: None,
     };
-    let end = record::conclude(pool, &job.id, &receipt, job.max_attempts, outcome, type_options).await;
+    let end = record::conclude(pool, &job.id, &mut receipt, job.max_attempts, outcome, type_options).await;
     record::try_record(pool, &job.id, &receipt, &end, follow_ups).await
 }
 
@@ -105,12 +105,11 @@ pub(crate) async fn time_out(pool: &Arc<PoolState>) -> Result<(), StoreError> {
     let states = pool.store.lease_states(late.clone()).await?;
     for (lease, state) in late.into_iter().zip(states) {
         let LeaseState::Held(job) = state else { continue };
-        let limit = jobq_duration::format(job_types.of(job.job_type.as_str()).timeout(job.timeout));
-        let outcome = GuestOutcome::TimedOut(format!("it reached its time limit of {limit}"));
-        let pool = pool.clone();
-        // At the same time, so that they share a commit.
-        pool.attempts.clone().spawn(async move {
-            if let Err(error) = end(&pool, &lease, &job, outcome, &[]).await {
+        let outcome = timed_out(job_types.of(job.job_type.as_str()).timeout(job.timeout));
+        let shared = pool.clone();
+        // The attempts are ended concurrently, so that the writes share a commit.
+        pool.attempts.spawn(async move {
+            if let Err(error) = end(&shared, &lease, &job, outcome, &[]).await {
                 tracing::warn!("cannot end the timed-out attempt of job {}: {error}", job.id);
             }
         });

@@ -11,7 +11,8 @@ use tokio::time::Instant;
 use super::attempts::{end, incarnation};
 use super::wait_queue::{Line, Lines};
 use crate::WorkerOptions;
-use crate::attempt::{record, run};
+use crate::attempt::end::unreadable_payload;
+use crate::attempt::record;
 use crate::state::PoolState;
 
 /// How often to poll when there is no sign of new jobs, in case the clock has changed.
@@ -66,9 +67,10 @@ impl Granted {
 impl Drop for Granted {
     fn drop(&mut self) {
         let leases: Vec<Lease> = self.jobs.drain(..).map(|job| job.claimed.lease).collect();
-        let (false, Ok(runtime)) = (leases.is_empty(), Handle::try_current()) else { return };
-        let pool = self.pool.clone();
-        self.pool.attempts.spawn_on(async move { record::unclaim(&pool, leases).await }, &runtime);
+        // Without a runtime, nothing can be written, and the leases expire instead.
+        if !leases.is_empty() && Handle::try_current().is_ok() {
+            record::spawn_unclaim(&self.pool, leases);
+        }
     }
 }
 
@@ -136,7 +138,7 @@ impl ExternalClaims {
         // A task of its own: if the worker hangs up meanwhile, its jobs are unclaimed.
         tokio::spawn(async move { reply.send(grant(pool, claim).await) });
         let (granted, claims) = reply_rx.await.unwrap_or(Err(StoreError::Closed)).inspect_err(|error| {
-            self.pool.stop_if_fatal(error);
+            self.pool.health.give_up_if_fatal(error);
         })?;
         let has_more = claims.exhausted.len() < wanted.types.len();
         line.set_more(has_more);
@@ -175,12 +177,12 @@ async fn grant(pool: Arc<PoolState>, claim: Claim) -> Result<(Granted, Claims), 
         match claimed.payload.clone() {
             Ok(payload) => granted.jobs.push(ExternalJob {
                 payload,
-                max_attempts: claimed.max_attempts.unwrap_or(type_options.policy.max_attempts),
+                max_attempts: type_options.max_attempts(claimed.max_attempts),
                 timeout: type_options.timeout(claimed.timeout),
                 held: *held,
                 claimed,
             }),
-            Err(error) => _ = end(&pool, &claimed.lease, &held, run::unreadable(&error), &[]).await?,
+            Err(error) => _ = end(&pool, &claimed.lease, &held, unreadable_payload(&error), &[]).await?,
         }
     }
     Ok((granted, claims))

@@ -17,6 +17,7 @@ use tokio::sync::watch;
 use super::attempts::end;
 use super::claims::{ExternalClaims, ExternalJob, Wanted};
 use crate::WorkerOptions;
+use crate::attempt::outbox::inherit_trace;
 use crate::state::PoolState;
 
 /// A handle through which external workers claim jobs and report on them.
@@ -87,12 +88,12 @@ impl ExternalWorkers {
 
     /// Returns whether an operator has paused this daemon, in which case it hands out no jobs.
     pub fn is_paused(&self) -> bool {
-        *self.pool.is_paused.borrow()
+        self.pool.lifecycle.is_paused()
     }
 
     /// Waits until an operator pauses this daemon.
     pub async fn wait_until_paused(&self) {
-        _ = self.pool.is_paused.subscribe().wait_for(|is_paused| *is_paused).await;
+        _ = self.pool.lifecycle.watch_paused().wait_for(|is_paused| *is_paused).await;
     }
 
     /// Claims jobs as soon as at least one may run, or returns none when the wait times out. `changes` signals changes
@@ -194,7 +195,7 @@ impl ExternalWorkers {
         };
         let written = end(&self.pool, lease, &job, outcome, &follow_ups)
             .await
-            .inspect_err(|error| self.pool.stop_if_fatal(error))?;
+            .inspect_err(|error| self.pool.health.give_up_if_fatal(error))?;
         if written == AttemptWrite::Done {
             return Ok(Reported::Recorded);
         }
@@ -211,8 +212,8 @@ impl ExternalWorkers {
 
 /// Lets follow-ups without a trace of their own continue that of `job`.
 pub(super) fn in_trace_of(job: &HeldJob, mut follow_ups: Vec<NewJob>) -> Vec<NewJob> {
-    for new in follow_ups.iter_mut().filter(|new| new.trace_parent.is_none()) {
-        new.trace_parent.clone_from(&job.trace_parent);
+    for follow_up in &mut follow_ups {
+        inherit_trace(follow_up, job.trace_parent.as_ref());
     }
     follow_ups
 }

@@ -20,6 +20,7 @@ use serde::de::DeserializeOwned;
 use tokio::sync::{Mutex, watch};
 
 use super::{Handler, Handlers};
+use crate::attempt::end::timed_out;
 
 tokio::task_local! {
     /// The owner of the jobs that the running future enqueues.
@@ -332,10 +333,7 @@ impl Handler for Native {
                 Ok(Err(error)) => error.into(),
                 Err(panic) => GuestOutcome::Trapped(panic_message(panic)),
             },
-            () = tokio::time::sleep_until(deadline.into()) => {
-                let limit = jobq_duration::format(limits.timeout);
-                GuestOutcome::TimedOut(format!("it reached its time limit of {limit}"))
-            }
+            () = tokio::time::sleep_until(deadline.into()) => timed_out(limits.timeout),
             () = handle.wait_for_stop() => GuestOutcome::Stopped,
         };
         running.abort();

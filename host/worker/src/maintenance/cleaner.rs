@@ -34,7 +34,7 @@ pub(crate) async fn run(pool: Arc<PoolState>, options: watch::Receiver<Arc<Worke
                 pruned.more
             }
             Err(error) => {
-                pool.store_failed("delete old jobs", &error);
+                pool.health.store_failed("delete old jobs", &error);
                 false
             }
         };

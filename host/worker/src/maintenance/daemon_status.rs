@@ -22,12 +22,16 @@ const REFRESH: Duration = Duration::from_secs(30);
 const DEBOUNCE: Duration = Duration::from_millis(250);
 
 /// Publishes the status when it has changed and at least once per [`REFRESH`], until the queue is lost.
-pub(crate) async fn publish(pool: Arc<PoolState>, mut options: watch::Receiver<Arc<WorkerOptions>>) {
+pub(crate) async fn publish(
+    pool: Arc<PoolState>,
+    mut options: watch::Receiver<Arc<WorkerOptions>>,
+    started_at: Timestamp,
+) {
     let mut last_warning = None;
     let mut errors = RepeatedError::default();
     let mut published = None;
     let mut changes = pool.handlers.changes();
-    let mut written = pool.written.subscribe();
+    let mut written = pool.wakeups.watch_writes();
     loop {
         written.mark_unchanged();
         match pool.store.health().await {
@@ -37,11 +41,11 @@ pub(crate) async fn publish(pool: Arc<PoolState>, mut options: watch::Receiver<A
                 }
                 last_warning = warning;
             }
-            Err(error) if error.is_fatal() => return pool.stop_if_fatal(&error),
+            Err(error) if error.is_fatal() => return pool.health.give_up_if_fatal(&error),
             // Writes fail. Another one shows whether they still do.
             Err(_) => published = None,
         }
-        let daemon = current_status(&pool, &options.borrow_and_update().clone());
+        let daemon = current_status(&pool, &options.borrow_and_update().clone(), started_at);
         if let Some(update) = update_for(published.as_ref(), &daemon, Instant::now()) {
             let announced = match update {
                 Update::Change => pool.store.announce(daemon.clone()).await,
@@ -59,7 +63,7 @@ pub(crate) async fn publish(pool: Arc<PoolState>, mut options: watch::Receiver<A
         // A reload may change which types are served and how many slots there are.
         tokio::select! {
             _ = changes.changed() => {}
-            () = pool.health.changed.notified() => {}
+            () = pool.health.changed() => {}
             Ok(()) = options.changed() => {}
             () = next_check(&mut written, refresh_at) => continue,
         }
@@ -95,15 +99,15 @@ fn update_for(published: Option<&(Daemon, Instant)>, daemon: &Daemon, now: Insta
     }
 }
 
-fn current_status(pool: &PoolState, options: &WorkerOptions) -> Daemon {
+fn current_status(pool: &PoolState, options: &WorkerOptions, started_at: Timestamp) -> Daemon {
     let mut plugins = pool.handlers.report();
     plugins.retain(|plugin| options.runs(&plugin.job_type));
-    plugins.extend(options.job_types.external().map(|job_type| external(pool, job_type)));
+    plugins.extend(options.job_types.external().map(|job_type| external(pool, job_type, started_at)));
     let running = u32::try_from(pool.leases().running().count()).unwrap_or(u32::MAX);
     Daemon {
         worker: pool.worker.to_string(),
         pid: std::process::id(),
-        started_at: pool.started_at,
+        started_at,
         seen_at: Timestamp::now(),
         slots: options.concurrency.get(),
         // An attempt whose end is being written still holds its lease, but no longer a slot.
@@ -117,7 +121,7 @@ fn current_status(pool: &PoolState, options: &WorkerOptions) -> Daemon {
 }
 
 /// What serves an external type, since a worker has last asked for its jobs, or else since the daemon has started.
-fn external(pool: &PoolState, job_type: &JobType) -> PluginReport {
+fn external(pool: &PoolState, job_type: &JobType, started_at: Timestamp) -> PluginReport {
     let asked = pool.demand.last(job_type);
     PluginReport {
         job_type: job_type.to_string(),
@@ -125,7 +129,7 @@ fn external(pool: &PoolState, job_type: &JobType) -> PluginReport {
         state: PluginReport::EXTERNAL.to_owned(),
         digest: None,
         reason: asked.is_none().then(|| "no worker has asked for jobs since this daemon started".to_owned()),
-        since: asked.unwrap_or(pool.started_at).max(pool.started_at),
+        since: asked.unwrap_or(started_at).max(started_at),
         attempts: 0,
     }
 }

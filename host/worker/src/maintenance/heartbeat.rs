@@ -4,13 +4,13 @@
 use std::sync::Arc;
 use std::time::{Duration, Instant, SystemTime};
 
-use jobq_queue::{Lease, LogLine, LogSource, Outlook, Progress, StaleLease, StoreError, Timestamp};
-use jobq_sandbox::{AttemptHandle, Line, Source};
+use jobq_queue::{Lease, Outlook, Progress, StaleLease, StoreError};
 use tokio::sync::watch;
 
 use super::reaper;
 use super::repeated_error::RepeatedError;
 use crate::WorkerOptions;
+use crate::attempt::log::log_line;
 use crate::external::attempts;
 use crate::machine::clock_jump::Jump;
 use crate::machine::heartbeat::{Beat, Heartbeat};
@@ -25,7 +25,7 @@ pub(crate) async fn run(pool: Arc<PoolState>, options: watch::Receiver<Arc<Worke
     let lease = options.borrow().lease;
     // An error is logged, and the loop tries again.
     _ = reaper::reap(&pool, None).await;
-    pool.recovered.cancel();
+    pool.lifecycle.set_recovered();
     attempts::hold(&pool, lease).await;
     let mut progress_errors = RepeatedError::default();
     loop {
@@ -51,7 +51,7 @@ pub(crate) async fn run(pool: Arc<PoolState>, options: watch::Receiver<Arc<Worke
             }
             Err(error) => {
                 machine.failed(Instant::now());
-                pool.store_failed("check on running attempts", &error);
+                pool.health.store_failed("check on running attempts", &error);
             }
         }
     }
@@ -79,7 +79,7 @@ async fn search(pool: &Arc<PoolState>, machine: &mut Heartbeat, lease: Duration)
 async fn end_late(pool: &Arc<PoolState>) -> Result<(), StoreError> {
     reaper::expire(pool).await?;
     let timed_out = attempts::time_out(pool).await;
-    timed_out.inspect_err(|error| pool.store_failed("check the timeouts of external workers", error))
+    timed_out.inspect_err(|error| pool.health.store_failed("check the timeouts of external workers", error))
 }
 
 /// Returns what there is to watch, here or under another daemon. If the store fails, something may be running.
@@ -99,7 +99,7 @@ async fn wait(pool: &PoolState, machine: &mut Heartbeat) {
     }
     tokio::select! {
         () = pause => {}
-        () = pool.queue_changed.notified() => {
+        () = pool.wakeups.heartbeat_woken() => {
             machine.queue_changed();
             tokio::time::sleep(machine.busy_pause()).await;
         }
@@ -109,7 +109,7 @@ async fn wait(pool: &PoolState, machine: &mut Heartbeat) {
 /// Logs what is unusual about a heartbeat, and wakes the dispatcher if other jobs are due now.
 async fn report(pool: &PoolState, beat: Beat, lease: Duration) {
     if beat.jump.is_some() {
-        pool.wake.notify_one();
+        pool.wakeups.wake_dispatcher();
     }
     match beat.jump {
         Some(Jump::Ahead(by)) => {
@@ -176,26 +176,5 @@ async fn store_progress(pool: &PoolState, errors: &mut RepeatedError) {
             taken.into_iter().for_each(|(_, handle, lines, progress)| handle.put_back(lines, progress));
             errors.failed(pool, "store the log lines of running attempts", &error);
         }
-    }
-}
-
-/// Takes the lines that a guest has logged, in the store's form.
-pub(crate) fn lines(handle: &AttemptHandle) -> Vec<LogLine> {
-    handle.take_lines().into_iter().map(log_line).collect()
-}
-
-fn log_line(line: Line) -> LogLine {
-    let since_epoch = line.time.duration_since(std::time::UNIX_EPOCH).unwrap_or_default();
-    LogLine {
-        attempt: 0,
-        lease: 0,
-        time: Timestamp::from_millis(i64::try_from(since_epoch.as_millis()).unwrap_or(i64::MAX)),
-        source: match line.source {
-            Source::Log => LogSource::Log,
-            Source::Stdout => LogSource::Stdout,
-            Source::Stderr => LogSource::Stderr,
-        },
-        level: line.level,
-        message: line.message,
     }
 }

@@ -11,6 +11,7 @@ use serde_json::{Value, json};
 use tokio::sync::watch;
 use tokio::time::{Instant, sleep};
 
+use super::oldest_due::DueAges;
 use super::repeated_error::RepeatedError;
 use super::writes::Writes;
 use crate::machine::hooks::{Decision, Message, decide};
@@ -31,9 +32,12 @@ const LISTED: usize = 20;
 const MAX_MESSAGE: usize = 1 << 20;
 
 /// Runs until it is cancelled.
-pub(crate) async fn run(pool: Arc<PoolState>, mut options: watch::Receiver<Arc<WorkerOptions>>) {
+pub(crate) async fn run(
+    pool: Arc<PoolState>,
+    mut options: watch::Receiver<Arc<WorkerOptions>>,
+    mut oldest_due: watch::Receiver<DueAges>,
+) {
     let mut writes = Writes::of(&pool);
-    let mut oldest_due = pool.oldest_due.subscribe();
     let mut errors = RepeatedError::default();
     loop {
         let hooks = options.borrow_and_update().hooks.clone();
@@ -81,7 +85,7 @@ async fn poll(
     let advance = HookAdvance { hook: hook.name.clone(), before: pending.state, after, job };
     if pool.store.advance_hook(advance).await? && is_message {
         tracing::info!(hook = %hook.name, "notification enqueued as a job of type `{}`", hook.job_type);
-        pool.wake.notify_one();
+        pool.wakeups.wake_dispatcher();
     }
     Ok(COOLDOWN)
 }

@@ -1,8 +1,10 @@
 //! Samples the due jobs of each type, for charts and hooks. A job that nobody starts leaves no other trace.
 
 use std::sync::Arc;
+use std::time::Duration;
 
 use jobq_queue::{Activities, StoreError, Timestamp};
+use tokio::sync::watch;
 use tokio::time::{Instant, sleep};
 
 use super::writes::Writes;
@@ -11,8 +13,11 @@ use crate::state::PoolState;
 /// A sample counts every waiting job. With millions of them, samples are rarer, so that they take at most a hundredth of the time.
 const SHARE: u32 = 100;
 
+/// How long the oldest due job of each type had been due at the last sample, or `None` before the first sample.
+pub(crate) type DueAges = Option<Vec<(String, Duration)>>;
+
 /// Takes a sample for each period of the charts, until it is cancelled.
-pub(crate) async fn sample(pool: Arc<PoolState>) {
+pub(crate) async fn sample(pool: Arc<PoolState>, due_ages: watch::Sender<DueAges>) {
     let mut pause = Activities::PERIOD;
     let mut may_be_waiting = true;
     let mut writes = Writes::of(&pool);
@@ -24,9 +29,9 @@ pub(crate) async fn sample(pool: Arc<PoolState>) {
             writes.next(Instant::now() + pause).await
         }
         let began = Instant::now();
-        may_be_waiting = note(&pool).await.unwrap_or_else(|error| {
+        may_be_waiting = take_sample(&pool, &due_ages).await.unwrap_or_else(|error| {
             tracing::debug!("cannot record how long jobs have been due: {error}");
-            pool.stop_if_fatal(&error);
+            pool.health.give_up_if_fatal(&error);
             true
         });
         pause = Activities::PERIOD.max(began.elapsed() * SHARE);
@@ -34,12 +39,12 @@ pub(crate) async fn sample(pool: Arc<PoolState>) {
 }
 
 /// Returns whether any job is waiting. Writes only if one is due: a write would wake every daemon of an idle queue.
-async fn note(pool: &PoolState) -> Result<bool, StoreError> {
+async fn take_sample(pool: &PoolState, due_ages: &watch::Sender<DueAges>) -> Result<bool, StoreError> {
     let backlog = pool.store.backlog().await?;
     let now = Timestamp::now();
     let ages: Vec<_> = backlog.iter().filter_map(|it| Some((it.job_type.clone(), now.since(it.oldest_due?)))).collect();
     let is_idle = ages.is_empty();
-    pool.oldest_due.send_replace(Some(ages));
+    due_ages.send_replace(Some(ages));
     if is_idle {
         return Ok(backlog.iter().flat_map(|it| it.counts.keys()).any(|status| status.is_waiting()));
     }

@@ -19,14 +19,14 @@ pub(crate) async fn watch(pool: Arc<PoolState>) {
         match pool.store.is_daemon_paused(&pool.worker).await {
             Ok(is_paused) => set(&pool, is_paused),
             // The next poll may succeed.
-            Err(error) => pool.stop_if_fatal(&error),
+            Err(error) => pool.health.give_up_if_fatal(&error),
         }
         writes.next(Instant::now() + COOLDOWN).await;
     }
 }
 
 fn set(pool: &PoolState, is_paused: bool) {
-    if pool.is_paused.send_replace(is_paused) == is_paused {
+    if pool.lifecycle.replace_paused(is_paused) == is_paused {
         return;
     }
     match (is_paused, pool.leases().all().len()) {

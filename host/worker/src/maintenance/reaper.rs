@@ -24,8 +24,8 @@ pub(crate) async fn expire(pool: &PoolState) -> Result<(), StoreError> {
     let start_within = pool.job_types.load().start_within();
     loop {
         let expired = pool.store.expire(start_within.clone(), BATCH).await;
-        let expired =
-            expired.inspect_err(|error| pool.store_failed("check for jobs that missed their start deadline", error))?;
+        let expired = expired
+            .inspect_err(|error| pool.health.store_failed("check for jobs that missed their start deadline", error))?;
         expired.iter().for_each(|expired| pool.events.expired(&expired.id, &expired.job_type));
         if expired.len() < BATCH {
             return Ok(());
@@ -44,11 +44,11 @@ pub(crate) async fn reap(pool: &PoolState, expired: Option<Duration>) -> Result<
     let max_lease = expired.map(|lease| lease * MAX_LEASE_FACTOR);
     loop {
         let rescued = pool.store.rescue(policies.clone(), max_lease, BATCH).await;
-        let rescued = rescued.inspect_err(|error| pool.store_failed("check for lost jobs", error))?;
+        let rescued = rescued.inspect_err(|error| pool.health.store_failed("check for lost jobs", error))?;
         rescued.iter().for_each(|rescued| pool.events.rescued(rescued));
         if !rescued.is_empty() {
-            pool.counted_versions.counted.notify_one();
-            pool.wake.notify_one();
+            pool.counted_versions.notify_counted();
+            pool.wakeups.wake_dispatcher();
         }
         if rescued.len() < BATCH {
             return Ok(());

@@ -15,9 +15,9 @@ impl RepeatedError {
     pub(crate) fn failed(&mut self, pool: &PoolState, what: impl fmt::Display, error: &StoreError) {
         let text = Some(error.to_string());
         if self.0 == text {
-            pool.health.failed(Call::Other, what, error);
+            pool.health.count_failure(Call::Other, what, error);
         } else {
-            pool.store_failed(what, error);
+            pool.health.store_failed(what, error);
         }
         self.0 = text;
     }

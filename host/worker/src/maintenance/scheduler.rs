@@ -35,7 +35,7 @@ pub(crate) async fn run(pool: Arc<PoolState>, mut options: watch::Receiver<Arc<W
         let next = match poll(&pool, &mut taken, &settings).await {
             Ok(pause) => {
                 errors.succeeded();
-                pool.schedules_ready.cancel();
+                pool.lifecycle.set_schedules_ready();
                 polled_at + pause
             }
             Err(error) => {
@@ -133,7 +133,7 @@ async fn tick(pool: Arc<PoolState>, schedule: Schedule, due: DueSlots) -> Result
     };
     let added = jobs.iter().filter(|job| matches!(job, Enqueued::Added(_))).count();
     if added > 0 {
-        pool.wake.notify_one();
+        pool.wakeups.wake_dispatcher();
     }
     if let Some(since) = missed_since {
         tracing::info!(schedule = %name, jobs = added, "occurrences missed since {since}: no daemon was running");

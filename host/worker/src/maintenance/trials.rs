@@ -14,8 +14,8 @@ use tokio::time::Instant;
 use super::repeated_error::RepeatedError;
 use super::writes::Writes;
 use crate::WorkerOptions;
-use crate::attempt::record::RetryPause;
 use crate::machine::trials::{Action, Decision, Trials};
+use crate::retry::RetryPause;
 use crate::state::PoolState;
 use crate::telemetry::headline::headline;
 
@@ -25,7 +25,7 @@ const PAUSE: Duration = Duration::from_millis(500);
 /// Runs until it is cancelled.
 pub(crate) async fn run(pool: Arc<PoolState>, mut options: watch::Receiver<Arc<WorkerOptions>>) {
     // The rescue may quarantine the version that crashed the previous daemon.
-    pool.recovered.cancelled().await;
+    pool.lifecycle.recovered().await;
     let mut handlers = pool.handlers.changes();
     let mut writes = Writes::of(&pool);
     let mut machine = Trials::default();
@@ -49,7 +49,7 @@ pub(crate) async fn run(pool: Arc<PoolState>, mut options: watch::Receiver<Arc<W
         tokio::select! {
             Ok(()) = handlers.changed() => {}
             Ok(()) = options.changed() => {}
-            () = pool.counted_versions.counted.notified(), if is_open => {}
+            () = pool.counted_versions.counted(), if is_open => {}
             () = writes.next(Instant::now() + PAUSE), if is_open => {}
         }
     }

@@ -11,7 +11,7 @@ use tokio::time::Instant;
 use super::repeated_error::RepeatedError;
 use super::writes::Writes;
 use crate::WorkerOptions;
-use crate::attempt::record::RetryPause;
+use crate::retry::retry_transient;
 use crate::state::PoolState;
 
 /// The least time between two checks of whether another daemon has set other limits.
@@ -21,14 +21,8 @@ const INTERVAL: Duration = Duration::from_secs(10);
 /// decides.
 pub(crate) async fn publish(pool: &PoolState, options: &WorkerOptions) {
     let mut errors = RepeatedError::default();
-    let mut retry = RetryPause::default();
-    while let Err(error) = try_to_publish(pool, options).await {
-        errors.failed(pool, "write the limits of job types to the queue", &error);
-        if !error.is_transient() {
-            return;
-        }
-        retry.sleep().await;
-    }
+    let report = |error: &StoreError| errors.failed(pool, "write the limits of job types to the queue", error);
+    _ = retry_transient(|| try_to_publish(pool, options), report).await;
 }
 
 async fn try_to_publish(pool: &PoolState, options: &WorkerOptions) -> Result<(), StoreError> {

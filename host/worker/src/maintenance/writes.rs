@@ -10,7 +10,7 @@ pub(super) struct Writes(watch::Receiver<()>);
 
 impl Writes {
     pub(super) fn of(pool: &PoolState) -> Self {
-        Self(pool.written.subscribe())
+        Self(pool.wakeups.watch_writes())
     }
 
     /// Waits for a write, and then until `not_before`. The caller must poll afterwards, even if it cancels the wait.

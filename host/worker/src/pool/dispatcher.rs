@@ -4,7 +4,6 @@
 //! Claims and attempts run as separate tasks and report back through [`DispatcherMessage`].
 
 use std::sync::Arc;
-use std::sync::atomic::Ordering;
 use std::time::Instant;
 
 use jobq_queue::{Claim, Claimed, Claims, JobType, LongPoll, StoreError};
@@ -17,7 +16,8 @@ use crate::machine::dispatch::{Action, Capacity, Dispatch, Event};
 use crate::machine::drain::{Drain, Step};
 use crate::machine::share::default_share;
 use crate::maintenance::type_limits;
-use crate::state::{DispatcherMessage, PoolState};
+use crate::state::PoolState;
+use crate::state::wakeups::DispatcherMessage;
 
 /// The state machine and what its actions need.
 pub(crate) struct Dispatcher {
@@ -38,7 +38,7 @@ impl Dispatcher {
     pub(crate) fn new(pool: Arc<PoolState>, mut options: watch::Receiver<Arc<WorkerOptions>>) -> Self {
         let cores = std::thread::available_parallelism().map_or(1, usize::from);
         let handlers = pool.handlers.changes();
-        let is_paused = pool.is_paused.subscribe();
+        let is_paused = pool.lifecycle.watch_paused();
         let capacity = capacity(&pool, &options.borrow_and_update());
         let machine = Dispatch::new(pool.worker.clone(), capacity, cores, Instant::now());
         Self { pool, options, handlers, is_paused, machine, long_poll: None, drain: None, actions: Vec::new() }
@@ -55,10 +55,10 @@ impl Dispatcher {
             tracing::warn!("if this daemon is killed, its jobs will wait for their leases to expire: {error}");
         }
         if let Some(record) = pool.store.crash_recorder(&pool.worker) {
-            let in_flight = pool.in_flight.clone();
+            let in_flight = pool.attempts.in_flight().clone();
             jobq_sandbox::on_crash(move |signal| record(in_flight.crash(signal)));
         }
-        stopping.run_until_cancelled(pool.recovered.cancelled()).await;
+        stopping.run_until_cancelled(pool.lifecycle.recovered()).await;
         let options = self.options.borrow().clone();
         // Without them, the first claims could exceed a limit.
         stopping.run_until_cancelled(type_limits::publish(&pool, &options)).await;
@@ -70,11 +70,11 @@ impl Dispatcher {
             tokio::select! {
                 () = stopping.cancelled() => break,
                 _ = inbox.recv_many(&mut messages, 1024) => messages.drain(..).for_each(|message| self.take(message)),
-                () = pool.wake.notified() => self.machine.take(Event::Changed, Instant::now()),
+                () = pool.wakeups.dispatcher_woken() => self.machine.take(Event::Changed, Instant::now()),
                 Ok(()) = self.handlers.changed() => self.take_capacity(),
                 Ok(()) = self.options.changed() => self.take_capacity(),
                 Ok(()) = self.is_paused.changed() => self.take_capacity(),
-                () = pool.drain_requested.cancelled(), if self.drain.is_none() => {
+                () = pool.lifecycle.drain_requested(), if self.drain.is_none() => {
                     self.drain = Some(Drain::default());
                     self.take_capacity();
                 }
@@ -99,13 +99,13 @@ impl Dispatcher {
     fn poll_drained(&mut self) {
         let Some(drain) = &mut self.drain else { return };
         let is_quiescent = self.machine.is_idle(Instant::now()) && self.pool.leases().all().is_empty();
-        match drain.poll(is_quiescent, self.pool.recorded.load(Ordering::Relaxed)) {
+        match drain.poll(is_quiescent, self.pool.attempts.recorded()) {
             Step::Wait => {}
             Step::Claim => {
                 self.machine.take(Event::Changed, Instant::now());
                 self.act();
             }
-            Step::Drained => self.pool.drained.cancel(),
+            Step::Drained => self.pool.lifecycle.set_drained(),
         }
     }
 
@@ -123,19 +123,27 @@ impl Dispatcher {
     }
 
     fn claimed(&mut self, number: u64, asked: Instant, reply: Result<Claims, StoreError>) {
-        self.pool.claimed(&reply);
-        let reply = reply.ok();
-        let lease = self.options.borrow().lease;
-        for job in reply.iter().flat_map(|claims| &claims.jobs) {
-            if let Some(earlier) = self.pool.leases().add(&job.lease, asked, lease) {
+        match &reply {
+            Ok(claims) => {
+                self.pool.health.claimed(claims);
+                self.add_leases(&claims.jobs, asked);
+            }
+            Err(error) => self.pool.health.claim_failed(error),
+        }
+        self.machine.take(Event::Claimed(number, reply.ok()), Instant::now());
+    }
+
+    /// Hands the leases of newly claimed jobs to the heartbeat, and stops any earlier attempt of the same jobs.
+    fn add_leases(&self, jobs: &[Claimed], asked: Instant) {
+        let length = self.options.borrow().lease;
+        for job in jobs {
+            if let Some(earlier) = self.pool.leases().add(&job.lease, asked, length) {
                 earlier.stop();
             }
         }
-        if reply.as_ref().is_some_and(|claims| !claims.jobs.is_empty()) {
-            // Ends an idle pause of the heartbeat, which has leases to renew now.
-            self.pool.queue_changed.notify_one();
+        if !jobs.is_empty() {
+            self.pool.wakeups.wake_heartbeat();
         }
-        self.machine.take(Event::Claimed(number, reply), Instant::now());
     }
 
     fn act(&mut self) {
@@ -151,10 +159,7 @@ impl Dispatcher {
             Action::StartLongPoll(number, claim) => self.start_long_poll(number, claim),
             Action::Withdraw(number) => self.withdraw(number),
             Action::Start(job) => self.start(job),
-            Action::Unclaim(leases) => {
-                let pool = self.pool.clone();
-                self.pool.attempts.spawn(async move { record::unclaim(&pool, leases).await });
-            }
+            Action::Unclaim(leases) => record::spawn_unclaim(&self.pool, leases),
         }
     }
 
@@ -163,7 +168,7 @@ impl Dispatcher {
         tokio::spawn(async move {
             let asked = Instant::now();
             let reply = pool.store.claim(claim).await;
-            _ = pool.dispatcher.send(DispatcherMessage::Claimed { number, asked, reply });
+            pool.wakeups.send(DispatcherMessage::Claimed { number, asked, reply });
         });
     }
 
@@ -178,7 +183,7 @@ impl Dispatcher {
                 Some(asked) => DispatcherMessage::Claimed { number, asked, reply },
                 None => DispatcherMessage::Event(Event::Withdrawn(number)),
             };
-            _ = pool.dispatcher.send(message);
+            pool.wakeups.send(message);
         });
     }
 
@@ -219,7 +224,7 @@ async fn sleep_until(instant: Option<Instant>) {
 fn capacity(pool: &PoolState, options: &WorkerOptions) -> Capacity {
     let slots = options.concurrency.get() as usize;
     let job_types = pool.job_types.load();
-    let is_paused = *pool.is_paused.borrow();
+    let is_paused = pool.lifecycle.is_paused();
     let served = pool.handlers.serving().into_iter().filter(|name| !is_paused && options.runs(name));
     let served: Vec<JobType> = served.filter_map(|name| JobType::parse(&name).ok()).collect();
     let share = default_share(slots, served.len());

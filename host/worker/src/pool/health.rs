@@ -7,11 +7,10 @@ use std::time::{Duration, Instant};
 use futures_util::FutureExt;
 use jobq_queue::StoreError;
 use parking_lot::Mutex;
-use tokio::sync::oneshot;
 use tokio::task::JoinHandle;
 
 use crate::machine::health::Call;
-use crate::state::{DispatcherMessage, PoolState};
+use crate::state::PoolState;
 
 /// The minimum time between two log lines about failed requests.
 const LOG_INTERVAL: Duration = Duration::from_secs(1);
@@ -38,8 +37,7 @@ impl Health {
     ///
     /// From then on, it responds even while the database is locked or unreachable. Returns `false` if it has ended.
     pub async fn ping(&self) -> bool {
-        let (reply, received) = oneshot::channel();
-        self.pool.dispatcher.send(DispatcherMessage::Ping(reply)).is_ok() && received.await.is_ok()
+        self.pool.wakeups.ping_dispatcher().await
     }
 
     /// Returns how many calls to the store have failed.
@@ -53,7 +51,7 @@ impl Health {
         match error {
             // A client can wait for a lock of its own making, which says nothing about the daemon.
             StoreError::Busy => self.pool.health.count_error(),
-            _ => self.pool.health.failed(Call::Other, WHAT, error),
+            _ => self.pool.health.count_failure(Call::Other, WHAT, error),
         }
         let mut logged_at = self.logged_at.lock();
         if logged_at.is_none_or(|at| at.elapsed() >= LOG_INTERVAL) && !matches!(error, StoreError::Unreachable(_)) {
@@ -71,6 +69,6 @@ impl Health {
 /// Runs a task without which the pool would silently stop claiming jobs, renewing leases or the like.
 pub(super) async fn fail_on_panic(state: Arc<PoolState>, task: impl Future<Output = ()>) {
     if AssertUnwindSafe(task).catch_unwind().await.is_err() {
-        state.failed.cancel();
+        state.health.give_up();
     }
 }

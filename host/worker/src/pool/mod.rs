@@ -5,10 +5,9 @@ pub(crate) mod final_flush;
 pub(crate) mod health;
 
 use std::sync::Arc;
-use std::sync::atomic::Ordering;
 use std::time::{Duration, Instant};
 
-use jobq_queue::{ChangeCursor, Store, StoreError};
+use jobq_queue::{ChangeCursor, Store, StoreError, Timestamp};
 use tokio::sync::{mpsc, watch};
 use tokio::task::JoinHandle;
 use tokio_util::sync::CancellationToken;
@@ -63,7 +62,7 @@ pub struct Waker(Arc<PoolState>);
 impl Waker {
     /// Makes the pool poll for due jobs now.
     pub fn wake(&self) {
-        self.0.wake.notify_one();
+        self.0.wakeups.wake_dispatcher();
     }
 }
 
@@ -77,17 +76,20 @@ impl Pool {
         let stopping = CancellationToken::new();
         let background_stop = CancellationToken::new();
         let background = TaskTracker::new();
+        let started_at = Timestamp::now();
+        let (due_ages_sender, due_ages) = watch::channel(None);
+
         let spawn = |task: BoxedTask| {
             background.spawn(background_stop.clone().run_until_cancelled_owned(fail_on_panic(state.clone(), task)));
         };
         spawn(Box::pin(heartbeat::run(state.clone(), current.clone())));
         spawn(Box::pin(cleaner::run(state.clone(), current.clone())));
         spawn(Box::pin(scheduler::run(state.clone(), current.clone())));
-        spawn(Box::pin(daemon_status::publish(state.clone(), current.clone())));
+        spawn(Box::pin(daemon_status::publish(state.clone(), current.clone(), started_at)));
         spawn(Box::pin(trials::run(state.clone(), current.clone())));
         spawn(Box::pin(pause::watch(state.clone())));
-        spawn(Box::pin(oldest_due::sample(state.clone())));
-        spawn(Box::pin(hooks::run(state.clone(), current.clone())));
+        spawn(Box::pin(oldest_due::sample(state.clone(), due_ages_sender)));
+        spawn(Box::pin(hooks::run(state.clone(), current.clone(), due_ages)));
         spawn(Box::pin(events::report_suppressed(state.events.clone())));
         spawn(Box::pin(watch_for_changes(state.clone(), current.clone())));
         spawn(Box::pin(type_limits::watch(state.clone(), current.clone())));
@@ -114,12 +116,12 @@ impl Pool {
     /// Waits until the pool can't continue and should be stopped, because the database was deleted, replaced or
     /// damaged, or because a background task panicked.
     pub async fn gone(&self) {
-        self.state.failed.cancelled().await;
+        self.state.health.given_up().await;
     }
 
     /// Returns the database error that caused [`gone`](Self::gone) to complete, or `None` if the cause was a panic.
     pub fn fatal_error(&self) -> Option<StoreError> {
-        self.state.fatal.get().cloned()
+        self.state.health.fatal_error()
     }
 
     /// Returns a handle that says whether the pool's calls to the store succeed.
@@ -134,18 +136,12 @@ impl Pool {
 
     /// Returns how many outcomes this pool has recorded since it started.
     pub fn recorded(&self) -> u64 {
-        self.state.recorded.load(Ordering::Relaxed)
+        self.state.attempts.recorded()
     }
 
     /// Waits until this pool has recorded the outcomes of `count` attempts since it started.
     pub async fn await_recorded(&self, count: u64) {
-        loop {
-            let notified = self.state.recorded_changed.notified();
-            if self.recorded() >= count {
-                return;
-            }
-            notified.await;
-        }
+        self.state.attempts.await_recorded(count).await;
     }
 
     /// Waits until the pool is idle and no job of a type that it serves is due.
@@ -155,14 +151,12 @@ impl Pool {
     pub fn drained(&self) -> impl Future<Output = ()> + Send + use<> {
         let state = self.state.clone();
         async move {
-            state.recovered.cancelled().await;
+            state.lifecycle.recovered().await;
             // Jobs of a daemon that died may be due.
             if reaper::reap(&state, None).await.is_err() {
                 tracing::warn!("cannot check for the jobs of dead daemons, so some may not have run");
             }
-            state.schedules_ready.cancelled().await;
-            state.drain_requested.cancel();
-            state.drained.cancelled().await;
+            state.lifecycle.drain().await;
         }
     }
 
@@ -185,8 +179,7 @@ impl Pool {
         let _reports = AbortOnDropHandle::new(tokio::spawn(events::report_waiting(state.events.clone())));
         let all_ended = async {
             _ = self.dispatcher.await;
-            state.attempts.close();
-            state.attempts.wait().await;
+            state.attempts.all_ended().await;
         };
         tokio::pin!(all_ended);
         let mut is_forced = false;
@@ -205,7 +198,7 @@ impl Pool {
                 state.leases().close().into_iter().for_each(|handle| handle.stop());
             }
         }
-        let left = state.attempts.len();
+        let left = state.attempts.unfinished();
         if left > 0 {
             tracing::warn!("outcomes that could not be stored: {left}; these jobs will run again");
         }
@@ -244,9 +237,7 @@ async fn watch_for_changes(state: Arc<PoolState>, mut options: watch::Receiver<A
             Ok(cursor) => {
                 seen = cursor;
                 errors.succeeded();
-                state.queue_changed.notify_one();
-                state.written.send_replace(());
-                state.wake.notify_one();
+                state.wakeups.queue_written();
             }
             Err(error) => {
                 errors.failed(&state, "watch the queue for new jobs", &error);

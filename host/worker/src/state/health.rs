@@ -1,32 +1,86 @@
-//! Counts a pool's failed calls to the store, and knows whether they keep failing.
+//! Counts and logs a pool's failed calls to the store, and knows when the pool can't go on.
 
 use std::fmt;
+use std::sync::OnceLock;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Instant;
 
 use jobq_queue::{Claims, StoreError};
 use parking_lot::Mutex;
 use tokio::sync::Notify;
+use tokio_util::sync::CancellationToken;
 
 use crate::machine::health::{Call, Streaks};
 
+/// The health of a pool. A *failing* pool keeps retrying and may recover, whereas a pool that has *given up* must stop.
 #[derive(Default)]
-pub(crate) struct StoreHealth {
+pub(crate) struct PoolHealth {
     streaks: Mutex<Streaks>,
     errors: AtomicU64,
-    /// Notified when the pool begins or ceases to fail, except by the passing of time.
-    pub(crate) changed: Notify,
+    changed: Notify,
+    /// The first error after which nothing that the pool writes is kept.
+    fatal: OnceLock<StoreError>,
+    given_up: CancellationToken,
 }
 
-impl StoreHealth {
-    pub(crate) fn failed(&self, call: Call, what: impl fmt::Display, error: &StoreError) {
+impl PoolHealth {
+    /// Counts and logs a failed call to the store. `what` completes the sentence "cannot …".
+    pub(crate) fn store_failed(&self, what: impl fmt::Display, error: &StoreError) {
+        self.report(Call::Other, what, error);
+    }
+
+    /// Counts and logs a failed claim of the dispatcher.
+    pub(crate) fn claim_failed(&self, error: &StoreError) {
+        self.report(Call::Claim, "claim", error);
+    }
+
+    fn report(&self, call: Call, what: impl fmt::Display, error: &StoreError) {
+        self.count_failure(call, &what, error);
+        match error {
+            // The store itself logs that the database is unreachable.
+            StoreError::Unreachable(_) => tracing::debug!("cannot {what}: {error}"),
+            _ if error.is_transient() => tracing::warn!("cannot {what}, retrying: {error}"),
+            _ => tracing::error!("cannot {what}: {error}"),
+        }
+        self.give_up_if_fatal(error);
+    }
+
+    /// Gives up if `error` means that nothing the pool writes is kept.
+    pub(crate) fn give_up_if_fatal(&self, error: &StoreError) {
+        if error.is_fatal() && self.fatal.set(error.clone()).is_ok() {
+            tracing::error!("{error}");
+            self.give_up();
+        }
+    }
+
+    /// Tells the owner of the pool to stop it.
+    pub(crate) fn give_up(&self) {
+        self.given_up.cancel();
+    }
+
+    pub(crate) async fn given_up(&self) {
+        self.given_up.cancelled().await;
+    }
+
+    pub(crate) fn fatal_error(&self) -> Option<StoreError> {
+        self.fatal.get().cloned()
+    }
+
+    /// Waits until a call to the store makes the pool start or stop failing. A failure that merely ages out isn't reported.
+    pub(crate) async fn changed(&self) {
+        self.changed.notified().await;
+    }
+
+    /// Counts a failed call without logging it. Calls that keep failing make the pool count as failing.
+    pub(crate) fn count_failure(&self, call: Call, what: impl fmt::Display, error: &StoreError) {
         self.count_error();
-        // Health checks see an unreachable database for themselves, and at once when it is back.
+        // Health checks probe the database themselves. A streak would keep them failing after it is reachable again.
         if !matches!(error, StoreError::Unreachable(_)) {
             self.update(|streaks, now| streaks.failed(call, format!("cannot {what}: {error}"), now));
         }
     }
 
+    /// Adds to the number of errors, without affecting whether the pool counts as failing.
     pub(crate) fn count_error(&self) {
         self.errors.fetch_add(1, Ordering::Relaxed);
     }
@@ -35,6 +89,7 @@ impl StoreHealth {
         self.update(|streaks, now| streaks.claimed(claims, now));
     }
 
+    /// Returns the latest error if the pool counts as failing.
     pub(crate) fn failure(&self) -> Option<String> {
         self.streaks.lock().failure(Instant::now()).map(str::to_owned)
     }

@@ -1,0 +1,60 @@
+//! The log of an attempt: the guest's lines in the store's form, and the notes that the daemon adds.
+
+use jobq_queue::{LogLine, LogSource, Receipt, Timestamp};
+use jobq_sandbox::{AttemptHandle, Line, Source};
+
+/// The maximum number of step names in one log line.
+const LISTED_STEPS: usize = 10;
+
+/// Takes the lines that a guest has logged since the last heartbeat.
+pub(super) fn take_lines(handle: &AttemptHandle) -> Vec<LogLine> {
+    handle.take_lines().into_iter().map(log_line).collect()
+}
+
+/// Converts a guest's line. The store fills in the attempt and the lease.
+pub(crate) fn log_line(line: Line) -> LogLine {
+    let since_epoch = line.time.duration_since(std::time::UNIX_EPOCH).unwrap_or_default();
+    LogLine {
+        attempt: 0,
+        lease: 0,
+        time: Timestamp::from_millis(i64::try_from(since_epoch.as_millis()).unwrap_or(i64::MAX)),
+        source: match line.source {
+            Source::Log => LogSource::Log,
+            Source::Stdout => LogSource::Stdout,
+            Source::Stderr => LogSource::Stderr,
+        },
+        level: line.level,
+        message: line.message,
+    }
+}
+
+/// Notes how many follow-up jobs were dropped because their step didn't finish, if any were.
+pub(super) fn note_dropped_follow_ups(receipt: &mut Receipt, count: usize) {
+    if count > 0 {
+        note(receipt, format!("jobs that weren't enqueued, because their step didn't finish: {count}"));
+    }
+}
+
+/// Notes the steps that earlier attempts stored and the completing attempt never reached, if there are any.
+pub(super) fn note_unreached_steps(receipt: &mut Receipt, names: &[String]) {
+    if names.is_empty() {
+        return;
+    }
+    let quoted: Vec<String> = names.iter().take(LISTED_STEPS).map(|name| format!("`{name}`")).collect();
+    let mut list = quoted.join(", ");
+    if names.len() > LISTED_STEPS {
+        list += &format!(" and {} more", names.len() - LISTED_STEPS);
+    }
+    note(receipt, format!("the job completed without reaching these steps from earlier attempts: {list}"));
+}
+
+fn note(receipt: &mut Receipt, message: String) {
+    receipt.lines.push(LogLine {
+        attempt: receipt.attempt,
+        lease: receipt.lease.token,
+        time: Timestamp::now(),
+        source: LogSource::Log,
+        level: Some("info"),
+        message,
+    });
+}

@@ -1,0 +1,53 @@
+//! Decides whether an attempt counts towards the trial of a plugin version.
+
+use jobq_queue::{Claimed, Digest, Outcome, TrialAttempt};
+
+use crate::JobTypeOptions;
+use crate::state::PoolState;
+
+/// The part that one attempt plays in the trials of its type.
+pub(super) struct AttemptTrial<'a> {
+    job: &'a Claimed,
+    /// The plugin version that runs, or `None` for a native handler.
+    digest: Option<Digest>,
+    type_options: &'a JobTypeOptions,
+    /// Whether the attempt counts whatever its outcome, because its version hasn't passed its trial.
+    is_counted: bool,
+}
+
+impl<'a> AttemptTrial<'a> {
+    /// Looks up the state of the version. Call this before the guest starts, because the state can change meanwhile.
+    pub(super) fn begin(
+        pool: &PoolState,
+        job: &'a Claimed,
+        digest: Option<Digest>,
+        type_options: &'a JobTypeOptions,
+    ) -> Self {
+        let is_counted = digest.is_some_and(|digest| pool.counted_versions.contains(&job.job_type, digest));
+        Self { job, digest, type_options, is_counted }
+    }
+
+    /// Leaves the attempt out of the trial, because it failed through no fault of the version.
+    pub(super) fn excuse(&mut self) {
+        self.is_counted = false;
+    }
+
+    /// Returns what the store needs to count the attempt, or `None` if the attempt doesn't count.
+    ///
+    /// A bad outcome counts even on a version that has passed its trial. It shows that the job is at fault, and so
+    /// clears any later version that the same job has crashed.
+    pub(super) fn end(self, outcome: Outcome) -> Option<Box<TrialAttempt>> {
+        let rules = self.type_options.trial.as_ref()?;
+        let digest = self.digest?;
+        if !self.is_counted && !rules.on.contains(&outcome) {
+            return None;
+        }
+        Some(Box::new(TrialAttempt {
+            job_type: self.job.job_type.clone(),
+            digest,
+            scheduled_at: self.job.scheduled_at,
+            rules: rules.clone(),
+            dead_on: self.type_options.policy.dead_on.clone(),
+        }))
+    }
+}

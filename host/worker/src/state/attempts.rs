@@ -1,0 +1,72 @@
+//! The attempts of a pool as a whole: their tasks, where they run, and how many have been recorded.
+
+use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering};
+
+use futures_util::future::BoxFuture;
+use jobq_sandbox::AttemptHandle;
+use tokio::sync::Notify;
+use tokio_util::task::TaskTracker;
+
+use super::cpu_runtime::CpuRuntime;
+use super::in_flight::InFlight;
+
+/// Runs and counts the attempts of a pool.
+#[derive(Default)]
+pub(crate) struct Attempts {
+    tasks: TaskTracker,
+    /// Shared with the crash handler, which outlives the pool.
+    in_flight: Arc<InFlight>,
+    cpu_runtime: CpuRuntime,
+    recorded: AtomicU64,
+    recorded_changed: Notify,
+}
+
+impl Attempts {
+    /// Spawns a task that a shutdown waits for: an attempt, or a write that releases leases.
+    pub(crate) fn spawn(&self, task: impl Future<Output = ()> + Send + 'static) {
+        self.tasks.spawn(task);
+    }
+
+    /// Returns how many of the spawned tasks haven't ended.
+    pub(crate) fn unfinished(&self) -> usize {
+        self.tasks.len()
+    }
+
+    /// Waits until all spawned tasks have ended.
+    pub(crate) async fn all_ended(&self) {
+        self.tasks.close();
+        self.tasks.wait().await;
+    }
+
+    /// Runs `attempt` to its end, on the [`CpuRuntime`] if its guest computes for long.
+    pub(crate) fn run(&self, handle: &AttemptHandle, attempt: BoxFuture<'static, ()>) -> impl Future<Output = ()> {
+        self.cpu_runtime.run(handle, attempt)
+    }
+
+    pub(crate) fn in_flight(&self) -> &Arc<InFlight> {
+        &self.in_flight
+    }
+
+    /// Counts an attempt whose outcome is now in the store.
+    pub(crate) fn count_recorded(&self) {
+        self.recorded.fetch_add(1, Ordering::Relaxed);
+        self.recorded_changed.notify_waiters();
+    }
+
+    /// Returns how many outcomes the pool has recorded since it started.
+    pub(crate) fn recorded(&self) -> u64 {
+        self.recorded.load(Ordering::Relaxed)
+    }
+
+    /// Waits until the pool has recorded `count` outcomes since it started.
+    pub(crate) async fn await_recorded(&self, count: u64) {
+        loop {
+            let changed = self.recorded_changed.notified();
+            if self.recorded() >= count {
+                return;
+            }
+            changed.await;
+        }
+    }
+}

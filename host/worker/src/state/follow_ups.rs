@@ -1,0 +1,72 @@
+//! Keeps follow-up jobs from overwhelming the queue: measures the backlog and the disk, and spaces out large writes.
+
+use std::time::Instant;
+
+use jobq_queue::{NewJob, Storage, Store, StoreError, TypeOverview};
+use tokio::sync::{Mutex, MutexGuard};
+
+/// A measurement is reused for this multiple of the time it took, which limits the load on the database.
+const REUSE_FACTOR: u32 = 10;
+
+/// A write with more follow-up jobs and dependencies than this is large.
+const LARGE_WRITE: usize = 100;
+
+/// What the attempts of a pool consult before they add follow-up jobs to the queue.
+#[derive(Default)]
+pub(crate) struct FollowUpGate {
+    backlog: Sample<Vec<TypeOverview>>,
+    storage: Sample<Storage>,
+    large_write: Mutex<()>,
+}
+
+/// The space on the database's disk, in bytes.
+pub(crate) struct DiskSpace {
+    pub(crate) free: u64,
+    pub(crate) total: u64,
+}
+
+impl FollowUpGate {
+    /// Returns how many jobs of `job_type` were waiting to run at a recent measurement.
+    pub(crate) async fn pending(&self, store: &dyn Store, job_type: &str) -> u64 {
+        let count = |types: &Vec<TypeOverview>| {
+            let counts =
+                types.iter().filter(|overview| overview.job_type == job_type).flat_map(|overview| &overview.counts);
+            counts.filter(|(status, _)| status.is_waiting()).map(|(_, jobs)| jobs).sum()
+        };
+        self.backlog.read(store.backlog(), count).await
+    }
+
+    /// Returns a recent measurement of the database's disk, if the backend can measure it.
+    pub(crate) async fn disk(&self, store: &dyn Store) -> Option<DiskSpace> {
+        let space = |storage: &Storage| Some(DiskSpace { free: storage.free?, total: storage.capacity? });
+        self.storage.read(store.storage(), space).await
+    }
+
+    /// Waits until `follow_ups` may be written. Keep the result until the write has ended.
+    ///
+    /// Large writes take turns. The store commits all waiting writes together, so several large ones would delay lease
+    /// renewals until the leases expire.
+    pub(crate) async fn turn_to_write(&self, follow_ups: &[NewJob]) -> Option<MutexGuard<'_, ()>> {
+        let rows: usize = follow_ups.iter().map(|job| 1 + job.after.len()).sum();
+        if rows > LARGE_WRITE { Some(self.large_write.lock().await) } else { None }
+    }
+}
+
+/// A value and the time when it expires.
+#[derive(Default)]
+struct Sample<T>(Mutex<(T, Option<Instant>)>);
+
+impl<T> Sample<T> {
+    /// Awaits `measure` only if the value has expired. If that fails, the previous value is used.
+    async fn read<R>(&self, measure: impl Future<Output = Result<T, StoreError>>, read: impl FnOnce(&T) -> R) -> R {
+        let (value, expires) = &mut *self.0.lock().await;
+        let start = Instant::now();
+        if expires.is_none_or(|expires| start >= expires)
+            && let Ok(measured) = measure.await
+        {
+            *value = measured;
+            *expires = Some(start + start.elapsed() * REUSE_FACTOR);
+        }
+        read(value)
+    }
+}

@@ -1,0 +1,80 @@
+//! How the tasks of a pool wake each other, so that none of them has to poll an idle queue.
+
+use std::time::Instant;
+
+use jobq_queue::{Claims, StoreError};
+use tokio::sync::futures::Notified;
+use tokio::sync::{Notify, mpsc, oneshot, watch};
+
+use crate::machine::dispatch::Event;
+
+/// What other tasks tell the dispatcher.
+pub(crate) enum DispatcherMessage {
+    /// An event for the dispatcher's state machine.
+    Event(Event),
+    /// The response to a claim that was sent at `asked`. The new leases are timed from that instant, to be safe.
+    Claimed { number: u64, asked: Instant, reply: Result<Claims, StoreError> },
+    /// A request to show that the dispatcher's loop is running.
+    Ping(oneshot::Sender<()>),
+}
+
+/// The channels to the dispatcher, the heartbeat and the other background loops.
+///
+/// A task that is busy when it is woken sees the wake-up the next time it waits. Several wake-ups count as one.
+pub(crate) struct Wakeups {
+    inbox: mpsc::UnboundedSender<DispatcherMessage>,
+    dispatcher: Notify,
+    heartbeat: Notify,
+    writes: watch::Sender<()>,
+}
+
+impl Wakeups {
+    pub(super) fn new(inbox: mpsc::UnboundedSender<DispatcherMessage>) -> Self {
+        Self { inbox, dispatcher: Notify::new(), heartbeat: Notify::new(), writes: watch::Sender::default() }
+    }
+
+    /// Sends a message to the dispatcher. The message is dropped if the dispatcher has ended.
+    pub(crate) fn send(&self, message: DispatcherMessage) {
+        _ = self.inbox.send(message);
+    }
+
+    pub(crate) fn send_event(&self, event: Event) {
+        self.send(DispatcherMessage::Event(event));
+    }
+
+    /// Waits until the dispatcher responds. Returns `false` if it has ended.
+    pub(crate) async fn ping_dispatcher(&self) -> bool {
+        let (reply, received) = oneshot::channel();
+        self.inbox.send(DispatcherMessage::Ping(reply)).is_ok() && received.await.is_ok()
+    }
+
+    /// Tells the dispatcher that there may be jobs to claim.
+    pub(crate) fn wake_dispatcher(&self) {
+        self.dispatcher.notify_one();
+    }
+
+    pub(crate) fn dispatcher_woken(&self) -> Notified<'_> {
+        self.dispatcher.notified()
+    }
+
+    /// Ends the long pause that the heartbeat takes while no job is running.
+    pub(crate) fn wake_heartbeat(&self) {
+        self.heartbeat.notify_one();
+    }
+
+    pub(crate) fn heartbeat_woken(&self) -> Notified<'_> {
+        self.heartbeat.notified()
+    }
+
+    /// Tells every task that this process or another has written to the queue.
+    pub(crate) fn queue_written(&self) {
+        self.wake_heartbeat();
+        self.writes.send_replace(());
+        self.wake_dispatcher();
+    }
+
+    /// Returns a receiver that is notified by each [`queue_written`](Self::queue_written).
+    pub(crate) fn watch_writes(&self) -> watch::Receiver<()> {
+        self.writes.subscribe()
+    }
+}
