@@ -20,30 +20,30 @@ impl JobTypes {
         let own = self.of(job.job_type.as_str());
         let max_priority: Priority = limits.max_priority.max(own.priority);
         let max_attempts = limits.max_attempts.max(own.policy.max_attempts);
-        match job.max_attempts {
-            _ if job.priority > max_priority => {
-                Err(exceeded(&format!("priority {}", job.priority), "max_priority", max_priority, parent))
-            }
-            Some(asked) if asked > max_attempts => {
-                Err(exceeded(&format!("{asked} attempts"), "max_attempts", max_attempts, parent))
-            }
-            _ => Ok(()),
+        if job.priority > max_priority {
+            return Err(exceeded(&format!("priority {}", job.priority), "max_priority", max_priority, parent));
         }
+        if let Some(asked) = job.max_attempts
+            && asked > max_attempts
+        {
+            return Err(exceeded(&format!("{asked} attempts"), "max_attempts", max_attempts, parent));
+        }
+        Ok(())
     }
 
     /// Checks that `parent` may enqueue another job of a type that already has `pending` waiting.
     pub(crate) fn check_backlog(&self, parent: &str, job_type: &str, pending: u64) -> Result<(), FollowUpError> {
-        match self.of(parent).follow_ups.max_pending {
-            max if pending >= max => {
-                Err(exceeded(&format!("another waiting `{job_type}` job"), "max_pending", max, parent))
-            }
-            _ => Ok(()),
+        let max = self.of(parent).follow_ups.max_pending;
+        if pending >= max {
+            return Err(exceeded(&format!("another waiting `{job_type}` job"), "max_pending", max, parent));
         }
+        Ok(())
     }
 
     /// Returns whether `job_type` is on a cycle of `enqueue` grants, or reachable from one.
     ///
-    /// Only these types can multiply without bound. The fan-out of the others is limited by the length of their chain.
+    /// Only such types can multiply without bound. Any other chain of follow-ups ends after a fixed number of
+    /// generations.
     pub(crate) fn is_recursive(&self, job_type: &str) -> bool {
         // Repeatedly keep the types that a remaining type may enqueue. Only a cycle keeps the set from becoming empty.
         let mut types: BTreeSet<&str> = self.by_type.keys().map(|name| name.as_str()).collect();

@@ -1,6 +1,7 @@
 //! Validates new jobs, whether they come from the CLI, HTTP, a plugin or an external worker.
 //!
-//! For follow-up jobs the options are a JSON object, so that a new one is a field here and needs no change of the contract or the SDKs.
+//! A follow-up job passes its options as a JSON object. A new option is therefore only a field here, and changes
+//! neither the handler contract nor the SDKs.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -30,7 +31,7 @@ pub struct JobRequest {
     pub max_attempts: Option<u32>,
     /// Its unique key.
     pub key: Option<String>,
-    /// Everything else.
+    /// The remaining options, which are parsed during validation.
     pub options: JobOptions,
 }
 
@@ -179,14 +180,17 @@ impl JobOptionError {
 }
 
 impl JobOptions {
-    /// Adds the options to a job that has its type and its key.
+    /// Validates the options and sets them on `job`, whose type and key must already be set.
     fn apply(&self, job: NewJob, job_types: &JobTypes) -> Result<NewJob, JobOptionError> {
         let max_timeout = job_types.of(job.job_type.as_str()).max_timeout;
         if self.tags.contains_key(HookState::TAG) {
             return Err(JobOptionError::ReservedTag);
         }
         let mut tags = Tags::default();
-        self.tags.iter().try_for_each(|(name, value)| tags.set(name, value))?;
+        for (name, value) in &self.tags {
+            tags.set(name, value)?;
+        }
+
         Ok(NewJob {
             timeout: self.timeout.as_deref().map(|text| timeout(text, max_timeout)).transpose()?,
             group: self.group.as_deref().map(Group::parse).transpose()?,
@@ -202,29 +206,44 @@ impl JobOptions {
 
     fn on_duplicate(&self, has_key: bool) -> Result<OnDuplicate, JobOptionError> {
         let max_wait = self.max_wait.as_deref().map(parse_duration).transpose()?;
-        match self.replace {
-            false if max_wait.is_some() => Err(JobOptionError::MaxWaitWithoutReplace),
-            false => Ok(OnDuplicate::Keep),
-            true if !has_key => Err(JobOptionError::ReplaceWithoutKey),
-            true if !self.after.is_empty() || !self.after_settled.is_empty() => Err(JobOptionError::ReplaceWithParents),
-            true => Ok(OnDuplicate::Replace { max_wait }),
+        if !self.replace {
+            if max_wait.is_some() {
+                return Err(JobOptionError::MaxWaitWithoutReplace);
+            }
+            return Ok(OnDuplicate::Keep);
         }
+        if !has_key {
+            return Err(JobOptionError::ReplaceWithoutKey);
+        }
+        if !self.after.is_empty() || !self.after_settled.is_empty() {
+            return Err(JobOptionError::ReplaceWithParents);
+        }
+        Ok(OnDuplicate::Replace { max_wait })
     }
 
     fn unique_for(&self, has_key: bool, kept: Option<Duration>) -> Result<Option<Duration>, JobOptionError> {
         let Some(text) = &self.unique_for else { return Ok(None) };
         let hold = parse_duration(text)?;
-        match kept {
-            _ if !has_key => Err(JobOptionError::UniqueForWithoutKey),
-            Some(kept) if hold > kept => Err(JobOptionError::UniqueForDeletedJob(text.clone(), kept)),
-            _ => Ok(Some(hold)),
+        if !has_key {
+            return Err(JobOptionError::UniqueForWithoutKey);
         }
+        if let Some(kept) = kept
+            && hold > kept
+        {
+            return Err(JobOptionError::UniqueForDeletedJob(text.clone(), kept));
+        }
+        Ok(Some(hold))
     }
 
     fn parents(&self) -> Result<Vec<Dependency>, JobOptionError> {
-        let completed = self.after.iter().map(|parent| (parent, false));
-        let parents = completed.chain(self.after_settled.iter().map(|parent| (parent, true)));
-        parents.map(|(parent, any_end)| Ok(Dependency { parent: Id::parse(parent)?, any_end })).collect()
+        let mut parents = Vec::new();
+        for id in &self.after {
+            parents.push(Dependency { parent: Id::parse(id)?, any_end: false });
+        }
+        for id in &self.after_settled {
+            parents.push(Dependency { parent: Id::parse(id)?, any_end: true });
+        }
+        Ok(parents)
     }
 }
 
@@ -246,10 +265,11 @@ pub fn timeout(text: &str, max: Duration) -> Result<Duration, JobOptionError> {
 }
 
 fn start_within(text: &str) -> Result<Duration, JobOptionError> {
-    match parse_duration(text)? {
-        within if within < Duration::from_secs(1) => Err(JobOptionError::StartWithin(text.to_owned())),
-        within => Ok(within),
+    let within = parse_duration(text)?;
+    if within < Duration::from_secs(1) {
+        return Err(JobOptionError::StartWithin(text.to_owned()));
     }
+    Ok(within)
 }
 
 #[cfg(test)]

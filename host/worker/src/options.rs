@@ -75,7 +75,7 @@ impl WorkerOptions {
 pub enum ServedTypes {
     /// Every type that has a handler.
     All,
-    /// Only these.
+    /// Only the listed types.
     Only(BTreeSet<JobType>),
 }
 
@@ -92,7 +92,7 @@ impl ServedTypes {
 /// A URL that is notified when something goes wrong.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct HookOptions {
-    /// Its unique name.
+    /// The name of the hook, which must be unique.
     pub name: String,
     /// Where its messages are posted.
     pub url: String,
@@ -128,9 +128,9 @@ impl HookEvent {
 /// The options of all job types.
 #[derive(Clone, Debug, PartialEq)]
 pub struct JobTypes {
-    /// For types without options of their own.
+    /// The options of every type that isn't in [`by_type`](Self::by_type).
     pub default: Arc<JobTypeOptions>,
-    /// Options by type.
+    /// The options of the types that have their own.
     pub by_type: BTreeMap<JobType, Arc<JobTypeOptions>>,
     /// The maximum payload size of a follow-up, in bytes. Default 1 MiB.
     pub max_payload: usize,
@@ -145,7 +145,7 @@ impl Default for JobTypes {
 }
 
 impl JobTypes {
-    /// The options of `job_type`.
+    /// Returns the options of `job_type`, or the default options if it has none of its own.
     pub fn of(&self, job_type: &str) -> &Arc<JobTypeOptions> {
         self.by_type.get(job_type).unwrap_or(&self.default)
     }
@@ -157,8 +157,13 @@ impl JobTypes {
 
     /// Returns how long after its due time a job may start, for each type that sets a limit.
     pub fn start_within(&self) -> BTreeMap<JobType, Duration> {
-        let limit = |(name, rule): (&JobType, &Arc<JobTypeOptions>)| Some((name.clone(), rule.start_within?));
-        self.by_type.iter().filter_map(limit).collect()
+        let mut limits = BTreeMap::new();
+        for (job_type, options) in &self.by_type {
+            if let Some(within) = options.start_within {
+                limits.insert(job_type.clone(), within);
+            }
+        }
+        limits
     }
 
     /// Returns the retry policies, for store operations that decide about jobs of any type.
@@ -258,9 +263,10 @@ impl JobTypeOptions {
         asked.map(|delay| delay.min(self.max_retry_after))
     }
 
-    /// Returns how long an attempt that asked for this delay holds back the other jobs of its group.
+    /// Returns the length of the group hold after a failed attempt that `asked` for a delay, if the type uses group
+    /// holds.
     pub(crate) fn group_hold(&self, asked: Option<Duration>) -> Option<Duration> {
-        self.retry_after(asked).filter(|_| self.hold_group_on_retry_after)
+        if self.hold_group_on_retry_after { self.retry_after(asked) } else { None }
     }
 }
 

@@ -93,7 +93,7 @@ impl App {
 async fn a_stopped_pool_claims_no_job_that_is_enqueued_later() {
     for round in 0..20 {
         let App { _dir, store, pool } = App::new();
-        // Immediately, or after the pool has started its long poll.
+        // The delay varies, so that the pool stops both before and after it has started its long poll.
         tokio::time::sleep(Duration::from_millis(round % 4)).await;
         pool.stop(CancellationToken::new()).await;
         let job = NewJob::new(JobType::parse("echo").unwrap(), Payload::parse("1".into(), 10).unwrap());
@@ -135,7 +135,7 @@ async fn enqueue_echo(job: &NativeJob, payload: &str) -> Result<String, JobError
     job.enqueue(child).await.map_err(|error| JobError::Fatal(format!("{error:?}")))
 }
 
-/// Both steps are open while both enqueue. One fails, and then the attempt does.
+/// Runs two overlapping steps that each enqueue a job. One step fails, which fails the attempt.
 async fn overlapping(job: NativeJob) -> Result<String, JobError> {
     let both = tokio::sync::Barrier::new(2);
     let work = async |payload, outcome: Result<(), JobError>| {

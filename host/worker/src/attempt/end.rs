@@ -36,12 +36,12 @@ impl AttemptEnd {
         }
     }
 
-    /// Returns the result of the job.
+    /// Returns the job's result if the attempt completed.
     pub fn result(&self) -> Option<&str> {
         if let Self::Complete(result) = self { Some(result) } else { None }
     }
 
-    /// Returns the error of the attempt.
+    /// Returns the error if the attempt failed.
     pub fn error(&self) -> Option<&str> {
         if let Self::Fail(failure) = self { Some(&failure.error) } else { None }
     }

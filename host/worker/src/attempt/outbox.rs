@@ -38,11 +38,11 @@ struct Totals {
 }
 
 impl Outbox {
-    /// For the running job `job`.
+    /// Creates an empty outbox for an attempt of `job`. Only a plugin's follow-ups are checked against the limits.
     pub(crate) fn new(pool: Arc<PoolState>, job_types: Arc<JobTypes>, job: &Claimed, is_plugin: bool) -> Self {
         let lease = job.lease.clone();
         let trace_parent = job.trace_parent.clone();
-        let plugin_type = is_plugin.then(|| job.job_type.clone());
+        let plugin_type = if is_plugin { Some(job.job_type.clone()) } else { None };
         Self { pool, plugin_type, job_types, lease, trace_parent, jobs: Mutex::default(), totals: Mutex::default() }
     }
 
@@ -50,21 +50,27 @@ impl Outbox {
         self.jobs.lock()
     }
 
+    /// Checks that a plugin of the type `parent` may enqueue `job`.
     async fn check_limits(&self, parent: &JobType, job: &NewJob, commits: &Commits) -> Result<(), FollowUpError> {
         self.job_types.check_follow_up(parent.as_str(), job)?;
-        let (siblings, dependencies) = {
+        let siblings;
+        let dependencies;
+        {
             let totals = self.totals.lock();
-            (totals.jobs.get(&job.job_type).copied().unwrap_or(0), totals.dependencies + job.after.len())
-        };
+            siblings = totals.jobs.get(&job.job_type).copied().unwrap_or(0);
+            dependencies = totals.dependencies + job.after.len();
+        }
         if dependencies > MAX_DEPENDENCIES {
             return Err(FollowUpError::Denied(format!(
                 "the follow-up jobs of one attempt can have at most {MAX_DEPENDENCIES} dependencies in total"
             )));
         }
+
         let gate = &self.pool.follow_ups;
         let store = &*self.pool.store;
         let reserve = self.job_types.of(parent.as_str()).limits.disk_reserve;
-        // Half, so that a guest that fills the disk up to the reserve doesn't stop the follow-ups of others.
+        // The threshold is half of the reserve, so that a guest that fills the disk up to the reserve doesn't stop the
+        // follow-ups of other jobs.
         if let Some(disk) = gate.disk(store).await
             && disk.free < reserve.bytes(disk.total) / 2
         {
@@ -72,10 +78,12 @@ impl Outbox {
                 "less than half of `disk_reserve` is free on the database's disk; free some space".into(),
             ));
         }
+
         // A successor takes the running job's place, so the backlog doesn't grow.
         let is_successor = job.job_type == *parent && siblings == 0;
         let is_bounded = is_successor || !self.job_types.is_recursive(parent.as_str());
-        // A job completes only once, but it can snooze and finish further steps forever.
+        // The bound only holds for jobs that the completion commits. A job completes once, but it can snooze and finish
+        // further steps forever.
         if is_bounded && !commits.include_step() {
             return Ok(());
         }
@@ -100,8 +108,8 @@ impl Outbox {
         Ok(())
     }
 
-    /// The id of the unfinished job with the type and key of `job`: another follow-up of this attempt, or one in the queue.
-    /// The running job doesn't count, because it leaves its key to its follow-ups.
+    /// Returns the id of the job that holds the unique key of `job`: another follow-up of this attempt, or a job in the
+    /// queue. The running job doesn't count, because it leaves its key to its follow-ups.
     async fn holder(&self, job: &NewJob, commits: &Commits) -> Option<Id> {
         let key = job.key.as_ref()?;
         if let Some(id) = self.jobs().share_holder(job, commits) {
@@ -111,7 +119,8 @@ impl Outbox {
         holder.inspect_err(|error| tracing::debug!("cannot look up the key of a follow-up: {error}")).unwrap_or(None)
     }
 
-    /// Whether `replace` overwrites the holder of a key. Once that has started, the new job keeps its own id.
+    /// Returns whether `replace` would overwrite `holder`. A holder that has started isn't overwritten, so the new job
+    /// keeps its own id.
     async fn is_overwritten(&self, holder: &Id) -> bool {
         let Ok(Some(job)) = self.pool.store.find(holder).await else { return true };
         job.status == Status::Pending && job.started_at.is_none() && job.lease_until.is_none()
@@ -152,11 +161,14 @@ pub(crate) fn inherit_trace(follow_up: &mut NewJob, trace_parent: Option<&TraceP
 }
 
 fn invalid(error: &JobOptionError) -> FollowUpError {
-    FollowUpError::Invalid(error.hint().map_or_else(|| error.to_string(), |hint| format!("{error}; {hint}")))
+    match error.hint() {
+        Some(hint) => FollowUpError::Invalid(format!("{error}; {hint}")),
+        None => FollowUpError::Invalid(error.to_string()),
+    }
 }
 
 fn parse_options(json: &str) -> Result<JobOptions, String> {
-    // Serde would also read a list of values.
+    // Serde would also accept a JSON array, and assign its values to the fields by position.
     if !json.trim_start().starts_with('{') {
         return Err("the options of a follow-up job are not a JSON object".to_owned());
     }
@@ -169,21 +181,24 @@ impl FollowUps for Outbox {
         let commits = self.jobs().commits(&owner)?;
         let mut job = self.job_types.follow_up(job)?;
         inherit_trace(&mut job, self.trace_parent.as_ref());
+
         if let Some(parent) = &self.plugin_type {
             self.check_limits(parent, &job, &commits).await?;
         }
         self.check_parents(&job).await?;
         self.totals.lock().dependencies += job.after.len();
+
         let holder = self.holder(&job, &commits).await;
-        let outcome = match (holder, job.on_duplicate) {
+        let id = match (holder, job.on_duplicate) {
             (Some(holder), OnDuplicate::Keep) => return Ok(holder.to_string()),
             (Some(holder), OnDuplicate::Replace { .. }) if self.is_overwritten(&holder).await => holder,
             _ => job.id.clone(),
         };
-        let id = outcome.to_string();
+
+        let id_text = id.to_string();
         *self.totals.lock().jobs.entry(job.job_type.clone()).or_default() += 1;
-        self.jobs().add(outcome, job, commits);
-        Ok(id)
+        self.jobs().add(id, job, commits);
+        Ok(id_text)
     }
 }
 

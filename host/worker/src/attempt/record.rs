@@ -62,7 +62,8 @@ pub(crate) async fn record(
     matches!(retry_transient(write, report).await, Ok(AttemptWrite::Done))
 }
 
-/// Records the outcome of an attempt of job `id`, and logs it. A job whose result the table refuses is dead.
+/// Records the outcome of an attempt of job `id`, and logs it. If the table refuses a result, the job is recorded as
+/// dead.
 ///
 /// # Errors
 ///
@@ -83,6 +84,7 @@ pub(crate) async fn try_record(
         }
         written => (written?, end),
     };
+
     pool.store.ended(&receipt.lease);
     match written {
         AttemptWrite::Done => {

@@ -27,14 +27,14 @@ pub(crate) struct JobSteps {
     lease: Lease,
     attempt: u32,
     digest: Option<Digest>,
-    /// How long the lease holds after a step.
-    hold: Duration,
+    /// How long the lease lasts after a finished step has renewed it.
+    lease_length: Duration,
     reuse: StepReuse,
     /// The types of the dependencies whose results the job may read.
     readable: BTreeSet<JobType>,
     /// Whether earlier attempts have stored steps.
     has_stored: bool,
-    /// `None` until the first call.
+    /// The job's steps, or `None` until they are first needed.
     cache: Mutex<Option<StepCache>>,
 }
 
@@ -44,7 +44,7 @@ impl JobSteps {
         outbox: Arc<Outbox>,
         job: &Claimed,
         digest: Option<Digest>,
-        hold: Duration,
+        lease_length: Duration,
         options: &JobTypeOptions,
     ) -> Self {
         let reuse = options.step_reuse;
@@ -53,15 +53,28 @@ impl JobSteps {
         let lease = job.lease.clone();
         let attempt = job.attempt;
         let has_stored = job.has_steps;
-        Self { pool, outbox, id, lease, attempt, digest, hold, reuse, readable, has_stored, cache: Mutex::default() }
+        Self {
+            pool,
+            outbox,
+            id,
+            lease,
+            attempt,
+            digest,
+            lease_length,
+            reuse,
+            readable,
+            has_stored,
+            cache: Mutex::default(),
+        }
     }
 
-    /// Whether the job has steps now.
+    /// Returns whether this attempt or an earlier one has stored a step.
     pub(crate) async fn has_any(&self) -> bool {
-        self.cache.lock().await.as_ref().map_or(self.has_stored, |cache| self.has_stored || !cache.is_empty())
+        let cache = self.cache.lock().await;
+        self.has_stored || cache.as_ref().is_some_and(|cache| !cache.is_empty())
     }
 
-    /// Steps that earlier attempts have stored and this one has not begun.
+    /// Returns the names of the steps that earlier attempts have stored and this attempt hasn't begun.
     pub(crate) async fn unreached(&self) -> Vec<String> {
         if !self.has_stored {
             return Vec::new();
@@ -70,7 +83,7 @@ impl JobSteps {
         cache.unreached().into_iter().map(str::to_owned).collect()
     }
 
-    /// Loads the steps if that has not happened yet.
+    /// Locks the cache, and loads the steps if this is its first use.
     async fn cache(&self) -> Result<MappedMutexGuard<'_, StepCache>, StepError> {
         let mut cache = self.cache.lock().await;
         let loaded = match cache.take() {
@@ -103,8 +116,8 @@ impl JobSteps {
         written(self.retried("delete a step", forget).await?)
     }
 
-    /// Repeats a call of the store until it succeeds or cannot. A locked database or a full disk must not end the attempt.
-    /// Once the lease is lost, the guest is stopped and this future dropped.
+    /// Repeats a call to the store while it fails transiently, because a locked database or a full disk must not end
+    /// the attempt. If the lease is lost meanwhile, the guest is stopped, which drops this future.
     async fn retried<T, F>(&self, what: &str, call: impl Fn() -> F) -> Result<T, StepError>
     where
         F: Future<Output = Result<T, StoreError>>,
@@ -131,6 +144,7 @@ impl Steps for JobSteps {
             Begin::Replay(value) => return Ok(StartedStep { value: Some(value), interrupted: 0 }),
             Begin::Write { position, started } => (position, started),
         };
+
         let begin = || self.pool.store.begin_step(self.step(name, position));
         written(self.retried("begin a step", begin).await?)?;
         cache.begun(name, position);
@@ -143,19 +157,21 @@ impl Steps for JobSteps {
         if !cache.finish(name, value.len())? {
             return Ok(());
         }
+
         let asked = Instant::now();
         let follow_ups = self.outbox.jobs().of_step(name)?;
         let finish = || {
             let lease = self.lease.clone();
             let name = name.to_owned();
-            let hold = self.hold;
+            let hold = self.lease_length;
             let finish = StepFinish { lease, name, value: value.clone(), hold, follow_ups: follow_ups.clone() };
             with_follow_ups(&self.pool, &follow_ups, self.pool.store.finish_step(finish))
         };
         written(self.retried("store a step", finish).await?)?;
+
         cache.finished(name, value.len());
         self.outbox.jobs().finished(name, &follow_ups);
-        self.pool.leases().renewed(std::slice::from_ref(&self.lease), asked, self.hold);
+        self.pool.leases().renewed(std::slice::from_ref(&self.lease), asked, self.lease_length);
         Ok(())
     }
 
@@ -177,8 +193,10 @@ impl Steps for JobSteps {
             Begin::Replay(value) => return Ok(Waited::Done(value)),
             Begin::Write { position, .. } => position,
         };
+
         let request = StepWait { step: self.step(name, position), condition, max_size: cache.room() };
-        let waited = wait::waited(self.retried("store a wait", || self.pool.store.wait(request.clone())).await?)?;
+        let reply = self.retried("store a wait", || self.pool.store.wait(request.clone())).await?;
+        let waited = wait::waited(reply)?;
         cache.begun(name, position);
         if let Waited::Done(value) = &waited {
             cache.finished(name, value.len());
@@ -187,6 +205,7 @@ impl Steps for JobSteps {
     }
 }
 
+/// Converts the store's reply to a step's write into what the handler receives.
 pub(crate) fn written(write: StepWrite) -> Result<(), StepError> {
     match write {
         StepWrite::Done => Ok(()),

@@ -10,13 +10,14 @@ pub(crate) fn condition(wait_for: &WaitFor, readable: &BTreeSet<JobType>) -> Res
     Ok(match wait_for {
         WaitFor::Signal { timeout } => WaitCondition::Signal { timeout: *timeout },
         WaitFor::Jobs(ids) => {
-            let ids = ids.iter().map(|id| Id::parse(id)).collect::<Result<_, _>>();
-            let ids = ids.map_err(|error| StepError::Invalid(error.to_string()))?;
+            let parsed: Result<_, _> = ids.iter().map(|id| Id::parse(id)).collect();
+            let ids = parsed.map_err(|error| StepError::Invalid(error.to_string()))?;
             WaitCondition::Jobs { ids, readable: readable.clone() }
         }
     })
 }
 
+/// Converts the store's reply to a wait into what the handler receives.
 pub(crate) fn waited(reply: WaitReply) -> Result<Waited, StepError> {
     match reply {
         WaitReply::Done(value) => Ok(Waited::Done(value)),

@@ -13,7 +13,8 @@ use crate::attempt::end::timed_out;
 use crate::attempt::record;
 use crate::state::PoolState;
 
-/// Separates a worker's self-chosen name from its incarnation. Daemon names never contain it.
+/// Separates a worker's self-chosen name from its incarnation, the random suffix that makes the name unique. Daemon
+/// names never contain this character.
 const MARK: char = '~';
 
 /// Separates the incarnation from the owner of the worker's leases.
@@ -78,17 +79,17 @@ pub(crate) async fn end(
 
 /// Renews the leases of all external workers when a daemon starts, since no daemon may have been available to renew
 /// them.
-pub(crate) async fn hold(pool: &PoolState, lease: Duration) {
-    let held = async {
+pub(crate) async fn renew_all(pool: &PoolState, lease: Duration) {
+    let renewal = async {
         let leases: Vec<Lease> = running(pool).await?.iter().filter_map(lease_of).collect();
         if leases.is_empty() { Ok(Vec::new()) } else { pool.store.renew(leases, lease).await }
     };
-    if let Err(error) = held.await {
+    if let Err(error) = renewal.await {
         tracing::warn!("cannot renew the leases of external workers, so their jobs may run again: {error}");
     }
 }
 
-/// Ends the attempts whose time is up. One whose end cannot be written now is left for the next call.
+/// Ends the attempts that have reached their timeout. If a write fails, the next call tries that attempt again.
 ///
 /// # Errors
 ///
@@ -117,7 +118,7 @@ pub(crate) async fn time_out(pool: &Arc<PoolState>) -> Result<(), StoreError> {
     Ok(())
 }
 
-/// The running jobs, unless no type is external.
+/// Returns all running jobs. If no type is external, this skips the query and returns none.
 async fn running(pool: &PoolState) -> Result<Vec<JobSummary>, StoreError> {
     if pool.job_types.load().external().next().is_none() {
         return Ok(Vec::new());
@@ -126,8 +127,9 @@ async fn running(pool: &PoolState) -> Result<Vec<JobSummary>, StoreError> {
     Ok(pool.store.summaries(filter).await?.jobs)
 }
 
-/// The lease of a job, if an external worker has it.
+/// Returns the lease of a job if an external worker holds it.
 fn lease_of(job: &JobSummary) -> Option<Lease> {
     let worker = WorkerName::new(job.worker.as_deref()?);
-    Some(Lease { job: job.reference, token: job.lease, worker }).filter(is_external)
+    let lease = Lease { job: job.reference, token: job.lease, worker };
+    if is_external(&lease) { Some(lease) } else { None }
 }

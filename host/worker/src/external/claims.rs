@@ -18,7 +18,7 @@ use crate::state::PoolState;
 /// How often to poll when there is no sign of new jobs, in case the clock has changed.
 const RECHECK: Duration = Duration::from_secs(5);
 
-/// The pause before the next poll if the last one has not seen every due job.
+/// The pause before the next poll if a claim returned nothing although jobs may still be due.
 const REPOLL_DELAY: Duration = Duration::from_millis(10);
 
 /// An external worker's request for jobs.
@@ -51,14 +51,14 @@ pub struct ExternalJob {
     pub timeout: Duration,
 }
 
-/// Claimed jobs on their way to a worker. Those that nobody takes are unclaimed.
+/// Claimed jobs on their way to a worker. Dropping this without calling [`take`](Self::take) unclaims them.
 struct Granted {
     pool: Arc<PoolState>,
     jobs: Vec<ExternalJob>,
 }
 
 impl Granted {
-    /// Hands the jobs over.
+    /// Takes the jobs for delivery, so that they are no longer unclaimed on drop.
     fn take(mut self) -> Vec<ExternalJob> {
         std::mem::take(&mut self.jobs)
     }
@@ -74,7 +74,16 @@ impl Drop for Granted {
     }
 }
 
-/// The external workers that ask for jobs.
+/// The result of one claim for a worker.
+enum Polled {
+    Jobs(Granted),
+    /// No job may run now. The worker polls again after `pause`, or when the queue changes.
+    Empty {
+        pause: Duration,
+    },
+}
+
+/// Serves the claims of external workers.
 pub(crate) struct ExternalClaims {
     pool: Arc<PoolState>,
     options: watch::Receiver<Arc<WorkerOptions>>,
@@ -104,18 +113,20 @@ impl ExternalClaims {
         let line = self.lines.of(&wanted.types);
         let deadline = Instant::now() + wanted.wait;
         if wanted.wait.is_zero() || line.has_more() {
-            let (granted, _) = self.poll(wanted, &line).await?;
-            if granted.is_some() || wanted.wait.is_zero() {
-                return Ok(granted);
+            match self.poll(wanted, &line).await? {
+                Polled::Jobs(granted) => return Ok(Some(granted)),
+                Polled::Empty { .. } if wanted.wait.is_zero() => return Ok(None),
+                Polled::Empty { .. } => {}
             }
         }
+
         let Ok(_guard) = tokio::time::timeout_at(deadline, line.acquire()).await else { return Ok(None) };
         loop {
             changes.mark_unchanged();
-            let (granted, pause) = self.poll(wanted, &line).await?;
-            if granted.is_some() {
-                return Ok(granted);
-            }
+            let pause = match self.poll(wanted, &line).await? {
+                Polled::Jobs(granted) => return Ok(Some(granted)),
+                Polled::Empty { pause } => pause,
+            };
             tokio::select! {
                 Ok(()) = changes.changed() => {}
                 () = tokio::time::sleep(pause) => {}
@@ -124,8 +135,8 @@ impl ExternalClaims {
         }
     }
 
-    /// Claims what may run now. If that is nothing, the time until it is worth polling again is returned too.
-    async fn poll(&self, wanted: &Wanted, line: &Line) -> Result<(Option<Granted>, Duration), StoreError> {
+    /// Claims the jobs that may run now, without waiting.
+    async fn poll(&self, wanted: &Wanted, line: &Line) -> Result<Polled, StoreError> {
         let want = |job_type: &JobType| Want { job_type: job_type.clone(), slots: wanted.limit, ahead: 0 };
         let claim = Claim {
             wants: wanted.types.iter().map(want).collect(),
@@ -133,22 +144,30 @@ impl ExternalClaims {
             lease: self.options.borrow().lease,
             worker: incarnation(&wanted.worker, wanted.owner.as_deref()),
         };
+
         let (reply, reply_rx) = oneshot::channel();
         let pool = self.pool.clone();
-        // A task of its own: if the worker hangs up meanwhile, its jobs are unclaimed.
+        // The claim runs in its own task. If the worker hangs up meanwhile, the task still finishes and unclaims the
+        // jobs.
         tokio::spawn(async move { reply.send(grant(pool, claim).await) });
         let (granted, claims) = reply_rx.await.unwrap_or(Err(StoreError::Closed)).inspect_err(|error| {
             self.pool.health.give_up_if_fatal(error);
         })?;
+
         let has_more = claims.exhausted.len() < wanted.types.len();
         line.set_more(has_more);
+        if !granted.jobs.is_empty() {
+            return Ok(Polled::Jobs(granted));
+        }
+
         let next = claims.exhausted.iter().filter_map(|exhausted| exhausted.next_in).min();
         let pause = if has_more { REPOLL_DELAY } else { next.unwrap_or(RECHECK).min(RECHECK) };
-        Ok((Some(granted).filter(|granted| !granted.jobs.is_empty()), pause))
+        Ok(Polled::Empty { pause })
     }
 }
 
-/// Claims jobs, and ends those that no worker can run.
+/// Claims jobs for a worker. Jobs that have missed their start deadline or have an unreadable payload are ended here
+/// instead.
 async fn grant(pool: Arc<PoolState>, claim: Claim) -> Result<(Granted, Claims), StoreError> {
     let mut claims = pool.store.claim(claim).await?;
     pool.health.claimed(&claims);
@@ -156,6 +175,7 @@ async fn grant(pool: Arc<PoolState>, claim: Claim) -> Result<(Granted, Claims), 
     if claims.jobs.is_empty() {
         return Ok((granted, claims));
     }
+
     let job_types = pool.job_types.load_full();
     let jobs = std::mem::take(&mut claims.jobs);
     let leases: Vec<Lease> = jobs.iter().map(|job| job.lease.clone()).collect();
@@ -166,8 +186,9 @@ async fn grant(pool: Arc<PoolState>, claim: Claim) -> Result<(Granted, Claims), 
             return Err(error);
         }
     };
+
     for (claimed, state) in jobs.into_iter().zip(states) {
-        // Otherwise it was cancelled at once.
+        // A lease that is already over belongs to a job that was cancelled right after the claim.
         let LeaseState::Held(held) = state else { continue };
         let type_options = job_types.of(claimed.job_type.as_str());
         if claimed.is_expired(type_options.start_within) {
@@ -216,7 +237,7 @@ mod tests {
         let wanted =
             Wanted { types: vec![invoice], limit: 1, worker: "web-1".into(), owner: None, wait: Duration::ZERO };
         let line = claims.lines.of(&wanted.types);
-        let (granted, _) = claims.poll(&wanted, &line).await.unwrap();
+        let granted = claims.poll(&wanted, &line).await.unwrap();
         let job = store.find(&id).await.unwrap().unwrap();
         assert_eq!(job.status, Status::Running);
         drop(granted);

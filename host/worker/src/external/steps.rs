@@ -5,7 +5,7 @@ use jobq_sandbox::{StartedStep, StepError, StepLimits};
 
 use super::workers::{ExternalWorkers, LeaseEndReason, in_trace_of};
 use crate::attempt::record::with_follow_ups;
-use crate::machine::steps::{Begin, StepCache};
+use crate::machine::steps::{Begin, StepCache, StepReuse};
 
 /// The response to a request about a step.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -32,6 +32,7 @@ impl ExternalWorkers {
             Ok(found) => found,
             Err(reason) => return Ok(StepResponse::LeaseEnded(reason)),
         };
+
         let stored = if job.has_steps { self.pool.store.steps(&job.id).await? } else { Vec::new() };
         let stored = stored.iter().find(|step| step.name == name);
         let (position, mut started) = match cache.begin(name) {
@@ -45,7 +46,9 @@ impl ExternalWorkers {
             Ok(Begin::Write { position, started }) => (position, started),
             Err(error) => return Ok(StepResponse::Refused(error)),
         };
-        // This attempt may have begun it before, and repeat the call because the response was lost.
+
+        // Don't count this attempt as an interruption. It may have begun the step already, and be repeating a request
+        // whose response was lost.
         started.interrupted = stored.map_or(0, |step| step.interrupted(Some(lease.token)));
         let lease = lease.clone();
         let attempt = job.attempt;
@@ -73,6 +76,7 @@ impl ExternalWorkers {
             Ok(found) => found,
             Err(reason) => return Ok(StepResponse::LeaseEnded(reason)),
         };
+
         match cache.finish(name, value.len()) {
             Ok(true) => {}
             Ok(false) => return Ok(StepResponse::Done(())),
@@ -83,7 +87,8 @@ impl ExternalWorkers {
         let hold = self.lease();
         let follow_ups = in_trace_of(&job, follow_ups);
         let finish = StepFinish { lease, name, value: value.into_bytes(), hold, follow_ups: follow_ups.clone() };
-        Ok(to_response(with_follow_ups(&self.pool, &follow_ups, self.pool.store.finish_step(finish)).await?, ()))
+        let written = with_follow_ups(&self.pool, &follow_ups, self.pool.store.finish_step(finish)).await?;
+        Ok(to_response(written, ()))
     }
 
     /// Returns whether the attempt has ended or, if `step` is given, that step has finished.
@@ -96,7 +101,7 @@ impl ExternalWorkers {
         Ok(step.is_some_and(|name| cache.finish(name, 0) == Ok(false)))
     }
 
-    /// The job of a lease and its steps, or why the lease is over.
+    /// Loads the job of a lease and its steps, or returns why the lease is over.
     pub(super) async fn steps_of(
         &self,
         lease: &Lease,
@@ -107,8 +112,8 @@ impl ExternalWorkers {
         };
         let stored = if job.has_steps { self.pool.store.load_steps(lease.clone()).await? } else { Some(Vec::new()) };
         let Some(stored) = stored else { return Ok(Err(LeaseEndReason::Lost)) };
-        // Such a job has no version, so that every attempt may use what earlier ones have stored.
-        let (cache, _) = StepCache::load(stored, None, crate::machine::steps::StepReuse::AnyVersion);
+        // An external handler has no version, so every attempt may reuse what earlier attempts have stored.
+        let (cache, _) = StepCache::load(stored, None, StepReuse::AnyVersion);
         Ok(Ok((job, cache)))
     }
 }

@@ -11,15 +11,15 @@ use jobq_queue::JobType;
 use parking_lot::Mutex;
 use tokio::sync::MutexGuard;
 
-/// The line for each set of types.
+/// The waiting workers, in one [`Line`] for each set of job types.
 #[derive(Debug, Default)]
 pub(crate) struct Lines(Mutex<BTreeMap<Vec<JobType>, Weak<Line>>>);
 
 /// The workers that wait for the same types.
 #[derive(Debug)]
 pub(crate) struct Line {
-    /// Tokio's mutex is fair: whoever has waited longest is next.
-    acquire: tokio::sync::Mutex<()>,
+    /// Locked by the worker whose turn it is to poll. Tokio's mutex is fair, so the longest-waiting worker is next.
+    turn: tokio::sync::Mutex<()>,
     /// Whether the last claim left jobs that are due.
     has_more: AtomicBool,
 }
@@ -32,7 +32,7 @@ impl Lines {
         if let Some(line) = lines.get(types).and_then(Weak::upgrade) {
             return line;
         }
-        let line = Arc::new(Line { acquire: tokio::sync::Mutex::default(), has_more: AtomicBool::new(true) });
+        let line = Arc::new(Line { turn: tokio::sync::Mutex::default(), has_more: AtomicBool::new(true) });
         lines.insert(types.to_vec(), Arc::downgrade(&line));
         line
     }
@@ -41,10 +41,10 @@ impl Lines {
 impl Line {
     /// Waits until every earlier worker has received jobs or given up.
     pub(crate) async fn acquire(&self) -> MutexGuard<'_, ()> {
-        self.acquire.lock().await
+        self.turn.lock().await
     }
 
-    /// Whether to claim without waiting for a turn.
+    /// Returns whether the last claim left due jobs, in which case a worker claims without waiting for its turn.
     pub(crate) fn has_more(&self) -> bool {
         self.has_more.load(Ordering::Relaxed)
     }

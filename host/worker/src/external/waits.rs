@@ -14,7 +14,7 @@ use crate::attempt::steps::written;
 use crate::attempt::wait;
 use crate::machine::steps::Begin;
 
-/// Why a request has no outcome.
+/// Why a request to sleep or wait failed.
 enum Failure {
     Store(StoreError),
     Step(StepError),
@@ -34,10 +34,10 @@ impl From<StepError> for Failure {
 
 /// The step that a request names.
 enum Found {
-    /// It has finished with this value.
+    /// The step has finished with this value.
     Finished(Vec<u8>),
-    /// It has no value yet, and there is room for this many bytes.
-    Open(JobType, StepBegin, usize),
+    /// The step has no value yet. The job's values may grow by `room` bytes.
+    Open { job_type: JobType, step: StepBegin, room: usize },
 }
 
 /// Each method is idempotent. It responds with `None` if it has suspended the job, which ends the attempt as snoozed.
@@ -56,7 +56,7 @@ impl ExternalWorkers {
         let waited = async {
             let value = match self.find_step(lease, name).await? {
                 Found::Finished(value) => value,
-                Found::Open(_, step, _) => self.store_sleep(step, duration).await?,
+                Found::Open { step, .. } => self.store_sleep(step, duration).await?,
             };
             let wake_up = Timestamp::from_millis(wake_up_time(&value)?.try_into().unwrap_or(i64::MAX));
             Ok(match wake_up.since(Timestamp::now()) {
@@ -109,7 +109,8 @@ impl ExternalWorkers {
                 let lease = lease.clone();
                 let attempt = job.attempt;
                 let name = name.to_owned();
-                Found::Open(job.job_type, StepBegin { lease, attempt, digest: None, name, position }, cache.room())
+                let step = StepBegin { lease, attempt, digest: None, name, position };
+                Found::Open { job_type: job.job_type, step, room: cache.room() }
             }
         })
     }
@@ -128,12 +129,14 @@ impl ExternalWorkers {
     async fn wait(&self, lease: &Lease, name: &str, wait_for: &WaitFor) -> Result<Waited, Failure> {
         let (job_type, step, max_size) = match self.find_step(lease, name).await? {
             Found::Finished(value) => return Ok(Waited::Done(value)),
-            Found::Open(job_type, step, room) => (job_type, step, room),
+            Found::Open { job_type, step, room } => (job_type, step, room),
         };
         let condition = wait::condition(wait_for, &self.pool.job_types.load().of(job_type.as_str()).read_results)?;
-        Ok(wait::waited(self.pool.store.wait(StepWait { step, condition, max_size }).await?)?)
+        let reply = self.pool.store.wait(StepWait { step, condition, max_size }).await?;
+        Ok(wait::waited(reply)?)
     }
 
+    /// Builds the response to a wait, and snoozes the job if the wait isn't over.
     async fn respond<T>(
         &self,
         lease: &Lease,

@@ -145,7 +145,7 @@ impl ExternalWorkers {
             state => return Ok(Reported::LeaseEnded(LeaseEndReason::from(&state))),
         };
         let max_log = self.pool.job_types.load().of(job.job_type.as_str()).limits.max_log;
-        let lines = within(lines, max_log, job.logged);
+        let lines = fit_into_log(lines, max_log, job.logged);
         if !lines.is_empty() || progress.is_some() {
             self.pool.store.save_progress(vec![Progress { lease, lines, progress }]).await?;
         }
@@ -172,8 +172,8 @@ impl ExternalWorkers {
     ) -> Result<Vec<Result<Reported, StoreError>>, StoreError> {
         let states = self.pool.store.lease_states(reports.iter().map(|(lease, _)| lease.clone()).collect()).await?;
         // Concurrent writes share a commit.
-        let each = async |((lease, report), state)| self.report_in(state, &lease, report).await;
-        Ok(join_all(reports.into_iter().zip(states).map(each)).await)
+        let report_one = async |((lease, report), state)| self.report_in(state, &lease, report).await;
+        Ok(join_all(reports.into_iter().zip(states).map(report_one)).await)
     }
 
     async fn report_in(&self, state: LeaseState, lease: &Lease, report: Report) -> Result<Reported, StoreError> {
@@ -199,18 +199,18 @@ impl ExternalWorkers {
         if written == AttemptWrite::Done {
             return Ok(Reported::Recorded);
         }
-        // It has ended since it was looked up, perhaps by the same report.
+        // The attempt has ended since its lease was looked up, perhaps through another copy of this report.
         Ok(reply_for(&report, &self.state(lease).await?))
     }
 
-    /// What became of a lease.
+    /// Returns whether a lease is still held or, if not, how its attempt ended.
     pub(crate) async fn state(&self, lease: &Lease) -> Result<LeaseState, StoreError> {
         let states = self.pool.store.lease_states(vec![lease.clone()]).await?;
         Ok(states.into_iter().next().unwrap_or(LeaseState::Unknown))
     }
 }
 
-/// Lets follow-ups without a trace of their own continue that of `job`.
+/// Returns `follow_ups`, continuing the trace of `job` unless they have their own.
 pub(super) fn in_trace_of(job: &HeldJob, mut follow_ups: Vec<NewJob>) -> Vec<NewJob> {
     for follow_up in &mut follow_ups {
         inherit_trace(follow_up, job.trace_parent.as_ref());
@@ -218,7 +218,8 @@ pub(super) fn in_trace_of(job: &HeldJob, mut follow_ups: Vec<NewJob>) -> Vec<New
     follow_ups
 }
 
-/// The response to a report about an attempt that has ended: the same as before if this report has ended it.
+/// Returns the response to a report about an attempt that has already ended. If the attempt ended with the reported
+/// outcome, the report is taken for a repeat, and succeeds again.
 fn reply_for(report: &Report, state: &LeaseState) -> Reported {
     let reported = match report {
         Report::Completed(..) => Outcome::Completed,
@@ -228,8 +229,9 @@ fn reply_for(report: &Report, state: &LeaseState) -> Reported {
     if *state == LeaseState::Ended(reported) { Reported::Recorded } else { Reported::LeaseEnded(state.into()) }
 }
 
-/// The lines that fit into `max_log` after `logged` bytes. The last one says that there may have been more.
-fn within(lines: Vec<(&'static str, String)>, max_log: usize, logged: u64) -> Vec<LogLine> {
+/// Returns the lines that fit into `max_log` after `logged` bytes. If they reach the limit, a warning about it is
+/// appended.
+fn fit_into_log(lines: Vec<(&'static str, String)>, max_log: usize, logged: u64) -> Vec<LogLine> {
     let mut left = max_log.saturating_sub(usize::try_from(logged).unwrap_or(usize::MAX));
     let line = |level, message| LogLine {
         attempt: 0,
@@ -288,7 +290,7 @@ mod tests {
     fn the_log_of_an_attempt_ends_at_its_limit() {
         let texts = |lines: &[&str], logged| {
             let lines = lines.iter().map(|text| ("info", (*text).to_owned())).collect();
-            within(lines, 40, logged).into_iter().map(|line| line.message).collect::<Vec<_>>()
+            fit_into_log(lines, 40, logged).into_iter().map(|line| line.message).collect::<Vec<_>>()
         };
         let warning = "further log lines of this attempt are dropped: `max_log` is 40 B";
         assert_eq!(texts(&["a", "b"], 0), ["a", "b"]);

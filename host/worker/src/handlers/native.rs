@@ -325,7 +325,7 @@ impl Handler for Native {
         let deadline = started + limits.timeout;
         let steps = Mutex::new(StepGate::new(services.steps, grants.secrets.clone()));
         let job = NativeJob { call, handle: handle.clone(), follow_ups: services.follow_ups, steps, deadline };
-        // In a task of its own, so that a panic ends the attempt and not the pool.
+        // The function runs in its own task, so that a panic ends only the attempt.
         let mut running = tokio::spawn(OWNER.scope(Owner::Attempt, (self.function)(job)));
         let outcome = tokio::select! {
             ended = &mut running => match ended {
@@ -348,5 +348,8 @@ impl Handler for Native {
 fn panic_message(error: tokio::task::JoinError) -> String {
     let Ok(panic) = error.try_into_panic() else { return "the handler was aborted".into() };
     let text = panic.downcast_ref::<String>().map(String::as_str).or_else(|| panic.downcast_ref::<&str>().copied());
-    text.map_or_else(|| "the handler panicked".to_owned(), |text| format!("the handler panicked: {text}"))
+    match text {
+        Some(text) => format!("the handler panicked: {text}"),
+        None => "the handler panicked".to_owned(),
+    }
 }

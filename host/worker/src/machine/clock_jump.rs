@@ -33,15 +33,16 @@ impl ClockJumpDetector {
     pub(crate) fn jump(&self, wall: SystemTime, monotonic: Instant) -> Option<Jump> {
         let expected = self.wall + monotonic.saturating_duration_since(self.monotonic);
         match wall.duration_since(expected) {
-            Ok(ahead) => (ahead > TOLERANCE).then_some(Jump::Ahead(ahead)),
-            Err(back) => (back.duration() > TOLERANCE).then_some(Jump::Back(back.duration())),
+            Ok(ahead) if ahead > TOLERANCE => Some(Jump::Ahead(ahead)),
+            Err(back) if back.duration() > TOLERANCE => Some(Jump::Back(back.duration())),
+            _ => None,
         }
     }
 
     /// Like [`jump`](Self::jump), and starts over from the given instants.
     pub(crate) fn take_jump(&mut self, wall: SystemTime, monotonic: Instant) -> Option<Jump> {
         let jump = self.jump(wall, monotonic);
-        (self.wall, self.monotonic) = (wall, monotonic);
+        *self = Self::new(wall, monotonic);
         jump
     }
 }

@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use jobq_queue::{Daemon, Schedule, ScheduleSpec, Timestamp};
 
-/// How long an overdue schedule waits for a daemon that declares it.
+/// How long an overdue schedule is kept while no running daemon declares it.
 const GRACE: Duration = Duration::from_secs(7 * 24 * 3600);
 
 /// Returns whether a daemon with these settings enqueues the jobs of `schedule`.
@@ -28,8 +28,9 @@ pub(crate) fn to_keep(queue: &[Schedule], before: &[ScheduleSpec], others: &[Dae
     let running = || others.iter().filter(|daemon| now.since(daemon.seen_at) < Daemon::SILENT);
     let is_overdue = |schedule: &Schedule| schedule.next_at.is_some_and(|at| at <= now && now.since(at) < GRACE);
     let is_kept = |schedule: &&Schedule| {
-        running().any(|daemon| daemon.schedules.contains(&schedule.spec.name))
-            || (schedule.paused_at.is_some() || is_overdue(schedule)) && !declares(before, schedule)
+        let is_declared_elsewhere = running().any(|daemon| daemon.schedules.contains(&schedule.spec.name));
+        let has_state = schedule.paused_at.is_some() || is_overdue(schedule);
+        is_declared_elsewhere || (has_state && !declares(before, schedule))
     };
     queue.iter().filter(is_kept).map(|schedule| schedule.spec.name.clone()).collect()
 }

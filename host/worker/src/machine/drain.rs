@@ -4,9 +4,9 @@
 //! The second claim finds any follow-ups and immediate retries from the last attempts that the pool hasn't been
 //! notified of yet.
 
-/// What to do next.
+/// What the dispatcher of a draining pool does next.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Step {
+pub(crate) enum DrainAction {
     /// Nothing; check again after the next event.
     Wait,
     /// Claim once more.
@@ -15,25 +15,27 @@ pub(crate) enum Step {
     Drained,
 }
 
-/// The state machine.
+/// The progress of a drain.
 #[derive(Clone, Copy, Debug, Default)]
 pub(crate) struct Drain {
-    /// The attempts recorded when the pool was idle for the last time.
+    /// How many attempts the pool had recorded when it was last idle.
     idle_at: Option<u64>,
 }
 
 impl Drain {
-    /// `is_quiescent`: nothing is claimed or running, every outcome is recorded, and the last claims left nothing due.
-    /// `recorded`: attempts recorded so far.
-    pub(crate) fn poll(&mut self, is_quiescent: bool, recorded: u64) -> Step {
+    /// Decides whether the drain is over, given the number of attempts `recorded` so far.
+    ///
+    /// A pool `is_quiescent` if nothing is claimed or running, every outcome is recorded, and its last claims left no
+    /// job due.
+    pub(crate) fn poll(&mut self, is_quiescent: bool, recorded: u64) -> DrainAction {
         if !is_quiescent {
-            return Step::Wait;
+            return DrainAction::Wait;
         }
         if self.idle_at == Some(recorded) {
-            return Step::Drained;
+            return DrainAction::Drained;
         }
         self.idle_at = Some(recorded);
-        Step::Claim
+        DrainAction::Claim
     }
 }
 
@@ -44,17 +46,17 @@ mod tests {
     #[test]
     fn a_pool_is_drained_after_a_second_claim_found_nothing() {
         let mut drain = Drain::default();
-        assert_eq!(drain.poll(false, 0), Step::Wait);
-        assert_eq!(drain.poll(true, 3), Step::Claim);
-        assert_eq!(drain.poll(false, 3), Step::Wait);
-        assert_eq!(drain.poll(true, 3), Step::Drained);
+        assert_eq!(drain.poll(false, 0), DrainAction::Wait);
+        assert_eq!(drain.poll(true, 3), DrainAction::Claim);
+        assert_eq!(drain.poll(false, 3), DrainAction::Wait);
+        assert_eq!(drain.poll(true, 3), DrainAction::Drained);
     }
 
     #[test]
     fn an_attempt_in_between_asks_for_another_claim() {
         let mut drain = Drain::default();
-        assert_eq!(drain.poll(true, 3), Step::Claim);
-        assert_eq!(drain.poll(true, 4), Step::Claim);
-        assert_eq!(drain.poll(true, 4), Step::Drained);
+        assert_eq!(drain.poll(true, 3), DrainAction::Claim);
+        assert_eq!(drain.poll(true, 4), DrainAction::Claim);
+        assert_eq!(drain.poll(true, 4), DrainAction::Drained);
     }
 }

@@ -10,7 +10,8 @@ const MIN_STREAK: Duration = Duration::from_secs(1);
 /// A streak is over after this long without an error. Failed calls are retried at least every five seconds.
 const MAX_GAP: Duration = Duration::from_secs(12);
 
-/// How long a claim that could lease only refused jobs counts, unless a later one leases a job.
+/// How long the daemon counts as failing after the database refused every job that a claim tried to lease. A claim that
+/// leases a job ends this early.
 const REFUSAL: Duration = Duration::from_secs(60);
 
 /// The recent failures of a daemon.
@@ -21,7 +22,7 @@ pub(crate) struct Streaks {
     refusal: Option<(Instant, String)>,
 }
 
-/// What has failed.
+/// The kind of call that failed. Claims have their own streak, which a successful claim ends.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Call {
     Claim,
@@ -38,7 +39,10 @@ struct Streak {
 impl Streaks {
     pub(crate) fn failed(&mut self, call: Call, message: String, now: Instant) {
         let streak = if call == Call::Claim { &mut self.claims } else { &mut self.writes };
-        let first = streak.as_ref().filter(|streak| now < streak.last + MAX_GAP).map_or(now, |streak| streak.first);
+        let first = match streak {
+            Some(ongoing) if now < ongoing.last + MAX_GAP => ongoing.first,
+            _ => now,
+        };
         *streak = Some(Streak { first, last: now, message });
     }
 
@@ -53,10 +57,15 @@ impl Streaks {
 
     /// Returns the latest error if the daemon counts as failing.
     pub(crate) fn failure(&self, now: Instant) -> Option<&str> {
-        let is_current = |streak: &&Streak| streak.last >= streak.first + MIN_STREAK && now < streak.last + MAX_GAP;
-        let streak = self.claims.iter().chain(&self.writes).find(is_current).map(|streak| &streak.message);
-        let refusal = self.refusal.as_ref().filter(|(at, _)| now < *at + REFUSAL).map(|(_, message)| message);
-        streak.or(refusal).map(String::as_str)
+        for streak in self.claims.iter().chain(&self.writes) {
+            if streak.last >= streak.first + MIN_STREAK && now < streak.last + MAX_GAP {
+                return Some(&streak.message);
+            }
+        }
+        match &self.refusal {
+            Some((at, message)) if now < *at + REFUSAL => Some(message),
+            _ => None,
+        }
     }
 }
 

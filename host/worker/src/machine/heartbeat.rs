@@ -21,10 +21,10 @@ pub(crate) const INTERVAL: Duration = Duration::from_millis(500);
 /// The pause while no job runs. A jump of the wall clock is noticed within this time.
 const IDLE_INTERVAL: Duration = Duration::from_secs(5);
 
-/// How long a queue without running jobs and deadlines is assumed to stay so, unless a write is reported.
+/// How long the heartbeat assumes that an idle queue is still idle, unless a write is reported.
 const IDLE_TRUST: Duration = Duration::from_secs(30);
 
-/// Searches for expired leases take at most this fraction of the time.
+/// The pause after a search for expired leases is this many times as long as the search took.
 const SEARCH_SHARE: u32 = 20;
 
 /// What one heartbeat has to do.
@@ -38,7 +38,7 @@ pub(crate) struct Beat {
     pub(crate) postpones_rescue: bool,
 }
 
-/// The state machine.
+/// The timing of a daemon's heartbeats, lease renewals and rescues.
 #[derive(Debug)]
 pub(crate) struct Heartbeat {
     lease: Duration,
@@ -48,7 +48,7 @@ pub(crate) struct Heartbeat {
     rescue_expired_from: Instant,
     next_lease_search: Instant,
     outlook: Outlook,
-    /// Until when there is no need to look at the queue.
+    /// Set while the queue is idle. The heartbeat doesn't query the queue before this instant.
     nothing_to_do_until: Option<Instant>,
 }
 
@@ -66,18 +66,18 @@ impl Heartbeat {
         }
     }
 
-    /// Takes the length of leases from new settings.
+    /// Applies the lease length from reloaded settings.
     pub(crate) fn set_lease(&mut self, lease: Duration) {
         self.lease = lease;
     }
 
-    /// Sets what there is to watch, here or under another daemon.
+    /// Records whether the queue has running jobs or deadlines, under any daemon.
     pub(crate) fn set_outlook(&mut self, outlook: Outlook, now: Instant) {
         self.outlook = outlook;
-        self.nothing_to_do_until = (outlook == Outlook::Idle).then(|| now + IDLE_TRUST);
+        self.nothing_to_do_until = if outlook == Outlook::Idle { Some(now + IDLE_TRUST) } else { None };
     }
 
-    /// The queue has been written to.
+    /// Records a write to the queue, after which the queue may no longer be idle.
     pub(crate) fn queue_changed(&mut self) {
         self.nothing_to_do_until = None;
     }
@@ -87,7 +87,8 @@ impl Heartbeat {
         self.nothing_to_do_until.is_none_or(|until| now >= until)
     }
 
-    /// Whether a write to the queue should bring the next heartbeat forward, to [`busy_pause`](Self::busy_pause) from then.
+    /// Returns whether no job is running. A write to the queue then shortens the pause to
+    /// [`busy_pause`](Self::busy_pause).
     pub(crate) fn is_idle(&self) -> bool {
         self.outlook != Outlook::Running
     }
@@ -102,7 +103,7 @@ impl Heartbeat {
         INTERVAL.min(self.lease / 4)
     }
 
-    /// A heartbeat begins at `now`.
+    /// Begins a heartbeat at `now`, and returns what it has to do.
     pub(crate) fn beat(&mut self, wall: SystemTime, now: Instant) -> Beat {
         let jump = self.clock.take_jump(wall, now);
         let was_blocked = now - self.last_beat > self.pause() + self.lease / 3;
@@ -114,19 +115,22 @@ impl Heartbeat {
         Beat { renew: postpones_rescue || now - self.renewed >= self.lease / 3, jump, postpones_rescue }
     }
 
-    /// A renewal requested at `asked` was committed.
+    /// Records that the renewal requested at `asked` was committed.
     pub(crate) fn renewed(&mut self, asked: Instant) {
         self.renewed = self.renewed.max(asked);
     }
 
-    /// The store failed at `now`. Other daemons could not renew either, so they get one lease to do it.
+    /// Records that the store failed. Other daemons probably couldn't renew either, so rescues wait for the length of a
+    /// lease.
     pub(crate) fn failed(&mut self, now: Instant) {
         self.rescue_expired_from = self.rescue_expired_from.max(now + self.lease);
         self.set_outlook(Outlook::Running, now);
     }
 
-    /// A search for expired leases has ended at `now`. Slow ones are spaced out, by up to a third of a lease: beside a long
-    /// transaction, PostgreSQL reads the index entry of every job that has run since it began.
+    /// Records how long a search for expired leases took, and delays the next search by up to a third of a lease.
+    ///
+    /// Searches can be slow on PostgreSQL. While a long transaction is open, each search reads the index entry of every
+    /// job that has run since the transaction began.
     pub(crate) fn searched_leases(&mut self, took: Duration, now: Instant) {
         self.next_lease_search = now + (took * SEARCH_SHARE).min(self.lease / 3);
     }
@@ -136,7 +140,8 @@ impl Heartbeat {
         now >= self.next_lease_search
     }
 
-    /// Whether expired leases of other daemons may be rescued. A jump since the last heartbeat is left to the next one.
+    /// Returns whether the expired leases of other daemons may be rescued. They may not if the clock has jumped since
+    /// the last heartbeat, because only the next heartbeat handles that jump.
     pub(crate) fn may_rescue_expired(&self, wall: SystemTime, now: Instant) -> bool {
         now >= self.rescue_expired_from && now - self.renewed < self.lease / 2 && self.clock.jump(wall, now).is_none()
     }

@@ -7,10 +7,10 @@ use jobq_queue::{HookState, Incident, IncidentKind, PendingHookEvents, Timestamp
 
 use crate::options::{HookEvent, HookOptions};
 
-/// Older incidents are stale: the hook was not in the settings for a while.
+/// Incidents older than this aren't reported. They pile up while a hook is missing from the settings.
 const STALE: Duration = Duration::from_secs(86_400);
 
-/// What has happened.
+/// The events that one notification reports.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(crate) struct Message {
     pub(crate) died: Vec<Incident>,
@@ -22,7 +22,7 @@ pub(crate) struct Message {
 /// What to do about a hook.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum Decision {
-    /// Nothing until something happens.
+    /// There is nothing to report or to store.
     Idle,
     /// There is something to report, but not until this much time has passed.
     Wait(Duration),
@@ -30,7 +30,9 @@ pub(crate) enum Decision {
     Advance(HookState, Option<Message>),
 }
 
-/// `oldest_due`: for how long the oldest due job of each type has been due; `None` if nobody has polled yet.
+/// Decides what a hook reports next.
+///
+/// `oldest_due` says how long the oldest due job of each type has been due, and is `None` before the first sample.
 pub(crate) fn decide(
     hook: &HookOptions,
     pending: &PendingHookEvents,
@@ -39,14 +41,21 @@ pub(crate) fn decide(
     let Some(state) = &pending.state else {
         return Decision::Advance(HookState { watermark: pending.newest, ..HookState::default() }, None);
     };
-    let late = oldest_due.filter(|_| hook.on.contains(&HookEvent::Late)).map(|ages| late_types(hook, ages));
-    let late_types = late
-        .as_ref()
-        .map_or_else(|| state.late_types.clone(), |late| late.iter().map(|(name, _)| name.clone()).collect());
+
+    let mut late_types = state.late_types.clone();
+    let mut newly_late = Vec::new();
+    if hook.on.contains(&HookEvent::Late)
+        && let Some(ages) = oldest_due
+    {
+        newly_late = find_late(hook, ages);
+        late_types = newly_late.iter().map(|(name, _)| name.clone()).collect();
+        newly_late.retain(|(name, _)| !state.late_types.contains(name));
+    }
+
     let message = Message {
         died: incidents(hook, pending, HookEvent::Dead, IncidentKind::Died),
         quarantined: incidents(hook, pending, HookEvent::Quarantined, IncidentKind::Quarantined),
-        late: late.into_iter().flatten().filter(|(name, _)| !state.late_types.contains(name)).collect(),
+        late: newly_late,
     };
     let watermark = pending.incidents.last().map_or(state.watermark, |incident| incident.number);
     if message == Message::default() {
@@ -59,23 +68,26 @@ pub(crate) fn decide(
     }
 }
 
-/// Returns how long the next message must wait to respect the minimum interval. Zero if the clock has been set back.
+/// Returns how long the next message must wait to respect the minimum interval, or `None` if it may be sent now. It may
+/// always be sent after the clock has been set back.
 fn wait(last_at: Option<Timestamp>, every: Duration, now: Timestamp) -> Option<Duration> {
     let last_at = last_at.filter(|last_at| *last_at <= now)?;
     every.checked_sub(now.since(last_at)).filter(|wait| !wait.is_zero())
 }
 
 fn incidents(hook: &HookOptions, pending: &PendingHookEvents, event: HookEvent, kind: IncidentKind) -> Vec<Incident> {
+    if !hook.on.contains(&event) {
+        return Vec::new();
+    }
     let is_wanted = |incident: &&Incident| {
         let is_fresh = pending.now.since(incident.at) < STALE;
         incident.kind == kind && is_fresh && hook.types.includes(&incident.job_type)
     };
-    let all = pending.incidents.iter().filter(|_| hook.on.contains(&event));
-    all.filter(is_wanted).cloned().collect()
+    pending.incidents.iter().filter(is_wanted).cloned().collect()
 }
 
 /// Returns the types that are late, most overdue first.
-fn late_types(hook: &HookOptions, ages: &[(String, Duration)]) -> Vec<(String, Duration)> {
+fn find_late(hook: &HookOptions, ages: &[(String, Duration)]) -> Vec<(String, Duration)> {
     let late = ages.iter().filter(|(job_type, age)| hook.types.includes(job_type) && *age >= hook.late_after);
     let mut late: Vec<_> = late.cloned().collect();
     late.sort_by_key(|(_, age)| Reverse(*age));

@@ -52,23 +52,26 @@ impl Isolation {
             let (job, _) = self.waiting.remove(index);
             self.phase = Phase::Clearing { until: now + job.crashes.head_start(), job: Box::new(job) };
         }
-        let (phase, start) = match mem::take(&mut self.phase) {
+        match mem::take(&mut self.phase) {
             Phase::Clearing { job, .. } if !has_slot(&job) => {
+                self.phase = Phase::Idle;
                 self.add(*job, now);
-                (Phase::Idle, None)
             }
             Phase::Clearing { job, .. } if running == 0 => {
-                (Phase::Alone { until: now + job.crashes.head_start() }, Some(*job))
+                self.phase = Phase::Alone { until: now + job.crashes.head_start() };
+                return Some(*job);
             }
-            Phase::Clearing { job, until } if now >= until => (Phase::Shared, Some(*job)),
-            Phase::Alone { until } if now >= until => (Phase::Shared, None),
-            phase => (phase, None),
-        };
-        self.phase = phase;
-        start
+            Phase::Clearing { job, until } if now >= until => {
+                self.phase = Phase::Shared;
+                return Some(*job);
+            }
+            Phase::Alone { until } if now >= until => self.phase = Phase::Shared,
+            unchanged => self.phase = unchanged,
+        }
+        None
     }
 
-    /// The attempt of the suspect that [`poll`](Self::poll) returned is over.
+    /// Records that the running suspect's attempt is over, so that the next suspect can have its turn.
     pub(crate) fn ended(&mut self) {
         self.phase = Phase::Idle;
     }
@@ -100,7 +103,7 @@ impl Isolation {
         self.waiting.drain(..).map(|(job, _)| job).chain(next)
     }
 
-    /// When [`poll`](Self::poll) or [`take_overdue`](Self::take_overdue) has something to do without another event.
+    /// Returns when to call [`poll`](Self::poll) and [`take_overdue`](Self::take_overdue) again if no event arrives.
     pub(crate) fn wake_at(&self, max_wait: Duration) -> Option<Instant> {
         match self.phase {
             Phase::Idle => self.waiting.first().map(|(_, since)| *since + max_wait),

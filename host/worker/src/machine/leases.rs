@@ -18,7 +18,7 @@ pub(crate) struct Leases<G> {
 #[derive(Debug)]
 struct Held<G> {
     lease: Lease,
-    /// Until when it is valid at least, by this process's clock.
+    /// The earliest instant at which the lease can expire, by this process's clock.
     until: Instant,
     state: LeaseState<G>,
 }
@@ -36,11 +36,11 @@ enum LeaseState<G> {
 /// Whether a guest may start.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Start {
-    /// Yes. It counts as running from now on.
+    /// The guest may start, and counts as running from now on.
     Go,
-    /// No: the lease was taken over or the job cancelled. There is nothing to unclaim.
+    /// The lease was taken over or the job was cancelled, so there is nothing to unclaim.
     Lost,
-    /// No: the lease expired or the pool has stopped its guests. The job must be unclaimed.
+    /// The lease has expired or the pool has stopped its guests, so the job must be unclaimed.
     TooLate,
 }
 
@@ -51,13 +51,15 @@ impl<G> Default for Leases<G> {
 }
 
 impl<G: Clone> Leases<G> {
-    /// Adds a lease that is valid for `length` from `asked`, the instant of the claim. Returns the guest of an earlier attempt
-    /// of the same job that still runs here: the job was cancelled and retried, so that guest must be stopped.
+    /// Adds a lease that is valid for `length` from `asked`, the instant when the claim was sent.
+    ///
+    /// If the job was cancelled and retried, a guest of an earlier attempt may still be running here. That guest is
+    /// returned, and the caller must stop it.
     pub(crate) fn add(&mut self, lease: &Lease, asked: Instant, length: Duration) -> Option<G> {
         let held = Held { lease: lease.clone(), until: asked + length, state: LeaseState::Ready };
         self.held.insert(key(lease), held);
         let earlier = self.held.range((lease.job, i64::MIN)..key(lease));
-        // Guests before the latest one were stopped already, but their outcomes may not be recorded yet.
+        // Only the latest guest needs stopping. Older guests were stopped when their successors were claimed.
         earlier.rev().find_map(|(_, held)| match &held.state {
             LeaseState::Running(guest) => Some(guest.clone()),
             LeaseState::Ready | LeaseState::Stale => None,
@@ -79,7 +81,7 @@ impl<G: Clone> Leases<G> {
         }
     }
 
-    /// `leases` were renewed for `length` from `asked`, the instant of the request.
+    /// Records that `leases` were renewed for `length` from `asked`, the instant when the request was sent.
     pub(crate) fn renewed(&mut self, leases: &[Lease], asked: Instant, length: Duration) {
         for lease in leases {
             if let Some(held) = self.held.get_mut(&key(lease)) {
@@ -88,7 +90,7 @@ impl<G: Clone> Leases<G> {
         }
     }
 
-    /// The lease is no longer valid. Returns the guest that runs under it.
+    /// Records that a lease is no longer valid, and returns its guest if that has started.
     pub(crate) fn lost(&mut self, lease: &Lease) -> Option<G> {
         let held = self.held.get_mut(&key(lease))?;
         match &held.state {
@@ -100,18 +102,18 @@ impl<G: Clone> Leases<G> {
         }
     }
 
-    /// The outcome is recorded, or the lease was unclaimed.
+    /// Forgets a lease whose outcome is recorded or whose job was unclaimed.
     pub(crate) fn remove(&mut self, lease: &Lease) {
         self.held.remove(&key(lease));
     }
 
-    /// No guest may start from now on. Returns the running guests.
+    /// Prevents any further guest from starting, and returns the running guests.
     pub(crate) fn close(&mut self) -> Vec<G> {
         self.is_closed = true;
         self.running().map(|(_, guest)| guest.clone()).collect()
     }
 
-    /// All leases.
+    /// Returns all leases, including those whose guests haven't started.
     pub(crate) fn all(&self) -> Vec<Lease> {
         self.held.values().map(|held| held.lease.clone()).collect()
     }

@@ -5,13 +5,13 @@ use std::collections::hash_map::Entry;
 use std::hash::Hash;
 use std::time::{Duration, Instant};
 
-/// Lines in a window. Further events are counted.
+/// How many events of one kind are logged per window. Further events are only counted.
 const LINES: u64 = 10;
 
 /// The length of a window. It starts with the first event.
 pub(crate) const WINDOW: Duration = Duration::from_secs(1);
 
-/// Events by kind `K`.
+/// A separate rate limit for each kind of event `K`.
 #[derive(Debug)]
 pub(crate) struct LogLimit<K> {
     windows: HashMap<K, Window>,
@@ -26,9 +26,9 @@ struct Window {
 /// Whether an event is logged.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Admission {
-    /// It is.
+    /// The caller logs the event.
     Log,
-    /// It is only counted. [`LogLimit::take_suppressed`] returns the count.
+    /// The event is only counted. [`LogLimit::take_suppressed`] returns the count.
     Suppress,
 }
 
@@ -44,7 +44,7 @@ impl<K: Eq + Hash + Clone> LogLimit<K> {
             Entry::Vacant(entry) => entry.insert(Window { start: now, events: 0 }),
             Entry::Occupied(entry) => entry.into_mut(),
         };
-        // A window with suppressed events lasts until they have been taken.
+        // A window with suppressed events stays open until their count has been taken, so that the count isn't lost.
         if window.events <= LINES && now >= window.start + WINDOW {
             *window = Window { start: now, events: 0 };
         }
@@ -54,8 +54,8 @@ impl<K: Eq + Hash + Clone> LogLimit<K> {
 
     /// The number of suppressed events of each kind since the last call. All windows start anew.
     pub(crate) fn take_suppressed(&mut self) -> Vec<(K, u64)> {
-        let suppressed = |(kind, window): (K, Window)| (window.events > LINES).then(|| (kind, window.events - LINES));
-        self.windows.drain().filter_map(suppressed).collect()
+        let overfull = self.windows.drain().filter(|(_, window)| window.events > LINES);
+        overfull.map(|(kind, window)| (kind, window.events - LINES)).collect()
     }
 }
 

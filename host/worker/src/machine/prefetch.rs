@@ -9,13 +9,13 @@ use std::time::Duration;
 
 use jobq_queue::JobType;
 
-/// How much work may wait for a slot.
+/// How much running time the prefetched jobs may add up to, per core.
 pub(crate) const HORIZON: Duration = Duration::from_millis(20);
 
 /// The maximum number of jobs of one type that may wait for a slot, however short they are.
 const MAX_PREFETCH: usize = 1024;
 
-/// A shorter run lowers the estimate by this fraction of the difference. A longer run replaces it at once.
+/// A shorter run lowers the estimate by the difference divided by this number. A longer run replaces the estimate.
 const WEIGHT: u32 = 8;
 
 /// Estimated durations by type.
@@ -26,7 +26,7 @@ pub(super) struct Prefetch {
 }
 
 impl Prefetch {
-    /// Without measurements. At most `cores` jobs make progress at once, however many slots there are.
+    /// Starts without measurements. At most `cores` jobs make progress at once, however many slots there are.
     pub(super) fn new(cores: usize) -> Self {
         Self { cores: cores.max(1), estimates: HashMap::new() }
     }
@@ -40,8 +40,8 @@ impl Prefetch {
         }
     }
 
-    /// A job of this type was claimed ahead and got no slot in time. No more are claimed ahead until short runs lower the
-    /// estimate again.
+    /// Records that a prefetched job got no slot in time. Its type isn't prefetched again until short runs have lowered
+    /// the estimate.
     pub(super) fn no_slot_in_time(&mut self, job_type: &JobType) {
         let cores = u32::try_from(self.cores).unwrap_or(u32::MAX - 1);
         self.measured(job_type, HORIZON * (cores + 1));

@@ -17,17 +17,17 @@ const PAUSE: Duration = Duration::from_millis(20);
 /// How long deletion stays slow after a jump of the clock.
 const CLOCK_JUMP_COOLDOWN: Duration = Duration::from_secs(3600);
 
-/// The state machine.
+/// The timing of the batches in which old jobs are deleted.
 #[derive(Debug)]
 pub(crate) struct Retention {
     clock: ClockJumpDetector,
     next: Instant,
-    /// Until then, one batch per round.
+    /// Set after the clock has jumped forward. Until this instant, each round deletes only one batch.
     cautious_until: Option<Instant>,
 }
 
 impl Retention {
-    /// The first batch may be deleted at once.
+    /// Starts with a batch that is due at once.
     pub(crate) fn new(wall: SystemTime, now: Instant) -> Self {
         Self { clock: ClockJumpDetector::new(wall, now), next: now, cautious_until: None }
     }
@@ -37,7 +37,7 @@ impl Retention {
         self.next
     }
 
-    /// Whether the next batch may be deleted now. Not if the clock was set ahead since the last call.
+    /// Returns whether the next batch is due. A forward jump of the clock since the last call postpones it by `lease`.
     pub(crate) fn may_delete(&mut self, lease: Duration, wall: SystemTime, now: Instant) -> bool {
         if let Some(Jump::Ahead(_)) = self.clock.take_jump(wall, now) {
             self.next = now + lease;
@@ -46,7 +46,7 @@ impl Retention {
         now >= self.next
     }
 
-    /// A batch was deleted. `more`: there are more old jobs.
+    /// Schedules the next batch after a deletion. `more` says whether old jobs are left.
     pub(crate) fn deleted(&mut self, more: bool, now: Instant) {
         let is_cautious = self.cautious_until.is_some_and(|until| now < until);
         self.next = now + if more && !is_cautious { PAUSE } else { ROUND };

@@ -8,39 +8,39 @@ use jobq_queue::{Schedule, Timestamp};
 
 use crate::schedule::{Missed, Plan};
 
-/// A slot that is at most this late is still enqueued normally. A later one counts as missed.
+/// An occurrence that is at most this late is still enqueued normally. A later one counts as missed.
 const LATE: Duration = Duration::from_secs(30);
 
-/// The maximum number of slots that are enqueued at once.
-const MAX_SLOTS: usize = 100;
+/// The maximum number of occurrences that are enqueued at once.
+const MAX_OCCURRENCES: usize = 100;
 
-/// If the latest slot is farther ahead than this, the clock was set back, and the next slot is computed anew. After a smaller
-/// step the schedule waits, so that no slot is enqueued twice.
-const CLOCK_STEP: Duration = Duration::from_secs(3600);
+/// If the latest occurrence is farther in the future than this, the clock was set back, and the next occurrence is computed anew.
+/// After a smaller jump, the schedule waits, so that no occurrence is enqueued twice.
+const MAX_CLOCK_JUMP: Duration = Duration::from_secs(3600);
 
 /// What to do about a schedule.
 #[derive(Debug)]
 pub(crate) enum Decision {
-    /// Nothing before this instant. `None`: nothing until the schedule is changed.
+    /// Wait until this instant or, with `None`, until the schedule is changed.
     Wait(Option<Timestamp>),
-    /// Enqueue the jobs of its slots and move it on.
-    Tick(DueSlots),
-    /// Note that it cannot be used, and why.
+    /// Enqueue a job for each due occurrence, and store when the next occurrence is.
+    Tick(DueOccurrences),
+    /// Record that the schedule is invalid, with this reason.
     Refuse(String),
 }
 
-/// The slots of a schedule that are due.
+/// The occurrences of a schedule that are due.
 #[derive(Debug)]
-pub(crate) struct DueSlots {
-    /// The schedule, checked.
+pub(crate) struct DueOccurrences {
+    /// The validated schedule.
     pub(crate) plan: Plan,
-    /// The slots to enqueue.
-    pub(crate) slots: Vec<Timestamp>,
-    /// The first slot that was missed.
+    /// The occurrences to enqueue.
+    pub(crate) occurrences: Vec<Timestamp>,
+    /// The first occurrence that was missed.
     pub(crate) missed_since: Option<Timestamp>,
-    /// The latest slot that has passed.
+    /// The latest occurrence that has passed.
     pub(crate) last_at: Option<Timestamp>,
-    /// The slot after now.
+    /// The next occurrence in the future, if there is one.
     pub(crate) next_at: Option<Timestamp>,
 }
 
@@ -53,30 +53,32 @@ pub(crate) fn decide(schedule: &Schedule, now: Timestamp) -> Decision {
         Ok(plan) => plan,
         Err(error) => return Decision::Refuse(error.to_string()),
     };
-    let last_at = schedule.last_at.filter(|last| last.since(now) <= CLOCK_STEP);
-    match schedule.next_at.filter(|_| last_at == schedule.last_at) {
-        Some(next_at) if next_at > now => Decision::Wait(Some(next_at)),
-        Some(next_at) => Decision::Tick(due(plan, next_at, now)),
-        None => {
-            let next_at = plan.recurrence().next_after(last_at.map_or(now, |last| last.max(now)));
-            let nothing = DueSlots { plan, slots: Vec::new(), missed_since: None, last_at, next_at };
-            next_at.map_or(Decision::Wait(None), |_| Decision::Tick(nothing))
-        }
+    let last_at = schedule.last_at.filter(|last| last.since(now) <= MAX_CLOCK_JUMP);
+    let was_clock_set_back = last_at != schedule.last_at;
+    if !was_clock_set_back && let Some(next_at) = schedule.next_at {
+        return if next_at > now { Decision::Wait(Some(next_at)) } else { Decision::Tick(due(plan, next_at, now)) };
     }
+
+    // There is no usable time for the next occurrence, so compute one and store it without enqueuing anything.
+    let next_at = plan.recurrence().next_after(last_at.map_or(now, |last| last.max(now)));
+    if next_at.is_none() {
+        return Decision::Wait(None);
+    }
+    Decision::Tick(DueOccurrences { plan, occurrences: Vec::new(), missed_since: None, last_at, next_at })
 }
 
-/// The slots from `first` to `now`.
-fn due(plan: Plan, first: Timestamp, now: Timestamp) -> DueSlots {
-    let is_missed = |slot: &Timestamp| now.since(*slot) > LATE;
-    let mut slots = plan.recurrence().latest(first, now, MAX_SLOTS);
-    let last_at = slots.last().copied();
-    let missed_since = Some(first).filter(is_missed);
+/// Selects the occurrences from `first` to `now` that the schedule's `missed` policy enqueues.
+fn due(plan: Plan, first: Timestamp, now: Timestamp) -> DueOccurrences {
+    let is_missed = |occurrence: &Timestamp| now.since(*occurrence) > LATE;
+    let mut occurrences = plan.recurrence().latest(first, now, MAX_OCCURRENCES);
+    let last_at = occurrences.last().copied();
+    let missed_since = if is_missed(&first) { Some(first) } else { None };
     if missed_since.is_some() && plan.missed != Missed::All {
-        slots.drain(..slots.len().saturating_sub(1));
-        slots.retain(|slot| plan.missed == Missed::Last || !is_missed(slot));
+        occurrences.drain(..occurrences.len().saturating_sub(1));
+        occurrences.retain(|occurrence| plan.missed == Missed::Last || !is_missed(occurrence));
     }
     let next_at = plan.recurrence().next_after(now);
-    DueSlots { plan, slots, missed_since, last_at, next_at }
+    DueOccurrences { plan, occurrences, missed_since, last_at, next_at }
 }
 
 #[cfg(test)]
@@ -108,7 +110,7 @@ mod tests {
         Schedule { spec, is_from_settings: false, next_at, last_at: None, paused_at: None, error: None }
     }
 
-    fn tick(schedule: &Schedule, now: &str) -> DueSlots {
+    fn tick(schedule: &Schedule, now: &str) -> DueOccurrences {
         match decide(schedule, at(now)) {
             Decision::Tick(due) => due,
             other => panic!("{other:?}"),
@@ -118,7 +120,7 @@ mod tests {
     #[test]
     fn a_new_schedule_begins_with_the_next_slot() {
         let due = tick(&schedule("30 2 * * *", "all", None), NOW);
-        assert_eq!((due.slots.len(), due.last_at, due.next_at), (0, None, Some(at("2026-12-02T02:30:00Z"))));
+        assert_eq!((due.occurrences.len(), due.last_at, due.next_at), (0, None, Some(at("2026-12-02T02:30:00Z"))));
     }
 
     #[test]
@@ -128,7 +130,7 @@ mod tests {
             matches!(decide(&daily, at("2026-12-01T02:29:59.999Z")), Decision::Wait(until) if until == daily.next_at)
         );
         let due = tick(&daily, "2026-12-01T02:30:00Z");
-        assert_eq!((due.slots, due.missed_since), (vec![at("2026-12-01T02:30:00Z")], None));
+        assert_eq!((due.occurrences, due.missed_since), (vec![at("2026-12-01T02:30:00Z")], None));
         assert_eq!((due.last_at, due.next_at), (daily.next_at, Some(at("2026-12-02T02:30:00Z"))));
     }
 
@@ -136,7 +138,7 @@ mod tests {
     fn a_daemon_that_is_a_little_late_enqueues_every_slot() {
         for missed in ["last", "all", "skip"] {
             let due = tick(&schedule("* * * * * *", missed, Some("2026-12-01T02:30:50Z")), NOW);
-            assert_eq!((due.slots.len(), due.missed_since), (11, None), "{missed}");
+            assert_eq!((due.occurrences.len(), due.missed_since), (11, None), "{missed}");
         }
     }
 
@@ -144,13 +146,17 @@ mod tests {
     fn missed_slots_follow_the_policy() {
         let due = |missed: &str, now: &str| tick(&schedule("0 * * * *", missed, Some("2026-11-01T00:00:00Z")), now);
         let last = due("last", NOW);
-        assert_eq!(last.slots, [at("2026-12-01T02:00:00Z")]);
+        assert_eq!(last.occurrences, [at("2026-12-01T02:00:00Z")]);
         assert_eq!(last.missed_since, Some(at("2026-11-01T00:00:00Z")));
         let all = due("all", NOW);
-        assert_eq!((all.slots.len(), all.slots[99]), (MAX_SLOTS, at("2026-12-01T02:00:00Z")));
+        assert_eq!((all.occurrences.len(), all.occurrences[99]), (MAX_OCCURRENCES, at("2026-12-01T02:00:00Z")));
         let skip = due("skip", NOW);
-        assert_eq!((skip.slots.len(), skip.last_at), (0, Some(at("2026-12-01T02:00:00Z"))));
-        assert_eq!(due("skip", "2026-12-01T02:00:10Z").slots, [at("2026-12-01T02:00:00Z")], "this one is only late");
+        assert_eq!((skip.occurrences.len(), skip.last_at), (0, Some(at("2026-12-01T02:00:00Z"))));
+        assert_eq!(
+            due("skip", "2026-12-01T02:00:10Z").occurrences,
+            [at("2026-12-01T02:00:00Z")],
+            "this one is only late"
+        );
     }
 
     #[test]
@@ -167,7 +173,7 @@ mod tests {
         let mut daily = schedule("30 2 * * *", "last", Some("2036-12-02T02:30:00Z"));
         daily.last_at = Some(at("2036-12-01T02:30:00Z"));
         let due = tick(&daily, NOW);
-        assert_eq!((due.slots.len(), due.last_at, due.next_at), (0, None, Some(at("2026-12-02T02:30:00Z"))));
+        assert_eq!((due.occurrences.len(), due.last_at, due.next_at), (0, None, Some(at("2026-12-02T02:30:00Z"))));
     }
 
     #[test]

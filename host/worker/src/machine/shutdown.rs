@@ -6,10 +6,10 @@
 
 use std::time::{Duration, Instant};
 
-/// After the grace period: the time for recording the attempts that were stopped.
+/// How long the pool waits, after stopping its guests, for their outcomes to be recorded.
 const FINAL_FLUSH_TIMEOUT: Duration = Duration::from_millis(500);
 
-/// After that: the time for removing the daemon's status from the database.
+/// The time that is always allowed for removing the daemon's status from the database, as the last write.
 pub(crate) const DEREGISTER_TIMEOUT: Duration = Duration::from_millis(150);
 
 /// An event during shutdown.
@@ -34,7 +34,7 @@ pub(crate) enum Action {
     Leave,
 }
 
-/// The state machine.
+/// The phase of a shutdown.
 #[derive(Clone, Copy, Debug)]
 pub(crate) enum Shutdown {
     /// Running attempts may end by themselves.
@@ -44,10 +44,10 @@ pub(crate) enum Shutdown {
     },
     /// Guests were stopped, and their outcomes are being recorded.
     Recording {
-        /// When to stop waiting for that.
+        /// When the pool leaves without the outcomes that are still unrecorded.
         until: Instant,
     },
-    /// Done.
+    /// There is nothing left to wait for.
     Over,
 }
 

@@ -11,14 +11,14 @@ pub(crate) struct StepCache {
     steps: BTreeMap<String, Known>,
     /// The position of the next new step.
     next: u32,
-    /// Bytes of all values.
+    /// The combined size of all values, in bytes.
     total: usize,
 }
 
 #[derive(Debug)]
 struct Known {
     position: u32,
-    /// Attempts that had begun it before this one.
+    /// How many earlier attempts began the step.
     begun: u32,
     value: Value,
     is_reached: bool,
@@ -27,22 +27,22 @@ struct Known {
 #[derive(Debug)]
 enum Value {
     None,
-    /// Stored by an earlier attempt and not asked for yet.
+    /// An earlier attempt stored the value, and this attempt hasn't asked for it yet.
     Stored(Vec<u8>),
-    /// Stored; only its length is still known.
+    /// The value is in the store, and the cache keeps only its length in bytes.
     Known(usize),
 }
 
-/// What a `begin` leads to.
+/// What happens when a guest begins a step.
 #[derive(Debug, PartialEq, Eq)]
 pub(crate) enum Begin {
     /// An earlier attempt has finished the step.
     Replay(Vec<u8>),
     /// The beginning must be stored before the guest goes on.
     Write {
-        /// The position of the step, if it is new.
+        /// The step's position among the steps of its job.
         position: u32,
-        /// What the guest gets then.
+        /// What the guest receives once the write has succeeded.
         started: StartedStep,
     },
 }
@@ -58,8 +58,10 @@ pub enum StepReuse {
 }
 
 impl StepCache {
-    /// The steps that earlier attempts have stored. Also returns the names of those that must be deleted, because another
-    /// version of the handler finished them. What another version didn't finish is kept: its effects may have happened.
+    /// Builds the cache from the steps that earlier attempts have stored.
+    ///
+    /// Also returns the names of the steps to delete, which under [`StepReuse::SameVersion`] are those that another
+    /// version finished. An unfinished step is always kept, because its effects may have happened.
     pub(crate) fn load(stored: Vec<StoredStep>, digest: Option<Digest>, reuse: StepReuse) -> (Self, Vec<String>) {
         let mut cache = Self::default();
         let mut dropped = Vec::new();
@@ -76,7 +78,8 @@ impl StepCache {
         (cache, dropped)
     }
 
-    /// Begins a step. The gate in front has refused a name that this attempt has begun before.
+    /// Begins a step. For a local handler, the sandbox's `StepGate` has already refused names that this attempt used
+    /// before.
     pub(crate) fn begin(&mut self, name: &str) -> Result<Begin, StepError> {
         let is_full = self.steps.len() >= StepLimits::STEPS;
         let step = match self.steps.get_mut(name) {
@@ -98,22 +101,23 @@ impl StepCache {
         }
     }
 
-    /// The beginning of a step was stored.
+    /// Records that the store has written the beginning of a step.
     pub(crate) fn begun(&mut self, name: &str, position: u32) {
         self.next = self.next.max(position.saturating_add(1));
         let new = Known { position, begun: 0, value: Value::None, is_reached: true };
         self.steps.entry(name.to_owned()).or_insert(new).is_reached = true;
     }
 
-    /// Whether a value of this length has to be stored; it doesn't if the step has one.
+    /// Returns whether a value of `len` bytes has to be stored, which it doesn't if the step already has a value. Fails
+    /// if the job's values would exceed their combined limit.
     pub(crate) fn finish(&self, name: &str, len: usize) -> Result<bool, StepError> {
         if self.steps.get(name).is_some_and(|step| !matches!(step.value, Value::None)) {
             return Ok(false);
         }
-        match self.total + len > StepLimits::TOTAL {
-            true => Err(StepError::TooLarge(StepLimits::TOTAL as u64)),
-            false => Ok(true),
+        if self.total + len > StepLimits::TOTAL {
+            return Err(StepError::TooLarge(StepLimits::TOTAL as u64));
         }
+        Ok(true)
     }
 
     /// The number of bytes that are left for further values.
@@ -121,7 +125,7 @@ impl StepCache {
         StepLimits::TOTAL.saturating_sub(self.total)
     }
 
-    /// A value was stored.
+    /// Records that the store has written a step's value of `len` bytes.
     pub(crate) fn finished(&mut self, name: &str, len: usize) {
         if let Some(step) = self.steps.get_mut(name) {
             step.value = Value::Known(len);
@@ -129,7 +133,7 @@ impl StepCache {
         }
     }
 
-    /// A step was deleted.
+    /// Records that the store has deleted a step.
     pub(crate) fn forgotten(&mut self, name: &str) {
         match self.steps.remove(name).map(|step| step.value) {
             Some(Value::Stored(value)) => self.total -= value.len(),

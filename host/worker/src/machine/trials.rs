@@ -10,25 +10,26 @@ use std::collections::BTreeMap;
 
 use jobq_queue::{AfterTrip, Digest, JobType, TrialRules, VersionRecord, VersionState};
 
-/// How many versions may serve a type after the newest.
+/// How many earlier versions of a plugin are kept as fallbacks for the newest.
 const EARLIER: usize = 4;
 
 /// What a daemon knows about the versions of the types that it serves.
 #[derive(Debug, Default)]
 pub(crate) struct Trials {
     types: BTreeMap<JobType, Known>,
-    /// Whether attempts of quarantined versions are still to be refunded, because their jobs run.
+    /// Whether a quarantined version has attempts left to refund. An attempt can't be refunded while its job is
+    /// running.
     is_refund_pending: bool,
 }
 
-/// The newest version of a type.
+/// What the daemon has done so far about the newest version of one type.
 #[derive(Debug, PartialEq, Eq)]
 struct Known {
     newest: Digest,
-    /// Whether the table knows it as the newest one.
+    /// Whether this daemon has seen to it that the table lists the version as the newest.
     is_activated: bool,
     decision: Option<Decision>,
-    /// Whether its row of bad attempts was reported.
+    /// Whether the version's current streak of bad attempts has been logged.
     is_reported: bool,
 }
 
@@ -37,7 +38,7 @@ struct Known {
 pub(crate) struct Decision {
     /// The version that the plugin file holds.
     pub(crate) newest: Digest,
-    /// Those that may serve, the preferred one first.
+    /// The versions that may serve, in order of preference.
     pub(crate) versions: Vec<Digest>,
     /// The state of the newest version.
     pub(crate) state: VersionState,
@@ -76,16 +77,21 @@ impl Trials {
             let known = self.types.entry(job_type.clone()).or_insert_with(|| Known::new(*digest));
             known.poll(job_type, &versions, rules(job_type), &mut actions);
         }
-        let refund_attempts =
-            |record: &VersionRecord| Some(Action::Refund(JobType::parse(&record.job_type).ok()?, record.digest));
-        let refund = actions.len();
-        actions.extend(records.iter().filter(|record| record.has_pending_refund).filter_map(refund_attempts));
-        self.is_refund_pending = actions.len() > refund;
+
+        self.is_refund_pending = false;
+        for record in records {
+            if record.has_pending_refund
+                && let Ok(job_type) = JobType::parse(&record.job_type)
+            {
+                actions.push(Action::Refund(job_type, record.digest));
+                self.is_refund_pending = true;
+            }
+        }
         actions
     }
 
-    /// Whether another poll may decide otherwise although no plugin and no setting has changed: a version is on trial, or it is
-    /// quarantined, from which `jobq plugin release` frees it.
+    /// Returns whether the versions table has to be watched: a refund is pending, or a version is on trial or
+    /// quarantined. Other daemons and `jobq plugin release` can change those states at any time.
     pub(crate) fn is_open(&self) -> bool {
         let is_good = |known: &Known| known.decision.as_ref().is_some_and(|it| it.state == VersionState::Good);
         self.is_refund_pending || !self.types.values().all(is_good)
@@ -97,7 +103,7 @@ impl Known {
         Self { newest, is_activated: false, decision: None, is_reported: false }
     }
 
-    /// `versions`: those of the type, the one that was activated last first.
+    /// Adds the actions for one type. `versions` are the type's rows, with the most recently activated first.
     fn poll(
         &mut self,
         job_type: &JobType,
@@ -107,13 +113,18 @@ impl Known {
     ) {
         let newest = versions.iter().find(|record| record.digest == self.newest);
         let is_last = versions.first().is_some_and(|record| record.digest == self.newest);
-        // Once for each start and each new file: daemons with different files must not take turns.
-        let Some(record) = newest.filter(|_| self.is_activated || is_last) else {
-            self.is_activated = newest.is_some();
-            actions.push(Action::Activate(job_type.clone(), self.newest));
-            return;
+        // A daemon activates its version only once per start or new file. Otherwise, daemons with different files
+        // would keep overruling each other.
+        let record = match newest {
+            Some(record) if self.is_activated || is_last => record,
+            _ => {
+                self.is_activated = newest.is_some();
+                actions.push(Action::Activate(job_type.clone(), self.newest));
+                return;
+            }
         };
         self.is_activated = true;
+
         let decision = decide(record, versions, rules);
         if self.decision.as_ref() != Some(&decision) {
             match (self.decision.as_ref().map(|old| old.state), decision.state) {
@@ -128,10 +139,14 @@ impl Known {
             actions.push(Action::Admit(job_type.clone(), decision.clone()));
             self.decision = Some(decision);
         }
-        let is_bad = rules.filter(|_| record.state == VersionState::Trial).is_some_and(|rules| {
+
+        let mut is_bad = false;
+        if record.state == VersionState::Trial
+            && let Some(rules) = rules
+        {
             let before = VersionRecord::trial_before(record.digest, versions.iter().copied());
-            record.trial.is_tripped(rules, before)
-        });
+            is_bad = record.trial.is_tripped(rules, before);
+        }
         if is_bad && !self.is_reported {
             actions.push(Action::Report(job_type.clone(), self.newest));
         }
@@ -235,7 +250,7 @@ mod tests {
     }
 
     #[test]
-    fn a_bad_row_is_reported_once() {
+    fn a_streak_of_bad_attempts_is_reported_once() {
         let mut trials = Trials::default();
         let mut records = records(&[(NEW, VersionState::Trial)]);
         poll(&mut trials, NEW, AfterTrip::Report, &records);

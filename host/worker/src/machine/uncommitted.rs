@@ -23,7 +23,7 @@ enum Commit {
     Completion,
 }
 
-/// The transactions that may commit a job. The first one to happen does.
+/// The transactions that may commit a job. Whichever happens first commits it.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Commits(BTreeSet<Commit>);
 
@@ -36,7 +36,7 @@ impl Commits {
 
 #[derive(Debug)]
 struct Entry {
-    /// The id that the guest was given. If the job overwrites another, it is the id of that one.
+    /// The id that the guest was given. If the job replaces the holder of its key, this is the holder's id.
     id: Id,
     job: NewJob,
     commits: Commits,
@@ -79,7 +79,7 @@ impl Uncommitted {
     pub fn share_holder(&mut self, job: &NewJob, commits: &Commits) -> Option<Id> {
         let holder = self.jobs.iter().find(|entry| entry.job.shares_key_with(job))?;
         let id = holder.id.clone();
-        // A job that overwrites another stands for one that already exists.
+        // If the ids differ, the holder replaces a job that is already in the queue, so `id` needs no stand-in.
         if holder.job.id == id && !holder.commits.0.is_superset(&commits.0) {
             self.add(id.clone(), NewJob { id: id.clone(), ..job.clone() }, commits.clone());
         }
@@ -120,19 +120,27 @@ impl Uncommitted {
         let Some(commit) = self.open.get(step) else { return Ok(Vec::new()) };
         let (now, later): (Vec<&Entry>, Vec<&Entry>) =
             self.jobs.iter().partition(|entry| entry.commits.0.contains(commit));
-        // A job that overwrites another stands for one that already exists.
+        // These are the jobs' own ids, not the ids that the guest was given. A replaced job is already in the queue, so
+        // waiting for it is fine.
         let mut later: BTreeSet<&Id> = later.into_iter().map(|entry| &entry.job.id).collect();
+
+        let mut jobs = Vec::new();
         let mut seen = BTreeSet::new();
-        let now: Vec<&Entry> = now.into_iter().filter(|entry| seen.insert(&entry.job.id)).collect();
-        later.retain(|id| !seen.contains(id));
-        match now.iter().flat_map(|entry| &entry.job.after).find(|after| later.contains(&after.parent)) {
-            Some(after) => Err(StepError::Invalid(format!(
+        for entry in now {
+            if seen.insert(&entry.job.id) {
+                later.remove(&entry.job.id);
+                jobs.push(entry.job.clone());
+            }
+        }
+
+        if let Some(after) = jobs.iter().flat_map(|job| &job.after).find(|after| later.contains(&after.parent)) {
+            return Err(StepError::Invalid(format!(
                 "one of its jobs waits for job {}, which was enqueued outside the step and doesn't exist yet; enqueue that \
                  job in this step or an earlier one",
                 after.parent
-            ))),
-            None => Ok(now.into_iter().map(|entry| entry.job.clone()).collect()),
+            )));
         }
+        Ok(jobs)
     }
 
     /// Closes a step that has `committed` the jobs from [`of_step`](Self::of_step).
@@ -148,7 +156,13 @@ impl Uncommitted {
             self.jobs.drain(..).partition(|entry| entry.commits.0.contains(&Commit::Completion));
         let mut seen = BTreeSet::new();
         let mut jobs = |entries: Vec<Entry>| {
-            entries.into_iter().map(|entry| entry.job).filter(|job| seen.insert(job.id.clone())).collect()
+            let mut distinct = Vec::new();
+            for Entry { job, .. } in entries {
+                if seen.insert(job.id.clone()) {
+                    distinct.push(job);
+                }
+            }
+            distinct
         };
         (jobs(kept), jobs(dropped))
     }

@@ -13,7 +13,7 @@ use crate::state::PoolState;
 /// The maximum number of jobs deleted in one transaction.
 const BATCH: usize = 500;
 
-/// Runs until it is cancelled.
+/// Deletes old jobs until the task is cancelled. Each reason why a job can't be deleted is logged once.
 pub(crate) async fn run(pool: Arc<PoolState>, options: watch::Receiver<Arc<WorkerOptions>>) {
     let mut machine = Retention::new(SystemTime::now(), Instant::now());
     let mut logged = BTreeSet::new();

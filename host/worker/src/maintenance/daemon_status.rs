@@ -36,30 +36,38 @@ pub(crate) async fn publish(
         written.mark_unchanged();
         match pool.store.health().await {
             Ok(warning) => {
-                if let (Some(text), None) = (&warning, &last_warning) {
+                if let Some(text) = &warning
+                    && last_warning.is_none()
+                {
                     tracing::warn!("{text}");
                 }
                 last_warning = warning;
             }
             Err(error) if error.is_fatal() => return pool.health.give_up_if_fatal(&error),
-            // Writes fail. Another one shows whether they still do.
+            // The store reports that writes are failing. Publishing the status again tests whether they still do.
             Err(_) => published = None,
         }
+
         let daemon = current_status(&pool, &options.borrow_and_update().clone(), started_at);
         if let Some(update) = update_for(published.as_ref(), &daemon, Instant::now()) {
             let announced = match update {
                 Update::Change => pool.store.announce(daemon.clone()).await,
                 Update::Refresh => pool.store.announce_again(daemon.clone()).await,
             };
-            published = announced.is_ok().then(|| (daemon, Instant::now()));
+            published = if announced.is_ok() { Some((daemon, Instant::now())) } else { None };
             match announced {
                 Ok(()) => errors.succeeded(),
                 Err(error) => errors.failed(&pool, "publish the status of this daemon", &error),
             }
         }
-        // External workers come and go without a write.
+
+        // External workers come and go without writing to the queue, so a daemon with external types checks at every
+        // interval.
         let has_external = options.borrow().job_types.external().next().is_some();
-        let refresh_at = published.as_ref().filter(|_| !has_external).map(|(_, at)| *at + REFRESH);
+        let refresh_at = match &published {
+            Some((_, at)) if !has_external => Some(*at + REFRESH),
+            _ => None,
+        };
         // A reload may change which types are served and how many slots there are.
         tokio::select! {
             _ = changes.changed() => {}
@@ -71,7 +79,10 @@ pub(crate) async fn publish(
     }
 }
 
-/// Waits for [`INTERVAL`]. With `refresh_at`, that begins with the next write, and the wait ends then at the latest.
+/// Waits until the status should be checked again.
+///
+/// Without `refresh_at`, that is after [`INTERVAL`]. With it, the interval only starts at the next write to the queue,
+/// and the wait ends at `refresh_at` at the latest.
 async fn next_check(written: &mut watch::Receiver<()>, refresh_at: Option<Instant>) {
     let Some(refresh_at) = refresh_at else { return sleep(INTERVAL).await };
     let after_a_write = async {
@@ -85,18 +96,17 @@ async fn next_check(written: &mut watch::Receiver<()>, refresh_at: Option<Instan
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Update {
     Change,
-    /// Only to show that the daemon is alive.
+    /// The status is unchanged, and is written to show that the daemon is alive.
     Refresh,
 }
 
-/// Whether a status has to be written, after `published` was written at its time.
+/// Returns why `daemon` has to be written, if it does. `published` is the last status that was written, and when.
 fn update_for(published: Option<&(Daemon, Instant)>, daemon: &Daemon, now: Instant) -> Option<Update> {
-    match published {
-        Some((last, at)) if *last == (Daemon { seen_at: last.seen_at, ..daemon.clone() }) => {
-            (now - *at >= REFRESH).then_some(Update::Refresh)
-        }
-        _ => Some(Update::Change),
+    let Some((last, published_at)) = published else { return Some(Update::Change) };
+    if *last != (Daemon { seen_at: last.seen_at, ..daemon.clone() }) {
+        return Some(Update::Change);
     }
+    if now - *published_at >= REFRESH { Some(Update::Refresh) } else { None }
 }
 
 fn current_status(pool: &PoolState, options: &WorkerOptions, started_at: Timestamp) -> Daemon {
@@ -120,7 +130,8 @@ fn current_status(pool: &PoolState, options: &WorkerOptions, started_at: Timesta
     }
 }
 
-/// What serves an external type, since a worker has last asked for its jobs, or else since the daemon has started.
+/// Builds the report for an external type. Its `since` is when a worker last asked for jobs, or else when the daemon
+/// started.
 fn external(pool: &PoolState, job_type: &JobType, started_at: Timestamp) -> PluginReport {
     let asked = pool.demand.last(job_type);
     PluginReport {
@@ -128,7 +139,10 @@ fn external(pool: &PoolState, job_type: &JobType, started_at: Timestamp) -> Plug
         file: PluginReport::NO_FILE.to_owned(),
         state: PluginReport::EXTERNAL.to_owned(),
         digest: None,
-        reason: asked.is_none().then(|| "no worker has asked for jobs since this daemon started".to_owned()),
+        reason: match asked {
+            Some(_) => None,
+            None => Some("no worker has asked for jobs since this daemon started".to_owned()),
+        },
         since: asked.unwrap_or(started_at).max(started_at),
         attempts: 0,
     }

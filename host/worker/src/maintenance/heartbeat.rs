@@ -23,10 +23,10 @@ const GRACE_AFTER_CANCEL: Duration = Duration::from_secs(5);
 pub(crate) async fn run(pool: Arc<PoolState>, options: watch::Receiver<Arc<WorkerOptions>>) {
     let mut machine = Heartbeat::new(options.borrow().lease, SystemTime::now(), Instant::now());
     let lease = options.borrow().lease;
-    // An error is logged, and the loop tries again.
+    // `reap` logs any error itself, and the loop below tries again.
     _ = reaper::reap(&pool, None).await;
     pool.lifecycle.set_recovered();
-    attempts::hold(&pool, lease).await;
+    attempts::renew_all(&pool, lease).await;
     let mut progress_errors = RepeatedError::default();
     loop {
         if machine.should_search(Instant::now()) {
@@ -40,10 +40,14 @@ pub(crate) async fn run(pool: Arc<PoolState>, options: watch::Receiver<Arc<Worke
         let asked = Instant::now();
         let beat = machine.beat(SystemTime::now(), asked);
         report(&pool, beat, lease).await;
+
         let leases = pool.leases().all();
-        match check(&pool, &leases, beat.renew.then_some(lease)).await {
+        let renew_for = if beat.renew { Some(lease) } else { None };
+        match check(&pool, &leases, renew_for).await {
             Ok(stale) => {
-                stale.into_iter().for_each(|stale| end(&pool, &stale));
+                for stale in &stale {
+                    stop_guest(&pool, stale);
+                }
                 if beat.renew {
                     machine.renewed(asked);
                     pool.leases().renewed(&leases, asked, lease);
@@ -57,16 +61,21 @@ pub(crate) async fn run(pool: Arc<PoolState>, options: watch::Receiver<Arc<Worke
     }
 }
 
-/// Ends the jobs and attempts that are late or lost, and finds out what is left to watch.
+/// Ends the jobs and attempts that are late or lost, and tells `machine` whether the queue is idle.
 async fn search(pool: &Arc<PoolState>, machine: &mut Heartbeat, lease: Duration) {
     let outlook = outlook(pool).await;
     let may_rescue_expired = || machine.may_rescue_expired(SystemTime::now(), Instant::now());
-    // After a jump of the clock, nothing counts as late.
-    let has_expired = outlook == Outlook::Idle || !may_rescue_expired() || end_late(pool).await.is_ok();
-    // The store may have been blocked meanwhile, and other daemons couldn't renew their leases.
+    // Deadlines aren't enforced after a clock jump, which would make every job look late.
+    let mut has_failed = false;
+    if outlook != Outlook::Idle && may_rescue_expired() {
+        has_failed = end_late(pool).await.is_err();
+    }
+
+    // Ask the machine again: if the store was blocked just now, other daemons couldn't renew their leases.
     let began = Instant::now();
     let searches_leases = outlook == Outlook::Running && may_rescue_expired() && machine.is_lease_search_due(began);
-    if reaper::reap(pool, searches_leases.then_some(lease)).await.is_err() || !has_expired {
+    let lease_length = if searches_leases { Some(lease) } else { None };
+    if reaper::reap(pool, lease_length).await.is_err() || has_failed {
         return machine.failed(Instant::now());
     }
     if searches_leases {
@@ -82,7 +91,8 @@ async fn end_late(pool: &Arc<PoolState>) -> Result<(), StoreError> {
     timed_out.inspect_err(|error| pool.health.store_failed("check the timeouts of external workers", error))
 }
 
-/// Returns what there is to watch, here or under another daemon. If the store fails, something may be running.
+/// Returns whether the queue has running jobs or deadlines, under any daemon. If the store fails, this assumes that a
+/// job is running.
 async fn outlook(pool: &PoolState) -> Outlook {
     if !pool.leases().all().is_empty() {
         return Outlook::Running;
@@ -106,7 +116,7 @@ async fn wait(pool: &PoolState, machine: &mut Heartbeat) {
     }
 }
 
-/// Logs what is unusual about a heartbeat, and wakes the dispatcher if other jobs are due now.
+/// Logs a clock jump or a stall. After a jump, it also wakes the dispatcher, because different jobs may be due.
 async fn report(pool: &PoolState, beat: Beat, lease: Duration) {
     if beat.jump.is_some() {
         pool.wakeups.wake_dispatcher();
@@ -131,17 +141,19 @@ async fn report(pool: &PoolState, beat: Beat, lease: Duration) {
     }
 }
 
-/// Returns the leases that are no longer valid. With `renew`, extends the others by that much.
+/// Returns the leases that are no longer valid. If `renew` is set, the valid leases are extended by that duration.
 async fn check(pool: &PoolState, leases: &[Lease], renew: Option<Duration>) -> Result<Vec<StaleLease>, StoreError> {
+    if leases.is_empty() {
+        return Ok(Vec::new());
+    }
     match renew {
-        _ if leases.is_empty() => Ok(Vec::new()),
-        Some(lease) => pool.store.renew(leases.to_vec(), lease).await,
+        Some(length) => pool.store.renew(leases.to_vec(), length).await,
         None => pool.store.stale(leases.to_vec()).await,
     }
 }
 
-/// Tells a cancelled guest to end and stops it after a grace period. Stops a guest whose job was taken over at once.
-fn end(pool: &PoolState, stale: &StaleLease) {
+/// Stops the guest of a stale lease. If the job was cancelled, the guest is told so and gets a grace period first.
+fn stop_guest(pool: &PoolState, stale: &StaleLease) {
     let Some(handle) = pool.leases().lost(&stale.lease) else { return };
     if !stale.cancelled {
         handle.stop();
@@ -156,24 +168,29 @@ fn end(pool: &PoolState, stale: &StaleLease) {
 /// Stores what running attempts have logged and reported since the last heartbeat. What can't be stored now is kept for the next one;
 /// `max_log` limits how much that is.
 async fn store_progress(pool: &PoolState, errors: &mut RepeatedError) {
-    let mut taken: Vec<_> = pool
-        .leases()
-        .running()
-        .map(|(lease, handle)| (lease.clone(), handle.clone(), handle.take_lines(), handle.take_progress()))
-        .collect();
-    taken.retain(|(.., lines, progress)| !lines.is_empty() || progress.is_some());
+    let mut taken = Vec::new();
+    for (lease, handle) in pool.leases().running() {
+        let lines = handle.take_lines();
+        let progress = handle.take_progress();
+        if !lines.is_empty() || progress.is_some() {
+            taken.push((lease.clone(), handle.clone(), lines, progress));
+        }
+    }
     if taken.is_empty() {
         return;
     }
-    let progress = taken.iter().map(|(lease, _, lines, progress)| Progress {
-        lease: lease.clone(),
-        lines: lines.iter().cloned().map(log_line).collect(),
-        progress: progress.clone(),
-    });
-    match pool.store.save_progress(progress.collect()).await {
+
+    let mut batch = Vec::new();
+    for (lease, _, lines, progress) in &taken {
+        let lines = lines.iter().cloned().map(log_line).collect();
+        batch.push(Progress { lease: lease.clone(), lines, progress: progress.clone() });
+    }
+    match pool.store.save_progress(batch).await {
         Ok(()) => errors.succeeded(),
         Err(error) => {
-            taken.into_iter().for_each(|(_, handle, lines, progress)| handle.put_back(lines, progress));
+            for (_, handle, lines, progress) in taken {
+                handle.put_back(lines, progress);
+            }
             errors.failed(pool, "store the log lines of running attempts", &error);
         }
     }

@@ -19,7 +19,7 @@ use crate::state::PoolState;
 use crate::telemetry::headline::headline;
 use crate::{HookOptions, WorkerOptions};
 
-/// How long changes of the queue are ignored after a poll, and the pause after an error.
+/// The minimum time between two polls that writes to the queue trigger, and the pause after an error.
 const COOLDOWN: Duration = Duration::from_secs(1);
 
 /// The maximum poll interval.
@@ -28,10 +28,10 @@ const MAX_POLL_INTERVAL: Duration = Duration::from_secs(60);
 /// The maximum number of jobs or versions that a message lists one by one.
 const LISTED: usize = 20;
 
-/// A size in bytes that no message reaches.
+/// The payload limit for a message's job, in bytes. It is far larger than any message.
 const MAX_MESSAGE: usize = 1 << 20;
 
-/// Runs until it is cancelled.
+/// Sends the notifications of all configured hooks until the task is cancelled.
 pub(crate) async fn run(
     pool: Arc<PoolState>,
     mut options: watch::Receiver<Arc<WorkerOptions>>,
@@ -124,8 +124,8 @@ fn body(hook: &HookOptions, message: &Message, daemon: &str) -> Value {
 fn text(message: &Message) -> String {
     let mut parts = Vec::new();
     let error = |incident: &Incident| {
-        let error = incident.error.as_deref().map(headline).filter(|error| !error.is_empty());
-        error.map_or(String::new(), |error| format!(": {error}"))
+        let line = incident.error.as_deref().map(headline).unwrap_or_default();
+        if line.is_empty() { line } else { format!(": {line}") }
     };
     if let Some(last) = message.died.last() {
         parts.push(match message.died.len() {

@@ -10,7 +10,8 @@ use tokio::time::{Instant, sleep};
 use super::writes::Writes;
 use crate::state::PoolState;
 
-/// A sample counts every waiting job. With millions of them, samples are rarer, so that they take at most a hundredth of the time.
+/// The pause after a sample is at least this many times as long as the sample took. A sample counts every waiting job,
+/// which is slow when there are millions.
 const SHARE: u32 = 100;
 
 /// How long the oldest due job of each type had been due at the last sample, or `None` before the first sample.
@@ -22,31 +23,41 @@ pub(crate) async fn sample(pool: Arc<PoolState>, due_ages: watch::Sender<DueAges
     let mut may_be_waiting = true;
     let mut writes = Writes::of(&pool);
     loop {
-        // A waiting job becomes due without a write.
+        // A waiting job becomes due without a write, so only a queue without waiting jobs can wait for one.
         if may_be_waiting {
             sleep(pause).await
         } else {
             writes.next(Instant::now() + pause).await
         }
         let began = Instant::now();
-        may_be_waiting = take_sample(&pool, &due_ages).await.unwrap_or_else(|error| {
-            tracing::debug!("cannot record how long jobs have been due: {error}");
-            pool.health.give_up_if_fatal(&error);
-            true
-        });
+        may_be_waiting = match take_sample(&pool, &due_ages).await {
+            Ok(is_waiting) => is_waiting,
+            Err(error) => {
+                tracing::debug!("cannot record how long jobs have been due: {error}");
+                pool.health.give_up_if_fatal(&error);
+                true
+            }
+        };
         pause = Activities::PERIOD.max(began.elapsed() * SHARE);
     }
 }
 
-/// Returns whether any job is waiting. Writes only if one is due: a write would wake every daemon of an idle queue.
+/// Takes a sample, and returns whether any job is waiting. The sample is stored only if a job is due, because the write
+/// would wake every daemon of an idle queue.
 async fn take_sample(pool: &PoolState, due_ages: &watch::Sender<DueAges>) -> Result<bool, StoreError> {
     let backlog = pool.store.backlog().await?;
     let now = Timestamp::now();
-    let ages: Vec<_> = backlog.iter().filter_map(|it| Some((it.job_type.clone(), now.since(it.oldest_due?)))).collect();
+    let mut ages = Vec::new();
+    for overview in &backlog {
+        if let Some(due_at) = overview.oldest_due {
+            ages.push((overview.job_type.clone(), now.since(due_at)));
+        }
+    }
     let is_idle = ages.is_empty();
     due_ages.send_replace(Some(ages));
     if is_idle {
         return Ok(backlog.iter().flat_map(|it| it.counts.keys()).any(|status| status.is_waiting()));
     }
-    pool.store.record_backlog(backlog).await.map(|()| true)
+    pool.store.record_backlog(backlog).await?;
+    Ok(true)
 }

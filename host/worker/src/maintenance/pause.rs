@@ -9,16 +9,16 @@ use tokio::time::Instant;
 use super::writes::Writes;
 use crate::state::PoolState;
 
-/// How long changes of the queue are ignored after a poll.
+/// The minimum time between two polls, however often the queue is written to.
 const COOLDOWN: Duration = Duration::from_millis(500);
 
-/// Follows the requests until it is cancelled.
+/// Applies operators' requests to pause or resume this daemon, until the task is cancelled.
 pub(crate) async fn watch(pool: Arc<PoolState>) {
     let mut writes = Writes::of(&pool);
     loop {
         match pool.store.is_daemon_paused(&pool.worker).await {
             Ok(is_paused) => set(&pool, is_paused),
-            // The next poll may succeed.
+            // Other errors are ignored, because the next write to the queue causes another poll.
             Err(error) => pool.health.give_up_if_fatal(&error),
         }
         writes.next(Instant::now() + COOLDOWN).await;

@@ -15,7 +15,8 @@ const BATCH: usize = 200;
 /// Daemons on one queue can have different lease settings, but hardly ones that differ by this factor.
 pub(crate) const MAX_LEASE_FACTOR: u32 = 10;
 
-/// Cancels every pending job whose first attempt had to start by now, also of types that are not served.
+/// Cancels every pending job that has missed its start deadline, including jobs of types that this daemon doesn't
+/// serve.
 ///
 /// # Errors
 ///
@@ -26,26 +27,31 @@ pub(crate) async fn expire(pool: &PoolState) -> Result<(), StoreError> {
         let expired = pool.store.expire(start_within.clone(), BATCH).await;
         let expired = expired
             .inspect_err(|error| pool.health.store_failed("check for jobs that missed their start deadline", error))?;
-        expired.iter().for_each(|expired| pool.events.expired(&expired.id, &expired.job_type));
+        for job in &expired {
+            pool.events.expired(&job.id, &job.job_type);
+        }
         if expired.len() < BATCH {
             return Ok(());
         }
     }
 }
 
-/// Ends every attempt whose daemon is proved dead and, with `expired`, every attempt whose lease has expired. `expired` is the
-/// length of this daemon's leases. Wakes the pool if a job can run again.
+/// Ends every attempt whose daemon is known to be dead, and wakes the pool if a job can run again.
+///
+/// If `lease_length`, the length of this daemon's leases, is given, attempts whose leases have expired are ended too.
 ///
 /// # Errors
 ///
 /// Returns any error from the store, after logging it.
-pub(crate) async fn reap(pool: &PoolState, expired: Option<Duration>) -> Result<(), StoreError> {
+pub(crate) async fn reap(pool: &PoolState, lease_length: Option<Duration>) -> Result<(), StoreError> {
     let policies = Arc::new(pool.job_types.load().policies());
-    let max_lease = expired.map(|lease| lease * MAX_LEASE_FACTOR);
+    let max_lease = lease_length.map(|lease| lease * MAX_LEASE_FACTOR);
     loop {
         let rescued = pool.store.rescue(policies.clone(), max_lease, BATCH).await;
         let rescued = rescued.inspect_err(|error| pool.health.store_failed("check for lost jobs", error))?;
-        rescued.iter().for_each(|rescued| pool.events.rescued(rescued));
+        for job in &rescued {
+            pool.events.rescued(job);
+        }
         if !rescued.is_empty() {
             pool.counted_versions.notify_counted();
             pool.wakeups.wake_dispatcher();

@@ -7,7 +7,7 @@ use jobq_queue::StoreError;
 use crate::machine::health::Call;
 use crate::state::PoolState;
 
-/// Logs an error once, until another one follows or the loop succeeds.
+/// Logs an error only once in a row. It is logged again after a different error or a success.
 #[derive(Debug, Default)]
 pub(crate) struct RepeatedError(Option<String>);
 

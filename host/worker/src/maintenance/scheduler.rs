@@ -1,7 +1,7 @@
 //! Enqueues scheduled jobs, and writes the configured schedules to the queue.
 //!
 //! Several daemons may serve a schedule. [`Scheduler::tick`](jobq_queue::Scheduler::tick) lets only the first one
-//! enqueue a slot.
+//! enqueue an occurrence.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -15,24 +15,24 @@ use super::repeated_error::RepeatedError;
 use super::writes::Writes;
 use crate::WorkerOptions;
 use crate::machine::declared_schedules::{is_any_missing, is_served, to_keep};
-use crate::machine::schedule::{Decision, DueSlots, decide};
+use crate::machine::schedule::{Decision, DueOccurrences, decide};
 use crate::state::PoolState;
 
-/// How long changes of the queue are ignored after a poll, and the pause after an error.
+/// The minimum time between two polls that writes to the queue trigger, and the pause after an error.
 const COOLDOWN: Duration = Duration::from_secs(1);
 
-/// The longest pause: the clock may be set meanwhile.
+/// The longest pause between two polls. It limits how late a job is enqueued if the clock is set during a pause.
 const MAX_POLL_INTERVAL: Duration = Duration::from_secs(60);
 
-/// Runs until it is cancelled.
+/// Enqueues scheduled jobs until the task is cancelled.
 pub(crate) async fn run(pool: Arc<PoolState>, mut options: watch::Receiver<Arc<WorkerOptions>>) {
-    let mut taken = None;
+    let mut last_written = None;
     let mut writes = Writes::of(&pool);
     let mut errors = RepeatedError::default();
     loop {
         let polled_at = Instant::now();
         let settings = options.borrow_and_update().clone();
-        let next = match poll(&pool, &mut taken, &settings).await {
+        let next = match poll(&pool, &mut last_written, &settings).await {
             Ok(pause) => {
                 errors.succeeded();
                 pool.lifecycle.set_schedules_ready();
@@ -51,22 +51,23 @@ pub(crate) async fn run(pool: Arc<PoolState>, mut options: watch::Receiver<Arc<W
     }
 }
 
-/// Reads the schedules, after writing those of the settings if they are new or missing. `taken` is what was last written.
+/// Returns the queue's schedules. The configured schedules are written first if one is missing from the queue, or if
+/// they differ from `last_written`.
 async fn synchronise(
     pool: &PoolState,
-    taken: &mut Option<Vec<ScheduleSpec>>,
+    last_written: &mut Option<Vec<ScheduleSpec>>,
     options: &WorkerOptions,
 ) -> Result<Schedules, StoreError> {
     let schedules = pool.store.schedules().await?;
     let Some(specs) = &options.schedules else { return Ok(schedules) };
-    let are_new = taken.as_ref() != Some(specs);
+    let are_new = last_written.as_ref() != Some(specs);
     if !are_new && !is_any_missing(&schedules.all, specs) {
         return Ok(schedules);
     }
     let keep = if are_new && !options.keeps_schedules {
         let mut others = pool.store.daemons().await?;
         others.retain(|daemon| daemon.worker != pool.worker.as_str());
-        let keep = to_keep(&schedules.all, taken.as_deref().unwrap_or_default(), &others, schedules.now);
+        let keep = to_keep(&schedules.all, last_written.as_deref().unwrap_or_default(), &others, schedules.now);
         for schedule in schedules.all.iter().filter(|schedule| !is_served(schedule, Some(specs))) {
             let name = &schedule.spec.name;
             if keep.contains(name) && !others.iter().any(|daemon| daemon.schedules.contains(name)) {
@@ -82,17 +83,17 @@ async fn synchronise(
         schedules.all.into_iter().map(|schedule| schedule.spec.name).collect()
     };
     log_changes(&pool.store.set_schedules(specs.clone(), keep).await?);
-    *taken = Some(specs.clone());
+    *last_written = Some(specs.clone());
     pool.store.schedules().await
 }
 
-/// Enqueues what is due, and returns how long nothing will be.
+/// Enqueues the jobs that are due, and returns the time until the next poll.
 async fn poll(
     pool: &Arc<PoolState>,
-    taken: &mut Option<Vec<ScheduleSpec>>,
+    last_written: &mut Option<Vec<ScheduleSpec>>,
     options: &WorkerOptions,
 ) -> Result<Duration, StoreError> {
-    let Schedules { now, mut all } = synchronise(pool, taken, options).await?;
+    let Schedules { now, mut all } = synchronise(pool, last_written, options).await?;
     all.retain(|schedule| is_served(schedule, options.schedules.as_deref()));
     let mut pause = MAX_POLL_INTERVAL;
     let mut ticks = JoinSet::new();
@@ -109,19 +110,25 @@ async fn poll(
                 None
             }
         };
-        pause = next_at.map_or(pause, |next_at| pause.min(next_at.since(now)));
+        if let Some(next_at) = next_at {
+            pause = pause.min(next_at.since(now));
+        }
     }
-    let mut polled_at = Ok(pause);
+
+    // Every tick runs to its end, even after another has failed.
+    let mut result = Ok(pause);
     while let Some(ticked) = ticks.join_next().await {
-        polled_at = ticked.unwrap_or(Err(StoreError::Closed)).and(polled_at);
+        if let Err(error) = ticked.unwrap_or(Err(StoreError::Closed)) {
+            result = Err(error);
+        }
     }
-    polled_at
+    result
 }
 
-async fn tick(pool: Arc<PoolState>, schedule: Schedule, due: DueSlots) -> Result<(), StoreError> {
-    let DueSlots { plan, slots, missed_since, last_at, next_at } = due;
+async fn tick(pool: Arc<PoolState>, schedule: Schedule, due: DueOccurrences) -> Result<(), StoreError> {
+    let DueOccurrences { plan, occurrences, missed_since, last_at, next_at } = due;
     let priority = pool.job_types.load().of(plan.job_type().as_str()).priority;
-    let jobs = slots.into_iter().map(|slot| plan.job(Due::At(plan.due(slot)), priority)).collect();
+    let jobs = occurrences.into_iter().map(|occurrence| plan.job(Due::At(plan.due(occurrence)), priority)).collect();
     let name = schedule.spec.name.clone();
     let jobs = match pool.store.tick(Tick { schedule, next_at, last_at, jobs }).await {
         Ok(Ticked::Done(jobs)) => jobs,
@@ -149,7 +156,7 @@ async fn tick(pool: Arc<PoolState>, schedule: Schedule, due: DueSlots) -> Result
     Ok(())
 }
 
-/// Notes in the queue why a schedule cannot be used. The daemon that does so first logs it.
+/// Stores why a schedule can't be used. Only the first daemon to store the error logs it.
 async fn record_error(pool: &PoolState, name: &str, error: &str) -> Result<(), StoreError> {
     if pool.store.record_schedule_error(name, error).await? {
         tracing::warn!("schedule `{name}` enqueues nothing: {error}");

@@ -19,10 +19,10 @@ use crate::retry::RetryPause;
 use crate::state::PoolState;
 use crate::telemetry::headline::headline;
 
-/// How often to poll for what other daemons have found out.
+/// The minimum time between two polls for changes that other daemons have made to the versions table.
 const PAUSE: Duration = Duration::from_millis(500);
 
-/// Runs until it is cancelled.
+/// Keeps the handlers in line with the versions table until the task is cancelled.
 pub(crate) async fn run(pool: Arc<PoolState>, mut options: watch::Receiver<Arc<WorkerOptions>>) {
     // The rescue may quarantine the version that crashed the previous daemon.
     pool.lifecycle.recovered().await;
@@ -129,15 +129,15 @@ pub fn quarantine(record: &VersionRecord) -> String {
 fn evidence(record: &VersionRecord) -> String {
     let in_a_row = record.trial.bad_in_a_row;
     let jobs = record.trial.all_bad_jobs();
-    let (what, which) = if jobs > in_a_row as usize {
-        (format!("{jobs} jobs ended badly"), "one")
+    let counts_jobs = jobs > in_a_row as usize;
+    let what = if counts_jobs {
+        format!("{jobs} jobs ended badly")
     } else {
-        (format!("{in_a_row} attempts in a row ended badly"), "the first")
+        format!("{in_a_row} attempts in a row ended badly")
     };
-    match &record.trial.first_bad {
-        Some(first) => format!("{what}, {which} {}: {}", first.outcome, headline(&first.error)),
-        None => what,
-    }
+    let Some(first) = &record.trial.first_bad else { return what };
+    let which = if counts_jobs { "one" } else { "the first" };
+    format!("{what}, {which} {}: {}", first.outcome, headline(&first.error))
 }
 
 fn log_refund(job_type: &JobType, digest: Digest, refund: Refund) {

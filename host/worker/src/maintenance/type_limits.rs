@@ -17,8 +17,8 @@ use crate::state::PoolState;
 /// The least time between two checks of whether another daemon has set other limits.
 const INTERVAL: Duration = Duration::from_secs(10);
 
-/// Writes the limits of the settings where the queue has others, however long that takes. The latest start or reload of a daemon
-/// decides.
+/// Writes the configured limits that differ from the queue's, retrying transient errors. The daemon that started or
+/// reloaded last therefore determines the limits.
 pub(crate) async fn publish(pool: &PoolState, options: &WorkerOptions) {
     let mut errors = RepeatedError::default();
     let report = |error: &StoreError| errors.failed(pool, "write the limits of job types to the queue", error);
@@ -53,7 +53,7 @@ pub(crate) async fn watch(pool: Arc<PoolState>, mut options: watch::Receiver<Arc
             }
             () = writes.next(Instant::now() + INTERVAL) => {
                 let options = options.borrow().clone();
-                // The next one may succeed.
+                // An error is ignored, because this check only warns and runs again after the next write.
                 let Ok(found) = different(&pool, &options).await else { continue };
                 for (job_type, Difference { here, queue }) in &found {
                     if reported.get(job_type) != Some(queue) {
@@ -72,17 +72,23 @@ struct Difference {
     queue: TypeLimits,
 }
 
-/// The types of this daemon whose limits on the queue are others than those of the settings.
+/// Returns the types of this daemon whose limits in the queue differ from its settings.
 async fn different(pool: &PoolState, options: &WorkerOptions) -> Result<BTreeMap<JobType, Difference>, StoreError> {
     let queue = pool.store.types().await?;
     let job_types = &options.job_types;
     let known = pool.handlers.report().into_iter().map(|plugin| plugin.job_type);
     let named = job_types.by_type.keys().map(|job_type| job_type.as_str().to_owned());
     let own: BTreeSet<String> = known.chain(named).filter(|name| options.types.includes(name)).collect();
-    let differences = own.into_iter().filter_map(|name| {
+
+    let mut differences = BTreeMap::new();
+    for name in own {
         let here = job_types.of(&name).queue_limits;
         let queue = queue.by_type.get(&name).map_or_else(TypeLimits::default, |state| state.limits);
-        Some((JobType::parse(&name).ok()?, Difference { here, queue })).filter(|(_, found)| found.here != found.queue)
-    });
-    Ok(differences.collect())
+        if here != queue
+            && let Ok(job_type) = JobType::parse(&name)
+        {
+            differences.insert(job_type, Difference { here, queue });
+        }
+    }
+    Ok(differences)
 }

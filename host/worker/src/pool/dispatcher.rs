@@ -3,6 +3,7 @@
 //!
 //! Claims and attempts run as separate tasks and report back through [`DispatcherMessage`].
 
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Instant;
 
@@ -12,25 +13,27 @@ use tokio_util::sync::CancellationToken;
 
 use crate::WorkerOptions;
 use crate::attempt::{record, run};
-use crate::machine::dispatch::{Action, Capacity, Dispatch, Event};
-use crate::machine::drain::{Drain, Step};
+use crate::machine::dispatch::{Action, Capacity, Dispatch, Event, PollIntervals};
+use crate::machine::drain::{Drain, DrainAction};
 use crate::machine::share::default_share;
 use crate::maintenance::type_limits;
 use crate::state::PoolState;
 use crate::state::wakeups::DispatcherMessage;
 
-/// The state machine and what its actions need.
+/// The [`Dispatch`] state machine, with the channels that feed it and the pool that it acts on.
 pub(crate) struct Dispatcher {
     pool: Arc<PoolState>,
     options: watch::Receiver<Arc<WorkerOptions>>,
-    /// Changes when other types can be served. Subscribed before the types are first read, so that no change is missed.
+    /// Notified when the set of handlers changes. It is subscribed before the handlers are first read, so that no
+    /// change is missed.
     handlers: watch::Receiver<u64>,
-    /// Whether an operator wants nothing more to be claimed.
+    /// Notified when an operator pauses or resumes this daemon.
     is_paused: watch::Receiver<bool>,
     machine: Dispatch,
     long_poll: Option<LongPoll>,
     /// Set once a drain was requested.
     drain: Option<Drain>,
+    /// An empty buffer for the machine's actions, kept to avoid an allocation per event.
     actions: Vec<Action>,
 }
 
@@ -58,10 +61,12 @@ impl Dispatcher {
             let in_flight = pool.attempts.in_flight().clone();
             jobq_sandbox::on_crash(move |signal| record(in_flight.crash(signal)));
         }
+
         stopping.run_until_cancelled(pool.lifecycle.recovered()).await;
         let options = self.options.borrow().clone();
-        // Without them, the first claims could exceed a limit.
+        // The limits must be in the queue before the first claim, which could otherwise exceed them.
         stopping.run_until_cancelled(type_limits::publish(&pool, &options)).await;
+
         let mut messages = Vec::new();
         loop {
             self.act();
@@ -69,7 +74,11 @@ impl Dispatcher {
             let wake_at = self.machine.wake_at(Instant::now());
             tokio::select! {
                 () = stopping.cancelled() => break,
-                _ = inbox.recv_many(&mut messages, 1024) => messages.drain(..).for_each(|message| self.take(message)),
+                _ = inbox.recv_many(&mut messages, 1024) => {
+                    for message in messages.drain(..) {
+                        self.take(message);
+                    }
+                }
                 () = pool.wakeups.dispatcher_woken() => self.machine.take(Event::Changed, Instant::now()),
                 Ok(()) = self.handlers.changed() => self.take_capacity(),
                 Ok(()) = self.options.changed() => self.take_capacity(),
@@ -95,17 +104,17 @@ impl Dispatcher {
         }
     }
 
-    /// While draining: finds out whether anything is left to do.
+    /// During a drain, checks whether any work is left, and reports when none is.
     fn poll_drained(&mut self) {
         let Some(drain) = &mut self.drain else { return };
         let is_quiescent = self.machine.is_idle(Instant::now()) && self.pool.leases().all().is_empty();
         match drain.poll(is_quiescent, self.pool.attempts.recorded()) {
-            Step::Wait => {}
-            Step::Claim => {
+            DrainAction::Wait => {}
+            DrainAction::Claim => {
                 self.machine.take(Event::Changed, Instant::now());
                 self.act();
             }
-            Step::Drained => self.pool.lifecycle.set_drained(),
+            DrainAction::Drained => self.pool.lifecycle.set_drained(),
         }
     }
 
@@ -149,7 +158,9 @@ impl Dispatcher {
     fn act(&mut self) {
         let mut actions = std::mem::take(&mut self.actions);
         self.machine.act(Instant::now(), &mut actions);
-        actions.drain(..).for_each(|action| self.perform(action));
+        for action in actions.drain(..) {
+            self.perform(action);
+        }
         self.actions = actions;
     }
 
@@ -187,29 +198,30 @@ impl Dispatcher {
         });
     }
 
-    /// If the claim was already taken, its response is on the way.
+    /// Withdraws the long poll. If it has already taken jobs, they arrive as a normal response instead.
     fn withdraw(&mut self, number: u64) {
-        if self.long_poll.take().is_some_and(|long_poll| long_poll.withdraw()) {
+        if let Some(long_poll) = self.long_poll.take()
+            && long_poll.withdraw()
+        {
             self.machine.take(Event::Withdrawn(number), Instant::now());
             self.act();
         }
     }
 
     fn start(&mut self, job: Claimed) {
-        match self.pool.handlers.current(job.job_type.as_str()) {
-            Some(handler) => {
-                let lease = self.options.borrow().lease;
-                self.pool.attempts.spawn(run::attempt(self.pool.clone(), job, handler, lease));
-            }
-            None => {
-                self.machine.take(Event::NotStarted(job.job_type), Instant::now());
-                if job.crashes.is_suspect() {
-                    self.machine.take(Event::SuspectEnded, Instant::now());
-                }
-                self.perform(Action::Unclaim(vec![job.lease]));
-                self.act();
-            }
+        if let Some(handler) = self.pool.handlers.current(job.job_type.as_str()) {
+            let lease_length = self.options.borrow().lease;
+            self.pool.attempts.spawn(run::attempt(self.pool.clone(), job, handler, lease_length));
+            return;
         }
+
+        // The handler was removed after the job was claimed.
+        self.machine.take(Event::NotStarted(job.job_type), Instant::now());
+        if job.crashes.is_suspect() {
+            self.machine.take(Event::SuspectEnded, Instant::now());
+        }
+        self.perform(Action::Unclaim(vec![job.lease]));
+        self.act();
     }
 }
 
@@ -220,21 +232,27 @@ async fn sleep_until(instant: Option<Instant>) {
     }
 }
 
-/// What the pool may run now.
+/// Computes what the pool may run from its settings, its handlers and whether it is paused.
 fn capacity(pool: &PoolState, options: &WorkerOptions) -> Capacity {
     let slots = options.concurrency.get() as usize;
     let job_types = pool.job_types.load();
-    let is_paused = pool.lifecycle.is_paused();
-    let served = pool.handlers.serving().into_iter().filter(|name| !is_paused && options.runs(name));
-    let served: Vec<JobType> = served.filter_map(|name| JobType::parse(&name).ok()).collect();
-    let share = default_share(slots, served.len());
-    let limit =
-        |job_type: &JobType| job_types.of(job_type.as_str()).concurrency.map_or(share, |limit| limit.get() as usize);
-    Capacity {
-        slots,
-        sharing: served.iter().filter(|name| job_types.of(name.as_str()).concurrency.is_none()).cloned().collect(),
-        types: served.into_iter().map(|name| (name.clone(), limit(&name))).collect(),
-        lease: options.lease,
-        poll: (options.poll_interval, options.max_poll_interval),
+    let mut served = Vec::new();
+    if !pool.lifecycle.is_paused() {
+        let names = pool.handlers.serving().into_iter().filter(|name| options.runs(name));
+        served = names.filter_map(|name| JobType::parse(&name).ok()).collect();
     }
+
+    let share = default_share(slots, served.len());
+    let mut types = BTreeMap::new();
+    let mut sharing = BTreeSet::new();
+    for job_type in served {
+        if let Some(limit) = job_types.of(job_type.as_str()).concurrency {
+            types.insert(job_type, limit.get() as usize);
+        } else {
+            types.insert(job_type.clone(), share);
+            sharing.insert(job_type);
+        }
+    }
+    let poll = PollIntervals { min: options.poll_interval, max: options.max_poll_interval };
+    Capacity { slots, types, sharing, lease: options.lease, poll }
 }

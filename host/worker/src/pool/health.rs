@@ -1,4 +1,4 @@
-//! A handle through which the rest of a daemon shares the health of its pool.
+//! The handle through which the rest of a daemon reads its pool's health and reports failures of its own.
 
 use std::panic::AssertUnwindSafe;
 use std::sync::Arc;
@@ -49,7 +49,8 @@ impl Health {
     pub fn request_failed(&self, error: &StoreError) {
         const WHAT: &str = "serve a request";
         match error {
-            // A client can wait for a lock of its own making, which says nothing about the daemon.
+            // The client itself may hold the lock that its request waited for, so this doesn't make the daemon count as
+            // failing.
             StoreError::Busy => self.pool.health.count_error(),
             _ => self.pool.health.count_failure(Call::Other, WHAT, error),
         }
@@ -66,7 +67,8 @@ impl Health {
     }
 }
 
-/// Runs a task without which the pool would silently stop claiming jobs, renewing leases or the like.
+/// Runs a task that the pool can't do without. If the task panics, the pool gives up, instead of running on without
+/// claiming jobs or renewing leases.
 pub(super) async fn fail_on_panic(state: Arc<PoolState>, task: impl Future<Output = ()>) {
     if AssertUnwindSafe(task).catch_unwind().await.is_err() {
         state.health.give_up();

@@ -30,7 +30,7 @@ use crate::{Failures, Handlers, WorkerOptions};
 /// The pause after the change watcher failed.
 const WATCH_RETRY_DELAY: Duration = Duration::from_secs(1);
 
-/// The longest time for which the queue is assumed not to have changed, in case a write went unreported.
+/// After this long without a reported write, the pool acts as if there had been one, in case a report was lost.
 const MAX_SILENCE: Duration = Duration::from_secs(300);
 
 /// The arguments of [`Pool::start`].
@@ -93,6 +93,7 @@ impl Pool {
         spawn(Box::pin(events::report_suppressed(state.events.clone())));
         spawn(Box::pin(watch_for_changes(state.clone(), current.clone())));
         spawn(Box::pin(type_limits::watch(state.clone(), current.clone())));
+
         let dispatcher = Dispatcher::new(state.clone(), current);
         let dispatcher = tokio::spawn(fail_on_panic(state.clone(), dispatcher.run(inbox, stopping.clone())));
         Self { state, options, stopping, dispatcher, background, background_stop }
@@ -152,7 +153,7 @@ impl Pool {
         let state = self.state.clone();
         async move {
             state.lifecycle.recovered().await;
-            // Jobs of a daemon that died may be due.
+            // Rescue once more, because a daemon that has died since the start may have left jobs that are due.
             if reaper::reap(&state, None).await.is_err() {
                 tracing::warn!("cannot check for the jobs of dead daemons, so some may not have run");
             }
@@ -177,6 +178,7 @@ impl Pool {
         self.stopping.cancel();
         let state = &self.state;
         let _reports = AbortOnDropHandle::new(tokio::spawn(events::report_waiting(state.events.clone())));
+
         let all_ended = async {
             _ = self.dispatcher.await;
             state.attempts.all_ended().await;
@@ -195,13 +197,17 @@ impl Pool {
             };
             if machine.on(event, Instant::now()) == Action::StopGuests {
                 state.events.stopping_guests(is_forced);
-                state.leases().close().into_iter().for_each(|handle| handle.stop());
+                for handle in state.leases().close() {
+                    handle.stop();
+                }
             }
         }
+
         let left = state.attempts.unfinished();
         if left > 0 {
             tracing::warn!("outcomes that could not be stored: {left}; these jobs will run again");
         }
+
         self.background_stop.cancel();
         self.background.close();
         self.background.wait().await;
@@ -224,10 +230,9 @@ async fn watch_for_changes(state: Arc<PoolState>, mut options: watch::Receiver<A
     let mut seen = ChangeCursor::default();
     let mut errors = RepeatedError::default();
     loop {
-        let (poll, max_poll) = {
-            let options = options.borrow_and_update();
-            (options.poll_interval, options.max_poll_interval)
-        };
+        let settings = options.borrow_and_update().clone();
+        let poll = settings.poll_interval;
+        let max_poll = settings.max_poll_interval;
         let change = tokio::select! {
             change = state.store.wait_for_change(seen, poll, max_poll) => change,
             Ok(()) = options.changed() => Ok(seen),

@@ -8,7 +8,7 @@ use jiff::civil::DateTime;
 use jiff::tz::{AmbiguousOffset, TimeZone};
 use thiserror::Error;
 
-/// The fields, with what each may hold.
+/// The name of each field and a description of its valid values, for error messages.
 const FIELDS: [(&str, &str); 6] = [
     ("second", "0 to 59"),
     ("minute", "0 to 59"),
@@ -22,7 +22,7 @@ const FIELDS: [(&str, &str); 6] = [
 #[derive(Clone, Debug)]
 pub struct CronExpression {
     cron: Box<Cron>,
-    /// Whether it names its hours, instead of `*` or steps.
+    /// Whether the hour field lists specific hours, instead of `*` or a step such as `*/2`.
     has_fixed_hours: bool,
 }
 
@@ -90,9 +90,10 @@ impl CronExpression {
     }
 }
 
-/// Accepts `0/5` for `0-59/5`, as Quartz and Kubernetes do.
+/// Parses an expression, accepting `0/5` for `0-59/5` as Quartz and Kubernetes do.
 ///
-/// In Vixie cron, one of the two day fields is enough only if neither begins with `*`. So `*/2` and `MON` must both match.
+/// As in Vixie cron, a day has to match only one of the two day fields, unless either field begins with `*`. So with
+/// `*/2` and `MON`, both must match.
 fn parse(text: &str) -> Result<Cron, CronError> {
     let fields: Vec<&str> = text.split_whitespace().collect();
     let both_days = matches!(fields[..], [.., day, _, weekday] if day.starts_with('*') || weekday.starts_with('*'));
@@ -100,7 +101,8 @@ fn parse(text: &str) -> Result<Cron, CronError> {
     parser.dom_and_dow(both_days).build().parse(text)
 }
 
-/// When clocks first show `civil` or, if they skip it, when they do.
+/// Returns the first instant at which the zone's clocks show `civil`. If they skip that time, returns the instant of
+/// the jump.
 fn first_instant(civil: DateTime, zone: &TimeZone) -> Option<Timestamp> {
     match zone.to_ambiguous_timestamp(civil).offset() {
         AmbiguousOffset::Unambiguous { offset } | AmbiguousOffset::Fold { before: offset, .. } => {
@@ -113,7 +115,7 @@ fn first_instant(civil: DateTime, zone: &TimeZone) -> Option<Timestamp> {
     }
 }
 
-/// What is wrong with a text that is not an expression.
+/// Explains why `text` didn't parse, by parsing each of its fields alone.
 fn explain(text: &str) -> ExpressionError {
     let fields: Vec<&str> = text.split_whitespace().collect();
     if text.contains('@') {

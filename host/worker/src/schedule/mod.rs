@@ -1,6 +1,6 @@
-//! Parses schedules and computes their occurrences, called slots. `maintenance::scheduler` enqueues the jobs.
+//! Parses schedules and computes their occurrences. `maintenance::scheduler` enqueues the jobs.
 //!
-//! Start with [`Plan`], a validated schedule. Its [`Recurrence`] yields the slots, usually from a [`CronExpression`].
+//! Start with [`Plan`], a validated schedule. Its [`Recurrence`] yields the occurrences, usually from a [`CronExpression`].
 
 mod cron;
 mod plan;

@@ -40,9 +40,9 @@ impl Missed {
 /// What to do about an occurrence while an earlier one's job is unfinished.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Overlap {
-    /// It is enqueued.
+    /// The occurrence is enqueued anyway.
     Allow,
-    /// It is skipped.
+    /// The occurrence is skipped.
     Skip,
 }
 
@@ -167,37 +167,37 @@ impl Plan {
 
     /// Creates a job for this schedule.
     pub fn job(&self, due: Due, priority: Priority) -> NewJob {
-        let exclusive_schedule = (self.overlap == Overlap::Skip).then(|| self.name.clone());
+        let exclusive_schedule = if self.overlap == Overlap::Skip { Some(self.name.clone()) } else { None };
         let mut job = NewJob::new(self.job_type.clone(), self.payload.clone());
-        // The table only accepts names that are valid tag values.
+        // This can't fail, because the table only accepts schedule names that are valid tag values.
         _ = job.tags.set(ScheduleSpec::TAG, &self.name);
         NewJob { due, priority, exclusive_schedule, ..job }
     }
 
-    /// Returns when a slot's job is due. The jitter is deterministic, so every machine computes the same time.
-    pub(crate) fn due(&self, slot: Timestamp) -> Timestamp {
-        let hash = Sha256::digest(format!("{} {}", self.name, slot.as_millis()));
+    /// Returns when an occurrence's job is due. The jitter is deterministic, so every machine computes the same time.
+    pub(crate) fn due(&self, occurrence: Timestamp) -> Timestamp {
+        let hash = Sha256::digest(format!("{} {}", self.name, occurrence.as_millis()));
         let random = hash.iter().take(8).fold(0, |number, byte| number << 8 | u64::from(*byte));
         let jitter = u64::try_from(self.jitter.as_millis()).unwrap_or(u64::MAX);
-        slot.after(Duration::from_millis(random % jitter.saturating_add(1)))
+        occurrence.after(Duration::from_millis(random % jitter.saturating_add(1)))
     }
 }
 
 fn millis(column: &'static str, value: i64, range: &RangeInclusive<Duration>) -> Result<Duration, PlanError> {
-    let duration = u64::try_from(value).ok().map(Duration::from_millis).filter(|duration| range.contains(duration));
-    let min = range.start().as_millis();
-    let max = range.end().as_millis();
-    duration.ok_or(PlanError::Number { column, value, min, max })
+    if let Ok(duration) = u64::try_from(value).map(Duration::from_millis)
+        && range.contains(&duration)
+    {
+        return Ok(duration);
+    }
+    Err(PlanError::Number { column, value, min: range.start().as_millis(), max: range.end().as_millis() })
 }
 
 fn word<T: Copy>(column: &'static str, value: &str, words: &[(&str, T)]) -> Result<T, PlanError> {
-    let known = words.iter().find(|(word, _)| *word == value);
-    let expected = || words.iter().map(|(word, _)| *word).collect::<Vec<_>>().join(" or ");
-    known.map(|(_, meaning)| *meaning).ok_or_else(|| PlanError::Word {
-        column,
-        value: value.chars().take(40).collect(),
-        expected: expected(),
-    })
+    if let Some((_, meaning)) = words.iter().find(|(word, _)| *word == value) {
+        return Ok(*meaning);
+    }
+    let known: Vec<&str> = words.iter().map(|(word, _)| *word).collect();
+    Err(PlanError::Word { column, value: value.chars().take(40).collect(), expected: known.join(" or ") })
 }
 
 #[cfg(test)]
@@ -218,9 +218,9 @@ mod tests {
             jitter_ms: 1_000,
         };
         let plan = Plan::of(&spec).unwrap();
-        let slot = |number: i64| Timestamp::from_millis(1_800_000_000_000 + number * 60_000);
+        let occurrence = |number: i64| Timestamp::from_millis(1_800_000_000_000 + number * 60_000);
         let delays: Vec<u128> =
-            (0..1_000).map(|number| plan.due(slot(number)).since(slot(number)).as_millis()).collect();
+            (0..1_000).map(|number| plan.due(occurrence(number)).since(occurrence(number)).as_millis()).collect();
         assert!(delays.iter().all(|delay| *delay <= 1_000));
         assert!(delays.iter().filter(|delay| **delay < 500).count().abs_diff(500) < 100);
         assert_eq!(delays[..3], [321, 481, 108]);

@@ -1,4 +1,4 @@
-//! The slots of a schedule: the instants at which it enqueues a job.
+//! The occurrences of a schedule: the instants at which it enqueues a job.
 
 use std::time::Duration;
 
@@ -31,24 +31,24 @@ impl Recurrence {
                 Timestamp::from_millis((after.as_millis() / interval + 1).checked_mul(interval)?)
             }
         };
-        (next <= Timestamp::LATEST_DUE).then_some(next)
+        if next <= Timestamp::LATEST_DUE { Some(next) } else { None }
     }
 
     /// Returns the occurrences after `instant`.
     pub fn after(&self, instant: Timestamp) -> impl Iterator<Item = Timestamp> {
-        std::iter::successors(self.next_after(instant), |slot| self.next_after(*slot))
+        std::iter::successors(self.next_after(instant), |occurrence| self.next_after(*occurrence))
     }
 
-    /// Of the slots from `first` to `now`, the last `limit`, in order. `first` counts as a slot.
+    /// Returns the last `limit` occurrences from `first` to `now`, oldest first. `first` itself counts as an occurrence.
     pub(crate) fn latest(&self, first: Timestamp, now: Timestamp, limit: usize) -> Vec<Timestamp> {
-        // Looks at a short time before `now` first, because there may be years of slots.
+        // There may be years of occurrences, so start with a short window before `now` and widen it as needed.
         let mut window = Duration::from_secs(limit as u64);
         loop {
             let start = first.max(now.before(window));
-            let slots = (start == first).then_some(first).into_iter();
-            let slots: Vec<_> = slots.chain(self.after(start).take_while(|slot| *slot <= now)).collect();
-            if start == first || slots.len() >= limit {
-                return slots[slots.len().saturating_sub(limit)..].to_vec();
+            let mut occurrences = if start == first { vec![first] } else { Vec::new() };
+            occurrences.extend(self.after(start).take_while(|occurrence| *occurrence <= now));
+            if start == first || occurrences.len() >= limit {
+                return occurrences[occurrences.len().saturating_sub(limit)..].to_vec();
             }
             window = window.saturating_mul(10);
         }
@@ -70,10 +70,10 @@ mod tests {
     #[test]
     fn slots_are_later_than_the_instant_they_follow() {
         let daily = cron("30 2 * * *");
-        let slot = at("2026-12-01T02:30:00Z");
-        assert_eq!(daily.next_after(slot.before(Duration::from_millis(1))), Some(slot));
-        assert_eq!(daily.next_after(slot), Some(at("2026-12-02T02:30:00Z")));
-        assert_eq!(daily.next_after(slot.after(Duration::from_millis(999))), Some(at("2026-12-02T02:30:00Z")));
+        let occurrence = at("2026-12-01T02:30:00Z");
+        assert_eq!(daily.next_after(occurrence.before(Duration::from_millis(1))), Some(occurrence));
+        assert_eq!(daily.next_after(occurrence), Some(at("2026-12-02T02:30:00Z")));
+        assert_eq!(daily.next_after(occurrence.after(Duration::from_millis(999))), Some(at("2026-12-02T02:30:00Z")));
     }
 
     #[test]

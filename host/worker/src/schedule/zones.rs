@@ -1,4 +1,4 @@
-//! Checks the slots from 2020 to 2035 in time zones with unusual transitions against a brute-force walk through those
+//! Checks the occurrences from 2020 to 2035 in time zones with unusual transitions against a brute-force walk through those
 //! years.
 
 use std::time::Duration;
@@ -13,12 +13,13 @@ const MINUTE: i64 = 60_000;
 const DAY: i64 = 1440;
 
 /// All times below, and all changes of clocks, are at multiples of this many minutes.
-const STEP: i64 = 10;
+const RESOLUTION: i64 = 10;
 
-/// Whether an expression names a time.
+/// A predicate that says whether an expression matches a local time.
 type Names = fn(Minute) -> bool;
 
-/// Expressions and the times that they name. All clocks change on weekends.
+/// Cron expressions, each with the local times that it matches. Most only match weekends, when all these zones change
+/// their clocks.
 const SCHEDULES: [(&str, HourKind, Names); 9] = [
     ("30 2 * * *", HourKind::Named, |at| (at.hour, at.minute) == (2, 30)),
     ("0 0 * * *", HourKind::Named, |at| (at.hour, at.minute) == (0, 0)),
@@ -48,23 +49,23 @@ struct Minute {
 }
 
 impl Minute {
-    /// The time on a clock, in minutes since 1970, which began on a Thursday.
+    /// Splits a local time, given in minutes since 1 January 1970, which was a Thursday.
     fn of(local: i64) -> Self {
         let time = local.rem_euclid(DAY);
         Self { weekday: (local.div_euclid(DAY) + 4).rem_euclid(7), hour: time / 60, minute: time % 60 }
     }
 }
 
-/// The slots of every schedule between two instants, in minutes since 1970.
+/// The occurrences of every schedule between two instants, in minutes since 1970.
 fn walk(zone: &TimeZone, from: i64, to: i64) -> Vec<Vec<i64>> {
     let offset = |minute: i64| {
         i64::from(zone.to_offset(jiff::Timestamp::from_second(minute * 60).unwrap()).seconds()).div_euclid(60)
     };
-    let mut slots = vec![Vec::new(); SCHEDULES.len()];
-    // The clock shows everything up to here for the second time.
+    let mut occurrences = vec![Vec::new(); SCHEDULES.len()];
+    // After the clock is set back, local times before this one are being shown for the second time.
     let mut shown_until = i64::MIN;
-    let mut before = offset(from - STEP);
-    for now in (from..to).step_by(STEP as usize) {
+    let mut before = offset(from - RESOLUTION);
+    for now in (from..to).step_by(RESOLUTION as usize) {
         // Clocks change at half hours of UTC.
         let current = if now % 30 == 0 { offset(now) } else { before };
         let local = now + current;
@@ -72,19 +73,19 @@ fn walk(zone: &TimeZone, from: i64, to: i64) -> Vec<Vec<i64>> {
             shown_until = now + before;
         }
         // The time that the clock shows, and those that it has just skipped.
-        let passed = (now + before.min(current)..=local).step_by(STEP as usize);
-        for (slots, (_, kind, names)) in slots.iter_mut().zip(SCHEDULES) {
+        let passed = (now + before.min(current)..=local).step_by(RESOLUTION as usize);
+        for (occurrences, (_, kind, names)) in occurrences.iter_mut().zip(SCHEDULES) {
             let fires = match kind {
                 HourKind::Any => names(Minute::of(local)),
                 HourKind::Named => passed.clone().any(|local| local >= shown_until && names(Minute::of(local))),
             };
             if fires {
-                slots.push(now);
+                occurrences.push(now);
             }
         }
         before = current;
     }
-    slots
+    occurrences
 }
 
 fn compare(name: &str) {
@@ -95,18 +96,23 @@ fn compare(name: &str) {
     for ((expression, ..), expected) in SCHEDULES.iter().zip(walk(&zone, from, to)) {
         let recurrence = Recurrence::Cron(CronExpression::parse(expression).unwrap(), zone.clone());
         let start = Timestamp::from_millis(from * MINUTE).before(Duration::from_millis(1));
-        let slots = recurrence.after(start).map(|slot| slot.as_millis()).take_while(|slot| *slot < to * MINUTE);
-        let slots: Vec<i64> = slots.collect();
-        let expected: Vec<i64> = expected.iter().map(|slot| slot * MINUTE).collect();
-        let differs = slots.iter().zip(&expected).position(|(slot, expected)| slot != expected);
-        let shown = |slots: &[i64]| {
-            slots.get(differs.unwrap_or_default()).map(|slot| Timestamp::from_millis(*slot).to_string())
+        let occurrences = recurrence
+            .after(start)
+            .map(|occurrence| occurrence.as_millis())
+            .take_while(|occurrence| *occurrence < to * MINUTE);
+        let occurrences: Vec<i64> = occurrences.collect();
+        let expected: Vec<i64> = expected.iter().map(|occurrence| occurrence * MINUTE).collect();
+        let differs = occurrences.iter().zip(&expected).position(|(occurrence, expected)| occurrence != expected);
+        let shown = |occurrences: &[i64]| {
+            occurrences
+                .get(differs.unwrap_or_default())
+                .map(|occurrence| Timestamp::from_millis(*occurrence).to_string())
         };
         assert_eq!(
-            (differs, slots.len()),
+            (differs, occurrences.len()),
             (None, expected.len()),
             "{expression} in {name}: {:?}, expected {:?}",
-            shown(&slots),
+            shown(&occurrences),
             shown(&expected)
         );
     }

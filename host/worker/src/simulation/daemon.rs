@@ -23,7 +23,7 @@ pub(super) struct Guest {
     pub(super) job: Claimed,
     pub(super) kind: usize,
     pub(super) started: Instant,
-    /// Set once a later attempt of the same job has started: when this guest must have ended.
+    /// When this guest must have ended. Set once a later attempt of the same job has started.
     pub(super) end_by: Option<Duration>,
     pub(super) steps: GuestSteps,
 }
@@ -31,11 +31,11 @@ pub(super) struct Guest {
 /// The progress of a guest through its steps.
 #[derive(Default)]
 pub(super) struct GuestSteps {
-    /// `None` until it is loaded.
+    /// The job's steps, or `None` until they are loaded.
     pub(super) cache: Option<StepCache>,
-    /// The step that it is at.
+    /// The index of the guest's current step.
     pub(super) at: usize,
-    /// What `begin` returned for this step.
+    /// How many interrupted attempts `begin` reported for the current step.
     pub(super) interrupted: u32,
 }
 
@@ -45,7 +45,7 @@ impl GuestSteps {
     }
 }
 
-/// A process.
+/// The memory of one daemon process, which is lost when the process dies.
 pub(super) struct Daemon {
     pub(super) name: WorkerName,
     pub(super) capacity: Capacity,
@@ -55,27 +55,28 @@ pub(super) struct Daemon {
     pub(super) guests: BTreeMap<Key, Guest>,
     /// The types of attempts that were spawned but have not run yet.
     pub(super) unpolled: BTreeMap<Key, usize>,
-    /// The long poll.
+    /// The number and the claim of the long poll that is waiting in the store, if any.
     pub(super) long_poll: Option<(u64, Claim)>,
     /// The number of spawned attempts that have not ended.
     pub(super) open: usize,
-    /// Until when each lease is valid at least.
+    /// The earliest instant at which each lease can expire. It is tracked apart from `leases`, in order to check them.
     pub(super) promises: BTreeMap<Key, Instant>,
-    /// Guests that started: the start notes in the worker's file.
+    /// The attempts whose guests have started, which the real store notes in the worker's lock file.
     pub(super) notes: BTreeSet<Key>,
     pub(super) stopping: Option<Stopping>,
     pub(super) started_at: Duration,
     pub(super) frozen_until: Option<Duration>,
-    /// Whether it is about to notice that the queue has changed.
+    /// Whether a notice about a change of the queue is already on its way to this daemon.
     pub(super) has_notice: bool,
-    /// When the dispatcher acts next without an event. A wake-up scheduled for later has been replaced.
+    /// When the dispatcher next acts without an event. A wake-up that arrives before this time is outdated, and is
+    /// ignored.
     pub(super) next_wake: Option<Duration>,
-    /// When the next heartbeat begins. A scheduled heartbeat at another time has been replaced.
+    /// When the next heartbeat begins. A heartbeat event that arrives before this time is outdated, and is ignored.
     pub(super) next_beat: Option<Duration>,
     pub(super) actions: Vec<Action>,
     /// Whether an event has reached the dispatcher since it last acted.
     pub(super) must_act: bool,
-    /// The last time that it started a job, or could not start any.
+    /// When the daemon last started a job or had no way to start one. The check for idle slots measures from here.
     pub(super) busy_since: Duration,
 }
 

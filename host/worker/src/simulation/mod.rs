@@ -41,7 +41,7 @@ fn every_history_keeps_the_invariants() {
     let requested = std::env::var("JOBQ_SIMULATION").unwrap_or_else(|_| format!("0..{HISTORIES}"));
     let seeds = range(&requested);
     let next = AtomicU64::new(seeds.start);
-    let steps = AtomicU64::new(0);
+    let events = AtomicU64::new(0);
     let threads = std::thread::available_parallelism().map_or(2, usize::from);
     std::thread::scope(|scope| {
         for _ in 0..threads {
@@ -53,7 +53,7 @@ fn every_history_keeps_the_invariants() {
                     }
                     let script = Script::of(seed);
                     match World::run(&script, seeds.end - seeds.start == 1) {
-                        Ok(count) => _ = steps.fetch_add(count, Ordering::Relaxed),
+                        Ok(count) => _ = events.fetch_add(count, Ordering::Relaxed),
                         Err(violation) => {
                             next.store(seeds.end, Ordering::Relaxed);
                             panic!("{}", report(&script, &violation));
@@ -63,7 +63,7 @@ fn every_history_keeps_the_invariants() {
             });
         }
     });
-    println!("{} histories, {} steps", seeds.end - seeds.start, steps.load(Ordering::Relaxed));
+    println!("{} histories, {} events", seeds.end - seeds.start, events.load(Ordering::Relaxed));
 }
 
 fn report(script: &Script, violation: &str) -> String {

@@ -1,4 +1,4 @@
-//! Several daemons and one schedule, with kills, freezes, lost replies and clocks that are set: each slot has exactly
+//! Several daemons and one schedule, with kills, freezes, lost replies and clocks that are set: each occurrence has exactly
 //! one job.
 
 use std::time::Duration;
@@ -11,11 +11,11 @@ use crate::machine::schedule::{Decision, decide};
 
 const HISTORIES: u64 = 1_000;
 
-/// The most seconds for which no daemon polls, or by which the clock is set ahead. 100 slots are made up for.
+/// The longest forward jump of the clock, in seconds. It stays below the 100 missed occurrences that a daemon catches up on.
 const OUTAGE: u64 = 40;
 
-/// After a larger step back, slots are repeated.
-const CLOCK_STEP: Duration = Duration::from_secs(3_600);
+/// The farthest that the clock is set back. After a larger jump, the scheduler would repeat occurrences on purpose.
+const MAX_CLOCK_JUMP: Duration = Duration::from_secs(3_600);
 
 /// What a daemon has decided and not written yet.
 type Pending = Option<Tick>;
@@ -35,8 +35,8 @@ impl History {
             name: "s".into(),
             job_type: "work".into(),
             payload: "{}".into(),
-            cron: is_cron.then(|| "* * * * * *".into()),
-            every_ms: (!is_cron).then_some(1_000),
+            cron: if is_cron { Some("* * * * * *".into()) } else { None },
+            every_ms: if is_cron { None } else { Some(1_000) },
             zone: "Europe/Berlin".into(),
             missed: "all".into(),
             overlap: "allow".into(),
@@ -54,7 +54,11 @@ impl History {
             Decision::Wait(_) => None,
             Decision::Refuse(error) => panic!("{error}"),
             Decision::Tick(due) => {
-                let jobs = due.slots.iter().map(|slot| due.plan.job(Due::At(due.plan.due(*slot)), 0)).collect();
+                let jobs = due
+                    .occurrences
+                    .iter()
+                    .map(|occurrence| due.plan.job(Due::At(due.plan.due(*occurrence)), 0))
+                    .collect();
                 Some(Tick { schedule, next_at: due.next_at, last_at: due.last_at, jobs })
             }
         };
@@ -75,7 +79,7 @@ impl History {
         self.latest = self.latest.max(clock);
     }
 
-    fn step(&mut self, rng: &mut Rng) {
+    fn random_event(&mut self, rng: &mut Rng) {
         let daemon = rng.usize(0..self.daemons.len());
         match rng.u32(0..100) {
             0..40 => self.poll(daemon),
@@ -85,7 +89,7 @@ impl History {
             97 => self.set_clock(self.clock.after(Duration::from_secs(rng.u64(0..OUTAGE)))),
             _ => {
                 let back = self.clock.before(Duration::from_secs(rng.u64(0..1_800)));
-                self.set_clock(back.max(self.latest.before(CLOCK_STEP)));
+                self.set_clock(back.max(self.latest.before(MAX_CLOCK_JUMP)));
             }
         }
     }
@@ -95,8 +99,8 @@ impl History {
         self.write(0, false);
     }
 
-    /// The slots that have jobs, in the order of insertion.
-    fn slots(&self) -> Vec<i64> {
+    /// The occurrences that have jobs, in the order of insertion.
+    fn occurrences(&self) -> Vec<i64> {
         self.table.jobs().map(|job| job.scheduled_at.as_millis()).collect()
     }
 }
@@ -108,10 +112,12 @@ fn each_slot_has_exactly_one_job() {
         let mut history = History::new(rng);
         history.catch_up();
         let first = history.clock.as_millis() / 1_000 + 1;
-        (0..rng.usize(10..200)).for_each(|_| history.step(rng));
+        for _ in 0..rng.usize(10..200) {
+            history.random_event(rng);
+        }
         history.clock = history.latest;
         history.catch_up();
         let expected: Vec<i64> = (first..=history.latest.as_millis() / 1_000).map(|second| second * 1_000).collect();
-        assert_eq!(history.slots(), expected, "seed {seed}");
+        assert_eq!(history.occurrences(), expected, "seed {seed}");
     }
 }

@@ -7,6 +7,8 @@ use std::time::Duration;
 use fastrand::Rng;
 use jobq_queue::{Quota, Rate, TypeLimits};
 
+use crate::machine::dispatch::PollIntervals;
+
 /// The job types.
 pub(super) const TYPES: [Kind; 6] = [
     Kind { name: "short", limit: None, micros: 20..200, steps: 0, gate: Gate::None },
@@ -17,33 +19,34 @@ pub(super) const TYPES: [Kind; 6] = [
     Kind { name: "grouped", limit: None, micros: 100..50_000, steps: 0, gate: Gate::PerGroup },
 ];
 
-/// The groups of the jobs of a type with limits for each.
+/// The number of groups that the jobs of a type with per-group limits are spread over.
 pub(super) const GROUPS: usize = 4;
 
-/// What limits a type on the queue.
+/// Which limits a type has in the queue.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum Gate {
     None,
-    /// All its jobs together.
+    /// The limits apply to all jobs of the type together.
     Total,
-    /// The jobs of each group.
+    /// The limits apply to each group separately.
     PerGroup,
 }
 
 /// How jobs of one type behave.
 pub(super) struct Kind {
     pub(super) name: &'static str,
-    /// How many slots it may use. `None`: all.
+    /// How many slots the type may use, or `None` for all.
     pub(super) limit: Option<usize>,
     /// How long its guests run, in microseconds.
     pub(super) micros: std::ops::Range<u64>,
-    /// How many steps they have. They take longer until all are finished.
+    /// How many steps each job has. A guest that is going to complete keeps running until it has finished them all.
     pub(super) steps: usize,
     pub(super) gate: Gate,
 }
 
 impl Kind {
-    /// Two jobs at once, and 50 starts a second, of which five may be at once.
+    /// Returns the type's limits. A limited type may run two jobs at once and start 50 a second, in bursts of up to
+    /// five.
     pub(super) fn limits(&self) -> TypeLimits {
         let number = |number| NonZeroU32::new(number).expect("it is not zero");
         let rate = Rate { starts: number(50), period: Duration::from_secs(1), burst: number(5) };
@@ -62,12 +65,12 @@ pub(super) struct Script {
     pub(super) seed: u64,
     /// The slots of each daemon.
     pub(super) slots: Vec<usize>,
-    /// `poll_interval` and `max_poll_interval` of the daemons.
-    pub(super) poll: (Duration, Duration),
+    /// The poll intervals of all daemons.
+    pub(super) poll: PollIntervals,
     pub(super) inputs: Vec<(Duration, Input)>,
 }
 
-/// One input.
+/// Something that the outside world does to the daemons, the queue or the clock.
 #[derive(Clone, Debug)]
 pub(super) enum Input {
     /// Jobs are enqueued, by another program or in the process of a daemon.
@@ -127,7 +130,7 @@ impl Script {
             .collect();
         inputs.sort_by_key(|(at, _)| *at);
         let poll = Duration::from_millis([50, 1_000, 10_000][rng.usize(0..3)]);
-        Self { seed, slots, poll: (poll, (poll * 4).max(Duration::from_secs(1))), inputs }
+        Self { seed, slots, poll: PollIntervals { min: poll, max: (poll * 4).max(Duration::from_secs(1)) }, inputs }
     }
 }
 
@@ -135,7 +138,7 @@ fn input(rng: &mut Rng, daemons: usize, is_calm: bool) -> Input {
     let daemon = rng.usize(0..daemons);
     let millis = |rng: &mut Rng, max: u64| Duration::from_millis(rng.u64(1..=max));
     match rng.u32(if is_calm { 0..64 } else { 0..105 }) {
-        0..55 => Input::Enqueue { via: rng.bool().then_some(daemon), jobs: jobs(rng) },
+        0..55 => Input::Enqueue { via: if rng.bool() { Some(daemon) } else { None }, jobs: jobs(rng) },
         55..58 => {
             let retry_after = [None, Some(Duration::ZERO), Some(millis(rng, 1_500))][rng.usize(0..3)];
             Input::Cancel { nth: rng.usize(0..4), retry_after }
@@ -165,7 +168,11 @@ fn jobs(rng: &mut Rng) -> Vec<Job> {
             priority: rng.i16(-1..=1),
             delay: Duration::from_millis(if rng.u8(0..5) == 0 { rng.u64(0..4_000) } else { 0 }),
             max_attempts: rng.u32(1..=3),
-            group: (TYPES[kind].gate == Gate::PerGroup && rng.u8(0..8) > 0).then(|| rng.usize(0..GROUPS)),
+            group: if TYPES[kind].gate == Gate::PerGroup && rng.u8(0..8) > 0 {
+                Some(rng.usize(0..GROUPS))
+            } else {
+                None
+            },
         }
     };
     (0..count).map(|_| job(rng)).collect()
@@ -193,12 +200,12 @@ fn reduce<T>(
         let mut at = 0;
         while at < len {
             let mut candidate = best.clone();
-            let left = list(&mut candidate).map_or(0, |items| {
-                items.drain(at..(at + chunk).min(len));
-                items.len()
-            });
+            let Some(items) = list(&mut candidate) else { return };
+            items.drain(at..(at + chunk).min(len));
+            let left = items.len();
             if fails(&candidate) {
-                (*best, len) = (candidate, left);
+                *best = candidate;
+                len = left;
             } else {
                 at += chunk;
             }

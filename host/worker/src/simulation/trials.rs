@@ -21,7 +21,7 @@ const GOOD: Digest = Digest([0; 32]);
 
 const MAX_ATTEMPTS: u32 = 3;
 
-/// A poll that triggers this many more is treated as an infinite loop.
+/// A daemon that needs more than this many polls in a row is considered to be in an endless loop.
 const MAX_POLLS: usize = 3;
 
 #[derive(Clone, Debug)]
@@ -169,15 +169,16 @@ impl World {
         let wants = vec![Want { job_type: self.work.clone(), slots: 1, ahead: 0 }];
         let claim = Claim { wants, slots: 1, lease: Duration::from_secs(3600), worker: WorkerName::new("tester") };
         for job in self.table.claim(&claim, self.now).jobs {
-            let trial = daemon.counted.contains(&version).then(|| {
-                Box::new(TrialAttempt {
+            let mut trial = None;
+            if daemon.counted.contains(&version) {
+                trial = Some(Box::new(TrialAttempt {
                     job_type: self.work.clone(),
                     digest: version,
                     scheduled_at: job.scheduled_at,
                     rules: self.rules.clone(),
                     dead_on: BTreeSet::new(),
-                })
-            });
+                }));
+            }
             daemon.running.push(Attempt { job, version, trial });
         }
     }
@@ -223,12 +224,12 @@ proptest! {
     #[test]
     fn a_bad_version_is_replaced_and_costs_no_job(events in events(), daemons in 1..4_usize, last in 0..4_u8) {
         let mut world = World::new(daemons);
-        // The good version has served before.
+        // Let the good version pass its trial first, so that there is a version to fall back to.
         world.take(Event::Enqueue(5));
         world.settle();
         events.into_iter().for_each(|event| world.take(event));
         world.take(Event::Deploy(last));
-        // Enough jobs to find out about each version.
+        // These jobs are enough to end the trial of the last version.
         world.take(Event::Enqueue(5));
         world.settle();
         world.check_dead();

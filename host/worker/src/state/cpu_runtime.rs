@@ -1,8 +1,8 @@
 //! A second tokio runtime, with low-priority threads, for guests that compute for long.
 //!
-//! Every attempt starts on the pool's runtime. A guest yields at each tick, but only to tasks that are ready then: with one
-//! long computation on each thread, a short job would wait for a full tick at each of its steps, and so would timers and
-//! signals. On threads of their own, the kernel's scheduler lets the others go first.
+//! Every attempt starts on the pool's runtime. A computing guest yields only once per tick. If such guests occupied all
+//! of the runtime's threads, short jobs, timers and signals would wait a full tick each time they are woken. On
+//! separate threads, the kernel preempts the computing guests instead.
 
 use std::future::poll_fn;
 use std::io;
@@ -14,13 +14,13 @@ use jobq_sandbox::AttemptHandle;
 use tokio::runtime::{Builder, Runtime};
 use tokio_util::task::AbortOnDropHandle;
 
-/// The nice value of its threads: when all cores are busy, such a thread gets a third of the time of a normal one.
+/// The nice value of the runtime's threads. When all cores are busy, each gets a third of the time of a normal thread.
 const NICE: i32 = 5;
 
-/// The runtime, started with the first long computation.
+/// The runtime for long computations. It is started when the first one needs it.
 #[derive(Default)]
 pub(crate) struct CpuRuntime {
-    /// Holds `None` if it could not be started: everything then stays on the pool's runtime.
+    /// Contains `None` if the runtime couldn't be started, in which case all attempts stay on the pool's runtime.
     runtime: OnceLock<Option<Runtime>>,
 }
 
@@ -43,9 +43,14 @@ impl CpuRuntime {
     }
 
     fn runtime(&self) -> Option<&Runtime> {
-        let start =
-            || start().inspect_err(|error| tracing::warn!("cannot start threads for long computations: {error}")).ok();
-        self.runtime.get_or_init(start).as_ref()
+        let runtime = self.runtime.get_or_init(|| match start() {
+            Ok(runtime) => Some(runtime),
+            Err(error) => {
+                tracing::warn!("cannot start threads for long computations: {error}");
+                None
+            }
+        });
+        runtime.as_ref()
     }
 }
 

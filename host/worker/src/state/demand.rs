@@ -12,35 +12,47 @@ const PRECISION: Duration = Duration::from_secs(60);
 /// The maximum number of workers that are remembered. Clients choose their own names.
 const MAX_WORKERS: usize = 256;
 
-/// The most recent polls.
+/// When external workers last asked for jobs, by job type and by worker.
 #[derive(Debug, Default)]
 pub(crate) struct Demand(Mutex<Polls>);
 
 #[derive(Debug, Default)]
 struct Polls {
     by_type: BTreeMap<JobType, Timestamp>,
-    by_worker: BTreeMap<String, (BTreeSet<JobType>, Timestamp)>,
+    by_worker: BTreeMap<String, Poller>,
+}
+
+/// The types that one worker has recently asked for, and when it last asked.
+#[derive(Debug)]
+struct Poller {
+    types: BTreeSet<JobType>,
+    seen_at: Timestamp,
 }
 
 impl Demand {
     /// Records that `worker` asks for jobs of these types, or has waited for them until `now`.
     pub(crate) fn asked(&self, worker: &str, types: &[JobType], now: Timestamp) {
         let Polls { by_type, by_worker } = &mut *self.0.lock();
-        by_type.extend(types.iter().map(|job_type| (job_type.clone(), now.floor(PRECISION))));
-        let (known, seen_at) = by_worker.entry(worker.to_owned()).or_insert((BTreeSet::new(), now));
-        if now.since(*seen_at) >= ExternalWorker::SILENT {
-            known.clear();
+        for job_type in types {
+            by_type.insert(job_type.clone(), now.floor(PRECISION));
         }
-        known.extend(types.iter().cloned());
-        *seen_at = now;
+
+        let poller = by_worker.entry(worker.to_owned()).or_insert(Poller { types: BTreeSet::new(), seen_at: now });
+        if now.since(poller.seen_at) >= ExternalWorker::SILENT {
+            poller.types.clear();
+        }
+        poller.types.extend(types.iter().cloned());
+        poller.seen_at = now;
+
         if by_worker.len() > MAX_WORKERS
-            && let Some(oldest) = by_worker.iter().min_by_key(|(_, (_, at))| *at).map(|(name, _)| name.clone())
+            && let Some(oldest) =
+                by_worker.iter().min_by_key(|(_, poller)| poller.seen_at).map(|(name, _)| name.clone())
         {
             by_worker.remove(&oldest);
         }
     }
 
-    /// When a worker last asked for jobs of this type, up to a minute earlier than it did.
+    /// Returns when a worker last asked for jobs of this type, rounded down to [`PRECISION`].
     pub(crate) fn last(&self, job_type: &JobType) -> Option<Timestamp> {
         self.0.lock().by_type.get(job_type).copied()
     }
@@ -48,16 +60,17 @@ impl Demand {
     /// Returns the workers that have polled recently, by name.
     pub(crate) fn workers(&self, now: Timestamp) -> Vec<ExternalWorker> {
         let polls = self.0.lock();
-        let recent = polls.by_worker.iter().filter(|(_, (_, at))| now.since(*at) < ExternalWorker::SILENT);
-        let report = |(name, (types, seen_at)): (&String, &(BTreeSet<JobType>, Timestamp))| ExternalWorker {
-            name: name.clone(),
-            types: types.iter().map(JobType::to_string).collect(),
-            seen_at: *seen_at,
-        };
-        recent.map(report).collect()
+        let mut workers = Vec::new();
+        for (name, poller) in &polls.by_worker {
+            if now.since(poller.seen_at) < ExternalWorker::SILENT {
+                let types = poller.types.iter().map(JobType::to_string).collect();
+                workers.push(ExternalWorker { name: name.clone(), types, seen_at: poller.seen_at });
+            }
+        }
+        workers
     }
 
-    /// Like [`workers`](Self::workers), with times that seldom change.
+    /// Like [`workers`](Self::workers), but with rounded times, so that the published status seldom changes.
     pub(crate) fn workers_to_publish(&self, now: Timestamp) -> Vec<ExternalWorker> {
         let round = |worker: ExternalWorker| ExternalWorker { seen_at: worker.seen_at.floor(PRECISION), ..worker };
         self.workers(now).into_iter().map(round).collect()

@@ -57,7 +57,8 @@ impl FollowUpGate {
 struct Sample<T>(Mutex<(T, Option<Instant>)>);
 
 impl<T> Sample<T> {
-    /// Awaits `measure` only if the value has expired. If that fails, the previous value is used.
+    /// Passes the value to `read`, after refreshing it with `measure` if it has expired. If measuring fails, the
+    /// previous value is used.
     async fn read<R>(&self, measure: impl Future<Output = Result<T, StoreError>>, read: impl FnOnce(&T) -> R) -> R {
         let (value, expires) = &mut *self.0.lock().await;
         let start = Instant::now();

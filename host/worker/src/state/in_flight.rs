@@ -6,11 +6,13 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use jobq_queue::{Claimed, Crash, Digest, Suspect};
 use tokio::sync::Notify;
 
-/// The attempts that have started and aren't recorded yet. Handling a guest's result can crash the process too.
+/// The attempts that have started and aren't recorded yet. An attempt is counted until it is recorded, because handling
+/// a guest's result can crash the process too.
 #[derive(Debug, Default)]
 pub(crate) struct InFlight {
     count: AtomicUsize,
-    /// Unlike `parking_lot`'s, this mutex never allocates or blocks when it is unlocked.
+    /// The suspect that is running, if any. The signal handler uses this mutex, and `parking_lot`'s may allocate or
+    /// block while it is being unlocked.
     suspect: Mutex<Option<Suspect>>,
     emptied: Notify,
 }
@@ -42,8 +44,12 @@ impl InFlight {
 
     /// Describes a crash that is happening now. Safe to call from a signal handler.
     pub(crate) fn crash(&self, signal: i32) -> Crash {
-        let suspect = self.suspect.try_lock().ok();
-        let alone = suspect.and_then(|suspect| suspect.filter(|_| self.count.load(Ordering::SeqCst) == 1));
+        let mut alone = None;
+        if let Ok(suspect) = self.suspect.try_lock()
+            && self.count.load(Ordering::SeqCst) == 1
+        {
+            alone = *suspect;
+        }
         Crash { signal, alone }
     }
 

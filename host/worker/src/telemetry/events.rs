@@ -27,7 +27,7 @@ const LISTED: usize = 10;
 /// Pause between two reports of what the shutdown waits for.
 const REPORT_INTERVAL: Duration = Duration::from_secs(5);
 
-/// Deletions that are logged even while there are more to come.
+/// During a long cleanup, a line is logged each time this many jobs have been deleted.
 const MANY_DELETED: usize = 10_000;
 
 /// An attempt that has failed and will be retried.
@@ -77,16 +77,16 @@ pub(crate) struct JobEvents {
     pub(crate) failures: Failures,
     /// Events without a type share one limit across all types.
     limit: Mutex<LogLimit<(Kind, Option<JobType>)>>,
-    /// The limit has suppressed an event.
+    /// Notified when the limit suppresses an event, so that the count is logged later.
     suppressed: Notify,
     running: Mutex<BTreeMap<(JobRef, i64), Running>>,
     deleted: AtomicUsize,
 }
 
-/// Failed attempts that wait for a slow receiver.
+/// How many failed attempts are buffered for a subscriber that lags behind.
 const KEPT_FAILURES: usize = 256;
 
-/// Events that are limited together.
+/// The kinds of events, each of which has its own rate limit.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 enum Kind {
     Dead,
@@ -117,7 +117,7 @@ impl Drop for RunningGuard<'_> {
 }
 
 impl JobEvents {
-    /// The guest of `job` starts now.
+    /// Lists the attempt of `job` as running, for the log lines of a shutdown.
     pub(crate) fn started(&self, job: &Claimed) -> RunningGuard<'_> {
         let key = key(&job.lease);
         let running = Running { id: job.id.clone(), job_type: job.job_type.clone(), since: Instant::now() };
@@ -125,7 +125,7 @@ impl JobEvents {
         RunningGuard { events: self, key }
     }
 
-    /// The outcome of an attempt has been recorded.
+    /// Logs an outcome that the store has recorded, and broadcasts a failure that will be retried.
     pub(crate) fn recorded(&self, job: &Id, receipt: &Receipt, end: &AttemptEnd) {
         let Receipt { job_type, attempt, digest, trace_parent, .. } = receipt;
         let trace_id = trace_parent.as_ref().map(|trace| display(trace.trace_id()));
@@ -164,7 +164,7 @@ impl JobEvents {
         }
     }
 
-    /// A job was taken back from a daemon that died or stopped renewing its lease.
+    /// Logs that a job was rescued from a daemon that died or stopped renewing its lease.
     pub(crate) fn rescued(&self, rescued: &Rescued) {
         let died_in_crash = rescued.status == Status::Dead && rescued.crash_error.is_some();
         if !died_in_crash && !self.admit_any(Kind::Rescued, None) {
@@ -198,7 +198,7 @@ impl JobEvents {
         }
     }
 
-    /// A job was cancelled because its first attempt had not started in time.
+    /// Logs that a job was cancelled because its first attempt didn't start in time.
     pub(crate) fn expired(&self, id: &Id, job_type: &str) {
         // Not limited per type, because a client can enqueue expiring jobs with arbitrary type names.
         if self.admit_any(Kind::Expired, None) {
@@ -208,12 +208,12 @@ impl JobEvents {
         }
     }
 
-    /// Claimed jobs were unclaimed before their guests started.
+    /// Logs that jobs were unclaimed before their guests started.
     pub(crate) fn unclaimed(&self, jobs: usize) {
         tracing::debug!(jobs, "jobs unclaimed before they started");
     }
 
-    /// Old jobs were deleted.
+    /// Counts a batch of deleted jobs, and logs the total after the last batch or after [`MANY_DELETED`] jobs.
     pub(crate) fn pruned(&self, pruned: &Pruned) {
         let deleted = self.deleted.fetch_add(pruned.deleted, Ordering::Relaxed) + pruned.deleted;
         if deleted > 0 && (!pruned.more || deleted >= MANY_DELETED) {
@@ -222,7 +222,7 @@ impl JobEvents {
         }
     }
 
-    /// What still runs is stopped: the grace period is over, or a second signal came before.
+    /// Logs which attempts a shutdown is stopping, because the grace period is over or the stop `is_forced`.
     pub(crate) fn stopping_guests(&self, is_forced: bool) {
         if let Some(running) = self.list_running() {
             let why = if is_forced { "asked to stop immediately" } else { "the shutdown grace period is over" };
@@ -278,9 +278,14 @@ impl JobEvents {
         self.running.lock()
     }
 
-    /// The running attempts, the longest first: "2 running attempts: `spin` 0193… for 12s, …". `None` if there are none.
+    /// Describes the running attempts, oldest first, as in "2 running attempts: `spin` 0193… for 12s, …". Returns
+    /// `None` if there are none.
     fn list_running(&self) -> Option<String> {
         let running = self.running();
+        if running.is_empty() {
+            return None;
+        }
+
         let mut all: Vec<&Running> = running.values().collect();
         all.sort_by_key(|attempt| attempt.since);
         let one = |attempt: &&Running| {
@@ -289,9 +294,11 @@ impl JobEvents {
         };
         let mut listed: Vec<String> = all.iter().take(LISTED).map(one).collect();
         let more = all.len().saturating_sub(LISTED);
-        listed.extend((more > 0).then(|| format!("and {more} more")));
+        if more > 0 {
+            listed.push(format!("and {more} more"));
+        }
         let attempts = if all.len() == 1 { "attempt" } else { "attempts" };
-        (!all.is_empty()).then(|| format!("{} running {attempts}: {}", all.len(), listed.join(", ")))
+        Some(format!("{} running {attempts}: {}", all.len(), listed.join(", ")))
     }
 }
 

@@ -1,9 +1,9 @@
 //! Reduces text from a handler to one short line.
 
-/// The longest text of a handler in a line, in characters.
+/// The maximum number of characters that a log line quotes from a handler.
 const MAX_TEXT: usize = 300;
 
-/// How the line of a stack frame begins.
+/// The prefix of each line of a stack trace.
 const FRAME: &str = "  at ";
 
 /// The first line with text, without characters that control a terminal, cut to 300 characters. A line that ends in a colon, as
@@ -31,7 +31,7 @@ pub(crate) fn headline(error: &str) -> String {
     }
 }
 
-/// Characters that reorder the text around them.
+/// Returns whether `c` is a bidirectional control character, with which a handler could disguise a log line.
 const fn changes_direction(c: char) -> bool {
     matches!(c, '\u{200e}' | '\u{200f}' | '\u{202a}'..='\u{202e}' | '\u{2066}'..='\u{2069}')
 }

@@ -4,22 +4,27 @@
 //! after a claim that took all due jobs of a type, the type is claimed again when the queue changes, when its next job
 //! is due, or at the regular poll. A type that may have more due jobs is claimed as soon as there is room. So a slot
 //! that becomes free is used immediately, whichever other types are served (I14). The exceptions are the [`Isolation`]
-//! of a suspect after crashes, and the [slots that are reserved](reserved_slots) for idle types.
+//! of a suspect after crashes, and the [slots that are reserved](super::share::reserved_slots) for idle types.
+
+mod type_state;
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::time::{Duration, Instant};
 
 use jobq_queue::{Claim, Claimed, Claims, Exhausted, JobType, Lease, Want, WorkerName};
 
+use self::type_state::{Backlog, Load, Ready, TypeState};
 use super::isolation::Isolation;
 use super::prefetch::Prefetch;
-use super::share::reserved_slots;
 
-/// A job that was claimed ahead and has not started after this time is unclaimed, so that another daemon can run it.
+/// A prefetched job that hasn't started after this time is unclaimed, so that another daemon can run it.
 pub(crate) const MAX_WAIT: Duration = Duration::from_millis(100);
 
-/// The pause after a failed claim: the first one and the longest one. It doubles with each failure.
-const RETRY_CLAIM: (Duration, Duration) = (Duration::from_millis(50), Duration::from_secs(5));
+/// The pause after a failed claim. It doubles with each further failure.
+const MIN_RETRY_PAUSE: Duration = Duration::from_millis(50);
+
+/// The longest pause after a failed claim.
+const MAX_RETRY_PAUSE: Duration = Duration::from_secs(5);
 
 /// While nothing happens, the pause between two polls grows to this multiple of `max_poll_interval`. Changes of the queue are
 /// reported by the store, which checks for them every `max_poll_interval` itself; these polls are only a safety net.
@@ -28,7 +33,7 @@ const IDLE_POLL_FACTOR: u32 = 60;
 /// What a pool may run now.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Capacity {
-    /// Attempts at once.
+    /// The maximum number of concurrent attempts.
     pub(crate) slots: usize,
     /// The types that can be served, and how many slots each may use.
     pub(crate) types: BTreeMap<JobType, usize>,
@@ -36,14 +41,20 @@ pub(crate) struct Capacity {
     pub(crate) sharing: BTreeSet<JobType>,
     /// The length of a lease.
     pub(crate) lease: Duration,
-    /// `poll_interval` and `max_poll_interval`.
-    pub(crate) poll: (Duration, Duration),
+    pub(crate) poll: PollIntervals,
+}
+
+/// The settings `poll_interval` and `max_poll_interval`.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) struct PollIntervals {
+    pub(crate) min: Duration,
+    pub(crate) max: Duration,
 }
 
 /// An event for the state machine.
 #[derive(Debug)]
 pub(crate) enum Event {
-    /// The response to the claim with this number. `None`: it failed.
+    /// The response to the claim with this number, or `None` if the claim failed.
     Claimed(u64, Option<Claims>),
     /// The long poll with this number was withdrawn before it took any job.
     Withdrawn(u64),
@@ -85,112 +96,41 @@ enum Pending {
     Withdrawing { number: u64, claim: Claim, changes: u64 },
 }
 
-/// What the last claim showed about the due jobs of a type.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Backlog {
-    /// There may be more.
-    MayHaveDue,
-    /// All were claimed. Unless the queue changes, the next job is not due before this instant.
-    NoneDueBefore(Instant),
-    /// Jobs are due, but a rate lets none start before this instant.
-    ThrottledUntil(Instant),
-}
-
-impl Backlog {
-    /// Whether a claim may find a job.
-    fn may_find_job(self, now: Instant) -> bool {
-        match self {
-            Self::MayHaveDue => true,
-            Self::NoneDueBefore(instant) | Self::ThrottledUntil(instant) => now >= instant,
-        }
-    }
-}
-
-/// The jobs of one type that this pool has claimed, and what is known about the others.
-#[derive(Debug)]
-struct TypeState {
-    /// How many slots it may use. 0: the type cannot be served now.
-    limit: usize,
-    running: usize,
-    ready: VecDeque<Ready>,
-    backlog: Backlog,
-    /// Whether the queue limits the type, so that none of its jobs is claimed ahead of a free slot.
-    is_limited: bool,
-    /// See [`Capacity::sharing`].
-    is_sharing: bool,
-}
-
-/// How a pool's slots are used.
-#[derive(Clone, Copy, Debug)]
-struct Load {
-    slots: usize,
-    running: usize,
-    /// The served types that run nothing.
-    idle_types: usize,
-}
-
-impl TypeState {
-    /// How many more of its jobs may start if no other type starts any.
-    fn room(&self, load: Load) -> usize {
-        let room = self.limit.saturating_sub(self.running);
-        if !self.is_sharing {
-            return room;
-        }
-        let first = usize::from(self.running == 0);
-        let reserved = reserved_slots(load.slots, load.idle_types.saturating_sub(first));
-        // Without a reserve, only free slots limit it, and a job that is claimed ahead takes the next one.
-        if reserved == 0 { room } else { room.min(load.slots.saturating_sub(load.running + reserved).max(first)) }
-    }
-
-    fn is_idle(&self) -> bool {
-        self.limit == 0 && self.running == 0 && self.ready.is_empty()
-    }
-}
-
-/// A claimed job that waits for a slot.
-#[derive(Debug)]
-struct Ready {
-    job: Claimed,
-    /// Its position among all claimed jobs.
-    position: u64,
-    since: Instant,
-}
-
 /// The state machine. Pass it events by [`Dispatch::take`], then call [`Dispatch::act`], at the latest at [`Dispatch::wake_at`].
 #[derive(Debug)]
 pub(crate) struct Dispatch {
     worker: WorkerName,
     capacity: Capacity,
     types: BTreeMap<JobType, TypeState>,
-    ahead: Prefetch,
+    prefetch: Prefetch,
     suspects: Isolation,
     running: usize,
     ready: usize,
     pending: Pending,
-    /// The number of claims so far. Each has its number, so that its response can be told from others.
+    /// The number of the latest claim. A response carries the number of its claim, so that a stale one can be ignored.
     claims: u64,
     /// The number of jobs claimed so far.
     positions: u64,
-    /// The number of changes of the queue so far, to detect one that came while a claim was unanswered.
+    /// How often the queue has changed. Comparing counts reveals a change that happened while a claim was in flight.
     changes: u64,
     /// When to claim although nothing has happened.
     next_poll: Instant,
     pause: Duration,
-    /// After a failed claim: no other claim before this instant.
+    /// When the next claim may be sent, if the last one failed.
     retry_at: Option<Instant>,
     retry_pause: Duration,
     is_stopping: bool,
 }
 
 impl Dispatch {
-    /// A pool that has claimed nothing yet. `cores`: how many guests can compute at once.
+    /// Creates the state of a pool that has claimed nothing yet. `cores` is how many guests can compute at once.
     pub(crate) fn new(worker: WorkerName, capacity: Capacity, cores: usize, now: Instant) -> Self {
         let mut dispatch = Self {
             worker,
-            pause: capacity.poll.0,
+            pause: capacity.poll.min,
             capacity: Capacity { types: BTreeMap::new(), ..capacity.clone() },
             types: BTreeMap::new(),
-            ahead: Prefetch::new(cores),
+            prefetch: Prefetch::new(cores),
             suspects: Isolation::default(),
             running: 0,
             ready: 0,
@@ -200,7 +140,7 @@ impl Dispatch {
             changes: 0,
             next_poll: now,
             retry_at: None,
-            retry_pause: RETRY_CLAIM.0,
+            retry_pause: MIN_RETRY_PAUSE,
             is_stopping: false,
         };
         dispatch.take_capacity(capacity);
@@ -213,7 +153,7 @@ impl Dispatch {
             Event::Claimed(number, reply) => self.claimed(number, reply, now),
             Event::Withdrawn(number) => self.withdrawn(number),
             Event::Ended { job_type, took } => {
-                self.ahead.measured(&job_type, took);
+                self.prefetch.measured(&job_type, took);
                 self.slot_freed(&job_type);
             }
             Event::NotStarted(job_type) => self.slot_freed(&job_type),
@@ -275,7 +215,7 @@ impl Dispatch {
         holds_none && !is_asking && self.types.values().all(has_none_due)
     }
 
-    /// Whether it was stopped and no unanswered claim can bring more jobs.
+    /// Returns whether the machine was stopped and no claim in flight can bring more jobs.
     pub(crate) fn is_shut_down(&self) -> bool {
         self.is_stopping && matches!(self.pending, Pending::None)
     }
@@ -296,11 +236,11 @@ impl Dispatch {
         };
         let Some(claims) = reply else {
             self.retry_at = Some(now + self.retry_pause);
-            self.retry_pause = (self.retry_pause * 2).min(RETRY_CLAIM.1);
+            self.retry_pause = (self.retry_pause * 2).min(MAX_RETRY_PAUSE);
             return;
         };
         self.retry_at = None;
-        self.retry_pause = RETRY_CLAIM.0;
+        self.retry_pause = MIN_RETRY_PAUSE;
         for want in &claim.wants {
             self.state(&want.job_type).is_limited = claims.limited.contains(&want.job_type);
         }
@@ -317,9 +257,10 @@ impl Dispatch {
         }
     }
 
-    /// Updates the backlog of the claimed types from a response. `is_current`: the queue has not changed since the claim.
+    /// Updates the backlog of the requested types from a response. Unless the response `is_current`, the queue has
+    /// changed since the claim was sent, and the response says nothing about the backlog.
     fn update_backlog(&mut self, claim: &Claim, claims: &Claims, is_current: bool, now: Instant) {
-        let (min_poll, max_poll) = self.capacity.poll;
+        let PollIntervals { min: min_poll, max: max_poll } = self.capacity.poll;
         if !claims.jobs.is_empty() {
             self.pause = min_poll;
             self.next_poll = self.next_poll.min(now + min_poll);
@@ -330,7 +271,7 @@ impl Dispatch {
         for want in &claim.wants {
             self.state(&want.job_type).backlog = Backlog::MayHaveDue;
         }
-        // Without a next job, late enough that the regular poll comes first.
+        // A type without a next job gets a time so late that the regular poll comes first.
         let never = max_poll * IDLE_POLL_FACTOR * 2;
         for Exhausted { job_type, next_in, is_throttled } in &claims.exhausted {
             let next = now + next_in.unwrap_or(never);
@@ -348,29 +289,34 @@ impl Dispatch {
     fn slot_freed(&mut self, job_type: &JobType) {
         self.running -= 1;
         self.state(job_type).running -= 1;
-        self.remove_if_idle(job_type);
+        self.remove_if_obsolete(job_type);
     }
 
     fn changed(&mut self) {
         self.changes += 1;
-        self.types.values_mut().for_each(|state| state.backlog = Backlog::MayHaveDue);
+        for state in self.types.values_mut() {
+            state.backlog = Backlog::MayHaveDue;
+        }
     }
 
     /// The regular poll: claims although no change was reported. Its pause doubles while nothing is claimed.
     fn poll(&mut self, now: Instant) {
-        let (min_poll, max_poll) = self.capacity.poll;
+        let PollIntervals { min: min_poll, max: max_poll } = self.capacity.poll;
         self.changed();
         self.next_poll = now + self.pause;
         self.pause = (self.pause * 2).clamp(min_poll, (max_poll * IDLE_POLL_FACTOR).max(min_poll));
     }
 
     fn take_capacity(&mut self, capacity: Capacity) {
-        self.types.values_mut().for_each(|state| state.limit = 0);
+        for state in self.types.values_mut() {
+            state.limit = 0;
+        }
         for (job_type, limit) in &capacity.types {
             let state = self.state(job_type);
-            (state.limit, state.is_sharing) = (*limit, capacity.sharing.contains(job_type));
+            state.limit = *limit;
+            state.is_sharing = capacity.sharing.contains(job_type);
         }
-        self.types.retain(|_, state| !state.is_idle());
+        self.types.retain(|_, state| !state.is_obsolete());
         self.capacity = capacity;
         self.changed();
     }
@@ -386,8 +332,8 @@ impl Dispatch {
         })
     }
 
-    fn remove_if_idle(&mut self, job_type: &JobType) {
-        if self.types.get(job_type).is_some_and(TypeState::is_idle) {
+    fn remove_if_obsolete(&mut self, job_type: &JobType) {
+        if self.types.get(job_type).is_some_and(TypeState::is_obsolete) {
             self.types.remove(job_type);
         }
     }
@@ -396,7 +342,9 @@ impl Dispatch {
     fn isolate(&mut self, now: Instant, actions: &mut Vec<Action>) {
         let overdue = self.suspects.take_overdue(MAX_WAIT, now);
         if !overdue.is_empty() {
-            overdue.iter().for_each(|job| self.ahead.no_slot_in_time(&job.job_type));
+            for job in &overdue {
+                self.prefetch.no_slot_in_time(&job.job_type);
+            }
             self.changed();
             actions.push(Action::Unclaim(overdue.into_iter().map(|job| job.lease).collect()));
         }
@@ -438,13 +386,13 @@ impl Dispatch {
                 leases.push(ready.job.lease);
             }
             if leases.len() > first {
-                self.ahead.no_slot_in_time(job_type);
+                self.prefetch.no_slot_in_time(job_type);
                 state.backlog = Backlog::MayHaveDue;
             }
         }
         self.ready -= leases.len();
         if !leases.is_empty() {
-            self.types.retain(|_, state| !state.is_idle());
+            self.types.retain(|_, state| !state.is_obsolete());
             actions.push(Action::Unclaim(leases));
         }
     }
@@ -468,23 +416,23 @@ impl Dispatch {
                 self.withdraw(actions);
                 return;
             }
-            let number = self.number();
+            let number = self.next_number();
             self.pending = Pending::Asked { number, claim: claim.clone(), changes: self.changes };
             actions.push(Action::Claim(number, claim));
-        } else if self.has_outdated_claim() {
+        } else if self.has_outdated_long_poll() {
             self.withdraw(actions);
         } else if matches!(self.pending, Pending::None)
             && self.free() > 0
             && let Some(claim) = self.wanted(|_| true)
         {
-            let number = self.number();
+            let number = self.next_number();
             self.pending = Pending::LongPolling { number, claim: claim.clone(), changes: self.changes };
             actions.push(Action::StartLongPoll(number, claim));
         }
     }
 
     /// Whether the long poll could take jobs of a type that isn't served any more.
-    fn has_outdated_claim(&self) -> bool {
+    fn has_outdated_long_poll(&self) -> bool {
         let is_served = |want: &Want| self.types.get(&want.job_type).is_some_and(|state| state.limit > 0);
         matches!(&self.pending, Pending::LongPolling { claim, .. } if !claim.wants.iter().all(is_served))
     }
@@ -500,7 +448,7 @@ impl Dispatch {
         }
     }
 
-    fn number(&mut self) -> u64 {
+    fn next_number(&mut self) -> u64 {
         self.claims += 1;
         self.claims
     }
@@ -517,27 +465,30 @@ impl Dispatch {
         self.capacity.slots.saturating_sub(self.running + needed)
     }
 
-    /// A claim for as many jobs as there is room for, of the types that `is_asked` selects. `None` if there is no room.
+    /// Builds a claim for as many jobs as there is room for, of the types that `is_asked` selects. Returns `None` if
+    /// there is no room.
     ///
-    /// To save claims, a type claims ahead only when at most half of its jobs claimed ahead are left.
+    /// To save claims, a type prefetches again only when at most half of its prefetched jobs are left.
     fn wanted(&self, is_asked: impl Fn(&TypeState) -> bool) -> Option<Claim> {
         let free = self.free();
         let load = self.load();
         let asked = || self.types.iter().filter(|(_, state)| state.limit > 0 && is_asked(state));
         let sharers = asked().count();
-        let wants: Vec<Want> = asked()
-            .filter_map(|(job_type, state)| {
-                let limit = state.limit.min(self.capacity.slots);
-                let slots = free.min(state.room(load).saturating_sub(state.ready.len()));
-                let max_prefetch = if state.is_limited { 0 } else { self.ahead.of(job_type, limit, sharers) };
-                let ahead = max_prefetch.saturating_sub(state.ready.len());
-                let ahead = if ahead >= max_prefetch.div_ceil(2) { ahead } else { 0 };
-                (slots + ahead > 0).then(|| Want { job_type: job_type.clone(), slots, ahead })
-            })
-            .collect();
-        let lease = self.capacity.lease;
-        let worker = self.worker.clone();
-        (!wants.is_empty()).then_some(Claim { wants, slots: free, lease, worker })
+        let mut wants = Vec::new();
+        for (job_type, state) in asked() {
+            let limit = state.limit.min(self.capacity.slots);
+            let slots = free.min(state.room(load).saturating_sub(state.ready.len()));
+            let max_prefetch = if state.is_limited { 0 } else { self.prefetch.of(job_type, limit, sharers) };
+            let missing = max_prefetch.saturating_sub(state.ready.len());
+            let ahead = if missing >= max_prefetch.div_ceil(2) { missing } else { 0 };
+            if slots + ahead > 0 {
+                wants.push(Want { job_type: job_type.clone(), slots, ahead });
+            }
+        }
+        if wants.is_empty() {
+            return None;
+        }
+        Some(Claim { wants, slots: free, lease: self.capacity.lease, worker: self.worker.clone() })
     }
 
     /// Unclaims waiting jobs and withdraws the long poll.

@@ -4,7 +4,7 @@ use jobq_queue::{Crashes, Id, JobRef, Timestamp};
 
 use super::*;
 
-const POLL: (Duration, Duration) = (Duration::from_secs(1), Duration::from_secs(10));
+const POLL: PollIntervals = PollIntervals { min: Duration::from_secs(1), max: Duration::from_secs(10) };
 const MS: Duration = Duration::from_millis(1);
 
 fn job_type(name: &str) -> JobType {
@@ -53,8 +53,8 @@ impl Pool {
         self.act()
     }
 
-    /// What the store says about the wanted types after it took `count` jobs of one: that type has more if it could not take
-    /// another.
+    /// Returns the types that the store would report as exhausted after taking `count` jobs of the type `name`. That
+    /// type is exhausted only if the claim had room for more.
     fn exhausted(&self, name: &str, count: usize) -> Vec<Exhausted> {
         let Pending::Asked { claim, .. } = &self.machine.pending else { panic!("{:?}", self.machine.pending) };
         let has_more = |want: &Want| want.job_type.as_str() == name && count >= want.slots + want.ahead;
@@ -103,7 +103,7 @@ impl Pool {
         (started, claim)
     }
 
-    /// A pool that runs one job, and has claimed a suspect that waits for it.
+    /// Returns a pool in which a suspect waits for the one running job to end.
     fn clearing(crashes: u32) -> Self {
         let mut pool = Self::new(&[("a", 2)]);
         let (number, _) = pool.claims();
@@ -145,7 +145,7 @@ impl Pool {
         pool
     }
 
-    /// The claim that follows a change of the queue.
+    /// Reports a change of the queue, and returns the claim that follows.
     fn changed(&mut self) -> (u64, Claim) {
         self.take(Event::Changed);
         for action in self.act() {
@@ -178,7 +178,7 @@ fn a_suspect_gets_a_head_start_and_never_runs_beside_another() {
     pool.now += MS;
     let (number, _) = pool.claims();
     assert_eq!(pool.reply_crashed(number, &[0]).0, [0], "the waiting suspect takes no slot");
-    pool.end("a", POLL.0);
+    pool.end("a", POLL.min);
     pool.take(Event::SuspectEnded);
     assert!(matches!(&pool.act()[..], [Action::Unclaim(leases), Action::Claim(..)] if leases.len() == 1));
 }
@@ -200,13 +200,13 @@ fn a_suspect_waits_for_running_jobs_longer_after_each_crash() {
         assert_eq!(started(&pool.act()), 1);
     }
     let mut pool = Pool::clearing(u32::MAX);
-    pool.end("a", POLL.0);
+    pool.end("a", POLL.min);
     assert!(matches!(pool.act()[..], [Action::Start(_)]));
 }
 
 #[test]
 fn a_waiting_suspect_is_unclaimed_at_shutdown_or_when_its_type_is_gone() {
-    let gone = Capacity { slots: 2, types: BTreeMap::new(), sharing: BTreeSet::new(), lease: POLL.1, poll: POLL };
+    let gone = Capacity { slots: 2, types: BTreeMap::new(), sharing: BTreeSet::new(), lease: POLL.max, poll: POLL };
     for event in [Event::Stop, Event::Capacity(gone)] {
         let mut pool = Pool::clearing(2);
         pool.take(event);
@@ -223,7 +223,7 @@ fn a_freed_slot_is_claimed_for_at_once_beside_an_idle_short_type() {
     let (number, _) = pool.changed();
     let actions = pool.reply(number, "slow", 2);
     assert_eq!(started(&actions), 2);
-    // The slots are full, and a claim ahead of the short type finds nothing.
+    // The slots are full, so the pool may only try to prefetch the short type, and finds nothing.
     if let Some(Action::Claim(number, claim)) = actions.last() {
         assert_eq!(want(claim, "slow"), None);
         pool.reply(*number, "short", 0);
@@ -238,7 +238,7 @@ fn a_freed_slot_is_claimed_for_at_once_beside_an_idle_short_type() {
 fn a_pool_that_claimed_all_due_jobs_claims_again_only_after_a_change() {
     let mut pool = Pool::idle(&[("short", 2)]);
     assert!(pool.act().is_empty());
-    pool.now += POLL.0 / 2;
+    pool.now += POLL.min / 2;
     assert!(pool.act().is_empty());
     let (number, claim) = pool.changed();
     assert_eq!(claim.slots, 2);
@@ -309,7 +309,7 @@ fn jobs_that_wait_for_the_limit_of_their_type_leave_slots_to_other_types() {
 }
 
 #[test]
-fn jobs_that_get_no_slot_in_time_are_requeued() {
+fn jobs_that_get_no_slot_in_time_are_unclaimed() {
     let mut pool = Pool::idle(&[("short", 2)]);
     let (number, _) = pool.changed();
     pool.reply(number, "short", 10);
@@ -343,7 +343,7 @@ fn a_type_that_is_no_longer_served_is_not_claimed() {
 }
 
 #[test]
-fn after_a_stop_nothing_starts_and_waiting_jobs_are_requeued() {
+fn after_a_stop_nothing_starts_and_waiting_jobs_are_unclaimed() {
     let mut pool = Pool::idle(&[("short", 2)]);
     let (number, _) = pool.changed();
     pool.reply(number, "short", 5);
@@ -390,7 +390,7 @@ fn busy_types_leave_a_slot_to_one_that_runs_nothing() {
 }
 
 #[test]
-fn a_stop_waits_for_the_pending_claim_and_requeues_its_jobs() {
+fn a_stop_waits_for_the_pending_claim_and_unclaims_its_jobs() {
     let mut pool = Pool::idle(&[("short", 2)]);
     let (number, _) = pool.changed();
     pool.take(Event::Stop);
@@ -401,7 +401,7 @@ fn a_stop_waits_for_the_pending_claim_and_requeues_its_jobs() {
 }
 
 #[test]
-fn a_pool_is_not_idle_while_a_rate_holds_due_jobs_back() {
+fn a_pool_is_not_idle_while_due_jobs_are_throttled() {
     for is_throttled in [true, false] {
         let mut pool = Pool::new(&[("short", 2)]);
         let (number, _) = pool.claims();

@@ -8,11 +8,12 @@ const MAX_IDLE_SLOT: Duration = Duration::from_millis(160);
 /// How long the jobs of a dead daemon may wait until another daemon rescues them.
 const MAX_RESCUE_DELAY: Duration = Duration::from_secs(1);
 
-/// The same if nothing proves its death: until its leases have expired, and other daemons have had time to renew theirs.
+/// How long those jobs may wait if nothing proves that the daemon is dead. Its leases have to expire first, and a
+/// rescuer may wait for one more lease.
 const MAX_EXPIRY_DELAY: Duration = LEASE.saturating_mul(2);
 
 impl World<'_> {
-    /// I2, I16, and the bounds of a claim.
+    /// Checks that a claim took only due jobs (I2), respected the limits (I16), and took no more than it asked for.
     pub(super) fn check_claim(&mut self, claim: &Claim, claims: &Claims) -> Check {
         self.check_limits(claims)?;
         for want in &claim.wants {
@@ -125,7 +126,7 @@ impl World<'_> {
         let running = self.daemons.iter().flatten().filter(|process| process.stopping.is_none());
         let Some(able_since) = running.map(able_since).min() else { return Ok(()) };
         let now = self.timestamp();
-        // By this clock, its worker may be alive.
+        // A lease with a plausible expiry in the future can't be rescued yet, because its worker might be alive.
         let may_hold = |job: &jobq_queue::Job| {
             job.lease_until > Some(now) && job.lease_until <= Some(now.after(LEASE * reaper::MAX_LEASE_FACTOR))
         };
@@ -165,7 +166,7 @@ impl World<'_> {
         format!("{} of {} jobs", self.table.unfinished(), self.ids.len())
     }
 
-    /// I1, I4, I6 and I15, after every job has ended.
+    /// Checks I1, I4, I6 and I15 after every job has ended.
     pub(super) fn final_check(&self) -> Check {
         if self.table.jobs().count() != self.ids.len() {
             return Err(format!(

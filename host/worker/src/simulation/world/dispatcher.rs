@@ -7,7 +7,9 @@ impl World<'_> {
     pub(super) fn act(&mut self, daemon: usize) {
         let now = self.instant();
         let mut has_acted = false;
-        while let Some(process) = self.daemons[daemon].as_mut().filter(|process| process.must_act) {
+        while let Some(process) = &mut self.daemons[daemon]
+            && process.must_act
+        {
             process.must_act = false;
             has_acted = true;
             let mut actions = std::mem::take(&mut process.actions);
@@ -51,7 +53,7 @@ impl World<'_> {
                 process.open += 1;
                 process.busy_since = self.now;
                 process.unpolled.insert(key(&job.lease), kind_of(&job));
-                // Sometimes the runtime is delayed.
+                // One task in a hundred starts late, as it would on an overloaded runtime.
                 let is_delayed = self.rng.u8(0..100) == 0;
                 let delay = self.micros(if is_delayed { 1..2_500_000 } else { 1..300 });
                 self.schedule_in(daemon, delay, ProcessEvent::FirstPoll(Box::new(job)));
@@ -68,7 +70,9 @@ impl World<'_> {
         let Some(process) = &mut self.daemons[daemon] else { return };
         let mut earlier = Vec::new();
         for job in claims.iter().flat_map(|claims| &claims.jobs) {
-            earlier.extend(process.leases.add(&job.lease, asked, LEASE));
+            if let Some(guest) = process.leases.add(&job.lease, asked, LEASE) {
+                earlier.push(guest);
+            }
             process.promises.insert(key(&job.lease), asked + LEASE);
         }
         process.take(Event::Claimed(number, claims), now);

@@ -8,10 +8,11 @@ const TIMEOUT: Duration = Duration::from_secs(2);
 /// How long an attempt may go on after the next one of its job has started under the same daemon, which stops it at once.
 const MAX_OVERLAP_HERE: Duration = Duration::from_millis(20);
 
-/// The same if another daemon runs it, which finds out at its next heartbeat.
+/// How long the two attempts may overlap under different daemons. The earlier attempt's daemon finds out at its next
+/// heartbeat.
 const MAX_OVERLAP_ELSEWHERE: Duration = Duration::from_millis(600);
 
-/// Of 100 guests, how many complete.
+/// The percentage of guests that complete their job.
 const COMPLETES: u32 = 75;
 
 impl World<'_> {
@@ -51,7 +52,7 @@ impl World<'_> {
         self.advance_steps(daemon, key)
     }
 
-    /// I3 and I13, before a guest starts.
+    /// Checks that a starting guest has a valid lease (I3), and that its daemon hasn't stopped its guests (I13).
     fn check_start(&self, daemon: usize, job: &Claimed) -> Check {
         let Some(process) = &self.daemons[daemon] else { return Ok(()) };
         if process.promises.get(&key(&job.lease)).is_none_or(|until| *until <= self.instant()) {
@@ -63,7 +64,8 @@ impl World<'_> {
         Ok(())
     }
 
-    /// Earlier attempts of the job, which was cancelled and retried, must end soon, unless their daemon is held up.
+    /// Sets a deadline for any earlier attempt of the job that is still running, which happens after a cancel and a
+    /// retry.
     fn supersede(&mut self, daemon: usize, (job, token): Key) {
         let now = self.now;
         for (other, process) in self.daemons.iter_mut().enumerate() {
@@ -91,7 +93,7 @@ impl World<'_> {
         Ok(())
     }
 
-    /// Whether a guest that is to complete has steps left.
+    /// Returns whether a guest is going to complete, but has to finish its steps first.
     pub(super) fn waits_for_steps(&self, daemon: usize, key: Key) -> bool {
         let guest = self.daemons[daemon].as_ref().and_then(|process| process.guests.get(&key));
         guest.is_some_and(|guest| self.chance(key) < COMPLETES && !guest.steps.are_done(guest.kind))
@@ -109,7 +111,10 @@ impl World<'_> {
         let Some(process) = &mut self.daemons[daemon] else { return Ok(()) };
         let Some(Guest { job, started, end_by, .. }) = process.guests.remove(&key) else { return Ok(()) };
         let blocked_until = self.stalled_until.max(process.frozen_until.unwrap_or_default()) + MAX_OVERLAP_ELSEWHERE;
-        if let Some(end_by) = end_by.filter(|end_by| self.now > *end_by && self.now > blocked_until) {
+        if let Some(end_by) = end_by
+            && self.now > end_by
+            && self.now > blocked_until
+        {
             let late = self.now - end_by;
             return Err(format!("overlap: an attempt of {} went on beside the next one, {late:?} too long", job.id));
         }

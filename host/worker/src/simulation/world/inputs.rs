@@ -2,7 +2,8 @@
 
 use super::*;
 
-/// How long after the end of the script a clock that was set back stays wrong. Only jobs that are due later may wait for it.
+/// How long a clock that was set back stays wrong after the script ends. It is long enough to expose a rescue that
+/// waits for the clock.
 const CLOCK_STAYS_WRONG: Duration = Duration::from_secs(12);
 
 impl World<'_> {
@@ -20,11 +21,13 @@ impl World<'_> {
             Input::Stop { daemon, grace, down } => self.stop(daemon, grace, down),
             Input::Freeze { daemon, pause } => {
                 let until = self.now + pause;
-                if let Some(process) = self.daemons[daemon].as_mut().filter(|process| process.stopping.is_none()) {
+                if let Some(process) = &mut self.daemons[daemon]
+                    && process.stopping.is_none()
+                {
                     process.frozen_until = process.frozen_until.max(Some(until));
                 }
             }
-            Input::SetClock { by } => self.set_clock(self.clock.0 + by),
+            Input::SetClock { by } => self.set_clock(self.clock_offset + by),
             Input::PowerCut { down, clock } => self.power_cut(down, clock),
             Input::Lock { pause } => self.inject_fault(pause, |world, until| world.locked_until = until),
             Input::Fail { pause } => self.inject_fault(pause, |world, until| world.failing_until = until),
@@ -46,7 +49,8 @@ impl World<'_> {
 
     /// Makes sure that all jobs can end: starts every daemon and, after a while, corrects the clock.
     pub(super) fn recover(&mut self) {
-        let correct_at = if self.clock.0 < self.clock.1 { self.now + CLOCK_STAYS_WRONG } else { self.now };
+        let correct_at =
+            if self.clock_offset < self.max_clock_offset { self.now + CLOCK_STAYS_WRONG } else { self.now };
         self.schedule(correct_at, WorldEvent::CorrectClock);
         for daemon in 0..self.daemons.len() {
             if self.daemons[daemon].is_none() {
@@ -56,7 +60,8 @@ impl World<'_> {
     }
 
     pub(super) fn set_clock(&mut self, offset: i64) {
-        self.clock = (offset, self.clock.1.max(offset));
+        self.clock_offset = offset;
+        self.max_clock_offset = self.max_clock_offset.max(offset);
         let now = self.instant();
         if self.clock_set_at.is_some_and(|set_at| now < set_at + LEASE) {
             self.clock_swung_at = Some(now);
@@ -108,8 +113,10 @@ impl World<'_> {
     /// Every daemon notices a change of the queue a little later. One notice stands for all changes before it.
     pub(super) fn notify_all(&mut self) {
         for daemon in 0..self.daemons.len() {
-            let process = self.daemons[daemon].as_mut();
-            if process.is_some_and(|process| !std::mem::replace(&mut process.has_notice, true)) {
+            if let Some(process) = &mut self.daemons[daemon]
+                && !process.has_notice
+            {
+                process.has_notice = true;
                 let delay = self.micros(50..20_000);
                 self.schedule_in(daemon, delay, ProcessEvent::Notice);
             }
@@ -146,7 +153,8 @@ impl World<'_> {
         let now = self.instant();
         self.trace(|| format!("{name} starts"));
         let mut process = Daemon::new(name, self.script, slots, wall, now);
-        (process.started_at, process.busy_since) = (self.now, self.now);
+        process.started_at = self.now;
+        process.busy_since = self.now;
         process.next_wake = Some(self.now);
         self.daemons[daemon] = Some(process);
         self.schedule_in(daemon, Duration::ZERO, ProcessEvent::Wake);
@@ -160,21 +168,22 @@ impl World<'_> {
         self.schedule(self.now + down, WorldEvent::Restart(daemon));
     }
 
-    /// All daemons die, and after the boot nothing proves it, or that a guest of theirs had not started.
+    /// Kills all daemons and erases their start notes, so that every running job has to count as started.
     fn power_cut(&mut self, down: Duration, clock: i64) {
         (0..self.daemons.len()).for_each(|daemon| self.kill(daemon, down));
         self.dead_workers.values_mut().for_each(|dead| dead.notes = None);
         self.started.extend(self.table.running().map(|job| (job.reference, job.lease)));
-        self.set_clock(self.clock.0 + clock);
+        self.set_clock(self.clock_offset + clock);
     }
 
     pub(super) fn serve(&mut self, daemon: usize, kind: usize, is_served: bool) {
         let now = self.instant();
         let Some(process) = &mut self.daemons[daemon] else { return };
         let name = job_type(TYPES[kind].name);
-        match is_served {
-            true => _ = process.capacity.types.insert(name, TYPES[kind].limit.unwrap_or(process.capacity.slots)),
-            false => _ = process.capacity.types.remove(&name),
+        if is_served {
+            process.capacity.types.insert(name, TYPES[kind].limit.unwrap_or(process.capacity.slots));
+        } else {
+            process.capacity.types.remove(&name);
         }
         process.take(Event::Capacity(process.capacity.clone()), now);
         process.busy_since = self.now;

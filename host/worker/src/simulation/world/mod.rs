@@ -33,20 +33,20 @@ use crate::machine::leases::Start;
 use crate::machine::shutdown::{Action as StopAction, Event as StopEvent, Shutdown};
 use crate::maintenance::reaper;
 
-/// How long after a failure the checks of delays are suspended.
+/// How long the checks for idle slots and late rescues are suspended after a fault.
 const RECOVERY: Duration = Duration::from_secs(6);
 
 /// How long after the end of the script every job must have ended.
 const TIMEOUT: Duration = Duration::from_secs(600);
 
-/// A history with more steps than this is in an endless loop.
-const MAX_STEPS: u64 = 60_000;
+/// A history with more events than this is in an endless loop.
+const MAX_EVENTS: u64 = 60_000;
 
 enum WorldEvent {
     Input(usize),
     /// The script is over: everything must recover from here on.
     Recover,
-    /// The clock is set past every instant so far.
+    /// The wall clock is set to its largest offset so far, so that no job waits for a clock that was set back.
     CorrectClock,
     /// A cancelled job is retried manually.
     Retry(Id),
@@ -69,7 +69,7 @@ enum ProcessEvent {
     FirstPoll(Box<Claimed>),
     GuestEnds(Key),
     StopGuest(Key),
-    /// The effect of the step that a guest is at.
+    /// A guest performs the side effect of its current step.
     Effect(Key),
     StopTick,
 }
@@ -80,9 +80,10 @@ pub(super) struct World<'s> {
     rng: Rng,
     base: Instant,
     now: Duration,
-    /// The offset of the wall clock in milliseconds, and the largest so far.
-    clock: (i64, i64),
-    /// What will happen: when, and in which order at the same time.
+    /// How far the wall clock has been set ahead, in milliseconds. Negative if it has been set back.
+    clock_offset: i64,
+    max_clock_offset: i64,
+    /// The future events, ordered by time and then by when they were scheduled.
     events: BTreeMap<(Duration, u64), WorldEvent>,
     scheduled: u64,
     table: Table,
@@ -92,7 +93,8 @@ pub(super) struct World<'s> {
     /// The names of [`TYPES`].
     kinds: [JobType; TYPES.len()],
     daemons: Vec<Option<Daemon>>,
-    /// How often each daemon was started or ended.
+    /// A counter per daemon that rises with each start and exit. Events carry it, so that those of an earlier process
+    /// are dropped.
     lives: Vec<u32>,
     /// Processes that died and whose jobs were not rescued yet.
     dead_workers: BTreeMap<WorkerName, DeadWorker>,
@@ -105,8 +107,8 @@ pub(super) struct World<'s> {
     /// The end of the last failure that keeps daemons from renewing leases.
     stalled_until: Duration,
     clock_set_at: Option<Instant>,
-    /// When the clock was last set twice within the length of a lease. If the second time undoes the first before the next
-    /// heartbeat, no daemon can notice, and leases granted in between are wrong.
+    /// When the clock was last set twice within the length of a lease. If the second change undoes the first before the
+    /// next heartbeat, no daemon can notice, and the leases granted in between have wrong expiry times.
     clock_swung_at: Option<Instant>,
     /// Jobs that a daemon has claimed without receiving the response.
     orphans: BTreeSet<Id>,
@@ -121,7 +123,8 @@ pub(super) struct World<'s> {
 
 /// What a process left behind when it died.
 struct DeadWorker {
-    /// Its start notes. `None` after a power cut: nothing proves its death, or that a guest of it had not started.
+    /// The attempts whose guests had started. `None` after a power cut, which leaves no proof that the process is dead
+    /// or of which guests started.
     notes: Option<BTreeSet<Key>>,
     died_at: Duration,
 }
@@ -129,7 +132,7 @@ struct DeadWorker {
 type Check = Result<(), String>;
 
 impl<'s> World<'s> {
-    /// Runs a script to its end and returns the number of steps.
+    /// Runs a script to its end and returns the number of events.
     pub(super) fn run(script: &'s Script, verbose: bool) -> Result<u64, String> {
         let mut world = Self::new(script, verbose);
         for daemon in 0..script.slots.len() {
@@ -141,16 +144,16 @@ impl<'s> World<'s> {
         let end = script.inputs.last().map_or(Duration::ZERO, |(at, _)| *at) + Duration::from_secs(1);
         world.schedule(end, WorldEvent::Recover);
         world.schedule(Duration::from_millis(40), WorldEvent::Check);
-        let mut steps = 0;
+        let mut events = 0;
         while let Some(((at, _), what)) = world.events.pop_first() {
             world.now = world.now.max(at);
-            steps += 1;
-            world.step(what)?;
-            if steps > MAX_STEPS {
-                return Err(format!("spins: {steps} steps in {:?}: {:?}", world.now, world.dispatchers()));
+            events += 1;
+            world.handle(what)?;
+            if events > MAX_EVENTS {
+                return Err(format!("spins: {events} events in {:?}: {:?}", world.now, world.dispatchers()));
             }
             if world.now > end && world.is_settled() {
-                return world.final_check().map(|()| steps);
+                return world.final_check().map(|()| events);
             }
             if world.now > end + TIMEOUT {
                 return Err(format!(
@@ -172,7 +175,8 @@ impl<'s> World<'s> {
             rng: Rng::with_seed(script.seed ^ 0x5eed),
             base: Instant::now(),
             now: Duration::ZERO,
-            clock: (0, 0),
+            clock_offset: 0,
+            max_clock_offset: 0,
             events: BTreeMap::new(),
             scheduled: 0,
             table,
@@ -204,7 +208,7 @@ impl<'s> World<'s> {
     }
 
     fn wall_millis(&self) -> i64 {
-        1_800_000_000_000 + i64::try_from(self.now.as_millis()).unwrap_or(0) + self.clock.0
+        1_800_000_000_000 + i64::try_from(self.now.as_millis()).unwrap_or(0) + self.clock_offset
     }
 
     fn timestamp(&self) -> Timestamp {
@@ -238,7 +242,7 @@ impl<'s> World<'s> {
         }
     }
 
-    fn step(&mut self, what: WorldEvent) -> Check {
+    fn handle(&mut self, what: WorldEvent) -> Check {
         match what {
             WorldEvent::Input(number) => {
                 let input = self.script.inputs[number].1.clone();
@@ -251,7 +255,7 @@ impl<'s> World<'s> {
                 Ok(())
             }
             WorldEvent::CorrectClock => {
-                self.set_clock(self.clock.1);
+                self.set_clock(self.max_clock_offset);
                 Ok(())
             }
             WorldEvent::Retry(id) => {
@@ -270,10 +274,13 @@ impl<'s> World<'s> {
                 Ok(())
             }
             WorldEvent::Of(daemon, life, own) => {
-                let Some(process) = self.daemons[daemon].as_mut().filter(|_| life == self.lives[daemon]) else {
+                let Some(process) = &self.daemons[daemon] else { return Ok(()) };
+                if life != self.lives[daemon] {
                     return Ok(());
-                };
-                if let Some(until) = process.frozen_until.filter(|until| *until > self.now) {
+                }
+                if let Some(until) = process.frozen_until
+                    && until > self.now
+                {
                     self.schedule(until, WorldEvent::Of(daemon, life, own));
                     return Ok(());
                 }
@@ -292,7 +299,8 @@ impl<'s> World<'s> {
                 self.end_idle_pause(daemon);
             }
             ProcessEvent::Wake if process.next_wake.is_some_and(|next| next <= self.now) => {
-                (process.next_wake, process.must_act) = (None, true);
+                process.next_wake = None;
+                process.must_act = true;
             }
             ProcessEvent::Wake => return Ok(()),
             ProcessEvent::Beat if process.next_beat.is_some_and(|next| next <= self.now) => self.beat(daemon),

@@ -58,7 +58,7 @@ impl World<'_> {
         }
         let left = self.running_of(&process.name).count();
         let had_fault = self.fault_until + RECOVERY > stopping.since || was_frozen;
-        // A runtime that is delayed for longer than the shutdown takes has not started these, and cannot give them back.
+        // An attempt whose task was delayed past the end of the shutdown never ran, so it couldn't unclaim its job.
         if left > process.unpolled.len() && !had_fault {
             return Err(format!("I13: {} left {} jobs running", process.name, left));
         }

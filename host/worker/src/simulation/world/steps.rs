@@ -9,7 +9,7 @@ use super::*;
 use crate::StepReuse;
 use crate::machine::steps::{Begin, StepCache};
 
-/// A call of a guest about the step that it is at.
+/// A guest's call to the store about its current step.
 pub(super) struct StepCall {
     lease: Lease,
     attempt: u32,
@@ -32,9 +32,9 @@ pub(super) enum StepReply {
 /// What really happened to a step, whatever the table says.
 #[derive(Default)]
 pub(super) struct ActualStep {
-    /// The attempts that had its effect.
+    /// The fencing tokens of the attempts that performed the step's effect.
     effects: BTreeSet<i64>,
-    /// The attempt that recorded its value, which is its token.
+    /// The fencing token of the attempt that recorded the step. The token is also the step's value.
     recorded: Option<i64>,
 }
 
@@ -119,7 +119,7 @@ impl World<'_> {
         Ok(())
     }
 
-    /// The store has responded; `None` if the call failed or its response was lost.
+    /// Handles the store's reply about a step, which is `None` if the call failed or the reply was lost.
     pub(super) fn on_step_reply(
         &mut self,
         daemon: usize,
@@ -162,7 +162,7 @@ impl World<'_> {
         }
     }
 
-    /// The effect of the step that a guest is at.
+    /// Performs the effect of a guest's current step, and checks that the step may run.
     pub(super) fn effect(&mut self, daemon: usize, key: Key) -> Check {
         let Some(process) = &self.daemons[daemon] else { return Ok(()) };
         let Some(guest) = process.guests.get(&key) else { return Ok(()) };
@@ -188,14 +188,13 @@ impl World<'_> {
         self.steps.entry((job, step)).or_default()
     }
 
-    /// A completed job has no steps.
+    /// Checks that a completed job has no steps left.
     pub(super) fn check_steps_deleted(&self, job: &jobq_queue::Job) -> Check {
-        match self.table.steps(&job.id).len() {
-            left if left > 0 && job.status == Status::Completed => {
-                Err(format!("steps: {} is completed and has {left} steps", job.id))
-            }
-            _ => Ok(()),
+        let left = self.table.steps(&job.id).len();
+        if left > 0 && job.status == Status::Completed {
+            return Err(format!("steps: {} is completed and has {left} steps", job.id));
         }
+        Ok(())
     }
 }
 

@@ -8,14 +8,14 @@ pub(super) enum Call {
     Claim(u64, Claim),
     Renew(Vec<Lease>),
     StaleLease(Vec<Lease>),
-    /// Whether expired leases are rescued too.
+    /// Rescues the jobs of dead daemons and, with `true`, jobs whose leases have expired.
     Rescue(bool),
     End(Box<Claimed>, AttemptEnd),
     Unclaim(Vec<Lease>),
     Step(Box<StepCall>),
 }
 
-/// The response to a call. `None`: it failed.
+/// The response to a call. `None` or `false` means that the call failed or its response was lost.
 pub(super) enum Reply {
     Claim(u64, Instant, Option<Claims>),
     Renew(Instant, Vec<Lease>, Option<Vec<StaleLease>>),
@@ -25,6 +25,22 @@ pub(super) enum Reply {
     End(Box<Claimed>, AttemptEnd, bool),
     Unclaim(Vec<Lease>, bool),
     Step(Instant, Box<StepCall>, Option<StepReply>),
+}
+
+/// What happens to a call.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Fate {
+    Succeeds,
+    /// The transaction commits, but the daemon sees an error.
+    LosesReply,
+    Fails,
+}
+
+impl Fate {
+    /// Returns what the daemon receives of a transaction's `result`.
+    fn deliver<T>(self, result: Option<T>) -> Option<T> {
+        if self == Self::Succeeds { result } else { None }
+    }
 }
 
 impl World<'_> {
@@ -45,8 +61,15 @@ impl World<'_> {
         }
         let fails = self.failing_until > self.now;
         let is_lost = self.losing_until > self.now && self.rng.bool();
-        let (store_reply, wrote) = self.transact(asked, call, !fails, !fails && !is_lost)?;
-        if wrote {
+        let fate = if fails {
+            Fate::Fails
+        } else if is_lost {
+            Fate::LosesReply
+        } else {
+            Fate::Succeeds
+        };
+        let (store_reply, adds_work) = self.transact(asked, call, fate)?;
+        if adds_work {
             self.notify_all();
         }
         let delay = self.micros(10..4_000);
@@ -54,12 +77,14 @@ impl World<'_> {
         Ok(())
     }
 
-    /// Executes a call if it `runs`. Returns the response, which is lost unless `has_reply`, and whether the queue changed.
-    fn transact(&mut self, asked: Instant, call: Call, runs: bool, has_reply: bool) -> Result<(Reply, bool), String> {
+    /// Executes a call unless it fails. Returns the response, and whether the call added work for the dispatchers.
+    fn transact(&mut self, asked: Instant, call: Call, fate: Fate) -> Result<(Reply, bool), String> {
+        let runs = fate != Fate::Fails;
+        let has_reply = fate == Fate::Succeeds;
         let now = self.timestamp();
         Ok(match call {
             Call::Claim(number, claim) => {
-                let claims = runs.then(|| self.table.claim(&claim, now));
+                let claims = if runs { Some(self.table.claim(&claim, now)) } else { None };
                 if let Some(claims) = &claims {
                     self.check_claim(&claim, claims)?;
                     if !claims.jobs.is_empty() {
@@ -69,31 +94,32 @@ impl World<'_> {
                 if !has_reply {
                     self.orphans.extend(claims.iter().flat_map(|claims| &claims.jobs).map(|job| job.id.clone()));
                 }
-                (Reply::Claim(number, asked, claims.filter(|_| has_reply)), false)
+                (Reply::Claim(number, asked, fate.deliver(claims)), false)
             }
             Call::Renew(leases) => {
-                let stale = runs.then(|| self.table.renew(&leases, LEASE, now));
-                (Reply::Renew(asked, leases, stale.filter(|_| has_reply)), false)
+                let stale = if runs { Some(self.table.renew(&leases, LEASE, now)) } else { None };
+                (Reply::Renew(asked, leases, fate.deliver(stale)), false)
             }
             Call::StaleLease(leases) => {
-                (Reply::StaleLease(runs.then(|| self.table.stale(&leases)).filter(|_| has_reply)), false)
+                let stale = Some(self.table.stale(&leases));
+                (Reply::StaleLease(fate.deliver(stale)), false)
             }
             Call::Rescue(rescues_expired) => {
                 let rescued = if runs { self.rescue(rescues_expired, asked)? } else { Vec::new() };
                 let store_reply = (rescued.len(), self.table.running().next().is_some());
-                (Reply::Rescue(has_reply.then_some(store_reply)), !rescued.is_empty())
+                (Reply::Rescue(fate.deliver(Some(store_reply))), !rescued.is_empty())
             }
-            Call::End(job, verdict) => {
+            Call::End(job, end) => {
                 if runs {
-                    self.end(&job, &verdict, now);
+                    self.end(&job, &end, now);
                 }
-                // A completed job adds no work, unless others wait for a limit. Otherwise no daemon needs to notice.
-                let makes_work = !matches!(verdict, AttemptEnd::Complete(_)) || TYPES[kind_of(&job)].gate != Gate::None;
-                (Reply::End(job, verdict, has_reply), runs && makes_work)
+                // A completion adds no work, unless it makes room under a limit for a throttled job.
+                let makes_work = !matches!(end, AttemptEnd::Complete(_)) || TYPES[kind_of(&job)].gate != Gate::None;
+                (Reply::End(job, end, has_reply), runs && makes_work)
             }
             Call::Step(call) => {
                 let reply = if runs { Some(self.step_transaction(&call, now)?) } else { None };
-                (Reply::Step(asked, call, reply.filter(|_| has_reply)), false)
+                (Reply::Step(asked, call, fate.deliver(reply)), false)
             }
             Call::Unclaim(leases) => {
                 if runs {
@@ -104,10 +130,10 @@ impl World<'_> {
         })
     }
 
-    fn end(&mut self, job: &Claimed, verdict: &AttemptEnd, now: Timestamp) -> AttemptWrite {
+    fn end(&mut self, job: &Claimed, end: &AttemptEnd, now: Timestamp) -> AttemptWrite {
         let drops_steps = TYPES[kind_of(job)].steps > 0;
         let receipt = Receipt { drops_steps, ..Receipt::of(job, Duration::ZERO) };
-        match verdict {
+        match end {
             AttemptEnd::Complete(result) => {
                 self.table.complete(receipt, result.clone(), Vec::new(), now).expect("no follow-up is refused")
             }
