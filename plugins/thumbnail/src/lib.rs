@@ -13,12 +13,11 @@
 //!
 //! The output is replaced atomically, so the job is idempotent.
 
-mod blocks;
 mod format;
 mod payload;
-mod scans;
 mod shrink;
 mod source;
+mod truncation;
 
 use jobq_guest::{Context, Result, fatal, log};
 

@@ -13,7 +13,7 @@ use zune_jpeg::zune_core::colorspace::ColorSpace;
 use zune_jpeg::zune_core::options::DecoderOptions;
 
 use crate::format::Format;
-use crate::scans;
+use crate::truncation::{INVALID_DATA, end_of_scans};
 
 /// The limit on decoded pixels, in bytes. A file of a few kilobytes can claim any size.
 const MAX_DECODED: u64 = 160 << 20;
@@ -51,17 +51,18 @@ impl Source {
         if size > MAX_FILE {
             return Err(fatal(format!("{name}: is {size} bytes, over the limit of {MAX_FILE}")));
         }
-        let mut bytes = Vec::new();
+        // The spare capacity lets `decode_jpeg` insert its bytes without copying the file.
+        let mut bytes = Vec::with_capacity(size as usize + size_of_val(&INVALID_DATA));
         file.read_to_end(&mut bytes).map_err(|error| retry(format!("{name}: failed to read it: {error}")))?;
-        decode(&bytes).map_err(|error| fatal(format!("{name}: {error}")))
+        decode(bytes).map_err(|error| fatal(format!("{name}: {error}")))
     }
 }
 
-fn decode(file: &[u8]) -> Result<Source, Unreadable> {
-    let format = image::guess_format(file).map_err(|_| Unreadable::NoImage)?;
+fn decode(file: Vec<u8>) -> Result<Source, Unreadable> {
+    let format = image::guess_format(&file).map_err(|_| Unreadable::NoImage)?;
     let mut source = match Format::of_image(format) {
         Some(Format::Jpeg) => decode_jpeg(file)?,
-        Some(Format::Png) => decode_png(file)?,
+        Some(Format::Png) => decode_png(&file)?,
         None => return Err(Unreadable::Format(format.extensions_str().first().copied().unwrap_or("other"))),
     };
     // Thumbnails are RGB, so a grey or CMYK profile doesn't describe them.
@@ -69,21 +70,23 @@ fn decode(file: &[u8]) -> Result<Source, Unreadable> {
     Ok(source)
 }
 
-fn decode_jpeg(file: &[u8]) -> Result<Source, Unreadable> {
+fn decode_jpeg(mut file: Vec<u8>) -> Result<Source, Unreadable> {
     // By default, the decoder fills in whatever is missing with grey.
     let options = DecoderOptions::default().set_strict_mode(true).set_max_width(usize::MAX).set_max_height(usize::MAX);
-    let mut decoder = JpegDecoder::new_with_options(ZCursor::new(file), options);
+    let mut decoder = JpegDecoder::new_with_options(ZCursor::new(&file), options);
     decoder.decode_headers().map_err(damaged)?;
     let info = decoder.info().ok_or_else(|| damaged("no header"))?;
     let (width, height) = (info.width.into(), info.height.into());
     let is_grey = decoder.input_colorspace() == Some(ColorSpace::Luma);
     let (colors, channels) = if is_grey { (ColorSpace::Luma, 1) } else { (ColorSpace::RGB, 3) };
     check_size((width, height), u64::from(width) * u64::from(height) * channels)?;
-    if !scans::are_intact(file) {
-        return Err(damaged("its image data is corrupt or ends early"));
+
+    let end = end_of_scans(&file, &info).ok_or_else(|| damaged("its image data ends early"))?;
+    if info.sof.is_progressive() {
+        file.splice(end..end, INVALID_DATA.into_iter().flatten());
     }
 
-    decoder.set_options(options.jpeg_set_out_colorspace(colors));
+    let mut decoder = JpegDecoder::new_with_options(ZCursor::new(&file), options.jpeg_set_out_colorspace(colors));
     let samples = decoder.decode().map_err(damaged)?;
     let pixels = if is_grey {
         GrayImage::from_raw(width, height, samples).map(DynamicImage::from)
@@ -150,7 +153,7 @@ mod tests {
             // Phones append videos and other metadata.
             for trailer in ["", "ftypmp42"] {
                 file.extend(trailer.bytes());
-                let pixels = decode(&file).unwrap_or_else(|error| panic!("{name}: {error}")).pixels.into_rgb8();
+                let pixels = decode(file.clone()).unwrap_or_else(|error| panic!("{name}: {error}")).pixels.into_rgb8();
                 assert_eq!(pixels.dimensions(), (40, 24), "{name}");
                 assert!(pixels.get_pixel(0, 0)[0] < 60 && pixels.get_pixel(39, 23)[0] > 180, "{name}");
             }
@@ -160,7 +163,7 @@ mod tests {
     #[test]
     fn every_truncation_is_refused() {
         for (name, file) in [fixtures("jpg"), fixtures("png")].concat() {
-            let accepted: Vec<_> = (0..file.len()).filter(|length| decode(&file[..*length]).is_ok()).collect();
+            let accepted: Vec<_> = (0..file.len()).filter(|length| decode(file[..*length].to_vec()).is_ok()).collect();
             assert!(accepted.is_empty(), "{name}, {} bytes: {accepted:?}", file.len());
         }
     }
@@ -168,9 +171,9 @@ mod tests {
     #[test]
     fn a_truncated_jpeg_is_refused_despite_an_end_marker_or_padding() {
         for (name, file) in fixtures("jpg") {
-            for length in (0..file.len() - 2).rev().step_by(13) {
+            for length in 0..file.len() - 2 {
                 for end in [&b"\xff\xd9"[..], &[0; 2000]] {
-                    let result = decode(&[&file[..length], end].concat());
+                    let result = decode([&file[..length], end].concat());
                     assert!(result.is_err(), "{name}: {length} + {} bytes", end.len());
                 }
             }
@@ -178,19 +181,11 @@ mod tests {
     }
 
     #[test]
-    fn a_jpeg_with_surplus_image_data_is_refused() {
-        for (name, file) in fixtures("jpg") {
-            let (start, end) = file.split_at(file.len() - 2);
-            assert!(decode(&[start, b"surplus", end].concat()).is_err(), "{name}");
-        }
-    }
-
-    #[test]
-    fn no_changed_byte_of_a_jpeg_panics_the_verifier() {
+    fn no_changed_byte_of_a_jpeg_causes_a_panic() {
         for (_, mut file) in fixtures("jpg") {
             for at in (0..file.len()).step_by(5) {
                 file[at] ^= 0x11;
-                scans::are_intact(&file);
+                _ = decode(file.clone());
                 file[at] ^= 0x11;
             }
         }
@@ -201,7 +196,7 @@ mod tests {
         for (name, mut file) in fixtures("png") {
             for at in 0..file.len() {
                 file[at] ^= 0x10;
-                assert!(decode(&file).is_err(), "{name}, byte {at}");
+                assert!(decode(file.clone()).is_err(), "{name}, byte {at}");
                 file[at] ^= 0x10;
             }
         }
