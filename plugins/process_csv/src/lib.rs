@@ -19,7 +19,7 @@ fn process(payload: Payload, ctx: &Context) -> Result<Summary> {
     let path = payload.path.as_str();
     log::info!("{path}: {size} bytes to read");
 
-    let summary = summarize(file, size, &payload, ctx).map_err(|failure| answer(failure.in_file(path)))?;
+    let summary = summarize(&file, size, &payload, ctx).map_err(|failure| answer(failure.in_file(path)))?;
 
     let all = &summary.totals.all;
     ctx.progress(100, format!("{} rows", all.rows));

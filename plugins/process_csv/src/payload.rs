@@ -1,6 +1,6 @@
 //! The payload.
 
-use sales::{By, ColumnNames, DateFormat, DecimalSeparator, Delimiter, Encoding, Granted, Options};
+use sales::{By, ColumnNames, DecimalSeparator, Delimiter, Encoding, Granted, Options};
 
 #[derive(Debug, serde::Deserialize)]
 #[serde(deny_unknown_fields)]
@@ -13,8 +13,11 @@ pub(crate) struct Payload {
     encoding: Option<Encoding>,
     #[serde(default)]
     columns: ColumnNames,
-    date_format: Option<DateFormat>,
+    date_format: Option<String>,
     decimal_separator: Option<DecimalSeparator>,
+    thousands_separator: Option<char>,
+    currency_symbol: Option<String>,
+    require_final_newline: Option<bool>,
 }
 
 impl Payload {
@@ -25,6 +28,9 @@ impl Payload {
             columns: self.columns.clone(),
             date_format: self.date_format.clone(),
             decimal_separator: self.decimal_separator,
+            thousands_separator: self.thousands_separator,
+            currency_symbol: self.currency_symbol.clone(),
+            require_final_newline: self.require_final_newline,
         }
     }
 }

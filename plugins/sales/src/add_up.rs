@@ -1,52 +1,47 @@
 //! Computes the totals of a file.
 
-use std::io::{Read, Seek};
+use std::io::Read;
 use std::ops::ControlFlow;
 
-use crate::bad_lines::BadLines;
 use crate::failure::Failure;
 use crate::header::Header;
 use crate::options::Options;
-use crate::records::Record;
-use crate::sales::SaleParser;
+use crate::records::Records;
+use crate::sale::SaleParser;
 use crate::totals::{By, Totals};
 
 /// The number of rows between progress reports.
-const STRIDE: u64 = 1_000;
+const PROGRESS_INTERVAL: u64 = 1_000;
 
-/// How much of the file has been added up.
-pub struct Progress {
-    /// Rows read.
-    pub rows: u64,
-    /// Bytes read.
-    pub bytes: u64,
-}
-
-/// Adds up a file. Calls `on_progress` periodically, which can cancel by returning `Break`.
+/// Adds up a file. Calls `on_progress` periodically with the number of rows so far; returning `Break` cancels.
 ///
 /// # Errors
-/// Fatal if anything in the file is damaged, invalid or ambiguous; the message lists up to twenty lines.
-/// A retry if the file can't be read.
+/// Fatal if the options are invalid or a line doesn't fit them. A retry if the file can't be read.
 pub fn add_up(
-    mut file: impl Read + Seek,
+    file: impl Read,
     options: &Options,
     by: By,
-    mut on_progress: impl FnMut(Progress) -> ControlFlow<()>,
+    mut on_progress: impl FnMut(u64) -> ControlFlow<()>,
 ) -> Result<Totals, Failure> {
-    let header = Header::find(&mut file, options)?;
-    let mut parser = SaleParser::infer(&header, header.records(&mut file)?, options)?;
-    let (mut records, mut record) = (header.records(&mut file)?, Record::default());
-    let (mut totals, mut bad_lines, mut rows) = (Totals::new(by), BadLines::default(), 0);
-    while records.read(&mut record)? {
-        match parser.parse(&record) {
-            Ok(sale) => totals.add(&sale)?,
-            Err(problem) => bad_lines.push(Failure::at(record.line, problem))?,
-        }
-        rows += 1;
-        if rows % STRIDE == 0 && on_progress(Progress { rows, bytes: records.lines.bytes_read }).is_break() {
+    options.check().map_err(|problem| Failure::Fatal(problem.into()))?;
+
+    let mut records = Records::new(file, options);
+    let Some(first) = records.next()? else {
+        return Err(Failure::Fatal("the file is empty; it needs at least a header".into()));
+    };
+    let header = Header::parse(&first.fields, &options.columns).map_err(|problem| Failure::at(first.line, problem))?;
+
+    let mut parser = SaleParser::new(header, options);
+    let mut totals = Totals::new(by);
+    while let Some(record) = records.next()? {
+        let at_line = |problem| Failure::at(record.line, problem);
+        let sale = parser.parse(&record.fields).map_err(at_line)?;
+        totals.add(&sale).map_err(at_line)?;
+
+        let rows = totals.all.rows;
+        if rows.is_multiple_of(PROGRESS_INTERVAL) && on_progress(rows).is_break() {
             return Err(Failure::Fatal(format!("cancelled after {rows} rows")));
         }
     }
-    bad_lines.check()?;
     Ok(totals)
 }

@@ -10,9 +10,17 @@ use rust_decimal::Decimal;
 pub struct Amount(Decimal);
 
 impl Amount {
-    /// Returns `None` from 10¹⁷ on, so that the sum of a file can't overflow.
+    /// Returns `None` if the value has more than 17 digits before its fraction.
     pub fn new(value: Decimal) -> Option<Amount> {
-        (value.abs() < Decimal::from(10_u64.pow(17))).then_some(Amount(value))
+        if value.abs() < Decimal::from(10_u64.pow(17)) { Some(Amount(value.normalize())) } else { None }
+    }
+
+    /// Adds the absolute value of `other`. Returns `None` if the sum would have to be rounded.
+    pub(crate) fn add_magnitude(self, other: Amount) -> Option<Amount> {
+        let sum = self.0.checked_add(other.0.abs())?;
+        // `Decimal` silently drops decimals from a sum that has too many digits.
+        let is_exact = sum.scale() >= self.0.scale().max(other.0.scale());
+        if is_exact { Some(Amount(sum)) } else { None }
     }
 
     /// The amount in hundredths, rounded towards zero.

@@ -1,119 +1,139 @@
-//! Parses lines into CSV records, and refuses the broken quoting that `csv_core` tolerates by design.
+//! Decodes a file and splits it into the records of RFC 4180.
+//!
+//! The `csv` crate doesn't suit this job, because by design it accepts any input: an unclosed quote turns the rest of
+//! the file into one field, and the rows in that field would be missing from the total.
 
-use std::io::Read;
+use std::io::{BufRead, BufReader, Read};
 
-use csv_core::{ReadRecordResult, Reader, ReaderBuilder};
+use encoding_rs_io::{DecodeReaderBytes, DecodeReaderBytesBuilder};
 
-use crate::failure::Failure;
-use crate::lines::{Lines, MAX_RECORD};
-use crate::options::Delimiter;
+use crate::failure::{Failure, excerpt};
+use crate::options::Options;
 
-#[derive(Default)]
+/// The limit on a record, in bytes. It keeps a file without line breaks, or with an unclosed quote, out of memory.
+const MAX_RECORD: usize = 1 << 20;
+
 pub(crate) struct Record {
-    /// The line where it starts.
+    /// The number of the line where the record starts, counted from 1.
     pub(crate) line: u64,
-    pub(crate) last_line: u64,
-    /// Its source text, with LF after each line.
-    pub(crate) source: String,
-    /// False if the file ends here without a line break.
-    pub(crate) is_terminated: bool,
-    /// The fields, concatenated.
-    text: String,
-    ends: Vec<usize>,
-}
-
-impl Record {
-    pub(crate) fn len(&self) -> usize {
-        self.ends.len()
-    }
-
-    /// A field without surrounding whitespace; empty if the record is too short.
-    pub(crate) fn field(&self, index: usize) -> &str {
-        if index < self.len() { self.untrimmed(index).trim() } else { "" }
-    }
-
-    pub(crate) fn fields(&self) -> impl DoubleEndedIterator<Item = &str> + ExactSizeIterator {
-        (0..self.len()).map(|index| self.field(index))
-    }
-
-    fn untrimmed(&self, index: usize) -> &str {
-        let start = index.checked_sub(1).map_or(0, |previous| self.ends[previous]);
-        &self.text[start..self.ends[index]]
-    }
-
-    /// Whether writing the fields reproduces the source. It doesn't if text follows a closing quote.
-    fn is_well_quoted(&self) -> bool {
-        let rest = (0..self.len()).try_fold(self.source.as_str(), |source, index| {
-            let field = self.untrimmed(index);
-            let rest = match source.strip_prefix('"') {
-                Some(quoted) => quoted.strip_prefix(&field.replace('"', "\"\""))?.strip_prefix('"')?,
-                None => source.strip_prefix(field)?,
-            };
-            // Skips the delimiter or the line break.
-            rest.get(1..)
-        });
-        rest == Some("")
-    }
+    /// The values, without quotes and surrounding whitespace.
+    pub(crate) fields: Vec<String>,
 }
 
 pub(crate) struct Records<R> {
-    pub(crate) lines: Lines<R>,
-    parser: Reader,
+    reader: BufReader<DecodeReaderBytes<R, Vec<u8>>>,
+    delimiter: char,
+    require_final_newline: bool,
+    lines_read: u64,
 }
 
 impl<R: Read> Records<R> {
-    pub(crate) fn new(lines: Lines<R>, Delimiter(delimiter): Delimiter) -> Records<R> {
-        Records { lines, parser: ReaderBuilder::new().delimiter(delimiter).build() }
-    }
-
-    /// Reads the next record that isn't blank into `record`. Returns false at the end of the file.
-    pub(crate) fn read(&mut self, record: &mut Record) -> Result<bool, Failure> {
-        while self.read_any(record)? {
-            if record.source.contains('"') && !record.is_well_quoted() {
-                let problem = r#"has a stray quote; close the quoted field, and write a quote inside one as """#;
-                return Err(Failure::at(record.line, problem));
-            }
-            if record.fields().any(|field| !field.is_empty()) {
-                return Ok(true);
-            }
-        }
-        Ok(false)
-    }
-
-    fn read_any(&mut self, record: &mut Record) -> Result<bool, Failure> {
-        const UNCLOSED: &str =
-            "has a quote that is never closed; close it, or export the file again if it is truncated";
-        let mut text = std::mem::take(&mut record.text).into_bytes();
-        let (mut text_length, mut field_count) = (0, 0);
-        record.source.clear();
-        loop {
-            let start = record.source.len();
-            if start == 0 {
-                record.line = self.lines.number + 1;
-            }
-            let line = match self.lines.next()? {
-                None if start == 0 => return Ok(false),
-                Some(line) if start == 0 && line.text.is_empty() => continue,
-                Some(line) if start <= MAX_RECORD => line,
-                _ => return Err(Failure::at(record.line, UNCLOSED)),
-            };
-            record.source.extend([line.text, "\n"]);
-            record.is_terminated = line.is_terminated;
-            // Neither the text nor the number of fields can outgrow the source.
-            text.resize(record.source.len(), 0);
-            record.ends.resize(record.source.len(), 0);
-            let input = &record.source.as_bytes()[start..];
-            let (result, _, written, ended) =
-                self.parser.read_record(input, &mut text[text_length..], &mut record.ends[field_count..]);
-            text_length += written;
-            field_count += ended;
-            if result == ReadRecordResult::Record {
-                record.last_line = self.lines.number;
-                text.truncate(text_length);
-                record.ends.truncate(field_count);
-                record.text = String::from_utf8(text).map_err(|error| Failure::at(record.line, error))?;
-                return Ok(true);
-            }
+    pub(crate) fn new(file: R, options: &Options) -> Records<R> {
+        let encoding = options.encoding.map_or(encoding_rs::UTF_8, |encoding| encoding.0);
+        let decoder = DecodeReaderBytesBuilder::new().encoding(Some(encoding)).bom_override(true).build(file);
+        Records {
+            reader: BufReader::new(decoder),
+            delimiter: options.delimiter.map_or(',', |delimiter| delimiter.0),
+            require_final_newline: options.require_final_newline.unwrap_or(true),
+            lines_read: 0,
         }
     }
+
+    /// Returns the next record that has a value, or `None` at the end of the file.
+    pub(crate) fn next(&mut self) -> Result<Option<Record>, Failure> {
+        while let Some(mut text) = self.read_line()? {
+            let line = self.lines_read;
+
+            // After an odd number of quotes, a quoted field continues on the next line.
+            let mut quotes = text.matches('"').count();
+            while quotes % 2 == 1 {
+                let next_line = if text.len() <= MAX_RECORD { self.read_line()? } else { None };
+                let Some(next_line) = next_line else {
+                    return Err(Failure::at(
+                        line,
+                        "has a quote that is never closed; close it, or export the file again",
+                    ));
+                };
+                quotes += next_line.matches('"').count();
+                text.push('\n');
+                text.push_str(&next_line);
+            }
+
+            let fields = split(&text, self.delimiter).map_err(|problem| Failure::at(line, problem))?;
+            if fields.iter().any(|field| !field.is_empty()) {
+                return Ok(Some(Record { line, fields }));
+            }
+        }
+        Ok(None)
+    }
+
+    /// Returns the next line without its line break, or `None` at the end of the file.
+    fn read_line(&mut self) -> Result<Option<String>, Failure> {
+        let mut bytes = Vec::new();
+        if self.reader.by_ref().take(MAX_RECORD as u64 + 1).read_until(b'\n', &mut bytes)? == 0 {
+            return Ok(None);
+        }
+        self.lines_read += 1;
+        let refuse = |problem: &str| Err(Failure::at(self.lines_read, problem));
+
+        let line = String::from_utf8_lossy(&bytes);
+        let text = line.trim_end_matches(['\r', '\n']);
+        if text.contains('\r') {
+            return refuse("has a carriage return without a line feed; export the file with LF or CRLF line breaks");
+        }
+        if bytes.len() > MAX_RECORD {
+            return refuse("is longer than 1 MiB");
+        }
+        // The decoder replaces invalid bytes with U+FFFD. UTF-16 that is read as UTF-8 is full of NUL characters.
+        if text.contains([char::REPLACEMENT_CHARACTER, '\0']) {
+            return refuse(r#"is not valid text; set `encoding`, such as "windows-1252", or export the file again"#);
+        }
+        if self.require_final_newline && !line.ends_with('\n') {
+            return refuse(
+                "has no line break, so the file may be truncated; if it is complete, set `require_final_newline` to false",
+            );
+        }
+        Ok(Some(text.into()))
+    }
+}
+
+/// Splits a record at the delimiters that are outside quotes.
+fn split(text: &str, delimiter: char) -> Result<Vec<String>, String> {
+    let mut fields = Vec::new();
+    let mut start = 0;
+    let mut is_in_quotes = false;
+    for (index, c) in text.char_indices() {
+        if c == '"' {
+            is_in_quotes = !is_in_quotes;
+        } else if c == delimiter && !is_in_quotes {
+            fields.push(unquote(&text[start..index])?);
+            start = index + 1;
+        }
+    }
+    fields.push(unquote(&text[start..])?);
+
+    // Two stray quotes in the same column are valid CSV, but join their rows into one record.
+    let full_rows = text.lines().filter(|line| line.split(delimiter).count() >= fields.len()).count();
+    if full_rows > 1 {
+        return Err(
+            "has a quoted field that seems to contain other rows; close its quote, or remove its line breaks".into()
+        );
+    }
+    Ok(fields)
+}
+
+fn unquote(field: &str) -> Result<String, String> {
+    if !field.contains('"') {
+        return Ok(field.trim().into());
+    }
+    if let Some(rest) = field.strip_prefix('"')
+        && let Some(quoted) = rest.strip_suffix('"')
+        && !quoted.replace("\"\"", "").contains('"')
+    {
+        return Ok(quoted.replace("\"\"", "\"").trim().into());
+    }
+    Err(format!(
+        "{} has a stray quote; set `delimiter`, or quote the whole field and double the quotes in it",
+        excerpt(field, 40)
+    ))
 }

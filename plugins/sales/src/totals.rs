@@ -4,63 +4,69 @@ use std::collections::BTreeMap;
 
 use crate::amount::Amount;
 use crate::date::Month;
-use crate::failure::Failure;
-use crate::sales::Sale;
+use crate::failure::excerpt;
+use crate::sale::Sale;
 
-/// Months times categories. Their JSON fits the default limit of a result, 1 MiB.
+/// The limit on groups, which keeps their JSON within the default limit of a result, 1 MiB.
 const MAX_GROUPS: usize = 5_000;
+
+/// Words with which spreadsheets label a row of totals.
+const TOTAL_LABELS: [&str; 8] = ["total", "totals", "subtotal", "totale", "totaal", "sum", "summe", "gesamt"];
 
 /// The sums of a file; their JSON is sorted by month and category.
 #[derive(Debug, serde::Serialize)]
 pub struct Totals {
-    /// Of all lines.
+    /// The sum of all rows.
     #[serde(flatten)]
     pub all: Total,
-    /// Of the groups that were asked for.
+    /// The sum of each group.
     #[serde(flatten)]
     pub groups: Groups,
     #[serde(skip)]
     group_count: usize,
+    /// The sum of the amounts without their signs. While this sum is exact, so is the sum of any of the rows.
+    #[serde(skip)]
+    magnitude: Amount,
 }
 
-/// A sum of lines.
+/// The sum of some rows.
 #[derive(Debug, Default, serde::Serialize)]
 pub struct Total {
-    /// Lines.
+    /// The number of rows.
     pub rows: u64,
-    /// Their amounts.
+    /// The sum of their amounts.
     pub total: Amount,
-    /// None where the file has no such column.
+    /// The sum of their quantities, or `None` if the file has no such column.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub quantity: Option<i64>,
 }
 
-/// What to add up by.
+/// How rows are grouped.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum By {
-    /// Months, and within them categories.
+    /// By month, and within each month by category.
     Month,
-    /// Categories alone.
+    /// By category only.
     Category,
 }
 
-/// Sums by what was asked for.
+/// The sums of the groups that [`By`] selects.
 #[derive(Debug, serde::Serialize)]
 #[serde(rename_all = "lowercase")]
 pub enum Groups {
-    /// By month, and within it by category.
+    /// By month, and within each month by category.
     Months(BTreeMap<Month, MonthTotal>),
-    /// By category alone.
+    /// By category only.
     Categories(Categories),
 }
 
 /// The sums of a month.
 #[derive(Debug, Default, serde::Serialize)]
 pub struct MonthTotal {
-    /// Of all its lines.
+    /// The sum of all rows of the month.
     #[serde(flatten)]
     pub all: Total,
-    /// Of its categories.
+    /// The sum of each category in the month.
     pub categories: Categories,
 }
 
@@ -73,12 +79,20 @@ impl Totals {
             By::Month => Groups::Months(BTreeMap::new()),
             By::Category => Groups::Categories(BTreeMap::new()),
         };
-        Totals { all: Total::default(), groups, group_count: 0 }
+        Totals { all: Total::default(), groups, group_count: 0, magnitude: Amount::default() }
     }
 
-    /// Fails when there are more groups than anybody could want.
-    pub(crate) fn add(&mut self, sale: &Sale<'_>) -> Result<(), Failure> {
+    pub(crate) fn add(&mut self, sale: &Sale<'_>) -> Result<(), String> {
+        // A row of totals usually has no date and is refused for that. With a date, it would double the total.
+        if sale.amount == self.all.total && is_total_label(sale.category) {
+            return Err(format!("{} is the total of the rows above; remove the row", excerpt(sale.category, 40)));
+        }
+        let Some(magnitude) = self.magnitude.add_magnitude(sale.amount) else {
+            return Err(format!("adding `{}` makes the total longer than 28 digits; round the amounts", sale.amount));
+        };
+        self.magnitude = magnitude;
         self.all.add(sale);
+
         let categories = match &mut self.groups {
             Groups::Months(months) => {
                 let month = months.entry(sale.month).or_default();
@@ -92,12 +106,16 @@ impl Totals {
             return Ok(());
         }
         if self.group_count == MAX_GROUPS {
-            return Err(Failure::Fatal(format!("more than {MAX_GROUPS} groups; is `category` the right column?")));
+            return Err(format!("makes more than {MAX_GROUPS} groups; set `columns` to use another category"));
         }
         self.group_count += 1;
         categories.entry(sale.category.into()).or_default().add(sale);
         Ok(())
     }
+}
+
+fn is_total_label(category: &str) -> bool {
+    category.split([' ', ':']).any(|word| TOTAL_LABELS.iter().any(|label| word.eq_ignore_ascii_case(label)))
 }
 
 impl Total {
