@@ -48,7 +48,7 @@ main() {
         build "plugins/$plugin"
         component "$built/$plugin.wasm" "$plugins/$plugin.wasm"
     done
-    # As a core module, it keeps its exit status. The standard adapter would report every failure as 1.
+    # generate_report stays a core module to keep its exit status. The standard adapter would report every failure as 1.
     install -m 644 "$built/generate_report.wasm" "$plugins/generate_report.wasm"
 
     say "guests"
@@ -64,7 +64,7 @@ main() {
     component "$built/tool.wasm" "$guests/tool.wasm"
     build_tcp_stream
 
-    # Core modules as they are, which jobq turns into components by itself.
+    # These stay core modules, to test that jobq converts them to components itself.
     install -m 644 "$built/examples/echo.wasm" "$guests/core_handler.wasm"
     install -m 644 "$built/program.wasm" "$guests/program_p1.wasm"
     install -m 644 "$built/tool.wasm" "$guests/tool_p1.wasm"
@@ -74,7 +74,7 @@ main() {
     say "done, $(cat "$plugins"/*.wasm "$guests"/*.wasm | wc -c) bytes in $plugins and $guests"
 }
 
-# Only preview 2 gives the standard library its sockets. Debian's C library has none: there, the committed file stays.
+# `std::net` needs WASI preview 2, which Debian's toolchain lacks. With that toolchain, the committed file is kept.
 build_tcp_stream() {
     if has_wasi_target wasm32-wasip2; then
         target=wasm32-wasip2 build tests/guests --bin tcp_stream
@@ -84,7 +84,6 @@ build_tcp_stream() {
     fi
 }
 
-# Debian's toolchain for wasm.
 use_debian_toolchain() {
     install_wasi_rust
     export RUSTC=/usr/bin/rustc RUSTC_BOOTSTRAP=1 CARGO_TARGET_WASM32_WASIP1_LINKER=wasm-ld-22
@@ -92,7 +91,7 @@ use_debian_toolchain() {
     build_std=("-Zbuild-std=std,panic_abort" -Zbuild-std-features=optimize_for_size)
 }
 
-# Panic messages name source files: as they are called everywhere, not where they lie on this machine.
+# Panic messages contain the paths of source files. Remapping those paths makes the output the same on every machine.
 hide_paths() {
     local package registry flags=()
     for package in "${shipped[@]/#/plugins/}" tests/guests; do
@@ -108,7 +107,7 @@ hide_paths() {
     rustflags=$(IFS=$'\x1f' && echo "${flags[*]}")
 }
 
-# build PACKAGE WHAT..., for $target or preview 1
+# build PACKAGE CARGO_ARGUMENT...: builds for $target, by default WASI preview 1.
 build() {
     local package=$1
     shift
@@ -116,14 +115,14 @@ build() {
         ${build_std[@]+"${build_std[@]}"} --target "${target-wasm32-wasip1}" --manifest-path "$checkout/$package/Cargo.toml" "$@"
 }
 
-# component IN OUT: what is one already is only copied.
+# component IN OUT: converts a core module to a component, and copies a component unchanged.
 component() {
     "$CARGO_TARGET_DIR/debug/componentize" "$repo/wit" "$1" "$2"
 }
 
 refuse_paths() {
     local named
-    # Not /usr/share, which an error message of jiff mentions.
+    # /usr/share is allowed, because an error message of jiff mentions it.
     if named=$(grep -laE '/(root|home|Users|tmp|work|usr/(include|lib|local|src))/|\.cargo/' "$@"); then
         say "these name paths of this machine: $named"
         exit 1

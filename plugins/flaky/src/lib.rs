@@ -1,6 +1,6 @@
 //! The `flaky` handler, which fails on demand. It is meant for the demo and for experiments with retries and limits.
 //!
-//! `{"fail_times": 2, "then": "ok"}` fails in its first two attempts and completes in the third. See [`Then`] for the
+//! `{"fail_times": 2, "then": "ok"}` fails in its first two attempts and completes in the third. See [`payload::Then`] for the
 //! values of `then`. All fields are optional, and `{}` just completes.
 
 mod payload;
@@ -22,12 +22,15 @@ struct Done {
 
 fn flaky(payload: Payload, ctx: &Context) -> Result<Done> {
     payload.check().map_err(fatal)?;
-    let (attempt, fail_times) = (ctx.attempt(), payload.fail_times);
+
+    let attempt = ctx.attempt();
+    let fail_times = payload.fail_times;
     if attempt <= fail_times {
         log::warn!("attempt {attempt} fails because `fail_times` is {fail_times}");
         let message = payload.message.unwrap_or_else(|| format!("failed on purpose, {attempt} of {fail_times} times"));
         return Err(retry(message));
     }
+
     then::run(&payload, ctx)?;
     let message = payload.message.unwrap_or_else(|| "completed on purpose".into());
     Ok(Done { attempt, message })
@@ -82,7 +85,7 @@ mod tests {
     }
 
     #[test]
-    fn sleeps_in_steps_and_wakes_when_cancelled() {
+    fn reports_progress_while_sleeping_and_wakes_when_cancelled() {
         let fake = Fake::new();
         fake.run(flaky, r#"{"then": "sleep", "ms": 3}"#).unwrap();
         assert_eq!(fake.progress(), [(100, "3 of 3 ms".into())]);
@@ -98,7 +101,7 @@ mod tests {
 
     #[test]
     fn a_typo_is_fatal() {
-        let Err(Error::Fatal(message)) = Fake::new().run(flaky, r#"{"then": "explode"}"#) else { panic!("it is none") };
+        let Err(Error::Fatal(message)) = Fake::new().run(flaky, r#"{"then": "explode"}"#) else { panic!("not fatal") };
         assert!(
             message.starts_with("bad payload at `then`: unknown variant `explode`, expected one of `ok`, "),
             "{message}"

@@ -5,36 +5,36 @@ use std::time::Duration;
 #[derive(Debug, Default, serde::Deserialize)]
 #[serde(default, deny_unknown_fields)]
 pub(crate) struct Payload {
-    /// The first so many attempts fail.
+    /// The number of attempts that fail first.
     pub(crate) fail_times: u32,
-    /// What comes after them.
+    /// What the later attempts do.
     pub(crate) then: Then,
-    /// The message of whatever it answers, panics included.
+    /// The text of the error, panic or result.
     pub(crate) message: Option<String>,
-    /// Milliseconds of `retry_after`, `sleep` and `snooze`.
+    /// The duration for `retry_after`, `sleep` and `snooze`, in milliseconds. Default: 1,000.
     ms: Option<u64>,
 }
 
-/// What becomes of an attempt that does not fail.
+/// What an attempt does once `fail_times` attempts have failed.
 #[derive(Clone, Copy, Debug, Default, serde::Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub(crate) enum Then {
-    /// It completes.
+    /// Completes the job.
     #[default]
     Ok,
-    /// It works for `ms`, with progress, and completes.
+    /// Sleeps for `ms` while reporting progress, then completes the job.
     Sleep,
-    /// It snoozes until its job is `ms` old, and completes.
+    /// Snoozes until the job is `ms` old, then completes it.
     Snooze,
-    /// The job is dead at once.
+    /// Makes the job dead, without a retry.
     Fatal,
-    /// It fails and asks for another attempt after `ms`.
+    /// Fails, and asks for another attempt after `ms`.
     RetryAfter,
-    /// It panics.
+    /// Panics with `message`.
     Panic,
-    /// It computes for ever: its fuel or its time limit ends it.
+    /// Loops until the fuel limit or the timeout ends the attempt.
     Loop,
-    /// It takes all the memory there is: its memory limit ends it.
+    /// Allocates until the memory limit ends the attempt.
     Memory,
 }
 

@@ -4,27 +4,29 @@ use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 use jobq_guest::{Result, fatal, log, snooze};
 
-/// Snoozes until the job is so old, and completes then.
+/// Returns a snooze while the job is younger than `age`, and `Ok` after that.
 pub(crate) fn until_old(age: Duration, job_id: &str) -> Result<()> {
-    let Some(born) = born(job_id) else {
+    let Some(enqueued_at) = enqueue_time(job_id) else {
         return Err(fatal(format!("the id {job_id:?} is not a UUIDv7, so the age of this job is unknown")));
     };
     let now = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
-    let missing = (born + age).saturating_sub(now);
-    if missing.is_zero() {
+    let remaining = (enqueued_at + age).saturating_sub(now);
+    if remaining.is_zero() {
         return Ok(());
     }
-    log::info!("snoozing for another {} ms", missing.as_millis());
-    Err(snooze(missing))
+    log::info!("snoozing for another {} ms", remaining.as_millis());
+    Err(snooze(remaining))
 }
 
-/// When a job was enqueued, since 1970: the first 48 bits of a UUID of version 7 are milliseconds.
-fn born(job_id: &str) -> Option<Duration> {
+/// Reads the time since the Unix epoch from a UUIDv7, whose first 48 bits count milliseconds.
+fn enqueue_time(job_id: &str) -> Option<Duration> {
     let (high, rest) = job_id.split_once('-')?;
     let (low, rest) = rest.split_once('-')?;
-    let shaped = high.len() == 8 && low.len() == 4 && rest.starts_with('7');
+    if high.len() != 8 || low.len() != 4 || !rest.starts_with('7') {
+        return None;
+    }
     let millis = u64::from_str_radix(&format!("{high}{low}"), 16).ok()?;
-    shaped.then_some(Duration::from_millis(millis))
+    Some(Duration::from_millis(millis))
 }
 
 #[cfg(test)]
@@ -35,9 +37,9 @@ mod tests {
 
     #[test]
     fn reads_the_age_from_the_id() {
-        assert_eq!(born("019a0000-0001-7abc-8def-0123456789ab"), Some(Duration::from_millis(0x019a_0000_0001)));
+        assert_eq!(enqueue_time("019a0000-0001-7abc-8def-0123456789ab"), Some(Duration::from_millis(0x019a_0000_0001)));
         for id in ["", "17", "019a0000-0001-4abc-8def-0123456789ab", "zzzzzzzz-0001-7abc-8def-0123456789ab"] {
-            assert_eq!(born(id), None, "{id}");
+            assert_eq!(enqueue_time(id), None, "{id}");
         }
     }
 
@@ -46,10 +48,10 @@ mod tests {
         let old = "00000000-0001-7abc-8def-0123456789ab";
         assert_eq!(until_old(Duration::from_secs(1), old), Ok(()));
         let since_1970 = SystemTime::now().duration_since(UNIX_EPOCH).unwrap();
-        let Err(Error::Snooze(missing)) = until_old(since_1970 + Duration::from_secs(10), old) else {
-            panic!("it is not so old")
+        let Err(Error::Snooze(remaining)) = until_old(since_1970 + Duration::from_secs(10), old) else {
+            panic!("the job did not snooze")
         };
-        assert!(missing > Duration::from_secs(8) && missing < Duration::from_secs(11), "{missing:?}");
+        assert!(remaining > Duration::from_secs(8) && remaining < Duration::from_secs(11), "{remaining:?}");
         assert!(matches!(until_old(Duration::ZERO, "job-1"), Err(Error::Fatal(_))));
     }
 }

@@ -9,8 +9,8 @@ use jobq_guest::{Context, Result, fatal, log, retry_after};
 use crate::payload::{Payload, Then};
 use crate::snooze;
 
-/// How long it works between two looks at whether it was cancelled.
-const STEP: Duration = Duration::from_millis(50);
+/// How long `sleep` waits between checks for cancellation.
+const CHECK_INTERVAL: Duration = Duration::from_millis(50);
 
 pub(crate) fn run(payload: &Payload, ctx: &Context) -> Result<()> {
     match payload.then {
@@ -25,15 +25,15 @@ pub(crate) fn run(payload: &Payload, ctx: &Context) -> Result<()> {
     }
 }
 
-fn sleep(whole: Duration, ctx: &Context) -> Result<()> {
+fn sleep(duration: Duration, ctx: &Context) -> Result<()> {
     let mut slept = Duration::ZERO;
-    while slept < whole {
+    while slept < duration {
         ctx.check_cancelled()?;
-        let step = STEP.min(whole - slept);
-        thread::sleep(step);
-        slept += step;
-        let percent = (slept.as_millis() * 100 / whole.as_millis()) as u8;
-        ctx.progress(percent, format!("{} of {} ms", slept.as_millis(), whole.as_millis()));
+        let interval = CHECK_INTERVAL.min(duration - slept);
+        thread::sleep(interval);
+        slept += interval;
+        let percent = (slept.as_millis() * 100 / duration.as_millis()) as u8;
+        ctx.progress(percent, format!("{} of {} ms", slept.as_millis(), duration.as_millis()));
     }
     Ok(())
 }

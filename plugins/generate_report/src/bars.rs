@@ -6,18 +6,17 @@ use sales::Amount;
 
 use crate::html::{Text, money};
 
-/// One bar.
 pub(crate) struct Bar<'a> {
     pub(crate) label: &'a str,
     pub(crate) amount: Amount,
 }
 
-/// Draws the bars; the longest one, on either side of zero, is as wide as the chart.
+/// Draws a chart. The bar with the largest absolute amount fills its width.
 pub(crate) fn chart(caption: &str, bars: &[Bar<'_>]) -> String {
     let longest = bars.iter().map(|bar| bar.amount.cents().unsigned_abs()).max().unwrap_or(0).max(1);
     let mut html = format!("<table class=\"chart\">\n<caption>{}</caption>\n", Text(caption));
     for Bar { label, amount } in bars {
-        // In tenths of a percent.
+        // The width is in tenths of a percent.
         let width = amount.cents().unsigned_abs().saturating_mul(1_000) / longest;
         let side = if amount.cents() < 0 { "below" } else { "above" };
         let _ = writeln!(

@@ -4,19 +4,19 @@ use std::fmt;
 
 use sales::Amount;
 
-/// A text that came from outside, with everything escaped that HTML could take for its own.
+/// Displays untrusted text with the special characters of HTML escaped.
 pub(crate) struct Text<'a>(pub(crate) &'a str);
 
 impl fmt::Display for Text<'_> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        for letter in self.0.chars() {
-            match letter {
+        for c in self.0.chars() {
+            match c {
                 '&' => f.write_str("&amp;")?,
                 '<' => f.write_str("&lt;")?,
                 '>' => f.write_str("&gt;")?,
                 '"' => f.write_str("&quot;")?,
                 '\'' => f.write_str("&#39;")?,
-                // HTML knows no NUL, and nobody sees the others.
+                // Control characters are invalid or invisible in HTML.
                 control if control.is_control() && control != '\n' => f.write_str("\u{fffd}")?,
                 other => write!(f, "{other}")?,
             }
@@ -25,15 +25,17 @@ impl fmt::Display for Text<'_> {
     }
 }
 
-/// An amount with commas between the thousands.
+/// Formats an amount with commas between the thousands.
 pub(crate) fn money(amount: Amount) -> String {
     let text = amount.to_string();
-    let (sign, digits) = if let Some(digits) = text.strip_prefix('-') { ("-", digits) } else { ("", &*text) };
+    let sign = if text.starts_with('-') { "-" } else { "" };
+    let digits = &text[sign.len()..];
     let whole = digits.split('.').next().unwrap_or(digits);
-    format!("{sign}{}{}", thousands(whole), &digits[whole.len()..])
+    let fraction = &digits[whole.len()..];
+    format!("{sign}{}{fraction}", thousands(whole))
 }
 
-/// A count with commas between the thousands.
+/// Formats a count with commas between the thousands.
 pub(crate) fn count(number: u64) -> String {
     thousands(&number.to_string())
 }

@@ -21,13 +21,13 @@ use sales::{By, Failure, Totals, add_up};
 
 use crate::payload::Payload;
 
-/// Where the host shows the directory for the reports.
+/// The guest path of the directory that reports are written to.
 const REPORTS: &str = "/reports";
 
-/// What goes to stdout.
+/// The result of the job, which is printed to stdout.
 #[derive(serde::Serialize)]
 struct Written {
-    /// In the directory for the reports.
+    /// The name of the report, relative to [`REPORTS`].
     file: String,
     rows: u64,
     total: String,

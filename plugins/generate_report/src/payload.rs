@@ -8,7 +8,7 @@ pub(crate) struct Payload {
     /// The file, relative to [`sales::ROOT`].
     pub(crate) path: Granted,
     title: Option<String>,
-    /// The name of the report; by default that of the job.
+    /// The file name of the report. Default: `JOB_ID.html`.
     file: Option<String>,
     // The fields of `Options`. With `flatten`, serde's errors wouldn't name the invalid field or the valid ones.
     delimiter: Option<Delimiter>,
@@ -44,14 +44,14 @@ impl Payload {
         self.title.clone().unwrap_or_else(|| format!("Sales in {}", self.path.as_str()))
     }
 
-    /// The report is named as asked for or after the job, so that a job which runs twice leaves one report.
+    /// Returns the validated name of the report. It is the same in every attempt, so a retry replaces the same file.
     pub(crate) fn file_name(&self, job_id: Option<&str>) -> Result<String, String> {
         let file = match &self.file {
             Some(file) => file.clone(),
             None => format!("{}.html", job_id.unwrap_or("report")),
         };
-        let plain = file.bytes().all(|byte| byte.is_ascii_alphanumeric() || b"-_.".contains(&byte));
-        if !plain || file.starts_with('.') || !file.ends_with(".html") || file.len() > 100 {
+        let is_plain = file.bytes().all(|byte| byte.is_ascii_alphanumeric() || b"-_.".contains(&byte));
+        if !is_plain || file.starts_with('.') || !file.ends_with(".html") || file.len() > 100 {
             return Err(format!("{file:?} is not a valid report name; use one such as \"november-2026.html\""));
         }
         Ok(file)

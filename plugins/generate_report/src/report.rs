@@ -23,16 +23,17 @@ tr { border-top: 1px solid color-mix(in srgb, currentColor 15%, transparent); }
 .chart .below { background: #c8553d; }
 ";
 
-/// Writes the page. The same sales make the same page.
+/// Renders the report. It contains no timestamp, so a retry produces the same bytes.
 pub(crate) fn page(title: &str, totals: &Totals) -> String {
-    let (rows, total) = (count(totals.all.rows), money(totals.all.total));
+    let rows = count(totals.all.rows);
+    let total = money(totals.all.total);
     let title = Text(title);
     let mut html = format!(
         "<!doctype html>\n<html lang=\"en\">\n<meta charset=\"utf-8\">\n\
          <meta name=\"viewport\" content=\"width=device-width\">\n<title>{title}</title>\n<style>\n{STYLE}</style>\n\
          <h1>{title}</h1>\n<p>{rows} sales, {total} in all.</p>\n"
     );
-    // Asked for by month; the other arm cannot be, and has nothing to show.
+    // `main` always groups by month.
     if let Groups::Months(months) = &totals.groups {
         let labels: Vec<(String, Amount)> =
             months.iter().map(|(month, total)| (month.to_string(), total.all.total)).collect();
@@ -55,15 +56,15 @@ fn by_category<'a>(months: impl Iterator<Item = &'a MonthTotal>) -> BTreeMap<&'a
     categories
 }
 
-/// Every month and category.
+/// Renders a row for each category in each month.
 fn table<M: std::fmt::Display>(months: &BTreeMap<M, MonthTotal>) -> String {
     let mut html = String::from(
         "<table>\n<caption>By month and category</caption>\n\
          <tr><th scope=\"col\">Month</th><th scope=\"col\">Category</th>\
          <th scope=\"col\" class=\"number\">Sales</th><th scope=\"col\" class=\"number\">Total</th></tr>\n",
     );
-    for (month, of_month) in months {
-        for (category, total) in &of_month.categories {
+    for (month, month_total) in months {
+        for (category, total) in &month_total.categories {
             let _ = writeln!(
                 html,
                 "<tr><td>{month}</td><td>{}</td><td class=\"number\">{}</td><td>{}</td></tr>",

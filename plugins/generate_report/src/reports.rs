@@ -5,7 +5,7 @@ use std::hash::{BuildHasher, RandomState};
 use std::io::{self, ErrorKind, Write};
 use std::path::Path;
 
-/// Writes a report beside its place and moves it there, over an older one of that name.
+/// Writes a report to a temporary file and renames it, which replaces any older report of that name.
 pub(crate) fn write(dir: &Path, file: &str, page: &str) -> Result<(), String> {
     let guest = dir.display();
     let advice =
@@ -14,22 +14,23 @@ pub(crate) fn write(dir: &Path, file: &str, page: &str) -> Result<(), String> {
         return Err(format!("this job type has no directory {guest}; {}", advice()));
     }
     // Jobs that write the same report at the same time must not share a temporary file.
-    let beside = dir.join(format!(".{:016x}.tmp", RandomState::new().hash_one(file)));
-    replace(&beside, &dir.join(file), page).inspect_err(|_| _ = fs::remove_file(&beside)).map_err(|error| {
-        match error.kind() {
-            ErrorKind::PermissionDenied | ErrorKind::ReadOnlyFilesystem => {
-                format!("failed to write {file} into {guest}: {error}; {}", advice())
-            }
-            _ => format!("failed to write {file} into {guest}: {error}"),
+    let temporary = dir.join(format!(".{:016x}.tmp", RandomState::new().hash_one(file)));
+    let Err(error) = replace(&temporary, &dir.join(file), page) else { return Ok(()) };
+
+    _ = fs::remove_file(&temporary);
+    match error.kind() {
+        ErrorKind::PermissionDenied | ErrorKind::ReadOnlyFilesystem => {
+            Err(format!("failed to write {file} into {guest}: {error}; {}", advice()))
         }
-    })
+        _ => Err(format!("failed to write {file} into {guest}: {error}")),
+    }
 }
 
-fn replace(beside: &Path, place: &Path, text: &str) -> io::Result<()> {
-    let mut file = File::create(beside)?;
+fn replace(temporary: &Path, destination: &Path, text: &str) -> io::Result<()> {
+    let mut file = File::create(temporary)?;
     file.write_all(text.as_bytes())?;
     file.sync_all()?;
-    fs::rename(beside, place)
+    fs::rename(temporary, destination)
 }
 
 #[cfg(test)]

@@ -15,11 +15,11 @@ use crate::summary::{Summary, summarize};
 jobq_guest::handler!(process);
 
 fn process(payload: Payload, ctx: &Context) -> Result<Summary> {
-    let (file, size) = payload.path.open().map_err(answer)?;
+    let (file, size) = payload.path.open().map_err(job_error)?;
     let path = payload.path.as_str();
     log::info!("{path}: {size} bytes to read");
 
-    let summary = summarize(&file, size, &payload, ctx).map_err(|failure| answer(failure.in_file(path)))?;
+    let summary = summarize(&file, size, &payload, ctx).map_err(|failure| job_error(failure.in_file(path)))?;
 
     let all = &summary.totals.all;
     ctx.progress(100, format!("{} rows", all.rows));
@@ -27,7 +27,7 @@ fn process(payload: Payload, ctx: &Context) -> Result<Summary> {
     Ok(summary)
 }
 
-fn answer(failure: Failure) -> jobq_guest::Error {
+fn job_error(failure: Failure) -> jobq_guest::Error {
     match failure {
         Failure::Retry(message) => jobq_guest::retry(message),
         Failure::Fatal(message) => jobq_guest::fatal(message),

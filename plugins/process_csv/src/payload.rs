@@ -35,13 +35,13 @@ impl Payload {
     }
 }
 
-/// What to add up by.
+/// How the result groups the rows.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, serde::Deserialize, serde::Serialize)]
 #[serde(rename_all = "lowercase")]
 pub(crate) enum Format {
-    /// Months, and within them categories.
+    /// By month, and within each month by category.
     Monthly,
-    /// Categories alone.
+    /// By category only.
     Category,
 }
 

@@ -18,7 +18,7 @@ impl Failure {
         Failure::Fatal(format!("line {line}: {problem}"))
     }
 
-    /// The same, with the name of the file in front.
+    /// Prefixes the message with the path of the file.
     pub fn in_file(self, path: &str) -> Failure {
         match self {
             Failure::Retry(message) => Failure::Retry(format!("{path}: {message}")),

@@ -5,7 +5,7 @@ use std::io::ErrorKind;
 
 use crate::failure::Failure;
 
-/// Where the host shows the granted directory.
+/// The guest path of the directory that jobq.toml grants for input files.
 pub const ROOT: &str = "/data";
 
 /// The path of a file, relative to [`ROOT`].
@@ -22,19 +22,19 @@ impl TryFrom<String> for Granted {
 }
 
 impl Granted {
-    /// Takes a path relative to [`ROOT`], or one that begins with it; the error says what is wrong with any other.
+    /// Validates a path that is relative to [`ROOT`] or starts with it.
     ///
-    /// The sandbox would refuse a path that leads out; this says so in words.
+    /// The sandbox also refuses a path outside the directory, but without saying why.
     pub fn path(path: &str) -> Result<Granted, String> {
         inside_root(path).map(Granted).map_err(|wrong| format!("{path:?} {wrong}"))
     }
 
-    /// The path as messages name it.
+    /// The normalized path, relative to [`ROOT`].
     pub fn as_str(&self) -> &str {
         &self.0
     }
 
-    /// Opens the file and tells its size.
+    /// Opens the file, and returns it with its size in bytes.
     pub fn open(&self) -> Result<(File, u64), Failure> {
         let open = || -> std::io::Result<_> {
             let file = File::open(format!("{ROOT}/{}", self.0))?;

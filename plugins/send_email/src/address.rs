@@ -3,12 +3,12 @@
 //! Supports the subset of RFC 5322 that is used in practice: `ana@example.com`, `Ana <ana@example.com>`,
 //! `"Doe, Jane" <jane@example.com>`.
 
-/// The longest that SMTP takes (RFC 5321).
+// The limits of RFC 5321 on an address, its part before the `@`, and each label of its domain, in bytes.
 const MAX_ADDRESS: usize = 254;
 const MAX_LOCAL: usize = 64;
 const MAX_LABEL: usize = 63;
 
-/// An address, perhaps with the name of who reads there.
+/// An address with an optional display name.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Mailbox {
     pub(crate) name: Option<String>,
@@ -16,9 +16,9 @@ pub(crate) struct Mailbox {
 }
 
 impl Mailbox {
-    /// Reads one; the error goes on after the text, as in "has no `@`".
+    /// Parses a mailbox. An error, such as "has no `@`", completes a sentence that starts with `text`.
     pub(crate) fn parse(text: &str) -> Result<Mailbox, String> {
-        // The first defence against a header that somebody slips in.
+        // A line break would let the payload inject a header.
         if text.contains(char::is_control) {
             return Err("contains a line break or another control character".into());
         }
@@ -35,7 +35,6 @@ impl Mailbox {
         Ok(Mailbox { name, address: address.into() })
     }
 
-    /// What stands behind the `@`.
     pub(crate) fn domain(&self) -> &str {
         self.address.rsplit_once('@').map_or("", |(_, domain)| domain)
     }
@@ -46,7 +45,7 @@ pub(crate) fn has_encoded_word(text: &str) -> bool {
     text.split_once("=?").is_some_and(|(_, rest)| rest.contains("?="))
 }
 
-/// A name without its quotes.
+/// Removes the quotes and escapes from a display name. Returns `None` if the name is blank.
 fn plain_name(name: &str) -> Result<Option<String>, String> {
     if name.is_empty() {
         return Ok(None);
@@ -62,12 +61,18 @@ fn plain_name(name: &str) -> Result<Option<String>, String> {
         };
     };
     let mut plain = String::new();
-    let mut letters = quoted.chars();
-    while let Some(letter) = letters.next() {
-        match letter {
-            '"' if letters.as_str().is_empty() => return Ok(Some(plain).filter(|name| !name.trim().is_empty())),
+    let mut chars = quoted.chars();
+    while let Some(c) = chars.next() {
+        match c {
+            '"' if chars.as_str().is_empty() => {
+                return Ok(if plain.trim().is_empty() { None } else { Some(plain) });
+            }
             '"' => return Err("has text after the closing quote of its name".into()),
-            '\\' => plain.extend(letters.next()),
+            '\\' => {
+                if let Some(escaped) = chars.next() {
+                    plain.push(escaped);
+                }
+            }
             other => plain.push(other),
         }
     }
@@ -130,8 +135,8 @@ fn check_domain(domain: &str) -> Result<(), String> {
     Ok(())
 }
 
-/// What RFC 5322 lets stand in a word without quotes.
-pub(crate) fn is_atext(c: char) -> bool {
+/// Whether RFC 5322 allows this character in an unquoted word.
+fn is_atext(c: char) -> bool {
     c.is_ascii_alphanumeric() || "!#$%&'*+-/=?^_`{|}~".contains(c)
 }
 
@@ -161,7 +166,7 @@ mod tests {
     }
 
     #[test]
-    fn says_what_is_wrong_with_the_others() {
+    fn says_why_an_address_is_invalid() {
         let long = format!("{}@example.com", "a".repeat(65));
         let longer = format!("a@{}com", "a23456789.".repeat(26));
         for (text, wrong) in [

@@ -36,7 +36,8 @@ pub(crate) struct Loaded {
 
 /// Loads all attachments, or fails: a message is never sent without one of them.
 pub(crate) fn load(attachments: &[Attachment], ctx: &Context) -> Result<Vec<Loaded>> {
-    let (mut loaded, mut remaining) = (Vec::new(), MAX_TOTAL);
+    let mut loaded = Vec::new();
+    let mut remaining = MAX_TOTAL;
     for (index, attachment) in attachments.iter().enumerate() {
         let invalid = |problem: &str| fatal(format!("`attachments[{index}]` {problem}"));
         let content = match (&attachment.path, &attachment.base64) {
@@ -71,24 +72,32 @@ fn read(path: &str, limit: usize, ctx: &Context) -> Result<Vec<u8>> {
 impl Attachment {
     fn filename(&self) -> std::result::Result<&str, &'static str> {
         let name = self.filename.as_deref().or_else(|| self.path.as_deref()?.rsplit('/').next());
-        let is_plain =
-            |name: &&str| !name.contains(|c: char| c.is_control() || c == '/' || c == '\\') && !has_encoded_word(name);
-        name.filter(|name| (1..=255).contains(&name.len()))
-            .filter(is_plain)
-            .ok_or("needs a `filename` of 1 to 255 bytes, without slashes, control characters or encoded words")
+        let is_forbidden = |c: char| c.is_control() || c == '/' || c == '\\';
+        if let Some(name) = name
+            && (1..=255).contains(&name.len())
+            && !name.contains(is_forbidden)
+            && !has_encoded_word(name)
+        {
+            return Ok(name);
+        }
+        Err("needs a `filename` of 1 to 255 bytes, without slashes, control characters or encoded words")
     }
 
     fn content_type(&self, filename: &str, content: &[u8]) -> std::result::Result<ContentType<'static>, &'static str> {
-        // RFC 2046 doesn't allow these types to be encoded, so they couldn't arrive unchanged.
+        // RFC 2046 forbids Base64 for message/* and multipart/*, so such a file couldn't arrive unchanged.
         let is_discrete = |mime: &Mime| mime.type_() != MESSAGE && mime.type_() != MULTIPART;
         let mime = match &self.content_type {
-            Some(text) => text
-                .parse()
-                .ok()
-                .filter(|mime| is_discrete(mime) && text.is_ascii() && !mime.subtype().as_str().is_empty())
-                .ok_or(r#"needs a `content_type` such as "application/pdf", other than message/* and multipart/*"#)?,
+            Some(text) => match text.parse::<Mime>() {
+                Ok(mime) if is_discrete(&mime) && text.is_ascii() && !mime.subtype().as_str().is_empty() => mime,
+                _ => {
+                    return Err(
+                        r#"needs a `content_type` such as "application/pdf", other than message/* and multipart/*"#,
+                    );
+                }
+            },
             None => mime_guess::from_path(filename).first().filter(is_discrete).unwrap_or(APPLICATION_OCTET_STREAM),
         };
+
         let mut content_type = ContentType::new(mime.essence_str().to_owned());
         for (name, value) in mime.params() {
             content_type = content_type.attribute(name.to_string(), value.to_string());

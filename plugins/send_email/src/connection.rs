@@ -24,10 +24,10 @@ mod wasi {
     use wasip2::sockets::tcp::TcpSocket;
     use wasip2::sockets::tcp_create_socket::create_tcp_socket;
 
-    /// Bytes that `blocking-write-and-flush` takes at once.
+    /// The most bytes that `blocking-write-and-flush` accepts in one call.
     const MAX_WRITE: usize = 4096;
 
-    /// The streams have to be dropped before their socket.
+    /// The order of the fields matters, because WASI requires the streams to be dropped before their socket.
     pub(crate) struct Connection {
         input: InputStream,
         output: OutputStream,
@@ -36,14 +36,14 @@ mod wasi {
 
     /// Tries the addresses of `host` one after the other.
     pub(crate) fn connect(host: &str, port: u16) -> io::Result<Connection> {
-        let mut last = ErrorCode::NameUnresolvable;
-        for address in resolve(host).map_err(shown)? {
+        let mut last_error = ErrorCode::NameUnresolvable;
+        for address in resolve(host).map_err(socket_error)? {
             match open(address, port) {
                 Ok(connection) => return Ok(connection),
-                Err(error) => last = error,
+                Err(error) => last_error = error,
             }
         }
-        Err(shown(last))
+        Err(socket_error(last_error))
     }
 
     fn resolve(host: &str) -> Result<Vec<IpAddress>, ErrorCode> {
@@ -80,7 +80,7 @@ mod wasi {
         }
     }
 
-    fn shown(error: ErrorCode) -> io::Error {
+    fn socket_error(error: ErrorCode) -> io::Error {
         let kind = match error {
             ErrorCode::AccessDenied => ErrorKind::PermissionDenied,
             ErrorCode::ConnectionRefused => ErrorKind::ConnectionRefused,
@@ -92,7 +92,7 @@ mod wasi {
         kind.into()
     }
 
-    fn failed(error: StreamError) -> io::Error {
+    fn stream_error(error: StreamError) -> io::Error {
         match error {
             StreamError::Closed => ErrorKind::ConnectionReset.into(),
             StreamError::LastOperationFailed(error) => io::Error::other(error.to_debug_string()),
@@ -107,7 +107,7 @@ mod wasi {
                     Ok(bytes.len())
                 }
                 Err(StreamError::Closed) => Ok(0),
-                Err(error) => Err(failed(error)),
+                Err(error) => Err(stream_error(error)),
             }
         }
     }
@@ -115,7 +115,7 @@ mod wasi {
     impl Write for Connection {
         fn write(&mut self, buffer: &[u8]) -> io::Result<usize> {
             let chunk = &buffer[..buffer.len().min(MAX_WRITE)];
-            self.output.blocking_write_and_flush(chunk).map_err(failed)?;
+            self.output.blocking_write_and_flush(chunk).map_err(stream_error)?;
             Ok(chunk.len())
         }
 

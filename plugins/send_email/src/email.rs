@@ -17,7 +17,7 @@ pub(crate) struct Email {
     pub(crate) to: Vec<Mailbox>,
     #[serde(default, deserialize_with = "mailboxes")]
     pub(crate) cc: Vec<Mailbox>,
-    /// Stands in the file, for `sendmail -t` to read and take out.
+    /// Only a message in the outbox has this header, which `sendmail -t` reads and removes.
     #[serde(default, deserialize_with = "mailboxes")]
     pub(crate) bcc: Vec<Mailbox>,
     #[serde(default, alias = "replyTo", deserialize_with = "mailboxes")]
@@ -56,7 +56,7 @@ impl Email {
     }
 }
 
-/// One address, or a list of them.
+/// Deserializes either one address or a list of addresses.
 fn mailboxes<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Vec<Mailbox>, D::Error> {
     deserializer.deserialize_any(OneOrMany)
 }

@@ -26,29 +26,29 @@ use crate::message::{Bcc, Envelope};
 use crate::relay::Relay;
 use crate::smtp::Mail;
 
-/// Where the host shows the granted directory.
+/// The guest path of the directory that messages are written to.
 const OUTBOX: &str = "/outbox";
 
 jobq_guest::handler!(send);
 
-/// The result of the job. It repeats nothing of the environment.
+/// The result of the job. It contains no environment variables, because they may be secret.
 #[derive(serde::Serialize)]
 #[serde(untagged)]
 enum Sent {
     Written {
-        /// In the outbox.
+        /// The name of the file in the outbox.
         file: String,
         recipients: usize,
         bytes: u64,
-        /// Whether an earlier attempt had written it already.
+        /// Whether an earlier attempt had already written the file.
         already_there: bool,
     },
     Relayed {
-        /// Those that the mail server has accepted.
+        /// The number of recipients that the mail server accepted.
         recipients: usize,
         refused: Vec<String>,
         bytes: usize,
-        /// What the mail server said last.
+        /// The mail server's reply to the message.
         answer: String,
     },
 }
@@ -57,38 +57,41 @@ fn send(email: Email, ctx: &Context) -> Result<Sent> {
     let variable = |name: &str| std::env::var(name).ok();
     let from = sender::choose(email.from.as_ref(), variable, ctx.job_type())?;
     match variable("MAIL_RELAY") {
-        Some(relay) => hand_over(&email, from, &Relay::parse(&relay, variable)?, ctx),
-        None => put(&email, from, ctx),
+        Some(relay) => send_to_relay(&email, from, &Relay::parse(&relay, variable)?, ctx),
+        None => write_to_outbox(&email, from, ctx),
     }
 }
 
 fn compose(email: &Email, from: Mailbox, bcc: Bcc, ctx: &Context) -> Result<Vec<u8>> {
     email.check().map_err(fatal)?;
     let job_id = ctx.job_id();
-    let plain = job_id.bytes().all(|byte| byte.is_ascii_alphanumeric() || b"-_.".contains(&byte));
-    if !plain || job_id.is_empty() || job_id.starts_with('.') || job_id.len() > 100 {
+    let is_plain = job_id.bytes().all(|byte| byte.is_ascii_alphanumeric() || b"-_.".contains(&byte));
+    if !is_plain || job_id.is_empty() || job_id.starts_with('.') || job_id.len() > 100 {
         return Err(fatal(format!("the job id {job_id:?} can't be used in a file name or a Message-ID")));
     }
     let attachments = attachment::load(&email.attachments, ctx)?;
     Ok(message::compose(email, attachments, &Envelope { from, job_id, date: SystemTime::now() }, bcc))
 }
 
-fn put(email: &Email, from: Mailbox, ctx: &Context) -> Result<Sent> {
+fn write_to_outbox(email: &Email, from: Mailbox, ctx: &Context) -> Result<Sent> {
     let message = compose(email, from, Bcc::Shown, ctx)?;
     let outbox = ctx.dir(OUTBOX).map_err(|error| {
         retry(format!("{error}, with write = true; or set the variable MAIL_RELAY to send through a mail server"))
     })?;
-    let (file, recipients) = (format!("{}.eml", ctx.job_id()), email.recipients());
+
+    let file = format!("{}.eml", ctx.job_id());
+    let recipients = email.recipients();
     if let Ok(metadata) = outbox.path(&file)?.metadata() {
         log::info!("{file} is already in the outbox: an earlier attempt wrote it");
         return Ok(Sent::Written { file, recipients, bytes: metadata.len(), already_there: true });
     }
+
     outbox.write(&file, &message)?;
     log::info!("{file} written, {} bytes for {recipients} recipients", message.len());
     Ok(Sent::Written { file, recipients, bytes: message.len() as u64, already_there: false })
 }
 
-fn hand_over(email: &Email, from: Mailbox, relay: &Relay, ctx: &Context) -> Result<Sent> {
+fn send_to_relay(email: &Email, from: Mailbox, relay: &Relay, ctx: &Context) -> Result<Sent> {
     let sender = from.address.clone();
     let text = compose(email, from, Bcc::Hidden, ctx)?;
     let everyone = email.to.iter().chain(&email.cc).chain(&email.bcc);
@@ -98,6 +101,7 @@ fn hand_over(email: &Email, from: Mailbox, relay: &Relay, ctx: &Context) -> Resu
         text: &text,
         primary: if email.to.is_empty() { email.recipients() } else { email.to.len() },
     };
+
     let accepted = relay.send(&mail, ctx)?;
     let recipients = mail.recipients.len() - accepted.refused.len();
     log::info!("{} accepted {} bytes for {recipients} recipients: {}", relay.name(), text.len(), accepted.reply);
@@ -116,7 +120,7 @@ mod tests {
 
     const ANA: &str = r#"{"to": "ana@example.com", "subject": "Welcome", "body": "It is good to have you."}"#;
 
-    /// A directory of this test alone, empty.
+    /// Creates an empty directory that no other test uses.
     fn outbox(test: &str) -> PathBuf {
         let dir = std::env::temp_dir().join(format!("send_email-{}-{test}", std::process::id()));
         let _ = fs::remove_dir_all(&dir);
@@ -126,7 +130,7 @@ mod tests {
 
     fn run(fake: Fake, outbox: &Path, payload: &str) -> Result<String> {
         let from = Mailbox::parse("Shop <noreply@example.com>").unwrap();
-        fake.dir(OUTBOX, outbox).run(|email: Email, ctx: &Context| put(&email, from.clone(), ctx), payload)
+        fake.dir(OUTBOX, outbox).run(|email: Email, ctx: &Context| write_to_outbox(&email, from.clone(), ctx), payload)
     }
 
     #[test]

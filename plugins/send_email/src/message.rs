@@ -9,19 +9,20 @@ use crate::address::Mailbox;
 use crate::attachment::Loaded;
 use crate::email::Email;
 
-/// What does not come from the payload.
+/// The parts of a message that the handler supplies.
 pub(crate) struct Envelope<'a> {
     pub(crate) from: Mailbox,
-    /// Makes up the Message-ID, so that a message that is sent twice is seen to be one.
+    /// The Message-ID is derived from this id, so that a receiver can recognize a message that was sent twice.
     pub(crate) job_id: &'a str,
     pub(crate) date: SystemTime,
 }
 
-/// Who may read the addresses of `bcc`.
+/// Whether the message has a `Bcc` header.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Bcc {
-    /// The program that sends the message; it takes them out.
+    /// For the outbox. The program that sends the file needs the header, and removes it.
     Shown,
+    /// For SMTP, which names the recipients separately.
     Hidden,
 }
 
@@ -34,8 +35,9 @@ pub(crate) fn compose(email: &Email, attachments: Vec<Loaded>, envelope: &Envelo
         .subject(&*email.subject)
         .date(i64::try_from(seconds).unwrap_or(i64::MAX))
         .message_id(format!("{job_id}@{}", from.domain()));
-    let hidden = if bcc == Bcc::Shown { &email.bcc[..] } else { &[] };
-    for (name, mailboxes) in [("To", &email.to[..]), ("Cc", &email.cc), ("Bcc", hidden), ("Reply-To", &email.reply_to)]
+    let shown_bcc = if bcc == Bcc::Shown { &email.bcc[..] } else { &[] };
+    for (name, mailboxes) in
+        [("To", &email.to[..]), ("Cc", &email.cc), ("Bcc", shown_bcc), ("Reply-To", &email.reply_to)]
     {
         if !mailboxes.is_empty() {
             message = message.header(name, Address::new_list(mailboxes.iter().map(address).collect()));

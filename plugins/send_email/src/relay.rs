@@ -7,7 +7,7 @@ use jobq_guest::{Context, Result, retry};
 use crate::connection::connect;
 use crate::smtp::{self, Accepted, Login, Mail};
 
-/// Where to send, and as whom.
+/// The address of the mail server, and the credentials for it.
 pub(crate) struct Relay {
     host: String,
     port: u16,
@@ -17,10 +17,11 @@ pub(crate) struct Relay {
 impl Relay {
     /// Reads `host:port`, the value of MAIL_RELAY. The other variables are read through `variable`.
     pub(crate) fn parse(text: &str, variable: impl Fn(&str) -> Option<String>) -> Result<Self> {
-        let parsed = text.rsplit_once(':').and_then(|(host, port)| Some((host.to_owned(), port.parse().ok()?)));
-        let (host, port) = parsed.filter(|(host, _)| !host.is_empty()).ok_or_else(|| {
-            retry("the variable MAIL_RELAY is not host:port, such as smtp.example.com:465; correct it in jobq.toml")
-        })?;
+        let Some((host, port)) = split_host_and_port(text) else {
+            return Err(retry(
+                "the variable MAIL_RELAY is not host:port, such as smtp.example.com:465; correct it in jobq.toml",
+            ));
+        };
         let login = match (variable("MAIL_USER"), variable("MAIL_PASSWORD")) {
             (Some(user), Some(password)) => Some(Login { user, password }),
             (None, None) => None,
@@ -30,7 +31,7 @@ impl Relay {
                 ));
             }
         };
-        Ok(Self { host, port, login })
+        Ok(Self { host: host.into(), port, login })
     }
 
     pub(crate) fn name(&self) -> String {
@@ -51,6 +52,14 @@ impl Relay {
         })?;
         smtp::send(connection, self.login.as_ref(), mail)
     }
+}
+
+fn split_host_and_port(text: &str) -> Option<(&str, u16)> {
+    let (host, port) = text.rsplit_once(':')?;
+    if host.is_empty() {
+        return None;
+    }
+    Some((host, port.parse().ok()?))
 }
 
 #[cfg(test)]

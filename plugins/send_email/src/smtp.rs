@@ -9,37 +9,37 @@ use base64::Engine;
 use base64::prelude::BASE64_STANDARD;
 use jobq_guest::{Error, Result, fatal, log, retry};
 
-/// Bytes of one reply, all its lines together.
+/// The limit on all lines of one reply together, in bytes.
 const MAX_REPLY: u64 = 64 << 10;
 
-/// Characters of a reply that messages repeat.
-const SHOWN: usize = 300;
+/// The number of characters of a reply that an error quotes.
+const MAX_QUOTED: usize = 300;
 
 /// A message with its envelope.
 pub(crate) struct Mail<'a> {
     pub(crate) from: &'a str,
     pub(crate) recipients: Vec<&'a str>,
     pub(crate) text: &'a [u8],
-    /// The number of leading recipients that the message is for. The others get copies.
+    /// The number of leading recipients that the message is for. The remaining recipients get copies.
     pub(crate) primary: usize,
 }
 
-/// Who the server knows.
+/// The credentials for `AUTH PLAIN`.
 pub(crate) struct Login {
     pub(crate) user: String,
     pub(crate) password: String,
 }
 
-/// What the server has taken.
+/// The outcome of a message that the server accepted.
 #[derive(Debug, PartialEq, Eq)]
 pub(crate) struct Accepted {
-    /// Its reply, which often has a number to ask for.
+    /// The server's reply, which often contains its id for the message.
     pub(crate) reply: String,
-    /// Recipients that it has refused.
+    /// The recipients that the server refused permanently.
     pub(crate) refused: Vec<String>,
 }
 
-/// Hands over `mail`.
+/// Runs one SMTP session, which delivers `mail`.
 pub(crate) fn send(connection: impl Read + Write, login: Option<&Login>, mail: &Mail<'_>) -> Result<Accepted> {
     let mut session = Session { connection: BufReader::new(connection) };
     session.reply()?.or_retry("a new connection")?;
@@ -48,10 +48,11 @@ pub(crate) fn send(connection: impl Read + Write, login: Option<&Login>, mail: &
     if let Some(login) = login {
         session.log_in(login, &extensions)?;
     }
+
     session.command(&format!("MAIL FROM:<{}>", mail.from))?.or_retry("the sender")?;
     let refused = session.recipients(mail)?;
     let reply = session.data(mail.text)?;
-    // The message is theirs now, whatever follows.
+    // The server has accepted the message, so a failure to quit must not cause a retry.
     _ = session.command("QUIT");
     Ok(Accepted { reply: reply.text, refused })
 }
@@ -79,9 +80,10 @@ impl<C: Read + Write> Session<C> {
 
     /// Names the recipients, and returns those that are refused permanently.
     ///
-    /// It fails before anybody has the message, so another attempt sends no duplicates.
+    /// A temporary refusal fails the attempt before the message is sent, so the retry sends no duplicates.
     fn recipients(&mut self, mail: &Mail<'_>) -> Result<Vec<String>> {
-        let (mut refused, mut reasons) = (Vec::new(), Vec::new());
+        let mut refused = Vec::new();
+        let mut reasons = Vec::new();
         for (index, recipient) in mail.recipients.iter().enumerate() {
             let reply = self.command(&format!("RCPT TO:<{recipient}>"))?;
             if reply.is_positive() {
@@ -121,7 +123,7 @@ impl<C: Read + Write> Session<C> {
         connection.write_all(text.as_bytes()).and_then(|()| connection.flush()).map_err(|error| broken(&error))
     }
 
-    /// Reads a reply: `250-` begins a line that others follow, `250 ` the last one.
+    /// Reads all lines of a reply. Each line but the last has a hyphen after its code, as in `250-`.
     fn reply(&mut self) -> Result<Reply> {
         let mut lines = (&mut self.connection).take(MAX_REPLY);
         let mut text = String::new();
@@ -180,18 +182,18 @@ impl Reply {
         (400..500).contains(&self.code)
     }
 
-    /// A refusal that has nothing to do with this message is worth another attempt.
+    /// Turns any refusal into a retry. Use it for commands that depend on the settings rather than on the message.
     fn or_retry(self, what: &str) -> Result<Self> {
         if self.is_positive() { Ok(self) } else { Err(retry(self.about(what))) }
     }
 
-    /// A refusal of the message itself.
+    /// Converts a refusal of the message itself, which is fatal unless the server calls it temporary.
     fn refusal(&self, what: &str) -> Error {
         if self.is_temporary() { retry(self.about(what)) } else { fatal(self.about(what)) }
     }
 
     fn about(&self, what: &str) -> String {
-        let text: String = self.text.replace('\n', " ").chars().take(SHOWN).collect();
+        let text: String = self.text.replace('\n', " ").chars().take(MAX_QUOTED).collect();
         format!("the mail server rejected {what}: {} {text}", self.code)
     }
 }
@@ -203,15 +205,16 @@ mod tests {
 
     use super::*;
 
-    /// A mail server for one connection. It replies to each line, and the end of a message, with what `script` says, or as a
-    /// friendly server does. Ends with everything it was sent.
+    /// Starts a mail server for one connection. `script` pairs the start of a line with the reply to it, and all other
+    /// commands succeed. The thread returns everything that the client sent.
     fn server(script: &'static [(&str, &str)]) -> (TcpStream, JoinHandle<String>) {
         let listener = TcpListener::bind("127.0.0.1:0").unwrap();
         let client = TcpStream::connect(listener.local_addr().unwrap()).unwrap();
         let serving = std::thread::spawn(move || {
             let (mut stream, _) = listener.accept().unwrap();
-            let (mut lines, mut sent, mut in_message) =
-                (BufReader::new(stream.try_clone().unwrap()), String::new(), false);
+            let mut lines = BufReader::new(stream.try_clone().unwrap());
+            let mut sent = String::new();
+            let mut in_message = false;
             let mut line = "greeting".to_owned();
             loop {
                 let scripted = script.iter().find(|(prefix, _)| line.starts_with(prefix)).map(|(_, reply)| *reply);
@@ -223,7 +226,7 @@ mod tests {
                 };
                 if !in_message || line == ".\r\n" {
                     in_message = line == "DATA\r\n" && scripted.is_none();
-                    // A client that has given up reads no reply.
+                    // The write fails if the client has already closed the connection.
                     _ = stream.write_all(scripted.unwrap_or(reply).as_bytes());
                 }
                 line.clear();

@@ -36,7 +36,7 @@ impl Format {
         }
     }
 
-    /// The bytes of a file with this picture, and with the colour profile of its source if there is one.
+    /// Encodes a picture in this format, and embeds the ICC colour `profile` if there is one.
     pub(crate) fn encode(
         self,
         picture: DynamicImage,
@@ -62,13 +62,13 @@ impl Format {
 
 fn write(picture: &DynamicImage, mut encoder: impl ImageEncoder, profile: Option<Vec<u8>>) -> ImageResult<()> {
     if let Some(profile) = profile {
-        // Worth a try: without it the colours are a little off.
+        // A missing profile only shifts the colours slightly, which is no reason to fail the job.
         let _ = encoder.set_icc_profile(profile);
     }
     picture.write_with_encoder(encoder)
 }
 
-/// What shines through in a picture is white, as on paper.
+/// Blends a picture onto a white background, because JPEG has no transparency.
 fn without_alpha(picture: DynamicImage) -> RgbImage {
     if !picture.color().has_alpha() {
         return picture.into_rgb8();
@@ -88,7 +88,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_shines_through_becomes_white() {
+    fn transparency_becomes_white() {
         let pixels = [[10, 20, 30, 255], [10, 20, 30, 0], [0, 0, 255, 128]];
         let picture = RgbaImage::from_fn(3, 1, |x, _| Rgba(pixels[x as usize]));
         let flat = without_alpha(picture.into());

@@ -25,7 +25,7 @@ use crate::format::Format;
 use crate::payload::Payload;
 use crate::source::Source;
 
-/// Where the host shows the granted directory.
+/// The guest path of the directory that holds the images and their thumbnails.
 const IMAGES: &str = "/images";
 
 jobq_guest::handler!(thumbnail);
@@ -45,7 +45,8 @@ fn thumbnail(payload: Payload, ctx: &Context) -> Result<Thumbnail> {
     let images = ctx.dir(IMAGES)?;
     let input = &payload.input;
     let source = Source::read(input, images.read(input)?)?;
-    let (source_width, source_height) = (source.pixels.width(), source.pixels.height());
+    let source_width = source.pixels.width();
+    let source_height = source.pixels.height();
     ctx.progress(50, format!("{source_width} × {source_height} decoded"));
     ctx.check_cancelled()?;
 
@@ -58,8 +59,10 @@ fn thumbnail(payload: Payload, ctx: &Context) -> Result<Thumbnail> {
             "`quality` has no effect on the PNG {output}; remove it, or set `output` to a .jpg file"
         )));
     }
+
     let small = shrink::shrink(source.pixels, source.orientation, (payload.max_width.0, payload.max_height.0));
-    let (width, height) = (small.width(), small.height());
+    let width = small.width();
+    let height = small.height();
     let encoded = format.encode(small, payload.quality.unwrap_or_default(), source.profile).map_err(fatal)?;
     images.write(&output, &encoded)?;
 
@@ -79,7 +82,7 @@ mod tests {
 
     use super::*;
 
-    /// A directory of this test alone, empty.
+    /// Creates an empty directory that no other test uses.
     fn images(test: &str) -> PathBuf {
         let dir = std::env::temp_dir().join(format!("thumbnail-{}-{test}", std::process::id()));
         let _ = fs::remove_dir_all(&dir);
@@ -164,7 +167,7 @@ mod tests {
         let dir = images("turned");
         let mut jpeg = Vec::new();
         sunset(40, 20).write_to(&mut std::io::Cursor::new(&mut jpeg), ImageFormat::Jpeg).unwrap();
-        // The EXIF data of a camera that was held upright: orientation 6, a quarter to the right.
+        // This EXIF segment has orientation 6, which asks for a quarter turn clockwise.
         let exif = b"\xff\xe1\x00\x22Exif\0\0II*\0\x08\0\0\0\x01\0\x12\x01\x03\0\x01\0\0\0\x06\0\0\0\0\0\0\0";
         jpeg.splice(2..2, exif.iter().copied());
         fs::write(dir.join("a.jpg"), jpeg).unwrap();
@@ -173,7 +176,7 @@ mod tests {
         fs::remove_dir_all(dir).unwrap();
     }
 
-    /// A PNG of one colour is a small file whatever its size is.
+    /// A PNG of one colour compresses so well that a small file can decode to gigabytes.
     #[test]
     fn a_decompression_bomb_is_refused_before_it_goes_off() {
         let dir = images("bomb");

@@ -14,12 +14,12 @@ pub(crate) struct Payload {
     pub(crate) max_width: Side,
     #[serde(default)]
     pub(crate) max_height: Side,
-    /// Of a JPEG.
+    /// Allowed only if the output is a JPEG.
     pub(crate) quality: Option<Quality>,
 }
 
 impl Payload {
-    /// Where the thumbnail goes and what it becomes; by default beside the image, in its format.
+    /// Returns the thumbnail's path and format. By default, it is next to the input and has the same format.
     pub(crate) fn output(&self, source: Format) -> (String, Format) {
         match &self.output {
             Some(Output { name, format }) => (name.clone(), *format),
@@ -34,7 +34,7 @@ impl Payload {
     }
 }
 
-/// The name of a file whose extension says what it is.
+/// The path of the thumbnail, and the format that its extension selects.
 #[derive(Debug, Deserialize)]
 #[serde(try_from = "String")]
 struct Output {
@@ -53,7 +53,7 @@ impl TryFrom<String> for Output {
     }
 }
 
-/// Pixels of a side.
+/// The maximum width or height of the thumbnail, in pixels.
 #[derive(Clone, Copy, Debug, Deserialize)]
 #[serde(try_from = "i64")]
 pub(crate) struct Side(pub(crate) u32);
@@ -79,7 +79,7 @@ impl TryFrom<i64> for Side {
     }
 }
 
-/// How much of a picture a JPEG keeps, 1 to 100.
+/// The JPEG quality, from 1 (smallest file) to 100 (best picture).
 #[derive(Clone, Copy, Debug, Deserialize)]
 #[serde(try_from = "i64")]
 pub(crate) struct Quality(pub(crate) u8);

@@ -3,13 +3,13 @@
 use image::DynamicImage;
 use image::metadata::Orientation;
 
-/// Shrinks a picture into a box, in its proportions, and stands it upright; one that fits already keeps its size.
+/// Scales a picture down to fit a bounding box, and rotates it upright. The aspect ratio stays the same.
 pub(crate) fn shrink(pixels: DynamicImage, orientation: Orientation, (width, height): (u32, u32)) -> DynamicImage {
-    let lies = matches!(
+    let is_sideways = matches!(
         orientation,
         Orientation::Rotate90 | Orientation::Rotate270 | Orientation::Rotate90FlipH | Orientation::Rotate270FlipH
     );
-    let frame = if lies { (height, width) } else { (width, height) };
+    let frame = if is_sideways { (height, width) } else { (width, height) };
     let size = (pixels.width(), pixels.height());
     let fitted = fit(size, frame);
     let mut small = if fitted == size { pixels } else { pixels.thumbnail_exact(fitted.0, fitted.1) };
@@ -17,7 +17,7 @@ pub(crate) fn shrink(pixels: DynamicImage, orientation: Orientation, (width, hei
     small
 }
 
-/// The size of a picture in a box: not bigger than it is, and one pixel at least.
+/// Returns the largest size that fits the box without enlarging the picture. Each side has at least one pixel.
 fn fit((width, height): (u32, u32), (max_width, max_height): (u32, u32)) -> (u32, u32) {
     if width <= max_width && height <= max_height {
         return (width, height);
@@ -55,7 +55,7 @@ mod tests {
     }
 
     #[test]
-    fn a_picture_that_lies_is_stood_up_before_it_is_measured() {
+    fn the_box_applies_to_the_rotated_picture() {
         let upright = shrink(DynamicImage::new_rgb8(400, 200), Orientation::Rotate90, (50, 1_000));
         assert_eq!((upright.width(), upright.height()), (50, 100));
         let upright = shrink(DynamicImage::new_rgb8(400, 200), Orientation::Rotate180, (50, 1_000));

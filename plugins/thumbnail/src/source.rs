@@ -45,7 +45,7 @@ enum Unreadable {
 }
 
 impl Source {
-    /// Reads an image; errors call it `name`.
+    /// Reads and decodes an image. Error messages start with `name`.
     pub(crate) fn read(name: &str, mut file: File) -> jobq_guest::Result<Source> {
         let size = file.metadata()?.len();
         if size > MAX_FILE {
@@ -76,9 +76,11 @@ fn decode_jpeg(mut file: Vec<u8>) -> Result<Source, Unreadable> {
     let mut decoder = JpegDecoder::new_with_options(ZCursor::new(&file), options);
     decoder.decode_headers().map_err(damaged)?;
     let info = decoder.info().ok_or_else(|| damaged("no header"))?;
-    let (width, height) = (info.width.into(), info.height.into());
+    let width = u32::from(info.width);
+    let height = u32::from(info.height);
     let is_grey = decoder.input_colorspace() == Some(ColorSpace::Luma);
-    let (colors, channels) = if is_grey { (ColorSpace::Luma, 1) } else { (ColorSpace::RGB, 3) };
+    let colors = if is_grey { ColorSpace::Luma } else { ColorSpace::RGB };
+    let channels = colors.num_components() as u64;
     check_size((width, height), u64::from(width) * u64::from(height) * channels)?;
 
     let end = end_of_scans(&file, &info).ok_or_else(|| damaged("its image data ends early"))?;

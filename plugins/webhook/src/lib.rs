@@ -21,8 +21,8 @@ use jobq_guest::{Context, Error, Result, fatal, http, log, retry};
 use crate::payload::Hook;
 use crate::signature::Secret;
 
-/// Bytes of the answer that the result keeps.
-const KEPT: usize = 1_000;
+/// The number of bytes of the response's body that the result keeps.
+const MAX_ANSWER: usize = 1_000;
 
 jobq_guest::handler!(webhook);
 
@@ -31,7 +31,7 @@ jobq_guest::handler!(webhook);
 struct Delivered {
     status: u16,
     signed: bool,
-    /// How the receiver's answer begins.
+    /// The start of the response's body.
     answer: String,
 }
 
@@ -40,31 +40,33 @@ fn webhook(hook: Hook, ctx: &Context) -> Result<Delivered> {
 }
 
 fn deliver(hook: &Hook, secret: Option<&str>, ctx: &Context) -> Result<Delivered> {
-    let secret = secret.map(Secret::parse).transpose().map_err(|wrong| not_signed(wrong, ctx))?;
+    let secret = secret.map(Secret::parse).transpose().map_err(|problem| invalid_secret(problem, ctx))?;
     let request = request(hook, secret.as_ref(), ctx)?;
 
     let start = Instant::now();
     let response = request.send(ctx)?;
-    let (status, origin) = (response.status(), hook.url.origin());
+    let status = response.status();
+    let origin = hook.url.origin();
     log::info!("{origin} answered {status} within {} ms", start.elapsed().as_millis());
 
     let response = response.error_for_status()?;
     Ok(Delivered { status, signed: secret.is_some(), answer: response.text().into_owned() })
 }
 
-/// Worth another attempt, like all that the settings can mend.
-fn not_signed(wrong: &str, ctx: &Context) -> Error {
-    retry(format!("the variable WEBHOOK_SECRET {wrong}; correct it in jobq.toml under [jobs.{}]", ctx.job_type()))
+/// An invalid secret is retried, so that the job succeeds once the operator has corrected the settings.
+fn invalid_secret(problem: &str, ctx: &Context) -> Error {
+    retry(format!("the variable WEBHOOK_SECRET {problem}; correct it in jobq.toml under [jobs.{}]", ctx.job_type()))
 }
 
 fn request(hook: &Hook, secret: Option<&Secret>, ctx: &Context) -> Result<http::Request> {
     let body = hook.body.get();
     let mut request =
-        http::post(hook.url.to_string()).body(body).timeout(hook.timeout()).max_redirects(0).first_bytes(KEPT);
+        http::post(hook.url.to_string()).body(body).timeout(hook.timeout()).max_redirects(0).first_bytes(MAX_ANSWER);
     for (name, value) in &hook.headers.0 {
         request = request.header(name, value);
     }
-    let mut own = vec![
+
+    let mut default_headers = vec![
         ("Content-Type", "application/json".into()),
         ("Idempotency-Key", ctx.job_id().into()),
         ("webhook-id", ctx.job_id().into()),
@@ -78,12 +80,15 @@ fn request(hook: &Hook, secret: Option<&Secret>, ctx: &Context) -> Result<http::
             }
         }
         let id = hook.headers.get("webhook-id").map_or(ctx.job_id(), str::trim);
-        let second = SystemTime::now().duration_since(UNIX_EPOCH)?.as_secs();
-        own.push(("webhook-timestamp", second.to_string()));
-        own.push(("webhook-signature", secret.sign(id, second, body)?));
+        let timestamp = SystemTime::now().duration_since(UNIX_EPOCH)?.as_secs();
+        default_headers.push(("webhook-timestamp", timestamp.to_string()));
+        default_headers.push(("webhook-signature", secret.sign(id, timestamp, body)?));
     }
-    for (name, value) in own.into_iter().filter(|(name, _)| hook.headers.get(name).is_none()) {
-        request = request.header(name, value);
+
+    for (name, value) in default_headers {
+        if hook.headers.get(name).is_none() {
+            request = request.header(name, value);
+        }
     }
     Ok(request)
 }
@@ -130,8 +135,8 @@ mod tests {
     #[test]
     fn the_signature_covers_an_id_from_the_payload() {
         let request = sent(Some("key"), r#"{"url": "https://a.example", "body": 1, "headers": {"Webhook-Id": "e7"}}"#);
-        let second = request.header("webhook-timestamp").unwrap().parse().unwrap();
-        let signature = Secret::parse("key").unwrap().sign("e7", second, "1").unwrap();
+        let timestamp = request.header("webhook-timestamp").unwrap().parse().unwrap();
+        let signature = Secret::parse("key").unwrap().sign("e7", timestamp, "1").unwrap();
         assert_eq!(request.header("webhook-signature"), Some(&*signature));
     }
 
@@ -160,13 +165,13 @@ mod tests {
     fn signs_what_it_sends() {
         let secret = "whsec_MfKQ9r8GKYqrTwjUPD8ILPZIo2LaLaSw";
         let request = sent(Some(secret), PAID);
-        let second = request.header("webhook-timestamp").unwrap().parse().unwrap();
-        let signature = Secret::parse(secret).unwrap().sign(ID, second, &request.text()).unwrap();
+        let timestamp = request.header("webhook-timestamp").unwrap().parse().unwrap();
+        let signature = Secret::parse(secret).unwrap().sign(ID, timestamp, &request.text()).unwrap();
         assert_eq!(request.header("webhook-signature"), Some(&*signature));
     }
 
     #[test]
-    fn headers_of_the_payload_are_stronger() {
+    fn headers_of_the_payload_replace_the_defaults() {
         let payload = r#"{"url": "https://a.example", "body": null, "timeout_ms": 500,
             "headers": {"X-Event": "paid", "content-type": "application/cloudevents+json", "IDEMPOTENCY-KEY": "order 17"}}"#;
         let request = sent(None, payload);
@@ -202,7 +207,7 @@ mod tests {
     #[test]
     fn a_long_answer_is_delivered_all_the_same() {
         let answer = run(&Fake::new().http(Response::new(200).with_body("x".repeat(5_000))), None, PAID).unwrap();
-        assert!(answer.contains(&format!("\"{}\"", "x".repeat(KEPT))), "{answer}");
+        assert!(answer.contains(&format!("\"{}\"", "x".repeat(MAX_ANSWER))), "{answer}");
     }
 
     #[test]
@@ -234,7 +239,7 @@ mod tests {
     }
 
     #[test]
-    fn nothing_is_sent_unsigned_when_the_secret_is_none() {
+    fn nothing_is_sent_unsigned_when_the_secret_is_invalid() {
         let fake = Fake::new().http(Response::new(200));
         let message = "the variable WEBHOOK_SECRET is empty; correct it in jobq.toml under [jobs.test]";
         assert_eq!(run(&fake, Some(""), PAID), Err(Error::Retry(message.into())));

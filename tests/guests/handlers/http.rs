@@ -186,7 +186,8 @@ fn body(response: Result<IncomingResponse, ErrorCode>) -> Answer {
 /// The beginning of a body, how long it was, and why it ended if that was no end.
 fn drain(body: &IncomingBody) -> (Vec<u8>, usize, Option<String>) {
     let stream = body.stream().expect("nobody took the stream before");
-    let (mut shown, mut bytes) = (Vec::new(), 0);
+    let mut shown = Vec::new();
+    let mut bytes = 0;
     loop {
         match stream.blocking_read(64 << 10) {
             Ok(chunk) => {

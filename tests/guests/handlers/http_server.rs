@@ -61,8 +61,8 @@ impl wasip2::exports::http::incoming_handler::Guest for Server {
         response.set_status_code(payload.status.unwrap_or(200)).expect("a valid status");
         let body = response.body().expect("the body");
         ResponseOutparam::set(out, Ok(response));
-        let (stream, content) =
-            (body.write().expect("the stream"), payload.body.unwrap_or_else(|| describe(&request, &text)));
+        let stream = body.write().expect("the stream");
+        let content = payload.body.unwrap_or_else(|| describe(&request, &text));
         for chunk in content.repeat(payload.times.unwrap_or(1)).as_bytes().chunks(4096) {
             stream.blocking_write_and_flush(chunk).expect("the host reads the body");
         }
@@ -78,7 +78,8 @@ impl wasip2::exports::http::incoming_handler::Guest for Server {
 
 fn read(request: &IncomingRequest) -> String {
     let body = request.consume().expect("the body");
-    let (stream, mut bytes) = (body.stream().expect("the stream"), Vec::new());
+    let stream = body.stream().expect("the stream");
+    let mut bytes = Vec::new();
     while let Ok(chunk) = stream.blocking_read(1 << 16) {
         bytes.extend(chunk);
     }

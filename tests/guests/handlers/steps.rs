@@ -194,7 +194,8 @@ fn perform(job: &Job, operation: &Operation, previous: &str) -> Result<String, J
 }
 
 fn new_job(job_type: &str, payload: &Value) -> NewJob {
-    let (job_type, payload) = (job_type.to_owned(), payload.to_string());
+    let job_type = job_type.to_owned();
+    let payload = payload.to_string();
     NewJob { job_type, payload, priority: None, delay_ms: None, max_attempts: None, unique_key: None }
 }
 

@@ -1,8 +1,7 @@
 //! componentize WIT_DIR IN OUT
 //!
-//! Makes a component of IN, a core module as bytes or text.
-//! A module that does not say which world it is made for is taken for a handler of WIT_DIR.
-//! Text that is a component already is only translated.
+//! Converts IN, a core module in binary or text format, to the component OUT. A module that is not a program and declares
+//! no world gets the world `job-handler` of WIT_DIR. If IN is already a component, it is only converted to binary format.
 
 use std::path::{Path, PathBuf};
 
@@ -44,12 +43,12 @@ fn component(wit: &Path, input: &Path) -> Result<Vec<u8>> {
         .encode()
 }
 
-/// What a core module tells about itself.
+/// The properties of a core module that decide how it is converted.
 #[derive(Default)]
 struct Module {
-    /// wit-bindgen left the world it was made for.
+    /// Whether wit-bindgen has embedded a world in the module.
     has_world: bool,
-    /// It exports `_start`.
+    /// Whether the module exports `_start`.
     is_program: bool,
 }
 

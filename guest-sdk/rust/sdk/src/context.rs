@@ -349,7 +349,8 @@ impl Context {
     ///     jobs.iter().map(|job| job.result.ok_or_else(|| fatal(format!("job {} has no result", job.id)))).sum()
     /// }
     ///
-    /// let (fake, files) = (Fake::new(), r#"["a.csv", "b.csv"]"#);
+    /// let fake = Fake::new();
+    /// let files = r#"["a.csv", "b.csv"]"#;
     /// assert!(fake.run(total, files).is_err()); // snoozed
     /// fake.follow_up_ids().iter().for_each(|id| fake.complete_job(id, 21));
     /// assert_eq!(fake.run(total, files), Ok("42".into()));

@@ -15,9 +15,9 @@ use crate::host::Job;
 /// other operations, use `std::fs` on [`path`](Dir::path).
 #[derive(Clone, Debug)]
 pub struct Dir {
-    /// Its path in the guest.
+    /// The directory's path in the guest.
     guest: String,
-    /// Its path for `std::fs`: the guest path, or in native tests a directory on the host.
+    /// The path for `std::fs`: the guest path, or in native tests a directory on the host.
     root: PathBuf,
     job: Job,
 }
@@ -120,7 +120,8 @@ impl Dir {
     }
 
     fn advice(&self, options: &str) -> String {
-        let (guest, job_type) = (&self.guest, &self.job.job_type);
+        let guest = &self.guest;
+        let job_type = &self.job.job_type;
         format!(
             "jobq.toml grants it with dirs = [{{ host = \"…\", guest = \"{guest}\"{options} }}] under [jobs.{job_type}]"
         )

@@ -93,7 +93,7 @@ impl fmt::Display for Error {
     }
 }
 
-/// An error and its sources, in one line. A source that the message already ends with isn't repeated.
+/// Formats an error and its sources as one line. A source that the message already ends with isn't repeated.
 fn message(error: &(dyn StdError + 'static)) -> String {
     let mut message = error.to_string();
     for cause in chain(error).skip(1).map(ToString::to_string) {
@@ -105,7 +105,7 @@ fn message(error: &(dyn StdError + 'static)) -> String {
     message
 }
 
-/// An error and its sources.
+/// Iterates over an error and its sources.
 fn chain<'a>(error: &'a (dyn StdError + 'static)) -> impl Iterator<Item = &'a (dyn StdError + 'static)> {
     std::iter::successors(Some(error), |&error| error.source())
 }

@@ -9,11 +9,11 @@ use crate::json::ToJson;
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct FollowUp {
-    /// Its type.
+    /// The name of the job type.
     pub job_type: String,
-    /// JSON text.
+    /// The payload, as JSON text.
     pub payload: String,
-    /// Its options.
+    /// The options that were passed to `enqueue`.
     pub options: JobOptions,
 }
 

@@ -1,7 +1,7 @@
 //! The host of a handler: the real one in WebAssembly builds, a fake in native builds.
 //!
-//! Two types with the same functions instead of a trait object: that way a component imports only what its handler calls, and
-//! `jobq check` can report what a handler needs.
+//! The hosts are two types with the same methods, not implementations of a trait object. The linker can then drop the
+//! imports that a handler never calls, so `jobq check` can report which ones it needs.
 
 use std::time::Duration;
 
@@ -20,7 +20,7 @@ pub(crate) struct Job {
     pub(crate) max_attempts: u32,
 }
 
-/// Rounded up, so that a delay is never shorter than requested.
+/// Converts to milliseconds, rounding up so that a delay is never shorter than requested.
 pub(crate) fn milliseconds(delay: Duration) -> u64 {
     let rest = u64::from(delay.subsec_nanos()).div_ceil(1_000_000);
     delay.as_secs().saturating_mul(1_000).saturating_add(rest)

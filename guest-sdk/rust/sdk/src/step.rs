@@ -31,7 +31,7 @@ pub(crate) enum Repeat {
     Refused,
 }
 
-/// Returns the value of a finished step; runs and stores any other.
+/// Returns the step's stored value. If there is none, runs `work` and stores its value first.
 pub(crate) fn run<T: FromJson + ToJson>(
     host: &Host,
     current: &RefCell<Option<String>>,
@@ -59,7 +59,6 @@ pub(crate) fn run<T: FromJson + ToJson>(
     parse(name, &stored)
 }
 
-/// Deletes a step.
 pub(crate) fn forget(host: &Host, name: &str) -> Result<()> {
     host.forget_step(name).map_err(|error| error.into_answer(name))
 }
@@ -87,7 +86,7 @@ fn interrupted(name: &str) -> Error {
 impl StepError {
     pub(crate) fn into_answer(self, name: &str) -> Error {
         Error::Fatal(match self {
-            // What this attempt returns has no effect any more.
+            // The host ignores the outcome of an attempt that has lost its lease, so only the message matters.
             StepError::LeaseLost => {
                 return Error::Retry(format!("this attempt no longer owns its job; step `{name}` was not stored"));
             }
@@ -118,7 +117,8 @@ mod tests {
 
     #[test]
     fn a_finished_step_is_not_repeated() {
-        let (fake, runs) = (Fake::new(), Cell::new(0));
+        let fake = Fake::new();
+        let runs = Cell::new(0);
         let handler = |ctx: &Context| {
             let value: u32 = ctx.step("count", || {
                 runs.set(runs.get() + 1);
@@ -133,7 +133,8 @@ mod tests {
 
     #[test]
     fn a_step_that_fails_stores_nothing_and_runs_again() {
-        let (fake, runs) = (Fake::new(), Cell::new(0));
+        let fake = Fake::new();
+        let runs = Cell::new(0);
         let handler = |ctx: &Context| {
             ctx.step("fetch", || {
                 runs.set(runs.get() + 1);
@@ -160,7 +161,8 @@ mod tests {
 
     #[test]
     fn a_crash_between_effect_and_record_repeats_the_step() {
-        let (fake, effects) = (Fake::new().crash_in("charge"), Cell::new(0));
+        let fake = Fake::new().crash_in("charge");
+        let effects = Cell::new(0);
         let handler = |ctx: &Context| {
             ctx.step("order", || Ok(17))?;
             ctx.step("charge", || {
@@ -177,7 +179,8 @@ mod tests {
 
     #[test]
     fn a_step_once_is_not_repeated_after_an_interruption() {
-        let (fake, effects) = (Fake::new().crash_in("transfer"), Cell::new(0));
+        let fake = Fake::new().crash_in("transfer");
+        let effects = Cell::new(0);
         let handler = |ctx: &Context| {
             ctx.step_once("transfer", || {
                 effects.set(effects.get() + 1);
@@ -193,7 +196,8 @@ mod tests {
 
     #[test]
     fn a_step_once_that_forgets_itself_runs_again() {
-        let (fake, runs) = (Fake::new(), Cell::new(0));
+        let fake = Fake::new();
+        let runs = Cell::new(0);
         let handler = |ctx: &Context| {
             ctx.step_once("transfer", || {
                 runs.set(runs.get() + 1);

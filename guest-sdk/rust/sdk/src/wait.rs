@@ -186,7 +186,8 @@ mod tests {
 
     #[test]
     fn jobs_are_returned_in_the_order_of_their_ids_once_all_have_finished() {
-        let (fake, order) = (Fake::new(), "[3, 2, 1, 0, 0]");
+        let fake = Fake::new();
+        let order = "[3, 2, 1, 0, 0]";
         assert!(matches!(fake.run(join, order), Err(Error::Snooze(_))));
         let ids = fake.follow_up_ids();
         fake.complete_job(&ids[0], 7);

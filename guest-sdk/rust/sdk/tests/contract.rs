@@ -20,7 +20,8 @@ fn the_copy_equals_the_original() {
 fn the_documented_version_is_right() {
     assert!(COPY.starts_with(&format!("package jobq:handler@{CONTRACT};")));
     let readme = include_str!("../README.md");
-    let (major, minor) = (env!("CARGO_PKG_VERSION_MAJOR"), env!("CARGO_PKG_VERSION_MINOR"));
+    let major = env!("CARGO_PKG_VERSION_MAJOR");
+    let minor = env!("CARGO_PKG_VERSION_MINOR");
     assert!(
         readme.contains(&format!("| {major}.{minor} | `jobq:handler@{CONTRACT}` |")),
         "README.md lacks this version"

@@ -6,7 +6,9 @@ use std::time::Duration;
 use std::{env, fs, process, thread};
 
 fn main() -> Result<(), Box<dyn Error>> {
-    let (mut args, mut stdout, mut open) = (env::args().skip(1), io::stdout(), Vec::new());
+    let mut args = env::args().skip(1);
+    let mut stdout = io::stdout();
+    let mut open = Vec::new();
     while let Some(command) = args.next() {
         let mut operand = || args.next().ok_or("an operand is missing");
         match command.as_str() {

@@ -3,7 +3,7 @@
 use super::error::ErrorKind;
 use super::response::Response;
 
-/// The default for a body that is held in memory.
+/// The default limit on a body that is read into memory, in bytes.
 const MAX_BUFFERED: usize = 8 << 20;
 
 /// How much of a response's body a request accepts.
@@ -16,7 +16,7 @@ pub(super) struct BodyLimit {
 }
 
 impl BodyLimit {
-    /// The limit for a body that is held in memory.
+    /// Adds the default limit for a body that is read into memory, unless the handler has set a limit.
     pub(super) fn buffered(self) -> BodyLimit {
         BodyLimit { bytes: self.bytes.or(Some(MAX_BUFFERED)), ..self }
     }
@@ -24,9 +24,13 @@ impl BodyLimit {
     /// Where to cut a body of this length; `None` if it is within the limit. The body of an error response is always
     /// cut, because its status matters more.
     pub(super) fn cut_at(self, length: u64, status: u16) -> Result<Option<usize>, ErrorKind> {
-        match self.bytes.filter(|&max| length > max as u64) {
-            Some(max) if !self.cuts && status < 400 => Err(ErrorKind::TooLong(max)),
-            cut => Ok(cut),
+        let Some(max) = self.bytes else { return Ok(None) };
+        if length <= max as u64 {
+            Ok(None)
+        } else if self.cuts || status >= 400 {
+            Ok(Some(max))
+        } else {
+            Err(ErrorKind::TooLong(max))
         }
     }
 

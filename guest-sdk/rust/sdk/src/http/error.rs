@@ -124,7 +124,7 @@ impl fmt::Display for ErrorKind {
 }
 
 impl StdError for Error {
-    /// The kind, so that it is found in chains of errors that expose only their sources.
+    /// Returns the kind, so that `?` finds it even inside a wrapper, such as `io::Error`, that exposes only this error's source.
     fn source(&self) -> Option<&(dyn StdError + 'static)> {
         Some(&self.kind)
     }

@@ -20,15 +20,19 @@ pub(super) async fn exchange(
     for _ in 0..=request.max_redirects {
         let upload = upload.take().or_else(|| request.body.as_deref().map(Upload::of_bytes));
         let (head, body) = ctx.host().exchange(&request, upload, started, ctx.job_type()).await?;
-        match redirect::location(&head).filter(|_| request.max_redirects > 0) {
-            Some(location) => redirect::follow(&mut request, head.status(), location)?,
-            None => return check_encoding(&request, &head).map(|()| (head, body)),
+        if request.max_redirects > 0
+            && let Some(location) = redirect::location(&head)
+        {
+            redirect::follow(&mut request, head.status(), location)?;
+        } else {
+            check_encoding(&request, &head)?;
+            return Ok((head, body));
         }
     }
     Err(ErrorKind::Broken(format!("more than {} redirects", request.max_redirects)))
 }
 
-/// Refuses a body that the handler would mistake for an unencoded one. S3, for one, ignores `Accept-Encoding`.
+/// Refuses a compressed body that the handler didn't ask for. Some servers, including S3, ignore `Accept-Encoding`.
 fn check_encoding(request: &Outgoing, head: &Response) -> Result<(), ErrorKind> {
     let is_compression = |name: &str| {
         ["gzip", "x-gzip", "br", "deflate", "zstd"].iter().any(|other| other.eq_ignore_ascii_case(name.trim()))

@@ -1,7 +1,7 @@
 //! Runs the futures of requests until they complete.
 //!
 //! The futures are private to this crate and few, so there are no wakers: a future tells the host what it waits for,
-//! and all are polled again when any of that is ready.
+//! and all futures are polled again when any awaited event occurs.
 
 use std::collections::BTreeMap;
 use std::pin::{Pin, pin};
@@ -54,7 +54,8 @@ mod tests {
 
     #[test]
     fn futures_overlap_up_to_the_limit_and_keep_their_order() {
-        let (running, peak) = (&Cell::new(0), &Cell::new(0));
+        let running = &Cell::new(0);
+        let peak = &Cell::new(0);
         let futures = (0..10).map(|index| async move {
             running.set(running.get() + 1);
             peak.set(peak.get().max(running.get()));

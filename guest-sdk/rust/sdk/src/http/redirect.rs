@@ -12,7 +12,10 @@ const MIN_SECRET: usize = 8;
 
 /// Where a response redirects to; `None` if it doesn't.
 pub(super) fn location(response: &Response) -> Option<&str> {
-    response.header("location").filter(|_| matches!(response.status(), 301 | 302 | 303 | 307 | 308))
+    match response.status() {
+        301 | 302 | 303 | 307 | 308 => response.header("location"),
+        _ => None,
+    }
 }
 
 /// Turns a request into the one that follows its redirect.
@@ -40,7 +43,7 @@ fn is_one_of(names: &[&str], name: &str) -> bool {
     names.iter().any(|other| other.eq_ignore_ascii_case(name))
 }
 
-/// Secrets are environment variables, and a guest can't tell them from the others.
+/// Whether a header contains the value of an environment variable. A guest can't tell which variables are secrets.
 fn may_contain_secret(header: &str) -> bool {
     std::env::vars_os().any(|(_, value)| value.len() >= MIN_SECRET && header.contains(&*value.to_string_lossy()))
 }

@@ -17,7 +17,7 @@ use crate::json::ToJson;
 const TIMEOUT: Duration = Duration::from_secs(30);
 const MAX_REDIRECTS: u32 = 5;
 
-/// Half of the 64 connections that an attempt may have open. The rest is for streams that the handler holds, and for
+/// Half of the 64 connections that an attempt may have open. The rest is for streams that the handler keeps open, and for
 /// connections that the host is still closing.
 const MAX_CONCURRENCY: usize = 32;
 
@@ -92,7 +92,7 @@ pub fn request(method: &str, url: impl AsRef<str>) -> Request {
 /// fails doesn't affect the others.
 ///
 /// At most `concurrency` requests are in flight at once; it is clamped to the range 1 to 32. The
-/// [`timeout`](Request::timeout) of a request starts when it is sent. All requests and responses are held in memory.
+/// [`timeout`](Request::timeout) of a request starts when it is sent. All requests and responses are kept in memory.
 ///
 /// ```
 /// # use jobq_guest::{Context, Result, http, testing::Fake};
@@ -163,7 +163,7 @@ impl Request {
         } else if HOST_HEADERS.iter().any(|other| other.eq_ignore_ascii_case(name)) {
             self.problem(format!("the header {name:?} is set by the host; a handler can't set it"));
         } else if !value.bytes().all(|byte| byte == b'\t' || (byte >= b' ' && byte != 0x7f)) {
-            // The value may be a secret.
+            // The message omits the value, which may be a secret.
             self.problem(format!(
                 "the value of the header {name:?} contains a control character, such as a line break"
             ));
@@ -223,7 +223,8 @@ impl Request {
     /// # Errors
     /// Fails if there is no complete response. The [module](super) describes how `?` converts the error.
     pub fn send(self, ctx: &Context) -> Result<Response, Error> {
-        let (name, limit) = (self.name(), self.limit);
+        let name = self.name();
+        let limit = self.limit;
         let response = self.into_outgoing(TIMEOUT, ctx).and_then(|outgoing| ctx.host().http(outgoing));
         match response.and_then(|response| limit.apply(response)) {
             Ok(response) => Ok(response.of(name)),
@@ -297,7 +298,8 @@ impl Request {
         default_timeout: Duration,
         ctx: &Context,
     ) -> Result<StreamingResponse, Error> {
-        let (name, limit) = (self.name(), self.limit);
+        let name = self.name();
+        let limit = self.limit;
         let exchange = async { exchange(self.into_outgoing(default_timeout, ctx)?, upload, ctx).await };
         match exchange.await {
             Ok((head, body)) => Ok(StreamingResponse::new(head.of(name), body, limit)),
@@ -305,7 +307,7 @@ impl Request {
         }
     }
 
-    /// Method and origin, for errors.
+    /// Returns the method and the origin, which identify the request in errors.
     fn name(&self) -> String {
         match &self.url {
             Some(url) => format!("{} {}", self.method, url.origin()),
@@ -334,12 +336,12 @@ impl Request {
     }
 }
 
-/// Leaves the handler some time to handle a timeout.
+/// Returns the longest timeout that still leaves the handler time to handle the failure.
 fn time_for_a_request(remaining: Duration) -> Duration {
     remaining - (remaining / RESERVED_PART).min(MAX_RESERVE)
 }
 
-/// RFC 9110 §5.6.2.
+/// Whether `text` is a valid method or header name, which RFC 9110 §5.6.2 calls a token.
 fn is_token(text: &str) -> bool {
     !text.is_empty() && text.bytes().all(|byte| byte.is_ascii_alphanumeric() || b"!#$%&'*+-.^_`|~".contains(&byte))
 }

@@ -18,7 +18,7 @@ pub(super) const EXCERPT_BYTES: usize = 4 * EXCERPT;
 pub struct Response {
     /// Method and origin of the request, for errors.
     request: String,
-    /// Where it came from.
+    /// The final URL, after all redirects.
     url: String,
     status: u16,
     headers: Vec<(String, String)>,
@@ -122,11 +122,13 @@ impl Response {
 
     pub(super) fn status_error(&self) -> Error {
         let retry_after = self.retry_after();
-        let to = match self.header("location").filter(|_| (300..400).contains(&self.status)) {
-            Some(target) => format!(", a redirect to {}", target.split(['?', '#']).next().unwrap_or_default()),
-            None => String::new(),
-        };
-        let detail = format!("{to}{}", self.excerpt());
+        let mut redirect = String::new();
+        if (300..400).contains(&self.status)
+            && let Some(target) = self.header("location")
+        {
+            redirect = format!(", a redirect to {}", target.split(['?', '#']).next().unwrap_or_default());
+        }
+        let detail = format!("{redirect}{}", self.excerpt());
         self.error(ErrorKind::Status { status: self.status, retry_after, detail })
     }
 

@@ -14,7 +14,7 @@ pub(super) fn retry_after(value: &str, date: Option<&str>) -> Option<Duration> {
         let now = date.and_then(|date| httpdate::parse_http_date(date).ok()).unwrap_or_else(SystemTime::now);
         until.duration_since(now).ok()?
     };
-    (!delay.is_zero()).then_some(delay)
+    if delay.is_zero() { None } else { Some(delay) }
 }
 
 #[cfg(test)]

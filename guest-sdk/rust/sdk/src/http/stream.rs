@@ -97,10 +97,13 @@ impl StreamingResponse {
             State::Ended => Ok(Vec::new()),
             State::Failed(kind) => Err(kind.clone()),
         };
-        chunk.map_err(|kind| {
-            self.state = State::Failed(kind.clone());
-            self.head.error(kind)
-        })
+        match chunk {
+            Ok(chunk) => Ok(chunk),
+            Err(kind) => {
+                self.state = State::Failed(kind.clone());
+                Err(self.head.error(kind))
+            }
+        }
     }
 
     /// Applies the limit to a chunk, and releases the connection if it is the last.

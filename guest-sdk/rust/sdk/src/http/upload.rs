@@ -4,13 +4,13 @@ use std::io::{self, Read};
 
 use super::error::ErrorKind;
 
-/// The most that the host accepts in one write.
+/// The most bytes that the host accepts in one write.
 const CHUNK: usize = 64 << 10;
 
 /// A reader with the length that was promised to the server.
 ///
-/// A server takes a body for complete once it has that many bytes. The last chunk is therefore held back until the
-/// reader has confirmed its end, where a decoder may still report a wrong checksum.
+/// A server treats a body as complete once it has received that many bytes. The last chunk is therefore sent only after
+/// the reader has reached its end, because a decoder may report a wrong checksum there.
 pub(crate) struct Upload<'a> {
     reader: Box<dyn Read + 'a>,
     pub(crate) length: Option<u64>,
@@ -69,7 +69,7 @@ mod tests {
     }
 
     #[test]
-    fn the_last_chunk_is_held_back_until_the_reader_has_ended() {
+    fn the_last_chunk_is_not_sent_until_the_reader_has_ended() {
         assert_eq!(Upload::new(&b"abc"[..], Some(3)).next_chunk(), Ok(&b"abc"[..]));
         let failure = ErrorKind::Upload(Error::Retry("wrong checksum".into()));
         assert_eq!(Upload::new(b"abc".chain(Failing), Some(3)).next_chunk(), Err(failure));

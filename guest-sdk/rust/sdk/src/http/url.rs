@@ -52,7 +52,8 @@ impl Url {
     pub(super) fn resolve(&self, reference: &str) -> Result<Url, UrlError> {
         let reference = percent_encode(reference.split_once('#').map_or(reference, |(rest, _)| rest));
         let has_scheme = reference.split_once(':').is_some_and(|(scheme, _)| !scheme.contains(['/', '?']));
-        let (origin, (path, _)) = (&self.origin, split_query(&self.path_and_query));
+        let origin = &self.origin;
+        let (path, _) = split_query(&self.path_and_query);
         let base = match reference.as_bytes() {
             _ if has_scheme => String::new(),
             [] => self.to_string(),

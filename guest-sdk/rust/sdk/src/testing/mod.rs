@@ -76,10 +76,10 @@ struct State {
     fuel_limit: Option<u64>,
     /// The clock of the fake. A snooze advances it.
     now: SystemTime,
-    /// `None` is the clock's time.
+    /// When the job was enqueued. `None` means the same as `now`.
     enqueued_at: Option<SystemTime>,
     scheduled_at: Option<SystemTime>,
-    /// How many more calls of `is_cancelled` return `false`; `None` means all.
+    /// How many more calls of `is_cancelled` return `false`; `None` if the job is never cancelled.
     checks_left: Option<u32>,
     refusal: Option<EnqueueError>,
     dirs: HashMap<String, PathBuf>,
@@ -91,7 +91,7 @@ struct State {
     progress: Vec<(u8, String)>,
     follow_ups: FakeFollowUps,
     logs: Vec<String>,
-    /// Whether [`Fake::run`] is there to receive an early end.
+    /// Whether the handler was called by [`Fake::run`], which catches the unwinding when the host ends the attempt early.
     is_in_run: bool,
     early_end: Option<Box<EarlyEnd>>,
 }
@@ -357,7 +357,9 @@ impl Fake {
         state.is_in_run = false;
         state.follow_ups.end_attempt(matches!(outcome, Ok(Ok(_))));
         let answer = outcome.unwrap_or_else(|panic| resume_unwind(panic));
-        if let (Err(Error::Snooze(time)), None) = (&answer, &state.waits.waiting_for) {
+        if let Err(Error::Snooze(time)) = &answer
+            && state.waits.waiting_for.is_none()
+        {
             state.now += *time;
         }
         answer

@@ -44,10 +44,15 @@ impl Recording {
         let text = fs::read_to_string(path).unwrap_or_else(|error| fail(error.to_string()));
         let entries: Vec<Value> = serde_json::from_str(&text)
             .unwrap_or_else(|error| fail(format!("expected a JSON array of requests with responses: {error}")));
-        let entries = entries.iter().enumerate();
-        let entries =
-            entries.map(|(i, entry)| Entry::read(entry).unwrap_or_else(|why| fail(format!("entry {i}: {why}"))));
-        Recording { path: path.into(), entries: entries.collect() }
+
+        let mut recording = Recording { path: path.into(), entries: Vec::new() };
+        for (index, entry) in entries.iter().enumerate() {
+            match Entry::read(entry) {
+                Ok(entry) => recording.entries.push(entry),
+                Err(why) => fail(format!("entry {index}: {why}")),
+            }
+        }
+        recording
     }
 
     /// Answers a request with the first unused entry that matches it.
@@ -94,12 +99,13 @@ impl Entry {
     }
 
     fn fits(&self, request: &HttpRequest) -> bool {
-        let body = match &self.body {
+        let body_fits = match &self.body {
             None => true,
             Some(Body::Text(text)) => request.body == text.as_bytes(),
             Some(Body::Json(json)) => serde_json::from_slice::<Value>(&request.body).is_ok_and(|sent| sent == *json),
         };
-        body && self.method == request.method
+        body_fits
+            && self.method == request.method
             && self.url == request.url
             && self.headers.iter().all(|(name, value)| request.header(name) == Some(value))
     }

@@ -155,11 +155,11 @@ impl Recorder {
             state.early_end = Some(Box::new(EarlyEnd { answer, state: state.clone() }));
         }
         drop(state);
-        // Unlike a panic, this prints no message.
+        // Unlike `panic!`, `resume_unwind` prints no message.
         resume_unwind(Box::new(()))
     }
 
-    /// Returns the next result.
+    /// Records a request, and returns the response or error that the test has configured for it.
     pub(crate) fn http(&self, request: Outgoing) -> Result<Response, ErrorKind> {
         let Outgoing { method, url, headers, body, timeout, max_redirects } = request;
         let url = url.to_string();

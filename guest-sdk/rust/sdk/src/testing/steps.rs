@@ -5,7 +5,7 @@ use std::fmt;
 
 use crate::step::{Started, StepError};
 
-/// The limits of jobq: bytes of a name, bytes of a value, and steps of a job.
+// The real host has the same limits on a step's name and value, in bytes, and on the number of steps in a job.
 const MAX_NAME: usize = 128;
 const MAX_VALUE: usize = 256 << 10;
 const MAX_STEPS: u32 = 1_000;
@@ -14,7 +14,7 @@ const MAX_STEPS: u32 = 1_000;
 #[derive(Clone, Debug, Default)]
 pub(super) struct FakeSteps {
     steps: Vec<Step>,
-    /// What this attempt has begun.
+    /// The names of the steps that this attempt has begun.
     begun: HashSet<String>,
     pub(super) crash: Option<Crash>,
     /// The attempt no longer owns its job.
@@ -25,7 +25,7 @@ pub(super) struct FakeSteps {
 struct Step {
     name: String,
     value: Option<String>,
-    /// Attempts that began it and didn't finish it.
+    /// The number of attempts that began this step and didn't finish it.
     unfinished: u32,
 }
 
@@ -70,7 +70,7 @@ impl FakeSteps {
         Ok(Started { value: None, interrupted: step.unfinished - 1 })
     }
 
-    /// Returns the crash that ends the attempt here.
+    /// Stores a step's value. Returns the simulated crash, if the test asked for one at this step.
     pub(super) fn finish(&mut self, name: &str, value: &[u8]) -> Result<Option<Crash>, StepError> {
         if value.len() > MAX_VALUE {
             return Err(StepError::TooLarge(MAX_VALUE as u64));

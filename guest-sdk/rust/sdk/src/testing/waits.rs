@@ -13,10 +13,10 @@ use crate::wait::{FinalStatus, FinishedJob};
 
 const MAX_IDS: usize = 10_000;
 
-/// Entries are never replaced, so every attempt computes the same outcome from them.
+/// The signals and finished jobs that the test has supplied. None is ever replaced, so every attempt sees the same outcome.
 #[derive(Clone, Debug, Default)]
 pub(super) struct FakeWaits {
-    /// JSON text, or `None` for a timeout.
+    /// The value of each signal as JSON text, or `None` if its wait timed out.
     signals: HashMap<String, Option<String>>,
     finished: HashMap<String, FinishedJob<String>>,
     parents: HashSet<String>,
@@ -42,7 +42,10 @@ impl FakeWaits {
             value.is_some() || timeout.is_some(),
             "the wait for signal `{name}` has no timeout, so it can't time out"
         );
-        let stored = value.as_ref().map_or_else(|| r#""timed_out""#.into(), |json| format!(r#"{{"signal":{json}}}"#));
+        let stored = match &value {
+            Some(json) => format!(r#"{{"signal":{json}}}"#),
+            None => r#""timed_out""#.into(),
+        };
         Some(Outcome { returned: value, stored })
     }
 
@@ -69,15 +72,17 @@ impl FakeWaits {
             }));
         }
         let jobs: Option<Vec<_>> = ids.iter().map(|id| self.finished.get(id).cloned()).collect();
-        Ok(jobs.map(|jobs| {
-            let stored = format!(r#"{{"jobs":[{}]}}"#, jobs.iter().map(stored_job).collect::<Vec<_>>().join(","));
-            Outcome { returned: jobs, stored }
-        }))
+        let Some(jobs) = jobs else { return Ok(None) };
+        let stored_jobs: Vec<String> = jobs.iter().map(stored_job).collect();
+        let stored = format!(r#"{{"jobs":[{}]}}"#, stored_jobs.join(","));
+        Ok(Some(Outcome { returned: jobs, stored }))
     }
 }
 
 fn stored_job(FinishedJob { id, status, result, error }: &FinishedJob<String>) -> String {
-    let (id, result, error) = (Value::from(&**id), result.as_deref().unwrap_or("null"), Value::from(error.clone()));
+    let id = Value::from(id.as_str());
+    let result = result.as_deref().unwrap_or("null");
+    let error = Value::from(error.clone());
     format!(r#"{{"id":{id},"status":"{status}","result":{result},"error":{error}}}"#)
 }
 
@@ -136,5 +141,5 @@ impl Fake {
 /// Returns `None` for an empty value or `null`.
 fn to_json(value: &impl ToJson) -> Option<String> {
     let json = value.to_json().unwrap_or_else(|error| panic!("failed to serialize the value as JSON: {error}"));
-    (!matches!(json.trim(), "" | "null")).then_some(json)
+    if matches!(json.trim(), "" | "null") { None } else { Some(json) }
 }

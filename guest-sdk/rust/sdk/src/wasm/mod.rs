@@ -56,7 +56,7 @@ pub fn handle<P: FromJson, A: ToJson>(
     }
     let Job { id, job_type, payload, attempt: number, max_attempts } = job;
     let ctx = Context::new(host::Job { id, job_type, payload, attempt: number, max_attempts }, Imports);
-    // Not inlined, so that it appears in the stack frames of a trap.
+    // `black_box` keeps the handler from being inlined, so that its name appears in the stack frames of a trap.
     let answer = attempt(black_box(function), &ctx).map_err(JobError::from);
     flush_stdout();
     answer
@@ -180,8 +180,11 @@ impl Imports {
             http::HttpError::Tls(why) => ErrorKind::Tls(why),
             http::HttpError::Broken(why) => ErrorKind::Broken(why),
         })?;
-        let response = Response::new(status).with_url(url).with_body(body);
-        Ok(headers.into_iter().fold(response, |response, (name, value)| response.with_header(name, value)))
+        let mut response = Response::new(status).with_url(url).with_body(body);
+        for (name, value) in headers {
+            response = response.with_header(name, value);
+        }
+        Ok(response)
     }
 
     pub(crate) fn enqueue(&self, step: Option<&str>, job: FollowUp) -> std::result::Result<String, EnqueueError> {
@@ -228,10 +231,9 @@ struct Logger {
 }
 
 impl Logger {
-    /// The target of a record, unless it is a module of the handler's own crate.
-    fn foreign<'a>(&self, target: &'a str) -> Option<&'a str> {
-        let own = target.strip_prefix(self.crate_name).is_some_and(|rest| rest.is_empty() || rest.starts_with("::"));
-        (!own).then_some(target)
+    /// Whether the target of a log record is a module of the handler's own crate.
+    fn is_own(&self, target: &str) -> bool {
+        target.strip_prefix(self.crate_name).is_some_and(|rest| rest.is_empty() || rest.starts_with("::"))
     }
 }
 
@@ -248,9 +250,11 @@ impl Log for Logger {
             Level::Debug => host_log::Level::Debug,
             Level::Trace => return,
         };
-        match self.foreign(record.target()) {
-            Some(target) => host_log::write(level, &format!("{target}: {}", record.args())),
-            None => host_log::write(level, &record.args().to_string()),
+        let target = record.target();
+        if self.is_own(target) {
+            host_log::write(level, &record.args().to_string());
+        } else {
+            host_log::write(level, &format!("{target}: {}", record.args()));
         }
     }
 

@@ -32,7 +32,7 @@ impl Imports {
     ) -> Result<(Response, Body), ErrorKind> {
         let failed = |code| request_error(code, request.url.origin(), job_type);
         let deadline = Deadline { started, timeout: request.timeout };
-        // With this length, the head is the complete request, so the reader must be checked before it is sent.
+        // With a length of 0, the headers complete the request, so check that the reader is empty before sending them.
         if let Some(mut empty) = upload.take_if(|upload| upload.length == Some(0)) {
             empty.next_chunk()?;
         }
@@ -61,13 +61,17 @@ fn outgoing_request(request: &Outgoing, upload: Option<&Upload<'_>>) -> Result<O
     };
     let mut headers: Vec<_> =
         request.headers.iter().map(|(name, value)| (name.clone(), value.clone().into())).collect();
-    headers.extend(length.map(|length| ("content-length".into(), length.to_string().into())));
+    if let Some(length) = length {
+        headers.push(("content-length".into(), length.to_string().into()));
+    }
     if !request.has_header("accept-encoding") {
         headers.push(("accept-encoding".into(), "identity".into()));
     }
     let headers = Fields::from_list(&headers)
         .map_err(|error| ErrorKind::Invalid(format!("the host refused its headers: {error}")))?;
-    let (outgoing, url) = (OutgoingRequest::new(headers), &request.url);
+
+    let outgoing = OutgoingRequest::new(headers);
+    let url = &request.url;
     outgoing
         .set_method(&Method::Other(request.method.clone()))
         .and(outgoing.set_scheme(Some(if url.is_https() { &Scheme::Https } else { &Scheme::Http })))
@@ -78,10 +82,11 @@ fn outgoing_request(request: &Outgoing, upload: Option<&Upload<'_>>) -> Result<O
 }
 
 fn head(response: &IncomingResponse) -> Response {
-    let headers = response.headers().entries().into_iter();
-    headers.fold(Response::new(response.status()), |head, (name, value)| {
-        head.with_header(name, String::from_utf8_lossy(&value))
-    })
+    let mut head = Response::new(response.status());
+    for (name, value) in response.headers().entries() {
+        head = head.with_header(name, String::from_utf8_lossy(&value));
+    }
+    head
 }
 
 /// The response to a request that has been started. It may arrive while the request's body is still being written.
@@ -146,7 +151,7 @@ impl PendingResponse {
 
 /// The body of a response.
 pub(crate) struct Body {
-    /// A child of `_incoming`, which must be dropped first.
+    /// WASI requires this stream to be dropped before its parent, `_incoming`, so the order of the fields matters.
     stream: InputStream,
     _incoming: IncomingBody,
     /// The body of a request that the server has rejected early. Dropping it would close the connection.

@@ -37,6 +37,13 @@ impl Deadline {
         let timer = subscribe_duration(u64::try_from(left.as_nanos()).unwrap_or(u64::MAX));
         AWAITED.with_borrow_mut(|awaited| awaited.extend(pollables.into_iter().chain([timer])));
         let mut has_yielded = false;
-        poll_fn(|_| if std::mem::replace(&mut has_yielded, true) { Poll::Ready(Ok(())) } else { Poll::Pending }).await
+        poll_fn(|_| {
+            if has_yielded {
+                return Poll::Ready(Ok(()));
+            }
+            has_yielded = true;
+            Poll::Pending
+        })
+        .await
     }
 }
