@@ -8,6 +8,7 @@ from harness.processes import run, time_limit
 
 # The options of each benchmark of `jobq-bench`, for a full run and for a smoke test.
 OPTIONS = {
+    "latency": ([], ["--samples", 3, "--jobs", 300]),
     "client": ([], ["--jobs", 20]),
     "scale": ([], ["--rows", 1000, "--jobs", 300]),
     "idle": (["--time", "120s"], ["--time", "1s"]),
@@ -29,10 +30,6 @@ def throughput(plan: Plan) -> dict[str, list[dict]]:
         options = ["--payload-bytes", size, "--jobs", plan.size(jobs, smoke=50)]
         reports[str(size)].append(jobq_bench(plan, "throughput", *options))
     return reports
-
-
-def latency(plan: Plan) -> dict:
-    return jobq_bench(plan, "latency", *plan.size([], smoke=["--samples", 3, "--jobs", 300]))
 
 
 def developer_benchmark(name: str, plan: Plan) -> dict:

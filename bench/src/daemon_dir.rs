@@ -3,8 +3,7 @@
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use jobq::bench::child_process::ChildProcess;
-use jobq::bench::workspace::subdirectory;
+use crate::child_process::ChildProcess;
 
 /// A daemon loads a file only after it has not changed for this long.
 const SETTLED: Duration = Duration::from_millis(150);
@@ -38,9 +37,10 @@ pub(crate) struct Started {
 impl DaemonDir {
     /// Creates a directory below `workspace` with default settings and these plugins.
     pub(crate) async fn create(workspace: &Path, name: &str, plugins: &[Plugin]) -> anyhow::Result<Self> {
-        let dir = subdirectory(workspace, name)?;
+        let dir = workspace.join(name);
+        let plugin_dir = dir.join("plugins");
+        std::fs::create_dir_all(&plugin_dir)?;
         std::fs::write(dir.join("jobq.toml"), "")?;
-        let plugin_dir = subdirectory(&dir, "plugins")?;
         for (name, wasm) in plugins {
             std::fs::write(plugin_dir.join(format!("{name}.wasm")), wasm)?;
         }

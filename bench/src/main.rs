@@ -1,12 +1,16 @@
-//! Benchmarks for the developers of jobq. Each folder is one subcommand: its flags and output, and its measurement.
+//! The benchmarks that `bench/run` starts, except for those in `bench/harness/`. Each has a module of its name.
 
+mod child_process;
+mod claim;
 mod client;
 mod daemon_dir;
-mod fairness;
-mod held;
+mod filler;
 mod idle;
+mod latency;
+mod limits;
 mod memory;
 mod process_usage;
+mod report;
 mod scale;
 mod start;
 mod types;
@@ -14,11 +18,11 @@ mod types;
 use std::process::ExitCode;
 
 use clap::Parser;
-use jobq::bench::command::{self, Global};
+use jobq::bench::Global;
 
-/// Developer benchmarks. For throughput and latency, see `jobq bench`.
+/// Developer benchmarks. `bench/run` builds and starts this program.
 #[derive(Debug, Parser)]
-#[command(max_term_width = 100)]
+#[command(bin_name = "bench/run", max_term_width = 100)]
 struct Cli {
     #[command(flatten)]
     global: Global,
@@ -43,12 +47,18 @@ enum Command {
     /// Memory of a daemon, idle and at full load
     #[command(after_help = memory::HELP)]
     Memory(memory::Args),
-    /// Ten thousand attempts that run at once
-    #[command(after_help = held::HELP)]
-    Held(held::Args),
-    /// Throughput of one type, and timer delays, while another type loops in half of the slots
-    #[command(after_help = fairness::HELP)]
-    Fairness(fairness::Args),
+    /// Time from enqueue to the start of the handler
+    #[command(after_help = latency::HELP)]
+    Latency(latency::Args),
+    /// The second process of `latency`, which enqueues with plain SQL
+    #[command(hide = true)]
+    ExternalWriter(latency::ExternalWriterArgs),
+    /// Cost of a claim with a million unrelated rows in the table
+    #[command(after_help = claim::HELP)]
+    Claim(claim::Args),
+    /// Cost of concurrency limits and groups
+    #[command(after_help = limits::HELP)]
+    Limits(limits::Args),
     /// Slot use of one type, beside an idle type with short jobs
     #[command(after_help = types::HELP)]
     Types(types::Args),
@@ -60,14 +70,16 @@ fn main() -> ExitCode {
         return jobq::cli::main();
     }
     let cli = Cli::parse();
-    command::main(cli.global, |context| match cli.command {
+    jobq::bench::main(cli.global, |context| match cli.command {
         Command::Client(args) => client::run(&args, context),
         Command::Scale(args) => scale::run(&args, context),
         Command::Idle(args) => idle::run(&args, context),
         Command::Start(args) => start::run(&args, context),
         Command::Memory(args) => memory::run(&args, context),
-        Command::Held(args) => held::run(&args, context),
-        Command::Fairness(args) => fairness::run(&args, context),
+        Command::Latency(args) => latency::run(&args, context),
+        Command::ExternalWriter(args) => latency::run_external_writer(&args),
+        Command::Claim(args) => claim::run(&args),
+        Command::Limits(args) => limits::run(&args),
         Command::Types(args) => types::run(&args, context),
     })
 }

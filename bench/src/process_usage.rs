@@ -61,11 +61,6 @@ impl ProcessUsage {
         Ok(Self { rss: bytes("VmRSS:"), peak_rss: bytes("VmHWM:"), threads })
     }
 
-    /// The usage of the current process.
-    pub(crate) fn of_self() -> io::Result<Self> {
-        Self::of(std::process::id())
-    }
-
     /// What the living threads have used since `earlier`, by thread name.
     pub(crate) fn since(&self, earlier: &Self) -> BTreeMap<String, ThreadUsage> {
         let mut used = BTreeMap::<String, ThreadUsage>::new();
@@ -111,9 +106,10 @@ mod tests {
 
     #[test]
     fn a_busy_thread_uses_cpu_and_a_sleeping_one_has_wakeups() {
-        let before = ProcessUsage::of_self().unwrap();
-        let used =
-            move |name: &str| ProcessUsage::of_self().unwrap().since(&before).get(name).copied().unwrap_or_default();
+        let before = ProcessUsage::of(std::process::id()).unwrap();
+        let used = move |name: &str| {
+            ProcessUsage::of(std::process::id()).unwrap().since(&before).get(name).copied().unwrap_or_default()
+        };
         let (stop, stopped) = channel::<()>();
         let sleepy = std::thread::Builder::new()
             .name("sleepy".into())
@@ -132,7 +128,7 @@ mod tests {
     #[test]
     fn allocated_memory_counts() {
         let memory = vec![1_u8; 8 << 20];
-        let usage = ProcessUsage::of_self().unwrap();
+        let usage = ProcessUsage::of(std::process::id()).unwrap();
         assert!(usage.rss > memory.len() as u64 && usage.peak_rss >= usage.rss, "{usage:?}");
     }
 

@@ -7,7 +7,7 @@ use std::path::PathBuf;
 use std::process::Command;
 
 use jobq_harness::bench::{Running, all_positive, assert_refused, has_machine, number, report, workspaces};
-use jobq_harness::{eventually, guest};
+use jobq_harness::eventually;
 use jobq_queue::sqlite::rusqlite;
 use rustix::process::{Pid, test_kill_process};
 use tempfile::TempDir;
@@ -27,16 +27,13 @@ fn bench(project: &TempDir, args: &[&str]) -> Command {
 #[test]
 fn invalid_options_are_refused() {
     let project = project_with("");
-    let sleep = guest("sleep").display().to_string();
     for (args, code, text) in [
-        (&["client", "--plugin", &sleep, "--payload", "{}"][..], 1, "does not complete this payload"),
+        (&["latency", "--samples", "0"][..], 2, "expected a whole number, 1 or more"),
         (&["idle", "--time", "soon"], 2, "is not a duration"),
         (&["start", "--plugins", "3,none"], 2, "expected a whole number, 1 or more"),
     ] {
         assert_refused(bench(&project, args), code, text);
     }
-    let project = project_with("[worker]\nconcurrency = 1");
-    assert_refused(bench(&project, &["fairness"]), 2, "worker.concurrency of 2");
 }
 
 #[test]
@@ -100,20 +97,17 @@ fn memory_is_reported_idle_and_at_load() {
 }
 
 #[test]
-fn all_attempts_run_at_once() {
-    let project = project_with("");
-    let held = report(bench(&project, &["held", "--attempts", "20", "--hold", "8s"]));
-    assert_eq!((number(&held, "held_at_once"), &held["delivered_once"]), (20.0, &true.into()));
-    all_positive(&held, &["seconds_to_hold", "rss_before_mb", "peak_rss_mb"]);
-    has_machine(&held);
-}
-
-#[test]
-fn throughput_beside_loops_is_reported() {
-    let report = report(bench(&project_with("[worker]\nconcurrency = 4"), &["fairness", "--jobs", "100"]));
-    assert_eq!((number(&report, "settings.loops"), &report["delivered_once"]), (2.0, &true.into()));
-    let ratio = number(&report, "beside_loops.jobs_per_s") / number(&report, "alone.jobs_per_s");
-    assert!((ratio - number(&report, "ratio")).abs() < 1e-6, "{report:#}");
+fn latency_is_reported_for_both_sources_at_each_load() {
+    let report = report(bench(&project_with(""), &["latency", "--samples", "5", "--jobs", "300"]));
+    for load in ["idle", "half_load", "full_load"] {
+        for source in ["same_process", "other_process"] {
+            let of = |figure: &str| number(&report, &format!("{load}.{source}.{figure}"));
+            assert_eq!(of("samples"), 5.0);
+            assert!(0.0 < of("p50_ms") && of("p50_ms") <= of("p99_ms") && of("p99_ms") <= of("max_ms"), "{report:#}");
+        }
+    }
+    all_positive(&report, &["full_load_jobs_per_s", "half_load_jobs_per_s", "shared_load_jobs_per_s", "fsync_ms"]);
+    assert_eq!(report["delivered_once"], true);
     has_machine(&report);
 }
 

@@ -111,21 +111,6 @@ fn invalid_options_are_refused() {
 }
 
 #[test]
-fn latency_is_reported_for_both_sources_at_each_load() {
-    let report = report(bench(&TestProject::new(""), &["latency", "--samples", "5", "--jobs", "300"]));
-    for load in ["idle", "half_load", "full_load"] {
-        for source in ["same_process", "other_process"] {
-            let of = |figure: &str| number(&report, &format!("{load}.{source}.{figure}"));
-            assert_eq!(of("samples"), 5.0);
-            assert!(0.0 < of("p50_ms") && of("p50_ms") <= of("p99_ms") && of("p99_ms") <= of("max_ms"), "{report:#}");
-        }
-    }
-    all_positive(&report, &["full_load_jobs_per_s", "half_load_jobs_per_s", "shared_load_jobs_per_s", "fsync_ms"]);
-    assert_eq!(report["delivered_once"], true);
-    has_machine(&report);
-}
-
-#[test]
 fn an_interrupted_benchmark_deletes_its_files() {
     let project = TestProject::new("");
     let bench = Running::start(bench(&project, &["throughput", "--jobs", "100000000"]));

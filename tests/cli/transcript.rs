@@ -117,7 +117,6 @@ const COMMANDS: &[&[&str]] = &[
     &["plugin", "list"],
     &["bench"],
     &["bench", "throughput"],
-    &["bench", "latency"],
     &["completions"],
     &["man"],
 ];

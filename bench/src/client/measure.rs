@@ -1,16 +1,11 @@
-//! `jobq-bench client`: one sequential client, whose every step waits for the disk.
+//! `bench/run client`: one sequential client, whose every step waits for the disk.
 
 use std::num::NonZeroUsize;
 use std::path::Path;
 use std::time::Instant;
 
-use jobq::bench::delivery::Delivery;
-use jobq::bench::guests::Guests;
-use jobq::bench::machine::Machine;
 use jobq::bench::pool::BenchPool;
-use jobq::bench::statistics::{median, rate};
-use jobq::bench::workload::{Workload, WorkloadSummary};
-use jobq::bench::{disk, pool};
+use jobq::bench::{Delivery, Guests, Machine, Workload, median, pool, rate, syncs_per_second};
 use jobq_queue::{Durability, Store};
 use jobq_worker::WorkerOptions;
 use serde::Serialize;
@@ -46,8 +41,6 @@ pub(crate) struct Report {
 pub(crate) struct ClientSettings {
     pub(crate) jobs: usize,
     pub(crate) durability: &'static str,
-    #[serde(flatten)]
-    pub(crate) workload: WorkloadSummary,
 }
 
 /// Measures the client in a directory for temporary files.
@@ -57,20 +50,19 @@ pub(crate) async fn measure(plan: &Plan, options: &WorkerOptions, workspace: &Pa
     let durability = *durability;
     let machine = Machine::detect(workspace);
     let guests = Guests::load(workspace, &[workload], options).await?;
-    guests.check_once(workload, options.job_types.of(workload.job_type.as_str())).await?;
 
-    let before = disk::syncs_per_second(workspace).await?;
+    let before = syncs_per_second(workspace).await?;
     let queue_dir = pool::queue_dir(workspace)?;
     let store = pool::open(queue_dir.path(), durability)?;
     let enqueues_per_s = enqueue(&*store, workload, jobs).await?;
     store.close().await;
 
-    let between = disk::syncs_per_second(workspace).await?;
+    let between = syncs_per_second(workspace).await?;
     let bench_pool = BenchPool::start(workspace, durability, guests.handlers(), options.clone())?;
     let whole_jobs_per_s = whole(&bench_pool, workload, jobs).await?;
     let delivered_once = bench_pool.stop().await.check(workload, jobs).await?;
 
-    let fsyncs_per_s = median([before, between, disk::syncs_per_second(workspace).await?]);
+    let fsyncs_per_s = median([before, between, syncs_per_second(workspace).await?]);
     Ok(Report {
         enqueues_per_s,
         enqueue_ratio: enqueues_per_s / fsyncs_per_s,
@@ -78,7 +70,7 @@ pub(crate) async fn measure(plan: &Plan, options: &WorkerOptions, workspace: &Pa
         whole_job_ratio: whole_jobs_per_s * COMMITS / fsyncs_per_s,
         fsyncs_per_s,
         delivered_once,
-        settings: ClientSettings { jobs, durability: pool::word(durability), workload: workload.summary() },
+        settings: ClientSettings { jobs, durability: pool::word(durability) },
         machine,
     })
 }

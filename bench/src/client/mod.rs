@@ -1,14 +1,13 @@
-//! `jobq-bench client`.
+//! `bench/run client`.
 
 mod measure;
 
 use std::num::NonZeroUsize;
 
-use jobq::bench::command::arguments::{Durability, WorkloadArgs, WorkspaceArgs, pool_options};
-use jobq::bench::command::report::{once, print};
-use jobq::bench::command::{Context, positive};
+use jobq::bench::{Context, Durability, Workload, WorkspaceArgs, filler, pool_options, positive};
 
 use self::measure::{Plan, Report, measure};
+use crate::report::print;
 
 /// Examples for `--help`.
 pub(crate) const HELP: &str = "\
@@ -18,8 +17,8 @@ disk, so the report compares them with the fsyncs per second of the same run: an
 commit, a whole job two.
 
 Examples:
-  jobq-bench client
-  jobq-bench client --jobs 5000 --dir /var/lib/jobq -o json";
+  bench/run client
+  bench/run client --jobs 5000 --dir /var/lib/jobq -o json";
 
 #[derive(Debug, clap::Args)]
 pub(crate) struct Args {
@@ -30,14 +29,12 @@ pub(crate) struct Args {
     #[arg(long, value_enum, default_value = "full")]
     durability: Durability,
     #[command(flatten)]
-    workload: WorkloadArgs,
-    #[command(flatten)]
     workspace: WorkspaceArgs,
 }
 
 pub(crate) fn run(args: &Args, context: &Context) -> anyhow::Result<()> {
-    let workload = args.workload.read(&context.settings()?)?;
-    let options = pool_options(&context.load_to_try(&workload.job_type)?);
+    let options = pool_options(&context.settings()?);
+    let workload = Workload::noop(filler(100)?)?;
     let plan = Plan { jobs: args.jobs, durability: args.durability.into(), workload };
     let report = args.workspace.run(async |workspace| measure(&plan, &options, &workspace).await)?;
     print(context, &report, text, &report.delivered_once)
@@ -49,7 +46,7 @@ fn text(report: &Report) -> String {
         "{:>8.0} enqueues/s: {:.0} % of what the disk allows\n\
          {:>8.0} whole jobs/s: {:.0} % of what the disk allows\n\
          {:>8.0} fsyncs/s on this disk in the same run\n\
-         {} jobs of `{}` of each kind, {} B payload, durability {}\n\
+         {} no-op jobs of each kind, durability {}\n\
          {}\n{}",
         report.enqueues_per_s,
         report.enqueue_ratio * 100.0,
@@ -57,10 +54,8 @@ fn text(report: &Report) -> String {
         report.whole_job_ratio * 100.0,
         report.fsyncs_per_s,
         settings.jobs,
-        settings.workload.plugin,
-        settings.workload.payload_bytes,
         settings.durability,
         machine.text(),
-        once(&report.delivered_once),
+        report.delivered_once.text(),
     )
 }

@@ -1,15 +1,15 @@
-//! `jobq-bench idle`: CPU time and wake-ups of a daemon without jobs.
+//! `bench/run idle`: CPU time and wake-ups of a daemon without jobs.
 
 use std::collections::BTreeMap;
 use std::path::Path;
 use std::time::{Duration, Instant};
 
-use jobq::bench::command::report::Progress;
-use jobq::bench::machine::Machine;
+use jobq::bench::Machine;
 use serde::Serialize;
 
 use crate::daemon_dir::{DaemonDir, Plugin};
 use crate::process_usage::{ProcessUsage, ThreadUsage, megabytes};
+use crate::report::Progress;
 
 /// How long a daemon may settle after its start.
 const SETTLE: Duration = Duration::from_secs(2);

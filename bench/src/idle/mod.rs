@@ -1,13 +1,11 @@
-//! `jobq-bench idle`.
+//! `bench/run idle`.
 
 mod measure;
 
 use std::time::Duration;
 
-use jobq::bench::command;
-use jobq::bench::command::arguments::WorkspaceArgs;
-use jobq::bench::command::report::progress;
-use jobq::bench::command::{Column, Context, duration};
+use jobq::bench::{Column, Context, WorkspaceArgs, one, progress, table};
+use jobq_daemon::api::format::parse::duration;
 
 use self::measure::{Report, Share, measure};
 use crate::daemon_dir::shipped;
@@ -18,8 +16,8 @@ Starts a daemon process with default settings and three plugins, lets it settle,
 A wake-up is a voluntary context switch: a thread that slept and was woken.
 
 Examples:
-  jobq-bench idle
-  jobq-bench idle --time 5s -o json";
+  bench/run idle
+  bench/run idle --time 5s -o json";
 
 #[derive(Debug, clap::Args)]
 pub(crate) struct Args {
@@ -33,7 +31,7 @@ pub(crate) struct Args {
 pub(crate) fn run(args: &Args, context: &Context) -> anyhow::Result<()> {
     let report =
         args.workspace.run(async |workspace| measure(args.time, &shipped(), &workspace, &mut progress()).await)?;
-    command::one(context.format(), &report, || text(&report))
+    one(context.format(), &report, || text(&report))
 }
 
 fn text(report: &Report) -> String {
@@ -46,7 +44,7 @@ fn text(report: &Report) -> String {
     format!(
         "{}\n\n{:>8.3} % of a core\n{:>8.1} wake-ups/s\n{:>8.1} MB of memory\n\
          a daemon with {} plugins and no jobs, measured for {:.0} s\n{}",
-        command::table(columns, report.by_thread.iter().map(row)),
+        table(columns, report.by_thread.iter().map(row)),
         report.cpu_percent,
         report.wakeups_per_s,
         report.rss_mb,

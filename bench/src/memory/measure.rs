@@ -1,15 +1,9 @@
-//! `jobq-bench memory`: memory of a daemon while it is idle, and its peak at full load.
+//! `bench/run memory`: memory of a daemon while it is idle, and its peak at full load.
 
 use std::path::Path;
 use std::time::{Duration, Instant};
 
-use jobq::bench::delivery::Delivery;
-use jobq::bench::error::BenchError;
-use jobq::bench::load::Load;
-use jobq::bench::machine::Machine;
-use jobq::bench::pool;
-use jobq::bench::statistics::rate;
-use jobq::bench::workload::{Workload, filler};
+use jobq::bench::{Delivery, Load, Machine, Workload, filler, pool, rate};
 use jobq_queue::{Durability, Status, Store};
 use serde::Serialize;
 
@@ -94,8 +88,7 @@ async fn await_completions(store: &dyn Store, jobs: u64) -> anyhow::Result<()> {
             (seen, since) = (ended, Instant::now());
         }
         if since.elapsed() > TIMEOUT {
-            let message = format!("only {ended} of {jobs} jobs ended, and none for {TIMEOUT:?}");
-            return Err(BenchError::Stalled(message).into());
+            anyhow::bail!("only {ended} of {jobs} jobs ended, and none for {TIMEOUT:?}");
         }
         tokio::time::sleep(POLL_INTERVAL).await;
     }

@@ -1,13 +1,12 @@
-//! `jobq-bench memory`.
+//! `bench/run memory`.
 
 mod measure;
 
-use jobq::bench::command::Context;
-use jobq::bench::command::arguments::{LoadArgs, WorkspaceArgs};
-use jobq::bench::command::report::{once, print};
+use jobq::bench::{Context, LoadArgs, WorkspaceArgs};
 
 use self::measure::{Report, measure};
 use crate::daemon_dir::shipped;
+use crate::report::print;
 
 /// Examples for `--help`.
 pub(crate) const HELP: &str = "\
@@ -15,8 +14,8 @@ Starts a daemon process with default settings and three plugins, measures its me
 jobs of a no-op plugin as fast as the daemon runs them.
 
 Examples:
-  jobq-bench memory
-  jobq-bench memory --jobs 200000 -o json";
+  bench/run memory
+  bench/run memory --jobs 200000 -o json";
 
 #[derive(Debug, clap::Args)]
 pub(crate) struct Args {
@@ -43,6 +42,6 @@ fn text(report: &Report) -> String {
         settings.jobs,
         settings.outstanding,
         machine.text(),
-        once(&report.delivered_once),
+        report.delivered_once.text(),
     )
 }

@@ -1,4 +1,4 @@
-//! `jobq-bench scale`: throughput with a large table, compared with an empty one.
+//! `bench/run scale`: throughput with a large table, compared with an empty one.
 //!
 //! The jobs are first enqueued and then run, so that each measurement does the same work. If both happened at once, a
 //! backlog would let the pool run more jobs than were enqueued, and that extra work would look like a slowdown.
@@ -8,22 +8,16 @@ use std::num::{NonZeroU32, NonZeroUsize};
 use std::path::Path;
 use std::time::{Duration, Instant};
 
-use jobq::bench::command::report::Progress;
-use jobq::bench::delivery::Delivery;
-use jobq::bench::guests::Guests;
-use jobq::bench::load::Load;
-use jobq::bench::machine::Machine;
-use jobq::bench::pool;
 use jobq::bench::pool::{BenchPool, StoppedPool};
-use jobq::bench::statistics::{median, rate};
-use jobq::bench::workload::{Workload, filler};
+use jobq::bench::{Delivery, Guests, Load, Machine, Workload, filler, median, pool, rate};
 use jobq_queue::sqlite::rusqlite::Connection;
 use jobq_queue::{Durability, Retention};
 use jobq_worker::WorkerOptions;
 use serde::Serialize;
 use tempfile::TempDir;
 
-use super::filler::Filler;
+use crate::filler::Filler;
+use crate::report::Progress;
 
 /// The other rows in the queue.
 const FILLERS: [(&str, Option<Filler>); 6] = [

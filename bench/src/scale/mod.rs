@@ -1,16 +1,13 @@
-//! `jobq-bench scale`.
+//! `bench/run scale`.
 
-mod filler;
 mod measure;
 
 use std::num::{NonZeroU32, NonZeroUsize};
 
-use jobq::bench::command;
-use jobq::bench::command::arguments::{Durability, LoadArgs, WorkspaceArgs, pool_options};
-use jobq::bench::command::report::{once, print, progress};
-use jobq::bench::command::{Column, Context, positive};
+use jobq::bench::{Column, Context, Durability, LoadArgs, WorkspaceArgs, pool_options, positive, progress, table};
 
 use self::measure::{Beside, Plan, Report, ScaleSettings, measure};
+use crate::report::print;
 
 /// Examples for `--help`.
 pub(crate) const HELP: &str = "\
@@ -19,8 +16,8 @@ which should not matter: finished jobs, jobs due in a year (with ten priorities,
 jobs of a type that is not served, and waiting jobs.
 
 Examples:
-  jobq-bench scale
-  jobq-bench scale --rows 100000 --runs 3 -o json";
+  bench/run scale
+  bench/run scale --rows 100000 --runs 3 -o json";
 
 #[derive(Debug, clap::Args)]
 pub(crate) struct Args {
@@ -60,8 +57,8 @@ fn text(report: &Report) -> String {
     format!(
         "{}\n\n{jobs} no-op jobs, {outstanding} outstanding, {batch} per enqueue, durability {durability}, \
          {concurrency} slots, medians of {runs}\n{}\n{}",
-        command::table(columns, report.beside.iter().map(row)),
+        table(columns, report.beside.iter().map(row)),
         report.machine.text(),
-        once(&report.delivered_once),
+        report.delivered_once.text(),
     )
 }

@@ -1,15 +1,16 @@
-//! `jobq-bench start`: time from the start of a daemon process until it is ready and until all plugins are loaded.
+//! `bench/run start`: time from the start of a daemon process until it is ready and until all plugins are loaded.
 
 use std::num::NonZeroUsize;
 use std::path::Path;
 
-use jobq::bench::command::report::Progress;
-use jobq::bench::machine::Machine;
-use jobq::bench::statistics::median;
-use jobq::bench::workload::NOOP;
+use jobq::bench::{Machine, median};
 use serde::Serialize;
 
 use crate::daemon_dir::{DaemonDir, Plugin, Started};
+use crate::report::Progress;
+
+/// A component whose handler returns at once (source: `tests/guests/wat/noop.wat`).
+const NOOP: &[u8] = include_bytes!("../../../tests/guests/noop.wasm");
 
 /// The figures.
 #[derive(Debug, Serialize)]

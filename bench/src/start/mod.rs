@@ -1,13 +1,10 @@
-//! `jobq-bench start`.
+//! `bench/run start`.
 
 mod measure;
 
 use std::num::NonZeroUsize;
 
-use jobq::bench::command;
-use jobq::bench::command::arguments::WorkspaceArgs;
-use jobq::bench::command::report::progress;
-use jobq::bench::command::{Column, Context, positive};
+use jobq::bench::{Column, Context, WorkspaceArgs, one, positive, progress, table};
 
 use self::measure::{Report, Starts, measure};
 
@@ -18,8 +15,8 @@ Cold means that nothing was compiled before. The plugins are copies of a no-op p
 different content.
 
 Examples:
-  jobq-bench start
-  jobq-bench start --plugins 3,100,1000 --runs 5 -o json";
+  bench/run start
+  bench/run start --plugins 3,100,1000 --runs 5 -o json";
 
 #[derive(Debug, clap::Args)]
 pub(crate) struct Args {
@@ -36,7 +33,7 @@ pub(crate) struct Args {
 pub(crate) fn run(args: &Args, context: &Context) -> anyhow::Result<()> {
     let report =
         args.workspace.run(async |workspace| measure(&args.plugins, args.runs, &workspace, &mut progress()).await)?;
-    command::one(context.format(), &report, || text(&report))
+    one(context.format(), &report, || text(&report))
 }
 
 fn text(report: &Report) -> String {
@@ -59,7 +56,7 @@ fn text(report: &Report) -> String {
     };
     format!(
         "{}\n\nfrom exec until the daemon is ready, and until every plugin is loaded (serving); medians of {}\n{}",
-        command::table(columns, report.starts.iter().map(row)),
+        table(columns, report.starts.iter().map(row)),
         report.settings.runs,
         report.machine.text(),
     )

@@ -1,4 +1,4 @@
-//! `jobq-bench types`: whether slots are used as well when another type, known to have short jobs, is idle.
+//! `bench/run types`: whether slots are used as well when another type, known to have short jobs, is idle.
 //!
 //! What a daemon has learned about one type, such as how short its jobs are, must not slow down the others.
 
@@ -7,17 +7,13 @@ use std::path::Path;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use jobq::bench::command::report::Progress;
-use jobq::bench::delivery::Delivery;
-use jobq::bench::load::Load;
-use jobq::bench::machine::Machine;
-use jobq::bench::pool;
 use jobq::bench::pool::BenchPool;
-use jobq::bench::statistics::rate;
-use jobq::bench::workload::{Workload, filler};
+use jobq::bench::{Delivery, Load, Machine, Workload, filler, pool, rate};
 use jobq_queue::{Durability, JobType};
 use jobq_worker::{NativeHandlers, WorkerOptions};
 use serde::Serialize;
+
+use crate::report::Progress;
 
 /// How many short jobs of the second type run beforehand.
 const SHORT: usize = 200;

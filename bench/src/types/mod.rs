@@ -1,15 +1,15 @@
-//! `jobq-bench types`.
+//! `bench/run types`.
 
 mod measure;
 
 use std::num::{NonZeroU32, NonZeroUsize};
 use std::time::Duration;
 
-use jobq::bench::command::arguments::{Durability, WorkspaceArgs, pool_options};
-use jobq::bench::command::report::{once, print, progress};
-use jobq::bench::command::{Context, duration, positive};
+use jobq::bench::{Context, Durability, WorkspaceArgs, pool_options, positive, progress};
+use jobq_daemon::api::format::parse::duration;
 
 use self::measure::{Plan, Report, measure};
+use crate::report::print;
 
 /// Examples for `--help`.
 pub(crate) const HELP: &str = "\
@@ -19,8 +19,8 @@ another connection enqueues them without notifying the pool. All handlers are na
 that only the scheduling is measured.
 
 Examples:
-  jobq-bench types
-  jobq-bench types --poll-interval 1s --naps 40 -o json";
+  bench/run types
+  bench/run types --poll-interval 1s --naps 40 -o json";
 
 #[derive(Debug, clap::Args)]
 pub(crate) struct Args {
@@ -74,6 +74,6 @@ fn text(report: &Report) -> String {
         settings.poll_interval_ms,
         settings.durability,
         machine.text(),
-        once(&report.delivered_once),
+        report.delivered_once.text(),
     )
 }

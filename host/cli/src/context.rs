@@ -99,7 +99,7 @@ impl Context {
     }
 
     /// Loads the settings and resolves the secrets of one job type, so that its handler can run.
-    pub fn load_to_try(&self, job_type: &JobType) -> Result<Settings, config::ConfigError> {
+    pub(crate) fn load_to_try(&self, job_type: &JobType) -> Result<Settings, config::ConfigError> {
         let settings = self.load()?;
         config::Exposure::new(users_cache()).admit(&settings)?;
         settings.with_secrets_of_none_but(job_type).with_secrets(|name| std::env::var_os(name))

@@ -70,15 +70,25 @@ impl Delivery {
     }
 
     /// Whether each job was done exactly once.
-    pub(crate) const fn is_once(&self) -> bool {
+    const fn is_once(&self) -> bool {
         self.problem.is_none()
     }
 
+    /// Returns the verdict as one word, for a table.
+    pub(crate) const fn yes_or_no(&self) -> &'static str {
+        if self.is_once() { "yes" } else { "NO" }
+    }
+
+    /// Returns the verdict as the last line of a report.
+    pub fn text(&self) -> String {
+        format!("every job done exactly once: {}", self.yes_or_no())
+    }
+
     /// Fails unless every job ran exactly once. Call it after printing the figures.
-    pub(crate) fn require(&self) -> Result<(), BenchError> {
+    pub fn require(&self) -> anyhow::Result<()> {
         match &self.problem {
             None => Ok(()),
-            Some(problem) => Err(BenchError::NotDeliveredOnce(problem.clone())),
+            Some(problem) => Err(BenchError::NotDeliveredOnce(problem.clone()).into()),
         }
     }
 }

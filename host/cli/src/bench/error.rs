@@ -7,7 +7,7 @@ use thiserror::Error;
 
 /// An error that the user can act on. All others are passed on as they are.
 #[derive(Debug, Error)]
-pub enum BenchError {
+pub(super) enum BenchError {
     /// A signal asked to stop.
     #[error("interrupted: nothing was measured")]
     Interrupted,
@@ -34,14 +34,6 @@ pub enum BenchError {
         job_type: String,
         /// How it ended.
         reason: String,
-    },
-    /// Fewer attempts ran concurrently than requested.
-    #[error("only {peak} of {wanted} attempts ran at once")]
-    NotAllAtOnce {
-        /// The peak concurrency.
-        peak: u64,
-        /// The requested concurrency.
-        wanted: u32,
     },
     /// A wait timed out.
     #[error("{0}")]

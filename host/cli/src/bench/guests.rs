@@ -92,7 +92,7 @@ impl Guests {
     ///
     /// # Errors
     /// When it does not complete.
-    pub async fn check_once(&self, workload: &Workload, type_options: &JobTypeOptions) -> anyhow::Result<()> {
+    pub(super) async fn check_once(&self, workload: &Workload, type_options: &JobTypeOptions) -> anyhow::Result<()> {
         let version = self.await_service(workload).await?;
         let handle = Arc::new(AttemptHandle::default());
         let call = call(workload);

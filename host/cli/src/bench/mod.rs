@@ -1,29 +1,33 @@
-//! The benchmarks behind `jobq bench`. Jobs take the same code path as in a daemon.
+//! The measurements behind `jobq bench throughput`. Jobs take the same code path as in a daemon.
 //!
-//! `throughput` and `latency` are the benchmarks, and the other modules are their fixtures. Those are public only for the
-//! developer benchmarks in `bench/`, and are not a stable API.
+//! The public items are the fixtures that the developer benchmarks in `bench/` also need. They are not a stable API.
 
+mod arguments;
 mod bare_sqlite;
-pub mod child_process;
-pub mod command;
-pub mod delivery;
-pub mod disk;
-pub mod error;
-pub mod guests;
-pub mod instrumented;
-pub(crate) mod latency;
-pub mod load;
-pub mod machine;
+mod command;
+mod delivery;
+mod disk;
+mod error;
+mod guests;
+mod load;
+mod machine;
 pub mod pool;
 mod server_queue;
-pub mod statistics;
+mod statistics;
 pub(crate) mod throughput;
-pub mod workload;
-pub mod workspace;
+mod workload;
+mod workspace;
 
-pub(crate) use self::delivery::Delivery;
-pub(crate) use self::error::BenchError;
-pub(crate) use self::load::Load;
-pub(crate) use self::statistics::Percentiles;
-pub(crate) use self::workload::{Workload, filler};
-pub(crate) use self::workspace::in_workspace;
+pub use self::arguments::{Durability, LoadArgs, WorkspaceArgs, pool_options};
+pub(crate) use self::command::explain;
+pub use self::command::{main, progress};
+pub use self::delivery::Delivery;
+pub use self::disk::syncs_per_second;
+pub use self::guests::Guests;
+pub use self::load::{Load, LoadResult};
+pub use self::machine::Machine;
+pub use self::statistics::{median, rate};
+pub use self::workload::{Workload, filler};
+pub use crate::args::parse::positive;
+pub use crate::context::{Context, Global};
+pub use crate::print::output::{Column, one, table};

@@ -98,18 +98,7 @@ impl<Q> BenchPool<Q> {
 
     /// Stops the pool after running attempts have ended, and closes the queue.
     pub async fn stop(self) -> StoppedPool<Q> {
-        self.stop_with(CancellationToken::new()).await
-    }
-
-    /// Stops the pool and its running attempts, and closes the queue.
-    pub async fn stop_at_once(self) -> StoppedPool<Q> {
-        let force = CancellationToken::new();
-        force.cancel();
-        self.stop_with(force).await
-    }
-
-    async fn stop_with(self, force: CancellationToken) -> StoppedPool<Q> {
-        self.pool.stop(force).await;
+        self.pool.stop(CancellationToken::new()).await;
         self.store.close().await;
         StoppedPool { queue: self.queue }
     }

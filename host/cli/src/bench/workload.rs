@@ -5,7 +5,7 @@ use jobq_queue::{JobType, NewJob, Payload};
 use serde::Serialize;
 
 /// A component whose handler returns at once (source: `tests/guests/wat/noop.wat`).
-pub const NOOP: &[u8] = include_bytes!("../../embedded/bench/noop.wasm");
+const NOOP: &[u8] = include_bytes!("../../embedded/bench/noop.wasm");
 
 /// A handler and its payload.
 #[derive(Clone, Debug)]
@@ -17,9 +17,9 @@ pub struct Workload {
 
 /// A workload as a report names it.
 #[derive(Clone, Debug, Serialize)]
-pub struct WorkloadSummary {
-    pub plugin: String,
-    pub payload_bytes: usize,
+pub(crate) struct WorkloadSummary {
+    pub(crate) plugin: String,
+    pub(crate) payload_bytes: usize,
 }
 
 /// A JSON string of this length in bytes, at least 2.
@@ -38,7 +38,7 @@ impl Workload {
         NewJob { max_attempts: Some(1), ..NewJob::new(self.job_type.clone(), self.payload.clone()) }
     }
 
-    pub fn summary(&self) -> WorkloadSummary {
+    pub(super) fn summary(&self) -> WorkloadSummary {
         WorkloadSummary { plugin: self.job_type.to_string(), payload_bytes: self.payload.as_str().len() }
     }
 }

@@ -16,7 +16,7 @@ const SHUTDOWN_TIMEOUT: Duration = Duration::from_secs(2);
 ///
 /// # Errors
 /// Those of `work`, [`BenchError::Interrupted`] after a signal, or when the directory cannot be created.
-pub(crate) fn in_workspace<T, W>(dir: &Path, work: impl FnOnce(PathBuf) -> W) -> anyhow::Result<T>
+pub(super) fn in_workspace<T, W>(dir: &Path, work: impl FnOnce(PathBuf) -> W) -> anyhow::Result<T>
 where
     W: Future<Output = anyhow::Result<T>>,
 {
@@ -33,7 +33,7 @@ where
 }
 
 /// Creates a directory below `parent`.
-pub fn subdirectory(parent: &Path, name: &str) -> anyhow::Result<PathBuf> {
+pub(super) fn subdirectory(parent: &Path, name: &str) -> anyhow::Result<PathBuf> {
     let dir = parent.join(name);
     std::fs::create_dir_all(&dir).with_context(|| format!("cannot create `{}`", dir.display()))?;
     Ok(dir)

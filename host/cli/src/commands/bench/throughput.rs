@@ -2,11 +2,10 @@
 
 use std::num::{NonZeroU32, NonZeroUsize};
 
+use super::workload::WorkloadArgs;
 use crate::args::parse::positive;
-use crate::bench::command::arguments::{Durability, LoadArgs, WorkloadArgs, WorkspaceArgs, pool_options};
-use crate::bench::command::report::{once, progress, yes_or_no};
 use crate::bench::throughput::{Plan, Report, measure};
-use crate::bench::{Load, Workload, filler};
+use crate::bench::{Durability, Load, LoadArgs, Workload, WorkspaceArgs, filler, pool_options, progress};
 use crate::context::Context;
 use crate::print::output;
 use crate::print::output::Column;
@@ -78,7 +77,7 @@ pub(super) fn run(args: &Args, context: &Context) -> anyhow::Result<()> {
         [report] if !args.all => output::one(context.format(), report, || text(report))?,
         reports => output::many(context.format(), reports, || table(reports))?,
     }
-    Ok(reports.iter().try_for_each(|report| report.figures.delivered_once.require())?)
+    reports.iter().try_for_each(|report| report.figures.delivered_once.require())
 }
 
 /// The combinations to measure.
@@ -141,7 +140,7 @@ fn text(report: &Report) -> String {
         settings.durability,
         settings.concurrency,
         machine.text(),
-        once(&figures.delivered_once),
+        figures.delivered_once.text(),
     )
 }
 
@@ -173,7 +172,7 @@ fn table(reports: &[Report]) -> String {
             shown(figures.store_floor_per_s, 0),
             shown(figures.sandbox_floor_per_s, 0),
             format!("{:.0}", figures.fsyncs_per_s),
-            yes_or_no(&figures.delivered_once).to_owned(),
+            figures.delivered_once.yes_or_no().to_owned(),
         ]
     };
     let machine = reports.first().map_or_else(String::new, |report| report.machine.text());

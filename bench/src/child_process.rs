@@ -1,4 +1,4 @@
-//! Runs jobq as a child process, either as a daemon to measure or as an external client.
+//! Runs this executable as a child process, either as a daemon to measure or as an external client.
 
 use std::ffi::OsStr;
 use std::io::{BufRead, BufReader};
@@ -10,8 +10,6 @@ use std::time::{Duration, Instant};
 use anyhow::Context as _;
 use tokio::sync::mpsc;
 
-use super::error::BenchError;
-
 /// How long to wait for an expected line, or for the process to exit.
 const TIMEOUT: Duration = Duration::from_secs(300);
 
@@ -22,7 +20,7 @@ const POLL_INTERVAL: Duration = Duration::from_millis(5);
 type Line = (Instant, String);
 
 /// A running process. Dropping this kills it.
-pub struct ChildProcess {
+pub(crate) struct ChildProcess {
     process: Process,
     lines: mpsc::UnboundedReceiver<Line>,
     /// The last line read.
@@ -32,7 +30,7 @@ pub struct ChildProcess {
 
 impl ChildProcess {
     /// Runs `jobq` with `args` in `dir`. `JOBQ_*` variables are removed, so only the settings in `dir` apply.
-    pub fn start(dir: &Path, args: &[impl AsRef<OsStr>]) -> anyhow::Result<Self> {
+    pub(crate) fn start(dir: &Path, args: &[impl AsRef<OsStr>]) -> anyhow::Result<Self> {
         let mut command = Command::new("/proc/self/exe");
         command.arg0("jobq").args(args).current_dir(dir).stdin(Stdio::null()).stdout(Stdio::null());
         for (name, _) in std::env::vars_os().filter(|(name, _)| name.as_encoded_bytes().starts_with(b"JOBQ_")) {
@@ -53,7 +51,10 @@ impl ChildProcess {
     ///
     /// # Errors
     /// Fails if the process exits first, or after a timeout.
-    pub async fn await_lines<const N: usize>(&mut self, wanted: [(&str, usize); N]) -> anyhow::Result<[Duration; N]> {
+    pub(crate) async fn await_lines<const N: usize>(
+        &mut self,
+        wanted: [(&str, usize); N],
+    ) -> anyhow::Result<[Duration; N]> {
         let mut left = wanted;
         let mut times = [Duration::ZERO; N];
         let listen = async {
@@ -79,12 +80,12 @@ impl ChildProcess {
     }
 
     /// Its process id.
-    pub fn pid(&self) -> u32 {
+    pub(crate) fn pid(&self) -> u32 {
         self.process.id()
     }
 
     /// Sends SIGTERM and waits for the process to exit.
-    pub async fn stop(mut self) -> anyhow::Result<()> {
+    pub(crate) async fn stop(mut self) -> anyhow::Result<()> {
         let pid = i32::try_from(self.process.id()).ok().and_then(rustix::process::Pid::from_raw);
         if let Some(pid) = pid {
             rustix::process::kill_process(pid, rustix::process::Signal::TERM)?;
@@ -93,7 +94,7 @@ impl ChildProcess {
     }
 
     /// Waits until it has ended successfully.
-    pub(super) async fn end(&mut self) -> anyhow::Result<()> {
+    pub(crate) async fn end(&mut self) -> anyhow::Result<()> {
         let started = Instant::now();
         while started.elapsed() < TIMEOUT {
             match self.process.try_wait()? {
@@ -110,7 +111,7 @@ impl ChildProcess {
             self.last = line;
         }
         let last = if self.last.is_empty() { "(nothing)" } else { &self.last };
-        BenchError::Stalled(format!("another jobq process {what}; its last line was: {last}")).into()
+        anyhow::anyhow!("another jobq process {what}; its last line was: {last}")
     }
 }
 

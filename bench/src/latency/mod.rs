@@ -1,19 +1,20 @@
-//! `jobq bench latency`, and the other process that it starts.
+//! `bench/run latency`, and the other process that it starts.
+
+mod measure;
+mod percentiles;
+mod timing;
 
 use std::num::NonZeroUsize;
 use std::path::PathBuf;
 
-use crate::args::parse::positive;
-use crate::bench::Percentiles;
-use crate::bench::command::arguments::{Durability, WorkspaceArgs, pool_options};
-use crate::bench::command::report::{once, print};
-use crate::bench::latency::{Plan, Report, measure, write_as_external_process};
-use crate::context::Context;
-use crate::print::output;
-use crate::print::output::Column;
+use jobq::bench::{Column, Context, Durability, WorkspaceArgs, pool_options, positive, table};
+
+use self::measure::{Plan, Report, measure, write_as_external_process};
+use self::percentiles::Percentiles;
+use crate::report::print;
 
 /// The text that follows the options in `--help`.
-pub(super) const HELP: &str = "\
+pub(crate) const HELP: &str = "\
 Each sample runs from just before the enqueue to the handler's first log line.
 That includes two commits, for the enqueue and the claim, or one if an idle
 daemon enqueues the job itself.
@@ -24,11 +25,8 @@ both in-process and by another process, which uses plain SQL and a 5-second busy
 timeout.
 
 Examples:
-  jobq bench latency
-  jobq bench latency --samples 1000 -o json";
-
-/// What starts the other process.
-const EXTERNAL_WRITER: [&str; 2] = ["bench", "external-writer"];
+  bench/run latency
+  bench/run latency --samples 1000 -o json";
 
 #[derive(Debug, clap::Args)]
 pub(crate) struct Args {
@@ -54,15 +52,15 @@ pub(crate) struct ExternalWriterArgs {
     samples: usize,
 }
 
-pub(super) fn run(args: &Args, context: &Context) -> anyhow::Result<()> {
+pub(crate) fn run(args: &Args, context: &Context) -> anyhow::Result<()> {
     let options = pool_options(&context.settings()?);
     let plan = Plan { samples: args.samples, jobs: args.jobs, durability: args.durability.into() };
-    let report = args.workspace.run(async |workspace| measure(plan, &options, &EXTERNAL_WRITER, &workspace).await)?;
+    let report = args.workspace.run(async |workspace| measure(plan, &options, &workspace).await)?;
     print(context, &report, text, &report.delivered_once)
 }
 
-pub(super) fn run_external_writer(args: &ExternalWriterArgs, context: &Context) -> anyhow::Result<()> {
-    context.block_on(write_as_external_process(&args.queue_dir, args.durability.into(), args.samples))
+pub(crate) fn run_external_writer(args: &ExternalWriterArgs) -> anyhow::Result<()> {
+    write_as_external_process(&args.queue_dir, args.durability.into(), args.samples)
 }
 
 fn text(report: &Report) -> String {
@@ -90,7 +88,7 @@ fn text(report: &Report) -> String {
          each sample includes up to {} commits, which take {:.2} ms each on this disk\n\
          half load is {:.0} jobs/s; full load is {:.0} jobs/s, and {:.0} during sampling\n\
          {}\n{}",
-        output::table(columns, rows),
+        table(columns, rows),
         report.settings.samples,
         report.settings.durability,
         report.commits_in_between,
@@ -99,6 +97,6 @@ fn text(report: &Report) -> String {
         report.full_load_jobs_per_s,
         report.shared_load_jobs_per_s,
         report.machine.text(),
-        once(&report.delivered_once),
+        report.delivered_once.text(),
     )
 }

@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """Counts the instructions per no-op job with callgrind, and fails if they exceed the baseline by more than 5 %."""
 
 import argparse
@@ -10,12 +9,10 @@ import sys
 import tempfile
 from pathlib import Path
 
-sys.dont_write_bytecode = True
+from harness.install import JOBQ, REPO
+from harness.processes import run
 
-from harness.install import JOBQ  # noqa: E402
-from harness.processes import run  # noqa: E402
-
-BASELINES = Path(__file__).with_suffix(".json")
+BASELINES = REPO / "bench/instructions.json"
 TOLERANCE = 0.05
 FEW_JOBS, MANY_JOBS = 512, 12_800
 # The pool claims ahead according to how long jobs take. With many slots, that hardly affects the size of a claim.
@@ -31,7 +28,7 @@ def instructions(jobs: int) -> int:
 
 
 def main() -> None:
-    parser = argparse.ArgumentParser(description=__doc__)
+    parser = argparse.ArgumentParser(prog="bench/run instructions", description=__doc__)
     parser.add_argument("--update", action="store_true", help="make the current count the baseline")
     update = parser.parse_args().update
 
@@ -47,14 +44,14 @@ def main() -> None:
     if update:
         BASELINES.write_text(json.dumps(baselines | {architecture: per_job}, indent=2) + "\n")
     elif architecture not in baselines:
-        print(f"warning: there is no baseline for {architecture}; add one with `bench/instructions --update`")
+        print(f"warning: there is no baseline for {architecture}; add one with `bench/run instructions --update`")
     else:
         change = per_job / baselines[architecture] - 1
         print(f"{change:+.1%} against the baseline of {baselines[architecture]:,}")
         if change > TOLERANCE:
-            sys.exit("error: jobs have become more expensive; if that is intended, run `bench/instructions --update`")
+            sys.exit("error: jobs have become more expensive; to accept that, run `bench/run instructions --update`")
         if change < -TOLERANCE:
-            print("warning: the baseline is high enough to hide a rise; lower it with `bench/instructions --update`")
+            print("warning: the baseline is high enough to hide a rise; lower it with `bench/run instructions --update`")
 
 
 if __name__ == "__main__":

@@ -1,21 +1,18 @@
-//! Handler wrappers that record when each guest starts, going by its first log line, and how many guests run
-//! concurrently.
+//! Wraps handlers to record how long after its enqueue each guest starts, going by the guest's first log line.
 
 use std::sync::Arc;
-use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 use async_trait::async_trait;
+use jobq::bench::Workload;
 use jobq_queue::{Digest, JobType, NewJob, Payload, PluginReport};
 use jobq_sandbox::{AttemptHandle, AttemptReport, Call, Grants, Limits, Services};
 use jobq_worker::{Handler, Handlers};
-use parking_lot::{Mutex, MutexGuard};
+use parking_lot::Mutex;
 use tokio::sync::watch;
 
-use super::workload::Workload;
-
 /// A component that logs one word and returns (source: `tests/guests/wat/first_word.wat`).
-const FIRST_WORD: &[u8] = include_bytes!("../../embedded/bench/first_word.wasm");
+const FIRST_WORD: &[u8] = include_bytes!("../../../tests/guests/first_word.wasm");
 
 /// The job type of timed jobs.
 const TYPE: &str = "first-word";
@@ -34,62 +31,41 @@ pub(super) fn timed_job() -> anyhow::Result<NewJob> {
     Ok(Workload { payload, ..workload }.job())
 }
 
-/// Handlers that measure the jobs of one type.
-pub struct InstrumentedHandlers {
+/// For each timed job, the time from its creation to its guest's first log line.
+type Samples = Arc<Mutex<Vec<Duration>>>;
+
+/// Handlers that take a sample for each job from [`timed_job`], and run other jobs unchanged.
+pub(super) struct TimedHandlers {
     handlers: Arc<dyn Handlers>,
-    job_type: JobType,
-    measurements: Arc<Measurements>,
+    samples: Samples,
 }
 
-/// The measurements.
-#[derive(Default)]
-struct Measurements {
-    /// For each timed job, the time from its creation to its guest's first log line.
-    times: Mutex<Vec<Duration>>,
-    /// Guests that run now.
-    inside: AtomicU64,
-    /// The peak number of concurrent guests.
-    peak: AtomicU64,
-}
-
-impl InstrumentedHandlers {
-    /// Measures the jobs of `workload`.
-    pub fn of(workload: &Workload, handlers: Arc<dyn Handlers>) -> Self {
-        Self { handlers, job_type: workload.job_type.clone(), measurements: Arc::default() }
+impl TimedHandlers {
+    pub(super) fn new(handlers: Arc<dyn Handlers>) -> Self {
+        Self { handlers, samples: Arc::default() }
     }
 
-    /// How many jobs were timed since the last [`take_times`](Self::take_times).
-    pub(super) fn timed(&self) -> usize {
-        self.measurements.times().len()
+    /// Returns how many jobs were timed since the last [`take_samples`](Self::take_samples).
+    pub(super) fn sample_count(&self) -> usize {
+        self.samples.lock().len()
     }
 
-    pub(super) fn take_times(&self) -> Vec<Duration> {
-        std::mem::take(&mut self.measurements.times())
-    }
-
-    /// Returns the peak number of concurrent guests.
-    pub fn peak_concurrency(&self) -> u64 {
-        self.measurements.peak.load(Ordering::Relaxed)
+    pub(super) fn take_samples(&self) -> Vec<Duration> {
+        std::mem::take(&mut self.samples.lock())
     }
 }
 
-impl Measurements {
-    fn times(&self) -> MutexGuard<'_, Vec<Duration>> {
-        self.times.lock()
-    }
-}
-
-impl Handlers for InstrumentedHandlers {
+impl Handlers for TimedHandlers {
     fn serving(&self) -> Vec<String> {
         self.handlers.serving()
     }
 
     fn current(&self, job_type: &str) -> Option<Arc<dyn Handler>> {
         let handler = self.handlers.current(job_type)?;
-        if job_type != self.job_type.as_str() {
+        if job_type != TYPE {
             return Some(handler);
         }
-        Some(Arc::new(InstrumentedHandler { handler, measurements: self.measurements.clone() }))
+        Some(Arc::new(TimedHandler { handler, samples: self.samples.clone() }))
     }
 
     fn changes(&self) -> watch::Receiver<u64> {
@@ -101,13 +77,13 @@ impl Handlers for InstrumentedHandlers {
     }
 }
 
-struct InstrumentedHandler {
+struct TimedHandler {
     handler: Arc<dyn Handler>,
-    measurements: Arc<Measurements>,
+    samples: Samples,
 }
 
 #[async_trait]
-impl Handler for InstrumentedHandler {
+impl Handler for TimedHandler {
     async fn run(
         &self,
         call: Call,
@@ -116,14 +92,10 @@ impl Handler for InstrumentedHandler {
         handle: Arc<AttemptHandle>,
         services: Services,
     ) -> AttemptReport {
-        let inside = self.measurements.inside.fetch_add(1, Ordering::Relaxed) + 1;
-        self.measurements.peak.fetch_max(inside, Ordering::Relaxed);
-        let report = match call.payload.parse().map(Duration::from_nanos) {
+        match call.payload.parse().map(Duration::from_nanos) {
             Ok(created) => self.time(created, call, limits, grants, &handle, services).await,
             Err(_) => self.handler.run(call, limits, grants, handle, services).await,
-        };
-        self.measurements.inside.fetch_sub(1, Ordering::Relaxed);
-        report
+        }
     }
 
     fn digest(&self) -> Option<Digest> {
@@ -131,7 +103,7 @@ impl Handler for InstrumentedHandler {
     }
 }
 
-impl InstrumentedHandler {
+impl TimedHandler {
     /// Runs a job that was created at `created`. The guest gets its own handle, so that nothing else consumes its first
     /// log line. Its lines are forwarded when it ends.
     async fn time(
@@ -148,7 +120,7 @@ impl InstrumentedHandler {
         let lines = own.take_lines();
         if let Some(first) = lines.first() {
             let logged = first.time.duration_since(UNIX_EPOCH).unwrap_or_default();
-            self.measurements.times().push(logged.saturating_sub(created));
+            self.samples.lock().push(logged.saturating_sub(created));
         }
         lines.into_iter().for_each(|line| handle.push(line));
         report

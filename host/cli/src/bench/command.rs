@@ -1,18 +1,22 @@
-//! The flags, output and exit codes that `jobq bench` and `jobq-bench` share.
-
-pub mod arguments;
-pub mod report;
+//! The progress line and the exit codes that `jobq bench` and `jobq-bench` share.
 
 use std::process::ExitCode;
 
-pub use jobq_daemon::api::format::parse::duration;
-
-use super::BenchError;
-pub use crate::args::parse::positive;
-pub use crate::context::{Context, Global};
+use super::error::BenchError;
+use crate::context::{Context, Global};
 use crate::exit::{self, Code, Failure};
 use crate::print::log;
-pub use crate::print::output::{Column, one, table};
+use crate::print::terminal::LiveLine;
+
+/// Returns a callback that shows what is being measured, if stderr is a terminal.
+pub fn progress() -> impl FnMut(&str) {
+    let mut line = LiveLine::on_stderr();
+    move |what| {
+        if let Some(line) = &mut line {
+            line.draw(what);
+        }
+    }
+}
 
 /// Runs a benchmark as the whole program, and prints its error as `jobq` would.
 pub fn main(global: Global, benchmark: impl FnOnce(&Context) -> anyhow::Result<()>) -> ExitCode {
@@ -33,7 +37,6 @@ fn failure(error: &BenchError) -> Failure {
         BenchError::NoWorkspace { .. } => with(Code::Usage).hint("choose an existing, writable directory with `--dir`"),
         BenchError::BrokenPlugin { .. } => with(Code::Problems),
         BenchError::FailingHandler { .. } => with(Code::Unexpected).hint("pass a different payload with `--payload`"),
-        BenchError::NotAllAtOnce { .. } => with(Code::Unexpected).hint("make each attempt last longer with `--hold`"),
         BenchError::Stalled(_) | BenchError::NotDeliveredOnce(_) => with(Code::Unexpected),
     }
 }

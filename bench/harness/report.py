@@ -20,7 +20,6 @@ from harness.services.daemon import isolate_environment
 PARTS = {
     **{name: partial(measure.measure, workload) for name, workload in rows.WORKLOADS.items()},
     "throughput": builtin.throughput,
-    "latency": builtin.latency,
     **{name: partial(builtin.developer_benchmark, name) for name in builtin.OPTIONS},
     "postgres": throughput.measure,
     "daemons": daemons.scaling,
@@ -54,7 +53,7 @@ def main() -> int:
         write(arguments.out / DOCUMENT, document.fill((REPO / DOCUMENT).read_text(), figures))
         log(f"wrote {arguments.out / DOCUMENT}")
     if failed:
-        log(f"error: some parts failed; to repeat them, run: bench/report {' '.join(failed)}")
+        log(f"error: some parts failed; to repeat them, run: bench/run report {' '.join(failed)}")
     return 1 if failed else 0
 
 
@@ -77,7 +76,7 @@ def write(path: Path, text: str) -> None:
 
 
 def parse_arguments() -> argparse.Namespace:
-    parser = argparse.ArgumentParser(prog="bench/report", description=__doc__)
+    parser = argparse.ArgumentParser(prog="bench/run report", description=__doc__)
     add = parser.add_argument
     add("parts", nargs="*", metavar="PART", help=f"repeat only these, and keep the other figures: {', '.join(PARTS)}")
     add("--dir", type=Path, default=Path("/var/tmp"), help="a directory on the disk to measure (default: /var/tmp)")
@@ -91,7 +90,7 @@ def parse_arguments() -> argparse.Namespace:
     if (arguments.smoke or arguments.only) and arguments.out == REPO:
         parser.error("--smoke and --only need --out, so that they don't replace the published figures")
     if not arguments.render and not JOBQ.is_file():
-        parser.error(f"{JOBQ} doesn't exist; run `cargo build --release`, or set JOBQ")
+        parser.error(f"{JOBQ} doesn't exist; correct or unset $JOBQ")
     if not arguments.smoke and machine.file_system(arguments.dir) in ("tmpfs", "ramfs"):
         parser.error(f"{arguments.dir} is in memory, where nothing is durable; choose a disk with --dir")
     return arguments

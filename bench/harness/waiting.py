@@ -1,12 +1,11 @@
-#!/usr/bin/env python3
 """Measures what waiting jobs cost a daemon, and how often a parent of many children wakes.
 
-    bench/waiting [--jobs N] [--database URL]
+    bench/run waiting [--jobs N] [--database URL]
 
 Each case gets its own queue and daemon, and real handlers suspend its jobs. The rounds then alternate between the queues,
 and each figure is a median. The queues are in SQLite unless --database names an empty PostgreSQL database:
 
-    pg_virtualenv -t bench/waiting --database postgres://
+    pg_virtualenv -t bench/run waiting --database postgres://
 """
 
 import argparse
@@ -15,16 +14,13 @@ import json
 import shutil
 import socket
 import statistics
-import sys
 import tempfile
 import time
 import urllib.request
 from pathlib import Path
 
-sys.dont_write_bytecode = True
-
-from harness.install import JOBQ, REPO  # noqa: E402
-from harness.processes import Failure, background, log, run, wait_until_ready  # noqa: E402
+from harness.install import JOBQ, REPO
+from harness.processes import Failure, background, log, run, wait_until_ready
 
 SETTINGS = """
 queue = {{ database = "{database}", table = "{table}" }}
@@ -97,7 +93,7 @@ def idle_percent(queues: dict) -> dict:
 
 
 def main() -> None:
-    parser = argparse.ArgumentParser(description=__doc__.splitlines()[0])
+    parser = argparse.ArgumentParser(prog="bench/run waiting", description=__doc__.splitlines()[0])
     parser.add_argument("--jobs", type=int, default=100_000, help="the number of waiting jobs in each case")
     parser.add_argument("--database", default="jobq.db", help="the URL of an empty PostgreSQL database")
     options = parser.parse_args()

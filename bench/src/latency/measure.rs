@@ -1,28 +1,22 @@
-//! `jobq bench latency`: time from enqueue to the first instruction of the handler, when idle, at half load and at full load,
-//! for jobs enqueued by the daemon's process and by another one.
+//! `bench/run latency`: the time from enqueue to the start of the handler. Samples are taken at three levels of load,
+//! for jobs that the daemon's own process enqueues and for jobs that another process inserts.
 
 use std::num::NonZeroUsize;
 use std::path::Path;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
+use jobq::bench::pool::BenchPool;
+use jobq::bench::{Delivery, Guests, Load, Machine, Workload, filler, pool, rate, syncs_per_second};
 use jobq_queue::Durability;
 use jobq_queue::sqlite::rusqlite::Connection;
 use jobq_worker::WorkerOptions;
 use serde::Serialize;
 use tokio_util::sync::CancellationToken;
 
-use super::child_process::ChildProcess;
-use super::delivery::Delivery;
-use super::error::BenchError;
-use super::guests::Guests;
-use super::instrumented::{InstrumentedHandlers, timed_job, timed_workload};
-use super::load::Load;
-use super::machine::Machine;
-use super::pool::BenchPool;
-use super::statistics::{Percentiles, rate};
-use super::workload::{Workload, filler};
-use super::{disk, pool};
+use super::percentiles::Percentiles;
+use super::timing::{TimedHandlers, timed_job, timed_workload};
+use crate::child_process::ChildProcess;
 
 /// The pause between two samples in milliseconds. It varies, so that samples don't align with any other interval.
 const PAUSES: std::ops::Range<u64> = 10..60;
@@ -87,7 +81,7 @@ pub(crate) struct LatencySettings {
 }
 
 /// The other process: enqueues timed jobs by plain SQL, one after the other.
-pub(crate) async fn write_as_external_process(
+pub(crate) fn write_as_external_process(
     queue_dir: &Path,
     durability: Durability,
     samples: usize,
@@ -96,33 +90,27 @@ pub(crate) async fn write_as_external_process(
     sql.busy_timeout(BUSY_TIMEOUT)?;
     sql.pragma_update(None, "synchronous", pool::word(durability))?;
     for _ in 0..samples {
-        pause().await;
+        std::thread::sleep(random_pause());
         let job = timed_job()?;
         sql.execute(INSERT, (job.job_type.as_str(), job.payload.as_str()))?;
     }
     Ok(())
 }
 
-async fn pause() {
-    tokio::time::sleep(Duration::from_millis(fastrand::u64(PAUSES))).await;
+fn random_pause() -> Duration {
+    Duration::from_millis(fastrand::u64(PAUSES))
 }
 
-/// Measures all sources at each load. `writer` is how this program is asked to run [`write_as_external_process`], before its
-/// arguments.
-pub(crate) async fn measure(
-    plan: Plan,
-    options: &WorkerOptions,
-    writer: &[&str],
-    workspace: &Path,
-) -> anyhow::Result<Report> {
+/// Takes samples from both processes at each level of load.
+pub(crate) async fn measure(plan: Plan, options: &WorkerOptions, workspace: &Path) -> anyhow::Result<Report> {
     let machine = Machine::detect(workspace);
-    let fsyncs_per_s = disk::syncs_per_second(workspace).await?;
+    let fsyncs_per_s = syncs_per_second(workspace).await?;
     let timed = timed_workload()?;
     let noop = Workload::noop(filler(100)?)?;
     let guests = Guests::load(workspace, &[&timed, &noop], options).await?;
-    let instrumented = Arc::new(InstrumentedHandlers::of(&timed, guests.handlers()));
-    let bench_pool = BenchPool::start(workspace, plan.durability, instrumented.clone(), options.clone())?;
-    let bench = Bench { plan, writer, instrumented, bench_pool: &bench_pool };
+    let handlers = Arc::new(TimedHandlers::new(guests.handlers()));
+    let bench_pool = BenchPool::start(workspace, plan.durability, handlers.clone(), options.clone())?;
+    let bench = Bench { plan, handlers, bench_pool: &bench_pool };
 
     let idle = bench.sources().await?;
     let load = Load { jobs: plan.jobs, outstanding: NonZeroUsize::MIN.saturating_add(255), batch: NonZeroUsize::MIN };
@@ -160,8 +148,7 @@ pub(crate) async fn measure(
 
 struct Bench<'a> {
     plan: Plan,
-    writer: &'a [&'a str],
-    instrumented: Arc<InstrumentedHandlers>,
+    handlers: Arc<TimedHandlers>,
     bench_pool: &'a BenchPool,
 }
 
@@ -173,7 +160,7 @@ impl Bench<'_> {
     async fn same_process(&self) -> anyhow::Result<Percentiles> {
         let waker = self.bench_pool.pool.waker();
         for _ in 0..self.plan.samples.get() {
-            pause().await;
+            tokio::time::sleep(random_pause()).await;
             self.bench_pool.store.enqueue(vec![timed_job()?]).await?;
             waker.wake();
         }
@@ -184,7 +171,7 @@ impl Bench<'_> {
         let queue_dir = self.bench_pool.queue_dir().canonicalize()?;
         let samples = self.plan.samples.to_string();
         let queue_dir = queue_dir.display().to_string();
-        let args = [self.writer, &[&queue_dir, pool::word(self.plan.durability), &samples]].concat();
+        let args = ["external-writer", &queue_dir, pool::word(self.plan.durability), &samples];
         ChildProcess::start(self.bench_pool.queue_dir(), &args)?.end().await?;
         self.collect().await
     }
@@ -193,14 +180,13 @@ impl Bench<'_> {
     async fn collect(&self) -> anyhow::Result<Percentiles> {
         let wanted = self.plan.samples.get();
         let started = Instant::now();
-        while self.instrumented.timed() < wanted {
+        while self.handlers.sample_count() < wanted {
             if started.elapsed() > TIMEOUT {
-                let message = format!("only {} of {wanted} handlers were timed", self.instrumented.timed());
-                return Err(BenchError::Stalled(message).into());
+                anyhow::bail!("only {} of {wanted} handlers were timed", self.handlers.sample_count());
             }
             tokio::time::sleep(TICK).await;
         }
-        Ok(Percentiles::of(self.instrumented.take_times()))
+        Ok(Percentiles::of(self.handlers.take_samples()))
     }
 }
 

@@ -1,0 +1,58 @@
+//! The flags that choose the handler and the payload to measure.
+
+use std::path::PathBuf;
+
+use jobq_daemon::config::Settings;
+use jobq_queue::{JobType, Payload};
+
+use crate::args::input::read_payload;
+use crate::bench::{Workload, filler};
+use crate::exit::{Code, Failure};
+
+/// The handler and its payload.
+#[derive(Debug, clap::Args)]
+pub(super) struct WorkloadArgs {
+    /// Benchmark this plugin. It runs with the grants of its job type, so its side effects are real [default: a
+    /// built-in no-op]
+    #[arg(long, value_name = "FILE")]
+    plugin: Option<PathBuf>,
+    /// The job type whose limits and grants apply to `--plugin` [default: the file name without `.wasm`]
+    #[arg(long = "type", value_name = "TYPE", requires = "plugin")]
+    job_type: Option<String>,
+    /// The payload of each job, as JSON text or `@FILE`
+    #[arg(long, value_name = "JSON|@FILE", conflicts_with = "payload_bytes")]
+    payload: Option<String>,
+    /// The size of the generated payload, if you don't pass `--payload`
+    #[arg(long, value_name = "BYTES", default_value_t = 100)]
+    payload_bytes: usize,
+}
+
+impl WorkloadArgs {
+    /// Reads the files.
+    ///
+    /// # Errors
+    /// When a file cannot be read, the type is not a valid name, or the payload is not JSON or longer than `settings` allow.
+    pub(super) fn read(&self, settings: &Settings) -> anyhow::Result<Workload> {
+        let payload = self.payload(settings)?;
+        let Some(path) = &self.plugin else { return Workload::noop(payload) };
+        let wasm = std::fs::read(path).map_err(|error| {
+            Failure::new(Code::NotFound, format!("cannot read the plugin `{}`: {error}", path.display()))
+        })?;
+        let stem = path.file_stem().unwrap_or_default().to_string_lossy();
+        let job_type = JobType::parse(self.job_type.as_deref().unwrap_or(&stem))
+            .map_err(|error| Failure::usage(error.to_string()).hint("set it with `--type`"))?;
+        Ok(Workload { job_type, wasm, payload })
+    }
+
+    fn payload(&self, settings: &Settings) -> anyhow::Result<Payload> {
+        match &self.payload {
+            Some(argument) => {
+                let max = settings.worker.job_types.max_payload;
+                let payload = Payload::parse(read_payload(argument, max)?, max);
+                Ok(payload.map_err(|error| Failure::usage(error.to_string()))?)
+            }
+            None if self.payload_bytes < 2 => Err(Failure::usage("expected a payload of at least 2 bytes").into()),
+            None => filler(self.payload_bytes),
+        }
+    }
+}
