@@ -1,7 +1,6 @@
 //! `jobq plugin build`: builds the project in the current directory.
 
 use std::fs::{self, File};
-use std::io::Write as _;
 use std::path::{Path, PathBuf};
 use std::time::Instant;
 
@@ -80,10 +79,6 @@ pub(super) fn build(project: &Project, on_start: impl FnOnce()) -> anyhow::Resul
 fn lock(dir: &Path) -> std::io::Result<File> {
     let state = dir.join(STATE_DIR);
     fs::create_dir_all(&state)?;
-    // Older projects don't list this directory in their own .gitignore.
-    if let Ok(mut gitignore) = File::create_new(state.join(".gitignore")) {
-        gitignore.write_all(b"*\n")?;
-    }
     let file = File::open(state)?;
     file.lock().map(|()| file)
 }
