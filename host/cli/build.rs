@@ -25,5 +25,8 @@ fn main() -> Result<(), Box<dyn std::error::Error>> {
             entries += &format!("({:?}, {content}),\n", file.strip_prefix(ROOT)?);
         }
     }
-    Ok(fs::write(Path::new(&env::var("OUT_DIR")?).join("embedded.rs"), format!("&[{entries}]"))?)
+
+    let out_dir = env::var("OUT_DIR")?;
+    fs::write(Path::new(&out_dir).join("embedded.rs"), format!("&[{entries}]"))?;
+    Ok(())
 }

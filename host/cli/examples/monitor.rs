@@ -17,13 +17,17 @@ async fn main() -> Result<(), Box<dyn std::error::Error>> {
     let dir = tempfile::tempdir()?;
     let store = SqliteStore::open(QueueOptions::new(dir.path().join("jobs.db")), OpenMode::Create)?;
     let job_type = JobType::parse("send_email")?;
-    let jobs = (0..12).map(|n| Ok(NewJob::new(job_type.clone(), Payload::parse(format!("{n}"), 100)?)));
-    store.enqueue(jobs.collect::<Result<_, jobq::queue::PayloadError>>()?).await?;
+    let mut jobs = Vec::new();
+    for number in 0..12 {
+        jobs.push(NewJob::new(job_type.clone(), Payload::parse(number.to_string(), 100)?));
+    }
+    store.enqueue(jobs).await?;
 
     // Act as a worker, without a pool: claim jobs, then complete or fail each one under its lease.
     let wants = vec![Want { job_type, slots: 5, ahead: 0 }];
     let lease = Duration::from_secs(15);
-    for job in store.claim(Claim { wants, slots: 5, lease, worker: WorkerName::new("manual") }).await?.jobs {
+    let claim = Claim { wants, slots: 5, lease, worker: WorkerName::new("manual") };
+    for job in store.claim(claim).await?.jobs {
         let receipt = Receipt::of(&job, Duration::from_millis(3));
         if job.payload.as_deref() == Ok("3") {
             let failure =
@@ -35,7 +39,7 @@ async fn main() -> Result<(), Box<dyn std::error::Error>> {
     }
     println!("{}", summary(&store.counts().await?));
 
-    // List the dead letters and retry them.
+    // List the dead jobs and retry them.
     let dead = Filter { states: vec![Status::Dead], order: Order::Ended, limit: 50, ..Filter::default() };
     for job in store.summaries(dead).await?.jobs {
         println!("{} died: {}", job.id, job.error.unwrap_or_default());

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use jobq::queue::prelude::*;
-use jobq::queue::sqlite::{OpenMode, QueueOptions as Database, SqliteStore};
+use jobq::queue::sqlite::{OpenMode, QueueOptions, SqliteStore};
 use jobq::queue::{Backoff, Due, Filter, JobType, NewJob, Payload, RetryPolicy, Status, Timestamp};
 use jobq::worker::{JobError, JobTypeOptions, JobTypes, NativeHandlers, NativeJob, Pool, Setup, WorkerOptions};
 use tokio_util::sync::CancellationToken;
@@ -14,7 +14,7 @@ use tokio_util::sync::CancellationToken;
 #[tokio::main]
 async fn main() -> Result<(), Box<dyn std::error::Error>> {
     let dir = tempfile::tempdir()?;
-    let store = Arc::new(SqliteStore::open(Database::new(dir.path().join("jobs.db")), OpenMode::Create)?);
+    let store = Arc::new(SqliteStore::open(QueueOptions::new(dir.path().join("jobs.db")), OpenMode::Create)?);
 
     let csv = Payload::parse(r#"{"path": "/data/sales.csv", "format": "monthly"}"#.into(), 1 << 20)?;
     let report = Payload::parse(r#"{"type": "weekly", "format": "pdf"}"#.into(), 1 << 20)?;
@@ -29,6 +29,7 @@ async fn main() -> Result<(), Box<dyn std::error::Error>> {
     let job_types = JobTypes { default: Arc::new(type_options), ..JobTypes::default() };
     let options = WorkerOptions { job_types, ..WorkerOptions::default() };
     let pool = Pool::start(Setup { store: store.clone(), handlers: Arc::new(handlers), options, tracer: None });
+
     while store.counts().await?.get(&Status::Completed) != Some(&1) {
         tokio::time::sleep(Duration::from_millis(20)).await;
     }

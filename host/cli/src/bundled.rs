@@ -3,10 +3,9 @@
 /// The repository's own settings, which have a section for each bundled plugin.
 const SETTINGS: &str = include_str!("../embedded/jobq.toml");
 
-/// A bundled plugin.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Bundled {
-    /// Its job type.
+    /// The job type that the plugin serves.
     pub(crate) name: &'static str,
     pub(crate) wasm: &'static [u8],
 }

@@ -148,26 +148,31 @@ pub fn main() -> ExitCode {
     if std::env::args_os().nth(1).is_some_and(|first| first == compiler::COMMAND) {
         return compiler::run();
     }
-    // Parsing the command line takes milliseconds, and a signal without a handler ends the process.
+
+    // The daemon installs its signal handlers first. Parsing the command line takes milliseconds, and a signal that
+    // arrived in that time would kill the process.
     let is_daemon = std::env::args_os().nth(1).is_some_and(|first| first == "run");
-    let early = is_daemon.then(run::Listening::start);
+    let listening = if is_daemon { Some(run::Listening::start()) } else { None };
+
     let cli = match command().try_get_matches().and_then(|matches| Cli::from_arg_matches(&matches)) {
         Ok(cli) => cli,
         Err(mut error) => {
             filter_suggestions(&mut error);
+            suggest_wait_timeout(&mut error);
             redact_arguments(&mut error);
             _ = error.print();
             let code = if error.use_stderr() { Code::Usage } else { Code::Ok };
             return code.into();
         }
     };
+
     match &cli.command {
         Command::Run(args) => log::start_for_daemon(args.log.log_format),
         Command::Demo(args) => log::start_for_demo(args.log.log_format),
         _ => log::start(),
     }
     let context = Context::new(cli.global);
-    let code = dispatch(cli.command, &context, early).unwrap_or_else(|error| exit::report(&error));
+    let code = dispatch(cli.command, &context, listening).unwrap_or_else(|error| exit::report(&error));
     context.close();
     log::finish();
     code.into()
@@ -202,25 +207,29 @@ fn filter_suggestions(error: &mut clap::Error) {
     }
     if error.kind() == ErrorKind::UnknownArgument {
         error.remove(ContextKind::Suggested);
-        // The value of `enqueue --wait` is optional, so it is only accepted after a `=`.
-        let mut arguments = std::env::args().skip_while(|argument| argument != "--wait").skip(1);
-        if let (Some(ContextValue::String(typed)), Some(next)) = (error.get(ContextKind::InvalidArg), arguments.next())
-            && *typed == next
-            && parse::duration(typed).is_ok()
-        {
-            let advice = format!("did you mean '--wait={typed}'?").into();
-            error.insert(ContextKind::Suggested, ContextValue::StyledStrs(vec![advice]));
-        }
+    }
+}
+
+/// Suggests `--wait=30s` for `--wait 30s`. The flag's value is optional, so clap only accepts it after a `=`.
+fn suggest_wait_timeout(error: &mut clap::Error) {
+    if error.kind() != ErrorKind::UnknownArgument {
+        return;
+    }
+    let Some(ContextValue::String(typed)) = error.get(ContextKind::InvalidArg) else { return };
+    let after_wait = std::env::args().skip_while(|argument| argument != "--wait").nth(1);
+    if after_wait.as_ref() == Some(typed) && parse::duration(typed).is_ok() {
+        let advice = format!("did you mean '--wait={typed}'?").into();
+        error.insert(ContextKind::Suggested, ContextValue::StyledStrs(vec![advice]));
     }
 }
 
 fn dispatch(
     command: Command,
     context: &Context,
-    early: Option<anyhow::Result<run::Listening>>,
+    listening: Option<anyhow::Result<run::Listening>>,
 ) -> anyhow::Result<Code> {
     match command {
-        Command::Run(args) => run::run(&args, early.unwrap_or_else(run::Listening::start)?, context),
+        Command::Run(args) => run::run(&args, listening.unwrap_or_else(run::Listening::start)?, context),
         Command::Init(args) => init::run(&args, context),
         Command::Demo(args) => demo::run(&args, context),
         Command::Enqueue(args) => enqueue::run(args, context),

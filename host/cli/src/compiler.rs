@@ -9,14 +9,13 @@ use tokio::signal::unix::{SignalKind, signal};
 
 use crate::exit::Code;
 
-/// The name of the command.
 pub(crate) const COMMAND: &str = "compile-plugin";
 
 /// The path of this executable. The link keeps working if the file is replaced or deleted, so a running daemon always
 /// compiles with its own version.
 const THIS_EXECUTABLE: &str = "/proc/self/exe";
 
-/// A compiler that runs this executable.
+/// Returns a compiler that runs this executable as a child process.
 pub(crate) fn child_process(settings: &Settings) -> Compiler {
     let link = Path::new(THIS_EXECUTABLE);
     let program =
@@ -33,12 +32,12 @@ pub(crate) fn run() -> ExitCode {
     })
 }
 
-/// Ignores signals sent to the whole service. The daemon handles them, and this process exits when it does.
+/// Ignores signals that are sent to the whole service. The daemon handles them, and the compiler exits with the daemon.
 fn ignore_signals() {
     let Ok(runtime) = tokio::runtime::Builder::new_current_thread().enable_all().build() else { return };
     let _entered = runtime.enter();
     for kind in [SignalKind::interrupt(), SignalKind::terminate(), SignalKind::hangup()] {
-        // The handler stays installed.
+        // tokio never removes a signal handler, so the listener can be dropped.
         _ = signal(kind);
     }
 }

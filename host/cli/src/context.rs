@@ -27,7 +27,7 @@ const CLOSE_TIMEOUT: Duration = Duration::from_secs(2);
 /// The flags that every command accepts.
 #[derive(Clone, Debug, clap::Args)]
 pub struct Global {
-    // `Location` reads the variable. With clap's `env`, a set variable adds the flag to every usage line.
+    // `Location` reads `JOBQ_CONFIG`. If clap read it, setting the variable would add `--config` to every usage line.
     /// The settings file [default: jobq.toml] [env: JOBQ_CONFIG]
     #[arg(long, global = true, value_name = "FILE", value_parser = parse::file(), help_heading = "Global options")]
     pub(crate) config: Option<PathBuf>,
@@ -49,7 +49,8 @@ pub struct Global {
 #[derive(Clone)]
 pub struct Context {
     global: Global,
-    /// The store that was opened last. Keeping an earlier one would also keep its deleted write-ahead log on the disk.
+    /// The store that was opened last, for [`Context::close`]. Earlier stores are dropped, because their open files
+    /// would keep a deleted write-ahead log on the disk.
     to_close: Arc<Mutex<Option<Arc<dyn Store>>>>,
 }
 
@@ -65,9 +66,14 @@ impl Context {
 
     /// The global flags, for passing on to another `jobq` process.
     pub(crate) fn flags(&self) -> Vec<OsString> {
-        let config = self.settings_flag().map(|file| ["--config".into(), file.into()]);
-        let output = self.format().to_possible_value().map(|format| ["--output".into(), format.get_name().into()]);
-        config.into_iter().chain(output).flatten().collect()
+        let mut flags: Vec<OsString> = Vec::new();
+        if let Some(file) = self.settings_flag() {
+            flags.extend(["--config".into(), file.into()]);
+        }
+        if let Some(format) = self.format().to_possible_value() {
+            flags.extend(["--output".into(), format.get_name().into()]);
+        }
+        flags
     }
 
     /// The value of `--config`.
@@ -124,7 +130,8 @@ impl Context {
         Ok(store)
     }
 
-    /// Lets the store finish what follows a commit: a checkpoint on SQLite, or a notification on PostgreSQL.
+    /// Closes the store, so that it can finish its background work: a checkpoint on SQLite, or notifying the daemons on
+    /// PostgreSQL.
     pub(crate) fn close(&self) {
         let Some(store) = self.to_close.lock().take() else { return };
         // The command's writes are durable even if this times out.
@@ -136,7 +143,7 @@ impl Context {
         let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build();
         let runtime = runtime.context("cannot start the runtime")?;
         let done = runtime.block_on(work);
-        // A guest that reads from a dead file system must not block the exit.
+        // Don't wait for blocking tasks: a guest that is stuck on an unresponsive file system would prevent the exit.
         runtime.shutdown_background();
         done
     }

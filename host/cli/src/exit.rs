@@ -38,8 +38,10 @@ pub(crate) fn report(error: &anyhow::Error) -> Code {
 pub(crate) fn report_error(message: &str, hint: Option<&str>) {
     if log::is_json() {
         let hint = hint.map_or(String::new(), |hint| format!("; {hint}"));
-        return log::write_error(format!("{message}{hint}"));
+        log::write_error(format!("{message}{hint}"));
+        return;
     }
+
     let colour = terminal::has_colour(&std::io::stderr());
     let label = |word: &str, code: u8| if colour { format!("\u{1b}[{code}m{word}\u{1b}[0m") } else { word.to_owned() };
     log::write_coloured_error(&format!("{} {}", label("error:", 31), paragraph(message)));
@@ -59,6 +61,7 @@ pub(crate) fn code_of(error: &anyhow::Error) -> Code {
     if let Some(failure) = failure_of(error) {
         return failure.code();
     }
+
     let open_error = match error.downcast_ref() {
         Some(StartError::Open(error)) => Some(error),
         _ => error.downcast_ref(),
@@ -70,8 +73,13 @@ pub(crate) fn code_of(error: &anyhow::Error) -> Code {
             OpenError::ReadOnly(_) | OpenError::Unreachable(_) | OpenError::Failed(_) => Code::Unexpected,
         };
     }
-    match (error.downcast_ref::<StoreError>(), error.downcast_ref::<RequestError>()) {
-        (Some(StoreError::Refused(_)), _) | (_, Some(RequestError::Store(StoreError::Refused(_)))) => Code::Usage,
+
+    let store_error = match error.downcast_ref() {
+        Some(RequestError::Store(error)) => Some(error),
+        _ => error.downcast_ref(),
+    };
+    match store_error {
+        Some(StoreError::Refused(_)) => Code::Usage,
         _ => Code::Unexpected,
     }
 }

@@ -1,4 +1,7 @@
-//! Groups the commands in `jobq --help`. clap only has headings for flags.
+//! Groups the commands in `jobq --help` under headings.
+//!
+//! clap only has headings for flags (<https://github.com/clap-rs/clap/issues/1553>). Delete this module once it has
+//! them for subcommands.
 
 use std::fmt::Write;
 
@@ -19,6 +22,7 @@ pub(crate) fn grouped(command: Command) -> Command {
     let header = *command.get_styles().get_header();
     let literal = *command.get_styles().get_literal();
     let width = command.get_subcommands().map(|inner| inner.get_name().len()).max().unwrap_or_default();
+
     let mut template = "{about-with-newline}\n{usage-heading} {usage}\n".to_owned();
     for (heading, names) in GROUPS {
         _ = writeln!(template, "\n{header}{heading}:{header:#}");

@@ -7,7 +7,7 @@ use sd_notify::NotifyState;
 
 /// Reports readiness once the daemon claims jobs, and then feeds the watchdog for as long as it keeps responding.
 ///
-/// A database outage doesn't starve the watchdog, because a restart wouldn't help.
+/// The watchdog is also fed during a database outage, because restarting the daemon wouldn't help.
 pub(crate) async fn supervise(health: Health) {
     if !health.ping().await {
         return;

@@ -52,8 +52,8 @@ enum By {
 }
 
 impl FilterArgs {
-    /// Builds the filter. `by` is the default for `--by`.
-    pub(crate) fn filter(&self, by: JobTime) -> Result<Filter, Failure> {
+    /// Builds the filter. `default_by` applies if `--by` isn't given.
+    pub(crate) fn filter(&self, default_by: JobTime) -> Result<Filter, Failure> {
         if self.by.is_some() && self.since.is_none() && self.until.is_none() {
             return Err(Failure::usage("`--by` requires `--since` or `--until`"));
         }
@@ -70,7 +70,7 @@ impl FilterArgs {
                 Some(By::Created) => JobTime::Created,
                 Some(By::Started) => JobTime::Started,
                 Some(By::Ended) => JobTime::Ended,
-                None => by,
+                None => default_by,
             },
             since: self.since,
             until: self.until,

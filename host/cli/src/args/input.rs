@@ -19,22 +19,29 @@ pub(crate) fn read_signal(name: &str, value: Option<&str>) -> Result<Signal, Fai
     Signal::new(name.to_owned(), value).map_err(|error| Failure::usage(error.to_string()))
 }
 
-/// Drops one newline at the end of a file, and stops reading after `max` bytes. `subject` and `limit` are for errors.
+/// Returns the argument itself, or the content of `@FILE` or of standard input without its final newline.
+///
+/// Input of more than `max` bytes is refused. The error calls the input `subject`, and says that `limit` sets the
+/// maximum.
 fn read_text(argument: &str, subject: &str, max: usize, limit: &str) -> Result<String, Failure> {
     let from = match argument.strip_prefix('@') {
         Some(file) => Path::new(file),
         None if argument == "-" => Path::new("-"),
         None => return Ok(argument.to_owned()),
     };
+
+    // The final newline, which may be `\r\n`, doesn't count towards the limit.
     let with_newline = max.saturating_add(2);
     let bytes = read(from, with_newline.saturating_add(1))?;
     if bytes.len() > with_newline {
         return Err(Failure::usage(format!("{subject} is larger than the {max} bytes that {limit} allows")));
     }
+
     let text = String::from_utf8(bytes).map_err(|error| {
         Failure::usage(format!("{subject} is not UTF-8: invalid byte at offset {}", error.utf8_error().valid_up_to()))
     })?;
-    Ok(text.strip_suffix('\n').map_or_else(|| text.clone(), |line| line.strip_suffix('\r').unwrap_or(line).to_owned()))
+    let Some(line) = text.strip_suffix('\n') else { return Ok(text) };
+    Ok(line.strip_suffix('\r').unwrap_or(line).to_owned())
 }
 
 /// Reads a whole file, or standard input for `-`.

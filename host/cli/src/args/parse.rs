@@ -10,7 +10,8 @@ use jobq_queue::{Priority, Status};
 
 use crate::exit::Failure;
 
-/// Parses one of `states`, which completions and errors list. The argument must set `ignore_case`.
+/// Returns a parser that accepts only `states`, and lists them in completions and errors. The argument that uses it
+/// must set `ignore_case`.
 pub(crate) fn status(states: &'static [Status]) -> impl TypedValueParser<Value = Status> {
     let words = states.iter().map(|status| status.as_str());
     PossibleValuesParser::new(words).try_map(|word| {
@@ -29,7 +30,6 @@ pub(crate) fn file() -> impl TypedValueParser<Value = PathBuf> {
     })
 }
 
-/// Parses a priority.
 pub(crate) fn priority(text: &str) -> Result<Priority, Failure> {
     let expected = || Failure::usage(format!("expected a whole number from {} to {}", Priority::MIN, Priority::MAX));
     text.parse().map_err(|_| expected())
@@ -40,7 +40,7 @@ pub(crate) fn count(text: &str) -> Result<usize, Failure> {
     text.parse().map_err(|_| Failure::usage("expected a whole number"))
 }
 
-/// Parses a positive integer.
+/// Parses a positive integer. `T` must be a `NonZero` type, because that is what rejects zero.
 pub fn positive<T: FromStr>(text: &str) -> Result<T, Failure> {
     text.parse().map_err(|_| Failure::usage("expected a whole number, 1 or more"))
 }

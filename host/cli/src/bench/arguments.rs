@@ -12,7 +12,7 @@ use super::load::Load;
 use super::workspace::in_workspace;
 use crate::args::parse::positive;
 
-/// Where to measure.
+/// The flag that chooses the disk to measure.
 #[derive(Debug, clap::Args)]
 pub struct WorkspaceArgs {
     /// The directory for the temporary queue. Choose one on the disk that you want to measure

@@ -1,5 +1,5 @@
-//! How many jobs per second SQLite alone can handle. This uses none of jobq's code or schema, so it doesn't slow down
-//! when they do.
+//! How many jobs per second SQLite alone can handle. This baseline uses none of jobq's code or schema, so a
+//! regression in jobq doesn't change it.
 //!
 //! One thread inserts, claims and completes jobs in a minimal queue table, and records an attempt for each. Each of the
 //! three phases takes one transaction for a batch of jobs.
@@ -57,9 +57,10 @@ pub(super) async fn jobs_per_second(
     let measure = move || -> Result<f64> {
         let mut db = Connection::open(dir.path().join("bare.db"))?;
         db.pragma_update(None, "journal_mode", "wal")?;
-        db.pragma_update(None, "synchronous", super::pool::word(durability))?;
+        db.pragma_update(None, "synchronous", super::pool::durability_name(durability))?;
         db.execute_batch(SCHEMA)?;
         db.set_transaction_behavior(TransactionBehavior::Immediate);
+
         let started = Instant::now();
         let mut done = 0;
         for first in (0..jobs).step_by(BATCH) {
@@ -77,7 +78,7 @@ fn run_batch(db: &mut Connection, numbers: std::ops::Range<usize>, payload: &str
     let tx = db.transaction()?;
     let mut insert = tx.prepare_cached(INSERT)?;
     for number in numbers {
-        // As long as a UUID, and ascending like one of version 7.
+        // These ids resemble jobq's UUIDv7s: they have the same length, and they ascend.
         insert.execute(params![format!("{number:036}"), payload, now])?;
     }
     drop(insert);
@@ -96,7 +97,8 @@ fn run_batch(db: &mut Connection, numbers: std::ops::Range<usize>, payload: &str
         completed += complete.execute([seq, lease, now])?;
         record.execute([seq, lease, now])?;
     }
-    drop((complete, record));
+    drop(complete);
+    drop(record);
     tx.commit()?;
     Ok(completed)
 }

@@ -21,15 +21,20 @@ pub fn progress() -> impl FnMut(&str) {
 /// Runs a benchmark as the whole program, and prints its error as `jobq` would.
 pub fn main(global: Global, benchmark: impl FnOnce(&Context) -> anyhow::Result<()>) -> ExitCode {
     log::start();
-    benchmark(&Context::new(global)).map_or_else(|error| exit::report(&explain(error)), |()| Code::Ok).into()
+    match benchmark(&Context::new(global)) {
+        Ok(()) => Code::Ok.into(),
+        Err(error) => exit::report(&explain(error)).into(),
+    }
 }
 
 /// Attaches an exit code and a hint to a [`BenchError`].
 pub(crate) fn explain(error: anyhow::Error) -> anyhow::Error {
-    error.downcast::<BenchError>().map_or_else(|other| other, |error| failure(&error).into())
+    match error.downcast::<BenchError>() {
+        Ok(error) => failure(&error).into(),
+        Err(other) => other,
+    }
 }
 
-/// The exit code of an error, and what to do about it.
 fn failure(error: &BenchError) -> Failure {
     let with = |code| Failure::new(code, error.to_string());
     match error {

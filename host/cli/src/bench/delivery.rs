@@ -15,7 +15,7 @@ const AUDIT: &str = "SELECT count(*),
          SELECT group_concat(outcome) FROM jobs__attempts AS attempt WHERE attempt.seq = job.seq))
 FROM jobs AS job WHERE type = ?1";
 
-const DEATH: &str = "SELECT error FROM jobs WHERE type = ?1 AND status = 'dead' LIMIT 1";
+const DEAD_ERROR: &str = "SELECT error FROM jobs WHERE type = ?1 AND status = 'dead' LIMIT 1";
 
 /// The counts from auditing the jobs of a measurement.
 pub(super) struct Audit {
@@ -24,18 +24,19 @@ pub(super) struct Audit {
     /// The jobs that completed in exactly one attempt.
     pub(super) once: i64,
     /// The error of one dead job, if there are any.
-    pub(super) death: Option<String>,
+    pub(super) dead_error: Option<String>,
 }
 
 impl Audit {
     /// Compares the counts with the `jobs` that were enqueued, of which at least `done` must have completed.
     pub(super) fn judge(self, jobs: i64, done: i64) -> Delivery {
-        let Self { all, completed, once, death } = self;
+        let Self { all, completed, once, dead_error } = self;
         if all == jobs && completed >= done && once == completed {
             return Delivery { problem: None };
         }
-        let death = death.map_or(String::new(), |error| format!("; a dead job's error: {error}"));
-        let problem = format!("{jobs} enqueued, {all} stored, {completed} completed, {once} in one attempt{death}");
+        let dead_error = dead_error.map_or(String::new(), |error| format!("; a dead job's error: {error}"));
+        let problem =
+            format!("{jobs} enqueued, {all} stored, {completed} completed, {once} in one attempt{dead_error}");
         Delivery { problem: Some(problem) }
     }
 }
@@ -43,7 +44,7 @@ impl Audit {
 /// The result of the check. It serialises as whether every job ran exactly once.
 #[derive(Clone, Debug)]
 pub struct Delivery {
-    /// What is wrong; `None` if nothing is.
+    /// Describes the discrepancy, if the check found one.
     problem: Option<String>,
 }
 
@@ -58,18 +59,17 @@ impl Delivery {
             let job_type = [job_type.as_str()];
             let (all, completed, once): (i64, i64, i64) =
                 sql.query_row(AUDIT, job_type, |row| Ok((row.get(0)?, row.get(1)?, row.get(2)?)))?;
-            let death = sql.query_row(DEATH, job_type, |row| row.get(0)).optional()?;
-            Ok(Audit { all, completed, once, death }.judge(jobs, done))
+            let dead_error = sql.query_row(DEAD_ERROR, job_type, |row| row.get(0)).optional()?;
+            Ok(Audit { all, completed, once, dead_error }.judge(jobs, done))
         };
         tokio::task::spawn_blocking(audit).await?
     }
 
-    /// One result for several checks: the first problem, if there is one.
+    /// Combines several checks, keeping the first problem.
     pub fn of_all(deliveries: impl IntoIterator<Item = Self>) -> Self {
         Self { problem: deliveries.into_iter().find_map(|delivery| delivery.problem) }
     }
 
-    /// Whether each job was done exactly once.
     const fn is_once(&self) -> bool {
         self.problem.is_none()
     }

@@ -8,13 +8,13 @@ use std::time::{Duration, Instant};
 
 use anyhow::Context as _;
 
-/// How long to measure.
+/// How long the fsync rate is measured.
 const SPAN: Duration = Duration::from_millis(500);
 
 /// How often to look at the size of a file.
 const SIZE_INTERVAL: Duration = Duration::from_millis(20);
 
-/// Measures overwrites of one page, each followed by `fdatasync`, per second.
+/// Measures how many times per second the disk can overwrite one page and `fdatasync` it.
 pub async fn syncs_per_second(dir: &Path) -> anyhow::Result<f64> {
     let file = dir.join("fsync-probe");
     let probed = tokio::task::spawn_blocking(move || probe(&file)).await?;
@@ -26,6 +26,7 @@ fn probe(path: &Path) -> io::Result<f64> {
     let page = [0x5a_u8; 4096];
     file.write_all(&page)?;
     file.sync_all()?;
+
     let started = Instant::now();
     let mut syncs = 0_u32;
     while started.elapsed() < SPAN {

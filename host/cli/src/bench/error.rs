@@ -5,7 +5,7 @@ use std::path::PathBuf;
 
 use thiserror::Error;
 
-/// An error that the user can act on. All others are passed on as they are.
+/// An error that gets its own exit code or hint.
 #[derive(Debug, Error)]
 pub(super) enum BenchError {
     /// A signal asked to stop.
@@ -13,28 +13,13 @@ pub(super) enum BenchError {
     Interrupted,
     /// The temporary directory can't be created.
     #[error("cannot create a directory in `{}`: {source}", dir.display())]
-    NoWorkspace {
-        /// Where the temporary directory should be.
-        dir: PathBuf,
-        /// Why.
-        source: io::Error,
-    },
+    NoWorkspace { dir: PathBuf, source: io::Error },
     /// The plugin can't be loaded.
     #[error("the plugin for `{job_type}` does not load: {reason}")]
-    BrokenPlugin {
-        /// Its type.
-        job_type: String,
-        /// Why.
-        reason: String,
-    },
-    /// The handler doesn't complete its payload. Thousands of such jobs would measure nothing.
+    BrokenPlugin { job_type: String, reason: String },
+    /// The handler doesn't complete its payload. Running it anyway would only measure failures.
     #[error("the handler of `{job_type}` does not complete this payload: {reason}")]
-    FailingHandler {
-        /// Its type.
-        job_type: String,
-        /// How it ended.
-        reason: String,
-    },
+    FailingHandler { job_type: String, reason: String },
     /// A wait timed out.
     #[error("{0}")]
     Stalled(String),

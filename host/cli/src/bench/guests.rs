@@ -23,7 +23,7 @@ use super::workspace::subdirectory;
 /// How long to measure the sandbox alone, at most.
 const SPAN: Duration = Duration::from_secs(2);
 
-/// Loaded plugins.
+/// A sandbox with a benchmark's plugins loaded.
 pub struct Guests {
     sandbox: Arc<Sandbox>,
     registry: Arc<Registry>,
@@ -34,13 +34,14 @@ impl Guests {
     /// Writes the plugins into a directory below `workspace` and waits until all are loaded.
     ///
     /// # Errors
-    /// [`BenchError::BrokenPlugin`] if one does not load.
+    /// Fails if a plugin doesn't load.
     pub async fn load(workspace: &Path, workloads: &[&Workload], options: &WorkerOptions) -> anyhow::Result<Self> {
         let dir = subdirectory(workspace, "plugins")?;
         let job_types = workloads.iter().map(|workload| options.job_types.of(workload.job_type.as_str()));
         let max_memory = job_types.map(|type_options| type_options.limits.memory).max().unwrap_or(0);
         let slots = options.concurrency.get();
         let sandbox = Arc::new(Sandbox::new(jobq_sandbox::SandboxOptions { slots, max_memory, ..Default::default() })?);
+
         let cache_dir = workspace.join("cache");
         let mut types = BTreeMap::new();
         for workload in workloads {
@@ -51,6 +52,7 @@ impl Guests {
             compile(path, metering, sandbox.clone(), Cache::open(&cache_dir)).await?;
             types.insert(workload.job_type.to_string(), Source { file, metering, admission: Admission::Every });
         }
+
         let metering = options.job_types.default.limits.metering();
         let options = PluginOptions {
             dir,
@@ -62,6 +64,7 @@ impl Guests {
             admission: Admission::Every,
         };
         let registry = Registry::start(options, sandbox.clone(), Compiler::in_process())?;
+
         let guests = Self { sandbox, registry, slots };
         for workload in workloads {
             guests.await_service(workload).await?;
@@ -91,7 +94,7 @@ impl Guests {
     /// Runs the workload once, so that a handler that fails on its payload is reported before thousands of jobs run.
     ///
     /// # Errors
-    /// When it does not complete.
+    /// Fails if the attempt doesn't complete.
     pub(super) async fn check_once(&self, workload: &Workload, type_options: &JobTypeOptions) -> anyhow::Result<()> {
         let version = self.await_service(workload).await?;
         let handle = Arc::new(AttemptHandle::default());
@@ -115,8 +118,8 @@ impl Guests {
         Err(BenchError::FailingHandler { job_type: workload.job_type.to_string(), reason }.into())
     }
 
-    /// Runs per second of the sandbox alone: the same handler, limits and grants, one task per slot, no queue.
-    /// Ends after `runs`, or after two seconds.
+    /// Measures how many times per second the sandbox runs the handler without a queue, with one task per slot. Stops
+    /// after `runs` calls or after [`SPAN`], whichever comes first.
     pub(super) async fn floor(
         &self,
         workload: &Workload,
@@ -127,6 +130,7 @@ impl Guests {
         let call = call(workload);
         let done = Arc::new(AtomicU64::new(0));
         let started = Instant::now();
+
         let mut tasks = JoinSet::new();
         for _ in 0..self.slots {
             let sandbox = self.sandbox.clone();
@@ -151,7 +155,7 @@ impl Guests {
     }
 }
 
-/// Compiles a plugin into the cache, where the registry finds it. An error is reported once, here.
+/// Compiles a plugin into the cache, where the registry finds it. Unlike the registry, this doesn't log errors.
 async fn compile(path: PathBuf, metering: Metering, sandbox: Arc<Sandbox>, cache: Cache) -> anyhow::Result<()> {
     let job_type = path.file_stem().unwrap_or_default().display().to_string();
     let load = move || load_file(&path, metering, &sandbox, &cache, &Compiler::in_process()).map(drop);

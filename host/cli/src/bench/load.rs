@@ -24,11 +24,11 @@ pub struct Load {
     pub batch: NonZeroUsize,
 }
 
-/// The times of one load.
+/// How long a load took, from its first enqueue.
 pub struct LoadResult {
-    /// Until the last enqueue was acknowledged.
+    /// The time until the last enqueue was acknowledged.
     pub(super) enqueued: Duration,
-    /// Until the last outcome was recorded.
+    /// The time until the last outcome was recorded.
     pub total: Duration,
 }
 
@@ -67,7 +67,9 @@ impl Load {
             clients.spawn(async move {
                 while let Some(count) = take(&left, self.batch.get()) {
                     store.enqueue((0..count).map(|_| workload.job()).collect()).await?;
-                    waker.iter().for_each(Waker::wake);
+                    if let Some(waker) = &waker {
+                        waker.wake();
+                    }
                 }
                 anyhow::Ok(())
             });
@@ -79,9 +81,9 @@ impl Load {
     }
 }
 
-/// Takes up to `limit` from what is left; `None` if nothing is left.
+/// Subtracts up to `limit` jobs from `left`, and returns how many it took. Returns `None` once no jobs are left.
 fn take(left: &AtomicUsize, limit: usize) -> Option<usize> {
-    let rest = |left: usize| (left > 0).then(|| left.saturating_sub(limit));
+    let rest = |left: usize| if left == 0 { None } else { Some(left.saturating_sub(limit)) };
     let before = left.fetch_update(Ordering::Relaxed, Ordering::Relaxed, rest).ok()?;
     Some(before.min(limit))
 }

@@ -13,7 +13,7 @@ pub struct Machine {
     kernel: String,
     /// The file system of the directory with the queue.
     file_system: Option<String>,
-    /// The load average of the minute before.
+    /// The one-minute load average when the benchmark started.
     load_before: Option<f64>,
     jobq: &'static str,
     /// Whether this is an optimised build. Other builds give meaningless figures.
@@ -38,7 +38,7 @@ impl Machine {
         }
     }
 
-    /// One line of text.
+    /// Describes the machine in one line, followed by a warning if the build isn't optimised.
     pub fn text(&self) -> String {
         let unknown = || "unknown".to_owned();
         let warning =
@@ -68,17 +68,24 @@ fn load() -> Option<f64> {
 }
 
 fn file_system(dir: &Path) -> Option<String> {
-    of_mounts(&std::fs::read_to_string("/proc/self/mountinfo").ok()?, &dir.canonicalize().ok()?)
+    let mounts = std::fs::read_to_string("/proc/self/mountinfo").ok()?;
+    of_mounts(&mounts, &dir.canonicalize().ok()?)
 }
 
 /// Returns the file system type of the deepest mount that contains `dir`. If mounts are stacked, the last one wins.
 fn of_mounts(mounts: &str, dir: &Path) -> Option<String> {
-    let above = mounts.lines().filter_map(|line| {
-        let (mount, source) = line.split_once(" - ")?;
-        let point = mount.split(' ').nth(4)?.replace("\\040", " ");
-        dir.starts_with(&point).then(|| (point.len(), source.split(' ').next().unwrap_or_default().to_owned()))
-    });
-    above.max_by_key(|(depth, _)| *depth).map(|(_, kind)| kind)
+    let mut deepest = None;
+    let mut depth = 0;
+    for line in mounts.lines() {
+        let Some((mount, source)) = line.split_once(" - ") else { continue };
+        let Some(point) = mount.split(' ').nth(4) else { continue };
+        let point = point.replace("\\040", " ");
+        if dir.starts_with(&point) && point.len() >= depth {
+            depth = point.len();
+            deepest = source.split(' ').next();
+        }
+    }
+    deepest.map(str::to_owned)
 }
 
 #[cfg(test)]

@@ -24,7 +24,7 @@ pub struct BenchPool<Q = TempDir> {
     pub store: Arc<dyn Store>,
     pub pool: Pool,
     outcome_timeout: Duration,
-    /// Where the queue is.
+    /// The queue's location: a temporary directory, or a schema in PostgreSQL.
     queue: Q,
 }
 
@@ -75,7 +75,7 @@ impl<Q> BenchPool<Q> {
     /// Waits until the pool has recorded the outcomes of `count` attempts.
     ///
     /// # Errors
-    /// When no outcome is recorded for too long.
+    /// Fails if no outcome is recorded for a minute longer than an attempt may take.
     pub async fn await_ends(&self, count: u64) -> anyhow::Result<()> {
         let mut seen = 0;
         let mut since = Instant::now();
@@ -85,7 +85,8 @@ impl<Q> BenchPool<Q> {
                 return Ok(());
             }
             if recorded != seen {
-                (seen, since) = (recorded, Instant::now());
+                seen = recorded;
+                since = Instant::now();
             }
             if since.elapsed() > self.outcome_timeout {
                 let timeout = self.outcome_timeout;
@@ -126,19 +127,19 @@ pub fn queue_dir(workspace: &Path) -> anyhow::Result<TempDir> {
     Ok(tempfile::Builder::new().prefix("queue-").tempdir_in(workspace)?)
 }
 
-/// The database of the queue in `dir`.
+/// The database of the queue in `queue_dir`.
 pub fn database(queue_dir: &Path) -> PathBuf {
     queue_dir.join("jobq.db")
 }
 
-/// Opens the queue in `dir`, and creates it if it is missing.
+/// Opens the queue in `queue_dir`, and creates it if it is missing.
 pub fn open(queue_dir: &Path, durability: Durability) -> anyhow::Result<Arc<dyn Store>> {
     let options = QueueOptions { durability, ..QueueOptions::new(database(queue_dir)) };
     Ok(jobq_queue::open(options, OpenMode::Create)?)
 }
 
 /// Returns the name of a durability level, as written in the settings.
-pub const fn word(durability: Durability) -> &'static str {
+pub const fn durability_name(durability: Durability) -> &'static str {
     match durability {
         Durability::Full => "full",
         Durability::Normal => "normal",

@@ -9,7 +9,7 @@ use jobq_queue::{Durability, OpenMode, Store, TableName};
 use super::delivery::{Audit, Delivery};
 use super::workload::Workload;
 
-/// As for SQLite; see [`Delivery`].
+/// Selects the fields of an [`Audit`] for one job type.
 const AUDIT: &str = "SELECT count(*),
        count(*) FILTER (WHERE status = 'completed'),
        count(*) FILTER (WHERE status = 'completed' AND attempts = 1 AND 'completed' = (
@@ -17,14 +17,13 @@ const AUDIT: &str = "SELECT count(*),
        min(error) FILTER (WHERE status = 'dead')
 FROM jobs AS job WHERE type = $1";
 
-/// Where the queue is.
 pub(super) struct ServerQueue {
     url: PostgresUrl,
     schema: TableName,
 }
 
 impl ServerQueue {
-    /// Creates the queue.
+    /// Creates a queue in a new schema of the database at `url`, and opens it.
     pub(super) async fn create(url: &str, durability: Durability) -> anyhow::Result<(Self, Arc<dyn Store>)> {
         static QUEUES: AtomicU64 = AtomicU64::new(0);
         let number = QUEUES.fetch_add(1, Ordering::Relaxed);
@@ -41,7 +40,8 @@ impl ServerQueue {
         let schema = &self.schema;
         client.batch_execute(&format!("SET search_path TO {schema}")).await?;
         let found = client.query_one(AUDIT, &[&workload.job_type.as_str()]).await?;
-        let audit = Audit { all: found.get(0), completed: found.get(1), once: found.get(2), death: found.get(3) };
+        let audit = Audit { all: found.get(0), completed: found.get(1), once: found.get(2), dead_error: found.get(3) };
+
         client.batch_execute(&format!("SET client_min_messages = warning; DROP SCHEMA {schema} CASCADE")).await?;
         Ok(audit.judge(i64::try_from(jobs)?, i64::try_from(jobs)?))
     }

@@ -1,6 +1,7 @@
 //! `jobq bench throughput`: jobs per second from enqueue to completed, through a fresh queue and the daemon's pool.
 //!
-//! Three floors are measured beside it: bare SQLite, the store without a sandbox, and the sandbox without a store.
+//! It also measures three baselines, which the flags and the JSON report call floors: bare SQLite, the store without a
+//! sandbox, and the sandbox without a store.
 
 use std::num::NonZeroUsize;
 use std::path::Path;
@@ -25,7 +26,7 @@ use super::{bare_sqlite, disk, pool};
 pub(crate) struct Plan {
     pub(crate) load: Load,
     pub(crate) durability: Durability,
-    /// The URL of a PostgreSQL server, for a queue there.
+    /// The URL of the PostgreSQL database to measure. Without it, the queue is in SQLite.
     pub(crate) server: Option<String>,
     pub(crate) workload: Workload,
     /// Number of runs. The figures are medians.
@@ -63,7 +64,7 @@ pub(crate) struct Figures {
     pub(crate) ratio_to_bare_sqlite: Option<f64>,
     pub(crate) store_floor_per_s: Option<f64>,
     pub(crate) sandbox_floor_per_s: Option<f64>,
-    /// Fraction of the slower of the store and sandbox floors.
+    /// The throughput, divided by that of the store alone or the sandbox alone, whichever is slower.
     pub(crate) ratio_to_floor: Option<f64>,
     pub(crate) enqueued_per_s: f64,
     pub(crate) fsyncs_per_s: f64,
@@ -97,6 +98,7 @@ pub(crate) async fn measure(plan: &Plan, options: &WorkerOptions, workspace: &Pa
     let machine = Machine::detect(workspace);
     let guests = Guests::load(workspace, &[&plan.workload], options).await?;
     guests.check_once(&plan.workload, options.job_types.of(plan.workload.job_type.as_str())).await?;
+
     let mut runs = Vec::new();
     for _ in 0..plan.runs.get() {
         runs.push(run(plan, &guests, options, workspace).await?);
@@ -108,7 +110,7 @@ pub(crate) async fn measure(plan: &Plan, options: &WorkerOptions, workspace: &Pa
             jobs: plan.load.jobs.get(),
             outstanding: plan.load.outstanding.get(),
             batch: plan.load.batch.get(),
-            durability: pool::word(plan.durability),
+            durability: pool::durability_name(plan.durability),
             workload: plan.workload.summary(),
             concurrency: options.concurrency.get(),
         },
@@ -120,6 +122,7 @@ async fn run(plan: &Plan, guests: &Guests, options: &WorkerOptions, workspace: &
     let Plan { load, workload, .. } = plan;
     let jobs = load.jobs.get() as u64;
     let fsyncs_per_s = disk::syncs_per_second(workspace).await?;
+
     let mut store = None;
     let mut sandbox_floor_per_s = None;
     let mut bare_sqlite_per_s = None;
@@ -134,10 +137,18 @@ async fn run(plan: &Plan, guests: &Guests, options: &WorkerOptions, workspace: &
             bare_sqlite_per_s = Some(bare_sqlite::jobs_per_second(workspace, plan.durability, payload, jobs).await?);
         }
     }
+
     let whole = through_a_queue(plan, guests.handlers(), options, workspace).await?;
     let jobs_per_s = rate(jobs, whole.times.total);
     let store_floor_per_s = store.as_ref().map(|store| rate(jobs, store.times.total));
     let slower_floor = store_floor_per_s.zip(sandbox_floor_per_s).map(|(store, sandbox)| store.min(sandbox));
+
+    let mut deliveries = Vec::new();
+    if let Some(store) = store {
+        deliveries.push(store.delivery);
+    }
+    deliveries.push(whole.delivery);
+
     Ok(Figures {
         jobs_per_s,
         bare_sqlite_per_s,
@@ -148,7 +159,7 @@ async fn run(plan: &Plan, guests: &Guests, options: &WorkerOptions, workspace: &
         enqueued_per_s: rate(jobs, whole.times.enqueued),
         fsyncs_per_s,
         peak_wal_bytes: whole.peak_wal_bytes,
-        delivered_once: Delivery::of_all(store.map(|store| store.delivery).into_iter().chain([whole.delivery])),
+        delivered_once: Delivery::of_all(deliveries),
     })
 }
 
@@ -173,6 +184,7 @@ async fn through_a_queue(
         let delivery = bench_pool.stop().await.queue.check_and_drop(&plan.workload, jobs).await?;
         return Ok(QueueRun { times, delivery, peak_wal_bytes: None });
     }
+
     let bench_pool = BenchPool::start(workspace, plan.durability, handlers, options.clone())?;
     let wal = pool::database(bench_pool.queue_dir()).with_extension("db-wal");
     let mut peak = 0;

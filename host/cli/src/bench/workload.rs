@@ -15,14 +15,14 @@ pub struct Workload {
     pub payload: Payload,
 }
 
-/// A workload as a report names it.
+/// The fields that describe a workload in a report.
 #[derive(Clone, Debug, Serialize)]
 pub(crate) struct WorkloadSummary {
     pub(crate) plugin: String,
     pub(crate) payload_bytes: usize,
 }
 
-/// A JSON string of this length in bytes, at least 2.
+/// Returns a JSON string that is `bytes` long, including its quotes. Fails if `bytes` is less than 2.
 pub fn filler(bytes: usize) -> anyhow::Result<Payload> {
     Payload::parse(format!("\"{}\"", "x".repeat(bytes.saturating_sub(2))), bytes).context("a string is a payload")
 }
@@ -33,7 +33,7 @@ impl Workload {
         Ok(Self { job_type: JobType::parse("noop")?, wasm: NOOP.to_vec(), payload })
     }
 
-    /// A job with one attempt, so that a failure shows in the report and is not hidden by a retry.
+    /// A job with one attempt, so that no retry hides a failure from the report.
     pub fn job(&self) -> NewJob {
         NewJob { max_attempts: Some(1), ..NewJob::new(self.job_type.clone(), self.payload.clone()) }
     }

@@ -8,28 +8,31 @@ use tokio::signal::unix::{SignalKind, signal};
 
 use super::error::BenchError;
 
-/// How long tasks that still run may delay the end.
+/// How long to wait for remaining tasks after the benchmark has ended.
 const SHUTDOWN_TIMEOUT: Duration = Duration::from_secs(2);
 
-/// Runs `work` in a fresh directory below `dir`, on a runtime like the daemon's, until it ends or a signal asks to stop.
+/// Runs `work` in a fresh directory below `dir`, on a runtime like the daemon's, until it ends or a signal arrives.
 /// Dropping the future must end all child processes that it started.
 ///
 /// # Errors
-/// Those of `work`, [`BenchError::Interrupted`] after a signal, or when the directory cannot be created.
+/// Fails if `work` fails, if a signal interrupts it, or if the directory can't be created or deleted.
 pub(super) fn in_workspace<T, W>(dir: &Path, work: impl FnOnce(PathBuf) -> W) -> anyhow::Result<T>
 where
     W: Future<Output = anyhow::Result<T>>,
 {
     let workspace = tempfile::Builder::new().prefix(".jobq-bench-").tempdir_in(dir);
     let workspace = workspace.map_err(|source| BenchError::NoWorkspace { dir: dir.to_owned(), source })?;
+
     let runtime = tokio::runtime::Builder::new_multi_thread().enable_all().build();
     let runtime = runtime.context("cannot start the runtime")?;
     let done = runtime.block_on(until_interrupted(work(workspace.path().to_owned())));
     runtime.shutdown_timeout(SHUTDOWN_TIMEOUT);
-    let left = workspace.path().display().to_string();
-    let closed = workspace.close().with_context(|| format!("cannot delete `{left}`"));
-    let done = done?;
-    closed.map(|()| done)
+
+    let shown = workspace.path().display().to_string();
+    let deleted = workspace.close();
+    let result = done?;
+    deleted.with_context(|| format!("cannot delete `{shown}`"))?;
+    Ok(result)
 }
 
 /// Creates a directory below `parent`.

@@ -30,11 +30,12 @@ pub(crate) struct Args {
 
 pub(crate) fn run(args: &Args, context: &Context) -> anyhow::Result<Code> {
     let settings = context.settings()?;
-    // Reports a helpful error if there is no queue.
+    // The queue is opened only to get a helpful error if it doesn't exist.
     context.open_to_read(&settings)?;
     let Some(database) = settings.queue.database.file() else {
         anyhow::bail!("the queue is in PostgreSQL\nhint: use pg_dump to back it up with the rest of the database");
     };
+
     let bytes = jobq_queue::backup(database, &args.file)?;
     let copied = serde_json::json!({ "file": args.file, "bytes": bytes });
     output::one(context.format(), &copied, || format!("{}, {}", args.file.display(), ByteSize::b(bytes)))?;

@@ -72,6 +72,7 @@ pub(crate) fn run(args: &Args, context: &Context) -> anyhow::Result<Code> {
         let prunable = context.block_on(async { Ok(store.prunable(retention).await?) })?;
         return many::report_dry_run("delete", &prunable, context);
     }
+
     let deleted = context.block_on(delete(open, retention))?;
     output::one(context.format(), &serde_json::json!({ "deleted": deleted }), || format!("deleted {deleted} jobs"))?;
     Ok(Code::Ok)
@@ -83,14 +84,14 @@ async fn delete(open: impl Fn() -> anyhow::Result<Arc<dyn Store>>, retention: Re
     let mut deleted = 0;
     let mut obstacles = BTreeSet::new();
     let mut batch = BATCH;
-    let mut since_open = 0;
+    let mut deleted_since_open = 0;
     loop {
         let pruned = match store.prune(retention, batch).await {
             // Closing the store checkpoints the write-ahead log, so that its space can be reused.
-            Err(StoreError::Full(_)) if since_open > 0 => {
+            Err(StoreError::Full(_)) if deleted_since_open > 0 => {
                 store.close().await;
                 store = open()?;
-                since_open = 0;
+                deleted_since_open = 0;
                 continue;
             }
             Err(StoreError::Full(_)) if batch > 1 => {
@@ -106,7 +107,7 @@ async fn delete(open: impl Fn() -> anyhow::Result<Arc<dyn Store>>, retention: Re
             Ok(pruned) => pruned,
         };
         deleted += pruned.deleted;
-        since_open += pruned.deleted;
+        deleted_since_open += pruned.deleted;
         obstacles.extend(pruned.obstacles);
         if !pruned.more {
             break;
@@ -115,6 +116,7 @@ async fn delete(open: impl Fn() -> anyhow::Result<Arc<dyn Store>>, retention: Re
             line.draw(&format!("deleted {deleted} jobs"));
         }
     }
+
     drop(line);
     for obstacle in obstacles {
         print_stderr(format!("some old jobs were kept: {obstacle}"));

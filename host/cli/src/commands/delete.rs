@@ -18,7 +18,7 @@ Examples:
   jobq delete --type send_email --older-than 30d
   jobq delete --status pending --type send_email  # delete pending jobs instead";
 
-/// How it can be called.
+/// The two forms of the command.
 pub(crate) const USAGE: &str =
     "jobq delete <ID>... [--dry-run]\n       jobq delete <FILTER...|--all> [--limit N] [--dry-run]";
 

@@ -7,18 +7,15 @@ use anyhow::Context as _;
 use jobq_daemon::api::fleet::known_types::KnownTypes;
 use jobq_daemon::api::jobs::new_job::{self, EnqueuedObject, JobFields, ManyJobs};
 use jobq_daemon::config::Settings;
-use jobq_queue::{Enqueued, OpenMode, Priority, Quota, TraceParent};
+use jobq_queue::{Enqueued, NewJob, OpenMode, Priority, Quota, TraceParent};
 
 use super::wait;
 use crate::args::input::{read_file, read_payload};
 use crate::args::parse;
 use crate::context::Context;
 use crate::exit::{Code, Failure};
-use crate::print::output;
 use crate::print::output::print_stderr;
-
-/// The maximum number of invalid lines to report for a bulk file.
-const MAX_PROBLEMS: usize = 20;
+use crate::print::{output, render};
 
 /// The text that follows the options in `--help`.
 pub(crate) const HELP: &str = "\
@@ -50,7 +47,7 @@ pub(crate) struct Args {
     /// Wait for the job to finish, with an optional timeout. Prints the id on stderr and the result on stdout (or the
     /// whole job, with `-o json`)
     #[arg(long, value_name = "DURATION", num_args = 0..=1, require_equals = true, default_missing_value = "forever",
-          value_parser = limit, conflicts_with = "bulk")]
+          value_parser = parse_wait, conflicts_with = "bulk")]
     wait: Option<Wait>,
     /// Enqueue many jobs from a file with one JSON object per line, or `-` for standard input
     #[arg(long, value_name = "FILE", conflicts_with_all = ["priority", "at", "delay", "max_attempts", "timeout", "key", "replace", "max_wait", "unique_for", "group", "tag", "start_within", "after", "after_settled", "traceparent"])]
@@ -117,10 +114,13 @@ fn trace_of_process() -> Option<String> {
 }
 
 #[derive(Clone, Copy, Debug)]
-struct Wait(Option<Duration>);
+struct Wait {
+    timeout: Option<Duration>,
+}
 
-fn limit(text: &str) -> Result<Wait, Failure> {
-    if text == "forever" { Ok(Wait(None)) } else { parse::duration(text).map(|limit| Wait(Some(limit))) }
+fn parse_wait(text: &str) -> Result<Wait, Failure> {
+    let timeout = if text == "forever" { None } else { Some(parse::duration(text)?) };
+    Ok(Wait { timeout })
 }
 
 pub(crate) fn run(args: Args, context: &Context) -> anyhow::Result<Code> {
@@ -128,21 +128,24 @@ pub(crate) fn run(args: Args, context: &Context) -> anyhow::Result<Code> {
     if let Some(file) = &args.bulk {
         return bulk(file, &settings, args.force, context);
     }
-    if let (Some(Wait(None)), Some(typed)) = (args.wait, &args.payload)
+    // In `--wait 30s`, clap takes the duration for the payload.
+    if let Some(Wait { timeout: None }) = args.wait
+        && let Some(typed) = &args.payload
         && parse::duration(typed).is_ok()
     {
         let failure = Failure::usage(format!("`{typed}` is not JSON, and a timeout for `--wait` must follow a `=`"));
         return Err(failure.hint(format!("did you mean `--wait={typed}`?")).into());
     }
+
     let text = read_payload(args.payload.as_deref().unwrap_or("{}"), settings.queue.max_payload)?;
     let fields = args.options.fields(args.job_type.unwrap_or_default())?;
     let mut job = fields.job(text, &settings)?;
     known(&settings, args.force).require(&job.job_type, &settings)?;
-    if job.group.is_none()
-        && settings.worker.job_types.of(job.job_type.as_str()).queue_limits.per_group != Quota::default()
-    {
+    let per_group = &settings.worker.job_types.of(job.job_type.as_str()).queue_limits.per_group;
+    if job.group.is_none() && *per_group != Quota::default() {
         print_stderr(format!("the `per_group` limits of `{}` don't apply: the job has no `--group`", job.job_type));
     }
+
     let key = job.key.clone();
     let store = context.open(&settings, OpenMode::Create)?;
     context.block_on(async {
@@ -158,16 +161,13 @@ pub(crate) fn run(args: Args, context: &Context) -> anyhow::Result<Code> {
             }
             _ => {}
         }
-        match args.wait {
-            None => {
-                let object = EnqueuedObject::from(&result);
-                output::one(context.format(), &object, || result.id().to_string()).map(|()| Code::Ok)
-            }
-            Some(Wait(limit)) => {
-                print_stderr(result.id());
-                wait::await_end(&*store, vec![result.id().clone()], limit, context.format()).await
-            }
+
+        if let Some(Wait { timeout }) = args.wait {
+            print_stderr(result.id());
+            return wait::await_end(&*store, vec![result.id().clone()], timeout, context.format()).await;
         }
+        output::one(context.format(), &EnqueuedObject::from(&result), || result.id().to_string())?;
+        Ok(Code::Ok)
     })
 }
 
@@ -202,12 +202,12 @@ fn known(settings: &Settings, force: bool) -> KnownTypes {
     if force { KnownTypes::All } else { KnownTypes::of(settings, "`--force` enqueues it anyway") }
 }
 
-fn bulk(file: &Path, settings: &Settings, force: bool, context: &Context) -> anyhow::Result<Code> {
+/// Reads the jobs of a bulk file. The error lists the invalid lines.
+fn read_bulk(file: &Path, settings: &Settings, known: &KnownTypes) -> Result<Vec<NewJob>, Failure> {
     let bytes = read_file(file)?;
-    let known = known(settings, force);
     let mut jobs = Vec::new();
     let mut problems = Vec::new();
-    let mut many = ManyJobs::new(settings, &known);
+    let mut many = ManyJobs::new(settings, known);
     for (number, line) in bytes.split(|byte| *byte == b'\n').enumerate() {
         if line.trim_ascii().is_empty() {
             continue;
@@ -217,30 +217,33 @@ fn bulk(file: &Path, settings: &Settings, force: bool, context: &Context) -> any
             Err(problem) => problems.push(format!("  line {}: {problem}", number + 1)),
         }
     }
-    if !problems.is_empty() {
-        let more = problems.len().saturating_sub(MAX_PROBLEMS);
-        problems.truncate(MAX_PROBLEMS);
-        let more = if more > 0 { format!("\n  and {more} more") } else { String::new() };
-        let message =
-            format!("nothing was added: `{}` has invalid lines:\n{}{more}", file.display(), problems.join("\n"));
-        return Err(Failure::usage(message)
-            .hint("expected one JSON object per line, such as {\"type\": \"send_email\", \"payload\": {}}")
-            .into());
+    if problems.is_empty() {
+        return Ok(jobs);
     }
+
+    let message =
+        format!("nothing was added: `{}` has invalid lines:\n{}", file.display(), render::invalid_lines(problems));
+    let hint = "expected one JSON object per line, such as {\"type\": \"send_email\", \"payload\": {}}";
+    Err(Failure::usage(message).hint(hint))
+}
+
+fn bulk(file: &Path, settings: &Settings, force: bool, context: &Context) -> anyhow::Result<Code> {
+    let jobs = read_bulk(file, settings, &known(settings, force))?;
     let store = context.open(settings, OpenMode::Create)?;
     let results = context.block_on(async {
         new_job::check_parents(&jobs, &*store).await?;
         Ok(store.enqueue(jobs).await?)
     })?;
-    let held = results.iter().filter(|result| matches!(result, Enqueued::Duplicate(_))).count();
+
+    let duplicates = results.iter().filter(|result| matches!(result, Enqueued::Duplicate(_))).count();
     let objects: Vec<_> = results.iter().map(EnqueuedObject::from).collect();
     let ids = || results.iter().map(|result| result.id().as_str()).collect::<Vec<_>>().join("\n");
     if !results.is_empty() {
         output::many(context.format(), &objects, ids)?;
     }
-    if held > 0 {
+    if duplicates > 0 {
         print_stderr(format!(
-            "{held} of {} jobs not added: another job holds the key, and its id is printed",
+            "{duplicates} of {} jobs not added: another job holds the key, and its id is printed",
             results.len()
         ));
     }

@@ -51,11 +51,15 @@ pub(crate) fn run(_: &Args, context: &Context) -> anyhow::Result<Code> {
         let failure = Failure::new(Code::Unexpected, "cannot reach the daemon: `listen` in [server] is \"off\"");
         return Err(failure.hint("`jobq status` lists the running daemons without using HTTP").into());
     };
-    let asked = context.block_on(async {
-        let asked = tokio::time::timeout(TIMEOUT, probe(address, server.tls.is_some())).await;
-        asked.unwrap_or_else(|_| anyhow::bail!("timed out after {} s", TIMEOUT.as_secs()))
+
+    let response = context.block_on(async {
+        match tokio::time::timeout(TIMEOUT, probe(address, server.tls.is_some())).await {
+            Ok(response) => response,
+            Err(_) => anyhow::bail!("timed out after {} s", TIMEOUT.as_secs()),
+        }
     });
-    let (status, text) = asked.with_context(|| format!("no response from a daemon at {address}"))?;
+    let (status, text) = response.with_context(|| format!("no response from a daemon at {address}"))?;
+
     let reason = match status {
         StatusCode::OK => {
             output::print("ready")?;
@@ -77,12 +81,13 @@ fn reachable(listen: SocketAddr) -> SocketAddr {
     SocketAddr::new(ip, listen.port())
 }
 
-/// `GET /readyz`.
+/// Requests `/readyz`, and returns the status and the body of the response.
 async fn probe(address: SocketAddr, is_secure: bool) -> anyhow::Result<(StatusCode, String)> {
     let stream = TcpStream::connect(address).await?;
     if !is_secure {
         return get(stream, address).await;
     }
+
     let provider = Arc::new(ring::default_provider());
     let tls = ClientConfig::builder_with_provider(provider.clone())
         .with_safe_default_protocol_versions()?

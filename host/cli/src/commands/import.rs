@@ -22,7 +22,7 @@ imported or none are, and the original table is kept as `TABLE_before_import`.
 Examples:
   jobq import";
 
-/// How long to wait for another process that holds the database.
+/// How long to wait for another process to release the database lock.
 const LOCK_TIMEOUT: Duration = Duration::from_secs(30);
 
 pub(crate) fn run(context: &Context) -> anyhow::Result<Code> {
@@ -31,11 +31,13 @@ pub(crate) fn run(context: &Context) -> anyhow::Result<Code> {
         let failure = Failure::usage("only a table in SQLite can be imported");
         return Err(failure.hint("set `queue.database` to the file and import it there; then use `jobq move`").into());
     };
+
     let options = settings.file_options(database, Some(LOCK_TIMEOUT));
     let jobs = jobq_queue::import(&options).map_err(|error| match error {
         ImportError::Open(error) => anyhow::Error::from(jobq_queue::OpenError::from(error)),
         error => Failure::new(Code::Conflict, error.to_string()).into(),
     })?;
+
     let kept = format!("{}_before_import", options.table);
     let imported = serde_json::json!({ "jobs": jobs, "old_table": kept });
     output::one(context.format(), &imported, || format!("imported {jobs} jobs; the old table is kept as `{kept}`"))?;

@@ -51,6 +51,7 @@ pub(crate) fn run(args: &Args, context: &Context) -> anyhow::Result<Code> {
             .hint("jobq needs this path for its plugin directory; move the file, or choose another directory")
             .into());
     }
+
     if let Some(dir) = &args.dir {
         fs::create_dir_all(dir).with_context(|| format!("cannot create `{}`", dir.display()))?;
     }
@@ -72,8 +73,9 @@ pub(crate) fn run(args: &Args, context: &Context) -> anyhow::Result<Code> {
         let lines = IGNORED.lines().collect::<Vec<_>>().join(" and ");
         print_stderr(format!("note: `.gitignore` exists and was not changed; add {lines} to it"));
     }
+
     let shown = args.dir.as_deref().unwrap_or(Path::new("."));
-    let report = Report { dir: shown.display().to_string(), files, next: next(args.dir.as_deref()) };
+    let report = Report { dir: shown.display().to_string(), files, next: next_commands(args.dir.as_deref()) };
     output::one(context.format(), &report, || render_text(&report))?;
     Ok(Code::Ok)
 }
@@ -91,21 +93,27 @@ fn create(path: &Path, text: &str) -> anyhow::Result<bool> {
     }
 }
 
-fn next(dir: Option<&Path>) -> Vec<String> {
-    let enter = dir.map(|dir| format!("cd {}", dir.display()));
-    let then = ["jobq plugin new hello --lang python", "jobq check", "jobq run"].map(str::to_owned);
-    enter.into_iter().chain(then).collect()
+fn next_commands(dir: Option<&Path>) -> Vec<String> {
+    let mut commands = Vec::new();
+    if let Some(dir) = dir {
+        commands.push(format!("cd {}", dir.display()));
+    }
+    commands.extend(["jobq plugin new hello --lang python", "jobq check", "jobq run"].map(str::to_owned));
+    commands
 }
 
 fn render_text(report: &Report) -> String {
-    let explained = |step: &String| match step.as_str() {
-        "jobq check" => "# validate the settings and plugins",
-        "jobq run" => "# start the daemon",
-        step if step.starts_with("jobq plugin new") => "# create a handler (or ts, js, go, rust)",
-        _ => "",
-    };
-    let next = report.next.iter().map(|step| format!("  {step:<36}{}", explained(step)).trim_end().to_owned());
-    let next = next.collect::<Vec<_>>().join("\n");
+    let mut lines = Vec::new();
+    for command in &report.next {
+        let comment = match command.as_str() {
+            "jobq check" => "# validate the settings and plugins",
+            "jobq run" => "# start the daemon",
+            _ if command.starts_with("jobq plugin new") => "# create a handler (or ts, js, go, rust)",
+            _ => "",
+        };
+        lines.push(format!("  {command:<36}{comment}").trim_end().to_owned());
+    }
+    let next = lines.join("\n");
     let bundled = bundled::PLUGINS.map(|plugin| plugin.name).join(", ");
     format!(
         "created in {}:\n  {}\n\nnext:\n{next}\n\n`jobq plugin add NAME` installs a bundled plugin:\n  {bundled}",

@@ -42,11 +42,11 @@ Examples:
 /// The page size. Paging keeps snapshots short and memory use low, whatever the limit.
 const PAGE: usize = 500;
 
-/// The limit for counting matching jobs.
-const COUNTED: usize = 100_000;
+/// Counting the matching jobs stops here, and the total is shown as "more than" this.
+const MAX_COUNTED: usize = 100_000;
 
 /// Roughly the maximum number of jobs to scan for a filter, which takes a few seconds.
-const COMPARED: usize = 1_000_000;
+const MAX_COMPARED: usize = 1_000_000;
 
 /// Ids are shortened on terminals narrower than this.
 const WIDE: u16 = 110;
@@ -126,13 +126,19 @@ pub(crate) fn run(args: &Args, context: &Context) -> anyhow::Result<Code> {
     })
 }
 
-/// Calls `each` for every job, page by page. Returns the number of jobs and whether there may be more. Prints a note if
-/// it reaches the scan limit.
+/// What [`in_pages`] has read.
+struct Listed {
+    jobs: usize,
+    /// Whether `--limit` ended the listing, so that more jobs may match.
+    may_have_more: bool,
+}
+
+/// Calls `each` for every job, page by page. Stops with a note after scanning [`MAX_COMPARED`] jobs.
 async fn in_pages<J>(
     filter: &Filter,
     read: impl AsyncFn(Filter) -> Result<Page<J>, jobq_queue::StoreError>,
     mut each: impl FnMut(J) -> anyhow::Result<()>,
-) -> anyhow::Result<(usize, bool)> {
+) -> anyhow::Result<Listed> {
     let mut found = 0;
     let mut compared = 0;
     let mut after = None;
@@ -141,25 +147,29 @@ async fn in_pages<J>(
         let page = read(Filter { after, limit, ..filter.clone() }).await?;
         found += page.jobs.len();
         compared += page.compared;
-        page.jobs.into_iter().try_for_each(&mut each)?;
+        for job in page.jobs {
+            each(job)?;
+        }
+
         after = page.next;
         if after.is_none() || found >= filter.limit {
-            return Ok((found, after.is_some()));
+            return Ok(Listed { jobs: found, may_have_more: after.is_some() });
         }
-        if compared >= COMPARED {
-            print_stderr(gave_up(filter));
-            return Ok((found, false));
+        if compared >= MAX_COMPARED {
+            print_stderr(scan_limit_note(filter));
+            return Ok(Listed { jobs: found, may_have_more: false });
         }
     }
 }
 
-/// Why there may be more jobs than were listed.
-fn gave_up(filter: &Filter) -> String {
+/// Explains that the scan limit was reached, and how to avoid it.
+fn scan_limit_note(filter: &Filter) -> String {
     let which = if filter.order == Order::Created { "newest" } else { "first" };
-    let index = filter.tags.iter().next().map_or_else(String::new, |(tag, _)| {
-        format!(", or index the tag with `indexed_tags = [\"{tag}\"]` in [queue] of jobq.toml")
-    });
-    let compared = grouped(COMPARED);
+    let index = match filter.tags.iter().next() {
+        Some((tag, _)) => format!(", or index the tag with `indexed_tags = [\"{tag}\"]` in [queue] of jobq.toml"),
+        None => String::new(),
+    };
+    let compared = grouped(MAX_COMPARED);
     format!(
         "searched only the {which} {compared} jobs; narrow the search with `--status`, `--type` or `--since`{index}"
     )
@@ -167,15 +177,16 @@ fn gave_up(filter: &Filter) -> String {
 
 async fn print_objects(store: &dyn Inspector, filter: &Filter, format: Format) -> anyhow::Result<usize> {
     let mut objects = Objects::new(format);
-    let (found, _) =
+    let listed =
         in_pages(filter, async |page| store.list(page).await, |job| objects.add(&job::Job::from(&job))).await?;
     objects.end()?;
-    Ok(found)
+    Ok(listed.jobs)
 }
 
 async fn print_ids(store: &dyn Inspector, filter: &Filter) -> anyhow::Result<usize> {
     let print = |job: JobSummary| output::print(&cell(job.id.as_str(), 255));
-    Ok(in_pages(filter, async |page| store.summaries(page).await, print).await?.0)
+    let listed = in_pages(filter, async |page| store.summaries(page).await, print).await?;
+    Ok(listed.jobs)
 }
 
 async fn print_table(store: &dyn Store, filter: &Filter, settings: &Settings) -> anyhow::Result<usize> {
@@ -184,21 +195,24 @@ async fn print_table(store: &dyn Store, filter: &Filter, settings: &Settings) ->
         jobs.push(job);
         Ok(())
     };
-    let (found, more) = in_pages(filter, async |page| store.summaries(page).await, keep).await?;
+    let Listed { jobs: found, may_have_more } =
+        in_pages(filter, async |page| store.summaries(page).await, keep).await?;
     if found == 0 {
         return Ok(0);
     }
+
     let running = daemons::running(store).await?;
     let ids = shown_ids(store, &jobs).await?;
     let waits = waits(store, &jobs).await?;
     output::print_coloured(&table(&jobs, ids, &waits, &running, settings))?;
-    if more && filter.compares_each() {
+
+    if may_have_more && filter.compares_each() {
         print_stderr("there may be more; raise `--limit` to list them");
-    } else if more {
-        let all = store.matching(filter.clone(), COUNTED + 1).await?;
+    } else if may_have_more {
+        let all = store.matching(filter.clone(), MAX_COUNTED + 1).await?;
         // A full last page doesn't prove that more jobs exist.
         if all > found {
-            let all = if all > COUNTED { format!("more than {}", grouped(COUNTED)) } else { grouped(all) };
+            let all = if all > MAX_COUNTED { format!("more than {}", grouped(MAX_COUNTED)) } else { grouped(all) };
             print_stderr(format!("{} of {all} jobs; raise `--limit` to list more", grouped(found)));
         }
     }
@@ -211,6 +225,7 @@ async fn shown_ids(store: &dyn Inspector, jobs: &[JobSummary]) -> anyhow::Result
     if terminal::width().is_none_or(|width| width >= WIDE) || jobs.len() > PAGE {
         return Ok(jobs.iter().map(whole).collect());
     }
+
     let mut length = SHORT_ID;
     for job in jobs {
         while let Some(short) = id_prefix(&job.id, length)
@@ -223,10 +238,13 @@ async fn shown_ids(store: &dyn Inspector, jobs: &[JobSummary]) -> anyhow::Result
     Ok(jobs.iter().map(short).collect())
 }
 
-/// The first characters of an id; `None` if it can't be abbreviated, or has no more than that.
+/// Returns the first `length` characters of an id, or `None` if the id isn't a UUID or is no longer than that.
 fn id_prefix(id: &Id, length: usize) -> Option<Id> {
+    if !id.is_uuid() {
+        return None;
+    }
     let (end, _) = id.as_str().char_indices().nth(length)?;
-    Id::parse(&id.as_str()[..end]).ok().filter(|_| id.is_uuid())
+    Id::parse(&id.as_str()[..end]).ok()
 }
 
 /// Returns what the handler of each job is waiting for. Only a job that has run and isn't due can have a wait.
@@ -268,7 +286,7 @@ fn table(
         [
             Cell::new(id),
             Cell::new(cell(&job.job_type, 64)),
-            Cell::new(job.status).fg(terminal::of_status(job.status)),
+            Cell::new(job.status).fg(terminal::status_colour(job.status)),
             Cell::new(when),
             Cell::new(attempts(job, settings)),
             Cell::new(job.priority),
@@ -278,41 +296,48 @@ fn table(
     output::table(columns, jobs.iter().zip(ids).zip(waits).map(row))
 }
 
-/// Attempts so far, including the running one, and their limit.
+/// Formats the attempts so far and their limit, such as `2/5`. A running attempt is included.
 pub(crate) fn attempts(job: &JobSummary, settings: &Settings) -> String {
     let limit = job.max_attempts.unwrap_or(settings.worker.job_types.of(&job.job_type).policy.max_attempts);
     let running = u32::from(job.status == Status::Running);
     format!("{}/{limit}", job.attempts.saturating_add(running))
 }
 
-/// Progress, error, or why the job waits, depending on its state.
+/// Returns the `NOTE` cell: the job's progress, its error, or why it hasn't started.
 fn note(job: &JobSummary, running: &[Daemon], settings: &Settings) -> String {
-    let claimed_by = job.worker.as_deref().filter(|_| job.lease_until.is_some());
-    match (job.status, &job.progress, &job.error) {
-        (Status::Running, Some((percent, message)), _) => cell(format!("{percent}% {message}").trim_end(), 60),
-        (Status::Pending, ..) if claimed_by.is_some() => {
-            format!("claimed by {}", cell(claimed_by.unwrap_or_default(), 60))
+    let error = || job.error.as_deref().map_or_else(String::new, |error| first_line(error, 60));
+    match job.status {
+        Status::Pending => {
+            if job.lease_until.is_some()
+                && let Some(worker) = &job.worker
+            {
+                format!("claimed by {}", cell(worker, 60))
+            } else if job.waits_for_parents() {
+                "waits for other jobs".to_owned()
+            } else {
+                unserved(&job.job_type, running, settings).unwrap_or_else(error)
+            }
         }
-        (Status::Failed | Status::Dead, _, Some(error)) => first_line(error, 60),
-        (Status::Pending, ..) if job.waits_for_parents() => "waits for other jobs".to_owned(),
-        (Status::Cancelled, _, Some(error)) => first_line(error, 60),
-        (Status::Pending, ..) => match (unserved(&job.job_type, running, settings), &job.error) {
-            (Some(reason), _) => reason,
-            (None, Some(error)) => first_line(error, 60),
-            (None, None) => String::new(),
+        Status::Running => match &job.progress {
+            Some((percent, message)) => cell(format!("{percent}% {message}").trim_end(), 60),
+            None => String::new(),
         },
-        _ => String::new(),
+        Status::Failed | Status::Dead | Status::Cancelled => error(),
+        Status::Completed => String::new(),
     }
 }
 
 /// Formats a number with thousands separators, as in `40,000`.
 fn grouped(number: usize) -> String {
     let digits = number.to_string();
-    let comma = |(at, digit): (usize, char)| {
-        let is_start = at > 0 && (digits.len() - at).is_multiple_of(3);
-        is_start.then_some(',').into_iter().chain([digit])
-    };
-    digits.chars().enumerate().flat_map(comma).collect()
+    let mut text = String::new();
+    for (at, digit) in digits.chars().enumerate() {
+        if at > 0 && (digits.len() - at).is_multiple_of(3) {
+            text.push(',');
+        }
+        text.push(digit);
+    }
+    text
 }
 
 #[cfg(test)]

@@ -16,7 +16,7 @@ use crate::print::{output, render};
 const POLL_INTERVAL: Duration = Duration::from_millis(200);
 
 /// The fallback poll interval when change notifications are available.
-const NET: Duration = Duration::from_secs(1);
+const MAX_POLL_INTERVAL: Duration = Duration::from_secs(1);
 
 /// The text that follows the options in `--help`.
 pub(crate) const HELP: &str = "\
@@ -47,7 +47,7 @@ pub(crate) fn run(args: &Args, context: &Context) -> anyhow::Result<Code> {
     let store = context.open_to_read(&settings)?;
     context.block_on(async {
         let id = job_id(&*store, &args.id).await?;
-        // Read the job before its log: if it has finished, the log that follows is complete.
+        // The job is read before its log. If the job has already finished, the log is then known to be complete.
         let mut job = store.find(&id).await?.ok_or_else(|| no_such_job(&id))?;
         let mut reader = LogReader::default();
         let lines = reader.next(&*store, &id).await?;
@@ -58,15 +58,16 @@ pub(crate) fn run(args: &Args, context: &Context) -> anyhow::Result<Code> {
         if lines.is_empty() && args.follow && format == Format::Table {
             print_stderr(format!("-- the job is {}", job.status));
         }
+
         let mut seen = ChangeCursor::default();
         while args.follow && !job.status.is_terminal() {
-            seen = store.wait_for_change(seen, POLL_INTERVAL, NET).await?;
-            let now = store.find(&id).await?.ok_or_else(|| no_such_job(&id))?;
+            seen = store.wait_for_change(seen, POLL_INTERVAL, MAX_POLL_INTERVAL).await?;
+            let current = store.find(&id).await?.ok_or_else(|| no_such_job(&id))?;
             print(&reader.next(&*store, &id).await?, format, true)?;
             if format == Format::Table {
-                report_change(&job, &now);
+                report_change(&job, &current);
             }
-            job = now;
+            job = current;
         }
         Ok(Code::Ok)
     })
@@ -82,7 +83,7 @@ fn print(lines: &[LogLine], format: Format, follow: bool) -> anyhow::Result<()> 
 
 /// Prints the job's state changes between its log lines.
 fn report_change(before: &Job, job: &Job) {
-    if (before.status, before.lease) == (job.status, job.lease) {
+    if before.status == job.status && before.lease == job.lease {
         return;
     }
     let error = job.error.as_deref().map_or(String::new(), |error| format!(": {}", cell(error, 200)));

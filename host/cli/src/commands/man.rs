@@ -80,10 +80,11 @@ fn page(command: &Command) -> io::Result<String> {
     if command.has_subcommands() {
         man.render_subcommands_section(&mut page)?;
     }
+
     let mut page = String::from_utf8_lossy(&page).into_owned();
     let help = command.get_after_help().map(ToString::to_string).unwrap_or_default();
     // The exit codes have a section of their own.
-    let help = help.split(exit::HELP).collect::<String>();
+    let help = help.replace(exit::HELP, "");
     for (name, text) in sections(&help).iter().filter(|(_, text)| !text.is_empty()) {
         page += &section(name, text);
     }
@@ -113,10 +114,12 @@ fn section(name: &str, text: &str) -> String {
 
 /// Returns references to `jobq(1)` and to the pages of this command's subcommands.
 fn see_also(command: &Command) -> Vec<String> {
-    let is_root = page_name(command) == "jobq";
-    let root = (!is_root).then_some("jobq");
-    let pages = root.into_iter().chain(shown(command).map(page_name));
-    pages.map(|page| format!("\\fB{}\\fR(1)", page.replace('-', "\\-"))).collect()
+    let mut pages = Vec::new();
+    if page_name(command) != "jobq" {
+        pages.push("jobq");
+    }
+    pages.extend(shown(command).map(page_name));
+    pages.iter().map(|page| format!("\\fB{}\\fR(1)", page.replace('-', "\\-"))).collect()
 }
 
 /// Escapes text so that roff doesn't reflow it.

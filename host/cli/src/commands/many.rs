@@ -57,11 +57,12 @@ impl Selector {
             context.open(&settings, OpenMode::Existing)?
         };
         let queue = Queue { store, policies: Arc::new(settings.worker.job_types.policies()) };
+
         context.block_on(async {
             match selection {
-                None if self.dry_run => dry_run_each(operation, &self.ids, &queue, context).await,
+                None if self.dry_run => dry_run_by_id(operation, &self.ids, &queue, context).await,
                 None => {
-                    let done = each_id(change, &self.ids, &queue, context.format()).await;
+                    let done = change_by_id(change, &self.ids, &queue, context.format()).await;
                     if matches!(change, Change::Delete) {
                         queue.store.erase_deleted().await;
                     }
@@ -69,7 +70,7 @@ impl Selector {
                 }
                 Some(selection) => {
                     let selected = queue.store.select(selection.clone()).await?;
-                    self.each(change, &selected, &selection.states, &queue, &settings, context).await
+                    self.change_selected(change, &selected, &selection.states, &queue, &settings, context).await
                 }
             }
         })
@@ -86,7 +87,7 @@ impl Selector {
     }
 
     /// Changes the selected jobs. With `--dry-run`, only prints them.
-    async fn each(
+    async fn change_selected(
         &self,
         change: &Change,
         selected: &Selected,
@@ -104,6 +105,7 @@ impl Selector {
         if self.dry_run {
             return report_dry_run(operation.name, selected, context);
         }
+
         let mut line = LiveLine::on_stderr();
         let all = selected.jobs.len();
         let draw = |changed| {
@@ -113,6 +115,7 @@ impl Selector {
         };
         let sum = change.many(queue, &selected.jobs, from, draw).await?;
         drop(line);
+
         if sum.key_taken > 0 {
             print_stderr(format!("skipped {}: another unfinished job holds the key", jobs(sum.key_taken)));
         }
@@ -130,33 +133,35 @@ impl Selector {
     }
 }
 
-/// Changes the jobs with these ids. One that isn't found, or whose state forbids the change, doesn't stop the others.
-/// The first error decides the exit code.
-async fn each_id(change: &Change, ids: &[Id], queue: &Queue, format: Format) -> anyhow::Result<Code> {
-    let now = change.operation().now;
+/// Changes the jobs with these ids. A job that is missing or in the wrong state is reported and skipped, and the first
+/// such error decides the exit code.
+async fn change_by_id(change: &Change, ids: &[Id], queue: &Queue, format: Format) -> anyhow::Result<Code> {
+    let new_status = change.operation().now;
     let mut code = Code::Ok;
     let mut done = Vec::new();
-    let mut line = (format != Format::Table).then(LiveLine::on_stderr).flatten();
+    let mut line = if format == Format::Table { None } else { LiveLine::on_stderr() };
     for batch in ids.chunks(BATCH) {
         for (id, was) in batch.iter().zip(change_batch(change, batch, queue).await?) {
-            let one = ChangedJob { id: id.as_str().to_owned(), was: None, status: None, error: None };
+            let entry = ChangedJob { id: id.as_str().to_owned(), was: None, status: None, error: None };
             match was {
                 Ok(was) => {
                     if format == Format::Table {
-                        print_stderr(format!("{id} was {was} and is now {now}"));
+                        print_stderr(format!("{id} was {was} and is now {new_status}"));
                     }
-                    done.push(ChangedJob { was: Some(was.as_str()), status: Some(now), ..one });
+                    done.push(ChangedJob { was: Some(was.as_str()), status: Some(new_status), ..entry });
                 }
                 Err(error) if is_about_one_job(&error) => {
-                    let own = report(&error);
-                    code = if code == Code::Ok { own } else { code };
-                    done.push(ChangedJob { error: Some(error.to_string()), ..one });
+                    let error_code = report(&error);
+                    if code == Code::Ok {
+                        code = error_code;
+                    }
+                    done.push(ChangedJob { error: Some(error.to_string()), ..entry });
                 }
                 Err(error) => return Err(error),
             }
         }
         if let Some(line) = &mut line {
-            line.draw(&format!("{now} {} of {}", done.len(), ids.len()));
+            line.draw(&format!("{new_status} {} of {}", done.len(), ids.len()));
         }
     }
     drop(line);
@@ -166,7 +171,7 @@ async fn each_id(change: &Change, ids: &[Id], queue: &Queue, format: Format) -> 
     Ok(code)
 }
 
-/// Returns the state that each job was in.
+/// Changes a batch of jobs, and returns the state that each job was in before.
 async fn change_batch(change: &Change, ids: &[Id], queue: &Queue) -> anyhow::Result<Vec<anyhow::Result<Status>>> {
     let Change::Retry(steps) = change else {
         // The store commits concurrent calls together.
@@ -175,7 +180,7 @@ async fn change_batch(change: &Change, ids: &[Id], queue: &Queue) -> anyhow::Res
     Ok(retry_together(queue, ids, steps).await?.into_iter().map(|status| Ok(status?)).collect())
 }
 
-/// The results of `act` in the order of `ids`.
+/// Calls `act` for all ids concurrently, and returns the results in the order of `ids`.
 async fn run_concurrently<F, T>(ids: &[Id], act: impl Fn(Id) -> F) -> anyhow::Result<Vec<anyhow::Result<T>>>
 where
     F: Future<Output = Result<T, RequestError>> + Send + 'static,
@@ -195,7 +200,7 @@ where
 }
 
 /// Prints which of the jobs could be changed, without changing them.
-async fn dry_run_each(
+async fn dry_run_by_id(
     operation: &OperationWords,
     ids: &[Id],
     queue: &Queue,
@@ -214,8 +219,10 @@ async fn dry_run_each(
                     }
                 }
                 Err(error) if is_about_one_job(&error) => {
-                    let own = report(&error);
-                    code = if code == Code::Ok { own } else { code };
+                    let error_code = report(&error);
+                    if code == Code::Ok {
+                        code = error_code;
+                    }
                 }
                 Err(error) => return Err(error),
             }
@@ -225,7 +232,7 @@ async fn dry_run_each(
     Ok(code)
 }
 
-/// The job that `typed` names, if its state is one of `from`.
+/// Finds the job with the id or prefix `typed`. Fails unless the job is in one of the states `from`.
 async fn preview(
     store: Arc<dyn Store>,
     done: &'static str,
@@ -242,19 +249,21 @@ async fn preview(
     Err(Failure::new(Code::Conflict, message).hint(hint).into())
 }
 
-/// Whether an error only concerns one job, so that the others can still be changed.
+/// Whether an error only concerns one job, so that the remaining jobs can still be changed.
 fn is_about_one_job(error: &anyhow::Error) -> bool {
     matches!(code_of(error), Code::NotFound | Code::Conflict | Code::Usage)
 }
 
-/// Prints what a dry run found.
+/// Prints how many jobs a dry run selected, and the first few ids.
 pub(crate) fn report_dry_run(operation: &str, selected: &Selected, context: &Context) -> anyhow::Result<Code> {
     let object = DryRun::from(selected);
     output::one(context.format(), &object, || {
         let mut lines = vec![format!("would {operation} {}", jobs(object.matched))];
         lines.extend(object.first.iter().map(|id| format!("  {}", output::cell(id, 255))));
         let more = object.matched.saturating_sub(object.first.len());
-        lines.extend((more > 0).then(|| format!("  and {more} more")));
+        if more > 0 {
+            lines.push(format!("  and {more} more"));
+        }
         lines.join("\n")
     })?;
     Ok(Code::Ok)

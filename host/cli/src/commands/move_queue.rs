@@ -48,8 +48,10 @@ pub(crate) fn run(args: Args, context: &Context) -> anyhow::Result<Code> {
     };
     let from = settings.file_options(from, None);
     let to = settings.server_options(to);
+
     refuse_daemons(context, from.clone().into(), OpenMode::Existing)?;
     refuse_daemons(context, to.clone().into(), OpenMode::Create)?;
+
     let mut line = LiveLine::on_stderr();
     let moved = postgres::import(&from, &to, |table, rows| {
         if let Some(line) = &mut line {
@@ -64,6 +66,7 @@ pub(crate) fn run(args: Args, context: &Context) -> anyhow::Result<Code> {
         };
         Failure::new(code, error.to_string())
     })?;
+
     let moved = serde_json::json!({ "jobs": jobs, "from": from.database, "to": to.url.to_string() });
     output::one(context.format(), &moved, || {
         let file = from.database.display();

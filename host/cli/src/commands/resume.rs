@@ -29,10 +29,10 @@ pub(crate) fn run(args: &Args, context: &Context) -> anyhow::Result<Code> {
     let scope = args.which.scope();
     context.block_on(async {
         let ended = store.resume(scope.clone()).await?;
-        let left = store.types().await?;
-        let Some(pause) = ended else { return Err(not_paused(&scope, left.all.is_some()).into()) };
+        let are_all_paused = store.types().await?.all.is_some();
+        let Some(pause) = ended else { return Err(not_paused(&scope, are_all_paused).into()) };
         output::one(context.format(), &PauseObject::of(&scope, &pause), || format!("resumed {scope}"))?;
-        if let (PauseScope::Type(_), Some(_)) = (&scope, &left.all) {
+        if are_all_paused && matches!(scope, PauseScope::Type(_)) {
             output::print_stderr("the whole queue is still paused; run `jobq resume --all` to resume it");
         }
         Ok(Code::Ok)
@@ -45,8 +45,8 @@ fn not_paused(scope: &PauseScope, are_all_paused: bool) -> Failure {
         PauseScope::Type(_) => format!("{scope} is not paused"),
     };
     let failure = Failure::new(Code::Conflict, message);
-    match (scope, are_all_paused) {
-        (PauseScope::Type(_), true) => failure.hint("the whole queue is paused; run `jobq resume --all`"),
+    match scope {
+        PauseScope::Type(_) if are_all_paused => failure.hint("the whole queue is paused; run `jobq resume --all`"),
         _ => failure.hint("`jobq status` shows what is paused"),
     }
 }

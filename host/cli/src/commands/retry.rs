@@ -22,7 +22,7 @@ Examples:
   jobq retry ID --from charge             # rerun the step \"charge\" and later steps
   jobq retry ID --fresh                   # rerun every step";
 
-/// How it can be called.
+/// The two forms of the command.
 pub(crate) const USAGE: &str = "jobq retry <ID>... [--fresh|--from STEP] [--dry-run]\n       jobq retry <FILTER...|--all> [--fresh|--from STEP] [--limit N] [--dry-run]";
 
 #[derive(Debug, clap::Args)]

@@ -21,7 +21,7 @@ use crate::{compiler, systemd};
 /// The maximum number of types that the ready message lists.
 const LISTED_TYPES: usize = 20;
 
-/// Farther ahead than any job can be due.
+/// A period that covers every future due time, because a job can be delayed by at most 1,000 years.
 const FOREVER: Duration = Duration::from_secs(1100 * 366 * 86_400);
 
 /// The text that follows the options in `--help`.
@@ -82,15 +82,17 @@ impl Listening {
 pub(crate) fn run(args: &Args, listening: Listening, context: &Context) -> anyhow::Result<Code> {
     let Listening { runtime, signals } = listening;
     let served = runtime.block_on(serve(args, signals, context));
-    // A guest that reads from a dead file system must not block the exit. Everything is recorded by now.
+    // All outcomes are recorded by now. Waiting for blocking tasks could hang, if a guest is stuck on an unresponsive
+    // file system.
     runtime.shutdown_background();
     served.map(|()| Code::Ok)
 }
 
 async fn serve(args: &Args, mut signals: Signals, context: &Context) -> anyhow::Result<()> {
-    let Some(loaded) = read(context, Exposure::new(users_cache()), &mut signals).await else { return Ok(()) };
+    let Some(loaded) = load_settings(context, Exposure::new(users_cache()), &mut signals).await else { return Ok(()) };
     let (settings, exposure) = loaded?;
     preflight::log_warnings(&settings);
+
     let store = tokio::select! {
         opened = open_queue(&settings, !args.drain) => opened?,
         () = signals.stop() => return Ok(()),
@@ -103,12 +105,14 @@ async fn serve(args: &Args, mut signals: Signals, context: &Context) -> anyhow::
     let mut daemon = Daemon::start(settings, store.clone(), options).await?;
     log_ready(&daemon);
     tokio::spawn(systemd::supervise(daemon.health()));
+
     let end = run_to_end(&mut daemon, exposure, args, &mut signals, context).await;
     systemd::stopping();
 
     let grace = daemon.settings().worker.shutdown_grace;
     let force = CancellationToken::new();
     let stopped = daemon.stop(force.clone());
+
     match end {
         End::Drained => report_drained(&*store).await,
         _ if grace.is_zero() => tracing::info!("stopping"),
@@ -152,7 +156,7 @@ async fn run_to_end(
             () = &mut drained, if args.drain => return End::Drained,
             request = signals.next() => match request {
                 Request::Stop => return End::Stopped,
-                Request::Reload => match read(context, exposure.clone(), signals).await {
+                Request::Reload => match load_settings(context, exposure.clone(), signals).await {
                     Some(Ok((settings, admitted))) => {
                         exposure = admitted;
                         daemon.reload(settings);
@@ -167,26 +171,34 @@ async fn run_to_end(
 
 /// Prints how many jobs remain after a drain.
 async fn report_drained(store: &dyn Monitor) {
-    let left = async {
-        let counts = store.counts().await?;
-        let waiting = [Status::Pending, Status::Failed].iter().filter_map(|status| counts.get(status)).sum::<u64>();
-        Ok::<_, jobq_queue::StoreError>((waiting, store.due_within(FOREVER).await?))
+    let left = match describe_remaining(store).await {
+        Ok(parts) if parts.is_empty() => "no job is left".to_owned(),
+        Ok(parts) => format!("left: {}", parts.join(", ")),
+        Err(error) => format!("left: cannot count the jobs that are left: {error}"),
     };
-    let left = match left.await {
-        Ok((waiting, later)) => {
-            let held = waiting.saturating_sub(later);
-            let held = (held > 0).then(|| format!("{held} due but blocked; see `jobq why ID`"));
-            let later = (later > 0).then(|| format!("{later} due later"));
-            [later, held].into_iter().flatten().collect::<Vec<_>>()
-        }
-        Err(error) => vec![format!("cannot count the jobs that are left: {error}")],
-    };
-    let left = if left.is_empty() { "no job is left".to_owned() } else { format!("left: {}", left.join(", ")) };
     output::print_stderr(format!("drained; {left}"));
 }
 
-/// Reads the settings unless a signal asks to stop: a dead file system may block.
-async fn read(
+/// Counts the waiting jobs that are due later, and those that are due but couldn't run.
+async fn describe_remaining(store: &dyn Monitor) -> Result<Vec<String>, jobq_queue::StoreError> {
+    let counts = store.counts().await?;
+    let waiting: u64 = [Status::Pending, Status::Failed].iter().filter_map(|status| counts.get(status)).sum();
+    let due_later = store.due_within(FOREVER).await?;
+    let due_now = waiting.saturating_sub(due_later);
+
+    let mut parts = Vec::new();
+    if due_later > 0 {
+        parts.push(format!("{due_later} due later"));
+    }
+    if due_now > 0 {
+        parts.push(format!("{due_now} due but blocked; see `jobq why ID`"));
+    }
+    Ok(parts)
+}
+
+/// Loads the settings on another thread, because an unresponsive file system may block forever. Returns `None` if a
+/// stop signal arrives first.
+async fn load_settings(
     context: &Context,
     mut exposure: Exposure,
     signals: &mut Signals,
@@ -204,18 +216,18 @@ fn log_ready(daemon: &Daemon) {
     let settings = daemon.settings();
     let entries = daemon.registry().entries();
     let served = entries.iter().filter(|(name, _)| settings.worker.runs(name));
-    let each = |(name, entry): (&String, &Entry)| match &entry.state {
+    let describe = |(name, entry): (&String, &Entry)| match &entry.state {
         State::Serving => format!("`{name}`"),
         state => format!("`{name}` ({})", state.as_str()),
     };
     let external = settings.worker.job_types.external().map(|name| format!("`{name}` (external workers)"));
-    let types: Vec<String> = served.map(each).chain(external).collect();
-    let more = types.len().saturating_sub(LISTED_TYPES);
-    let more = if more > 0 { format!(" and {more} more") } else { String::new() };
-    let types = match types[..types.len().min(LISTED_TYPES)].join(", ") {
-        none if none.is_empty() => "no type yet".to_owned(),
-        types => format!("{types}{more}"),
+    let types: Vec<String> = served.map(describe).chain(external).collect();
+    let types = match types.len() {
+        0 => "no type yet".to_owned(),
+        1..=LISTED_TYPES => types.join(", "),
+        all => format!("{} and {} more", types[..LISTED_TYPES].join(", "), all - LISTED_TYPES),
     };
+
     let dashboard = daemon.url().map_or(String::new(), |url| format!("; dashboard at {url}"));
     output::print_stderr(format!(
         "jobq is ready: database {}, {} slots, plugins in {}; serves {types}{dashboard}",

@@ -75,16 +75,21 @@ pub(crate) fn run(command: &Command, context: &Context) -> anyhow::Result<Code> 
     }
 }
 
-/// Returns the table cells for a schedule's rule and its last, next and upcoming occurrences.
-fn cells(row: &ScheduleObject, now: Timestamp) -> [String; 4] {
-    let next = match (&row.error, row.paused_at, row.next_at) {
-        (_, Some(at), _) => format!("paused {}", when::relative(at.0, now)),
-        (Some(_), ..) => "error".to_owned(),
-        (_, _, Some(at)) if at.0 <= now => "due".to_owned(),
-        _ => row.upcoming.first().map_or("-".to_owned(), |at| when::relative(at.0, now)),
+/// Returns a schedule's row of the table.
+fn cells(row: &ScheduleObject, now: Timestamp) -> [String; 6] {
+    let next = if let Some(at) = row.paused_at {
+        format!("paused {}", when::relative(at.0, now))
+    } else if row.error.is_some() {
+        "error".to_owned()
+    } else if row.next_at.is_some_and(|at| at.0 <= now) {
+        "due".to_owned()
+    } else {
+        row.upcoming.first().map_or("-".to_owned(), |at| when::relative(at.0, now))
     };
     let upcoming: Vec<Timestamp> = row.upcoming.iter().map(|at| at.0).collect();
     [
+        cell(&row.name, 64),
+        cell(&row.r#type, 64),
         times(&row.cron, row.every_ms, &row.zone),
         row.last_at.map_or("-".to_owned(), |at| when::relative(at.0, now)),
         next,
@@ -94,18 +99,19 @@ fn cells(row: &ScheduleObject, now: Timestamp) -> [String; 4] {
 
 /// Formats a schedule's cron expression or interval.
 fn times(cron: &Option<String>, every_ms: Option<i64>, zone: &str) -> String {
-    match (cron, every_ms.and_then(|millis| u64::try_from(millis).ok())) {
-        (Some(cron), _) => format!("{} {}", cell(cron, 80), cell(zone, 40)),
-        (None, Some(millis)) => {
-            format!("every {}", jobq_duration::format(Duration::from_millis(millis)))
-        }
-        (None, None) => "-".to_owned(),
+    if let Some(cron) = cron {
+        return format!("{} {}", cell(cron, 80), cell(zone, 40));
+    }
+    match every_ms.and_then(|millis| u64::try_from(millis).ok()) {
+        Some(millis) => format!("every {}", jobq_duration::format(Duration::from_millis(millis))),
+        None => "-".to_owned(),
     }
 }
 
 fn list(settings: &Settings, context: &Context) -> anyhow::Result<Code> {
     let store = context.open_to_read(settings)?;
     let Schedules { now, all } = context.block_on(async { Ok(store.schedules().await?) })?;
+
     let is_known = |name: &str| all.iter().any(|schedule| schedule.spec.name == name);
     let written = settings.worker.schedules.iter().flatten().map(|spec| spec.name.as_str());
     let new: Vec<&str> = written.filter(|name| !is_known(name)).collect();
@@ -115,6 +121,7 @@ fn list(settings: &Settings, context: &Context) -> anyhow::Result<Code> {
             new.join(", ")
         ));
     }
+
     let rows: Vec<ScheduleObject> = all.into_iter().map(|schedule| ScheduleObject::new(schedule, now)).collect();
     output::many(context.format(), &rows, || render_text(&rows, now))?;
     Ok(Code::Ok)
@@ -129,14 +136,13 @@ fn render_text(rows: &[ScheduleObject], now: Timestamp) -> String {
         Column::Whole("NEXT"),
         Column::Optional("UPCOMING"),
     ];
-    let cells = |row: &ScheduleObject| {
-        let [times, last, next, upcoming] = cells(row, now);
-        [cell(&row.name, 64), cell(&row.r#type, 64), times, last, next, upcoming]
-    };
-    let table = output::table(columns, rows.iter().map(cells));
-    let errors =
-        rows.iter().filter_map(|row| Some(format!("\n{}: {}", cell(&row.name, 64), cell(row.error.as_ref()?, 400))));
-    errors.fold(table, |text, error| text + &error)
+    let mut text = output::table(columns, rows.iter().map(|row| cells(row, now)));
+    for row in rows {
+        if let Some(error) = &row.error {
+            text += &format!("\n{}: {}", cell(&row.name, 64), cell(error, 400));
+        }
+    }
+    text
 }
 
 fn enqueue_now(name: &str, settings: &Settings, context: &Context) -> anyhow::Result<Code> {

@@ -33,34 +33,62 @@ pub(crate) struct Args {
 pub(crate) fn run(args: &Args, context: &Context) -> anyhow::Result<Code> {
     let settings = context.settings()?;
     let store = context.open_to_read(&settings)?;
-    let ((job, details), versions) = context.block_on(async {
+    context.block_on(async {
         let id = job_id(&*store, &args.id).await?;
-        Ok((JobDetails::read(&*store, &id).await?, store.versions().await?))
-    })?;
-    let latest = details.attempts_log.last().and_then(|attempt| attempt.digest.clone());
-    let is_latest =
-        |version: &&VersionRecord| version.job_type == job.job_type && Some(version.digest.to_string()) == latest;
-    let version = versions.iter().find(is_latest).filter(|version| version.state == VersionState::Quarantined);
-    let quarantine = version.map(quarantine);
-    output::one_coloured(context.format(), &details, || render_text(&job, &settings, &details, quarantine.as_deref()))?;
-    Ok(Code::Ok)
+        let (job, details) = JobDetails::read(&*store, &id).await?;
+        let quarantine = quarantine_reason(&job, &details, &store.versions().await?);
+        output::one_coloured(context.format(), &details, || {
+            render_text(&job, &settings, &details, quarantine.as_deref())
+        })?;
+        Ok(Code::Ok)
+    })
 }
 
-/// `quarantine`: why the version of the latest attempt is quarantined.
+/// Returns the reason if the plugin version that ran the job's latest attempt is quarantined.
+fn quarantine_reason(job: &Job, details: &JobDetails, versions: &[VersionRecord]) -> Option<String> {
+    let digest = details.attempts_log.last()?.digest.as_deref()?;
+    let version =
+        versions.iter().find(|version| version.job_type == job.job_type && version.digest.to_string() == digest)?;
+    if version.state == VersionState::Quarantined { Some(quarantine(version)) } else { None }
+}
+
 fn render_text(job: &Job, settings: &Settings, details: &JobDetails, quarantine: Option<&str>) -> String {
-    let JobDetails { attempts_log: attempts, steps, wait, signals, parents, children, follow_ups, changes, .. } =
-        details;
+    let mut sections = vec![fields(job, settings, details, quarantine)];
+    if !details.attempts_log.is_empty() {
+        sections.push(render::attempts(&details.attempts_log));
+    }
+    if !details.steps.is_empty() {
+        sections.push(render::steps(&details.steps));
+    }
+    if !details.signals.is_empty() {
+        sections.push(render::signals(&details.signals));
+    }
+    if !details.changes.is_empty() {
+        sections.push(render::changes(&details.changes));
+    }
+    if let Some(error) = &job.error {
+        sections.push(format!("error: {}", render::paragraph(error.trim_end())));
+    }
+    sections.join("\n\n")
+}
+
+/// Formats the job's fields, one per line. Fields that don't apply to the job are left out.
+fn fields(job: &Job, settings: &Settings, details: &JobDetails, quarantine: Option<&str>) -> String {
+    let JobDetails { attempts_log: attempts, wait, parents, children, follow_ups, .. } = details;
     let now = Timestamp::now();
     let summary = JobSummary::from(job);
     let mut lines = Vec::new();
     let mut line = |name: &str, value: &str| lines.push(format!("{name:<13} {value}"));
+
     line("id", &cell(job.id.as_str(), 255));
     line("type", &cell(&job.job_type, 200));
     line("status", &terminal::paint(job.status.as_str(), job.status));
     if let Some(wait) = wait {
         line("waits_for", &wait.describe(now));
     }
-    if let Some((percent, message)) = job.progress.as_ref().filter(|_| job.status == Status::Running) {
+    if job.status == Status::Running
+        && let Some((percent, message)) = &job.progress
+    {
         line("progress", &bar(*percent, message));
     }
     line("attempts", &list::attempts(&summary, settings));
@@ -69,10 +97,14 @@ fn render_text(job: &Job, settings: &Settings, details: &JobDetails, quarantine:
     }
     line("priority", &job.priority.to_string());
     line("timeout", &timeout(job, settings));
+
+    let is_blocked = job.waits_for_parents();
+    let scheduled_at = if wait.is_some() || is_blocked { None } else { Some(job.scheduled_at) };
+    let start_by = if job.started_at.is_some() || is_blocked { None } else { job.start_by };
     for (name, at) in [
         ("created_at", Some(job.created_at)),
-        ("scheduled_at", Some(job.scheduled_at).filter(|_| wait.is_none() && !job.waits_for_parents())),
-        ("start_by", job.start_by.filter(|_| job.started_at.is_none() && !job.waits_for_parents())),
+        ("scheduled_at", scheduled_at),
+        ("start_by", start_by),
         ("started_at", job.started_at),
         ("completed_at", job.completed_at),
         ("lease_until", job.lease_until),
@@ -81,9 +113,15 @@ fn render_text(job: &Job, settings: &Settings, details: &JobDetails, quarantine:
             line(name, &when::both(at, now));
         }
     }
+
     if let Some(key) = &job.key {
-        let until = job.unique_until.filter(|until| *until > now).map(|until| format!(" (until {until} at least)"));
-        line("unique_key", &format!("{}{}", cell(key, 200), until.unwrap_or_default()));
+        let mut text = cell(key, 200);
+        if let Some(until) = job.unique_until
+            && until > now
+        {
+            text += &format!(" (until {until} at least)");
+        }
+        line("unique_key", &text);
     }
     if !job.tags.is_empty() {
         let tags: Vec<String> = job.tags.iter().map(|(name, value)| cell(&format!("{name}={value}"), 200)).collect();
@@ -98,15 +136,22 @@ fn render_text(job: &Job, settings: &Settings, details: &JobDetails, quarantine:
     if let Some(origin) = &job.enqueued_by {
         line("enqueued_by", &cell(origin.as_str(), 255));
     }
-    let [parents, children] = [parents, children].map(|jobs| jobs.iter().map(|job| (&*job.id, job.status.0)).collect());
-    let awaited = wait.as_ref().map_or(&[][..], |wait| &wait.jobs);
-    let [follow_ups, awaited] =
-        [follow_ups, awaited].map(|jobs| jobs.iter().map(|job| (&*job.id, job.status.0)).collect::<Vec<_>>());
-    for (name, jobs) in [("after", parents), ("children", children), ("follow_ups", follow_ups), ("awaited", awaited)] {
-        if !jobs.is_empty() {
-            line(name, &few(&jobs));
-        }
+
+    if !parents.is_empty() {
+        line("after", &relatives(parents.iter().map(|job| (&*job.id, job.status.0))));
     }
+    if !children.is_empty() {
+        line("children", &relatives(children.iter().map(|job| (&*job.id, job.status.0))));
+    }
+    if !follow_ups.is_empty() {
+        line("follow_ups", &relatives(follow_ups.iter().map(|job| (&*job.id, job.status.0))));
+    }
+    if let Some(wait) = wait
+        && !wait.jobs.is_empty()
+    {
+        line("awaited", &relatives(wait.jobs.iter().map(|job| (&*job.id, job.status.0))));
+    }
+
     if let Some(worker) = &job.worker {
         let claimed = job.status == Status::Pending && job.lease_until.is_some();
         line("worker", &format!("{}{}", cell(worker, 200), if claimed { " (claimed, not started)" } else { "" }));
@@ -121,36 +166,21 @@ fn render_text(job: &Job, settings: &Settings, details: &JobDetails, quarantine:
     if let Some(result) = &job.result {
         line("result", &cell(result, 400));
     }
-    if !attempts.is_empty() {
-        lines.push(format!("\n{}", render::attempts(attempts)));
-    }
-    if !steps.is_empty() {
-        lines.push(format!("\n{}", render::steps(steps)));
-    }
-    if !signals.is_empty() {
-        lines.push(format!("\n{}", render::signals(signals)));
-    }
-    if !changes.is_empty() {
-        lines.push(format!("\n{}", render::changes(changes)));
-    }
-    if let Some(error) = &job.error {
-        lines.push(format!("\nerror: {}", render::paragraph(error.trim_end())));
-    }
     lines.join("\n")
 }
 
-/// The first few related jobs, each with its status.
-fn few(jobs: &[(&str, Status)]) -> String {
-    let shown = jobs.iter().take(MAX_RELATIVES_SHOWN).map(|(id, status)| format!("{} ({status})", cell(id, 255)));
+/// Lists the ids of the first few related jobs, each with its status.
+fn relatives<'a>(jobs: impl ExactSizeIterator<Item = (&'a str, Status)>) -> String {
     let more = match jobs.len() {
         0..=MAX_RELATIVES_SHOWN => String::new(),
         Relatives::LISTED.. => " and more".to_owned(),
         all => format!(" and {} more", all - MAX_RELATIVES_SHOWN),
     };
+    let shown = jobs.take(MAX_RELATIVES_SHOWN).map(|(id, status)| format!("{} ({status})", cell(id, 255)));
     format!("{}{more}", shown.collect::<Vec<_>>().join(", "))
 }
 
-/// `[######..............] 30% half of the file`
+/// Formats a progress bar, such as `[######..............] 30% reading the file`.
 fn bar(percent: u8, message: &str) -> String {
     let done = usize::from(percent.min(100)) / 5;
     let bar = format!("[{}{}] {percent}% {}", "#".repeat(done), ".".repeat(20 - done), cell(message, 80));

@@ -29,7 +29,8 @@ pub(crate) const USAGE: &str =
 
 #[derive(Debug, clap::Args)]
 pub(crate) struct Args {
-    // clap assigns positional arguments from the left, so with `--key` each of these holds the next one.
+    // clap assigns positional arguments from the left. With `--key`, `id` therefore holds the signal's name, and
+    // `name` holds its value.
     /// The job's id, or a unique prefix of it. Omit it when you use `--key`
     id: Option<String>,
     /// The name of the signal
@@ -49,16 +50,21 @@ impl Args {
     /// Returns the recipient, the name and the value.
     fn parts(&self) -> Result<(Recipient, &str, Option<&str>), Failure> {
         let words = [&self.id, &self.name, &self.value].map(Option::as_deref);
-        match (self.job_type.clone().zip(self.key.clone()), words) {
-            (Some((job_type, key)), [Some(name), value, None]) => Ok((Recipient::Key(job_type, key), name, value)),
-            (Some(_), _) => Err(Failure::usage("expected NAME [JSON] with `--key`, and no id")),
-            (None, [Some(id), Some(name), value]) => {
-                let id = Id::parse(id).map_err(|error| Failure::usage(error.to_string()))?;
-                Ok((Recipient::Id(id), name, value))
-            }
-            (None, _) => Err(Failure::usage("expected the id of a job and the name of a signal")
-                .hint("write `jobq signal ID NAME [JSON]`, or address the job with `--type` and `--key`")),
+        if let Some(job_type) = &self.job_type
+            && let Some(key) = &self.key
+        {
+            let [Some(name), value, None] = words else {
+                return Err(Failure::usage("expected NAME [JSON] with `--key`, and no id"));
+            };
+            return Ok((Recipient::Key(job_type.clone(), key.clone()), name, value));
         }
+
+        let [Some(id), Some(name), value] = words else {
+            return Err(Failure::usage("expected the id of a job and the name of a signal")
+                .hint("write `jobq signal ID NAME [JSON]`, or address the job with `--type` and `--key`"));
+        };
+        let id = Id::parse(id).map_err(|error| Failure::usage(error.to_string()))?;
+        Ok((Recipient::Id(id), name, value))
     }
 }
 
@@ -83,8 +89,9 @@ pub(crate) fn run(args: &Args, context: &Context) -> anyhow::Result<Code> {
 fn describe(SentSignal { id, name, duplicate }: &SentSignal) -> String {
     let id = cell(id, 255);
     let name = cell(name, 128);
-    match duplicate {
-        false => format!("sent the signal `{name}` to job {id}"),
-        true => format!("duplicate: job {id} already has a signal `{name}`, and keeps its first value"),
+    if *duplicate {
+        format!("duplicate: job {id} already has a signal `{name}`, and keeps its first value")
+    } else {
+        format!("sent the signal `{name}` to job {id}")
     }
 }

@@ -39,17 +39,24 @@ pub(crate) struct Args {
 pub(crate) fn run(context: &Context) -> anyhow::Result<Code> {
     let settings = context.settings()?;
     let store = context.open_to_read(&settings)?;
-    let (overview, running, states, storage) = context.block_on(async {
-        Ok((store.overview().await?, daemons::running(&*store).await?, store.types().await?, store.storage().await?))
-    })?;
-    let report = StatusObject::new(&overview, &running, &states, &settings);
-    output::one_coloured(context.format(), &report, || {
-        let low_disk_space_warning =
-            settings.queue.database.file().and_then(|file| low_disk_space_warning(&storage, file));
-        let notes = low_disk_space_warning.map(|note| format!("\nnote: {note}")).unwrap_or_default();
-        render_text(&overview, &running, &states, &report) + &notes
-    })?;
-    Ok(Code::Ok)
+    context.block_on(async {
+        let overview = store.overview().await?;
+        let running = daemons::running(&*store).await?;
+        let states = store.types().await?;
+        let storage = store.storage().await?;
+
+        let report = StatusObject::new(&overview, &running, &states, &settings);
+        output::one_coloured(context.format(), &report, || {
+            let mut text = render_text(&overview, &running, &states, &report);
+            if let Some(file) = settings.queue.database.file()
+                && let Some(note) = low_disk_space_warning(&storage, file)
+            {
+                text += &format!("\nnote: {note}");
+            }
+            text
+        })?;
+        Ok(Code::Ok)
+    })
 }
 
 /// A note if the disk of the database is full or soon will be.
@@ -75,17 +82,24 @@ fn render_text(overview: &Overview, running: &[Daemon], states: &TypeStates, rep
     blocks.join("\n")
 }
 
-/// A line for each pause.
+/// Describes each pause in one line, starting with a pause of the whole queue.
 pub(crate) fn paused(states: &TypeStates) -> Vec<String> {
     let now = Timestamp::now();
-    let all = states.all.iter().map(|found| pauses::describe(&PauseScope::AllTypes.to_string(), found, now));
-    let named = states.by_type.iter().filter_map(|(name, state)| Some((name, state.pause.as_ref()?)));
-    all.chain(named.map(|(name, found)| pauses::describe(&format!("`{}`", cell(name, 64)), found, now))).collect()
+    let mut lines = Vec::new();
+    if let Some(pause) = &states.all {
+        lines.push(pauses::describe(&PauseScope::AllTypes.to_string(), pause, now));
+    }
+    for (name, state) in &states.by_type {
+        if let Some(pause) = &state.pause {
+            lines.push(pauses::describe(&format!("`{}`", cell(name, 64)), pause, now));
+        }
+    }
+    lines
 }
 
-/// A number of jobs in the colour of their state.
+/// Returns a table cell with a number of jobs, in the colour of their state unless it is zero.
 pub(crate) fn counted(count: u64, status: Status) -> Cell {
-    Cell::new(count).fg(if count > 0 { terminal::of_status(status) } else { Color::Reset })
+    Cell::new(count).fg(if count > 0 { terminal::status_colour(status) } else { Color::Reset })
 }
 
 fn type_table(types: &[TypeOverview]) -> String {
@@ -120,11 +134,12 @@ pub(crate) fn daemon_table(running: &[Daemon]) -> String {
     let now = Timestamp::now();
     let columns = [Column::Cut("DAEMON"), Column::Whole("STARTED"), Column::Whole("SEEN"), Column::Whole("BUSY")];
     let row = |daemon: &Daemon| {
+        let paused = if daemon.paused_at.is_some() { ", paused" } else { "" };
         [
             cell(&daemon.worker, 200),
             when::relative(daemon.started_at, now),
             when::relative(daemon.seen_at, now),
-            format!("{} of {} slots{}", daemon.busy, daemon.slots, daemon.paused_at.map_or("", |_| ", paused")),
+            format!("{} of {} slots{paused}", daemon.busy, daemon.slots),
         ]
     };
     output::table(columns, running.iter().map(row))

@@ -56,13 +56,13 @@ struct Token<'a> {
     token: &'a str,
     sha256: &'a str,
     roles: &'a [String],
-    /// `None`: all types.
+    /// The job types that the token is limited to, or `None` if it covers all types.
     types: Option<&'a [String]>,
 }
 
 pub(crate) fn run(command: &Command, context: &Context) -> anyhow::Result<Code> {
     let Command::New(NewArgs { name, roles, types }) = command;
-    let types = (!types.is_empty()).then_some(types.as_slice());
+    let types = if types.is_empty() { None } else { Some(types.as_slice()) };
     let token = random()?;
     let sha256 = hex::encode(Sha256::digest(&token));
     output::one(context.format(), &Token { name, token: &token, sha256: &sha256, roles, types }, || {
@@ -76,7 +76,7 @@ pub(crate) fn run(command: &Command, context: &Context) -> anyhow::Result<Code> 
     Ok(Code::Ok)
 }
 
-/// A line of TOML that sets `key` to a list of words, which need no escaping.
+/// Returns a line of TOML that sets `key` to a list. The words must not need escaping.
 fn list(key: &str, words: &[String]) -> String {
     format!("{key} = [\"{}\"]\n", words.join("\", \""))
 }

@@ -38,8 +38,10 @@ fn render_text(found: &TypeFacts, report: &Types) -> String {
     ];
     let dash = |text: Option<String>| Cell::new(text.unwrap_or_else(|| "-".to_owned()));
     let row = |found: &TypeObject| {
-        let running =
-            found.max_running.map_or(found.running.to_string(), |limit| format!("{} of {limit}", found.running));
+        let running = match found.max_running {
+            Some(limit) => format!("{} of {limit}", found.running),
+            None => found.running.to_string(),
+        };
         let version = found.digest.as_ref().zip(found.version);
         [
             Cell::new(cell(&found.r#type, 64)),
@@ -52,6 +54,7 @@ fn render_text(found: &TypeFacts, report: &Types) -> String {
             dash(version.map(|(digest, state)| format!("{} ({})", render::short_digest(digest), state.as_str()))),
         ]
     };
+
     let mut blocks = Vec::new();
     if !report.types.is_empty() {
         blocks.push(output::table(columns, report.types.iter().map(row)));

@@ -80,7 +80,7 @@ pub(crate) async fn await_end(
     limit: Option<Duration>,
     format: Format,
 ) -> anyhow::Result<Code> {
-    let mut printer = Printer { format, is_one: ids.len() == 1, ended: Vec::new(), code: Code::Ok };
+    let mut printer = Printer { format, is_single_job: ids.len() == 1, ended: Vec::new(), code: Code::Ok };
     let mut watch = Watch::start(limit, ids.len())?;
     let mut left = ids;
     let mut reason = None;
@@ -94,13 +94,17 @@ pub(crate) async fn await_end(
             }
         }
         watch.clear_line(&unfinished, &ended);
-        ended.iter().try_for_each(|(id, job)| printer.ended(id, job.as_ref()))?;
+        for (id, job) in &ended {
+            printer.ended(id, job.as_ref())?;
+        }
+
         let Some(first) = unfinished.first() else { return printer.finish() };
         if first.status == Status::Pending {
             watch.wait = Wait::read(store, &first.id).await?;
             watch.service = Service::of(&first.job_type, &daemons::running(store).await?);
         }
-        // The jobs were read again after the end of the wait, so none is reported as unfinished that ended in time.
+        // A timeout or Ctrl-C takes effect only here, after one more read, so that a job that ended just in time isn't
+        // reported as unfinished.
         if let Some(reason) = reason {
             printer.code = watch.give_up(reason, &unfinished);
             return printer.finish();
@@ -113,15 +117,15 @@ pub(crate) async fn await_end(
 /// Prints jobs as they end.
 struct Printer {
     format: Format,
-    is_one: bool,
-    /// For one JSON document at the end.
+    is_single_job: bool,
+    /// With `-o json`, the ended jobs are collected here and printed as one document.
     ended: Vec<job::Job>,
     /// The most severe exit code so far.
     code: Code,
 }
 
 impl Printer {
-    /// `job` has ended; `None` if it was deleted.
+    /// Reports that a job has ended. `job` is `None` if the job was deleted.
     fn ended(&mut self, id: &Id, job: Option<&Job>) -> anyhow::Result<()> {
         let (message, code) = match job {
             None => (Some(format!("job {id} was deleted during the wait")), Code::NotFound),
@@ -138,9 +142,10 @@ impl Printer {
         if let Some(message) = message {
             report_error(&message, None);
         }
+
         let Some(job) = job else { return Ok(()) };
         match self.format {
-            Format::Table if !self.is_one => output::print(&format!("{id} {}", job.status)),
+            Format::Table if !self.is_single_job => output::print(&format!("{id} {}", job.status)),
             Format::Table if job.status == Status::Completed => output::print(job.result.as_deref().unwrap_or("")),
             Format::Table => Ok(()),
             Format::Ndjson => output::one(self.format, &job::Job::from(job), String::new),
@@ -152,16 +157,18 @@ impl Printer {
     }
 
     fn finish(self) -> anyhow::Result<Code> {
-        match (self.format, self.is_one, self.ended.first()) {
-            (Format::Json, true, Some(job)) => output::one(self.format, job, String::new)?,
-            (Format::Json, false, _) => output::many(self.format, &self.ended, String::new)?,
-            _ => {}
+        if self.format == Format::Json {
+            if !self.is_single_job {
+                output::many(self.format, &self.ended, String::new)?;
+            } else if let Some(job) = self.ended.first() {
+                output::one(self.format, job, String::new)?;
+            }
         }
         Ok(self.code)
     }
 }
 
-/// Which exit code wins if several jobs ended differently.
+/// Ranks the exit codes. If jobs end differently, the command exits with the most severe code.
 const fn severity(code: Code) -> u8 {
     match code {
         Code::Ok => 0,
@@ -178,17 +185,18 @@ enum StopReason {
     Interrupted,
 }
 
+/// Waits for changes to the queue, and keeps the progress line up to date.
 struct Watch {
     started: Instant,
     limit: Option<Duration>,
-    /// The jobs awaited at the start.
+    /// The number of jobs that the command waits for, including those that have ended.
     count: usize,
-    /// The progress line, and a Ctrl-C handler so that it can be erased. Without a terminal, signals just end the
-    /// process.
+    /// The progress line, and a Ctrl-C handler that allows erasing the line before the exit. Without a terminal, Ctrl-C
+    /// just ends the process.
     terminal: Option<(LiveLine, Signal)>,
     /// Whether a daemon will run the first unfinished job, if it is pending.
     service: Service,
-    /// What the handler of that job is waiting for.
+    /// What the handler of the first unfinished job is waiting for.
     wait: Option<Wait>,
     /// The last change of the queue that was seen.
     seen: ChangeCursor,
@@ -196,12 +204,15 @@ struct Watch {
 
 impl Watch {
     fn start(limit: Option<Duration>, count: usize) -> anyhow::Result<Self> {
-        let terminal = LiveLine::on_stderr().map(|line| signal(SignalKind::interrupt()).map(|ctrl_c| (line, ctrl_c)));
+        let terminal = match LiveLine::on_stderr() {
+            Some(line) => Some((line, signal(SignalKind::interrupt()).context("cannot listen for signals")?)),
+            None => None,
+        };
         Ok(Self {
             started: Instant::now(),
             limit,
             count,
-            terminal: terminal.transpose().context("cannot listen for signals")?,
+            terminal,
             service: Service::Served,
             wait: None,
             seen: ChangeCursor::default(),
@@ -235,18 +246,18 @@ impl Watch {
     /// Reports the jobs that have not ended.
     fn give_up(&mut self, reason: StopReason, unfinished: &[Job]) -> Code {
         self.terminal = None;
-        for job in unfinished.iter().take(LISTED) {
+        for (index, job) in unfinished.iter().take(LISTED).enumerate() {
             let id = &job.id;
             let status = job.status;
             let message = match reason {
                 StopReason::TimedOut => format!("job {id} is still {status} after {:.1?}", self.started.elapsed()),
                 StopReason::Interrupted => format!("interrupted; job {id} is {status}"),
             };
-            let is_first = unfinished.first().is_some_and(|first| first.id == *id);
-            let advice = self.obstacle(job).filter(|_| is_first && status == Status::Pending);
-            let advice = advice.map_or(String::new(), |advice| format!("{advice}; "));
-            let hint = format!("{advice}`jobq show {id}` shows its state, `jobq wait {id}` waits longer");
-            report_error(&message, is_first.then_some(&*hint));
+            if index == 0 {
+                report_error(&message, Some(&self.hint(job)));
+            } else {
+                report_error(&message, None);
+            }
         }
         let more = unfinished.len().saturating_sub(LISTED);
         if more > 0 {
@@ -258,14 +269,29 @@ impl Watch {
         }
     }
 
-    /// Explains what holds up the first unfinished job, provided that it is pending.
+    /// Suggests what to do about the first unfinished job.
+    fn hint(&self, first: &Job) -> String {
+        let id = &first.id;
+        let commands = format!("`jobq show {id}` shows its state, `jobq wait {id}` waits longer");
+        if first.status == Status::Pending
+            && let Some(obstacle) = self.obstacle(first)
+        {
+            return format!("{obstacle}; {commands}");
+        }
+        commands
+    }
+
+    /// Explains why the first unfinished job hasn't started. The answer is only current while that job is pending.
     fn obstacle(&self, first: &Job) -> Option<String> {
-        let wait = self.wait.as_ref().map(|wait| format!("it waits for {}", wait.describe(Timestamp::now())));
-        wait.or_else(|| self.service.advice(&first.job_type))
+        match &self.wait {
+            Some(wait) => Some(format!("it waits for {}", wait.describe(Timestamp::now()))),
+            None => self.service.advice(&first.job_type),
+        }
     }
 
     fn draw(&mut self, unfinished: &[Job]) {
-        let (waited, Some(first)) = (when::coarse(self.started.elapsed()), unfinished.first()) else { return };
+        let Some(first) = unfinished.first() else { return };
+        let waited = when::coarse(self.started.elapsed());
         let activity = activity(first, self.obstacle(first));
         if let Some((line, _)) = &mut self.terminal {
             let ended = self.count - unfinished.len();
@@ -274,11 +300,13 @@ impl Watch {
         }
     }
 
-    /// Removes the line before jobs are printed. It comes back while others are unfinished.
+    /// Erases the progress line, so that ended jobs can be printed. It is redrawn if any jobs are unfinished.
     fn clear_line(&mut self, unfinished: &[Job], ended: &[(Id, Option<Job>)]) {
         if unfinished.is_empty() {
             self.terminal = None;
-        } else if let (Some((line, _)), false) = (&mut self.terminal, ended.is_empty()) {
+        } else if !ended.is_empty()
+            && let Some((line, _)) = &mut self.terminal
+        {
             line.clear();
         }
     }

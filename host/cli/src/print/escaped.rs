@@ -1,4 +1,7 @@
-//! Escapes control characters in log events. tracing-subscriber does so only for some of them, and only in the message.
+//! Escapes control characters in log events.
+//!
+//! tracing-subscriber escapes only some control characters, and only in an event's message
+//! (<https://github.com/tokio-rs/tracing/issues/3250>). Delete this module once it escapes all of them in every field.
 
 use std::fmt;
 

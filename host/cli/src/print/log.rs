@@ -1,8 +1,8 @@
 //! The log on stderr, as text or JSON. The daemon's log never blocks: lines go into a buffer that a thread writes out.
-//! If the buffer is full, they are dropped and counted.
+//! While the buffer is full, new lines are dropped and counted.
 //!
-//! tracing-appender's writer is made for this, but it reports drops only when asked, waits up to a second at the end, and
-//! then prints its errors to stdout, which is for data and may be the pipe that nobody reads.
+//! tracing-appender's non-blocking writer doesn't fit. It reports dropped lines only when asked, can delay the exit by
+//! a second, and prints its own errors to stdout, which is reserved for data and may itself be blocked.
 
 use std::backtrace::{Backtrace, BacktraceStatus};
 use std::fmt::Display;
@@ -26,19 +26,19 @@ use tracing_subscriber::util::SubscriberInitExt as _;
 use super::escaped::Escaped;
 use super::terminal;
 
-/// Bytes that may wait to be written.
+/// The size of the daemon's log buffer, in bytes.
 const CAPACITY: usize = 1 << 20;
 
 /// How long to wait for buffered lines on exit.
 const FLUSH_TIMEOUT: Duration = Duration::from_millis(200);
 
-/// The pause before the next write to a non-blocking stderr that would block.
-const PAUSE: Duration = Duration::from_millis(20);
+/// How long to wait before retrying a write, if stderr is non-blocking and full.
+const RETRY_DELAY: Duration = Duration::from_millis(20);
 
-/// The buffer in front of stderr. Only the daemon has one.
+/// The buffer in front of stderr. It is only set in the daemon.
 static BUFFER: OnceLock<Buffer> = OnceLock::new();
 
-/// How the lines on stderr look. Text if not set.
+/// The format of the lines on stderr. Until this is set, they are text.
 static FORMAT: OnceLock<LogFormat> = OnceLock::new();
 
 /// How the log is written.
@@ -67,29 +67,30 @@ pub(crate) struct LogArgs {
     pub(crate) log_format: LogFormat,
 }
 
-/// Starts the log of a command: warnings, written to stderr directly. `JOBQ_LOG` sets another level, or `target=level` pairs
-/// separated by commas.
+/// Starts the log of an ordinary command, which writes warnings and errors straight to stderr. `JOBQ_LOG` overrides the
+/// filter with a level, or with comma-separated `target=level` pairs.
 pub(crate) fn start() {
     init("warn", LogFormat::Text, io::stderr);
 }
 
-/// Starts the log of the demo, whose jobs fail on purpose: errors only.
+/// Starts the log of the demo. It shows only errors, because the demo's jobs fail on purpose.
 pub(crate) fn start_for_demo(format: LogFormat) {
     init("error", format, io::stderr);
 }
 
-/// Starts the log of the daemon, which never blocks. Texts of [`write_message`] and panics go there too.
+/// Starts the log of the daemon, which never blocks. [`write_message`] and panics also use its buffer.
 pub(crate) fn start_for_daemon(format: LogFormat) {
     let buffer = match Buffer::start(io::stderr()) {
         Ok(buffer) => BUFFER.get_or_init(|| buffer),
         Err(error) => {
             init("jobq=info,warn", format, io::stderr);
-            return tracing::warn!(
+            tracing::warn!(
                 "cannot start the thread that writes the log; a slow reader of it blocks the daemon: {error}"
             );
+            return;
         }
     };
-    // The hook of the standard library would block on stderr, in whichever thread panics.
+    // The default panic hook writes straight to stderr, which could block the panicking thread.
     panic::set_hook(Box::new(log_panic));
     init("jobq=info,warn", format, move || buffer);
 }
@@ -157,30 +158,37 @@ fn parse_filter(text: &str) -> Result<Targets, ParseError> {
         ("jobq::config", "jobq_daemon::config"),
         ("jobq::server", "jobq_daemon::server"),
     ];
-    ALIASES.iter().fold(text.to_owned(), |text, (alias, target)| text.replace(alias, target)).parse()
+    let mut text = text.to_owned();
+    for (alias, target) in ALIASES {
+        text = text.replace(alias, target);
+    }
+    text.parse()
 }
 
-fn init<W>(default_level: &str, format: LogFormat, writer: W)
+/// Returns the filter from `JOBQ_LOG`, or `default` if the variable is unset or invalid.
+fn configured_filter(default: &str) -> Targets {
+    if let Ok(text) = std::env::var("JOBQ_LOG") {
+        match parse_filter(&text) {
+            Ok(filter) => return filter,
+            Err(error) => write_message(format!(
+                "warning: JOBQ_LOG is ignored: {error}; expected a filter such as `debug` or `jobq=debug`"
+            )),
+        }
+    }
+    default.parse().unwrap_or_default()
+}
+
+fn init<W>(default_filter: &str, format: LogFormat, writer: W)
 where
     W: for<'a> MakeWriter<'a> + Send + Sync + 'static,
 {
     FORMAT.get_or_init(|| format);
-    let asked = std::env::var("JOBQ_LOG").ok();
-    let default = || default_level.parse::<Targets>().unwrap_or_default();
-    let filter = match asked.as_deref().map(parse_filter) {
-        Some(Ok(filter)) => filter,
-        Some(Err(error)) => {
-            write_message(format!(
-                "warning: JOBQ_LOG is ignored: {error}; expected a filter such as `debug` or `jobq=debug`"
-            ));
-            default()
-        }
-        None => default(),
-    };
-    // An event must pass both, so that no target in the filter overrides the bounds.
+
+    // An event must pass both filters, so that `JOBQ_LOG` can't enable the targets that `LOG_BOUNDS` turns off.
     let bounds = LOG_BOUNDS.join(",").parse::<Targets>().unwrap_or_default().with_default(LevelFilter::TRACE);
-    let filter = filter.and(bounds);
-    // A closed stderr must not end the daemon: tracing would report it on the same stderr, and panic.
+    let filter = configured_filter(default_filter).and(bounds);
+
+    // tracing reports a failed write with `eprintln!`, which would panic if stderr is closed.
     let log = fmt::layer().with_writer(writer).log_internal_errors(false);
     let registry = tracing_subscriber::registry();
     match format {
@@ -195,7 +203,7 @@ where
     }
 }
 
-/// Lines that a thread writes out.
+/// A bounded buffer of log lines, which a background thread writes out.
 struct Buffer(Arc<Shared>);
 
 #[derive(Default)]
@@ -260,11 +268,11 @@ impl Shared {
         }
     }
 
-    /// Waits for lines and takes all of them. If lines were dropped after them, the last one is their count.
+    /// Waits for lines and empties the buffer. If any lines were dropped, appends a line that says how many.
     fn next(&self) -> Vec<u8> {
-        let nothing = |state: &mut State| state.waiting.is_empty() && state.dropped == 0;
+        let is_idle = |state: &mut State| state.waiting.is_empty() && state.dropped == 0;
         let mut state = self.state();
-        self.changed.wait_while(&mut state, nothing);
+        self.changed.wait_while(&mut state, is_idle);
         state.writing = true;
         let mut lines = std::mem::take(&mut state.waiting);
         if state.dropped > 0 {
@@ -282,7 +290,7 @@ fn write_all(out: &mut impl Write, mut bytes: &[u8]) {
         match out.write(bytes) {
             Ok(written) if written > 0 => bytes = &bytes[written..],
             Err(error) if error.kind() == io::ErrorKind::Interrupted => {}
-            Err(error) if error.kind() == io::ErrorKind::WouldBlock => std::thread::sleep(PAUSE),
+            Err(error) if error.kind() == io::ErrorKind::WouldBlock => std::thread::sleep(RETRY_DELAY),
             Ok(_) | Err(_) => return,
         }
     }
@@ -337,7 +345,9 @@ mod tests {
             std::thread::yield_now();
         }
         let line = [b'x'; 1_000];
-        (0..2_000).for_each(|_| log.write_all(&line).unwrap());
+        for _ in 0..2_000 {
+            log.write_all(&line).unwrap();
+        }
         log.write_all(b"short\n").unwrap();
         assert_eq!(reader.recv().unwrap(), b"first\n");
         let kept = reader.recv().unwrap();

@@ -1,6 +1,7 @@
 //! The output formats of `-o`: tables and JSON.
 //!
-//! Text is escaped on its way to a terminal, and unchanged in a pipe or file. Only the `_coloured` functions leave that to the caller.
+//! Control characters are escaped if stdout is a terminal, and left unchanged in a pipe or file. The `_coloured`
+//! functions never escape anything, so their callers must.
 
 use std::borrow::Cow;
 use std::fmt::Display;
@@ -56,7 +57,9 @@ pub(crate) fn many<T: Serialize>(
         return print(&render_text());
     }
     let mut objects = Objects::new(format);
-    things.iter().try_for_each(|thing| objects.add(thing))?;
+    for thing in things {
+        objects.add(thing)?;
+    }
     objects.end()
 }
 
@@ -85,12 +88,12 @@ impl Objects {
         written(self.stdout.write_all(for_stdout(&text).as_bytes()))
     }
 
-    /// Ends the array.
+    /// Closes the JSON array, if there is one, and flushes stdout.
     pub(crate) fn end(mut self) -> anyhow::Result<()> {
-        let end = match (self.format, self.is_empty) {
-            (Format::Json, true) => "[]\n",
-            (Format::Json, false) => "\n]\n",
-            (Format::Table | Format::Ndjson, _) => "",
+        let end = match self.format {
+            Format::Json if self.is_empty => "[]\n",
+            Format::Json => "\n]\n",
+            Format::Table | Format::Ndjson => "",
         };
         written(self.stdout.write_all(end.as_bytes()).and_then(|()| self.stdout.flush()))
     }
@@ -145,7 +148,12 @@ impl Column {
         }
     }
 
-    /// Returns the minimum useful width.
+    /// Whether the column is shown even if the terminal is too narrow for it.
+    const fn is_required(self) -> bool {
+        matches!(self, Self::Whole(_) | Self::Cut(_))
+    }
+
+    /// Returns the minimum useful width, given the width of the column's widest cell.
     fn min_width(self, content: u16) -> u16 {
         if matches!(self, Self::Whole(_)) { content } else { content.min(MIN_WIDTH) }
     }
@@ -170,7 +178,10 @@ pub fn table<const N: usize, C: Into<Cell>>(columns: [Column; N], rows: impl Int
         row.max_height(1);
         table.add_row(row);
     }
-    table.column_iter_mut().for_each(|column| _ = column.set_padding((0, GAP)));
+
+    for column in table.column_iter_mut() {
+        column.set_padding((0, GAP));
+    }
     if let Some(width) = terminal::width() {
         fit(&mut table, &columns, width);
     }
@@ -188,43 +199,49 @@ fn printable(original: Cell) -> Cell {
 }
 
 /// Sets the column widths. Required columns get their minimum width first, then `Optional` ones are added while they
-/// fit. These grow to a readable width before `Extra` columns are added. Any remaining space goes to truncated columns.
+/// fit. All of those grow to a readable width before `Extra` columns are added. Truncated columns get the rest.
 fn fit(table: &mut Table, columns: &[Column], width: u16) {
     let mut layout = Layout {
         contents: table.column_max_content_widths(),
         widths: vec![None; columns.len()],
-        // Nothing follows the last column.
+        // Every width includes a gap, but the last column doesn't need one.
         room: width + GAP,
     };
-    layout.admit(columns, |column| matches!(column, Column::Whole(_) | Column::Cut(_)), true);
-    layout.admit(columns, |column| matches!(column, Column::Optional(_)), false);
+    layout.admit(columns, Column::is_required);
+    layout.admit(columns, |column| matches!(column, Column::Optional(_)));
     layout.grow(READABLE);
-    layout.admit(columns, |column| matches!(column, Column::Extra(_)), false);
+    layout.admit(columns, |column| matches!(column, Column::Extra(_)));
     layout.grow(u16::MAX);
-    for (at, width) in layout.widths.into_iter().enumerate() {
-        let shown = |width| ColumnConstraint::Absolute(Width::Fixed(width));
-        if let Some(column) = table.column_mut(at) {
-            column.set_constraint(width.map_or(ColumnConstraint::Hidden, shown));
-        }
+
+    for (column, width) in table.column_iter_mut().zip(layout.widths) {
+        column.set_constraint(match width {
+            Some(width) => ColumnConstraint::Absolute(Width::Fixed(width)),
+            None => ColumnConstraint::Hidden,
+        });
     }
-    // A cell is cut anywhere, not only between two words.
+    // No cell contains this delimiter, so cells are cut at any character instead of between words.
     table.set_delimiter('\0').set_content_arrangement(ContentArrangement::Dynamic).set_width(width);
 }
 
 /// How the width of a terminal is divided.
 struct Layout {
+    /// The width of each column's widest cell.
     contents: Vec<u16>,
     /// Each column's width including the gap after it, or `None` if it is hidden.
     widths: Vec<Option<u16>>,
+    /// The width that no column has been given yet.
     room: u16,
 }
 
 impl Layout {
-    /// Adds the matching columns at their minimum width, if they fit or `must` is set.
-    fn admit(&mut self, columns: &[Column], is_it: impl Fn(Column) -> bool, must: bool) {
-        for (at, column) in columns.iter().enumerate().filter(|(_, column)| is_it(**column)) {
+    /// Adds the selected columns at their minimum width, if they fit or are required.
+    fn admit(&mut self, columns: &[Column], is_selected: impl Fn(Column) -> bool) {
+        for (at, &column) in columns.iter().enumerate() {
+            if !is_selected(column) {
+                continue;
+            }
             let min_width = column.min_width(self.contents[at]) + GAP;
-            if must || min_width <= self.room {
+            if column.is_required() || min_width <= self.room {
                 self.widths[at] = Some(min_width);
                 self.room = self.room.saturating_sub(min_width);
             }

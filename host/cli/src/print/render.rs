@@ -13,6 +13,9 @@ use jobq_queue::LogLine;
 use super::output::{Column, cell, table};
 use super::terminal;
 
+/// The maximum number of invalid lines that are reported for a file.
+const MAX_INVALID_LINES: usize = 20;
+
 /// Formats attempts for display, one line each, with the first line of any error.
 pub(crate) fn attempts(records: &[Attempt]) -> String {
     let dash = |text: Option<String>| text.unwrap_or_else(|| "-".to_owned());
@@ -29,7 +32,7 @@ pub(crate) fn attempts(records: &[Attempt]) -> String {
     let row = |record: &Attempt| {
         [
             Cell::new(record.attempt),
-            Cell::new(record.outcome.0).fg(terminal::of_outcome(record.outcome.0)),
+            Cell::new(record.outcome.0).fg(terminal::outcome_colour(record.outcome.0)),
             Cell::new(record.started_at),
             Cell::new(when::took(Duration::from_millis(record.duration_ms))),
             Cell::new(dash(record.fuel.map(count))),
@@ -86,12 +89,12 @@ pub(crate) fn changes(changes: &[Change]) -> String {
     table(columns, changes.iter().map(row))
 }
 
-/// The first characters of a digest: enough for people to tell versions apart.
+/// Shortens a digest to 12 characters, which is enough for people to tell versions apart.
 pub(crate) fn short_digest(digest: &str) -> String {
     digest.chars().take(12).collect()
 }
 
-/// A large number in three digits: `950`, `12.3k`, `4.56M`.
+/// Formats a number with at most three digits, such as `950`, `12.3k`, `4.56M`.
 pub(crate) fn count(number: u64) -> String {
     let mut value = number as f64;
     let mut unit = "";
@@ -99,7 +102,8 @@ pub(crate) fn count(number: u64) -> String {
         if value < 999.5 {
             break;
         }
-        (value, unit) = (value / 1000.0, next);
+        value /= 1000.0;
+        unit = next;
     }
     let digits = if unit.is_empty() || value >= 99.95 {
         0
@@ -115,10 +119,21 @@ pub(crate) fn count(number: u64) -> String {
 pub(crate) fn log_text(line: &LogLine) -> String {
     let kind = line.level.unwrap_or_else(|| line.source.as_str());
     let start = format!("{} #{} {kind:<6} ", line.time, line.attempt);
-    start.clone() + &indented(&line.message, start.chars().count())
+    let message = indented(&line.message, start.chars().count());
+    format!("{start}{message}")
 }
 
-/// A note below a table.
+/// Lists the first problems in an input file, one per line, and counts the rest.
+pub(crate) fn invalid_lines(mut problems: Vec<String>) -> String {
+    if problems.len() > MAX_INVALID_LINES {
+        let more = problems.len() - MAX_INVALID_LINES;
+        problems.truncate(MAX_INVALID_LINES);
+        problems.push(format!("  and {more} more"));
+    }
+    problems.join("\n")
+}
+
+/// Formats a note to print below a table.
 pub(crate) fn note(text: impl AsRef<str>) -> String {
     format!("note: {}", paragraph(text.as_ref()))
 }

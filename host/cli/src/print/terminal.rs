@@ -1,4 +1,4 @@
-//! Colour, width, and a line that is redrawn in place. All of it is off without a terminal.
+//! Terminal features: colours, the window size, and a line that is redrawn in place.
 
 use std::io::{self, IsTerminal, Write};
 
@@ -33,8 +33,7 @@ fn columns(stream: impl rustix::fd::AsFd + IsTerminal) -> Option<u16> {
     rustix::termios::tcgetwinsize(stream).ok().map(|size| size.ws_col).filter(|columns| *columns > 0)
 }
 
-/// The colour of a state.
-pub(crate) const fn of_status(status: Status) -> Color {
+pub(crate) const fn status_colour(status: Status) -> Color {
     match status {
         Status::Pending => Color::Reset,
         Status::Running => Color::DarkCyan,
@@ -45,8 +44,7 @@ pub(crate) const fn of_status(status: Status) -> Color {
     }
 }
 
-/// The colour of an outcome.
-pub(crate) const fn of_outcome(outcome: Outcome) -> Color {
+pub(crate) const fn outcome_colour(outcome: Outcome) -> Color {
     match outcome {
         Outcome::Completed => Color::DarkGreen,
         Outcome::Cancelled | Outcome::Snoozed | Outcome::Requeued => Color::DarkGrey,
@@ -59,9 +57,9 @@ pub(crate) const fn of_outcome(outcome: Outcome) -> Color {
     }
 }
 
-/// `word` in the colour of `status`, if stdout is coloured.
+/// Returns `word` in the colour of `status`, or unchanged if stdout has no colours.
 pub(crate) fn paint(word: &str, status: Status) -> String {
-    let code = match of_status(status) {
+    let code = match status_colour(status) {
         Color::DarkCyan => 36,
         Color::DarkGreen => 32,
         Color::DarkYellow => 33,
@@ -80,9 +78,9 @@ pub(crate) struct LiveLine {
 const FRAMES: [char; 10] = ['⠋', '⠙', '⠹', '⠸', '⠼', '⠴', '⠦', '⠧', '⠇', '⠏'];
 
 impl LiveLine {
-    /// `None` if stderr is not a capable terminal.
+    /// Returns `None` if stderr isn't a terminal that supports cursor movement.
     pub(crate) fn on_stderr() -> Option<Self> {
-        moves_cursor(&io::stderr()).then(|| Self { frame: 0 })
+        if moves_cursor(&io::stderr()) { Some(Self { frame: 0 }) } else { None }
     }
 
     /// Redraws the line, cut to the width of the terminal.
@@ -91,9 +89,7 @@ impl LiveLine {
         self.frame = (self.frame + 1) % FRAMES.len();
         put(&format!("\r\u{1b}[2K{} {}", FRAMES[self.frame], cell(text, room)));
     }
-}
 
-impl LiveLine {
     /// Removes the line until it is drawn again.
     pub(crate) fn clear(&mut self) {
         put("\r\u{1b}[2K");
@@ -106,7 +102,7 @@ impl Drop for LiveLine {
     }
 }
 
-/// Errors are ignored: the terminal may be gone.
+/// Writes to stderr. Errors are ignored, because the terminal may have been closed.
 fn put(text: &str) {
     let mut stderr = io::stderr().lock();
     _ = stderr.write_all(text.as_bytes()).and_then(|()| stderr.flush());

@@ -15,6 +15,6 @@ pub(crate) enum Command {
 
 pub(crate) fn run(command: Command, context: &Context) -> anyhow::Result<Code> {
     let Command::Throughput(args) = command;
-    let done = throughput::run(&args, context);
-    done.map(|()| Code::Ok).map_err(crate::bench::explain)
+    throughput::run(&args, context).map_err(crate::bench::explain)?;
+    Ok(Code::Ok)
 }

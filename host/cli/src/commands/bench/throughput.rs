@@ -64,6 +64,7 @@ pub(super) fn run(args: &Args, context: &Context) -> anyhow::Result<()> {
     let mut options = pool_options(&context.load_to_try(&workload.job_type)?);
     options.concurrency = args.concurrency.unwrap_or(options.concurrency);
     let plans = plans(args, workload)?;
+
     let reports = args.workspace.run(async |workspace| {
         let mut reports = Vec::new();
         let mut progress = progress();
@@ -73,38 +74,42 @@ pub(super) fn run(args: &Args, context: &Context) -> anyhow::Result<()> {
         }
         Ok(reports)
     })?;
+
     match &reports[..] {
         [report] if !args.all => output::one(context.format(), report, || text(report))?,
         reports => output::many(context.format(), reports, || table(reports))?,
     }
-    reports.iter().try_for_each(|report| report.figures.delivered_once.require())
+    for report in &reports {
+        report.figures.delivered_once.require()?;
+    }
+    Ok(())
 }
 
-/// The combinations to measure.
+/// Returns the plan that the flags describe, or with `--all`, the standard combinations.
 fn plans(args: &Args, workload: Workload) -> anyhow::Result<Vec<Plan>> {
-    let load = Load::from(args.load);
-    let runs = args.runs;
-    let server = args.database.clone();
-    let has_floors = !args.no_floors;
+    let base = Plan {
+        load: args.load.into(),
+        durability: args.durability.into(),
+        server: args.database.clone(),
+        workload,
+        runs: args.runs,
+        has_floors: !args.no_floors,
+    };
     if !args.all {
-        return Ok(vec![Plan { load, durability: args.durability.into(), server, workload, runs, has_floors }]);
+        return Ok(vec![base]);
     }
+
+    let small = &base.workload;
+    let large = &Workload { payload: filler(4096)?, ..small.clone() };
+    let combinations = [(1, 1, small), (16, 1, small), (256, 1, small), (16, 100, small), (256, 1, large)];
+    let at_least_one = |number: usize| NonZeroUsize::new(number).unwrap_or(NonZeroUsize::MIN);
     let mut plans = Vec::new();
-    let large = Workload { payload: filler(4096)?, ..workload.clone() };
     for durability in [Durability::Full, Durability::Normal] {
-        for (outstanding, batch, workload) in
-            [(1, 1, &workload), (16, 1, &workload), (256, 1, &workload), (16, 100, &workload), (256, 1, &large)]
-        {
-            let few = if outstanding == 1 { 10 } else { 1 };
-            let number = |number: usize| NonZeroUsize::new(number).unwrap_or(NonZeroUsize::MIN);
-            let jobs = number(load.jobs.get() / few);
-            let outstanding = number(outstanding);
-            let batch = number(batch);
-            let load = Load { jobs, outstanding, batch };
-            let durability = durability.into();
-            let server = server.clone();
-            let workload = workload.clone();
-            plans.push(Plan { load, durability, server, workload, runs, has_floors });
+        for (outstanding, batch, workload) in combinations {
+            // A sequential client waits for every commit, so it gets fewer jobs.
+            let jobs = if outstanding == 1 { at_least_one(base.load.jobs.get() / 10) } else { base.load.jobs };
+            let load = Load { jobs, outstanding: at_least_one(outstanding), batch: at_least_one(batch) };
+            plans.push(Plan { load, durability: durability.into(), workload: workload.clone(), ..base.clone() });
         }
     }
     Ok(plans)
@@ -119,7 +124,7 @@ fn text(report: &Report) -> String {
     let Report { figures, settings, machine, .. } = report;
     let runs = if report.runs.len() > 1 { format!(", medians of {}", report.runs.len()) } else { String::new() };
     let percent = |ratio: f64| ratio * 100.0;
-    let lines = [
+    let rows = [
         (Some(figures.jobs_per_s), "jobs/s from enqueue to completed"),
         (figures.bare_sqlite_per_s, "jobs/s bare SQLite: a minimal queue table, with no handler"),
         (figures.ratio_to_bare_sqlite.map(percent), "% of bare SQLite"),
@@ -128,8 +133,12 @@ fn text(report: &Report) -> String {
         (figures.ratio_to_floor.map(percent), "% of the slower of those two"),
         (Some(figures.fsyncs_per_s), "fsyncs/s on this disk in the same run"),
     ];
-    let lines: String =
-        lines.into_iter().filter_map(|(value, what)| Some(format!("{:>8.0} {what}\n", value?))).collect();
+    let mut lines = String::new();
+    for (value, what) in rows {
+        if let Some(value) = value {
+            lines += &format!("{value:>8.0} {what}\n");
+        }
+    }
     format!(
         "{lines}{} jobs of `{}`, {} B payload, {} outstanding, {} per enqueue, durability {}, {} slots{runs}\n{}\n{}",
         settings.jobs,

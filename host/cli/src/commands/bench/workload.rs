@@ -28,10 +28,10 @@ pub(super) struct WorkloadArgs {
 }
 
 impl WorkloadArgs {
-    /// Reads the files.
+    /// Reads the plugin and the payload.
     ///
     /// # Errors
-    /// When a file cannot be read, the type is not a valid name, or the payload is not JSON or longer than `settings` allow.
+    /// Fails if a file can't be read, the type's name is invalid, or the payload is too large or isn't JSON.
     pub(super) fn read(&self, settings: &Settings) -> anyhow::Result<Workload> {
         let payload = self.payload(settings)?;
         let Some(path) = &self.plugin else { return Workload::noop(payload) };

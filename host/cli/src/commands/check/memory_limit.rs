@@ -3,7 +3,7 @@
 use std::fs;
 use std::path::Path;
 
-/// Version 1 writes numbers near 2^63 for "no limit".
+/// Limits from here up mean "no limit", which cgroup v1 reports as a number near 2^63.
 const UNLIMITED: u64 = 1 << 60;
 
 /// A limit, and what imposes it, such as `the memory limit of the cgroup`.
@@ -13,7 +13,7 @@ pub(crate) struct MemoryLimit {
     pub(crate) of: &'static str,
 }
 
-/// The limit of this process; `None` if the system reports none. `root` is `/`.
+/// Returns the limit of this process, or `None` if the system reports none. `root` is `/`, except in tests.
 pub(crate) fn of_this_process(root: &Path) -> Option<MemoryLimit> {
     let cgroup = of_cgroup(root).map(|bytes| MemoryLimit { bytes, of: "the memory limit of the cgroup" });
     let machine = of_machine(root).map(|bytes| MemoryLimit { bytes, of: "the memory of this machine" });
@@ -23,29 +23,32 @@ pub(crate) fn of_this_process(root: &Path) -> Option<MemoryLimit> {
 fn of_machine(root: &Path) -> Option<u64> {
     let meminfo = fs::read_to_string(root.join("proc/meminfo")).ok()?;
     let total = meminfo.lines().find_map(|line| line.strip_prefix("MemTotal:"))?;
-    total.trim().strip_suffix("kB")?.trim().parse::<u64>().ok().map(|kib| kib * 1024)
+    let kib: u64 = total.trim().strip_suffix("kB")?.trim().parse().ok()?;
+    Some(kib * 1024)
 }
 
 fn of_cgroup(root: &Path) -> Option<u64> {
     let groups = fs::read_to_string(root.join("proc/self/cgroup")).ok()?;
-    let limits = groups.lines().filter_map(|line| {
-        let mut fields = line.splitn(3, ':').skip(1);
-        let controllers = fields.next()?;
-        let group = fields.next()?.trim_start_matches('/');
-        let (mount, file) = match controllers {
-            "" => ("sys/fs/cgroup", "memory.max"),
-            _ if controllers.split(',').any(|name| name == "memory") => {
-                ("sys/fs/cgroup/memory", "memory.limit_in_bytes")
-            }
-            _ => return None,
-        };
-        smallest_limit(&root.join(mount), group, file)
-    });
-    limits.min()
+    groups.lines().filter_map(|line| of_hierarchy(root, line)).min()
 }
 
-/// Returns the lowest limit of a group and its ancestors. In a container, the group may be hidden and the mount point
-/// stands for it.
+/// Returns the memory limit for one line of `/proc/self/cgroup`, which has the form `ID:CONTROLLERS:PATH`.
+fn of_hierarchy(root: &Path, line: &str) -> Option<u64> {
+    let mut fields = line.splitn(3, ':').skip(1);
+    let controllers = fields.next()?;
+    let group = fields.next()?.trim_start_matches('/');
+    let is_version_2 = controllers.is_empty();
+    if is_version_2 {
+        smallest_limit(&root.join("sys/fs/cgroup"), group, "memory.max")
+    } else if controllers.split(',').any(|name| name == "memory") {
+        smallest_limit(&root.join("sys/fs/cgroup/memory"), group, "memory.limit_in_bytes")
+    } else {
+        None
+    }
+}
+
+/// Returns the lowest limit of a group and its ancestors. In a container, the group's own directory may be missing,
+/// and its limit is then found at the mount point.
 fn smallest_limit(mount: &Path, group: &str, file: &str) -> Option<u64> {
     let limit = |group: &Path| fs::read_to_string(mount.join(group).join(file)).ok()?.trim().parse::<u64>().ok();
     Path::new(group).ancestors().filter_map(limit).filter(|bytes| *bytes < UNLIMITED).min()

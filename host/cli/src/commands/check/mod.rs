@@ -48,21 +48,22 @@ pub(crate) struct Args {
     settings_only: bool,
 }
 
-/// What was found.
+/// The results of all checks.
 #[derive(Debug, Default)]
 struct Findings {
     /// Problems that stop something from working.
     problems: Vec<Problem>,
     /// Notes, which don't affect the exit code.
     notes: Vec<String>,
-    /// Imports that are not granted. Runtimes import them even if the handler doesn't use them, so only JSON lists them.
+    /// Imports without a grant that probably come from the language's runtime. Only the JSON report lists them.
     ungranted: Vec<String>,
     /// Types that can be served.
     types: Vec<String>,
     /// Types that external workers run.
     external: Vec<String>,
-    /// When the schedules enqueue a job.
     schedules: Vec<Upcoming>,
+    /// Whether any of the problems makes the settings themselves invalid.
+    has_invalid_settings: bool,
 }
 
 /// The next occurrences of a configured schedule.
@@ -116,24 +117,10 @@ pub(crate) fn run(args: &Args, context: &Context) -> anyhow::Result<Code> {
         output::print(&serde_json::to_string_pretty(&config::schema())?)?;
         return Ok(Code::Ok);
     }
-    let (findings, are_settings_valid) = match context.load_valid_parts() {
-        Ok((settings, invalid)) => {
-            let with_secrets = settings.clone().with_secrets(|name| std::env::var_os(name));
-            let found = match args.settings_only {
-                true => Findings { notes: settings.notes.clone(), ..Findings::default() },
-                false => inspect(with_secrets.as_ref().unwrap_or(&settings), &pushed(&settings, context))?,
-            };
-            let errors =
-                with_secrets.err().into_iter().chain(config::Exposure::new(users_cache()).admit(&settings).err());
-            let unusable: Vec<_> = errors.flat_map(|error| error.problems().to_vec()).collect();
-            let are_valid = invalid.is_empty() && unusable.is_empty();
-            (Findings { problems: [invalid, found.problems, unusable].concat(), ..found }, are_valid)
-        }
-        Err(error) => (Findings { problems: error.problems().to_vec(), ..Findings::default() }, false),
-    };
-    let Findings { problems, notes, ungranted, types, external, schedules } = &findings;
+
+    let findings = check(args, context)?;
+    let Findings { problems, notes, ungranted, types, external, schedules, .. } = &findings;
     let problems: Vec<Found<'_>> = problems.iter().map(Found::from).collect();
-    let are_none = problems.is_empty();
     let report = Report { problems, notes, ungranted, types, external, schedules };
     match context.format() {
         Format::Table => {
@@ -142,23 +129,55 @@ pub(crate) fn run(args: &Args, context: &Context) -> anyhow::Result<Code> {
         }
         format => output::one(format, &report, String::new)?,
     }
-    Ok(match (are_settings_valid, are_none) {
+
+    if findings.has_invalid_settings {
         // Every other command also exits with this code for invalid settings.
-        (false, _) => Code::Usage,
-        (true, false) => Code::Problems,
-        (true, true) => Code::Ok,
-    })
+        Ok(Code::Usage)
+    } else if findings.problems.is_empty() {
+        Ok(Code::Ok)
+    } else {
+        Ok(Code::Problems)
+    }
 }
 
-/// Returns the names of the pushed plugins, if daemons fetch them. Returns none if the queue can't be read, which is
-/// reported separately.
-fn pushed(settings: &Settings, context: &Context) -> Vec<String> {
-    let read = || {
-        let store = context.open_to_read(settings)?;
-        let pushed = context.block_on(async { Ok(store.pushed_plugins().await?) })?;
-        anyhow::Ok(pushed.iter().map(|plugin| plugin.name.to_string()).collect())
+/// Checks the settings, and then everything else unless `--settings-only` is given.
+fn check(args: &Args, context: &Context) -> anyhow::Result<Findings> {
+    let (settings, invalid) = match context.load_valid_parts() {
+        Ok(loaded) => loaded,
+        Err(error) => {
+            let problems = error.problems().to_vec();
+            return Ok(Findings { problems, has_invalid_settings: true, ..Findings::default() });
+        }
     };
-    if settings.plugins.fetches { read().unwrap_or_default() } else { Vec::new() }
+    let with_secrets = settings.clone().with_secrets(|name| std::env::var_os(name));
+    let found = if args.settings_only {
+        Findings { notes: settings.notes.clone(), ..Findings::default() }
+    } else {
+        inspect(with_secrets.as_ref().unwrap_or(&settings), &pushed(&settings, context))?
+    };
+
+    let mut unusable = Vec::new();
+    if let Err(error) = with_secrets {
+        unusable.extend_from_slice(error.problems());
+    }
+    if let Err(error) = config::Exposure::new(users_cache()).admit(&settings) {
+        unusable.extend_from_slice(error.problems());
+    }
+
+    let has_invalid_settings = !invalid.is_empty() || !unusable.is_empty();
+    let problems = [invalid, found.problems, unusable].concat();
+    Ok(Findings { problems, has_invalid_settings, ..found })
+}
+
+/// Returns the names of the pushed plugins that a daemon would fetch. Errors are ignored, because [`check_machine`]
+/// reports a queue that can't be read.
+fn pushed(settings: &Settings, context: &Context) -> Vec<String> {
+    if !settings.plugins.fetches {
+        return Vec::new();
+    }
+    let Ok(store) = context.open_to_read(settings) else { return Vec::new() };
+    let pushed = context.block_on(async { Ok(store.pushed_plugins().await?) }).unwrap_or_default();
+    pushed.iter().map(|plugin| plugin.name.to_string()).collect()
 }
 
 /// Checks the valid settings against this machine, and against the plugins that a daemon here would fetch.
@@ -173,7 +192,7 @@ fn inspect(settings: &Settings, pushed: &[String]) -> anyhow::Result<Findings> {
     note_ignored_files(settings, &mut findings);
     check_named_types(settings, &written, &types, &mut findings);
     findings.external = settings.worker.job_types.external().map(ToString::to_string).collect();
-    findings.schedules = settings.worker.schedules.iter().flatten().filter_map(next_slots).collect();
+    findings.schedules = settings.worker.schedules.iter().flatten().filter_map(next_occurrences).collect();
     Ok(findings)
 }
 
@@ -195,20 +214,24 @@ fn check_machine(settings: &Settings, written: &Written, types: &PluginTypes, fi
             }
         }
     }
+
     match requirements::check_certificate(&settings.server) {
-        Ok(note) => findings.notes.extend(note.map(|note| written.note(&["server", "tls"], &note))),
+        Ok(None) => {}
+        Ok(Some(note)) => findings.notes.push(written.note(&["server", "tls"], &note)),
         Err(Obstacle { message, help }) => {
             findings.problems.push(written.problem(&["server", "tls"], message, "cannot be used", &help));
         }
     }
+
     if let Some(problem) = Cache::open_quietly(&settings.plugins.cache_dir).problem() {
         findings.notes.push(written.note(&["plugins", "cache_dir"], problem));
     }
+
     let slots = settings.worker.concurrency.get();
     let served = types.names().filter(|name| settings.worker.runs(name));
     let limits = served.map(|name| {
-        let rule = settings.worker.job_types.of(name);
-        (rule.limits.memory as u64, rule.concurrency.map(|concurrency| concurrency.get()))
+        let options = settings.worker.job_types.of(name);
+        (options.limits.memory as u64, options.concurrency.map(|concurrency| concurrency.get()))
     });
     if let Some(note) = requirements::note_memory(slots, limits.collect()) {
         findings.notes.push(written.note(&["worker", "concurrency"], &note));
@@ -224,47 +247,43 @@ fn check_plugins(
     let sandbox = settings.sandbox(1)?;
     let cache = Cache::open_quietly(&settings.plugins.cache_dir).with_shared(users_cache().as_deref());
     let compiler = compiler::child_process(settings);
+    let unservable = |name: &str, message: String, help: &str| {
+        written.problem(&["jobs", name, "plugin"], message, "this type cannot be served", help)
+    };
+
+    // Types can share a file. It is loaded once per kind of metering, and `None` records that it failed.
     let mut loaded: BTreeMap<_, Option<Version>> = BTreeMap::new();
     for name in types.names().filter(|name| !is_external(name, settings)) {
         let source = match types.serving(name) {
             Ok(source) => source,
             Err(why) => {
-                let message = why.message(name);
-                let help = help_for(name, types, settings);
-                let label = "this type cannot be served";
-                findings.problems.push(written.problem(&["jobs", name, "plugin"], message, label, &help));
+                findings.problems.push(unservable(name, why.message(name), &help_for(name, types, settings)));
                 continue;
             }
         };
+
         let file = &source.file;
-        if types.is_to_be_fetched(file) {
-            findings.types.extend(settings.worker.types.includes(name).then(|| name.to_owned()));
-            continue;
-        }
-        let version = loaded.entry((file.clone(), source.metering)).or_insert_with(|| {
-            load_file(&settings.plugins.dir.join(file), source.metering, &sandbox, &cache, &compiler)
-                .inspect_err(|error| {
+        if !types.is_to_be_fetched(file) {
+            let key = (file.clone(), source.metering);
+            if !loaded.contains_key(&key) {
+                let result = load_file(&settings.plugins.dir.join(file), source.metering, &sandbox, &cache, &compiler);
+                if let Err(error) = &result {
                     let message = format!("plugin `{file}` of type `{name}`: {error}");
-                    let label = "this type cannot be served";
-                    findings.problems.push(written.problem(
-                        &["jobs", name, "plugin"],
-                        message,
-                        label,
-                        HELP_WITH_PLUGIN,
-                    ));
-                })
-                .ok()
-        });
-        if let Some(version) = version {
+                    findings.problems.push(unservable(name, message, HELP_WITH_PLUGIN));
+                }
+                loaded.insert(key.clone(), result.ok());
+            }
+            let Some(version) = &loaded[&key] else { continue };
             if let Some(problem) = wrong_digest(name, source, version, written) {
                 findings.problems.push(problem);
                 continue;
             }
             check_imports(name, settings, version, written, findings);
             check_fit(name, settings, version.plugin(), written, findings);
-            if settings.worker.types.includes(name) {
-                findings.types.push(name.to_owned());
-            }
+        }
+
+        if settings.worker.types.includes(name) {
+            findings.types.push(name.to_owned());
         }
     }
     Ok(())
@@ -274,15 +293,16 @@ fn check_plugins(
 fn wrong_digest(name: &str, source: &Source, version: &Version, written: &Written) -> Option<Problem> {
     let Admission::Pinned(pinned) = source.admission else { return None };
     let found = version.digest();
-    let message = || format!("plugin `{}` of type `{name}` is refused: {}", source.file, not_pinned(found, pinned));
-    let help =
-        || format!("set `digest = \"sha256:{}\"` to accept it, or restore the pinned version", hex::encode(found));
-    let path = ["jobs", name, "digest"];
-    (found != pinned).then(|| written.problem(&path, message(), "another version is pinned here", &help()))
+    if found == pinned {
+        return None;
+    }
+    let message = format!("plugin `{}` of type `{name}` is refused: {}", source.file, not_pinned(found, pinned));
+    let help = format!("set `digest = \"sha256:{}\"` to accept it, or restore the pinned version", hex::encode(found));
+    Some(written.problem(&["jobs", name, "digest"], message, "another version is pinned here", &help))
 }
 
-/// Returns a hint for a type without a plugin. If its section name is misspelt, the intended plugin runs without its
-/// grants.
+/// Returns a hint for a type without a plugin. A likely cause is a misspelt `[jobs.NAME]`, which leaves the intended
+/// plugin without its grants.
 fn help_for(name: &str, types: &PluginTypes, settings: &Settings) -> String {
     let unnamed = types.names().filter(|other| !settings.names(other));
     match config::suggest::closest(name, unnamed) {
@@ -297,34 +317,37 @@ fn help_for(name: &str, types: &PluginTypes, settings: &Settings) -> String {
 
 /// Notes the imports that a plugin's type isn't granted. The plugin still runs, but calls to them are denied.
 fn check_imports(name: &str, settings: &Settings, version: &Version, written: &Written, findings: &mut Findings) {
-    let missing = needs::missing(&needs::needs(version.plugin(), name, settings));
-    let (implicit, wanted): (Vec<_>, Vec<_>) = missing.into_iter().partition(|missing| missing.is_unasked);
-    for what in wanted {
-        let note = format!("type `{name}` needs a grant under `[jobs.{name}]` to use {}", what.text);
-        findings.notes.push(written.note(&["jobs", name], &note));
-    }
-    for what in implicit {
-        findings.ungranted.push(format!("`{name}` imports {}, not granted under `[jobs.{name}]`", what.text));
+    for missing in needs::missing(&needs::needs(version.plugin(), name, settings)) {
+        if missing.is_implicit {
+            findings.ungranted.push(format!("`{name}` imports {}, not granted under `[jobs.{name}]`", missing.text));
+        } else {
+            let note = format!("type `{name}` needs a grant under `[jobs.{name}]` to use {}", missing.text);
+            findings.notes.push(written.note(&["jobs", name], &note));
+        }
     }
 }
 
 /// Reports a type's settings that are incompatible with its plugin.
 fn check_fit(name: &str, settings: &Settings, plugin: &Plugin, written: &Written, findings: &mut Findings) {
-    let rule = settings.worker.job_types.of(name);
-    if let Some(setting) = rule.command.program_setting().filter(|_| plugin.kind() != Kind::Program) {
+    let options = settings.worker.job_types.of(name);
+    if plugin.kind() != Kind::Program
+        && let Some(setting) = options.command.program_setting()
+    {
         let message = format!("`{setting}` only applies to programs, but the plugin of type `{name}` is a handler");
         findings.problems.push(written.problem(&["jobs", name, setting], message, "fails every attempt", "remove it"));
     }
+
     let elements = plugin.minimum_table();
-    if elements > rule.limits.max_table_elements as u64 {
+    if elements > options.limits.max_table_elements as u64 {
         let note = format!(
             "type `{name}` starts with a table that exceeds its limit, so every attempt ends as out_of_memory; add \
              `max_table_elements = {elements}`"
         );
         findings.notes.push(written.note(&["jobs", name], &note));
     }
+
     let minimum = plugin.minimum_memory();
-    if minimum > rule.limits.memory as u64 {
+    if minimum > options.limits.memory as u64 {
         let minimum = minimum.div_ceil(1 << 20);
         let note = format!(
             "type `{name}` starts with {minimum} MiB of memory, more than its limit: every attempt ends as out_of_memory"
@@ -333,11 +356,11 @@ fn check_fit(name: &str, settings: &Settings, plugin: &Plugin, written: &Written
     }
 }
 
-fn next_slots(spec: &ScheduleSpec) -> Option<Upcoming> {
+fn next_occurrences(spec: &ScheduleSpec) -> Option<Upcoming> {
     let plan = Plan::of(spec).ok()?;
-    let slots = schedules::upcoming(&plan, None, Timestamp::now());
-    let shown = when::in_zone(&slots, &plan.zone());
-    Some(Upcoming { name: spec.name.clone(), upcoming: slots.iter().map(ToString::to_string).collect(), shown })
+    let times = schedules::upcoming(&plan, None, Timestamp::now());
+    let shown = when::in_zone(&times, &plan.zone());
+    Some(Upcoming { name: spec.name.clone(), upcoming: times.iter().map(ToString::to_string).collect(), shown })
 }
 
 /// Reports types that `worker.types`, a schedule or a grant refers to, but that nothing serves.
@@ -346,23 +369,24 @@ fn check_named_types(settings: &Settings, written: &Written, types: &PluginTypes
         findings.problems.push(written.problem(&path, message, "not served", &help));
     }
     let is_unserved = |name: &str| types.serving(name).is_err() && !is_external(name, settings);
-    for (name, rule) in &settings.worker.job_types.by_type {
-        for follow_up in rule.grants.enqueue.iter().filter(|name| is_unserved(name)) {
+    for (name, options) in &settings.worker.job_types.by_type {
+        for follow_up in options.grants.enqueue.iter().filter(|name| is_unserved(name)) {
             let note = format!("type `{name}` may enqueue `{follow_up}`, which no plugin serves");
             findings.notes.push(written.note(&["jobs", name.as_str(), "enqueue"], &note));
         }
-        for parent in rule.read_results.iter().filter(|parent| is_unserved(parent.as_str())) {
+        for parent in options.read_results.iter().filter(|parent| is_unserved(parent.as_str())) {
             let note = format!("type `{name}` may read the results of `{parent}`, which no plugin serves");
             findings.notes.push(written.note(&["jobs", name.as_str(), "read_results"], &note));
         }
     }
 }
 
-/// Files that no type uses.
+/// Notes plugin files that no type uses.
 fn note_unused_files(settings: &Settings, written: &Written, findings: &mut Findings) {
     for (name, message) in unused_plugins(settings) {
         findings.notes.push(written.note(&["jobs", name, "handler"], &message));
     }
+
     let named: BTreeSet<&str> = settings.plugins.types.values().map(|source| source.file.as_str()).collect();
     for (name, source) in &settings.plugins.types {
         let own = format!("{name}.wasm");
@@ -376,18 +400,24 @@ fn note_unused_files(settings: &Settings, written: &Written, findings: &mut Find
 /// Notes files that look like plugins and are never loaded.
 fn note_ignored_files(settings: &Settings, findings: &mut Findings) {
     findings.notes.extend(ignored(&settings.plugins.dir).iter().map(ToString::to_string));
-    let named = |name: &str| settings.plugins.types.values().any(|source| source.file == name);
-    let entries = std::fs::read_dir(&settings.plugins.dir).into_iter().flatten().flatten();
-    let files = entries.filter_map(|entry| entry.file_name().into_string().ok()).filter(|name| !named(name));
-    for (name, reason) in files.filter_map(|name| name_problem(&name).map(|reason| (name, reason))) {
-        findings.notes.push(format!("`{}` serves nothing: {reason}", output::cell(&name, 255)));
+
+    let Ok(entries) = std::fs::read_dir(&settings.plugins.dir) else { return };
+    for entry in entries.flatten() {
+        let Ok(name) = entry.file_name().into_string() else { continue };
+        let is_configured = settings.plugins.types.values().any(|source| source.file == name);
+        if !is_configured && let Some(reason) = name_problem(&name) {
+            findings.notes.push(format!("`{}` serves nothing: {reason}", output::cell(&name, 255)));
+        }
     }
 }
 
-/// Why a `.wasm` file cannot serve the type of its name.
+/// Returns an explanation if the name of a `.wasm` file isn't a valid job type.
 fn name_problem(file: &str) -> Option<&'static str> {
-    let stem = file.strip_suffix(".wasm").filter(|stem| !stem.starts_with('.'))?;
-    JobType::parse(stem).is_err().then_some(
+    let stem = file.strip_suffix(".wasm")?;
+    if stem.starts_with('.') || JobType::parse(stem).is_ok() {
+        return None;
+    }
+    Some(
         "a job type has 1 to 64 of the characters A-Z a-z 0-9 _ . -; rename the file, \
          or set it as the `plugin` in `[jobs.NAME]`",
     )
@@ -400,6 +430,7 @@ fn check_directories(settings: &Settings, written: &Written, findings: &mut Find
         let help = "create it and add your plugins: NAME.wasm serves the type NAME";
         findings.problems.push(written.problem(&["plugins", "dir"], message, "does not exist", help));
     }
+
     for (name, message) in missing_directories(settings) {
         let path = ["jobs", name, "dirs"];
         findings.problems.push(written.problem(&path, message, "not found", "create it, or remove the grant"));
@@ -427,9 +458,13 @@ fn print_problems(problems: &[Problem]) -> anyhow::Result<()> {
 
 fn render_text(findings: &Findings, is_settings_only: bool) -> String {
     let mut parts = Vec::new();
-    parts.extend(findings.notes.iter().map(|note| format!("note: {note}\n")));
-    let slots = |schedule: &Upcoming| format!("schedule `{}`: {}, …\n", schedule.name, schedule.shown);
-    parts.extend(findings.schedules.iter().map(slots));
+    for note in &findings.notes {
+        parts.push(format!("note: {note}\n"));
+    }
+    for schedule in &findings.schedules {
+        parts.push(format!("schedule `{}`: {}, …\n", schedule.name, schedule.shown));
+    }
+
     let count = |count: usize, what: &str| if count == 1 { format!("1 {what}") } else { format!("{count} {what}s") };
     let problems = count(findings.problems.len(), "problem");
     let notes = count(findings.notes.len(), "note");
@@ -438,10 +473,9 @@ fn render_text(findings: &Findings, is_settings_only: bool) -> String {
         return parts.concat();
     }
     let types = if findings.types.is_empty() { "none".to_owned() } else { findings.types.join(", ") };
-    let external = match findings.external.join(", ") {
-        none if none.is_empty() => none,
-        types => format!("; by external workers: {types}"),
-    };
-    parts.push(format!("{problems}, {notes}; types that can be served: {types}{external}"));
+    parts.push(format!("{problems}, {notes}; types that can be served: {types}"));
+    if !findings.external.is_empty() {
+        parts.push(format!("; by external workers: {}", findings.external.join(", ")));
+    }
     parts.concat()
 }

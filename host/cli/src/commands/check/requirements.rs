@@ -8,7 +8,7 @@ use std::time::Duration;
 use jobq_daemon::api::format::when;
 use jobq_daemon::config::Server;
 use jobq_daemon::server::Certificate;
-use jobq_queue::{PostgresOptions, QueueOptions, Timestamp, UnownedFile};
+use jobq_queue::{OpenError, OpenMode, PostgresOptions, QueueOptions, Timestamp, UnownedFile};
 
 use super::memory_limit;
 use super::memory_limit::MemoryLimit;
@@ -28,21 +28,26 @@ pub(crate) struct Obstacle {
 
 /// Checks the server's certificate, and returns a note if it expires soon.
 pub(crate) fn check_certificate(server: &Server) -> Result<Option<String>, Obstacle> {
-    let Some(files) = server.tls.as_ref().filter(|_| server.listen.is_some()) else { return Ok(None) };
+    if server.listen.is_none() {
+        return Ok(None);
+    }
+    let Some(files) = &server.tls else { return Ok(None) };
     let certificate = Certificate::load(files);
     let certificate =
         certificate.map_err(|error| Obstacle { message: error.to_string(), help: error.hint().to_owned() })?;
+
     let now = Timestamp::now();
     if let Some(message) = certificate.problem(now) {
         return Err(Obstacle { message, help: "renew it, then send SIGHUP to the daemon to reload it".to_owned() });
     }
     let ends = certificate.valid_until;
-    let is_late = ends.since(now) < RENEWAL;
-    Ok(is_late
-        .then(|| format!("the certificate in `{}` is valid until {}", files.cert.display(), when::both(ends, now))))
+    if ends.since(now) >= RENEWAL {
+        return Ok(None);
+    }
+    Ok(Some(format!("the certificate in `{}` is valid until {}", files.cert.display(), when::both(ends, now))))
 }
 
-/// Why the database cannot be used; `None` if it can. Actually creates a file beside it, as SQLite does.
+/// Checks that a SQLite database can be used. SQLite creates files next to the database, so this tries that too.
 pub(crate) fn database_obstacle(database: &Path) -> Option<Obstacle> {
     if let Some(file) = UnownedFile::at(database) {
         return Some(Obstacle { message: file.to_string(), help: file.hint() });
@@ -51,7 +56,7 @@ pub(crate) fn database_obstacle(database: &Path) -> Option<Obstacle> {
     database_problem(database).map(|message| Obstacle { message, help: help.to_owned() })
 }
 
-/// Why `jobq run` would refuse the tables in the file; `None` if it would use, upgrade or create them. Changes nothing.
+/// Checks that `jobq run` could use, upgrade or create the queue's tables, without changing them.
 pub(crate) fn table_obstacle(options: QueueOptions) -> Option<Obstacle> {
     let text = jobq_queue::check_tables(options).err()?.to_string();
     let (message, help) = text.split_once("\nhint: ").unwrap_or((&text, ""));
@@ -61,7 +66,6 @@ pub(crate) fn table_obstacle(options: QueueOptions) -> Option<Obstacle> {
 /// Describes why the database file can't be used, if it can't.
 fn database_problem(database: &Path) -> Option<String> {
     let dir = database.parent().filter(|dir| !dir.as_os_str().is_empty()).unwrap_or(Path::new("."));
-    let database = database;
     let shown_dir = dir.display();
     if !dir.is_dir() {
         let what = if dir.exists() { "is not a directory" } else { "does not exist" };
@@ -70,6 +74,7 @@ fn database_problem(database: &Path) -> Option<String> {
     if let Err(error) = try_to_write(dir) {
         return Some(format!("the directory `{shown_dir}` of the database is not writable: {error}"));
     }
+
     let shown = database.display();
     match fs::metadata(database) {
         Err(error) if error.kind() == ErrorKind::NotFound => return None,
@@ -77,6 +82,7 @@ fn database_problem(database: &Path) -> Option<String> {
         Ok(meta) if !meta.is_file() => return Some(format!("the database `{shown}` is not a regular file")),
         Ok(_) => {}
     }
+
     let mut file = match File::options().read(true).write(true).open(database) {
         Ok(file) => file,
         Err(error) => return Some(format!("the database `{shown}` is not writable: {}", error.kind())),
@@ -90,26 +96,26 @@ fn database_problem(database: &Path) -> Option<String> {
     }
 }
 
-/// Why the server cannot be used; `None` if it can. A queue that is missing will be created.
+/// Checks that a PostgreSQL database can be used. A missing queue is no obstacle, because the daemon creates it.
 pub(crate) fn server_obstacle(options: &PostgresOptions) -> Option<Obstacle> {
-    let missing = match jobq_queue::postgres::missing_privileges(options) {
-        Ok(missing) if missing.is_empty() => match jobq_queue::open(options.clone(), jobq_queue::OpenMode::Existing) {
-            Ok(_) | Err(jobq_queue::OpenError::Missing(_)) => return None,
-            Err(error) => Err(error),
-        },
-        Ok(missing) => Ok(missing),
-        Err(error) => Err(error.into()),
+    let unusable = |error: OpenError| Obstacle {
+        message: format!("the queue cannot be used: {error}"),
+        help: "check the URL in `queue.database`, and see docs/guides/postgres.md for the requirements".to_owned(),
     };
-    Some(match missing {
-        Ok(missing) => Obstacle {
+    let missing = match jobq_queue::postgres::missing_privileges(options) {
+        Ok(missing) => missing,
+        Err(error) => return Some(unusable(error.into())),
+    };
+    if !missing.is_empty() {
+        return Some(Obstacle {
             message: format!("the role of {} lacks privileges that the daemon needs", options.url),
             help: format!("ask the database owner to run `{}`; see docs/guides/postgres.md", missing.join("; ")),
-        },
-        Err(error) => Obstacle {
-            message: format!("the queue cannot be used: {error}"),
-            help: "check the URL in `queue.database`, and see docs/guides/postgres.md for the requirements".to_owned(),
-        },
-    })
+        });
+    }
+    match jobq_queue::open(options.clone(), OpenMode::Existing) {
+        Ok(_) | Err(OpenError::Missing(_)) => None,
+        Err(error) => Some(unusable(error)),
+    }
 }
 
 /// Creates a file, writes a page to the disk, and removes it.
@@ -126,14 +132,15 @@ fn try_to_write(dir: &Path) -> Result<(), ErrorKind> {
 pub(crate) fn note_memory(slots: u32, types: Vec<(u64, Option<u32>)>) -> Option<String> {
     let needed = max_total_memory(slots, types);
     let MemoryLimit { bytes, of } = memory_limit::of_this_process(Path::new("/"))?;
-    let needed_text = size(needed);
+    if needed <= bytes {
+        return None;
+    }
+    let needed = size(needed);
     let limit = size(bytes);
-    (needed > bytes).then(|| {
-        format!(
-            "{slots} concurrent attempts may use up to {needed_text}, but {of} is {limit}, so the kernel may kill the \
-             daemon; lower `worker.concurrency`, or a job type's `memory` or `concurrency`"
-        )
-    })
+    Some(format!(
+        "{slots} concurrent attempts may use up to {needed}, but {of} is {limit}, so the kernel may kill the \
+         daemon; lower `worker.concurrency`, or a job type's `memory` or `concurrency`"
+    ))
 }
 
 /// Returns the worst-case total memory, by giving slots to the types with the highest limits first.

@@ -7,9 +7,8 @@ use jobq_queue::{AttemptRecord, Due, Job, JobType, NewJob, Payload, Status};
 /// A job and its expected final state.
 #[derive(Clone, Debug)]
 pub(super) struct DemoJob {
-    /// What it shows.
+    /// What the job demonstrates, for the first column of the table.
     pub(super) about: &'static str,
-    /// The job.
     pub(super) job: NewJob,
     /// The expected status.
     pub(super) status: Status,
@@ -34,7 +33,8 @@ impl DemoJob {
     }
 
     fn ends(mut self, status: Status, attempts: u32) -> Self {
-        (self.status, self.attempts) = (status, attempts);
+        self.status = status;
+        self.attempts = attempts;
         self
     }
 }

@@ -60,8 +60,10 @@ pub(crate) fn run(args: &Args, context: &Context) -> anyhow::Result<Code> {
             return Err(failure.hint("the role in the URL must be allowed to create a schema").into());
         }
     };
+
     let runtime = tokio::runtime::Builder::new_multi_thread().enable_all().build()?;
     let finished = runtime.block_on(run_jobs(&project, store, context.format()))?;
+
     let unexpected = finished.iter().filter(|end| !end.demo_job.ended_as_expected(&end.job)).count();
     project.print_next_steps();
     if unexpected > 0 {
@@ -96,6 +98,7 @@ async fn run_jobs(project: &DemoProject, store: Arc<dyn Store>, format: Format) 
         let job = store.find(&id).await?.context("a job has disappeared")?;
         finished.push(FinishedJob { demo_job, job, attempts: store.attempts(&id).await? });
     }
+
     let counts = store.counts().await?;
     let objects: Vec<_> = finished.iter().map(table::object).collect();
     match format {
@@ -121,8 +124,10 @@ async fn watch(store: &dyn Store, demo_jobs: &[(Id, DemoJob)]) -> anyhow::Result
             let mut stderr = std::io::stderr().lock();
             _ = write!(stderr, "{start}{:5.1} s  {line}{end}", started.elapsed().as_secs_f64());
             _ = stderr.flush();
-            (last, changed_at) = (line, Instant::now());
+            last = line;
+            changed_at = Instant::now();
         }
+
         let ended: u64 = counts.iter().filter(|(status, _)| status.is_terminal()).map(|(_, count)| count).sum();
         if ended >= demo_jobs.len() as u64 || changed_at.elapsed() > TIMEOUT {
             print_stderr(if is_terminal { "\n" } else { "" });

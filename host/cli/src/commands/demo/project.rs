@@ -13,7 +13,7 @@ use crate::print::output::print_stderr;
 /// The bundled plugins that the demo uses.
 const PLUGINS: [&str; 4] = ["process_csv", "send_email", "generate_report", "flaky"];
 
-/// The input file.
+/// The input of the CSV and report jobs.
 const SALES: &str = include_str!("../../../embedded/sales.csv");
 
 const SETTINGS: &str = r#"# The demo's settings: short limits and backoffs, so that everything ends within seconds.
@@ -50,9 +50,9 @@ pub(super) struct DemoProject {
 }
 
 impl DemoProject {
-    /// Creates it in the system's temporary directory. The queue is in a file there, or in a new schema of `database`.
+    /// Creates the project in the system's temporary directory. With `database`, its queue is in a new schema there.
     pub(super) fn create(database: Option<&str>) -> anyhow::Result<Self> {
-        // The settings may hold the password of the database.
+        // The directory is private, because the settings may contain the database's password.
         let dir =
             tempfile::Builder::new().prefix("jobq-demo-").permissions(Permissions::from_mode(0o700)).tempdir()?.keep();
         for name in ["plugins", "data", "outbox", "reports"] {
@@ -62,11 +62,14 @@ impl DemoProject {
             fs::write(dir.join("plugins").join(format!("{name}.wasm")), wasm)?;
         }
         fs::write(dir.join("data/sales.csv"), SALES)?;
-        let schema = database.map(|_| format!("jobq_demo_{:08x}", fastrand::u32(..)));
-        let queue = database
-            .zip(schema.as_ref())
-            .map(|(url, schema)| format!("\n[queue]\ndatabase = {url:?}\nschema = {schema:?}\n"));
-        let settings = SETTINGS.to_owned() + &queue.unwrap_or_default();
+
+        let mut settings = SETTINGS.to_owned();
+        let mut schema = None;
+        if let Some(url) = database {
+            let name = format!("jobq_demo_{:08x}", fastrand::u32(..));
+            settings += &format!("\n[queue]\ndatabase = {url:?}\nschema = {name:?}\n");
+            schema = Some(name);
+        }
         fs::write(dir.join("jobq.toml"), &settings)?;
         Ok(Self { dir, settings, schema })
     }

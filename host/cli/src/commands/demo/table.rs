@@ -9,7 +9,7 @@ use super::jobs::FinishedJob;
 use crate::print::output::{Column, cell};
 use crate::print::{output, render, terminal};
 
-/// One row per job.
+/// Formats the table, with one row per job.
 pub(super) fn of(finished: &[FinishedJob]) -> String {
     let columns = [
         Column::Cut("JOB"),
@@ -33,7 +33,7 @@ fn row(end: &FinishedJob) -> [Cell; 9] {
     [
         Cell::new(end.demo_job.about),
         Cell::new(&end.job.job_type),
-        Cell::new(end.job.status).fg(terminal::of_status(end.job.status)),
+        Cell::new(end.job.status).fg(terminal::status_colour(end.job.status)),
         Cell::new(cell(&outcomes.join(", "), 30)),
         Cell::new(format!("{} ms", time.as_millis())),
         Cell::new(if fuel == 0 { "-".to_owned() } else { render::count(fuel) }),

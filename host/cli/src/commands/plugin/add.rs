@@ -46,7 +46,7 @@ fn parser() -> impl TypedValueParser<Value = Bundled> {
 struct Added {
     r#type: &'static str,
     file: String,
-    /// The text that was appended to the settings; `None` if they already had a section.
+    /// The section that was appended to the settings file, or `None` if the file already had one for this type.
     settings: Option<String>,
 }
 
@@ -57,6 +57,7 @@ pub(super) fn run(args: &Args, context: &Context) -> anyhow::Result<Code> {
         let failure = Failure::new(Code::NotFound, "there is no jobq.toml here");
         return Err(failure.hint("create one with `jobq init`, or pass its path with `--config`").into());
     };
+
     let file = destination(name, &settings)?;
     let is_current = match fs::read(&file) {
         Ok(found) if found != wasm && !args.force => {
@@ -67,13 +68,15 @@ pub(super) fn run(args: &Args, context: &Context) -> anyhow::Result<Code> {
         Err(error) if error.kind() == ErrorKind::NotFound => false,
         Err(error) => return Err(error).with_context(|| format!("cannot read `{}`", file.display())),
     };
-    let section = (!settings.names(name)).then(|| plugin.settings());
+
+    let section = if settings.names(name) { None } else { Some(plugin.settings()) };
     if let Some(section) = &section {
         add_section(name, section, settings_file)?;
     }
     if !is_current {
         install(wasm, &settings.plugins.dir, &file).with_context(|| format!("cannot write `{}`", file.display()))?;
     }
+
     let added = Added { r#type: name, file: file.display().to_string(), settings: section };
     output::one(context.format(), &added, || render_text(&added, settings_file))?;
     Ok(Code::Ok)
@@ -96,6 +99,7 @@ fn add_section(name: &str, section: &str, file: &Path) -> anyhow::Result<()> {
     let shown = file.display().to_string();
     let old = fs::read_to_string(file).with_context(|| format!("cannot read `{shown}`"))?;
     let addition = format!("{}\n{section}", if old.ends_with('\n') { "" } else { "\n" });
+
     let base = file.parent().unwrap_or(Path::new(""));
     let refused = |error: config::ConfigError| {
         let message = format!("nothing was changed, because `{shown}` would be invalid with [jobs.{name}]:\n{error}");
@@ -103,6 +107,7 @@ fn add_section(name: &str, section: &str, file: &Path) -> anyhow::Result<()> {
     };
     let settings = config::check(&(old + &addition), &shown, base, &Environment::of_process()).map_err(refused)?;
     Exposure::new(users_cache()).admit(&settings).map_err(refused)?;
+
     for dir in &settings.worker.job_types.of(name).grants.dirs {
         fs::create_dir_all(&dir.host).with_context(|| format!("cannot create `{}`", dir.host.display()))?;
     }

@@ -1,4 +1,4 @@
-//! One attempt without a queue: the same sandbox, limits and grants as in the daemon. Follow-ups are listed, not enqueued.
+//! Runs one attempt without a queue, with the same sandbox, limits and grants as in the daemon.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -25,7 +25,7 @@ use crate::print::render;
 /// How often the output of a running guest is collected.
 const POLL_INTERVAL: Duration = Duration::from_millis(20);
 
-/// Characters of a follow-up's payload that are shown.
+/// The maximum number of characters to show of a payload, a key or the name of a wait.
 const SHOWN: usize = 200;
 
 /// What all attempts of a command have in common.
@@ -33,12 +33,12 @@ pub(super) struct Setup<'a> {
     pub(super) sandbox: &'a Sandbox,
     pub(super) version: &'a Version,
     pub(super) job_type: &'a JobType,
-    pub(super) rules: Arc<JobTypes>,
+    pub(super) job_types: Arc<JobTypes>,
     pub(super) limits: Limits,
     pub(super) grants: Grants,
     pub(super) skips_sleeps: bool,
     pub(super) outcomes: Outcomes,
-    /// The maximum number of attempts; `None` means that of the type.
+    /// Overrides the type's maximum number of attempts.
     pub(super) max_attempts: Option<u32>,
 }
 
@@ -69,7 +69,7 @@ pub(super) struct Attempt {
     end: AttemptEnd,
     #[serde(skip)]
     limits: Limits,
-    /// The name and the condition of the wait that has ended it.
+    /// The name and the condition of the wait that suspended the job, if there was one.
     #[serde(skip)]
     suspended_by: Option<(String, WaitFor)>,
 }
@@ -103,13 +103,12 @@ struct RequestedJob {
 }
 
 impl Setup<'_> {
-    /// The maximum number of attempts.
-    pub(super) fn max_attempts(&self) -> u32 {
-        self.max_attempts.unwrap_or(self.rule().policy.max_attempts)
+    fn max_attempts(&self) -> u32 {
+        self.max_attempts.unwrap_or(self.type_options().policy.max_attempts)
     }
 
-    fn rule(&self) -> &JobTypeOptions {
-        self.rules.of(self.job_type.as_str())
+    fn type_options(&self) -> &JobTypeOptions {
+        self.job_types.of(self.job_type.as_str())
     }
 
     /// Runs one attempt; Ctrl-C stops it. `on_line` is called for each line while the guest runs.
@@ -129,26 +128,31 @@ impl Setup<'_> {
             enqueued_at: job.enqueued_at,
             scheduled_at: job.scheduled_at,
             trace_parent: None,
-            command: Arc::clone(&self.rule().command),
+            command: Arc::clone(&self.type_options().command),
         };
+
         let handle = Arc::new(AttemptHandle::default());
         let job_type = self.job_type.clone();
-        let rules = Arc::clone(&self.rules);
+        let job_types = Arc::clone(&self.job_types);
         let collector =
-            Arc::new(Collector::new(job_type, rules, job, self.skips_sleeps, self.outcomes.with(&job.outcomes)));
+            Arc::new(Collector::new(job_type, job_types, job, self.skips_sleeps, self.outcomes.with(&job.outcomes)));
         let plugin = self.version.plugin();
         let grants = &self.grants;
         let services = Services { follow_ups: collector.clone(), steps: collector.clone() };
         let run = self.sandbox.run(plugin, call, &self.limits, grants, Arc::clone(&handle), services);
+
         let mut ctrl_c = signal(SignalKind::interrupt()).context("cannot listen for signals")?;
         let mut polls = tokio::time::interval(POLL_INTERVAL);
         let mut lines = Vec::new();
         let mut progress = None;
         let mut collect = || {
-            let new = handle.take_lines();
-            new.iter().for_each(&on_line);
-            lines.extend(new);
-            progress = handle.take_progress().or(progress.take());
+            for line in handle.take_lines() {
+                on_line(&line);
+                lines.push(line);
+            }
+            if let Some(latest) = handle.take_progress() {
+                progress = Some(latest);
+            }
         };
         tokio::pin!(run);
         let report = loop {
@@ -160,6 +164,7 @@ impl Setup<'_> {
             }
         };
         collect();
+
         if let GuestOutcome::HostShortage(reason) = report.outcome {
             return Err(Failure::new(Code::TryLater, reason).into());
         }
@@ -176,7 +181,7 @@ impl Setup<'_> {
     fn lost(&self, attempt: Attempt, error: String) -> Attempt {
         let outcome = Outcome::Lost;
         let tries = tries(attempt.attempt, attempt.max_attempts);
-        let next = self.rule().policy.after_failure(outcome, tries, None, 0.5);
+        let next = self.type_options().policy.after_failure(outcome, tries, None, 0.5);
         let end = AttemptEnd::Fail(AttemptFailure { outcome, error: error.clone(), next });
         Attempt { outcome, error: Some(error), end, ..attempt }
     }
@@ -194,12 +199,12 @@ impl Setup<'_> {
         let was_stopped = outcome == GuestOutcome::Stopped;
         let fatal = outcome.is_fatal();
         let delay = outcome.requested_delay();
-        let end = decide(outcome, tries(attempt, max_attempts), self.rule(), 0.5);
+        let end = decide(outcome, tries(attempt, max_attempts), self.type_options(), 0.5);
         Attempt {
             r#type: self.job_type.to_string(),
             attempt,
             max_attempts,
-            // Ctrl-C stops it here, as `jobq cancel` does in the daemon.
+            // A guest that Ctrl-C has stopped is reported as if `jobq cancel` had stopped it.
             outcome: if was_stopped { Outcome::Cancelled } else { end.outcome() },
             fatal,
             after_ms: delay.map(|delay| u64::try_from(delay.as_millis()).unwrap_or(u64::MAX)),
@@ -256,7 +261,7 @@ fn as_word<S: serde::Serializer>(outcome: &Outcome, serializer: S) -> Result<S::
 }
 
 impl Attempt {
-    /// The exit code for its outcome.
+    /// Returns the exit code of `plugin run` for this attempt.
     pub(super) fn code(&self) -> Code {
         match self.outcome {
             Outcome::Completed => Code::Ok,
@@ -267,12 +272,12 @@ impl Attempt {
         }
     }
 
-    /// Whether Ctrl-C stopped it.
+    /// Whether Ctrl-C stopped the attempt.
     pub(super) fn was_stopped(&self) -> bool {
         self.outcome == Outcome::Cancelled
     }
 
-    /// Outcome, time, fuel and memory in one line.
+    /// Formats the outcome, duration, fuel and memory in one line.
     pub(super) fn summary(&self) -> String {
         let memory = |bytes: u64| ByteSize::b(bytes).display().iec().to_string();
         let outcome = if self.fatal { "failed permanently" } else { self.outcome.as_str() };
@@ -291,12 +296,12 @@ impl Attempt {
         )
     }
 
-    /// How long it took, in milliseconds.
+    /// Formats the duration, such as `1.5ms`.
     pub(super) fn took(&self) -> String {
         format!("{:.1}ms", self.duration.as_micros() as f64 / 1000.0)
     }
 
-    /// What the daemon would do next; `None` if that is obvious.
+    /// Describes what the daemon would do with the job after a snooze or a failure.
     pub(super) fn next(&self) -> Option<String> {
         let delay = |delay: Duration| jobq_duration::format(delay);
         let so_far = format!("attempt {} of {}", self.attempt, self.max_attempts);
@@ -330,8 +335,9 @@ impl Attempt {
 
     /// Prints the guest's log to stderr.
     pub(super) fn print_log(&self, indent: &str) {
-        let text = |line: &LogLine| format!("{indent}{}", render::indented(&line.text(), indent.len()));
-        self.log.iter().for_each(|line| print_stderr(text(line)));
+        for line in &self.log {
+            print_stderr(format!("{indent}{}", render::indented(&line.text(), indent.len())));
+        }
     }
 }
 

@@ -64,12 +64,14 @@ pub(super) fn build(project: &Project, on_start: impl FnOnce()) -> anyhow::Resul
     if let Some(backup) = refresh_sdk(project)? {
         print_stderr(format!("updated the SDK; the files that it replaced are in {}", backup.display()));
     }
+
     on_start();
     let outputs = Outputs::scan(project);
     let status = build_command(project)?.status().context("cannot start the build")?;
     if !status.success() {
         return Err(Failure::new(Code::Problems, format!("the build of `{}` failed", project.name)).into());
     }
+
     let file = outputs.find_plugin(project)?;
     let bytes = fs::metadata(project.dir.join(&file)).with_context(|| format!("cannot read `{file}`"))?.len();
     Ok(Built { file, language: project.language.to_string(), bytes, duration_ms: started.elapsed().as_millis() })
@@ -80,5 +82,6 @@ fn lock(dir: &Path) -> std::io::Result<File> {
     let state = dir.join(STATE_DIR);
     fs::create_dir_all(&state)?;
     let file = File::open(state)?;
-    file.lock().map(|()| file)
+    file.lock()?;
+    Ok(file)
 }

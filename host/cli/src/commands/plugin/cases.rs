@@ -12,17 +12,15 @@ use serde_json::{Number, Value};
 use super::attempt::Attempt;
 use super::outcomes::{JobOutcome, Outcome, Outcomes};
 use crate::exit::Failure;
+use crate::print::render;
 
-/// Invalid lines that are reported.
-const MAX_PROBLEMS: usize = 20;
-
-/// The outcomes of an attempt without a daemon.
+/// The outcomes that a test case can expect. The remaining ones can only occur in a daemon.
 const OUTCOMES: [&str; 7] = ["completed", "failed", "snoozed", "trapped", "timed_out", "out_of_fuel", "out_of_memory"];
 
-/// One line.
+/// One line of the file: a payload, and how its attempt must end.
 #[derive(Debug)]
 pub(super) struct Case {
-    /// Its line number; the first is 1.
+    /// The line number, starting at 1.
     pub(super) line: usize,
     pub(super) name: Option<String>,
     pub(super) payload: Payload,
@@ -37,7 +35,7 @@ pub(super) struct Case {
 #[serde(deny_unknown_fields)]
 struct Expected {
     outcome: Option<String>,
-    /// A part of the message.
+    /// Text that the error message must contain.
     error: Option<String>,
     #[serde(default, deserialize_with = "including_null")]
     result: Option<Value>,
@@ -68,13 +66,17 @@ impl CaseLine {
             let signal = Signal::new(name.clone(), value.get().to_owned());
             outcomes.add(name, Outcome::Signal(signal.map_err(|error| Failure::usage(error.to_string()))?))?;
         }
-        self.timed_out.iter().try_for_each(|name| outcomes.add(name, Outcome::TimedOut))?;
-        self.awaited.iter().try_for_each(|(name, jobs)| outcomes.add(name, Outcome::Jobs(jobs.clone())))?;
+        for name in &self.timed_out {
+            outcomes.add(name, Outcome::TimedOut)?;
+        }
+        for (name, jobs) in &self.awaited {
+            outcomes.add(name, Outcome::Jobs(jobs.clone()))?;
+        }
         Ok(outcomes)
     }
 }
 
-/// `null` is a result too.
+/// Deserialises `null` as `Some(Value::Null)`, so that a case can expect the result `null`.
 fn including_null<'de, D: serde::Deserializer<'de>>(value: D) -> Result<Option<Value>, D::Error> {
     Value::deserialize(value).map(Some)
 }
@@ -82,7 +84,7 @@ fn including_null<'de, D: serde::Deserializer<'de>>(value: D) -> Result<Option<V
 /// Parses all lines of `file`.
 ///
 /// # Errors
-/// When lines are invalid: reports all of them, with line and column.
+/// Fails if the file is empty or has invalid lines. The error lists them by line and column.
 pub(super) fn parse(file: &str, bytes: &[u8], max_payload: usize) -> Result<Vec<Case>, Failure> {
     let mut cases = Vec::new();
     let mut problems = Vec::new();
@@ -101,15 +103,13 @@ pub(super) fn parse(file: &str, bytes: &[u8], max_payload: usize) -> Result<Vec<
     if problems.is_empty() {
         return Ok(cases);
     }
-    let more = problems.len().saturating_sub(MAX_PROBLEMS);
-    problems.truncate(MAX_PROBLEMS);
-    let more = if more > 0 { format!("\n  and {more} more") } else { String::new() };
-    let message = format!("nothing was run, because `{file}` has invalid lines:\n{}{more}", problems.join("\n"));
+
+    let message = format!("nothing was run, because `{file}` has invalid lines:\n{}", render::invalid_lines(problems));
     Err(Failure::usage(message)
         .hint("expected a payload per line, or {\"payload\": {}, \"expect\": {}}; see `jobq plugin run --help`"))
 }
 
-/// Parses a line. The error starts with `, column 3: ` if the column is known.
+/// Parses a line. The error is meant to follow `line N`, so it starts with `: ` or with `, column N: `.
 fn case(number: usize, line: &[u8], max_payload: usize) -> Result<Case, String> {
     let text = std::str::from_utf8(line)
         .map_err(|error| format!(", column {}: this is not UTF-8", error.valid_up_to() + 1))?;
@@ -117,6 +117,7 @@ fn case(number: usize, line: &[u8], max_payload: usize) -> Result<Case, String> 
     if let Some(misspelled) = misspelled_expect(&keys) {
         return Err(format!(": unknown key `{misspelled}`, did you mean `expect`?"));
     }
+
     if !(keys.contains_key("payload") && keys.contains_key("expect")) {
         serde_json::from_str::<IgnoredAny>(text).map_err(|error| with_column(&error))?;
         let payload = payload(text.trim_ascii(), max_payload)?;
@@ -124,6 +125,7 @@ fn case(number: usize, line: &[u8], max_payload: usize) -> Result<Case, String> 
         let expected = Expected::default();
         return Ok(Case { line: number, name: None, payload, attempt: None, outcomes, expected });
     }
+
     let line: CaseLine = serde_json::from_str(text).map_err(|error| with_column(&error))?;
     if line.attempt == Some(0) {
         return Err(": attempt is 0, but attempts start at 1".to_owned());
@@ -140,23 +142,25 @@ fn case(number: usize, line: &[u8], max_payload: usize) -> Result<Case, String> 
 
 /// A key next to `payload` that is probably a misspelled `expect`.
 fn misspelled_expect(keys: &BTreeMap<String, IgnoredAny>) -> Option<&str> {
-    let is_case = keys.contains_key("payload") && !keys.contains_key("expect");
-    let near = |key: &&String| suggest::closest(key, ["expect"]).is_some();
-    is_case.then(|| keys.keys().find(near))?.map(String::as_str)
+    if !keys.contains_key("payload") || keys.contains_key("expect") {
+        return None;
+    }
+    keys.keys().map(String::as_str).find(|key| suggest::closest(key, ["expect"]).is_some())
 }
 
 fn payload(text: &str, max: usize) -> Result<Payload, String> {
     Payload::parse(text.to_owned(), max).map_err(|error| format!(": {error}"))
 }
 
-/// The message of serde_json, with the column first.
+/// Rewrites a serde_json error so that it starts with the column, and omits the line.
 fn with_column(error: &serde_json::Error) -> String {
     let text = error.to_string();
     let message = text.split_once(" at line 1 column").map_or(text.as_str(), |(message, _)| message);
     format!(", column {}: {message}", error.column())
 }
 
-/// An object with `outcome` describes how the attempt must end. Anything else is the expected result.
+/// Parses the value of `expect`. An object with an `outcome` describes how the attempt must end, and any other value is
+/// the expected result.
 fn expected(expect: Value) -> Result<Expected, String> {
     if expect.get("outcome").is_none() {
         return Ok(Expected { result: Some(expect), ..Expected::default() });
@@ -187,7 +191,9 @@ impl Case {
         {
             return Some(format!("expected an error containing {part:?}, got {got}{message}"));
         }
-        if let Some(fatal) = fatal.filter(|fatal| *fatal != run.fatal) {
+        if let Some(fatal) = *fatal
+            && fatal != run.fatal
+        {
             let word = |fatal| if fatal { "a fatal failure" } else { "a failure that is retried" };
             return Some(format!("expected {}, got {}{message}", word(fatal), word(run.fatal)));
         }
@@ -195,9 +201,13 @@ impl Case {
             let text = |ms: Option<u64>| ms.map_or("no delay".to_owned(), |ms| format!("a delay of {ms} ms"));
             return Some(format!("expected {}, got {}", text(*after_ms), text(run.after_ms)));
         }
+
         let wanted = result.as_ref()?;
         let got = run.result.as_deref().unwrap_or_default();
-        (!is_result(wanted, got)).then(|| format!("expected the result {wanted}\n     got the result {got}"))
+        if is_result(wanted, got) {
+            return None;
+        }
+        Some(format!("expected the result {wanted}\n     got the result {got}"))
     }
 }
 

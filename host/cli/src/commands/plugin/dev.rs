@@ -18,7 +18,7 @@ use crate::print::output::print_stderr;
 /// How often the project is scanned. A build starts after two scans agree, so multi-file saves can finish.
 const POLL_INTERVAL: Duration = Duration::from_millis(100);
 
-/// The last line of each round.
+/// The line that is printed after each build and its test cases.
 const WAITING: &str = "waiting for changes";
 
 /// The text that follows the options in `--help`.
@@ -47,25 +47,39 @@ pub(super) fn run(args: &Args, context: &Context) -> anyhow::Result<Code> {
     loop {
         let watched = Watched::new(&dir, args, context);
         let mut sources = watched.scan();
-        let built = Project::detect(&dir).map_err(anyhow::Error::from);
-        let built = built.and_then(|project| build(&project, || sources = watched.scan()));
-        if let Err(error) = built.and_then(|built| run_cases(&built, args, context)) {
+        if let Err(error) = build_and_test(&dir, args, context, || sources = watched.scan()) {
             exit::report(&error);
         }
+
         print_stderr(WAITING);
         let changed = watched.wait_for_change(&sources);
         print_stderr(format!("\n{} changed", changed.strip_prefix(&dir).unwrap_or(&changed).display()));
     }
 }
 
+/// Builds the project and runs its cases. `on_start` is called just before the build reads the sources.
+fn build_and_test(dir: &Path, args: &Args, context: &Context, on_start: impl FnOnce()) -> anyhow::Result<()> {
+    let project = Project::detect(dir)?;
+    let built = build(&project, on_start)?;
+    run_cases(&built, args, context)
+}
+
 /// Runs the cases in a child process, which reads the settings afresh and reports its own errors.
 fn run_cases(built: &Built, args: &Args, context: &Context) -> anyhow::Result<()> {
     print_stderr(built.summary());
-    let default = Some(Path::new("cases.ndjson")).filter(|file| file.exists());
-    let Some(cases) = args.cases.as_deref().or(default) else { return Ok(()) };
+    let default = Path::new("cases.ndjson");
+    let cases = match &args.cases {
+        Some(cases) => cases,
+        None if default.exists() => default,
+        None => return Ok(()),
+    };
+
     let mut command = Command::new(std::env::current_exe().context("cannot find the jobq executable")?);
     command.args(context.flags()).args(["plugin", "run", &built.file, &format!("@{}", cases.display())]);
-    command.args(args.skip_sleeps.then_some("--skip-sleeps")).status().context("cannot run the cases")?;
+    if args.skip_sleeps {
+        command.arg("--skip-sleeps");
+    }
+    command.status().context("cannot run the cases")?;
     Ok(())
 }
 
@@ -82,7 +96,10 @@ impl<'a> Watched<'a> {
     fn new(dir: &'a Path, args: &Args, context: &Context) -> Self {
         let mut others: Vec<_> = args.cases.iter().cloned().chain(context.settings_flag()).collect();
         let Ok((settings, _)) = context.load_valid_parts() else { return Self { dir, others, outputs: Vec::new() } };
-        others.extend(settings.file.clone());
+        if let Some(file) = &settings.file {
+            others.push(file.clone());
+        }
+
         let types = settings.plugins.types.keys().map(|name| settings.worker.job_types.of(name.as_str()));
         let writable = types.flat_map(|options| &options.grants.dirs).filter(|grant| grant.write);
         Self { dir, others, outputs: writable.filter_map(|grant| grant.host.canonicalize().ok()).collect() }
@@ -98,7 +115,9 @@ impl<'a> Watched<'a> {
         loop {
             thread::sleep(POLL_INTERVAL);
             let current = self.scan();
-            if let Some(changed) = current.changed_since(built).find(|path| current == previous && !is_own_log(path)) {
+            if current == previous
+                && let Some(changed) = current.changed_since(built).find(|path| !is_own_log(path))
+            {
                 return changed.to_owned();
             }
             previous = current;
@@ -106,9 +125,10 @@ impl<'a> Watched<'a> {
     }
 }
 
-/// Whether a file is a copy of this command's output, as `tee` makes. It would trigger a rebuild after every round.
+/// Whether a file is a copy of this command's output, as `tee` makes. Watching it would rebuild endlessly.
 fn is_own_log(path: &Path) -> bool {
     let mut end = [0; WAITING.len() + 1];
-    let read = |mut file: File| file.seek(SeekFrom::End(-(end.len() as i64))).and_then(|_| file.read_exact(&mut end));
-    File::open(path).and_then(read).is_ok() && end.starts_with(WAITING.as_bytes())
+    let Ok(mut file) = File::open(path) else { return false };
+    let read = file.seek(SeekFrom::End(-(end.len() as i64))).and_then(|_| file.read_exact(&mut end));
+    read.is_ok() && end.starts_with(WAITING.as_bytes())
 }

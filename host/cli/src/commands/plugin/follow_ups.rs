@@ -1,5 +1,5 @@
-//! The follow-up jobs of an attempt without a queue, and the waits for them. The jobs are checked by the daemon's rules,
-//! and only listed.
+//! The follow-up jobs of an attempt without a queue, and the waits for them. The jobs are checked by the daemon's
+//! rules, and listed instead of enqueued.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -18,25 +18,25 @@ use super::steps_file::StepsFile;
 /// What the daemon would do with a follow-up job.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Fate {
-    /// Its step has finished, so it exists however the attempt ends.
+    /// The job is enqueued however the attempt ends, because the step that created it has finished.
     Committed,
-    /// It exists if the attempt completes.
+    /// The job is enqueued only if the attempt completes.
     OnCompletion,
-    /// Its step didn't finish.
+    /// The job is discarded, because the step that created it didn't finish.
     Dropped,
 }
 
-/// Collects follow-ups, and watches the steps to see which they belong to.
+/// Collects an attempt's follow-up jobs. It also wraps the job's steps, because a follow-up commits with its step.
 pub(super) struct Collector {
     parent: JobType,
-    rules: Arc<JobTypes>,
+    job_types: Arc<JobTypes>,
     steps: Arc<dyn Steps>,
     steps_file: Option<Arc<StepsFile>>,
     skips_sleeps: bool,
     outcomes: Outcomes,
     /// The jobs that finished steps have created, in this attempt or an earlier one.
     children: Mutex<BTreeSet<Id>>,
-    /// The name and the condition of the wait that has ended the attempt.
+    /// The name and the condition of the wait that suspended the job, if there was one.
     suspended_by: Mutex<Option<(String, WaitFor)>>,
     uncommitted: Mutex<Uncommitted>,
     committed: Mutex<Vec<NewJob>>,
@@ -45,14 +45,14 @@ pub(super) struct Collector {
 impl Collector {
     pub(super) fn new(
         parent: JobType,
-        rules: Arc<JobTypes>,
+        job_types: Arc<JobTypes>,
         job: &LocalJob,
         skips_sleeps: bool,
         outcomes: Outcomes,
     ) -> Self {
         Self {
             parent,
-            rules,
+            job_types,
             steps: Arc::clone(&job.steps),
             steps_file: job.steps_file.clone(),
             skips_sleeps,
@@ -64,7 +64,7 @@ impl Collector {
         }
     }
 
-    /// Returns the name and the condition of the wait that has ended the attempt, if one has.
+    /// Returns the name and the condition of the wait that suspended the job, if there was one.
     pub(super) fn suspended_by(&self) -> Option<(String, WaitFor)> {
         self.suspended_by.lock().clone()
     }
@@ -75,13 +75,13 @@ impl Collector {
             WaitFor::Jobs(ids) => {
                 let ids: Vec<Id> = ids.iter().map(|id| Id::stored(id)).collect();
                 self.uncommitted.lock().check_committed(&ids)?;
-                let readable = &self.rules.of(self.parent.as_str()).read_results;
+                let readable = &self.job_types.of(self.parent.as_str()).read_results;
                 self.outcomes.of_jobs(name, &ids, &self.children.lock(), readable)
             }
         }
     }
 
-    /// Returns all jobs. One that another has replaced is left out.
+    /// Returns the follow-up jobs. If several with the same fate share a unique key, only the last is kept.
     pub(super) fn take(&self) -> Vec<(NewJob, Fate)> {
         let committed = std::mem::take(&mut *self.committed.lock());
         let (on_completion, dropped) = self.uncommitted.lock().take();
@@ -90,7 +90,7 @@ impl Collector {
             [(committed, Fate::Committed), (on_completion, Fate::OnCompletion), (dropped, Fate::Dropped)]
         {
             for job in jobs {
-                match all.iter_mut().find(|(other, of_other)| *of_other == fate && other.shares_key_with(&job)) {
+                match all.iter_mut().find(|(other, other_fate)| *other_fate == fate && other.shares_key_with(&job)) {
                     Some((holder, _)) => *holder = job,
                     None => all.push((job, fate)),
                 }
@@ -103,8 +103,9 @@ impl Collector {
 #[async_trait]
 impl FollowUps for Collector {
     async fn enqueue(&self, job: FollowUp, owner: Owner) -> Result<String, FollowUpError> {
-        let job = self.rules.follow_up(job)?;
-        self.rules.check_follow_up(self.parent.as_str(), &job)?;
+        let job = self.job_types.follow_up(job)?;
+        self.job_types.check_follow_up(self.parent.as_str(), &job)?;
+
         let mut jobs = self.uncommitted.lock();
         let commits = jobs.commits(&owner)?;
         let committed =
@@ -130,9 +131,12 @@ impl Steps for Collector {
     async fn finish(&self, name: &str, value: Vec<u8>) -> Result<(), StepError> {
         let jobs = self.uncommitted.lock().of_step(name)?;
         let ids = || jobs.iter().map(|job| job.id.clone());
-        // Before the step is stored, because a simulated crash may follow that.
-        self.steps_file.iter().for_each(|file| file.add_children(ids()));
+        // The children are added first, because a simulated crash can keep `finish` from returning.
+        if let Some(file) = &self.steps_file {
+            file.add_children(ids());
+        }
         self.steps.finish(name, value).await?;
+
         self.children.lock().extend(ids());
         self.uncommitted.lock().finished(name, &jobs);
         self.committed.lock().extend(jobs);
@@ -149,6 +153,7 @@ impl Steps for Collector {
         if let stored @ Waited::Done(_) = self.steps.wait(name, condition).await? {
             return Ok(stored);
         }
+
         let Some(outcome) = self.outcome(name, condition)? else {
             *self.suspended_by.lock() = Some((name.to_owned(), condition.clone()));
             return Ok(Waited::Suspend(match condition {
@@ -156,6 +161,7 @@ impl Steps for Collector {
                 WaitFor::Jobs(_) => Duration::ZERO,
             }));
         };
+
         let value = outcome.to_value();
         self.steps.begin(name).await?;
         self.steps.finish(name, value.clone()).await?;

@@ -16,7 +16,7 @@ use crate::exit::{Code, report_error};
 use crate::print::output::{Column, cell};
 use crate::print::{output, render};
 
-/// Characters of a list that are shown.
+/// The maximum number of characters to show of a list or of a tool's name.
 const SHOWN: usize = 60;
 
 /// The text that follows the options in `--help`.
@@ -40,15 +40,15 @@ pub(crate) struct Args {
 struct Report {
     file: String,
     r#type: String,
-    /// Whether the settings name the type; if not, the defaults apply.
+    /// Whether the settings have a section for the type. If they don't, the defaults apply.
     configured: bool,
     size_bytes: usize,
     digest: String,
-    /// `component` or `core module`; null if it isn't WebAssembly.
+    /// `component` or `core module`; null if the file isn't WebAssembly.
     form: Option<&'static str>,
-    /// `handler`, `http handler` or `program`; null if it can't be loaded.
+    /// `handler`, `http handler` or `program`; null if the plugin can't be loaded.
     kind: Option<&'static str>,
-    /// Why it can't be loaded.
+    /// Why the plugin can't be loaded.
     problem: Option<String>,
     contract: Option<String>,
     made_by: Vec<Producer>,
@@ -93,9 +93,11 @@ pub(super) fn run(args: &Args, context: &Context) -> anyhow::Result<Code> {
     let sandbox = file.sandbox()?;
     let cache = file.cache();
     let cached = is_compiled(digest, file.metering(), &sandbox, &cache)?;
+
     let started = Instant::now();
     let loaded = file.load(&sandbox, &cache);
     let compiled = Compiled { cached, load_ms: started.elapsed().as_micros() as f64 / 1000.0 };
+
     let report = report(&file, &bytes, digest, loaded.as_ref().ok(), compiled);
     let problem = loaded.as_ref().err().map(ToString::to_string);
     let report = Report { problem, ..report };
@@ -112,7 +114,7 @@ pub(super) fn run(args: &Args, context: &Context) -> anyhow::Result<Code> {
 fn report(file: &PluginFile, bytes: &[u8], digest: [u8; 32], loaded: Option<&Version>, compiled: Compiled) -> Report {
     let metadata = Metadata::of(bytes);
     let plugin = loaded.map(Version::plugin);
-    let limits = &file.rule.limits;
+    let limits = &file.type_options.limits;
     let tools = metadata.iter().flat_map(|metadata| metadata.tools.clone());
     Report {
         file: file.file.display().to_string(),
@@ -189,16 +191,18 @@ fn facts(report: &Report) -> Vec<(&'static str, String)> {
         };
         facts.push(("traps show", shows.to_owned()));
     }
+
     let limit = bytes(report.memory.limit_bytes as u64);
     if let Some(minimum) = report.memory.minimum_bytes {
         let over =
             if minimum > report.memory.limit_bytes as u64 { ": every attempt will end as out_of_memory" } else { "" };
         facts.push(("memory", format!("starts with {}, limit {limit}{over}", bytes(minimum))));
     }
-    facts.push((
-        "fuel",
-        report.fuel.map_or_else(|| "not counted".to_owned(), |fuel| format!("{} per attempt", render::count(fuel))),
-    ));
+    let fuel = match report.fuel {
+        Some(fuel) => format!("{} per attempt", render::count(fuel)),
+        None => "not counted".to_owned(),
+    };
+    facts.push(("fuel", fuel));
     if report.kind.is_some() {
         let how = if report.compiled.cached { "from the cache" } else { "compiled" };
         facts.push(("loaded", format!("in {:.1}ms, {how}", report.compiled.load_ms)));

@@ -35,9 +35,9 @@ pub(super) fn run(context: &Context) -> anyhow::Result<Code> {
         rows = known.map(|name| PluginObject::without_daemon(name, &facts.states, &settings)).collect();
     }
     output::many(context.format(), &rows, || render_text(&rows, &facts.states))?;
-    daemons::mixed_versions(&facts.daemons, Timestamp::now())
-        .iter()
-        .for_each(|text| output::print_stderr(format!("note: {text}")));
+    for note in daemons::mixed_versions(&facts.daemons, Timestamp::now()) {
+        output::print_stderr(format!("note: {note}"));
+    }
     Ok(Code::Ok)
 }
 
@@ -62,24 +62,26 @@ fn render_text(rows: &[PluginObject], states: &TypeStates) -> String {
     let short = |digest: &String| render::short_digest(digest);
     let dash = |text: Option<String>| text.unwrap_or_else(|| "-".to_owned());
     let now = Timestamp::now();
-    let table = output::table(
-        columns,
-        rows.iter().map(|row| {
-            [
-                row.r#type.clone(),
-                row.file.clone(),
-                state(row, states, now),
-                dash(row.since.map(|at| when::relative(at.0, now))),
-                dash(row.attempts.map(|attempts| attempts.to_string())),
-                dash(row.digest.as_ref().map(short)),
-                dash(row.worker.clone()),
-            ]
-        }),
-    );
-    let named =
-        |row: &PluginObject| if row.state == PluginReport::EXTERNAL { row.r#type.clone() } else { row.file.clone() };
-    let reasons = rows.iter().filter_map(|row| Some(format!("\n{}: {}", named(row), cell(row.reason.as_ref()?, 400))));
-    reasons.fold(table, |text, reason| text + &reason)
+    let cells = |row: &PluginObject| {
+        [
+            row.r#type.clone(),
+            row.file.clone(),
+            state(row, states, now),
+            dash(row.since.map(|at| when::relative(at.0, now))),
+            dash(row.attempts.map(|attempts| attempts.to_string())),
+            dash(row.digest.as_ref().map(short)),
+            dash(row.worker.clone()),
+        ]
+    };
+
+    let mut text = output::table(columns, rows.iter().map(cells));
+    for row in rows {
+        if let Some(reason) = &row.reason {
+            let name = if row.state == PluginReport::EXTERNAL { &row.r#type } else { &row.file };
+            text += &format!("\n{name}: {}", cell(reason, 400));
+        }
+    }
+    text
 }
 
 fn state(row: &PluginObject, states: &TypeStates, now: Timestamp) -> String {

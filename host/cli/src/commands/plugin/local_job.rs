@@ -24,11 +24,11 @@ pub(super) struct LocalJob {
     pub(super) enqueued_at: SystemTime,
     pub(super) scheduled_at: SystemTime,
     pub(super) steps: Arc<dyn Steps>,
-    /// The same steps, if they are in a file, which can simulate a crash.
+    /// With `--steps`, the file behind `steps`. It also simulates crashes.
     pub(super) steps_file: Option<Arc<StepsFile>>,
     /// The jobs that the steps of earlier attempts have created.
     pub(super) children: BTreeSet<Id>,
-    /// The outcomes of waits that its test case supplies.
+    /// The outcomes of waits that the job's test case supplies.
     pub(super) outcomes: Outcomes,
 }
 
@@ -78,7 +78,9 @@ impl StoredJob {
         let Self { job, steps, children } = self;
         let is_waiting = !job.status.is_terminal() && job.status != Status::Running;
         let copy = MemorySteps::default();
-        steps.into_iter().for_each(|step| copy.insert(step.name, step.begun, step.value));
+        for step in steps {
+            copy.insert(step.name, step.begun, step.value);
+        }
         LocalJob {
             id: job.id.to_string(),
             payload: job.payload,

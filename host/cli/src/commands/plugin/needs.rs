@@ -10,13 +10,13 @@ use serde::Serialize;
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "snake_case", tag = "is", content = "by")]
 pub(crate) enum Access {
-    /// Every type may use it.
+    /// The interface needs no grant.
     Free,
-    /// The settings grant it, limited to this.
+    /// The settings grant the interface. The text lists what they allow, such as directories or origins.
     Granted(String),
-    /// The settings don't grant it; this line under `[jobs.NAME]` would.
+    /// The settings don't grant the interface. The text is an example of a line under `[jobs.NAME]` that would.
     Missing(String),
-    /// No setting can grant it.
+    /// No setting can grant the interface. The text says why.
     Denied(String),
 }
 
@@ -28,10 +28,11 @@ pub(crate) struct Need {
     pub(crate) access: Access,
 }
 
-/// Everything a plugin of `job_type` imports, in its own order.
+/// Returns the plugin's imports in their original order, each with the access that `job_type` has to it.
 pub(crate) fn needs(plugin: &Plugin, job_type: &str, settings: &Settings) -> Vec<Need> {
     let grants = &settings.worker.job_types.of(job_type).grants;
-    let need = |(granted_as, Interface { name, functions }): (String, Interface)| {
+    let mut needs = Vec::new();
+    for (granted_as, interface) in plugin.interfaces().into_iter().flat_map(by_grant) {
         let access = match granted_as.as_str() {
             "wasi:cli/environment" | "wasi:config/store" | "wasi:config/runtime" => {
                 let names = grants.env.keys().map(String::as_str).chain(settings.secret_names(job_type));
@@ -41,16 +42,16 @@ pub(crate) fn needs(plugin: &Plugin, job_type: &str, settings: &Settings) -> Vec
             "wasi:http/types" if plugin.kind() == Kind::Http => Access::Free,
             granted_as => access(granted_as, grants),
         };
-        Need { interface: name, functions, access }
-    };
-    plugin.interfaces().into_iter().flat_map(by_grant).map(need).collect()
+        needs.push(Need { interface: interface.name, functions: interface.functions, access });
+    }
+    needs
 }
 
 /// Pairs an interface with the name that its grant is looked up by. WASI preview 1 is a single interface, so its
 /// functions are split into groups.
 fn by_grant(interface: Interface) -> Vec<(String, Interface)> {
     if interface.name != "wasi_snapshot_preview1" {
-        return vec![(bare(&interface.name).to_owned(), interface)];
+        return vec![(without_version(&interface.name).to_owned(), interface)];
     }
     let mut parts = BTreeMap::<_, Vec<_>>::new();
     for function in interface.functions {
@@ -71,28 +72,26 @@ fn by_grant(interface: Interface) -> Vec<(String, Interface)> {
 #[derive(Debug, PartialEq, Eq)]
 pub(crate) struct Missing {
     pub(crate) text: String,
-    /// Whether standard libraries import it on their own, so that the handler probably doesn't need it.
-    pub(crate) is_unasked: bool,
+    /// Whether the import probably comes from the language's runtime, and the handler never uses it.
+    pub(crate) is_implicit: bool,
 }
 
 /// Returns the imports that lack a grant, merging interfaces that the same setting would grant.
 pub(crate) fn missing(needs: &[Need]) -> Vec<Missing> {
     // Interpreters import the whole contract, whichever parts of it the handler calls.
-    let imports = |interface: &str| needs.iter().any(|need| bare(&need.interface) == interface);
+    let imports = |interface: &str| needs.iter().any(|need| without_version(&need.interface) == interface);
     let imports_everything =
-        ["jobq:handler/queue", "jobq:handler/steps", "wasi:http/outgoing-handler"].map(imports) == [true; 3];
+        imports("jobq:handler/queue") && imports("jobq:handler/steps") && imports("wasi:http/outgoing-handler");
+
     let mut missing: Vec<Missing> = Vec::new();
     for need in needs {
-        let name = bare(&need.interface);
+        let name = without_version(&need.interface);
         let package = name.split('/').next().unwrap_or(name);
-        let hint = match &need.access {
-            Access::Free | Access::Granted(_) | Access::Denied(_) => continue,
-            Access::Missing(line) => line,
-        };
-        // These packages are granted by interface, the others as a whole.
+        let Access::Missing(hint) = &need.access else { continue };
+        // The interfaces of these two packages have separate grants. Any other package is granted as a whole.
         let what = if matches!(package, "jobq:handler" | "wasi:cli") { name } else { package };
-        let is_unasked = imports_everything || !matches!(package, "jobq:handler" | "wasi:http");
-        let found = Missing { text: format!("{what} ({hint})"), is_unasked };
+        let is_implicit = imports_everything || !matches!(package, "jobq:handler" | "wasi:http");
+        let found = Missing { text: format!("{what} ({hint})"), is_implicit };
         if !missing.contains(&found) {
             missing.push(found);
         }
@@ -100,12 +99,11 @@ pub(crate) fn missing(needs: &[Need]) -> Vec<Missing> {
     missing
 }
 
-/// A name without its version.
-fn bare(interface: &str) -> &str {
+fn without_version(interface: &str) -> &str {
     interface.split('@').next().unwrap_or(interface)
 }
 
-/// `interface` has no version.
+/// Looks up an interface, which must be named without its version, in the grants.
 fn access(interface: &str, grants: &Grants) -> Access {
     match interface {
         "jobq:handler/queue" => by_names(grants.enqueue.iter().map(String::as_str), "enqueue = [\"other_type\"]"),
@@ -126,7 +124,7 @@ fn access(interface: &str, grants: &Grants) -> Access {
     }
 }
 
-/// Granted, limited to `names`; missing if there are none.
+/// Returns access that is limited to `names`. If there are none, the grant is missing, and `line` would add it.
 fn by_names<'a>(names: impl Iterator<Item = &'a str>, line: &str) -> Access {
     let names: Vec<_> = names.collect();
     if names.is_empty() { Access::Missing(line.to_owned()) } else { Access::Granted(names.join(", ")) }

@@ -56,9 +56,11 @@ pub(super) fn run(args: &Args, context: &Context) -> anyhow::Result<Code> {
         let hint = format!("{this} templates exist for {all}; {language} has a template {other} `--program`");
         return Err(failure.hint(hint).into());
     }
+
     let files = template::files(language, args.program, &args.name);
     let target = if args.dir == Path::new(".") { PathBuf::from(&args.name) } else { args.dir.join(&args.name) };
     create(&args.dir, &target, &files)?;
+
     let report = Report {
         dir: target.display().to_string(),
         files: files.iter().map(|file| file.path.as_str()).collect(),
@@ -77,24 +79,25 @@ fn create(parent: &Path, target: &Path, files: &[TemplateFile]) -> anyhow::Resul
     if is_taken(target) {
         return Err(taken(target).into());
     }
+
     let temporary = tempfile::Builder::new().prefix(".jobq-new-").tempdir_in(parent);
     let temporary = temporary.with_context(|| format!("cannot write to `{}`", parent.display()))?;
     let dir = temporary.path().join("plugin");
     for file in files {
         file.write_below(&dir).with_context(|| format!("cannot write `{}`", file.path))?;
     }
+
     match fs::rename(&dir, target) {
         Err(error) if is_taken(target) => Err(anyhow::Error::from(error).context(taken(target))),
         moved => moved.with_context(|| format!("cannot create `{}`", target.display())),
     }
 }
 
-/// Whether something other than an empty directory exists there.
+/// Whether something other than an empty directory exists at `target`.
 fn is_taken(target: &Path) -> bool {
-    match fs::symlink_metadata(target) {
-        Err(_) => false,
-        Ok(meta) => !meta.is_dir() || fs::read_dir(target).map_or(true, |mut entries| entries.next().is_some()),
-    }
+    let Ok(metadata) = fs::symlink_metadata(target) else { return false };
+    let is_empty_dir = metadata.is_dir() && fs::read_dir(target).is_ok_and(|mut entries| entries.next().is_none());
+    !is_empty_dir
 }
 
 fn taken(target: &Path) -> Failure {

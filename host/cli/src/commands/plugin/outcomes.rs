@@ -54,8 +54,8 @@ impl OutcomeArgs {
     pub(super) fn parse(&self) -> Result<Outcomes, Failure> {
         let mut outcomes = Outcomes::default();
         for text in &self.signal {
-            let (name, value) = text.split_once('=').map_or((&**text, None), |(name, value)| (name, Some(value)));
-            outcomes.add(name, Outcome::Signal(read_signal(name, value)?))?;
+            let (name, value) = text.split_once('=').unwrap_or((text, "null"));
+            outcomes.add(name, Outcome::Signal(read_signal(name, Some(value))?))?;
         }
         for name in &self.timed_out {
             outcomes.add(name, Outcome::TimedOut)?;
@@ -99,7 +99,8 @@ impl Outcomes {
                 "the wait for the signal `{name}` has no timeout, so it can't time out"
             ))),
             Some(Outcome::TimedOut) => Ok(Some(WaitOutcome::TimedOut)),
-            _ => Ok((timeout == Some(Duration::ZERO)).then_some(WaitOutcome::TimedOut)),
+            _ if timeout == Some(Duration::ZERO) => Ok(Some(WaitOutcome::TimedOut)),
+            _ => Ok(None),
         }
     }
 
@@ -124,6 +125,7 @@ impl Outcomes {
             }
             _ => &[],
         };
+
         let candidate = |(index, id): (usize, &Id)| {
             let job = given.get(index);
             let parent = job.and_then(|job| job.parent.clone());
@@ -137,7 +139,8 @@ impl Outcomes {
             };
             (id.clone(), candidate)
         };
-        match wait::for_jobs(ids, &ids.iter().enumerate().map(candidate).collect(), readable, usize::MAX) {
+        let candidates = ids.iter().enumerate().map(candidate).collect();
+        match wait::for_jobs(ids, &candidates, readable, usize::MAX) {
             None => Ok(Some(WaitOutcome::Jobs(ids.iter().zip(given).map(|(id, job)| job.finished(id)).collect()))),
             Some(WaitReply::Refused(reason)) => Err(StepError::Invalid(reason)),
             Some(_) => Ok(None),

@@ -28,12 +28,11 @@ pub(crate) struct FileArgs {
     pub(super) job_type: Option<String>,
 }
 
-/// A file and its type.
 pub(super) struct PluginFile {
     pub(super) file: PathBuf,
     pub(super) job_type: JobType,
     pub(super) settings: Settings,
-    pub(super) rule: Arc<JobTypeOptions>,
+    pub(super) type_options: Arc<JobTypeOptions>,
     /// Keeps `file` alive if it is a copy of a pushed plugin.
     _pushed: Option<TempDir>,
 }
@@ -42,32 +41,32 @@ impl PluginFile {
     pub(super) fn of(args: &FileArgs, context: &Context) -> anyhow::Result<Self> {
         let settings = context.settings()?;
         let job_type = job_type(args, &settings)?;
-        let rule = Arc::clone(settings.worker.job_types.of(job_type.as_str()));
-        Ok(Self { file: args.file.clone(), job_type, settings, rule, _pushed: None })
+        let type_options = Arc::clone(settings.worker.job_types.of(job_type.as_str()));
+        Ok(Self { file: args.file.clone(), job_type, settings, type_options, _pushed: None })
     }
 
-    /// The file that serves `job_type`, or `file` in its place.
+    /// Uses `file` as the plugin of `job_type`. Without `file`, uses the plugin that a daemon would load.
     pub(super) fn of_type(job_type: &str, file: Option<PathBuf>, context: &Context) -> anyhow::Result<Self> {
         let settings = context.settings()?;
         let job_type = JobType::parse(job_type).map_err(|error| Failure::usage(error.to_string()))?;
-        let rule = Arc::clone(settings.worker.job_types.of(job_type.as_str()));
+        let type_options = Arc::clone(settings.worker.job_types.of(job_type.as_str()));
         let (file, _pushed) = match file {
             Some(file) => (file, None),
             None => deployed(served_by(job_type.as_str(), &settings), &settings, context)?,
         };
-        Ok(Self { file, job_type, settings, rule, _pushed })
+        Ok(Self { file, job_type, settings, type_options, _pushed })
     }
 
-    /// Adds the secrets of its type, which are needed to run it.
+    /// Resolves the secrets of the plugin's type, which the plugin needs in order to run.
     pub(super) fn with_secrets(self, context: &Context) -> anyhow::Result<Self> {
         let settings = context.load_to_try(&self.job_type)?;
-        let rule = Arc::clone(settings.worker.job_types.of(self.job_type.as_str()));
-        Ok(Self { settings, rule, ..self })
+        let type_options = Arc::clone(settings.worker.job_types.of(self.job_type.as_str()));
+        Ok(Self { settings, type_options, ..self })
     }
 
-    /// The engine that its type runs on.
+    /// Returns how the plugin's type is metered, which decides how the plugin is compiled.
     pub(super) fn metering(&self) -> Metering {
-        self.rule.limits.metering()
+        self.type_options.limits.metering()
     }
 
     /// A sandbox for one guest, with the same options as the daemon's.
@@ -75,7 +74,7 @@ impl PluginFile {
         self.settings.sandbox(1)
     }
 
-    /// The cache of the project; outside a project, that of the user. A daemon looks in both.
+    /// Opens the project's cache of compiled code, or the user's cache outside a project. Daemons read both.
     pub(super) fn cache(&self) -> Cache {
         let dir = &self.settings.plugins.cache_dir;
         let users = users_cache();
@@ -88,7 +87,9 @@ impl PluginFile {
     /// Loads the file as the daemon would.
     pub(super) fn load(&self, sandbox: &Sandbox, cache: &Cache) -> Result<Version, LoadFileError> {
         let mut line = LiveLine::on_stderr();
-        line.iter_mut().for_each(|line| line.draw(&format!("loading {}", self.file.display())));
+        if let Some(line) = &mut line {
+            line.draw(&format!("loading {}", self.file.display()));
+        }
         load_file(&self.file, self.metering(), sandbox, cache, &compiler::child_process(&self.settings))
     }
 
@@ -107,13 +108,14 @@ impl PluginFile {
         }
     }
 
-    /// The plugin of the project that was probably meant.
+    /// Finds a plugin in the project whose name resembles that of the missing file.
     fn nearby(&self) -> Option<PathBuf> {
         let name = self.file.file_name()?.to_str()?;
         let name = stem(name).unwrap_or(name);
         let known = jobq_daemon::api::fleet::known_types::known_types(&self.settings);
         let near = suggest::closest(name, known.iter().map(String::as_str))?;
-        Some(served_by(near, &self.settings)).filter(|path| path.is_file())
+        let path = served_by(near, &self.settings);
+        if path.is_file() { Some(path) } else { None }
     }
 }
 
@@ -123,7 +125,7 @@ fn served_by(job_type: &str, settings: &Settings) -> PathBuf {
     settings.plugins.dir.join(file.unwrap_or_else(|| format!("{job_type}.wasm")))
 }
 
-/// The requested type, or the one that the file would serve by its name.
+/// Returns the type from `--type`, or else from the file's name. Prints a note if the user probably meant another type.
 fn job_type(args: &FileArgs, settings: &Settings) -> Result<JobType, Failure> {
     if let Some(asked) = &args.job_type {
         let job_type = JobType::parse(asked).map_err(|error| Failure::usage(error.to_string()))?;
@@ -134,12 +136,14 @@ fn job_type(args: &FileArgs, settings: &Settings) -> Result<JobType, Failure> {
         }
         return Ok(job_type);
     }
+
     let name = args.file.file_name().map(|name| name.to_string_lossy()).unwrap_or_default();
     let stem = Path::new(&*name).file_stem().map(|stem| stem.to_string_lossy()).unwrap_or_default();
     let job_type = JobType::parse(&stem).map_err(|error| {
         Failure::usage(format!("the name of `{}` is not a job type: {error}", args.file.display()))
             .hint("choose the type whose limits and grants apply with `--type NAME`")
     })?;
+
     let served = settings.plugins.types.iter().filter(|(_, source)| *source.file == *name);
     let served: Vec<_> = served.map(|(other, _)| format!("`{other}`")).collect();
     if !settings.names(job_type.as_str()) && !served.is_empty() {
@@ -153,12 +157,16 @@ fn job_type(args: &FileArgs, settings: &Settings) -> Result<JobType, Failure> {
 
 /// Returns `file`, or a temporary copy of the pushed plugin that a daemon would replace it with.
 fn deployed(file: PathBuf, settings: &Settings, context: &Context) -> anyhow::Result<(PathBuf, Option<TempDir>)> {
-    let name = file.file_name().and_then(|name| stem(name.to_str()?)).filter(|_| settings.plugins.fetches);
+    if !settings.plugins.fetches {
+        return Ok((file, None));
+    }
+    let name = file.file_name().and_then(|name| stem(name.to_str()?));
     let Some(Ok(name)) = name.map(JobType::parse) else { return Ok((file, None)) };
     let store = context.open_to_read(settings)?;
     let Some(content) = context.block_on(async { Ok(store.pushed_content(name.clone()).await?) })? else {
         return Ok((file, None));
     };
+
     let dir = tempfile::tempdir().context("cannot create a temporary directory")?;
     let copy = dir.path().join(format!("{name}.wasm"));
     std::fs::write(&copy, content).with_context(|| format!("cannot write `{}`", copy.display()))?;

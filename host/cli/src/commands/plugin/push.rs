@@ -41,15 +41,18 @@ pub(super) fn run(args: &Args, context: &Context) -> anyhow::Result<Code> {
         let failure = Failure::usage(format!("`{}` would never be served: its file would be hidden", plugin.job_type));
         return Err(failure.hint("choose another type with `--type`").into());
     }
+
     let version = plugin.load(&plugin.sandbox()?, &plugin.cache()).map_err(|error| plugin.load_failure(&error))?;
     let content = fs::read(&plugin.file)?;
     let digest = Digest::of(&content);
     anyhow::ensure!(version.digest() == digest.0, "`{}` changed during the push; try again", plugin.file.display());
+
     let store = context.open(&plugin.settings, OpenMode::Create)?;
     let running = context.block_on(async {
         store.push_plugin(plugin.job_type.clone(), digest, content).await?;
         Ok(daemons::running(&*store).await?)
     })?;
+
     let pushed = Pushed { r#type: plugin.job_type.to_string(), digest: digest.to_string() };
     output::one(context.format(), &pushed, || {
         format!("pushed {} as `{}`", render::short_digest(&pushed.digest), pushed.r#type)

@@ -32,20 +32,17 @@ struct Removed {
 pub(super) fn run(args: &Args, context: &Context) -> anyhow::Result<Code> {
     let store = context.open(&context.settings()?, OpenMode::Existing)?;
     let name = &args.job_type;
-    let (is_removed, left) = context.block_on(async {
-        let is_removed = store.remove_plugin(name.clone()).await?;
-        let left = store.pushed_plugins().await?;
-        Ok((is_removed, left))
-    })?;
+    let is_removed = context.block_on(async { Ok(store.remove_plugin(name.clone()).await?) })?;
+    let left = context.block_on(async { Ok(store.pushed_plugins().await?) })?;
     if !is_removed {
         let failure = Failure::new(Code::NotFound, format!("no plugin `{name}` was pushed to this queue"));
         let names: Vec<&str> = left.iter().map(|plugin| plugin.name.as_str()).collect();
-        let hint = match (suggest::closest(name.as_str(), names.iter().copied()), &names[..]) {
-            (Some(near), _) => format!("did you mean `{near}`?"),
-            (None, []) => {
+        let hint = match suggest::closest(name.as_str(), names.iter().copied()) {
+            Some(near) => format!("did you mean `{near}`?"),
+            None if names.is_empty() => {
                 "this queue has no pushed plugins; delete the file from the plugin directory instead".to_owned()
             }
-            (None, names) => format!("the pushed plugins are: {}", names.join(", ")),
+            None => format!("the pushed plugins are: {}", names.join(", ")),
         };
         return Err(failure.hint(hint).into());
     }

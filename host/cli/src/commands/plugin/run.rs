@@ -22,7 +22,7 @@ use crate::exit::{Code, Failure, report_error};
 use crate::print::output;
 use crate::print::output::{Format, cell, print_stderr};
 
-/// Characters of a result in the line of a case.
+/// The maximum number of characters to show of a name or a result.
 const SHOWN: usize = 100;
 
 /// The text that follows the options in `--help`.
@@ -123,7 +123,7 @@ fn timeout(text: &str) -> Result<Duration, Failure> {
     }
 }
 
-/// What is to be run.
+/// The input to run: one payload, a file of test cases, or a job from the queue.
 enum Work {
     One(Payload),
     Many(Vec<Case>),
@@ -135,40 +135,46 @@ pub(super) fn run(args: &Args, context: &Context) -> anyhow::Result<Code> {
     let (file, work) = find_work(args, context)?;
     let sandbox = file.sandbox()?;
     let version = file.load(&sandbox, &file.cache()).map_err(|error| file.load_failure(&error))?;
+
     let stored = if let Work::Stored(stored) = &work { Some(&stored.job) } else { None };
-    let timeout = args.timeout.unwrap_or_else(|| file.rule.timeout(stored.and_then(|job| job.timeout)));
+    let timeout = args.timeout.unwrap_or_else(|| file.type_options.timeout(stored.and_then(|job| job.timeout)));
     let is_restricted = stored.is_some() && !args.live;
     let setup = Setup {
         sandbox: &sandbox,
         version: &version,
         job_type: &file.job_type,
-        rules: Arc::new(file.settings.worker.job_types.clone()),
-        limits: Limits { timeout, ..file.rule.limits.clone() },
-        grants: if is_restricted { without_effects(&file.rule.grants) } else { file.rule.grants.clone() },
+        job_types: Arc::new(file.settings.worker.job_types.clone()),
+        limits: Limits { timeout, ..file.type_options.limits.clone() },
+        grants: if is_restricted {
+            without_effects(&file.type_options.grants)
+        } else {
+            file.type_options.grants.clone()
+        },
         skips_sleeps: args.skip_sleeps,
         outcomes,
         max_attempts: args.max_attempts.or(stored.and_then(|job| job.max_attempts)),
     };
+
     let first = args.attempt.unwrap_or(1);
     let format = context.format();
     match (work, &args.steps) {
-        (Work::One(payload), None) => context.block_on(one(&setup, &LocalJob::new(&payload, first), format)),
+        (Work::One(payload), None) => context.block_on(run_job(&setup, &LocalJob::new(&payload, first), format)),
         (Work::One(payload), Some(path)) => {
             let steps = Arc::new(StepsFile::open(path, args.crash())?);
             let number = args.attempt.unwrap_or(steps.next_attempt());
             steps.start(number)?;
-            context.block_on(one(&setup, &LocalJob::new(&payload, number).with_steps_file(steps), format))
+            context.block_on(run_job(&setup, &LocalJob::new(&payload, number).with_steps_file(steps), format))
         }
         (Work::Stored(stored), _) => {
-            let are_grants_withheld = setup.grants != file.rule.grants;
+            let are_grants_withheld = setup.grants != file.type_options.grants;
             introduce(&stored, are_grants_withheld);
-            let code = context.block_on(one(&setup, &stored.into_local(args.attempt), format))?;
+            let code = context.block_on(run_job(&setup, &stored.into_local(args.attempt), format))?;
             if are_grants_withheld && code != Code::Ok {
                 print_stderr("hint: a denial above may be due to the missing `--live`, rather than to jobq.toml");
             }
             Ok(code)
         }
-        (Work::Many(cases), None) => context.block_on(many(&setup, &cases, first, format)),
+        (Work::Many(cases), None) => context.block_on(run_cases(&setup, &cases, first, format)),
         (Work::Many(_), Some(_)) => {
             let failure = Failure::usage("`--steps` is for one job, not for a file of payloads");
             Err(failure.hint("give one payload; the steps of a test case are discarded when it ends").into())
@@ -180,13 +186,14 @@ fn find_work(args: &Args, context: &Context) -> anyhow::Result<(PluginFile, Work
     if let Some(id) = &args.job {
         let stored = StoredJob::read(id, context)?;
         let file = PluginFile::of_type(&stored.job.job_type, args.file.clone(), context)?.with_secrets(context)?;
-        if file.rule.command.stdout.is_some() && !args.live {
+        if file.type_options.command.stdout.is_some() && !args.live {
             let failure =
                 Failure::usage(format!("`{}` writes a `stdout` file, so it can't run read-only", file.job_type));
             return Err(failure.hint("add `--live` to let it write the file").into());
         }
         return Ok((file, Work::Stored(Box::new(stored))));
     }
+
     let file = FileArgs { file: args.file.clone().unwrap_or_default(), job_type: args.job_type.clone() };
     let file = PluginFile::of(&file, context)?.with_secrets(context)?;
     let work = read(args.payload.as_deref().unwrap_or("{}"), file.settings.worker.job_types.max_payload)?;
@@ -195,9 +202,11 @@ fn find_work(args: &Args, context: &Context) -> anyhow::Result<(PluginFile, Work
 
 /// Removes every grant that allows side effects outside the sandbox.
 fn without_effects(grants: &Grants) -> Grants {
-    // No `..`, so that a new kind of grant has to be considered here.
+    // The pattern names every field, so that adding a kind of grant doesn't compile until it is handled here.
     let Grants { env, secrets, mut dirs, http: _, headers: _, tcp: _, enqueue } = grants.clone();
-    dirs.iter_mut().for_each(|dir| dir.write = false);
+    for dir in &mut dirs {
+        dir.write = false;
+    }
     Grants { env, secrets, dirs, enqueue, ..Grants::default() }
 }
 
@@ -225,13 +234,14 @@ fn read(argument: &str, max_payload: usize) -> Result<Work, Failure> {
     Payload::parse(text, max_payload).map(Work::One).map_err(|error| Failure::usage(error.to_string()))
 }
 
-async fn one(setup: &Setup<'_>, job: &LocalJob, format: Format) -> anyhow::Result<Code> {
+async fn run_job(setup: &Setup<'_>, job: &LocalJob, format: Format) -> anyhow::Result<Code> {
     let attempt = setup.attempt(job, |line| print_stderr(attempt::line(line))).await?;
-    match (format, &attempt.result) {
-        (Format::Table, None) => {}
-        (Format::Table, Some(result)) => output::print(result)?,
-        (format, _) => output::one(format, &attempt, String::new)?,
+    if format != Format::Table {
+        output::one(format, &attempt, String::new)?;
+    } else if let Some(result) = &attempt.result {
+        output::print(result)?;
     }
+
     if let Some(error) = &attempt.error {
         report_error(error, None);
     }
@@ -255,7 +265,7 @@ struct CaseResult<'a> {
     run: Attempt,
 }
 
-async fn many(setup: &Setup<'_>, cases: &[Case], number: u32, format: Format) -> anyhow::Result<Code> {
+async fn run_cases(setup: &Setup<'_>, cases: &[Case], number: u32, format: Format) -> anyhow::Result<Code> {
     let mut results = Vec::new();
     for case in cases {
         let job = LocalJob::new(&case.payload, case.attempt.unwrap_or(number));
@@ -274,6 +284,7 @@ async fn many(setup: &Setup<'_>, cases: &[Case], number: u32, format: Format) ->
         }
         results.push(result);
     }
+
     if format == Format::Json {
         output::many(format, &results, String::new)?;
     }
@@ -282,7 +293,7 @@ async fn many(setup: &Setup<'_>, cases: &[Case], number: u32, format: Format) ->
     Ok(if failed == 0 { Code::Ok } else { Code::Unexpected })
 }
 
-/// Prints one line for a case that passed; for one that failed, also the difference and the handler's log.
+/// Prints a line for a test case. If the case failed, also prints the difference and the handler's log.
 fn show(case: &CaseResult<'_>) -> anyhow::Result<()> {
     let word = if case.passed { "ok  " } else { "FAIL" };
     let name = case.name.map_or(String::new(), |name| format!(" {}", cell(name, SHOWN)));
@@ -293,7 +304,9 @@ fn show(case: &CaseResult<'_>) -> anyhow::Result<()> {
     let took = case.run.took();
     output::print(&format!("{word} line {line}{name}: {outcome} after {took}{result}"))?;
     if let Some(difference) = &case.difference {
-        difference.lines().try_for_each(|line| output::print(&format!("     {}", cell(line, usize::MAX))))?;
+        for line in difference.lines() {
+            output::print(&format!("     {}", cell(line, usize::MAX)))?;
+        }
         case.run.print_log("     ");
     }
     Ok(())

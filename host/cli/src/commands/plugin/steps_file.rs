@@ -24,7 +24,7 @@ pub(super) struct StepsFile {
     has_crashed: Mutex<bool>,
 }
 
-/// Where the attempt ends as if its process had been killed.
+/// The point at which to end the attempt, as if its process had been killed.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) enum Crash {
     /// After the effect of this step, before its result is stored.
@@ -33,39 +33,40 @@ pub(super) enum Crash {
     AfterFinish(String),
 }
 
-/// What is in the file.
+/// The content of the file.
 #[derive(Debug, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 struct Document {
     /// The id of the job, the same in every attempt.
     job: String,
-    /// Attempts so far.
+    /// The number of the latest attempt.
     attempts: u32,
-    /// In the order in which they were first begun.
+    /// The job's steps, in the order in which they first began.
     steps: Vec<Step>,
-    /// The ids of the jobs that its steps have enqueued, which later attempts may wait for.
+    /// The ids of the jobs that the steps have enqueued, which later attempts may wait for.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     children: Vec<String>,
 }
 
+/// A durable step. Once it has finished, exactly one of `value`, `text` and `hex` holds its result.
 #[derive(Debug, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 struct Step {
     name: String,
-    /// Attempts that began it.
+    /// How many attempts have begun this step.
     begun: u32,
-    /// Its value if that is JSON, byte for byte.
+    /// A result that is JSON, kept byte for byte.
     #[serde(default, deserialize_with = "present", skip_serializing_if = "Option::is_none")]
     value: Option<Box<RawValue>>,
-    /// Its value if that is other text.
+    /// A result that is text, but not JSON.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     text: Option<String>,
-    /// Its value if that is not text.
+    /// A result that isn't valid UTF-8.
     #[serde(default, skip_serializing_if = "Option::is_none", with = "hexadecimal")]
     hex: Option<Vec<u8>>,
 }
 
-/// Reads `null` as a value: a step may have stored it.
+/// Deserialises `null` as `Some`, because a step's result can be `null`.
 fn present<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Option<Box<RawValue>>, D::Error> {
     Box::<RawValue>::deserialize(deserializer).map(Some)
 }
@@ -86,14 +87,19 @@ mod hexadecimal {
 
 impl Step {
     fn stored(&self) -> Option<Vec<u8>> {
-        let json = self.value.as_ref().map(|value| value.get().as_bytes().to_vec());
-        json.or_else(|| self.text.clone().map(String::into_bytes)).or_else(|| self.hex.clone())
+        if let Some(json) = &self.value {
+            Some(json.get().as_bytes().to_vec())
+        } else if let Some(text) = &self.text {
+            Some(text.as_bytes().to_vec())
+        } else {
+            self.hex.clone()
+        }
     }
 
     fn store(&mut self, value: Vec<u8>) {
         match String::from_utf8(value) {
             Ok(text) => match serde_json::from_str::<&RawValue>(&text) {
-                // Space around the value is not part of it in the file.
+                // JSON with whitespace around it is stored as text, because `RawValue` would drop the whitespace.
                 Ok(json) if json.get().len() == text.len() => self.value = Some(json.to_owned()),
                 _ => self.text = Some(text),
             },
@@ -103,10 +109,10 @@ impl Step {
 }
 
 impl StepsFile {
-    /// Reads the file. If there is none, it is created with the first step.
+    /// Reads the file. If it doesn't exist, starts a new job, which is saved on the first write.
     ///
     /// # Errors
-    /// When it cannot be read, or is not such a file.
+    /// Fails if the file can't be read, or isn't a steps file.
     pub(super) fn open(path: &Path, crash: Option<Crash>) -> Result<Self, Failure> {
         let shown = path.display();
         let document = match fs::read_to_string(path) {
@@ -148,7 +154,7 @@ impl StepsFile {
     /// Notes in the file that attempt `number` starts.
     ///
     /// # Errors
-    /// When the file cannot be written.
+    /// Fails if the file can't be written.
     pub(super) fn start(&self, number: u32) -> Result<(), Failure> {
         let mut document = self.document.lock();
         document.attempts = number;
@@ -162,8 +168,10 @@ impl StepsFile {
 
     /// Describes the simulated crash, if it happened.
     pub(super) fn crash_message(&self) -> Option<String> {
-        let crash = self.crash.as_ref().filter(|_| *self.has_crashed.lock())?;
-        Some(match crash {
+        if !*self.has_crashed.lock() {
+            return None;
+        }
+        Some(match self.crash.as_ref()? {
             Crash::AfterEffect(step) => {
                 format!("crashed after the effect of step `{step}`, before its result was stored")
             }
@@ -174,10 +182,10 @@ impl StepsFile {
     /// Returns the step of a requested crash that never happened.
     pub(super) fn missed_crash(&self) -> Option<&str> {
         let (Crash::AfterEffect(step) | Crash::AfterFinish(step)) = self.crash.as_ref()?;
-        (!*self.has_crashed.lock()).then_some(step)
+        if *self.has_crashed.lock() { None } else { Some(step) }
     }
 
-    /// Never returns.
+    /// Signals the simulated crash and never returns, so that the guest gets no further before it is stopped.
     async fn crash(&self) {
         *self.has_crashed.lock() = true;
         self.crashed.notify_one();
@@ -197,7 +205,7 @@ impl StepsFile {
         write().map_err(|error| format!("cannot write `{}`: {error}", self.path.display()))
     }
 
-    fn change(&self, document: &Document) -> Result<(), StepError> {
+    fn save(&self, document: &Document) -> Result<(), StepError> {
         self.write(document).map_err(StepError::Invalid)
     }
 }
@@ -207,7 +215,7 @@ impl Document {
         self.steps.iter_mut().find(|step| step.name == name)
     }
 
-    fn total(&self) -> usize {
+    fn total_bytes(&self) -> usize {
         self.steps.iter().filter_map(|step| step.stored()).map(|value| value.len()).sum()
     }
 }
@@ -232,7 +240,7 @@ impl Steps for StepsFile {
                 StartedStep::default()
             }
         };
-        self.change(&document)?;
+        self.save(&document)?;
         Ok(started)
     }
 
@@ -250,7 +258,7 @@ impl Steps for StepsFile {
     async fn forget(&self, name: &str) -> Result<(), StepError> {
         let mut document = self.document.lock();
         document.steps.retain(|step| step.name != name);
-        self.change(&document)
+        self.save(&document)
     }
 
     /// Only returns an outcome that an earlier attempt has stored.
@@ -263,7 +271,7 @@ impl Steps for StepsFile {
 impl StepsFile {
     fn store(&self, name: &str, value: Vec<u8>) -> Result<(), StepError> {
         let mut document = self.document.lock();
-        let total = document.total();
+        let total = document.total_bytes();
         let Some(step) = document.find(name) else { return Ok(()) };
         if step.stored().is_some() {
             return Ok(());
@@ -272,7 +280,7 @@ impl StepsFile {
             return Err(StepError::TooLarge(StepLimits::TOTAL as u64));
         }
         step.store(value);
-        self.change(&document)
+        self.save(&document)
     }
 }
 

@@ -16,7 +16,7 @@ use jobq_queue::{
 use crate::commands::list;
 use crate::commands::status::{counted, paused};
 use crate::print::output::{Column, cell};
-use crate::print::{output, render, terminal};
+use crate::print::{output, render};
 
 /// The result of one poll.
 pub(super) struct Facts {
@@ -26,11 +26,11 @@ pub(super) struct Facts {
     states: TypeStates,
     /// What happened in the last minute, by type.
     recent: BTreeMap<String, Activity>,
-    /// The running jobs, the longest first.
+    /// The running jobs, in the order in which they started.
     running: Vec<JobSummary>,
 }
 
-/// The time over which rates are counted.
+/// The window over which rates are computed.
 const MINUTE: Duration = Duration::from_secs(60);
 
 /// The maximum number of running jobs to read.
@@ -53,13 +53,14 @@ impl Facts {
         })
     }
 
-    /// At most `height` lines.
+    /// Renders the frame in at most `height` lines.
     pub(super) fn lines(&self, settings: &Settings, height: u16) -> Vec<String> {
         let height = usize::from(height.max(1));
         let mut lines = self.head(settings);
         lines.extend(paused(&self.states).into_iter().map(render::note));
         lines.push(String::new());
-        // The types get the rows that the running jobs don't need, but at least half.
+
+        // The table of types gets the rows that the running jobs don't need, and at least half of all free rows.
         let room = height.saturating_sub(lines.len() + 2);
         let types = room.saturating_sub(self.running.len() + 2).max(room / 2);
         lines.extend(self.types(types).lines().map(str::to_owned));
@@ -73,15 +74,22 @@ impl Facts {
     }
 
     fn head(&self, settings: &Settings) -> Vec<String> {
-        let (busy, slots) =
-            self.daemons.iter().fold((0, 0), |(busy, slots), daemon| (busy + daemon.busy, slots + daemon.slots));
+        let mut busy = 0;
+        let mut slots = 0;
+        for daemon in &self.daemons {
+            busy += daemon.busy;
+            slots += daemon.slots;
+        }
         let daemons = match self.daemons.len() {
             0 => "no daemon is running".to_owned(),
             1 => format!("1 daemon, {busy} of {slots} slots busy"),
             count => format!("{count} daemons, {busy} of {slots} slots busy"),
         };
+
         let mut sum = Activity::default();
-        self.recent.values().for_each(|activity| sum.merge(activity));
+        for activity in self.recent.values() {
+            sum.merge(activity);
+        }
         let p95 = |histogram: &jobq_queue::Histogram| histogram.percentile(95).map_or("-".to_owned(), short);
         vec![
             format!("{}  {daemons}  (q quits)", settings.queue.database),
@@ -99,10 +107,12 @@ impl Facts {
 
     /// Formats the types that have waiting, running or dead jobs, or recent activity, with the busiest first.
     fn types(&self, limit: usize) -> String {
-        let idle = |job_type: &String| TypeOverview { job_type: job_type.clone(), ..TypeOverview::default() };
-        let known = |job_type: &&String| self.overview.types.iter().any(|found| found.job_type == **job_type);
-        let others = self.recent.keys().filter(|job_type| !known(job_type)).map(idle);
-        let mut types: Vec<TypeOverview> = self.overview.types.iter().cloned().chain(others).collect();
+        let mut types = self.overview.types.clone();
+        for job_type in self.recent.keys() {
+            if !self.overview.types.iter().any(|found| found.job_type == *job_type) {
+                types.push(TypeOverview { job_type: job_type.clone(), ..TypeOverview::default() });
+            }
+        }
         let ended = |found: &TypeOverview| {
             self.recent.get(&found.job_type).map_or(0, |activity| activity.completed() + activity.failed())
         };
@@ -113,6 +123,7 @@ impl Facts {
                 count(&found.counts, Status::Pending),
             ))
         });
+
         let columns = [
             Column::Cut("TYPE"),
             Column::Whole("PENDING"),
@@ -125,22 +136,18 @@ impl Facts {
             Column::Whole("OLDEST DUE"),
         ];
         let row = |found: &TypeOverview| {
-            let counted = |status| counted(count(&found.counts, status), status);
+            let in_state = |status| counted(count(&found.counts, status), status);
             let recent = self.recent.get(&found.job_type).cloned().unwrap_or_default();
             let p95 = recent.runs.percentile(95).map_or("-".to_owned(), short);
             let due = found.oldest_due.map_or_else(|| "-".to_owned(), |at| when::relative(at, self.now));
             [
                 Cell::new(cell(&found.job_type, 64)),
-                counted(Status::Pending),
-                counted(Status::Running),
-                counted(Status::Failed),
-                counted(Status::Dead),
+                in_state(Status::Pending),
+                in_state(Status::Running),
+                in_state(Status::Failed),
+                in_state(Status::Dead),
                 Cell::new(ended(found)),
-                Cell::new(recent.failed()).fg(if recent.failed() > 0 {
-                    terminal::of_status(Status::Failed)
-                } else {
-                    comfy_table::Color::Reset
-                }),
+                counted(recent.failed(), Status::Failed),
                 Cell::new(p95),
                 Cell::new(due),
             ]
@@ -172,7 +179,7 @@ impl Facts {
     }
 }
 
-/// Sums each type's activity over the last minute of complete periods.
+/// Sums each type's activity over one minute. The current period is left out, because it is still incomplete.
 fn last_minute(activities: Activities) -> BTreeMap<String, Activity> {
     let to = activities.now.floor(Activities::PERIOD);
     let from = to.before(MINUTE);
@@ -183,7 +190,7 @@ fn last_minute(activities: Activities) -> BTreeMap<String, Activity> {
     types
 }
 
-/// `12ms`, `4s`, `3m20s`
+/// Formats a duration as whole milliseconds or whole seconds, such as `12ms` or `3m20s`.
 fn short(time: Duration) -> String {
     let rounded = if time < Duration::from_secs(1) { time.as_millis() as u64 } else { time.as_secs() * 1_000 };
     jobq_duration::format(Duration::from_millis(rounded))

@@ -55,6 +55,7 @@ pub(crate) fn run(args: &Args, context: &Context) -> anyhow::Result<Code> {
         let mut terminated = listen(SignalKind::terminate())?;
         let mut ticks = interval(args.every.max(MIN_INTERVAL));
         ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
+
         // Read once before switching screens, so that an error stays visible.
         let mut facts = Facts::read(&*store).await?;
         let screen = Screen::enter();

@@ -26,7 +26,7 @@ impl Screen {
         Self { before }
     }
 
-    /// Draws over what was there, in one write, so that nothing flickers.
+    /// Overwrites the previous frame in one write, so that the screen doesn't flicker.
     pub(super) fn draw(&self, lines: &[String]) {
         let lines = lines.join("\u{1b}[0m\u{1b}[K\r\n");
         put(&format!("\u{1b}[H{lines}\u{1b}[0m\u{1b}[K\u{1b}[J"));
@@ -42,7 +42,7 @@ impl Drop for Screen {
     }
 }
 
-/// Errors are ignored: the terminal may be gone.
+/// Writes to stdout. Errors are ignored, because the terminal may have been closed.
 fn put(text: &str) {
     let mut stdout = io::stdout().lock();
     _ = stdout.write_all(text.as_bytes()).and_then(|()| stdout.flush());

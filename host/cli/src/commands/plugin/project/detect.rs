@@ -28,7 +28,7 @@ pub(crate) struct Project {
     /// The name of the plugin.
     pub(crate) name: String,
     pub(crate) language: Language,
-    /// Whether it is a WASI command, which has no SDK.
+    /// Whether the plugin is a WASI command, which has no SDK.
     pub(crate) is_program: bool,
 }
 
@@ -66,7 +66,7 @@ fn depends_on_sdk_copy(dir: &Path) -> bool {
     path().is_some_and(|path| Path::new(path) == Path::new(template::RUST_SDK))
 }
 
-/// A manifest that can't be read is left for the language's own tools to report.
+/// Returns `None` for a missing or invalid manifest. The language's own tools report that later.
 fn read_toml(dir: &Path, name: &str) -> Option<toml::Table> {
     fs::read_to_string(dir.join(name)).ok()?.parse().ok()
 }

@@ -30,13 +30,15 @@ pub(crate) fn refresh_sdk(project: &Project) -> anyhow::Result<Option<PathBuf>> 
     let (current, mut outdated): (Vec<_>, Vec<_>) = files.iter().partition(|file| is_current(file));
     let mut old = installed(project, &files)?;
     old.retain(|path| !SHARED.iter().any(|dir| path.starts_with(dir)) || files.iter().any(|file| *path == file.path));
-    if let Some(path) = old.first().filter(|_| !project.dir.join(MARKER).exists()) {
+    if let Some(path) = old.first()
+        && !project.dir.join(MARKER).exists()
+    {
         let message = format!("`{}` is where the SDK belongs, but there is no `{MARKER}`", path.display());
         return Err(Failure::new(Code::Conflict, message).hint("move your files, or delete the incomplete SDK").into());
     }
     old.retain(|path| current.iter().all(|file| Path::new(&file.path) != path));
-    let backup = (!old.is_empty()).then(|| back_up(&project.dir, &old)).transpose()?;
-    // The marker goes first, so that an interrupted refresh can be repeated.
+    let backup = if old.is_empty() { None } else { Some(back_up(&project.dir, &old)?) };
+    // The marker is written first, so that the check above doesn't refuse to repeat an interrupted refresh.
     outdated.sort_by_key(|file| file.path != MARKER);
     for file in outdated {
         file.write_below(&project.dir).with_context(|| format!("cannot write `{}`", file.path))?;
@@ -57,7 +59,10 @@ fn sdk_files(project: &Project) -> Vec<TemplateFile> {
 
 /// The Go SDK imports its own packages by the project's module path, which users often change.
 fn go_module(project: &Project) -> Option<String> {
-    let manifest = fs::read_to_string(project.dir.join("go.mod")).ok().filter(|_| project.language == Language::Go)?;
+    if project.language != Language::Go {
+        return None;
+    }
+    let manifest = fs::read_to_string(project.dir.join("go.mod")).ok()?;
     let path = manifest.lines().find_map(|line| line.trim().strip_prefix("module"))?.split_whitespace().next()?;
     Some(path.trim_matches('"').to_owned())
 }
@@ -113,7 +118,8 @@ mod tests {
     fn changed_and_obsolete_files_are_moved_away() {
         let dir = tempfile::tempdir().unwrap();
         let project = project(dir.path(), Language::Js);
-        let (path, read) = (|path| dir.path().join(path), |path: PathBuf| fs::read_to_string(path).unwrap());
+        let path = |path| dir.path().join(path);
+        let read = |path: PathBuf| fs::read_to_string(path).unwrap();
         let original = read(path("jobq/index.js"));
         fs::create_dir(path("jobq/node_modules")).unwrap();
         for file in ["jobq/index.js", "jobq/obsolete.js", "jobq/node_modules/kept.js", "handler.js", "wit/my.wit"] {

@@ -23,10 +23,22 @@ const IGNORED_FILES: [&str; 2] = ["Cargo.lock", "package-lock.json"];
 
 /// A snapshot of the files that a build or its test cases may depend on.
 #[derive(Debug, PartialEq, Eq)]
-pub(crate) struct Sources(BTreeMap<PathBuf, Version>);
+pub(crate) struct Sources(BTreeMap<PathBuf, Stamp>);
 
-/// The inode, size and change time of a file.
-type Version = (u64, u64, i64, i64);
+/// Metadata that changes whenever a file is written or replaced.
+#[derive(Debug, PartialEq, Eq)]
+pub(super) struct Stamp {
+    inode: u64,
+    size: u64,
+    ctime: i64,
+    ctime_nsec: i64,
+}
+
+impl Stamp {
+    pub(super) fn of(file: &Metadata) -> Self {
+        Self { inode: file.ino(), size: file.len(), ctime: file.ctime(), ctime_nsec: file.ctime_nsec() }
+    }
+}
 
 impl Sources {
     /// Scans `dir`, except for the directories in `outputs`, and also the files in `others`. Skips what it can't read.
@@ -36,13 +48,21 @@ impl Sources {
         };
         let files = WalkDir::new(dir).follow_links(true).into_iter().filter_entry(is_source).flatten();
         let paths = files.map(DirEntry::into_path).chain(others.iter().cloned());
+
+        // If this command's output is redirected into the project, each message would otherwise count as an edit.
         let own_output = [rustix::fs::fstat(io::stdout()), rustix::fs::fstat(io::stderr())];
         let is_own_output = |file: &Metadata| own_output.iter().flatten().any(|own| own.st_ino == file.ino());
-        let version = |path: PathBuf| {
-            let file = fs::metadata(&path).ok().filter(|file| file.is_file() && !is_own_output(file))?;
-            Some((path, (file.ino(), file.len(), file.ctime(), file.ctime_nsec())))
-        };
-        Self(paths.filter_map(version).collect())
+
+        let mut stamps = BTreeMap::new();
+        for path in paths {
+            if let Ok(file) = fs::metadata(&path)
+                && file.is_file()
+                && !is_own_output(&file)
+            {
+                stamps.insert(path, Stamp::of(&file));
+            }
+        }
+        Self(stamps)
     }
 
     /// Returns the files that were added, changed or removed since the `earlier` snapshot.
@@ -73,7 +93,7 @@ mod tests {
         for name in sources.iter().chain(&others) {
             let before = scan();
             let path = dir.path().join(name);
-            let expected = sources.contains(name).then_some(path.as_path());
+            let expected = if sources.contains(name) { Some(path.as_path()) } else { None };
             fs::create_dir_all(path.parent().unwrap()).unwrap();
             fs::write(&path, "").unwrap();
             let created = scan();

@@ -34,7 +34,9 @@ impl TemplateFile {
     /// Writes the file to the project in `dir`. A script is made executable.
     pub(crate) fn write_below(&self, dir: &Path) -> io::Result<()> {
         let path = dir.join(&self.path);
-        path.parent().map_or(Ok(()), fs::create_dir_all)?;
+        if let Some(parent) = path.parent() {
+            fs::create_dir_all(parent)?;
+        }
         fs::write(&path, &self.content)?;
         if self.content.starts_with(b"#!") {
             fs::set_permissions(&path, fs::Permissions::from_mode(0o755))?;
@@ -126,9 +128,10 @@ fn render(path: &str, content: &[u8], name: &str) -> TemplateFile {
     verbatim(path, content).replace(NAME, name).replace(IDENTIFIER, &identifier(name))
 }
 
-/// The final path. Templates use `gitignore` and `X.in` so that the tools of this repository ignore these files.
+/// Returns a file's path in a new project. Templates store `.gitignore` as `gitignore`, and some files with the suffix
+/// `.in`, so that they have no effect on the tools in this repository.
 fn file_name(path: &str) -> String {
-    let (dir, name) = path.rsplit_once('/').map_or(("", path), |(dir, name)| (dir, name));
+    let (dir, name) = path.rsplit_once('/').unwrap_or(("", path));
     let name = match name {
         "gitignore" => ".gitignore",
         name => name.strip_suffix(".in").unwrap_or(name),
