@@ -13,17 +13,17 @@ use tokio::sync::mpsc;
 /// How long to wait for an expected line, or for the process to exit.
 const TIMEOUT: Duration = Duration::from_secs(300);
 
-/// How often to check whether it has ended.
+/// How often to check whether the process has exited.
 const POLL_INTERVAL: Duration = Duration::from_millis(5);
 
-/// A line from its stderr, and when it arrived.
+/// A line from the process's stderr, and when it arrived.
 type Line = (Instant, String);
 
 /// A running process. Dropping this kills it.
 pub(crate) struct ChildProcess {
     process: Process,
     lines: mpsc::UnboundedReceiver<Line>,
-    /// The last line read.
+    /// The last line that was read, for error messages.
     last: String,
     started: Instant,
 }
@@ -33,15 +33,23 @@ impl ChildProcess {
     pub(crate) fn start(dir: &Path, args: &[impl AsRef<OsStr>]) -> anyhow::Result<Self> {
         let mut command = Command::new("/proc/self/exe");
         command.arg0("jobq").args(args).current_dir(dir).stdin(Stdio::null()).stdout(Stdio::null());
-        for (name, _) in std::env::vars_os().filter(|(name, _)| name.as_encoded_bytes().starts_with(b"JOBQ_")) {
-            command.env_remove(name);
+        for (name, _) in std::env::vars_os() {
+            if name.as_encoded_bytes().starts_with(b"JOBQ_") {
+                command.env_remove(name);
+            }
         }
+
         let started = Instant::now();
         let mut process = command.stderr(Stdio::piped()).spawn().context("cannot start another jobq process")?;
         let stderr = process.stderr.take().context("the process has no stderr")?;
+
         let (sender, lines) = mpsc::unbounded_channel();
         std::thread::spawn(move || {
-            BufReader::new(stderr).lines().map_while(Result::ok).all(|line| sender.send((Instant::now(), line)).is_ok())
+            for line in BufReader::new(stderr).lines().map_while(Result::ok) {
+                if sender.send((Instant::now(), line)).is_err() {
+                    break;
+                }
+            }
         });
         Ok(Self { process, lines, last: String::new(), started })
     }
@@ -79,7 +87,6 @@ impl ChildProcess {
         }
     }
 
-    /// Its process id.
     pub(crate) fn pid(&self) -> u32 {
         self.process.id()
     }
@@ -93,7 +100,7 @@ impl ChildProcess {
         self.end().await
     }
 
-    /// Waits until it has ended successfully.
+    /// Waits for the process to exit, and fails unless it succeeded.
     pub(crate) async fn end(&mut self) -> anyhow::Result<()> {
         let started = Instant::now();
         while started.elapsed() < TIMEOUT {
@@ -117,7 +124,7 @@ impl ChildProcess {
 
 impl Drop for ChildProcess {
     fn drop(&mut self) {
-        // Fails if it has ended already; then only its exit status is collected.
+        // Errors are ignored, because the process may already have exited.
         _ = self.process.kill();
         _ = self.process.wait();
     }

@@ -11,7 +11,7 @@ const SETTLED: Duration = Duration::from_millis(150);
 /// A job type and its component.
 pub(crate) type Plugin = (String, Vec<u8>);
 
-/// The plugins of a daemon that is measured.
+/// Returns three bundled plugins, so that a measured daemon resembles a real one.
 pub(crate) fn shipped() -> Vec<Plugin> {
     vec![
         ("process_csv".to_owned(), include_bytes!("../../plugins/process_csv.wasm").to_vec()),
@@ -20,7 +20,6 @@ pub(crate) fn shipped() -> Vec<Plugin> {
     ]
 }
 
-/// A directory for a daemon.
 pub(crate) struct DaemonDir {
     dir: PathBuf,
     plugins: usize,
@@ -28,7 +27,7 @@ pub(crate) struct DaemonDir {
 
 /// When a daemon was ready, measured from its start.
 pub(crate) struct Started {
-    /// When it began to claim jobs.
+    /// When the daemon began to claim jobs.
     pub(crate) ready: Duration,
     /// When the last plugin was loaded.
     pub(crate) serving: Duration,
@@ -48,7 +47,6 @@ impl DaemonDir {
         Ok(Self { dir, plugins: plugins.len() })
     }
 
-    /// The path of the directory.
     pub(crate) fn dir(&self) -> &Path {
         &self.dir
     }
@@ -62,8 +60,10 @@ impl DaemonDir {
 
     /// Starts a daemon whose plugins are already compiled.
     pub(crate) async fn start_cached(&self) -> anyhow::Result<ChildProcess> {
-        self.start().await?.0.stop().await?;
-        Ok(self.start().await?.0)
+        let (cold, _) = self.start().await?;
+        cold.stop().await?;
+        let (cached, _) = self.start().await?;
+        Ok(cached)
     }
 
     /// Deletes the compiled plugins.

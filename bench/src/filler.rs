@@ -1,9 +1,9 @@
-//! Fills a queue with rows to measure beside, by plain SQL.
+//! Fills a queue with rows that shouldn't affect its speed, using plain SQL.
 
 use jobq_queue::sqlite::rusqlite::{Connection, Result, params};
 
-/// Rows in one transaction. More would only make the log larger.
-const STEP: u32 = 100_000;
+/// The number of rows per transaction. Larger transactions would only grow the write-ahead log.
+const BATCH: u32 = 100_000;
 
 /// A type that no pool serves.
 const UNSERVED: &str = "not-served";
@@ -30,8 +30,8 @@ impl Filler {
     /// Adds `rows` jobs of `job_type` to the empty queue that `sql` has open.
     pub(crate) fn fill(self, sql: &Connection, job_type: &str, rows: u32) -> Result<()> {
         let job_type = if self == Self::Unserved { UNSERVED } else { job_type };
-        for first in (1..=rows).step_by(STEP as usize) {
-            let last = rows.min(first.saturating_add(STEP - 1));
+        for first in (1..=rows).step_by(BATCH as usize) {
+            let last = rows.min(first.saturating_add(BATCH - 1));
             let transaction = sql.unchecked_transaction()?;
             transaction.execute(&self.jobs(), params![first, last, job_type])?;
             if self == Self::Finished {
@@ -61,7 +61,7 @@ SELECT n, ?3, 'completed', n % 10, 1, 1, unixepoch() * 1000, unixepoch() * 1000,
 const ATTEMPTS: &str = "INSERT INTO jobs__attempts (seq, lease, attempt, outcome, started_at, duration_ms)
 SELECT n, 1, 1, 'completed', unixepoch() * 1000, 0";
 
-/// A statement for each number `n` from ?1 to ?2.
+/// Completes an `INSERT … SELECT`, so that it inserts one row for each number `n` from `?1` to `?2`.
 fn numbered(insert: &str) -> String {
     format!("WITH numbers(n) AS (SELECT ?1 UNION ALL SELECT n + 1 FROM numbers WHERE n < ?2) {insert} FROM numbers")
 }

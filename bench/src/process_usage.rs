@@ -13,7 +13,7 @@ pub(crate) struct ProcessUsage {
     pub(crate) rss: u64,
     /// Peak resident memory in bytes.
     pub(crate) peak_rss: u64,
-    /// Its threads by thread id.
+    /// The process's threads, by thread id.
     threads: BTreeMap<u32, Thread>,
 }
 
@@ -27,9 +27,8 @@ struct Thread {
 #[derive(Clone, Copy, Debug, Default)]
 pub(crate) struct ThreadUsage {
     pub(crate) threads: usize,
-    /// CPU time.
     pub(crate) cpu: Duration,
-    /// Voluntary context switches: how often it went to sleep and was woken later.
+    /// Voluntary context switches: how often a thread slept and was woken.
     pub(crate) wakeups: u64,
 }
 
@@ -42,7 +41,6 @@ impl AddAssign for ThreadUsage {
 }
 
 impl ProcessUsage {
-    /// The usage of a process.
     pub(crate) fn of(pid: u32) -> io::Result<Self> {
         let mut threads = BTreeMap::new();
         for entry in fs::read_dir(format!("/proc/{pid}/task"))? {
@@ -51,11 +49,12 @@ impl ProcessUsage {
             // The thread may have ended since the directory was read.
             let Ok(mut thread) = Thread::read(&entry.path()) else { continue };
             if number == pid {
-                // Its name is that of the executable, whatever that is.
+                // The main thread is named after the executable, so it gets a fixed name for the report.
                 "main".clone_into(&mut thread.name);
             }
             threads.insert(number, thread);
         }
+
         let status = fs::read_to_string(format!("/proc/{pid}/status"))?;
         let bytes = |key| number(&status, key) * 1024;
         Ok(Self { rss: bytes("VmRSS:"), peak_rss: bytes("VmHWM:"), threads })
@@ -87,7 +86,7 @@ impl Thread {
     }
 }
 
-/// Bytes in MB (10^6).
+/// Converts bytes to decimal megabytes.
 pub(crate) fn megabytes(bytes: u64) -> f64 {
     bytes as f64 / 1e6
 }

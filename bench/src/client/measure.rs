@@ -1,4 +1,4 @@
-//! `bench/run client`: one sequential client, whose every step waits for the disk.
+//! `bench/run client`: one sequential client, which waits for the disk on every call.
 
 use std::num::NonZeroUsize;
 use std::path::Path;
@@ -10,26 +10,24 @@ use jobq_queue::{Durability, Store};
 use jobq_worker::WorkerOptions;
 use serde::Serialize;
 
-/// A whole job needs two commits: its enqueue, in which the pool also claims it, and its end.
+/// The commits per job. The first enqueues and claims the job, and the second records its outcome.
 const COMMITS: f64 = 2.0;
 
-/// What to measure.
 #[derive(Debug)]
 pub(crate) struct Plan {
-    /// Number of jobs of each kind.
+    /// The number of jobs in each of the two measurements.
     pub(crate) jobs: NonZeroUsize,
     pub(crate) durability: Durability,
     pub(crate) workload: Workload,
 }
 
-/// The figures.
 #[derive(Debug, Serialize)]
 pub(crate) struct Report {
     pub(crate) enqueues_per_s: f64,
-    /// Fraction of the fsyncs per second.
+    /// The enqueues per second, divided by the disk's fsyncs per second.
     pub(crate) enqueue_ratio: f64,
     pub(crate) whole_jobs_per_s: f64,
-    /// Fraction of what the disk allows: the fsyncs per second, divided by the two commits of a job.
+    /// The whole jobs per second, divided by the most that the disk allows at two commits per job.
     pub(crate) whole_job_ratio: f64,
     pub(crate) fsyncs_per_s: f64,
     pub(crate) delivered_once: Delivery,
@@ -43,7 +41,7 @@ pub(crate) struct ClientSettings {
     pub(crate) durability: &'static str,
 }
 
-/// Measures the client in a directory for temporary files.
+/// Measures enqueues and whole jobs. The disk's speed drifts, so it is measured before, between and after them.
 pub(crate) async fn measure(plan: &Plan, options: &WorkerOptions, workspace: &Path) -> anyhow::Result<Report> {
     let Plan { jobs, durability, workload } = plan;
     let jobs = jobs.get();
@@ -70,7 +68,7 @@ pub(crate) async fn measure(plan: &Plan, options: &WorkerOptions, workspace: &Pa
         whole_job_ratio: whole_jobs_per_s * COMMITS / fsyncs_per_s,
         fsyncs_per_s,
         delivered_once,
-        settings: ClientSettings { jobs, durability: pool::word(durability) },
+        settings: ClientSettings { jobs, durability: pool::durability_name(durability) },
         machine,
     })
 }

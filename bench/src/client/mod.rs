@@ -9,7 +9,7 @@ use jobq::bench::{Context, Durability, Workload, WorkspaceArgs, filler, pool_opt
 use self::measure::{Plan, Report, measure};
 use crate::report::print;
 
-/// Examples for `--help`.
+/// The text that follows the options in `--help`.
 pub(crate) const HELP: &str = "\
 Measures how many jobs per second one client enqueues, waiting for each acknowledgement, and how
 many it completes, waiting for each job to be enqueued, run and recorded. Both are limited by the

@@ -11,17 +11,16 @@ use crate::daemon_dir::{DaemonDir, Plugin};
 use crate::process_usage::{ProcessUsage, ThreadUsage, megabytes};
 use crate::report::Progress;
 
-/// How long a daemon may settle after its start.
+/// How long to wait after the daemon's start, so that its startup work isn't measured.
 const SETTLE: Duration = Duration::from_secs(2);
 
-/// The figures.
 #[derive(Debug, Serialize)]
 pub(crate) struct Report {
     /// Percent of one core.
     pub(crate) cpu_percent: f64,
     /// Wake-ups of all threads.
     pub(crate) wakeups_per_s: f64,
-    /// The same by thread name.
+    /// The CPU use and the wake-ups, by thread name.
     pub(crate) by_thread: BTreeMap<String, Share>,
     pub(crate) rss_mb: f64,
     pub(crate) seconds: f64,
@@ -62,6 +61,7 @@ pub(crate) async fn measure(
     let machine = Machine::detect(workspace);
     let daemon = DaemonDir::create(workspace, "daemon", plugins).await?.start_cached().await?;
     tokio::time::sleep(SETTLE).await;
+
     progress(&format!("measuring an idle daemon for {time:?}"));
     let before = ProcessUsage::of(daemon.pid())?;
     let started = Instant::now();
@@ -69,9 +69,12 @@ pub(crate) async fn measure(
     let after = ProcessUsage::of(daemon.pid())?;
     let seconds = started.elapsed().as_secs_f64();
     daemon.stop().await?;
+
     let used = after.since(&before);
     let mut all = ThreadUsage::default();
-    used.values().for_each(|used| all += *used);
+    for threads in used.values() {
+        all += *threads;
+    }
     let Share { cpu_percent, wakeups_per_s, .. } = Share::of(all, seconds);
     Ok(Report {
         cpu_percent,

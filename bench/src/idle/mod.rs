@@ -10,7 +10,7 @@ use jobq_daemon::api::format::parse::duration;
 use self::measure::{Report, Share, measure};
 use crate::daemon_dir::shipped;
 
-/// Examples for `--help`.
+/// The text that follows the options in `--help`.
 pub(crate) const HELP: &str = "\
 Starts a daemon process with default settings and three plugins, lets it settle, and measures it.
 A wake-up is a voluntary context switch: a thread that slept and was woken.

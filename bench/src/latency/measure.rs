@@ -21,32 +21,30 @@ use crate::child_process::ChildProcess;
 /// The pause between two samples in milliseconds. It varies, so that samples don't align with any other interval.
 const PAUSES: std::ops::Range<u64> = 10..60;
 
-/// The statement of the other process.
+/// The statement with which the external writer enqueues a job.
 const INSERT: &str = "INSERT INTO jobs (type, payload) VALUES (?1, ?2)";
 
-/// The busy timeout of the other process, the default of most libraries.
+/// The external writer's busy timeout. Most SQLite libraries use this value by default.
 const BUSY_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// The interval at which the load enqueues jobs.
 const TICK: Duration = Duration::from_millis(5);
 
-/// Unfinished jobs of the load at full load.
+/// The number of unfinished background jobs at full load.
 const OUTSTANDING: usize = 256;
 
 /// How long to wait for the last sample.
 const TIMEOUT: Duration = Duration::from_secs(60);
 
-/// What to measure.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Plan {
-    /// Number of timed jobs of each kind.
+    /// The number of samples for each combination of load and enqueueing process.
     pub(crate) samples: NonZeroUsize,
-    /// Number of jobs that measure the full load.
+    /// The number of jobs that are run to find the rate at full load.
     pub(crate) jobs: NonZeroUsize,
     pub(crate) durability: Durability,
 }
 
-/// The figures.
 #[derive(Debug, Serialize)]
 pub(crate) struct Report {
     pub(crate) idle: Sources,
@@ -80,7 +78,7 @@ pub(crate) struct LatencySettings {
     pub(crate) poll_interval_ms: u128,
 }
 
-/// The other process: enqueues timed jobs by plain SQL, one after the other.
+/// Enqueues timed jobs one at a time, with plain SQL. This runs in a separate process, the external writer.
 pub(crate) fn write_as_external_process(
     queue_dir: &Path,
     durability: Durability,
@@ -88,7 +86,7 @@ pub(crate) fn write_as_external_process(
 ) -> anyhow::Result<()> {
     let sql = Connection::open(pool::database(queue_dir))?;
     sql.busy_timeout(BUSY_TIMEOUT)?;
-    sql.pragma_update(None, "synchronous", pool::word(durability))?;
+    sql.pragma_update(None, "synchronous", pool::durability_name(durability))?;
     for _ in 0..samples {
         std::thread::sleep(random_pause());
         let job = timed_job()?;
@@ -113,12 +111,15 @@ pub(crate) async fn measure(plan: Plan, options: &WorkerOptions, workspace: &Pat
     let bench = Bench { plan, handlers, bench_pool: &bench_pool };
 
     let idle = bench.sources().await?;
+
     let load = Load { jobs: plan.jobs, outstanding: NonZeroUsize::MIN.saturating_add(255), batch: NonZeroUsize::MIN };
     let full_load_jobs_per_s = rate(plan.jobs.get() as u64, load.drive(&bench_pool, &noop).await?.total);
-    let half = Rate::PerSecond(full_load_jobs_per_s / 2.0);
-    let (half_load, half) = beside(&bench_pool, &noop, half, bench.sources()).await?;
+
+    let half_rate = Rate::PerSecond(full_load_jobs_per_s / 2.0);
+    let (half_load, half) = under_load(&bench_pool, &noop, half_rate, bench.sources()).await?;
     bench_pool.await_ends((plan.jobs.get() + half.jobs + 4 * plan.samples.get()) as u64).await?;
-    let (full_load, full) = beside(&bench_pool, &noop, Rate::Outstanding(OUTSTANDING), bench.sources()).await?;
+
+    let (full_load, full) = under_load(&bench_pool, &noop, Rate::Outstanding(OUTSTANDING), bench.sources()).await?;
 
     let samples = plan.samples.get();
     let fed = plan.jobs.get() + half.jobs + full.jobs;
@@ -138,7 +139,7 @@ pub(crate) async fn measure(plan: Plan, options: &WorkerOptions, workspace: &Pat
         delivered_once: Delivery::of_all(deliveries),
         settings: LatencySettings {
             samples,
-            durability: pool::word(plan.durability),
+            durability: pool::durability_name(plan.durability),
             concurrency: options.concurrency.get(),
             poll_interval_ms: options.poll_interval.as_millis(),
         },
@@ -171,12 +172,12 @@ impl Bench<'_> {
         let queue_dir = self.bench_pool.queue_dir().canonicalize()?;
         let samples = self.plan.samples.to_string();
         let queue_dir = queue_dir.display().to_string();
-        let args = ["external-writer", &queue_dir, pool::word(self.plan.durability), &samples];
+        let args = ["external-writer", &queue_dir, pool::durability_name(self.plan.durability), &samples];
         ChildProcess::start(self.bench_pool.queue_dir(), &args)?.end().await?;
         self.collect().await
     }
 
-    /// Waits for all samples of one kind.
+    /// Waits until every timed job of the current series has run, and summarises the samples.
     async fn collect(&self) -> anyhow::Result<Percentiles> {
         let wanted = self.plan.samples.get();
         let started = Instant::now();
@@ -194,7 +195,7 @@ impl Bench<'_> {
 #[derive(Clone, Copy)]
 enum Rate {
     PerSecond(f64),
-    /// As fast as they end, with this many unfinished jobs.
+    /// Enqueues jobs as fast as they finish, keeping up to this many unfinished.
     Outstanding(usize),
 }
 
@@ -205,7 +206,7 @@ struct GeneratedLoad {
 }
 
 /// Enqueues load while `work` runs.
-async fn beside<T>(
+async fn under_load<T>(
     bench_pool: &BenchPool,
     workload: &Workload,
     load: Rate,

@@ -1,4 +1,4 @@
-//! `bench/run latency`, and the other process that it starts.
+//! `bench/run latency`, and the external writer that it starts as a second process.
 
 mod measure;
 mod percentiles;
@@ -43,7 +43,6 @@ pub(crate) struct Args {
     workspace: WorkspaceArgs,
 }
 
-/// Arguments of the other process.
 #[derive(Debug, clap::Args)]
 pub(crate) struct ExternalWriterArgs {
     /// The directory of the queue

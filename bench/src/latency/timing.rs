@@ -17,7 +17,7 @@ const FIRST_WORD: &[u8] = include_bytes!("../../../tests/guests/first_word.wasm"
 /// The job type of timed jobs.
 const TYPE: &str = "first-word";
 
-/// The workload whose jobs can be timed.
+/// Returns the workload of timed jobs. Its guest logs a line as soon as it starts.
 pub(super) fn timed_workload() -> anyhow::Result<Workload> {
     let payload = Payload::parse("0".to_owned(), 1)?;
     Ok(Workload { job_type: JobType::parse(TYPE)?, wasm: FIRST_WORD.to_vec(), payload })
@@ -122,7 +122,9 @@ impl TimedHandler {
             let logged = first.time.duration_since(UNIX_EPOCH).unwrap_or_default();
             self.samples.lock().push(logged.saturating_sub(created));
         }
-        lines.into_iter().for_each(|line| handle.push(line));
+        for line in lines {
+            handle.push(line);
+        }
         report
     }
 }

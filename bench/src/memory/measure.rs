@@ -10,7 +10,7 @@ use serde::Serialize;
 use crate::daemon_dir::{DaemonDir, Plugin};
 use crate::process_usage::{ProcessUsage, megabytes};
 
-/// How long a daemon may settle after its start.
+/// How long to wait after the daemon's start, so that its startup work isn't measured.
 const SETTLE: Duration = Duration::from_secs(2);
 
 /// How often to check whether the jobs have ended.
@@ -19,7 +19,6 @@ const POLL_INTERVAL: Duration = Duration::from_millis(20);
 /// How long to wait for the next job to end.
 const TIMEOUT: Duration = Duration::from_secs(120);
 
-/// The figures.
 #[derive(Debug, Serialize)]
 pub(crate) struct Report {
     pub(crate) idle_rss_mb: f64,
@@ -85,7 +84,8 @@ async fn await_completions(store: &dyn Store, jobs: u64) -> anyhow::Result<()> {
             return Ok(());
         }
         if ended != seen {
-            (seen, since) = (ended, Instant::now());
+            seen = ended;
+            since = Instant::now();
         }
         if since.elapsed() > TIMEOUT {
             anyhow::bail!("only {ended} of {jobs} jobs ended, and none for {TIMEOUT:?}");

@@ -8,7 +8,7 @@ use self::measure::{Report, measure};
 use crate::daemon_dir::shipped;
 use crate::report::print;
 
-/// Examples for `--help`.
+/// The text that follows the options in `--help`.
 pub(crate) const HELP: &str = "\
 Starts a daemon process with default settings and three plugins, measures its memory, and enqueues
 jobs of a no-op plugin as fast as the daemon runs them.

@@ -29,7 +29,6 @@ const FILLERS: [(&str, Option<Filler>); 6] = [
     ("not_served", Some(Filler::Unserved)),
 ];
 
-/// What to measure.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Plan {
     /// Number of other rows.
@@ -40,11 +39,9 @@ pub(crate) struct Plan {
     pub(crate) runs: NonZeroUsize,
 }
 
-/// The figures.
 #[derive(Debug, Serialize)]
 pub(crate) struct Report {
     pub(crate) beside: Vec<Beside>,
-    /// The lowest ratio.
     pub(crate) worst_ratio: f64,
     pub(crate) delivered_once: Delivery,
     pub(crate) settings: ScaleSettings,
@@ -105,7 +102,7 @@ pub(crate) async fn measure(
             jobs: plan.load.jobs.get(),
             outstanding: plan.load.outstanding.get(),
             batch: plan.load.batch.get(),
-            durability: pool::word(plan.durability),
+            durability: pool::durability_name(plan.durability),
             concurrency: options.concurrency.get(),
             runs: plan.runs.get(),
         },
@@ -123,11 +120,13 @@ async fn enqueue(plan: Plan, noop: &Workload, queue_dir: &Path) -> anyhow::Resul
     Ok(took)
 }
 
-/// Creates a queue that contains rows of this kind. They are on the disk, and counted in the queue's statistics.
+/// Creates a queue that contains rows of this kind. The rows are synced to disk and counted in the queue's statistics
+/// beforehand, so that neither happens during the measurement.
 async fn filled(kind: Option<Filler>, plan: Plan, noop: &Workload, workspace: &Path) -> anyhow::Result<TempDir> {
     let queue_dir = pool::queue_dir(workspace)?;
     let Some(kind) = kind else { return Ok(queue_dir) };
     pool::open(queue_dir.path(), plan.durability)?.close().await;
+
     let database = pool::database(queue_dir.path());
     let job_type = noop.job_type.clone();
     let fill = move || {
@@ -137,6 +136,7 @@ async fn filled(kind: Option<Filler>, plan: Plan, noop: &Workload, workspace: &P
     };
     tokio::task::spawn_blocking(fill).await??;
     File::open(pool::database(queue_dir.path()))?.sync_all()?;
+
     let store = pool::open(queue_dir.path(), plan.durability)?;
     while store.prune(Retention::default(), 1).await?.more {}
     store.close().await;
@@ -148,14 +148,14 @@ fn beside<const N: usize>(plan: Plan, rates: [Vec<f64>; N]) -> Vec<Beside> {
     let empty = medians.first().copied().unwrap_or_default();
     let beside = FILLERS.iter().zip(medians).map(|((what, kind), jobs_per_s)| Beside {
         what,
-        rows: kind.map_or(0, |_| plan.rows.get()),
+        rows: if kind.is_some() { plan.rows.get() } else { 0 },
         jobs_per_s,
         ratio: jobs_per_s / empty,
     });
     beside.collect()
 }
 
-/// Finished rows count as done. Waiting rows may be done or not, but never twice.
+/// Checks that no job ran twice. Finished filler rows count as done, and waiting ones may or may not have run.
 async fn delivery(
     stopped: &StoppedPool,
     noop: &Workload,
@@ -164,10 +164,11 @@ async fn delivery(
 ) -> anyhow::Result<Delivery> {
     let jobs = plan.load.jobs.get();
     let rows = plan.rows.get() as usize;
-    let (all, done) = match kind {
-        None | Some(Filler::Unserved) => (jobs, jobs),
-        Some(Filler::Finished) => (jobs + rows, jobs + rows),
-        Some(Filler::Future | Filler::FuturePriorities | Filler::Waiting) => (jobs + rows, jobs),
-    };
-    stopped.check_some(noop, all, done).await
+    match kind {
+        None | Some(Filler::Unserved) => stopped.check(noop, jobs).await,
+        Some(Filler::Finished) => stopped.check(noop, jobs + rows).await,
+        Some(Filler::Future | Filler::FuturePriorities | Filler::Waiting) => {
+            stopped.check_some(noop, jobs + rows, jobs).await
+        }
+    }
 }

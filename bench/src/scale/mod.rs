@@ -9,7 +9,7 @@ use jobq::bench::{Column, Context, Durability, LoadArgs, WorkspaceArgs, pool_opt
 use self::measure::{Beside, Plan, Report, ScaleSettings, measure};
 use crate::report::print;
 
-/// Examples for `--help`.
+/// The text that follows the options in `--help`.
 pub(crate) const HELP: &str = "\
 Measures the throughput of no-op jobs in an empty queue, and then in queues that also contain rows
 which should not matter: finished jobs, jobs due in a year (with ten priorities, and with all),

@@ -12,7 +12,6 @@ use crate::report::Progress;
 /// A component whose handler returns at once (source: `tests/guests/wat/noop.wat`).
 const NOOP: &[u8] = include_bytes!("../../../tests/guests/noop.wasm");
 
-/// The figures.
 #[derive(Debug, Serialize)]
 pub(crate) struct Report {
     pub(crate) starts: Vec<Starts>,
@@ -20,7 +19,7 @@ pub(crate) struct Report {
     pub(crate) machine: Machine,
 }
 
-/// Milliseconds from exec.
+/// The median startup times for one number of plugins, counted from the start of the process.
 #[derive(Debug, Serialize)]
 pub(crate) struct Starts {
     pub(crate) plugins: usize,
@@ -63,6 +62,7 @@ async fn measure_with(plugins: usize, runs: usize, workspace: &Path) -> anyhow::
         cold.push(start(&daemon_dir).await?);
         cached.push(start(&daemon_dir).await?);
     }
+
     let of = |starts: &[Started], figure: fn(&Started) -> f64| median(starts.iter().map(figure));
     let ready = |started: &Started| started.ready.as_secs_f64() * 1e3;
     let serving = |started: &Started| started.serving.as_secs_f64() * 1e3;
@@ -86,7 +86,8 @@ fn copy(number: usize) -> Vec<u8> {
     let name = b"copy";
     let content = (number as u64).to_le_bytes();
     let mut wasm = NOOP.to_vec();
-    // Section 0, its size, then a name with its length: all below 128, so that each takes one byte.
+    // A custom section starts with the id 0, its size, and the length of its name. Both numbers are below 128, so each
+    // takes one byte in LEB128.
     wasm.extend([0, (1 + name.len() + content.len()) as u8, name.len() as u8]);
     wasm.extend(name);
     wasm.extend(content);

@@ -8,7 +8,7 @@ use jobq::bench::{Column, Context, WorkspaceArgs, one, positive, progress, table
 
 use self::measure::{Report, Starts, measure};
 
-/// Examples for `--help`.
+/// The text that follows the options in `--help`.
 pub(crate) const HELP: &str = "\
 A daemon is ready when it claims jobs. Jobs whose plugin is still being compiled wait for it.
 Cold means that nothing was compiled before. The plugins are copies of a no-op plugin, each with

@@ -1,4 +1,4 @@
-//! `bench/run types`: whether slots are used as well when another type, known to have short jobs, is idle.
+//! `bench/run types`: whether an idle type with short jobs keeps other types from using all slots.
 //!
 //! What a daemon has learned about one type, such as how short its jobs are, must not slow down the others.
 
@@ -18,22 +18,20 @@ use crate::report::Progress;
 /// How many short jobs of the second type run beforehand.
 const SHORT: usize = 200;
 
-/// Jobs per transaction of the other connection.
+/// The number of jobs per transaction, when a second connection enqueues them.
 const BATCH: usize = 100;
 
-/// What to measure.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Plan {
     /// Number of sleeping jobs.
     pub(crate) naps: NonZeroUsize,
-    /// How long each of them sleeps.
+    /// How long each sleeping job sleeps.
     pub(crate) nap: Duration,
     /// Number of no-op jobs.
     pub(crate) jobs: NonZeroUsize,
     pub(crate) durability: Durability,
 }
 
-/// The figures.
 #[derive(Debug, Serialize)]
 pub(crate) struct Report {
     /// How long the sleeping jobs take if no slot is ever idle.
@@ -48,7 +46,7 @@ pub(crate) struct Report {
 #[derive(Debug, Serialize)]
 pub(crate) struct Measurement {
     pub(crate) naps_s: f64,
-    /// Multiple of the ideal time: 1 is best, more is worse.
+    /// The time that the sleeping jobs took, divided by the ideal time.
     pub(crate) naps_ratio: f64,
     pub(crate) jobs_per_s: f64,
 }
@@ -63,7 +61,7 @@ pub(crate) struct TypesSettings {
     pub(crate) durability: &'static str,
 }
 
-/// Measures both kinds of jobs, alone and beside the second type.
+/// Measures sleeping jobs and no-op jobs, first alone and then beside an idle type with short jobs.
 pub(crate) async fn measure(
     plan: Plan,
     options: &WorkerOptions,
@@ -74,6 +72,7 @@ pub(crate) async fn measure(
     let rounds = plan.naps.get().div_ceil(options.concurrency.get() as usize);
     let ideal = plan.nap.saturating_mul(u32::try_from(rounds).unwrap_or(u32::MAX));
     let bench = Bench { plan, options, nap: workload("nap")?, noop: workload("noop")?, ideal };
+
     progress("alone");
     let (alone, delivery_alone) = bench.measure_one(None, workspace).await?;
     progress("beside a short type");
@@ -89,13 +88,13 @@ pub(crate) async fn measure(
             jobs: plan.jobs.get(),
             concurrency: options.concurrency.get(),
             poll_interval_ms: options.poll_interval.as_millis(),
-            durability: pool::word(plan.durability),
+            durability: pool::durability_name(plan.durability),
         },
         machine,
     })
 }
 
-/// A workload for a native function.
+/// Returns a workload without a plugin, for a type that a native handler serves.
 fn workload(name: &str) -> anyhow::Result<Workload> {
     Ok(Workload { job_type: JobType::parse(name)?, wasm: Vec::new(), payload: filler(2)? })
 }
@@ -120,6 +119,7 @@ impl Bench<'_> {
         if let Some(short) = short {
             handlers = handlers.on(short.job_type.as_str(), |_| async { Ok(String::new()) });
         }
+
         let bench_pool = BenchPool::start(workspace, self.plan.durability, Arc::new(handlers), self.options.clone())?;
         if let Some(short) = short {
             time_enqueued_here(&bench_pool, short, SHORT).await?;
@@ -131,6 +131,7 @@ impl Bench<'_> {
             naps_ratio: naps.as_secs_f64() / self.ideal.as_secs_f64().max(f64::MIN_POSITIVE),
             jobs_per_s: rate(self.plan.jobs.get() as u64, jobs),
         };
+
         let stopped = bench_pool.stop().await;
         let naps = stopped.check(&self.nap, self.plan.naps.get()).await?;
         let jobs = stopped.check(&self.noop, self.plan.jobs.get()).await?;
@@ -152,7 +153,7 @@ impl Bench<'_> {
     }
 }
 
-/// How long jobs take that the process of the pool enqueues in one call.
+/// Enqueues jobs in one call through the pool's own store, and returns the time until all have ended.
 async fn time_enqueued_here(bench_pool: &BenchPool, workload: &Workload, jobs: usize) -> anyhow::Result<Duration> {
     let ended = bench_pool.pool.recorded();
     let started = Instant::now();

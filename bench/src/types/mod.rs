@@ -11,7 +11,7 @@ use jobq_daemon::api::format::parse::duration;
 use self::measure::{Plan, Report, measure};
 use crate::report::print;
 
-/// Examples for `--help`.
+/// The text that follows the options in `--help`.
 pub(crate) const HELP: &str = "\
 Measures two things, first alone and then beside a second type that had short jobs and is idle now:
 how long sleeping jobs take on a few slots, and how many no-op jobs per second are done when
