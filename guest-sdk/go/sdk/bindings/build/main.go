@@ -6,7 +6,6 @@ package main
 import (
 	_ "embed"
 	"encoding/binary"
-	"errors"
 	"fmt"
 	"os"
 	"os/exec"
@@ -43,17 +42,10 @@ func build(output string, flags []string) error {
 	if err != nil {
 		return err
 	}
-	packages := strings.Fields(listed)
-	if slices.Contains(packages, modulePath+"/jobq/jobqhttp") {
-		return errors.New("the package jobqhttp was removed, because net/http works without it: " +
-			"use http.DefaultClient instead of jobqhttp.Client(ctx), " +
-			"and jobq.CheckStatus instead of jobqhttp.CheckStatus")
-	}
-	files, err := newOverlay(slices.Contains(packages, "net/http"))
+	files, err := newOverlay(slices.Contains(strings.Fields(listed), "net/http"))
 	if err != nil {
 		return err
 	}
-	snapshotErr := files.apply(hashReplacements)
 	overlay, err := files.write()
 	if err != nil {
 		return err
@@ -63,16 +55,7 @@ func build(output string, flags []string) error {
 	if err != nil {
 		return err
 	}
-	// `go build` keeps an output that looks up to date, so core must stay as it is.
-	snapshot := filepath.Join(workDir, "snapshot.wasm")
-	if snapshotErr == nil {
-		snapshotErr = writeSnapshot(core, snapshot, flags)
-	}
-	if snapshotErr != nil {
-		fmt.Fprintln(os.Stderr, "warning: the handler has no snapshot, so it will start more slowly:", snapshotErr)
-		return finish(core, output)
-	}
-	return finish(snapshot, output)
+	return finish(core, output)
 }
 
 // runGo runs a subcommand of go for WebAssembly and returns its stdout.
@@ -89,7 +72,8 @@ func runGo(subcommand string, flags []string, args ...string) (string, error) {
 	return string(stdout), nil
 }
 
-// finish appends componentType to the module and replaces output atomically.
+// finish appends componentType to the module and replaces output atomically. It leaves core unchanged, because
+// `go build` reuses an output that looks up to date.
 func finish(core, output string) error {
 	module, err := os.ReadFile(core)
 	if err != nil {

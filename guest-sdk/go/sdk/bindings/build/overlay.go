@@ -21,14 +21,11 @@ type replacement struct {
 	function string
 }
 
+// replacements work around the behaviour of Go 1.27 on wasip1. The comment on each new function says why it is needed
+// and when it can go. No upstream reports are known for them.
 var replacements = []replacement{
 	{file: "runtime/lock_wasip1.go", function: "notetsleepg"},
 	{file: "runtime/os_wasip1.go", function: "goenvs"},
-	{file: "runtime/os_wasm.go", function: "osinit"},
-	{file: "runtime/proc.go", function: "doInit"},
-	{file: "runtime/env_posix.go", function: "gogetenv"},
-	{file: "syscall/env_unix.go", function: "Getenv"},
-	{file: "syscall/syscall_wasip1.go", function: "SetNonblock"},
 	{file: "time/zoneinfo_wasip1.go", function: "initLocal"},
 	{file: "os/file_open_wasip1.go", function: "open"},
 	{file: "os/exec/exec.go", receiver: "(c *Cmd) ", function: "Start"},
@@ -36,13 +33,6 @@ var replacements = []replacement{
 	{file: "net/net_fake.go", function: "socket"},
 	{file: "net/http/transport.go", receiver: "(t *Transport) ", function: "getConn"},
 	{file: "net/http/transport_default_wasm.go", function: "defaultTransportDialContext"},
-}
-
-// hashReplacements let each attempt have its own hash key. Only a snapshot needs them, and it is unsafe without them.
-var hashReplacements = []replacement{
-	{file: "internal/runtime/maps/runtime_hash32.go", function: "memHashFallback"},
-	{file: "internal/runtime/maps/runtime_hash32.go", function: "memHash32Fallback"},
-	{file: "internal/runtime/maps/runtime_hash32.go", function: "memHash64Fallback"},
 }
 
 // An overlay holds changes to the standard library. The installation of Go isn't modified.

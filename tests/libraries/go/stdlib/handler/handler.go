@@ -11,7 +11,7 @@ type Payload struct {
 type check func(*jobq.Context, Payload) any
 
 func Handle(ctx *jobq.Context, payload Payload) (any, error) {
-	for _, checks := range []map[string]check{start, sparse, hashing, system, files, goroutines} {
+	for _, checks := range []map[string]check{start, system, files, goroutines} {
 		if check, found := checks[payload.Check]; found {
 			result := check(ctx, payload)
 			err, _ := result.(error)

@@ -15,7 +15,8 @@ var errNoSockets = errors.New(
 //go:linkname interceptDial
 var interceptDial func(dialer *Dialer, network, address string) Conn
 
-// DialContext fails before it resolves the name, so that the error doesn't blame DNS.
+// DialContext fails before it resolves the name, so that the error doesn't blame DNS. This can go when Go can open
+// sockets through WASI.
 func (d *Dialer) DialContext(_ context.Context, network, address string) (Conn, error) {
 	if interceptDial != nil {
 		if conn := interceptDial(d, network, address); conn != nil {
@@ -26,7 +27,7 @@ func (d *Dialer) DialContext(_ context.Context, network, address string) (Conn, 
 }
 
 // socket replaces a simulated network, in which connections are refused, datagrams vanish and listeners are
-// unreachable.
+// unreachable. This can go when Go can open sockets through WASI.
 func socket(
 	context.Context, string, int, int, int, bool, sockaddr, sockaddr,
 	func(context.Context, string, string, syscall.RawConn) error,

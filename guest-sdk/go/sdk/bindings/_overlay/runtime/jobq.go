@@ -6,7 +6,8 @@ import _ "unsafe" // for go:linkname
 //
 //go:linkname sbrk
 
-// The SDK reaches the next two through variables, because it must also link without the overlay; see bindings/finish.
+// The SDK needs the next two functions because Go has no public way to hold off the scheduler and the collector, or to
+// wait for WASI 0.2 events. They can go when Go supports components natively.
 
 // uninterrupted calls a function during which no other goroutine runs and no garbage is collected.
 //
@@ -34,7 +35,8 @@ var schedulerState = func() (idle int64, hasIdleWork bool) {
 	return max(0, timeSleepUntil()-nanotime()), false
 }
 
-// notetsleepg sleeps where the original spins. os/signal waits here forever, which would use a whole core.
+// notetsleepg sleeps where the original spins. os/signal waits here forever, which would use a whole core. This can go
+// when the original parks the goroutine.
 func notetsleepg(n *note, ns int64) bool {
 	if ns >= 0 {
 		return originalNotetsleepg(n, ns)
@@ -45,14 +47,10 @@ func notetsleepg(n *note, ns int64) bool {
 	return true
 }
 
+// goenvs also sets os.Args[0]. A handler has no arguments, but libraries read the program's name while they are
+// initialised, and would panic. This can go if the host ever passes a name to handlers.
 func goenvs() {
 	originalGoenvs()
-	readSnapshotRequest()
-	nameProgram()
-}
-
-// nameProgram sets os.Args[0]. A handler has no arguments, but libraries read that one while they are initialised.
-func nameProgram() {
 	if len(argslice) == 0 {
 		argslice = []string{"handler"}
 	}

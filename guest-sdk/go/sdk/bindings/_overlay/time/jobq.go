@@ -2,7 +2,8 @@ package time
 
 import "syscall"
 
-// initLocal takes the local time zone from the variable TZ, as on Unix. The original always uses UTC.
+// initLocal takes the local time zone from the variable TZ, as on Unix. The original always uses UTC. This can go
+// when the original reads TZ on wasip1.
 func initLocal() {
 	name, _ := syscall.Getenv("TZ")
 	if name != "" && name[0] == ':' {

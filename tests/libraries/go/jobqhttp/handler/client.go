@@ -1,3 +1,0 @@
-package handler
-
-import _ "plugin.local/jobqhttp/jobq/jobqhttp"
