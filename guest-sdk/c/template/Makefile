@@ -13,7 +13,7 @@ WASM_FLAGS = -mexec-model=reactor -Os -UNDEBUG -Wall -Wextra -Wno-deprecated -Wn
 JOBQ ?= jobq
 
 SDK = jobq/answer.c jobq/http.c jobq/json.c jobq/step.c jobq/text.c
-HEADERS = jobq/host.h jobq/jobq.h jobq/text.h
+HEADERS = jobq/host.h jobq/jobq.h jobq/json.h jobq/text.h
 BINDINGS = jobq/host.c gen/job_handler.c gen/job_handler_component_type.o
 
 __name__.wasm: handler.c $(SDK) $(HEADERS) $(BINDINGS) gen/job_handler.h

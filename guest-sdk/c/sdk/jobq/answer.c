@@ -50,3 +50,11 @@ struct jobq_answer jobq_snooze(uint64_t after_ms) {
     struct jobq_answer answer = {JOBQ_SNOOZE, NULL, after_ms};
     return answer;
 }
+
+char *json_problem(enum json_found found, const char *key, const char *expected) {
+    switch (found) {
+    case JSON_INVALID: return jobq_print("it is not a JSON object");
+    case JSON_ABSENT: return jobq_print("`%s` is missing", key);
+    default: return jobq_print("`%s` is not %s", key, expected);
+    }
+}

@@ -2,6 +2,8 @@
 #ifndef JOBQ_H
 #define JOBQ_H
 
+#include "json.h"
+
 #include <stdarg.h>
 #include <stdbool.h>
 #include <stddef.h>
@@ -198,12 +200,6 @@ void jobq_finished_job_free(struct jobq_finished_job *job);
 char *jobq_print(const char *format, ...) JOBQ_PRINTF(1, 2);
 char *jobq_format(const char *format, va_list args);
 
-// JSON_BAD: the member has another type or doesn't fit. JSON_INVALID: the text isn't a JSON object.
-enum json_found { JSON_OK, JSON_ABSENT, JSON_BAD, JSON_INVALID };
-
-// Reads the member `key` of the JSON object `text`. Sets *value only for JSON_OK.
-enum json_found json_integer(const char *text, const char *key, int64_t *value);
-enum json_found json_string(const char *text, const char *key, char *value, size_t size);
 // What is wrong with a member, such as "`n` is not an integer" for json_problem(JSON_BAD, "n", "an integer").
 // The caller frees it.
 char *json_problem(enum json_found found, const char *key, const char *expected);

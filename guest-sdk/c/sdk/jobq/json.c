@@ -1,8 +1,7 @@
-// Reads single members of a JSON object. Replace it by a JSON library if your payloads aren't flat.
-
-#include "jobq.h"
+#include "json.h"
 
 #include <errno.h>
+#include <stdbool.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -179,12 +178,4 @@ enum json_found json_string(const char *text, const char *key, char *value, size
     }
     value[length] = '\0';
     return JSON_OK;
-}
-
-char *json_problem(enum json_found found, const char *key, const char *expected) {
-    switch (found) {
-    case JSON_INVALID: return jobq_print("it is not a JSON object");
-    case JSON_ABSENT: return jobq_print("`%s` is missing", key);
-    default: return jobq_print("`%s` is not %s", key, expected);
-    }
 }
