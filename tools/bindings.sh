@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Generates the parts of guest-sdk/ that derive from wit/: the C and Go bindings, Zig's component type, and Rust's copy of wit/.
+# Generates the parts of guest-sdk/ that derive from wit/: the C and Go bindings, and Rust's copy of wit/.
 #
 #   tools/bindings.sh           updates the committed files
 #   tools/bindings.sh --check   fails if they differ from the generator's output

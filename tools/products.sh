@@ -31,7 +31,6 @@ describe() {
         guest-sdk/c/sdk/gen
         guest-sdk/go/sdk/bindings/{jobq_*,wasi_*,wit_exports.go,build/component-type.section}
         guest-sdk/rust/sdk/wit
-        guest-sdk/zig/sdk/jobq/component_type.o
       )
       rebuild=tools/bindings.sh
       ;;

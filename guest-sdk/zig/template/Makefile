@@ -7,15 +7,21 @@
 ZIG ?= python3 -m ziglang
 JOBQ ?= jobq
 
-__name__.wasm: $(wildcard *.zig jobq/*) | tools
+WASM = -target wasm32-wasi
+SDK = jobq/answer.c jobq/http.c jobq/json.c jobq/step.c jobq/text.c
+BINDINGS = jobq/host.c gen/job_handler.c gen/job_handler_component_type.o
+
+# The module `c` is the SDK's header, translated to Zig. The header of the fake host includes it.
+__name__.wasm: $(wildcard *.zig jobq/* gen/*) | tools
 	@mkdir -p build
-	@$(ZIG) build-exe main.zig jobq/component_type.o -target wasm32-wasi -fno-entry -OReleaseSafe $(STRIP) \
-	  -rdynamic --stack 1048576 -femit-bin=build/$@
+	@$(ZIG) translate-c $(WASM) -lc jobq/jobq.h >build/jobq.zig
+	@$(ZIG) build-exe $(WASM) -lc -mexec-model=reactor -OReleaseSafe $(STRIP) --stack 1048576 -femit-bin=build/$@ \
+	  $(SDK) $(BINDINGS) --dep c -Mroot=handler.zig -Mc=build/jobq.zig
 	@mv build/$@ $@
 
 test: __name__.wasm
-	$(ZIG) test handler.zig
-	$(ZIG) test jobq/tests.zig
+	$(ZIG) translate-c -lc jobq/fake.h >build/fake.zig
+	$(ZIG) test -lc $(SDK) jobq/fake.c --dep c -Mroot=handler.zig -Mc=build/fake.zig
 	$(JOBQ) plugin run ./__name__.wasm @cases.ndjson
 
 tools:

@@ -1,11 +1,12 @@
-//! Does what no handler should, and what the template's does not:
-//! {"do": "panic" | "loop" | "hog" | "follow" | "fetch" | "steps" | "swallow_sleep" | "failed_step" | "signal" |
-//! "signal_timeout" | "uncaught_timeout" | "children" | "foreign", "type", "url", "id"}.
+//! Does what no handler should, and what the template's does not. `Payload` lists the actions.
 
 const std = @import("std");
-const jobq = @import("jobq/jobq.zig");
+const c = @import("c");
 
-pub const Payload = struct {
+const allocator = std.heap.c_allocator;
+const Answer = c.struct_jobq_answer;
+
+const Payload = struct {
     do: enum {
         panic,
         loop,
@@ -21,106 +22,119 @@ pub const Payload = struct {
         children,
         foreign,
     },
-    type: []const u8 = "",
-    url: []const u8 = "",
-    id: []const u8 = "",
+    type: [:0]const u8 = "",
+    url: [:0]const u8 = "",
+    id: [:0]const u8 = "",
 };
 
-pub const Result = union(enum) {
-    enqueued: struct { id: []const u8 },
-    fetched: struct { status: u16, body: Sender, type: []const u8 },
-    stepped: struct { at: u32, key: []const u8 },
-    slept: struct { slept: bool = true },
-    ignored: struct { ignored: bool = true },
-    signalled: struct { signal: std.json.Value },
-    timed_out: struct { timed_out: bool = true },
-    awaited: struct { jobs: []jobq.FinishedJob(std.json.Value) },
+/// The SDK sets this when one of its functions returns false.
+var failure: Answer = undefined;
 
-    pub fn jsonStringify(result: Result, writer: anytype) !void {
-        switch (result) {
-            inline else => |value| try writer.write(value),
-        }
-    }
-};
+export fn handle(job: *const c.struct_jobq_job) Answer {
+    return run(job) catch |err| if (err == error.Refused) failure else c.jobq_retry("%s", @errorName(err).ptr);
+}
 
-const Sender = struct { from: []const u8 };
+fn check(succeeded: bool) !void {
+    if (!succeeded) return error.Refused;
+}
 
-pub fn handle(ctx: jobq.Context, payload: Payload) !jobq.Answer(Result) {
+fn run(job: *const c.struct_jobq_job) !Answer {
+    const payload = try std.json.parseFromSliceLeaky(Payload, allocator, std.mem.span(job.payload), .{});
     switch (payload.do) {
         .panic => @panic("hostile to the end"),
-        .loop => while (true) std.mem.doNotOptimizeAway(ctx.attempt),
+        .loop => while (true) std.mem.doNotOptimizeAway(job.attempt),
         .hog => while (true) {
-            const more = try jobq.allocator.alloc(u8, 1 << 20);
+            const more = try allocator.alloc(u8, 1 << 20);
             @memset(more, 1);
             std.mem.doNotOptimizeAway(more.ptr);
         },
-        .follow => return .done(.{ .enqueued = .{ .id = try follow(ctx, payload.type) } }),
-        .fetch => {
-            const response = try ctx.http.fetch(.{
-                .method = .POST,
-                .url = payload.url,
-                .payload = jobq.json(Sender{ .from = ctx.job_type }),
-                .headers = &.{.of("content-type", "application/json")},
-            });
-            try response.check();
-            return .done(.{ .fetched = .{
-                .status = response.status,
-                .body = try response.json(Sender),
-                .type = response.header("content-type") orelse "",
-            } });
-        },
-        .steps => {
-            const at = try ctx.step(u32, "at", attemptOf, .{ ctx, payload.type });
-            try ctx.sleep("nap", 100);
-            if (ctx.attempt == 1) return .retryAfter(0, "once more", .{});
-            return .done(.{ .stepped = .{ .at = at, .key = ctx.stepKey("at") } });
-        },
+        .follow => return c.jobq_done("{\"id\": \"%s\"}", try enqueue(payload.type, "{\"n\": 21}")),
+        .fetch => return fetch(job, payload.url),
+        .steps => return steps(job, payload.type),
         .swallow_sleep => {
-            ctx.sleep("grace", 30 * std.time.ms_per_day) catch {};
-            return .done(.{ .slept = .{} });
+            c.jobq_sleep("grace", 30 * std.time.ms_per_day);
+            return c.jobq_done("{\"slept\": true}");
         },
         .failed_step => {
-            _ = ctx.step(u8, "doomed", doomed, .{ ctx, payload.type }) catch {};
-            return .done(.{ .ignored = .{} });
+            _ = try begin("doomed");
+            _ = try enqueue(payload.type, "{\"n\": 21}");
+            c.jobq_step_fail("doomed");
+            return c.jobq_done("{\"ignored\": true}");
         },
-        .signal => return awaitSignal(ctx, null),
-        .signal_timeout => return awaitSignal(ctx, 100) catch |err| switch (err) {
-            error.SignalTimeout => .done(.{ .timed_out = .{} }),
-            else => err,
+        .signal, .signal_timeout, .uncaught_timeout => {
+            const timeout_ms: u64 = if (payload.do == .signal) c.JOBQ_NO_TIMEOUT else 100;
+            var signal: c.struct_jobq_signal = undefined;
+            if (c.jobq_wait_for_signal("go", timeout_ms, &signal, &failure)) return c.jobq_done("{\"signal\": %s}", signal.value);
+            return if (signal.timed_out and payload.do == .signal_timeout) c.jobq_done("{\"timed_out\": true}") else failure;
         },
-        .uncaught_timeout => return awaitSignal(ctx, 100),
-        .children => {
-            const ids = try ctx.step([2][]const u8, "spawn", spawn, .{ ctx, payload.type });
-            _ = try awaitJobs(ctx, "none", &.{});
-            return awaitJobs(ctx, "children", &ids);
-        },
-        .foreign => return awaitJobs(ctx, "foreign", &.{payload.id}),
+        .children => return children(payload.type),
+        .foreign => return awaitJobs("foreign", &.{payload.id.ptr}),
     }
 }
 
-fn awaitSignal(ctx: jobq.Context, timeout_ms: ?u64) !jobq.Answer(Result) {
-    const value = try ctx.waitForSignal(std.json.Value, "go", .{ .timeout_ms = timeout_ms });
-    return .done(.{ .signalled = .{ .signal = value } });
+fn enqueue(job_type: [:0]const u8, payload: [:0]const u8) ![*c]u8 {
+    const tags = [_]c.struct_jobq_tag{ .{ .name = "from", .value = "zig" }, .{} };
+    var reason: [*c]u8 = null;
+    const id = c.jobq_enqueue(job_type, payload, &.{ .timeout_ms = 20_000, .tags = &tags }, &reason);
+    if (id != null) return id;
+    failure = c.jobq_fatal("%s", reason);
+    return error.Refused;
 }
 
-fn spawn(ctx: jobq.Context, job_type: []const u8) ![2][]const u8 {
-    return .{ try ctx.enqueue(job_type, .{ .n = 21 }, .{}), try ctx.enqueue(job_type, .{ .n = -1 }, .{}) };
+fn fetch(job: *const c.struct_jobq_job, url: [:0]const u8) !Answer {
+    const headers = [_]c.struct_jobq_header{ .{ .name = "content-type", .value = "application/json" }, .{} };
+    const body = c.jobq_print("{\"from\": \"%s\"}", job.job_type);
+    const request: c.struct_jobq_request = .{ .method = "POST", .url = url, .headers = &headers, .body = body, .body_length = std.mem.len(body) };
+    var response: c.struct_jobq_response = undefined;
+    try check(c.jobq_http_send(&request, &response, &failure));
+    try check(c.jobq_http_check(&request, &response, &failure));
+    const content_type = c.jobq_http_header(&response, "content-type");
+    return c.jobq_done("{\"status\": %u, \"body\": %s, \"type\": \"%s\"}", response.status, response.body, content_type);
 }
 
-fn awaitJobs(ctx: jobq.Context, name: []const u8, ids: []const []const u8) !jobq.Answer(Result) {
-    return .done(.{ .awaited = .{ .jobs = try ctx.waitForJobs(std.json.Value, name, ids) } });
+/// Returns the step's stored value, or null if the step has to run.
+fn begin(name: [:0]const u8) ![*c]u8 {
+    var step: c.struct_jobq_step = undefined;
+    try check(c.jobq_step_begin(name, &step, &failure));
+    return step.value;
 }
 
-fn follow(ctx: jobq.Context, job_type: []const u8) ![]const u8 {
-    return ctx.enqueue(job_type, .{ .n = 21 }, .{ .timeout_ms = 20_000, .tags = &.{.{ "from", "zig" }} });
+fn steps(job: *const c.struct_jobq_job, job_type: [:0]const u8) !Answer {
+    var at = try begin("at");
+    if (at == null) {
+        _ = try enqueue(job_type, "{\"n\": 1234}");
+        at = c.jobq_print("%u", job.attempt);
+        try check(c.jobq_step_finish("at", at, &failure));
+    }
+    c.jobq_sleep("nap", 100);
+    if (job.attempt == 1) return c.jobq_retry_after(0, "once more");
+    return c.jobq_done("{\"at\": %s, \"key\": \"%s\"}", at, c.jobq_step_key(job, "at"));
 }
 
-fn doomed(ctx: jobq.Context, job_type: []const u8) !u8 {
-    _ = try follow(ctx, job_type);
-    return error.Doomed;
+fn children(job_type: [:0]const u8) !Answer {
+    var ids = try begin("spawn");
+    if (ids == null) {
+        ids = c.jobq_print("[\"%s\", \"%s\"]", try enqueue(job_type, "{\"n\": 21}"), try enqueue(job_type, "{\"n\": -1}"));
+        try check(c.jobq_step_finish("spawn", ids, &failure));
+    }
+    const parsed = try std.json.parseFromSliceLeaky([2][:0]const u8, allocator, std.mem.span(ids), .{});
+    _ = try awaitJobs("none", &.{});
+    return awaitJobs("children", &.{ parsed[0].ptr, parsed[1].ptr });
 }
 
-fn attemptOf(ctx: jobq.Context, job_type: []const u8) !u32 {
-    _ = try ctx.enqueue(job_type, .{ .n = 1234 }, .{ .priority = 0, .max_attempts = 2 });
-    return ctx.attempt;
+fn awaitJobs(name: [:0]const u8, ids: []const [*c]const u8) !Answer {
+    const jobs = try allocator.alloc(c.struct_jobq_finished_job, ids.len);
+    try check(c.jobq_wait_for_jobs(name, ids.ptr, ids.len, jobs.ptr, &failure));
+
+    const statuses = [_][]const u8{ "completed", "dead", "cancelled" };
+    const Described = struct { id: []const u8, status: []const u8, result: std.json.Value, @"error": ?[]const u8 };
+    const described = try allocator.alloc(Described, jobs.len);
+    for (described, jobs) |*to, job| to.* = .{
+        .id = std.mem.span(job.id),
+        .status = statuses[job.status],
+        .result = if (job.result == null) .null else try std.json.parseFromSliceLeaky(std.json.Value, allocator, std.mem.span(job.result), .{}),
+        .@"error" = if (job.@"error" == null) null else std.mem.span(job.@"error"),
+    };
+    const text = try std.fmt.allocPrintSentinel(allocator, "{f}", .{std.json.fmt(.{ .jobs = described }, .{})}, 0);
+    return c.jobq_done("%s", text.ptr);
 }

@@ -1,6 +1,6 @@
 //! bindings WIT_DIR GUEST_SDK_DIR
 //!
-//! Generates the SDKs' code for the world `job-handler`: bindings in C, bindings in Go, and for Go and Zig the
+//! Generates the SDKs' code for the world `job-handler`: bindings in C, bindings in Go, and for Go the
 //! `component-type` section by which jobq knows what a core module is made for. Go's world also has `wasi:http`.
 
 use std::fs;
@@ -34,9 +34,6 @@ fn main() -> Result<()> {
     let c = generate(wit_bindgen_c::Opts::default().build(), &resolve, world)?;
     for (name, content) in c.iter() {
         write(&sdks.join("c/sdk/gen").join(name), content)?;
-        if name.ends_with(".o") {
-            write(&sdks.join("zig/sdk/jobq").join("component_type.o"), content)?;
-        }
     }
 
     let (package, _) = resolve.push_path(GO_WIT)?;

@@ -96,7 +96,8 @@ pub(super) fn sdk(language: Language, name: &str) -> Vec<TemplateFile> {
         Language::Rust => copy_all("guest-sdk/rust/sdk/", &format!("{RUST_SDK}/")),
         Language::Js | Language::Ts => copy_all("guest-sdk/js/sdk/", ""),
         Language::Python => copy_all("guest-sdk/python/sdk/", ""),
-        Language::C | Language::Go | Language::Zig => render_all(&format!("guest-sdk/{language}/sdk/"), name),
+        Language::C | Language::Zig => copy_all("guest-sdk/c/sdk/", ""),
+        Language::Go => render_all("guest-sdk/go/sdk/", name),
     });
     files
 }
