@@ -1,4 +1,4 @@
-//! `jobq plugin build` and `dev`, with a script in place of a compiler. `tests/languages` uses the real toolchains.
+//! `jobq plugin build` and `dev`, with a script in place of a compiler. `tests/toolchains` uses real ones.
 
 use std::fs;
 use std::process::Command;

@@ -1,0 +1,114 @@
+"""Runs real libraries in handlers, and compares the results with native runs. README.md describes checks.toml."""
+
+import functools
+import json
+import secrets
+import shutil
+import subprocess
+import tomllib
+
+import pytest
+
+from project import TEMPLATES, Project
+from tools import HERE, environment, execute, python_with
+
+LIBRARIES = HERE / "libraries"
+SPECS = {
+    str(file.parent.relative_to(LIBRARIES)): tomllib.loads(file.read_text()) for file in sorted(LIBRARIES.glob("*/*/checks.toml"))
+}
+CHECKS = [
+    pytest.param(path, name, expected, id=f"{path}/{name}")
+    for path, spec in SPECS.items()
+    for name, expected in spec.get("checks", {}).items()
+]
+
+
+@pytest.fixture(scope="module")
+def authority(tmp_path_factory) -> str:
+    """The file to which the servers write their certificate authority."""
+    return str(tmp_path_factory.mktemp("servers") / "authority.pem")
+
+
+@pytest.fixture(scope="module")
+def servers(authority):
+    """The URL of each server."""
+    python = python_with((LIBRARIES / "servers/requirements.txt").read_text().split())
+    with subprocess.Popen([python, "-B", LIBRARIES / "servers", authority], stdin=subprocess.PIPE, stdout=subprocess.PIPE) as process:
+        try:
+            yield json.loads(process.stdout.readline())
+        finally:
+            process.kill()
+
+
+@pytest.fixture(scope="module")
+def build(jobq, tmp_path_factory):
+    """Returns a function that builds a project once, and returns the project and the finished build command."""
+
+    @functools.cache
+    def build(path: str):
+        language, name = path.split("/")
+        project = Project(jobq, TEMPLATES[language], name, tmp_path_factory.mktemp(name))
+        shutil.copytree(LIBRARIES / path, project.dir, dirs_exist_ok=True, ignore=shutil.ignore_patterns("checks.toml"))
+        return project, project.build(check=False)
+
+    return build
+
+
+def tcp_grant(url: str) -> str:
+    scheme, _, address = url.partition("://")
+    return f"{address}/tls" if scheme == "tls" else address
+
+
+@pytest.mark.parametrize("path", [path for path, spec in SPECS.items() if "build_error" in spec])
+def test_build_error(build, path):
+    _, built = build(path)
+    assert built.returncode != 0
+    for text in SPECS[path]["build_error"]:
+        assert text in built.stdout + built.stderr
+
+
+@pytest.mark.parametrize("path, check, expected", CHECKS)
+def test_check(jobq, servers, authority, build, path, check, expected, tmp_path):
+    project, built = build(path)
+    assert built.returncode == 0, built.stdout + built.stderr
+
+    def payload(dir) -> str:
+        return json.dumps({"check": check, "servers": servers, "dir": str(dir), "run": secrets.token_hex(6)})
+
+    def run_natively() -> str:
+        trust = dict.fromkeys(["SSL_CERT_FILE", "REQUESTS_CA_BUNDLE", "AWS_CA_BUNDLE", "NODE_EXTRA_CA_CERTS"], authority)
+        env = environment() | trust | {"GREETING": "hello", "TZ": "UTC"}
+        (tmp_path / "native").mkdir()
+        return execute(LIBRARIES / project.template.lang / "native", payload(tmp_path / "native"), cwd=project.dir, env=env).stdout
+
+    origins = [url for name, url in servers.items() if name != "denied" and url.startswith("http")]
+    peers = [tcp_grant(servers[name]) for name in expected.get("tcp", [])]
+    (tmp_path / "data").mkdir()
+    (tmp_path / "jobq.toml").write_text(f"""
+        [plugins]
+        cache_dir = "{project.dir.parent}/compiled"
+
+        [jobs.{project.name}]
+        http = {json.dumps(origins)}
+        tcp = {json.dumps(peers)}
+        env.GREETING = "hello"
+        dirs = [{{ host = "data", guest = "/data", write = true }}]
+        {expected.get("config", "")}
+    """)
+    env = environment() | {"SSL_CERT_FILE": authority}
+    done = execute(jobq, "plugin", "run", project.wasm, payload("/data"), "-o", "json", cwd=tmp_path, env=env, check=False)
+    # pytest shows this, including the attempt's log, if the test fails.
+    print(done.stdout, done.stderr)
+    attempt = json.loads(done.stdout)
+
+    if "error" in expected:
+        assert expected["error"] in (attempt["error"] or "")
+        return
+    assert attempt["outcome"] == expected.get("outcome", "completed"), attempt["error"]
+    if "outcome" not in expected:
+        assert canonical(attempt["result"]) == canonical(expected.get("result") or run_natively())
+
+
+def canonical(text: str | None) -> str:
+    """Reformats JSON for comparing. Parsed values won't do, because Python takes `true`, `1` and `1.0` to be equal."""
+    return json.dumps(json.loads(text or "null"), indent=1, sort_keys=True)
