@@ -22,7 +22,6 @@ fn main() -> std::process::ExitCode {
         ("cli::key_scope", &[Sqlite, Postgres]),
         ("cli::plugin_job", &[Sqlite, Postgres]),
         ("cli::released_queue", &[Sqlite, Postgres]),
-        ("cli::upgrade", &[Sqlite, Postgres]),
         ("daemon::awaited_jobs", &[Sqlite, Postgres]),
         ("daemon::cancel", &[Sqlite, Postgres]),
         ("daemon::drain", &[Sqlite, Postgres]),

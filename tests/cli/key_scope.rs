@@ -2,7 +2,6 @@
 
 use serde_json::json;
 
-use super::upgrade::create_old_queue;
 use crate::project::TestProject;
 
 const SETTINGS: &str = r#"
@@ -59,24 +58,4 @@ fn no_key_stops_or_replaces_the_job_of_a_schedule() {
 fn a_job_cannot_pose_as_the_message_of_a_hook() {
     let output = project().jobq(&["enqueue", "echo", "1", "--tag", "jobq.hook=oncall"]);
     assert!(output.code == 2 && output.stderr.contains("reserved"), "{output:?}");
-}
-
-#[test]
-fn the_upgrade_keeps_the_jobs_and_logs_a_conflict_target_that_works() {
-    let project = project();
-    create_old_queue(&project);
-    project.execute("INSERT INTO jobs__schedules (name, type, every_ms, overlap, jitter_ms)
-         VALUES ('nightly', 'echo', 60000, 'skip', 60000), ('weekly', 'echo', 60000, 'skip', 60000);
-         INSERT INTO jobs (id, type, unique_key)
-         VALUES ('pay', 'pay', 'k'), ('scheduled', 'echo', 'schedule:nightly'), ('intruder', 'mail', 'schedule:weekly')",
-    );
-    let notice = project.jobq(&["list"]).stderr;
-    let target = notice.split('`').find(|part| part.starts_with("ON CONFLICT (type, unique_key)")).expect(&notice);
-    project.execute(&format!(
-        "INSERT INTO jobs (type, unique_key) VALUES ('pay', 'k'), ('echo', 'k') {target} DO NOTHING"
-    ));
-    assert_eq!(project.count("SELECT count(*) FROM jobs WHERE unique_key = 'k'"), 2);
-    assert_eq!(run_nightly(&project), "scheduled");
-    assert_eq!(project.show("intruder")["unique_key"], "schedule:weekly");
-    assert!(!project.jobq(&["list"]).stderr.contains("ON CONFLICT"));
 }

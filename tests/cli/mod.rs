@@ -33,5 +33,4 @@ mod read_only;
 mod released_queue;
 mod terminal;
 mod transcript;
-mod upgrade;
 mod wait;

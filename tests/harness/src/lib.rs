@@ -16,7 +16,6 @@
 
 pub mod bench;
 mod eventually;
-pub mod old_schema;
 mod paths;
 mod port;
 pub mod postgres;

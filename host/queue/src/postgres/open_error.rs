@@ -25,6 +25,17 @@ pub enum OpenError {
         /// The queue's table.
         table: TableName,
     },
+    /// The table is older than jobq 0.1.0, so this version can't upgrade it. Nothing was changed.
+    #[error(
+        "queue `{table}` has schema version {version}, which is older than jobq 0.1.0 and can't be upgraded directly\n\
+         hint: open it once with jobq 0.1.0, for example with `jobq list`, and then try again"
+    )]
+    TooOld {
+        /// The queue's table.
+        table: TableName,
+        /// Its schema version.
+        version: i64,
+    },
     /// A relation of that name exists and is not a queue.
     #[error("`{table}` exists in the schema and is not a queue\nhint: set `queue.table` to an unused name")]
     UnrelatedTable {

@@ -63,19 +63,16 @@ pub enum OpenError {
         /// The queue's table.
         table: TableName,
     },
-    /// A development build created the table, before the first version that can be upgraded. Nothing was changed.
+    /// The table is older than jobq 0.1.0, so this version can't upgrade it. Nothing was changed.
     #[error(
-        "queue `{table}` has schema version {version}, and this jobq can only upgrade version {oldest} or later\n\
-         hint: finish its jobs with the jobq that created it, and start a new queue by setting `queue.table` or \
-         `queue.database`"
+        "queue `{table}` has schema version {version}, which is older than jobq 0.1.0 and can't be upgraded directly\n\
+         hint: open it once with jobq 0.1.0, for example with `jobq list`, and then try again"
     )]
     TooOld {
         /// The queue's table.
         table: TableName,
-        /// Its version.
+        /// Its schema version.
         version: i64,
-        /// The oldest version that this program can upgrade.
-        oldest: i64,
     },
     /// The table needs an upgrade, and an older daemon is using it. Nothing was changed.
     #[error("the queue cannot be upgraded while an older daemon is running: {worker}\nhint: stop it first")]

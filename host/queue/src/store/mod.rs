@@ -14,7 +14,6 @@ pub(crate) mod options;
 pub(crate) mod producer;
 pub(crate) mod results;
 pub(crate) mod scheduler;
-pub(crate) mod upgrade_notice;
 
 use async_trait::async_trait;
 

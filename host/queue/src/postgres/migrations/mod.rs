@@ -4,24 +4,15 @@ use super::db::connection::{Connection, Names};
 use super::open_error::OpenError;
 use super::options::PostgresOptions;
 use crate::OpenMode;
-use crate::store::upgrade_notice::UpgradeNotice;
 
-/// In order: the first creates version 1. Only append to it.
-const MIGRATIONS: [&str; 11] = [
-    include_str!("0001_queue.sql"),
-    include_str!("0002_plugin_files.sql"),
-    include_str!("0003_sessions.sql"),
-    include_str!("0004_function_privileges.sql"),
-    include_str!("0005_keys_per_type.sql"),
-    include_str!("0006_crashes.sql"),
-    concat!(include_str!("refuse_older_daemons.sql"), include_str!("0007_explicit_state.sql")),
-    concat!(include_str!("refuse_older_daemons.sql"), include_str!("0008_requests.sql")),
-    include_str!("0009_origins.sql"),
-    include_str!("0010_type_check.sql"),
-    concat!(include_str!("refuse_older_daemons.sql"), include_str!("0011_waits.sql")),
-];
+/// The scripts that build the schema, each named after the version that it results in. A new queue runs them all.
+/// Only append to this list.
+const MIGRATIONS: &[&str] = &[include_str!("0011_baseline.sql")];
 
-const NOTICE: UpgradeNotice = UpgradeNotice::keys_per_type(5);
+/// The schema version of jobq 0.1.0, which the first script creates. Older queues are refused.
+const BASELINE: i64 = 11;
+
+const LATEST: i64 = BASELINE + MIGRATIONS.len() as i64 - 1;
 
 /// The oldest schema version whose jobq still works on the migrated tables, which allows rolling upgrades. Before you
 /// remove or change something that an older jobq uses, release a version that doesn't need it, and then raise this.
@@ -35,10 +26,9 @@ DO $prepare$ BEGIN
 IF NOT EXISTS (SELECT 1 FROM pg_namespace WHERE nspname = '{schema}') THEN
   CREATE SCHEMA "{schema}";
 END IF;
-IF NOT EXISTS (SELECT 1 FROM pg_attribute JOIN pg_class ON pg_class.oid = attrelid JOIN pg_namespace ON pg_namespace.oid = relnamespace
-               WHERE nspname = '{schema}' AND relname = 'jobq_queues' AND attname = 'compatible_with') THEN
-  CREATE TABLE IF NOT EXISTS "{schema}".jobq_queues (table_name text PRIMARY KEY, version bigint NOT NULL);
-  ALTER TABLE "{schema}".jobq_queues ADD COLUMN compatible_with bigint;
+IF NOT EXISTS (SELECT 1 FROM pg_class JOIN pg_namespace ON pg_namespace.oid = relnamespace
+               WHERE nspname = '{schema}' AND relname = 'jobq_queues') THEN
+  CREATE TABLE "{schema}".jobq_queues (table_name text PRIMARY KEY, version bigint NOT NULL, compatible_with bigint);
 END IF; END $prepare$;
 "#;
 
@@ -48,7 +38,8 @@ const OBJECTS: &str = r#"
 SELECT bool_or(relname = 'jobq_queues'), bool_or(relname = '{jobs}') FROM pg_class
 WHERE relname IN ('jobq_queues', '{jobs}') AND relnamespace = (SELECT oid FROM pg_namespace WHERE nspname = '{schema}')"#;
 
-/// The version of the tables, and the oldest that still works on them. An old registry lacks the second column.
+/// Reads the queue's version, and the oldest version that still works on it. A registry from before 0.1.0 may lack the
+/// second column. `to_jsonb` tolerates that, so that such a queue gets a helpful error.
 const VERSIONS: &str = r#"
 SELECT version, coalesce((to_jsonb(queue) ->> 'compatible_with')::bigint, version) FROM "{schema}".jobq_queues AS queue
 WHERE table_name = '{jobs}'"#;
@@ -65,12 +56,13 @@ IF NOT EXISTS (SELECT 1 FROM "{schema}".jobq_queues WHERE table_name = '{jobs}' 
 END IF; END $migration$;
 "#;
 
-/// Shows a notice to whoever upgrades an existing queue with the script.
-const WARN_ONCE: &str = r#"
-DO $notice$ BEGIN
+/// Aborts the script that [`schema`] returns, in the case where [`migrate`] fails with [`OpenError::TooOld`].
+const REFUSE_TOO_OLD: &str = r#"
+DO $too_old$ BEGIN
 IF EXISTS (SELECT 1 FROM "{schema}".jobq_queues WHERE table_name = '{jobs}' AND version < {version}) THEN
-RAISE WARNING '%', $text${text}$text$;
-END IF; END $notice$;
+  RAISE EXCEPTION 'queue `{jobs}` is older than jobq 0.1.0 and cannot be upgraded directly'
+    USING HINT = 'first run the SQL that `jobq schema` of jobq 0.1.0 prints';
+END IF; END $too_old$;
 "#;
 
 /// The owner runs the script, so it must not pick up functions of other roles.
@@ -85,15 +77,21 @@ const LOCK: &str = "SELECT pg_advisory_xact_lock(1785684593, hashtext('{schema}'
 
 /// Returns the SQL that creates a queue, or brings an older one up to date.
 pub fn schema(options: &PostgresOptions) -> String {
+    let mut script = format!("{BEGIN_SCRIPT}{PREPARE}");
+    script.push_str(&REFUSE_TOO_OLD.replace("{version}", &BASELINE.to_string()));
+    for (version, migration) in (BASELINE..).zip(MIGRATIONS) {
+        script.push_str(&migrate_once(version, migration));
+    }
+    let register = REGISTER.replace("$1", &LATEST.to_string()).replace("$2", &COMPATIBLE_WITH.to_string());
+    script.push_str(&migrate_once(LATEST, &format!("{register};")));
+    script.push_str("COMMIT;\n");
+
     let names = Names { schema: options.schema.clone(), table: options.table.clone() };
-    let once = |version: i64, sql: &str| {
-        MIGRATE_ONCE.replace("{version}", &version.to_string()).replace("{migration}", sql.trim_end())
-    };
-    let migrations: String = (1..).zip(MIGRATIONS).map(|(version, sql)| once(version, sql)).collect();
-    let register = REGISTER.replace("$1", &latest().to_string()).replace("$2", &COMPATIBLE_WITH.to_string());
-    let register = once(latest(), &format!("{register};"));
-    let notice = WARN_ONCE.replace("{version}", &NOTICE.version.to_string()).replace("{text}", NOTICE.text);
-    names.put_into(&format!("{BEGIN_SCRIPT}{PREPARE}{migrations}{notice}{register}COMMIT;\n"))
+    names.put_into(&script)
+}
+
+fn migrate_once(version: i64, sql: &str) -> String {
+    MIGRATE_ONCE.replace("{version}", &version.to_string()).replace("{migration}", sql.trim_end())
 }
 
 /// Creates or migrates the queue's tables. Takes a lock only if there is something to do.
@@ -104,14 +102,12 @@ pub(super) async fn migrate(db: &Connection, mode: OpenMode) -> Result<(), OpenE
     db.begin("BEGIN ISOLATION LEVEL READ COMMITTED").await?;
     let migrated = run_missing(db, mode).await;
     db.batch(if migrated.is_ok() { "COMMIT" } else { "ROLLBACK" }).await?;
-    NOTICE.log_if_upgraded_from(MIGRATIONS.len() - migrated?);
-    Ok(())
+    migrated
 }
 
-/// Returns how many migrations it ran.
-async fn run_missing(db: &Connection, mode: OpenMode) -> Result<usize, OpenError> {
+async fn run_missing(db: &Connection, mode: OpenMode) -> Result<(), OpenError> {
     if missing(db, mode).await?.is_empty() {
-        return Ok(0);
+        return Ok(());
     }
     if mode == OpenMode::ReadOnly {
         return Err(OpenError::Older { table: db.names().table.clone() });
@@ -122,7 +118,7 @@ async fn run_missing(db: &Connection, mode: OpenMode) -> Result<usize, OpenError
         Err(OpenError::NotAllowed(_)) if missing.len() < MIGRATIONS.len() => {
             Err(OpenError::Older { table: db.names().table.clone() })
         }
-        applied => applied.map(|()| missing.len()),
+        applied => applied,
     }
 }
 
@@ -135,31 +131,36 @@ async fn apply(db: &Connection, migrations: &[&'static str]) -> Result<(), OpenE
     for migration in migrations {
         db.batch_without_timeout(migration).await?;
     }
-    db.query(REGISTER, &[&latest(), &COMPATIBLE_WITH]).await?;
+    db.query(REGISTER, &[&LATEST, &COMPATIBLE_WITH]).await?;
     Ok(())
 }
 
-/// The migrations that this queue still needs.
+/// Returns the migrations that this queue still needs.
 async fn missing(db: &Connection, mode: OpenMode) -> Result<&'static [&'static str], OpenError> {
-    let table = || db.names().table.clone();
+    let table = db.names().table.clone();
     let objects = db.query(OBJECTS, &[]).await?;
-    let has = |column: usize| objects.first().is_some_and(|row| row.get::<_, Option<bool>>(column) == Some(true));
-    let versions = if has(0) { db.query(VERSIONS, &[]).await? } else { Vec::new() };
-    let versions = versions.first().map(|row| (row.get::<_, i64>(0), row.get::<_, i64>(1)));
-    let (version, compatible_with) = match (versions, has(1)) {
-        (None, false) if mode == OpenMode::Create => (0, 0),
-        (None, false) => return Err(OpenError::NoTable { table: table() }),
-        (None, true) => return Err(OpenError::UnrelatedTable { table: table() }),
-        (Some(_), false) => return Err(OpenError::DroppedTable { table: table() }),
-        (Some(versions), true) => versions,
-    };
-    match usize::try_from(version).ok().and_then(|done| MIGRATIONS.get(done..)) {
-        Some(missing) => Ok(missing),
-        None if compatible_with <= latest() => Ok(&[]),
-        None => Err(OpenError::Newer { table: table(), version, compatible_with, known: latest() }),
-    }
-}
+    let exists = |column: usize| objects.first().is_some_and(|row| row.get::<_, Option<bool>>(column) == Some(true));
+    let has_registry = exists(0);
+    let has_table = exists(1);
 
-const fn latest() -> i64 {
-    MIGRATIONS.len() as i64
+    let registered = if has_registry { db.query(VERSIONS, &[]).await? } else { Vec::new() };
+    let row = match registered.first() {
+        Some(row) if has_table => row,
+        Some(_) => return Err(OpenError::DroppedTable { table }),
+        None if has_table => return Err(OpenError::UnrelatedTable { table }),
+        None if mode == OpenMode::Create => return Ok(MIGRATIONS),
+        None => return Err(OpenError::NoTable { table }),
+    };
+
+    let version: i64 = row.get(0);
+    let compatible_with: i64 = row.get(1);
+    match version {
+        ..BASELINE => Err(OpenError::TooOld { table, version }),
+        BASELINE..=LATEST => {
+            let applied = (version - BASELINE + 1) as usize;
+            Ok(&MIGRATIONS[applied..])
+        }
+        _ if compatible_with <= LATEST => Ok(&[]),
+        _ => Err(OpenError::Newer { table, version, compatible_with, known: LATEST }),
+    }
 }

@@ -10,31 +10,18 @@ use super::open_error::OpenError;
 use super::options::QueueOptions;
 use crate::liveness::workers::Workers;
 use crate::model::value::table_name::TableName;
-use crate::store::upgrade_notice::UpgradeNotice;
 use crate::{Daemon, OpenMode, Timestamp};
 
-/// Creates the newest version.
-const SCHEMA: &str = include_str!("schema.sql");
+/// The scripts that build the schema, each named after the version that it results in. A new queue runs them all.
+/// Only append to this list.
+const MIGRATIONS: &[&str] = &[include_str!("0023_baseline.sql")];
 
-/// The oldest version that can be upgraded.
-const OLDEST: i64 = 16;
+/// The schema version of jobq 0.1.0, which the first script creates. Older queues are refused.
+const BASELINE: i64 = 23;
 
-/// Each takes a queue one version further, starting from [`OLDEST`]. Only append to this, and change [`SCHEMA`] to match.
-const UPGRADES: [&str; 7] = [
-    include_str!("0017_keys_per_type.sql"),
-    include_str!("0018_crashes.sql"),
-    include_str!("0019_explicit_state.sql"),
-    include_str!("0020_requests.sql"),
-    include_str!("0021_origins.sql"),
-    include_str!("0022_padding.sql"),
-    include_str!("0023_waits.sql"),
-];
-
-const LATEST: i64 = OLDEST + UPGRADES.len() as i64;
+const LATEST: i64 = BASELINE + MIGRATIONS.len() as i64 - 1;
 
 const DAEMONS: &str = r#"SELECT worker, seen_at FROM "jobs__daemons" ORDER BY worker"#;
-
-const NOTICE: UpgradeNotice = UpgradeNotice::keys_per_type(17);
 
 /// The schema version of every queue in the file. Not `user_version`: that may belong to the application.
 const REGISTRY: &str = "
@@ -64,7 +51,8 @@ enum TableState {
 /// Returns the SQL that creates a queue.
 pub fn schema(table: &TableName) -> String {
     let register = format!("INSERT INTO jobq_queues (table_name, version) VALUES ('{table}', {LATEST})");
-    format!("BEGIN IMMEDIATE;{REGISTRY};\n{}\n{register};\nCOMMIT;\n", table.put_into(SCHEMA))
+    let tables = table.put_into(&MIGRATIONS.join("\n"));
+    format!("BEGIN IMMEDIATE;{REGISTRY};\n{tables}\n{register};\nCOMMIT;\n")
 }
 
 /// Creates or upgrades the queue's tables in one transaction. Takes the write lock only if there is something to do.
@@ -81,28 +69,32 @@ pub(super) fn migrate(connection: &Connection, options: &QueueOptions, mode: Ope
     drop(snapshot);
     let begin = || Transaction::new_unchecked(connection, TransactionBehavior::Immediate);
     let transaction = LockWait::to_open(options.busy_timeout).retry(begin)?;
-    let found = version(&transaction, table, mode)?;
-    match found {
+    // Another process may have migrated the queue while this one waited for the lock.
+    match version(&transaction, table, mode)? {
         None => create(&transaction, table)?,
         Some(LATEST) => return Ok(()),
         Some(version) => {
-            refuse_beside_daemons(&transaction, options)?;
-            apply(&transaction, table, &UPGRADES[(version - OLDEST) as usize..])?;
+            refuse_older_daemons(&transaction, options)?;
+            let applied = (version - BASELINE + 1) as usize;
+            apply(&transaction, table, &MIGRATIONS[applied..])?;
         }
     }
     transaction.commit()?;
-    NOTICE.log_if_upgraded_from(found.unwrap_or(0) as usize);
     Ok(())
 }
 
 /// Creates the queue's tables in the caller's transaction.
 pub(super) fn create(connection: &Connection, table: &TableName) -> Result<()> {
-    apply(connection, table, &[REGISTRY, SCHEMA])
+    connection.execute_batch(REGISTRY)?;
+    apply(connection, table, MIGRATIONS)
 }
 
-fn apply(connection: &Connection, table: &TableName, scripts: &[&str]) -> Result<()> {
-    scripts.iter().try_for_each(|script| connection.execute_batch(&table.put_into(script)))?;
-    connection.execute(REGISTER, (table.as_str(), LATEST)).map(drop)
+fn apply(connection: &Connection, table: &TableName, migrations: &[&str]) -> Result<()> {
+    for migration in migrations {
+        connection.execute_batch(&table.put_into(migration))?;
+    }
+    connection.execute(REGISTER, (table.as_str(), LATEST))?;
+    Ok(())
 }
 
 /// Returns the queue's schema version, or `None` if it is to be created.
@@ -114,14 +106,14 @@ fn version(connection: &Connection, table: &TableName, mode: OpenMode) -> Result
         TableState::Unrelated if is_importable(connection, &table)? => Err(OpenError::ImportableTable { table }),
         TableState::Unrelated => Err(OpenError::UnrelatedTable { table }),
         TableState::Dropped => Err(OpenError::DroppedTable { table }),
-        TableState::Queue(version @ ..OLDEST) => Err(OpenError::TooOld { table, version, oldest: OLDEST }),
-        TableState::Queue(version @ OLDEST..=LATEST) => Ok(Some(version)),
+        TableState::Queue(version @ ..BASELINE) => Err(OpenError::TooOld { table, version }),
+        TableState::Queue(version @ BASELINE..=LATEST) => Ok(Some(version)),
         TableState::Queue(version) => Err(OpenError::Newer { table, version, known: LATEST }),
     }
 }
 
 /// An older daemon would misread the upgraded tables. Where its file proves nothing, its last report decides.
-fn refuse_beside_daemons(connection: &Connection, options: &QueueOptions) -> Result<(), OpenError> {
+fn refuse_older_daemons(connection: &Connection, options: &QueueOptions) -> Result<(), OpenError> {
     let workers = Workers::of(&options.database, &options.table)?;
     let silent_since = Timestamp::now().before(Daemon::SILENT);
     let mut daemons = connection.prepare(&options.table.put_into(DAEMONS))?;

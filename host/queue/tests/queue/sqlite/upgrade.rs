@@ -1,53 +1,160 @@
-//! Upgrades of older schemas.
+//! Upgrades of the queue that jobq 0.1.0 saved.
 
-use std::path::Path;
+use std::fs;
 
-use jobq_harness::old_schema;
-use jobq_queue::sqlite::{OpenError, OpenMode, QueueOptions, SqliteStore};
-use rusqlite::Connection;
+use jobq_harness::repository;
+use jobq_queue::prelude::*;
+use jobq_queue::sqlite::{OpenError, OpenMode, SqliteStore, TableName, schema};
+use jobq_queue::{Id, Outcome};
 
-fn open(file: &Path) -> Result<SqliteStore, OpenError> {
-    SqliteStore::open(QueueOptions::new(file.to_owned()), OpenMode::Create)
+use super::File;
+use crate::schema_outline;
+use crate::store::job;
+
+/// Lists the tables, each followed by its columns, indexes and triggers.
+const OUTLINE: &str = r#"
+SELECT line FROM (
+  SELECT tbl_name, 0 AS kind, 0 AS position, name AS line FROM sqlite_schema WHERE type = 'table'
+  UNION ALL
+  SELECT tbl_name, 1, cid, format('  %s %s%s', info.name, info.type, iif(info."notnull", ' NOT NULL', ''))
+  FROM sqlite_schema AS object, pragma_table_info(object.name) AS info WHERE object.type = 'table'
+  UNION ALL
+  SELECT tbl_name, 2, 0, format('  %s %s', type, name) FROM sqlite_schema WHERE type <> 'table' AND sql IS NOT NULL
+) WHERE tbl_name NOT GLOB 'sqlite_*' ORDER BY tbl_name, kind, position, line"#;
+
+fn queue_of_0_1_0() -> File {
+    let file = File::new();
+    fs::copy(repository().join("tests/upgrade/0.1.0/sqlite.db"), file.path()).unwrap();
+    // The file is a backup, so it isn't in WAL mode as a queue in use would be. It also has the report of a killed
+    // daemon, which must not look recent whatever this machine's clock says.
+    execute(&file, "PRAGMA journal_mode = wal; UPDATE jobs__daemons SET seen_at = 0");
+    file
 }
 
-/// Returns the definition of each object, without comments and white space.
-fn definitions(file: &Path) -> Vec<String> {
-    let connection = Connection::open(file).unwrap();
-    let mut objects = connection.prepare("SELECT sql FROM sqlite_schema WHERE sql NOT NULL ORDER BY name").unwrap();
-    let code = |sql: String| sql.lines().flat_map(|line| line.split("--").next().unwrap().split_whitespace()).collect();
-    objects.query_map([], |row| row.get(0).map(code)).unwrap().map(Result::unwrap).collect()
+fn refused(file: &File) -> OpenError {
+    SqliteStore::open(file.options(), OpenMode::Create).map(drop).unwrap_err()
+}
+
+fn execute(file: &File, sql: &str) {
+    file.external().execute_batch(sql).unwrap();
+}
+
+fn number(file: &File, query: &str) -> i64 {
+    file.external().query_row(query, [], |row| row.get(0)).unwrap()
+}
+
+fn texts(file: &File, query: &str) -> Vec<String> {
+    let connection = file.external();
+    let mut statement = connection.prepare(query).unwrap();
+    statement.query_map([], |row| row.get(0)).unwrap().map(Result::unwrap).collect()
+}
+
+/// Returns the SQL of each table, index and trigger, without comments and indentation.
+fn definitions(file: &File) -> Vec<String> {
+    let mut definitions = texts(file, "SELECT sql FROM sqlite_schema WHERE sql IS NOT NULL ORDER BY name");
+    for definition in &mut definitions {
+        let lines = definition.lines().map(|line| line.split("--").next().unwrap().trim());
+        let code: Vec<&str> = lines.filter(|line| !line.is_empty()).collect();
+        *definition = code.join("\n");
+    }
+    definitions
 }
 
 #[test]
-fn an_upgraded_queue_has_the_schema_of_a_new_one_except_for_its_payload_column() {
-    let directory = tempfile::tempdir().unwrap();
-    let [old, new] = ["old.db", "new.db"].map(|name| directory.path().join(name));
-    Connection::open(&old).unwrap().execute_batch(old_schema::SQLITE).unwrap();
-    drop((open(&old).unwrap(), open(&new).unwrap()));
-    let payload =
-        r#",payloadTEXTNOTNULLDEFAULT'{}'CONSTRAINT"payloadmustbeJSONtextwithoutNUL"CHECK(json_valid(payload)AND"#;
-    let [upgraded, created] =
-        [(&old, "instr(payload,char(0))=0)"), (&new, "printf('%s',payload)=payload)")].map(|(file, check)| {
-            let without_payload = |sql: String| {
-                if sql.starts_with(r#"CREATETABLE"jobs"("#) {
-                    sql.replace(&format!("{payload}{check}"), "")
-                } else {
-                    sql
-                }
-            };
-            definitions(file).into_iter().map(without_payload).collect::<Vec<_>>()
-        });
-    assert_eq!(upgraded.len(), created.len());
-    upgraded.iter().zip(&created).for_each(|(upgraded, created)| assert_eq!(upgraded, created));
+async fn a_new_queue_has_the_schema_of_an_upgraded_one() {
+    let upgraded = queue_of_0_1_0();
+    upgraded.store().close().await;
+    let expected = definitions(&upgraded);
+    assert!(expected.len() > 50, "{expected:#?}");
+
+    let created = File::new();
+    created.store().close().await;
+    let scripted = File::new();
+    execute(&scripted, &schema(&TableName::default()));
+    for file in [created, scripted] {
+        let found = definitions(&file);
+        for (found, expected) in found.iter().zip(&expected) {
+            assert_eq!(found, expected);
+        }
+        assert_eq!(found.len(), expected.len());
+        let version = "SELECT version FROM jobq_queues";
+        assert_eq!(number(&file, version), number(&upgraded, version));
+    }
 }
 
 #[test]
-fn a_queue_that_is_too_old_is_refused_and_left_untouched() {
-    let directory = tempfile::tempdir().unwrap();
-    let file = directory.path().join("queue.db");
-    let script = format!("PRAGMA journal_mode = wal; {} UPDATE jobq_queues SET version = 15", old_schema::SQLITE);
-    Connection::open(&file).unwrap().execute_batch(&script).unwrap();
-    let before = std::fs::read(&file).unwrap();
-    assert!(matches!(open(&file), Err(OpenError::TooOld { version: 15, .. })));
-    assert!(std::fs::read(&file).unwrap() == before);
+fn the_outline_of_the_schema_is_current() {
+    let file = File::new();
+    execute(&file, &schema(&TableName::default()));
+    schema_outline::check("sqlite", &texts(&file, OUTLINE));
+}
+
+#[test]
+fn a_queue_from_before_0_1_0_is_refused_and_left_unchanged() {
+    let file = queue_of_0_1_0();
+    execute(&file, "UPDATE jobq_queues SET version = 22");
+    let before = fs::read(file.path()).unwrap();
+
+    let error = refused(&file);
+    assert!(matches!(error, OpenError::TooOld { version: 22, .. }), "{error}");
+    assert!(error.to_string().contains("open it once with jobq 0.1.0"), "{error}");
+    assert!(fs::read(file.path()).unwrap() == before);
+}
+
+#[test]
+async fn the_application_keeps_its_rows_triggers_and_indexes() {
+    let file = queue_of_0_1_0();
+    execute(
+        &file,
+        "CREATE TABLE invoices (job INTEGER REFERENCES jobs (seq) ON DELETE CASCADE);
+         INSERT INTO invoices VALUES (2);
+         CREATE INDEX by_creation ON jobs (created_at);
+         CREATE TABLE audit (job INTEGER);
+         CREATE TRIGGER audit AFTER INSERT ON jobs BEGIN INSERT INTO audit VALUES (new.seq); END;
+         DELETE FROM jobs WHERE seq = 11",
+    );
+
+    file.store().enqueue(vec![job("work")]).await.unwrap();
+    assert_eq!(number(&file, "SELECT job FROM audit"), 12, "the trigger fires, and no `seq` is reused");
+    assert_eq!(number(&file, "SELECT count(*) FROM invoices"), 1);
+    execute(&file, "PRAGMA foreign_keys = on; DROP INDEX by_creation; DELETE FROM jobs WHERE seq = 2");
+    assert_eq!(number(&file, "SELECT count(*) FROM invoices"), 0);
+}
+
+#[test]
+async fn a_view_that_jobq_cannot_resolve_stops_no_migration() {
+    for file in [queue_of_0_1_0(), File::new()] {
+        execute(&file, "CREATE VIEW report AS SELECT * FROM table_of_an_extension");
+        file.store().daemons().await.unwrap();
+        assert_eq!(number(&file, "SELECT count(*) FROM sqlite_schema WHERE name = 'report'"), 1);
+    }
+}
+
+#[test]
+async fn attempts_that_were_given_back_become_requeued() {
+    let give_back = "UPDATE jobs__attempts SET outcome = 'given_back' WHERE seq = 3";
+    let file = queue_of_0_1_0();
+    execute(&file, give_back);
+    let id = Id::stored(&texts(&file, "SELECT id FROM jobs WHERE seq = 3")[0]);
+
+    let store = file.store();
+    assert_eq!(store.attempts(&id).await.unwrap()[0].outcome, Outcome::Requeued);
+    assert_eq!(texts(&file, "SELECT outcome FROM jobs__attempts WHERE seq = 3"), ["requeued"]);
+
+    // A daemon of 0.1.0 that the upgrade didn't notice can still write the old word.
+    execute(&file, give_back);
+    assert_eq!(store.attempts(&id).await.unwrap()[0].outcome, Outcome::Requeued);
+}
+
+#[test]
+fn the_upgrade_waits_until_older_daemons_have_stopped() {
+    let file = queue_of_0_1_0();
+    execute(&file, "UPDATE jobs__daemons SET worker = 'old', seen_at = unixepoch() * 1000");
+    let error = refused(&file).to_string();
+    assert!(error.contains("while an older daemon is running: old\nhint: stop it first"), "{error}");
+    assert_eq!(number(&file, "SELECT version FROM jobq_queues"), 23);
+
+    execute(&file, "DELETE FROM jobs__daemons");
+    drop(file.store());
+    assert!(number(&file, "SELECT version FROM jobq_queues") > 23);
 }

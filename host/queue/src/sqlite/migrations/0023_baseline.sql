@@ -1,4 +1,6 @@
--- The tables of a queue named `jobs`. Every name that begins with "jobs is replaced with the queue's own.
+-- The schema of jobq 0.1.0. Later changes are in the migrations beside this file, and current.txt lists the result.
+--
+-- The SQL is written for a queue named `jobs`. jobq replaces that prefix in every quoted name with the queue's name.
 --
 -- Times are milliseconds since 1970. Applications write to these tables with SQLite 3.38 or later, so defaults, checks and
 -- triggers must use no newer function. SQLite reports a failed constraint by its name, so the names are error messages.
