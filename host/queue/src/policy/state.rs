@@ -202,6 +202,10 @@ impl Outcome {
 
     /// Parses the name that is stored in the database.
     pub fn parse(word: &str) -> Option<Self> {
+        // jobq 0.1.0 stores this name. The upgrade renames it, but can't notice every daemon that is still running.
+        if word == "given_back" {
+            return Some(Self::Requeued);
+        }
         Self::ALL.into_iter().find(|outcome| outcome.as_str() == word)
     }
 

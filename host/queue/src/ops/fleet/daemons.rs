@@ -32,15 +32,15 @@ const REMOVE_PLUGINS: Sql = sql!(r#"DELETE FROM "jobs__plugins" WHERE worker = $
 
 const SET_PAUSED: Sql = sql!(
     r#"
-    UPDATE "jobs__daemons" SET drained_at = CASE WHEN $2 THEN coalesce(drained_at, $now) END WHERE worker = $1"#
+    UPDATE "jobs__daemons" SET paused_at = CASE WHEN $2 THEN coalesce(paused_at, $now) END WHERE worker = $1"#
 );
 
-const IS_PAUSED: Sql = sql!(r#"SELECT 1 FROM "jobs__daemons" WHERE worker = $1 AND drained_at IS NOT NULL"#);
+const IS_PAUSED: Sql = sql!(r#"SELECT 1 FROM "jobs__daemons" WHERE worker = $1 AND paused_at IS NOT NULL"#);
 
 /// Omits the daemons that have lost their PostgreSQL session, because they have died or are still reconnecting.
 /// `classid` is the `LOCK_CLASS` of a session key.
 const DAEMONS: Sql = sql!(
-    r#"SELECT worker, pid, started_at, seen_at, slots, busy, drained_at, failure, schedules, external_workers FROM "jobs__daemons"
+    r#"SELECT worker, pid, started_at, seen_at, slots, busy, paused_at, failure, schedules, external_workers FROM "jobs__daemons"
        {postgres: WHERE session_key IS NULL OR session_key IN (
            SELECT objid::bigint FROM pg_locks WHERE locktype = 'advisory' AND classid = 1785684598
              AND database = (SELECT oid FROM pg_database WHERE datname = current_database()))}
@@ -114,7 +114,7 @@ pub(crate) async fn all(tx: &dyn Tx) -> Result<Vec<Daemon>> {
             seen_at: row.get("seen_at")?,
             slots: row.get("slots")?,
             busy: row.get("busy")?,
-            paused_at: row.get("drained_at")?,
+            paused_at: row.get("paused_at")?,
             failure: row.any_text("failure")?,
             schedules: row.get::<String>("schedules")?.split_whitespace().map(str::to_owned).collect(),
             external_workers: decode_workers(&row.get::<String>("external_workers")?),

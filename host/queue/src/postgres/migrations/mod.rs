@@ -7,16 +7,19 @@ use crate::OpenMode;
 
 /// The scripts that build the schema, each named after the version that it results in. A new queue runs them all.
 /// Only append to this list.
-const MIGRATIONS: &[&str] = &[include_str!("0011_baseline.sql")];
+const MIGRATIONS: &[&str] = &[
+    include_str!("0011_baseline.sql"),
+    concat!(include_str!("refuse_older_daemons.sql"), include_str!("0012_requeued.sql")),
+];
 
 /// The schema version of jobq 0.1.0, which the first script creates. Older queues are refused.
 const BASELINE: i64 = 11;
 
 const LATEST: i64 = BASELINE + MIGRATIONS.len() as i64 - 1;
 
-/// The oldest schema version whose jobq still works on the migrated tables, which allows rolling upgrades. Before you
-/// remove or change something that an older jobq uses, release a version that doesn't need it, and then raise this.
-const COMPATIBLE_WITH: i64 = 11;
+/// The oldest schema version whose jobq still works on the migrated tables. Leaving it alone allows a rolling upgrade.
+/// A migration that breaks the previous release must raise it, and must begin with `refuse_older_daemons.sql`.
+const COMPATIBLE_WITH: i64 = 12;
 
 /// Creates the schema, and the registry with the version of each queue in it.
 ///
