@@ -21,7 +21,7 @@ daemon=$!
 "$jobq" enqueue flaky '{}' --wait=60s >/dev/null
 url=$(grep -o 'http://127[^ ]*' log | head -1)
 
-# The event stream never ends, and a quiet daemon's readiness check returns 503, which counts as a server error.
-"$tools/bin/schemathesis" run "$url/openapi.json" --exclude-path /v1/events --exclude-path '/v1/daemons/{worker}/quiet' --no-color --continue-on-failure \
+# The event stream never ends, and a paused daemon's readiness check returns 503, which counts as a server error.
+"$tools/bin/schemathesis" run "$url/openapi.json" --exclude-path /v1/events --exclude-path '/v1/daemons/{worker}/pause' --no-color --continue-on-failure \
   --checks not_a_server_error,status_code_conformance,content_type_conformance,response_schema_conformance \
   --max-examples 15 --max-time 30 --request-timeout 60

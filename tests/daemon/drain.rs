@@ -33,7 +33,7 @@ fn it_runs_what_is_due_and_leaves_the_rest() {
     let failing = project.enqueue("answers", r#"{"do": "retry", "message": "m"}"#, &[]);
     let unserved = project.enqueue("nobody", "{}", &["--force"]);
     let log = drain(&project);
-    assert!(log.contains("drained; left: 2 due later, 1 due but blocked"), "{log}");
+    assert!(log.contains("drained; left: 2 due later, 1 due but unable to start"), "{log}");
     assert!(due.iter().all(|id| project.show(id)["status"] == "completed"));
     let status = |id: &str| project.show(id)["status"].as_str().unwrap().to_owned();
     assert_eq!([&later, &failing, &unserved].map(|id| status(id)), ["pending", "failed", "pending"]);
@@ -50,7 +50,7 @@ fn due_jobs_run_at_the_pace_of_their_rate_and_paused_ones_are_left() {
     project.enqueue("answers", "{}", &[]);
     assert_eq!(project.jobq(&["pause", "answers"]).code, 0);
     let log = drain(&project);
-    assert!(log.contains("drained; left: 1 due but blocked"), "{log}");
+    assert!(log.contains("drained; left: 1 due but unable to start"), "{log}");
     assert_eq!(project.count("SELECT count(*) FROM jobs WHERE status = 'completed'"), 12);
 }
 

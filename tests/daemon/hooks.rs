@@ -52,7 +52,7 @@ fn many_deaths_are_reported_once_in_few_messages_and_a_late_queue_too() {
     project.plugin_bytes("webhook", &std::fs::read(shipped.join("webhook.wasm")).unwrap());
     project.plugin("answers", "answers").plugin("echo", "echo");
     let daemons = [project.daemon(), project.daemon()];
-    eventually("the hook to be known", || Some(()).filter(|()| project.count("SELECT count(*) FROM jobs__hooks") == 1));
+    eventually("the hook to be known", || (project.count("SELECT count(*) FROM jobs__hooks") == 1).then_some(()));
     project.jobq(&["pause", "echo"]);
     project.enqueue("echo", "1", &[]);
     let lines = "{\"type\": \"answers\", \"payload\": {\"do\": \"fatal\", \"message\": \"no\"}}\n".repeat(500);
@@ -63,11 +63,11 @@ fn many_deaths_are_reported_once_in_few_messages_and_a_late_queue_too() {
         let messages = messages.lock().unwrap();
         messages.iter().map(|message| message["dead"]["count"].as_u64().unwrap()).sum::<u64>()
     };
-    eventually("every death to be told", || Some(()).filter(|()| reported() >= 500));
+    eventually("every death to be told", || (reported() >= 500).then_some(()));
     let is_late = |message: &Value| message["late"]["type"] == "echo";
-    eventually("the wait to be told", || Some(()).filter(|()| messages.lock().unwrap().iter().any(is_late)));
+    eventually("the wait to be told", || messages.lock().unwrap().iter().any(is_late).then_some(()));
     eventually("the message that nobody took to be dead", || {
-        Some(()).filter(|()| project.count("SELECT count(*) FROM jobs WHERE type = 'webhook' AND status = 'dead'") == 1)
+        (project.count("SELECT count(*) FROM jobs WHERE type = 'webhook' AND status = 'dead'") == 1).then_some(())
     });
     assert_eq!(reported(), 500);
     let messages = messages.lock().unwrap();

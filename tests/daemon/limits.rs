@@ -67,7 +67,11 @@ fn every_result_of_a_handler_has_its_documented_effect() {
     let run = |what: &str| {
         project.enqueue("answers", &format!("{{\"do\": {what:?}, \"message\": \"m\", \"ms\": 60000}}"), &[])
     };
-    let (ok, retry, later, fatal, snooze) = (run("ok"), run("retry"), run("retry-after"), run("fatal"), run("snooze"));
+    let ok = run("ok");
+    let retry = run("retry");
+    let later = run("retry-after");
+    let fatal = run("fatal");
+    let snooze = run("snooze");
     let attempt = |job: &serde_json::Value| job["attempts_log"][0]["outcome"].as_str().unwrap().to_owned();
     assert_eq!(attempt(&project.await_status(&ok, "completed")), "completed");
     let job = project.await_status(&retry, "failed");

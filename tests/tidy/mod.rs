@@ -2,6 +2,7 @@
 
 mod cycles;
 mod layers;
+mod style;
 mod workspace;
 
 use std::fs;
@@ -37,7 +38,10 @@ fn state_machines_read_no_clock_and_do_not_wait() {
     let model = sources("tests/memory-store/src").into_iter().filter(|(path, _)| path != "store.rs");
     for (path, code) in ["host/worker/src/machine", "host/queue/src/policy"].into_iter().flat_map(sources).chain(model)
     {
-        let code = code.split("#[cfg(test)]").next().filter(|_| !path.ends_with("/tests.rs")).unwrap_or_default();
+        if path.ends_with("/tests.rs") {
+            continue;
+        }
+        let code = code.split("#[cfg(test)]").next().unwrap_or_default();
         broken.extend(IMPURE.iter().filter(|word| code.contains(**word)).map(|word| format!("{path}: {word}")));
     }
     assert!(broken.is_empty(), "{}", broken.join("\n"));

@@ -17,7 +17,8 @@ libfuzzer_sys::fuzz_target!(|text: &str| {
     let Ok(grant) = HttpGrant::parse(grant) else { return };
     assert_eq!(HttpGrant::parse(&grant.to_string()).as_ref(), Ok(&grant));
     if HttpGrant::for_url(url).is_ok_and(|needed| grant.includes(&needed))
-        && let (Ok(granted), Ok(url)) = (Url::parse(&grant.to_string()), Url::parse(url))
+        && let Ok(granted) = Url::parse(&grant.to_string())
+        && let Ok(url) = Url::parse(url)
     {
         assert_eq!((granted.scheme(), granted.port()), (url.scheme(), url.port()));
         let [pattern, host] = [&granted, &url].map(|url| url.host_str().unwrap().trim_end_matches('.'));

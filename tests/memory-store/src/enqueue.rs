@@ -25,7 +25,9 @@ impl Table {
         let mut held = HashMap::new();
         let add = |job| self.add_with_parents(job, &mut held, now);
         let added: Result<Vec<Enqueued>, StoreError> = jobs.into_iter().map(add).collect();
-        if let (Err(_), Some(whole)) = (&added, whole) {
+        if added.is_err()
+            && let Some(whole) = whole
+        {
             *self = whole;
         } else if added.is_err() {
             (before + 1..=self.inserted).for_each(|seq| self.delete(JobRef::from_seq(seq)));
@@ -122,7 +124,10 @@ impl Table {
             }
             _ => {}
         }
-        let Some(job) = self.indexes.of_id(result.id()).filter(|_| !matches!(result, Enqueued::Duplicate(_))) else {
+        if matches!(result, Enqueued::Duplicate(_)) {
+            return Ok(result);
+        }
+        let Some(job) = self.indexes.of_id(result.id()) else {
             return Ok(result);
         };
         for dependency in &after {

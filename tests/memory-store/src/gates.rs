@@ -39,7 +39,8 @@ impl Table {
         for (quota, group) in [(limits.total, None)].into_iter().chain(of_group) {
             let mut usage = self.usage(&job_type, group.as_deref());
             quota.start(&mut usage, now);
-            if let Some(arrival) = usage.arrival.filter(|_| quota.rate.is_some())
+            if quota.rate.is_some()
+                && let Some(arrival) = usage.arrival
                 && self.arrivals.insert((job_type.clone(), group), (arrival, now)).is_none()
             {
                 self.arrivals.retain(|_, (arrival, _)| *arrival >= micros(now));

@@ -108,7 +108,9 @@ impl Indexes {
                 self.ended.insert((job.status, job.completed_at, job.reference));
             }
         }
-        if let Some(key) = job.key.as_ref().filter(|_| !job.status.is_terminal()) {
+        if !job.status.is_terminal()
+            && let Some(key) = &job.key
+        {
             self.keys.insert((job.job_type.clone(), key.clone()), job.reference);
         }
     }
@@ -119,7 +121,9 @@ impl Indexes {
                 if let Some(waiting) = self.waiting.get_mut(job.job_type.as_str()) {
                     waiting.remove(&ClaimPosition::of(job));
                 }
-                if let (Some(grouped), Some(position)) = (self.grouped.get_mut(&job.job_type), group_position(job)) {
+                if let Some(grouped) = self.grouped.get_mut(&job.job_type)
+                    && let Some(position) = group_position(job)
+                {
                     grouped.remove(&position);
                 }
             }
@@ -128,7 +132,9 @@ impl Indexes {
                 self.ended.remove(&(job.status, job.completed_at, job.reference));
             }
         }
-        if let Some(key) = job.key.as_ref().filter(|_| !job.status.is_terminal()) {
+        if !job.status.is_terminal()
+            && let Some(key) = &job.key
+        {
             self.keys.remove(&(job.job_type.clone(), key.clone()));
         }
     }

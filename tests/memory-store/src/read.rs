@@ -19,7 +19,7 @@ impl Table {
         jobs.retain(|job| filter.after.is_none_or(|after| is_after(job, after)));
         let more = jobs.len() >= filter.limit;
         jobs.truncate(filter.limit);
-        let next = jobs.last().map(|job| position(job, filter.order)).filter(|_| more);
+        let next = if more { jobs.last().map(|job| position(job, filter.order)) } else { None };
         let compared = if filter.compares_each() { self.rows.len() } else { 0 };
         Page { jobs, next, compared }
     }

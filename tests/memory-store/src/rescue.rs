@@ -44,10 +44,10 @@ impl Table {
             let crash = lost.crashes.iter().find(|(name, _)| Some(name) == worker.as_ref());
             let lease = worker.map(|worker| Lease { job, token: row.job.lease, worker });
             let is_started = lease.as_ref().is_none_or(&started);
-            rescued.extend(match (lease.filter(|_| !is_started), crash) {
-                (Some(lease), _) => self.put_back(&lease),
-                (None, Some((_, crash))) => self.judge(job, crash, policies, now),
-                (None, None) => self.lose(job, cause, policies, chance(), now),
+            rescued.extend(match (lease, crash) {
+                (Some(lease), _) if !is_started => self.put_back(&lease),
+                (_, Some((_, crash))) => self.judge(job, crash, policies, now),
+                (_, None) => self.lose(job, cause, policies, chance(), now),
             });
         }
         rescued
@@ -67,7 +67,7 @@ impl Table {
             let worker = self.rows.get(job).and_then(|row| row.job.worker.as_deref());
             !is_expired(*until) && lost.dead.iter().any(|dead| Some(dead.as_str()) == worker)
         };
-        let dead = running.iter().filter(|_| !lost.dead.is_empty()).filter(is_of_dead);
+        let dead = running.iter().filter(is_of_dead);
         expired.chain(dead).map(|(_, job)| *job).take(lost.limit).collect()
     }
 

@@ -78,7 +78,9 @@ impl Table {
         let StepFinish { lease, name, value, hold, mut follow_ups } = finish;
         let Some(row) = self.held(&lease) else { return Ok(StepWrite::LeaseLost) };
         if row.steps.iter().any(|step| step.record.name == name && step.value.is_none()) {
-            if let Some(key) = row.job.key.as_ref().filter(|_| row.job.unique_until <= Some(now)) {
+            if row.job.unique_until <= Some(now)
+                && let Some(key) = &row.job.key
+            {
                 replace::succeed_running(&mut follow_ups, &row.job.job_type, key);
             }
             self.enqueue_follow_ups(lease.job, follow_ups, now)?;

@@ -67,10 +67,12 @@ impl Table {
         if matches!(reply, WaitReply::Done(_) | WaitReply::Suspend(_)) {
             self.release_awaited(waiter);
         }
-        for job in jobs.iter().filter(|_| reply == BLOCKED) {
-            if !self.dependencies.entries.contains_key(&(waiter, job.reference)) {
-                let entry = Entry { any_end: true, is_awaited: true, state: DependencyState::Waiting };
-                self.insert_dependency(waiter, job.reference, entry);
+        if reply == BLOCKED {
+            for job in &jobs {
+                if !self.dependencies.entries.contains_key(&(waiter, job.reference)) {
+                    let entry = Entry { any_end: true, is_awaited: true, state: DependencyState::Waiting };
+                    self.insert_dependency(waiter, job.reference, entry);
+                }
             }
         }
         reply
@@ -109,7 +111,8 @@ impl Table {
         let Some(row) = self.row(id) else { return Waits::default() };
         let mut signals: Vec<_> = row.signals.values().map(|(record, _)| record.clone()).collect();
         signals.sort_by_key(|signal| signal.sent_at);
-        let current = row.open_waits().next().filter(|_| row.job.status.is_waiting()).and_then(|step| {
+        let open_wait = if row.job.status.is_waiting() { row.open_waits().next() } else { None };
+        let current = open_wait.and_then(|step| {
             let target = match step.signal_deadline {
                 Some(deadline) => WaitTarget::signal(&step.record.name, deadline, &signals, now),
                 None => self.awaited_target(row.job.reference),

@@ -191,7 +191,7 @@ async fn describe_remaining(store: &dyn Monitor) -> Result<Vec<String>, jobq_que
         parts.push(format!("{due_later} due later"));
     }
     if due_now > 0 {
-        parts.push(format!("{due_now} due but blocked; see `jobq why ID`"));
+        parts.push(format!("{due_now} due but unable to start; see `jobq why ID`"));
     }
     Ok(parts)
 }

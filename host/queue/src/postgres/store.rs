@@ -53,7 +53,7 @@ impl PostgresStore {
         let (readers, calls) = Readers::new();
         let (watch, changes) = ChangeWatcher::new();
         let key = SessionKey::random();
-        let session_key = Some(key).filter(|_| !options.url.is_pooled());
+        let session_key = if options.url.is_pooled() { None } else { Some(key) };
         let workers = Workers::within(options.worker_files.clone().unwrap_or_default(), options.worker_prefix());
         let url = options.url.clone();
         let thread = Thread::start(options, mode, key, inbox, calls, changes).map_err(|error| error.at(&url))?;

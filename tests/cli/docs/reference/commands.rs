@@ -77,13 +77,14 @@ fn describe(argument: &Arg) -> String {
     let help = text(argument.get_help());
     let (help, written) = written_details(&help);
     let takes_values = argument.get_action().takes_values();
-    let values = argument.get_possible_values().into_iter().filter(|value| !value.is_hide_set());
-    let values = values.filter(|_| takes_values && !argument.is_hide_possible_values_set());
-    let defaults =
-        argument.get_default_values().iter().filter(|_| takes_values && !argument.is_hide_default_value_set());
+    let shows_values = takes_values && !argument.is_hide_possible_values_set();
+    let values = if shows_values { argument.get_possible_values() } else { Vec::new() };
+    let values = values.into_iter().filter(|value| !value.is_hide_set());
+    let shows_defaults = takes_values && !argument.is_hide_default_value_set();
+    let defaults = if shows_defaults { argument.get_default_values() } else { &[] };
     let details = [
         ("Values", codes(values.map(|value| value.get_name().to_owned()))),
-        ("Default", codes(defaults.map(|value| value.to_string_lossy()))),
+        ("Default", codes(defaults.iter().map(|value| value.to_string_lossy()))),
         ("Environment variable", codes(argument.get_env().map(|name| name.to_string_lossy()))),
         ("Aliases", codes(argument.get_visible_aliases().into_iter().flatten().map(|alias| format!("--{alias}")))),
     ];

@@ -31,7 +31,9 @@ pub(super) fn page() -> Vec<String> {
             if !table.is_empty() && seen.insert(table.clone()) {
                 blocks.extend([format!("## {section}"), comment]);
             }
-        } else if let Some(setting) = line.strip_prefix('#').filter(|_| !table.is_empty()) {
+        } else if !table.is_empty()
+            && let Some(setting) = line.strip_prefix('#')
+        {
             let key = format!("{table}.{}", setting.split(" = ").next().unwrap());
             if seen.insert(key.clone()) {
                 blocks.extend([format!("### `{key}`"), comment, code_block("toml", setting)]);

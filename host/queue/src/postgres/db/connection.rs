@@ -106,7 +106,10 @@ impl Connection {
         let response_timeout = options.response_timeout;
         let connected = timeout(response_timeout, server.config.connect(connector)).await;
         let (client, mut connection) = connected.map_err(|_| Error::Timeout(response_timeout))??;
-        let session_key = listener.as_ref().filter(|_| !server.is_pooled).map(|listener| listener.session_key);
+        let session_key = match &listener {
+            Some(listener) if !server.is_pooled => Some(listener.session_key),
+            _ => None,
+        };
         let close = Rc::<Notify>::default();
         let closed = close.clone();
         tokio::task::spawn_local(async move {

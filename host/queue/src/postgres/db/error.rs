@@ -108,7 +108,7 @@ impl Error {
         let Self::Database(error) = self else { return None };
         let error = error.as_db_error()?;
         let is_reference = [SqlState::FOREIGN_KEY_VIOLATION, SqlState::RESTRICT_VIOLATION].contains(error.code());
-        error.table().filter(|_| is_reference)
+        if is_reference { error.table() } else { None }
     }
 
     /// Whether an earlier statement of the transaction has failed, and is the one to report.

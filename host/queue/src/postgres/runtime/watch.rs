@@ -140,7 +140,9 @@ impl Changes {
         let notify =
             format!("BEGIN; SET LOCAL synchronous_commit = off; NOTIFY \"{{schema}}.{{jobs}}\", '{me}'; COMMIT");
         let on_notification = move |from: &str| {
-            if let Some(changes) = changes.upgrade().filter(|_| from != me) {
+            if from != me
+                && let Some(changes) = changes.upgrade()
+            {
                 changes.changed();
             }
         };

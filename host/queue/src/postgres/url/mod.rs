@@ -68,7 +68,8 @@ impl PostgresUrl {
         let mut config = settings.config()?;
         config.ssl_mode(tls.mode);
         let password_file = settings.path("passfile").or_else(|| Some(home?.join(".pgpass")));
-        if let Some(file) = password_file.as_ref().filter(|_| config.get_password().is_none())
+        if config.get_password().is_none()
+            && let Some(file) = &password_file
             && let Some(password) = settings.password_in(file)?
         {
             config.password(password);
@@ -167,9 +168,10 @@ impl Settings {
         let by_default = |name: &str| Some(home?.join(".postgresql").join(name)).filter(|file| file.exists());
         let is_required = self.get("requiressl").is_some_and(|value| value != "0") || self.get("ssl") == Some("true");
         let mode = self.get("sslmode").or(is_required.then_some("require"));
-        let default_roots =
-            || by_default("root.crt").filter(|_| matches!(mode, Some("require" | "verify-ca" | "verify-full")));
-        let roots = self.path("sslrootcert").or_else(default_roots);
+        let mut roots = self.path("sslrootcert");
+        if roots.is_none() && matches!(mode, Some("require" | "verify-ca" | "verify-full")) {
+            roots = by_default("root.crt");
+        }
         let has_roots = roots.is_some();
         let roots = roots.filter(|file| file != Path::new("system"));
         // Anyone can get a certificate from one of the system's authorities, so those count only with the host name.
@@ -189,8 +191,11 @@ impl Settings {
         if is_local || mode == SslMode::Disable {
             return Ok(Tls { mode: SslMode::Disable, verify: Verify::Nothing, roots: None, client: None });
         }
+        if self.get("sslcertmode") == Some("disable") {
+            return Ok(Tls { mode, verify, roots, client: None });
+        }
         let certificate = self.path("sslcert").or_else(|| by_default("postgresql.crt"));
-        let client = certificate.filter(|_| self.get("sslcertmode") != Some("disable")).map(|certificate| {
+        let client = certificate.map(|certificate| {
             let key = self.path("sslkey").or_else(|| by_default("postgresql.key"));
             ClientCertificate { key: key.unwrap_or_else(|| certificate.clone()), certificate }
         });

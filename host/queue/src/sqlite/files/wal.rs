@@ -118,7 +118,8 @@ impl LogState {
     ///
     /// It misses a finished one only if a complete log was extended, checkpointed and restarted in between.
     pub(crate) fn shows_a_checkpoint_since(self, before: Self) -> bool {
-        let (Some(salt_before), Some(salt)) = (before.salt, self.salt) else { return before != self };
+        let Some(salt_before) = before.salt else { return before != self };
+        let Some(salt) = self.salt else { return before != self };
         // The header is written a moment after the log is restarted.
         let is_restarted_once =
             salt == salt_before.wrapping_add(1) || (salt == salt_before && self.size.length < before.size.length);

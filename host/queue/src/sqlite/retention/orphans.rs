@@ -66,6 +66,8 @@ fn step(db: &Session<'_>, sql: Sql, after: i64, orphans: &mut Vec<JobRef>) -> Re
     let known: Vec<(i64, bool)> =
         db.all(sql, params![after, i64::try_from(STEP).unwrap_or(i64::MAX)], |row| Ok((row.get(0)?, row.get(1)?)))?;
     orphans.extend(known.iter().filter(|(_, exists)| !exists).map(|(seq, _)| JobRef::from_seq(*seq)));
-    let last = known.last().filter(|_| known.len() == STEP);
-    Ok(last.map_or(i64::MIN, |(seq, _)| *seq))
+    match known.last() {
+        Some((last, _)) if known.len() == STEP => Ok(*last),
+        _ => Ok(i64::MIN),
+    }
 }

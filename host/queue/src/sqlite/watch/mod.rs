@@ -194,7 +194,7 @@ impl WatchLoop {
     fn sleep(&mut self, time: Option<Duration>, watch: bool) -> bool {
         let time = time.and_then(|time| Timespec::try_from(time).ok());
         let mut fds = vec![PollFd::new(&self.woken, PollFlags::IN)];
-        let events = self.events.as_ref().filter(|_| watch);
+        let events = if watch { self.events.as_ref() } else { None };
         let fd = events.map(FileEvents::fd);
         fds.extend(fd.as_ref().map(|fd| PollFd::new(fd, PollFlags::IN)));
         // A signal ends it early, which does no harm.

@@ -151,7 +151,7 @@ impl PollTimer {
         };
         let delay = step.filter(|step| self.watched && *step < self.end).and_then(|step| DELAYS.get(step));
         self.due = delay.map(|delay| now + *delay);
-        self.step = step.filter(|_| delay.is_some()).map(|step| step + 1);
+        self.step = if delay.is_some() { step.map(|step| step + 1) } else { None };
     }
 
     /// A poll failed: the next one is after `pause`.

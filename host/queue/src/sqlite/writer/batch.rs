@@ -158,7 +158,9 @@ pub(crate) struct Replies {
 impl Replies {
     /// Sends many replies from the runtime, few from this thread.
     pub(crate) fn send(self, runtime: Option<&Handle>) {
-        if let Some(runtime) = runtime.filter(|_| self.batch.len() > MAX_DIRECT_REPLIES) {
+        if self.batch.len() > MAX_DIRECT_REPLIES
+            && let Some(runtime) = runtime
+        {
             runtime.spawn(async move { drop(self) });
         }
     }

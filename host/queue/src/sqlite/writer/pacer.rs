@@ -42,12 +42,13 @@ impl Pacer {
 
     /// How long to wait before the lock is taken again.
     pub(crate) fn pause(&self, now: Instant) -> Option<Duration> {
-        let last_external_commit = self
-            .last_external_commit
-            .filter(|last_external_commit| now.saturating_duration_since(*last_external_commit) < MEMORY);
-        let (released, pause) = self.released.filter(|_| last_external_commit.is_some())?;
+        let last_external_commit = self.last_external_commit?;
+        if now.saturating_duration_since(last_external_commit) >= MEMORY {
+            return None;
+        }
+        let (released, pause) = self.released?;
         let left = (released + pause).saturating_duration_since(now);
-        (!left.is_zero()).then_some(left)
+        if left.is_zero() { None } else { Some(left) }
     }
 }
 

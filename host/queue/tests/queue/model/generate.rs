@@ -45,11 +45,23 @@ struct Swarm(fastrand::Rng);
 
 impl Swarm {
     fn some<T>(&mut self, features: impl IntoIterator<Item = T>) -> Vec<T> {
-        features.into_iter().filter(|_| self.0.bool()).collect()
+        let mut chosen = Vec::new();
+        for feature in features {
+            if self.0.bool() {
+                chosen.push(feature);
+            }
+        }
+        chosen
     }
 
     fn most<T>(&mut self, features: impl IntoIterator<Item = T>) -> Vec<T> {
-        features.into_iter().filter(|_| self.0.u8(0..4) > 0).collect()
+        let mut chosen = Vec::new();
+        for feature in features {
+            if self.0.u8(0..4) > 0 {
+                chosen.push(feature);
+            }
+        }
+        chosen
     }
 
     /// An option that is either never set or often.

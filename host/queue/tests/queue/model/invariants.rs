@@ -341,8 +341,10 @@ impl Oracle {
         for name in claims.exhausted.iter().map(|exhausted| exhausted.job_type.as_str()) {
             let is_free =
                 !self.is_paused(name, now) && self.limits.get(name).is_none_or(|it| it.total == Quota::default());
-            let left = self.ready(name, now).next().filter(|_| is_free);
-            ensure!(left.is_none(), "I14: `{name}` is reported as exhausted, but has {left:?}");
+            if is_free {
+                let left = self.ready(name, now).next();
+                ensure!(left.is_none(), "I14: `{name}` is reported as exhausted, but has {left:?}");
+            }
         }
         Ok(())
     }

@@ -336,7 +336,9 @@ impl Run {
                     {
                         return Err(Stop(format!("I21: a step that was already finished enqueued {}", again.id)));
                     }
-                    follow_ups.extend(jobs.into_iter().filter(|_| is_first));
+                    if is_first {
+                        follow_ups.extend(jobs);
+                    }
                 }
                 is_written
             }
@@ -391,7 +393,7 @@ impl Run {
         let is_allowed = jobs.iter().all(|other| is_child(other) || may_read && is_dependency(other));
         let children = jobs.iter().filter(|other| !is_dependency(other)).map(|other| other.id.clone()).collect();
         let ids = jobs.iter().map(|other| other.id.clone()).collect();
-        let readable = (0..TYPES.len()).filter(|_| may_read).map(named).collect();
+        let readable = if may_read { (0..TYPES.len()).map(named).collect() } else { Default::default() };
         let reply = self.request(job, &name, WaitCondition::Jobs { ids, readable }).await?;
         let waits = self.oracle.waits(&job.id);
         match &reply {

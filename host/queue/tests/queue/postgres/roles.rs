@@ -56,7 +56,8 @@ impl Role {
                      WHERE table_schema::text = $1 ORDER BY table_name, column_name";
         let mut allowed = Vec::new();
         for row in self.admin.query(query, &[&self.options.schema.as_str()]).await.unwrap() {
-            let (table, column): (&str, &str) = (row.get(0), row.get(1));
+            let table: &str = row.get(0);
+            let column: &str = row.get(1);
             if self.may(&format!("EXPLAIN {}", statement.replace("$table", table).replace("$column", column))).await {
                 allowed.push(if table == "jobs" { column.to_owned() } else { format!("{table}.{column}") });
             }

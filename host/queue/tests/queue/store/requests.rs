@@ -14,7 +14,8 @@ async fn a_repeated_request_gets_the_first_response_and_changes_nothing() {
     let held = queue.add(keyed("held")).await;
     let replaced = queue.add(keyed("replaced")).await;
     let replace = || NewJob { on_duplicate: OnDuplicate::Replace { max_wait: None }, ..keyed("replaced") };
-    let (added, jobs) = (job("work"), |added| vec![added, keyed("held"), replace()]);
+    let added = job("work");
+    let jobs = |added| vec![added, keyed("held"), replace()];
     let results =
         vec![Enqueued::Added(added.id.clone()), Enqueued::Duplicate(held.clone()), Enqueued::Replaced(replaced)];
     assert_eq!(queue.store.replay(request(1, 1)).await.unwrap(), None);
