@@ -33,19 +33,6 @@ step_test() {
   mark_binaries_built
 }
 
-install_test_tools() {
-  if ! compgen -G '/usr/lib/postgresql/*/bin/initdb' >/dev/null || ! PATH=$PATH:/usr/sbin command -v pgbouncer >/dev/null; then
-    # The tests start their own servers.
-    local settings=/etc/postgresql-common/createcluster.conf
-    as_root mkdir -p "${settings%/*}"
-    [[ -e $settings ]] || as_root tee "$settings" <<<"create_main_cluster = false" >/dev/null
-    apt_install --no-install-recommends postgresql pgbouncer
-  fi
-  command -v sqlite3 >/dev/null || apt_install sqlite3
-  command -v openssl >/dev/null || apt_install openssl
-  command -v ps >/dev/null || apt_install procps
-}
-
 step api-types "check that the dashboard's API types match the OpenAPI document"
 step_api_types() {
   need_binaries

@@ -1,4 +1,4 @@
-# The step runner shared by `.ci/run` and `.ci/full`.
+# The step runner shared by `.ci/run`, `.ci/full` and `.ci/nightly`.
 #
 # Builds, tools and each step's log are kept in $JOBQ_CI_CACHE, which may be deleted at any time.
 
@@ -95,6 +95,16 @@ mark_binaries_built() {
   touch "$scratch/built"
 }
 
+# Sets $JOBQ to the released binary, and builds the packages unless an earlier step of this run did.
+need_packages() {
+  if [[ ! -e $scratch/packages ]]; then
+    dist/build "$scratch/packages"
+    mkdir "$scratch/installed"
+    tar -xzf "$scratch"/packages/jobq-*.tar.gz --strip-components=1 -C "$scratch/installed"
+  fi
+  export JOBQ=$scratch/installed/bin/jobq
+}
+
 # need_conda NAME PACKAGE...: installs packages from conda-forge in $JOBQ_CI_CACHE/NAME, and adds them to the PATH.
 need_conda() {
   local prefix=$JOBQ_CI_CACHE/$1
@@ -105,6 +115,19 @@ need_conda() {
     echo "$*" >"$prefix/installed"
   fi
   PATH=$PATH:$prefix/bin
+}
+
+install_test_tools() {
+  if ! compgen -G '/usr/lib/postgresql/*/bin/initdb' >/dev/null || ! PATH=$PATH:/usr/sbin command -v pgbouncer >/dev/null; then
+    # The tests start their own servers.
+    local settings=/etc/postgresql-common/createcluster.conf
+    as_root mkdir -p "${settings%/*}"
+    [[ -e $settings ]] || as_root tee "$settings" <<<"create_main_cluster = false" >/dev/null
+    apt_install --no-install-recommends postgresql pgbouncer
+  fi
+  command -v sqlite3 >/dev/null || apt_install sqlite3
+  command -v openssl >/dev/null || apt_install openssl
+  command -v ps >/dev/null || apt_install procps
 }
 
 as_root() {
