@@ -77,7 +77,7 @@ impl<E: Engine> Admin for E {
     }
 
     async fn erase_deleted(&self) {
-        self.erase().await;
+        Engine::erase_deleted(self).await;
     }
 
     async fn pause(

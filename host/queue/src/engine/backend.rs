@@ -101,7 +101,7 @@ pub(crate) trait Engine: Send + Sync + 'static {
 
     async fn delete_old_jobs(&self, retention: Retention, limit: usize) -> Result<Pruned, StoreError>;
 
-    async fn erase(&self);
+    async fn erase_deleted(&self);
 
     async fn set_tag_indexes(&self, tags: Vec<String>) -> Result<(), StoreError>;
 

@@ -139,7 +139,7 @@ impl Engine for PostgresStore {
     }
 
     /// Vacuum overwrites deleted rows; when it runs is up to the server.
-    async fn erase(&self) {}
+    async fn erase_deleted(&self) {}
 
     /// One index covers all tags.
     async fn set_tag_indexes(&self, _: Vec<String>) -> Result<(), StoreError> {

@@ -200,13 +200,13 @@ impl Engine for SqliteStore {
             pruned.more = self.keep_counts().await?;
         }
         if !pruned.more && self.cleaner.take_deleted() {
-            self.writer.truncate_log().await;
+            self.writer.erase_deleted().await;
         }
         Ok(pruned)
     }
 
-    async fn erase(&self) {
-        self.writer.truncate_log().await;
+    async fn erase_deleted(&self) {
+        self.writer.erase_deleted().await;
     }
 
     async fn set_tag_indexes(&self, tags: Vec<String>) -> Result<(), StoreError> {

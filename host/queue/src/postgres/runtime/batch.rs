@@ -15,7 +15,7 @@ use crate::sql::LocalFuture;
 type Reply<T> = oneshot::Sender<Result<T, StoreError>>;
 
 /// A command, with its types erased.
-pub(crate) trait Step: Any + Send {
+pub(crate) trait AnyCommand: Any + Send {
     fn order(&self) -> BatchOrder;
     /// Whether the receiver was dropped.
     fn is_abandoned(&self) -> bool;
@@ -26,7 +26,7 @@ pub(crate) trait Step: Any + Send {
     fn reply(self: Box<Self>, committed: &Result<(), StoreError>);
 
     /// Adds another command of the same operation, if the two can run as one. Otherwise returns it.
-    fn join(&mut self, other: Box<dyn Step>) -> Option<Box<dyn Step>> {
+    fn join(&mut self, other: Box<dyn AnyCommand>) -> Option<Box<dyn AnyCommand>> {
         Some(other)
     }
 
@@ -34,7 +34,7 @@ pub(crate) trait Step: Any + Send {
     fn split(self: Box<Self>) -> Batch;
 }
 
-pub(crate) type Batch = Vec<Box<dyn Step>>;
+pub(crate) type Batch = Vec<Box<dyn AnyCommand>>;
 
 /// An operation with its arguments.
 pub(crate) struct Command<R, T, W> {
@@ -53,7 +53,7 @@ impl<R, T, W: AsyncFn(&Session, &R) -> Result<T>> Command<R, T, W> {
     }
 }
 
-impl<R, T, W> Step for Command<R, T, W>
+impl<R, T, W> AnyCommand for Command<R, T, W>
 where
     R: Send + 'static,
     T: Send + 'static,
@@ -110,7 +110,7 @@ impl<R, T, W: AsyncFn(&Session, &[R]) -> Result<Vec<T>>> JoinedCommand<R, T, W> 
     }
 }
 
-impl<R, T, W> Step for JoinedCommand<R, T, W>
+impl<R, T, W> AnyCommand for JoinedCommand<R, T, W>
 where
     R: Send + 'static,
     T: Send + 'static,
@@ -149,7 +149,7 @@ where
         }
     }
 
-    fn join(&mut self, other: Box<dyn Step>) -> Option<Box<dyn Step>> {
+    fn join(&mut self, other: Box<dyn AnyCommand>) -> Option<Box<dyn AnyCommand>> {
         let is_same = (&*other as &dyn Any).is::<Self>();
         if !is_same || other.order() != self.order {
             return Some(other);
@@ -164,6 +164,6 @@ where
     fn split(self: Box<Self>) -> Batch {
         let Self { order, write, requests, replies, .. } = *self;
         let calls = requests.into_iter().zip(replies);
-        calls.map(|(request, reply)| Box::new(Self::new(order, request, write, reply)) as Box<dyn Step>).collect()
+        calls.map(|(request, reply)| Box::new(Self::new(order, request, write, reply)) as Box<dyn AnyCommand>).collect()
     }
 }

@@ -11,7 +11,7 @@ use tokio::sync::Semaphore;
 use tokio::task::JoinSet;
 use tokio::time::sleep;
 
-use super::batch::Step;
+use super::batch::AnyCommand;
 use super::retries::Retries;
 use super::transaction::Transaction;
 use super::watch::Changes;
@@ -67,14 +67,14 @@ impl SideLane {
         })
     }
 
-    /// Runs `step` in the background, and replies to its caller.
-    pub(super) fn add(self: &Rc<Self>, mut step: Box<dyn Step>) {
+    /// Runs `command` in the background, and replies to its caller.
+    pub(super) fn add(self: &Rc<Self>, mut command: Box<dyn AnyCommand>) {
         let lane = self.clone();
         let mut tasks = self.tasks.borrow_mut();
         while tasks.try_join_next().is_some() {}
         tasks.spawn_local(async move {
-            let committed = lane.write(&mut *step).await;
-            step.reply(&committed);
+            let committed = lane.write(&mut *command).await;
+            command.reply(&committed);
         });
     }
 
@@ -84,14 +84,14 @@ impl SideLane {
         self.tasks.take().join_all().await;
     }
 
-    async fn write(&self, step: &mut dyn Step) -> Result<(), StoreError> {
+    async fn write(&self, command: &mut dyn AnyCommand) -> Result<(), StoreError> {
         let deadline = Instant::now() + PATIENCE;
         let mut place = None;
         loop {
-            let written = self.try_to_write(step).await;
+            let written = self.try_to_write(command).await;
             place = place.or_else(|| self.blocked.try_acquire().ok());
             let gives_up =
-                place.is_none() || self.is_closing.get() || step.is_abandoned() || Instant::now() >= deadline;
+                place.is_none() || self.is_closing.get() || command.is_abandoned() || Instant::now() >= deadline;
             if gives_up || !matches!(written, Err(StoreError::Busy)) {
                 return written;
             }
@@ -99,7 +99,7 @@ impl SideLane {
         }
     }
 
-    async fn try_to_write(&self, step: &mut dyn Step) -> Result<(), StoreError> {
+    async fn try_to_write(&self, command: &mut dyn AnyCommand) -> Result<(), StoreError> {
         self.queued.update(|queued| queued + 1);
         let _permit = self.permits.acquire().await.map_err(|_| StoreError::Closed)?;
         self.queued.update(|queued| queued - 1);
@@ -110,7 +110,7 @@ impl SideLane {
         let mut retries = Retries::default();
         let written = loop {
             let transaction = Transaction { link: &mut link, shared, is_read_only, lock_timeout };
-            let error = match transaction.run(async |db| step.write(db).await).await {
+            let error = match transaction.run(async |db| command.write(db).await).await {
                 Err(error) if error.is_connection_lost() => error,
                 written => break written,
             };

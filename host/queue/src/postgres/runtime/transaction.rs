@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use futures_util::future::join_all;
 
-use super::batch::{Batch, Step};
+use super::batch::{AnyCommand, Batch};
 use super::commit;
 use crate::engine::backend::BatchOrder;
 use crate::postgres::db::error::Result;
@@ -49,20 +49,20 @@ impl Transaction<'_> {
 
 /// Fails if any command fails. Commands for different jobs are pipelined.
 pub(super) async fn run_together(db: &Session, batch: &mut Batch) -> Result<()> {
-    let mut steps = batch.iter_mut().peekable();
-    while let Some(step) = steps.next() {
-        if !matches!(step.order(), BatchOrder::Row(_)) {
-            step.write(db).await?;
+    let mut commands = batch.iter_mut().peekable();
+    while let Some(command) = commands.next() {
+        if !matches!(command.order(), BatchOrder::Row(_)) {
+            command.write(db).await?;
             continue;
         }
-        let mut wave = vec![step];
-        while let Some(next) = steps.next_if(|next| matches!(next.order(), BatchOrder::Row(_))) {
+        let mut wave = vec![command];
+        while let Some(next) = commands.next_if(|next| matches!(next.order(), BatchOrder::Row(_))) {
             wave.push(next);
         }
         while !wave.is_empty() {
             let mut jobs = HashSet::new();
-            let (now, later): (Vec<_>, Vec<_>) = wave.into_iter().partition(|step| jobs.insert(step.order()));
-            let done = join_all(now.into_iter().map(|step| step.write(db))).await;
+            let (now, later): (Vec<_>, Vec<_>) = wave.into_iter().partition(|command| jobs.insert(command.order()));
+            let done = join_all(now.into_iter().map(|command| command.write(db))).await;
             let errors = done.into_iter().filter_map(Result::err);
             if let Some(error) = errors.reduce(|first, next| if first.is_consequence() { next } else { first }) {
                 return Err(error);
@@ -75,13 +75,13 @@ pub(super) async fn run_together(db: &Session, batch: &mut Batch) -> Result<()> 
 
 /// Runs each command in its own savepoint. If the table rejects a command's rows, only that command fails. A command
 /// that is blocked by a lock is removed from the batch and passed to `blocked`.
-pub(super) async fn run_isolated(db: &Session, batch: &mut Batch, blocked: impl Fn(Box<dyn Step>)) -> Result<()> {
+pub(super) async fn run_isolated(db: &Session, batch: &mut Batch, blocked: impl Fn(Box<dyn AnyCommand>)) -> Result<()> {
     db.begin_isolating();
     let mut next = 0;
-    while let Some(step) = batch.get_mut(next) {
+    while let Some(command) = batch.get_mut(next) {
         db.connection().batch("SAVEPOINT one").await?;
         let done = async {
-            step.write(db).await?;
+            command.write(db).await?;
             activity::write(db).await?;
             db.connection().batch("SET CONSTRAINTS ALL IMMEDIATE; RELEASE one").await
         };
@@ -94,7 +94,7 @@ pub(super) async fn run_isolated(db: &Session, batch: &mut Batch, blocked: impl 
                     blocked(batch.remove(next));
                     continue;
                 }
-                step.refuse(error);
+                command.refuse(error);
             }
             Err(error) => return Err(error),
         }

@@ -13,7 +13,7 @@ use std::time::{Duration, Instant};
 use parking_lot::Mutex;
 use tokio::sync::{mpsc, oneshot};
 
-use super::batch::{Batch, Command, JoinedCommand, Step};
+use super::batch::{AnyCommand, Batch, Command, JoinedCommand};
 use super::retries::Retries;
 use super::side_lane::SideLane;
 use super::transaction::{Transaction, run_isolated, run_together};
@@ -37,7 +37,7 @@ const PROBE_LOCK_TIMEOUT: Duration = Duration::from_millis(1);
 /// The handle to the task.
 pub(crate) struct Writer {
     /// `None` once it is closed.
-    commands: Mutex<Option<mpsc::UnboundedSender<Box<dyn Step>>>>,
+    commands: Mutex<Option<mpsc::UnboundedSender<Box<dyn AnyCommand>>>>,
     shared: Arc<Handle>,
 }
 
@@ -111,8 +111,8 @@ impl Writer {
         received.await.unwrap_or(Err(StoreError::Closed))
     }
 
-    fn send(&self, step: Box<dyn Step>) -> Result<(), StoreError> {
-        match self.commands.lock().as_ref().map(|commands| commands.send(step)) {
+    fn send(&self, command: Box<dyn AnyCommand>) -> Result<(), StoreError> {
+        match self.commands.lock().as_ref().map(|commands| commands.send(command)) {
             Some(Ok(())) => Ok(()),
             _ => Err(StoreError::Closed),
         }
@@ -126,7 +126,7 @@ impl Writer {
 
 /// The task's end of the handle.
 pub(crate) struct Inbox {
-    waiting: mpsc::UnboundedReceiver<Box<dyn Step>>,
+    waiting: mpsc::UnboundedReceiver<Box<dyn AnyCommand>>,
     shared: Arc<Handle>,
 }
 
@@ -158,39 +158,39 @@ impl WriterTask {
             }
             let committed = self.write(&mut batch).await;
             self.inbox.shared.failed_writes.fetch_add(u64::from(committed.is_err()), Ordering::Relaxed);
-            batch.into_iter().for_each(|step| step.reply(&committed));
+            batch.into_iter().for_each(|command| command.reply(&committed));
         }
         self.side_lane.close().await;
     }
 
     /// The commands that wait, in the order to run them.
-    fn gather(&mut self, first: Box<dyn Step>) -> Batch {
+    fn gather(&mut self, first: Box<dyn AnyCommand>) -> Batch {
         let mut batch = Batch::new();
         let mut next = Some(first);
-        while let Some(step) = next {
-            match step.order() {
-                _ if step.is_abandoned() => {}
-                BatchOrder::Alone => self.side_lane.add(step),
-                _ => batch.push(step),
+        while let Some(command) = next {
+            match command.order() {
+                _ if command.is_abandoned() => {}
+                BatchOrder::Alone => self.side_lane.add(command),
+                _ => batch.push(command),
             }
             next = if batch.len() < MAX_BATCH { self.inbox.waiting.try_recv().ok() } else { None };
         }
-        if batch.iter().any(|step| step.order() == BatchOrder::Enqueue) {
+        if batch.iter().any(|command| command.order() == BatchOrder::Enqueue) {
             batch.extend(self.long_poll());
         }
-        batch.sort_by_key(|step| step.order());
-        batch.into_iter().fold(Batch::new(), |mut joined, step| {
-            let step = match joined.last_mut() {
-                Some(last) => last.join(step),
-                None => Some(step),
+        batch.sort_by_key(|command| command.order());
+        batch.into_iter().fold(Batch::new(), |mut joined, command| {
+            let command = match joined.last_mut() {
+                Some(last) => last.join(command),
+                None => Some(command),
             };
-            joined.extend(step);
+            joined.extend(command);
             joined
         })
     }
 
     /// The long poll, as a command.
-    fn long_poll(&self) -> Option<Box<dyn Step>> {
+    fn long_poll(&self) -> Option<Box<dyn AnyCommand>> {
         let (request, reply) = self.inbox.shared.long_poll.lock().take()?.take()?;
         let write = async |db: &Session, request: &Claim| claim::claim(db, request).await;
         Some(Box::new(Command::new(BatchOrder::Last, request, write, reply)))
@@ -208,11 +208,11 @@ impl WriterTask {
                 Ok(()) => return Ok(()),
                 Err(error) if mode == Mode::Together && (error.concerns_one_command() || error.is_conflict()) => {
                     mode = Mode::Isolated;
-                    *batch = std::mem::take(batch).into_iter().flat_map(Step::split).collect();
+                    *batch = std::mem::take(batch).into_iter().flat_map(AnyCommand::split).collect();
                 }
                 // The commit itself is blocked, for example by a migration.
                 Err(error) if error.is_conflict() => {
-                    batch.drain(..).for_each(|step| self.side_lane.add(step));
+                    batch.drain(..).for_each(|command| self.side_lane.add(command));
                     return Ok(());
                 }
                 Err(error) => retries.pause(&mut self.link, error).await?,
@@ -225,7 +225,7 @@ impl WriterTask {
         let lock_timeout = if mode == Mode::Together { LOCK_TIMEOUT } else { PROBE_LOCK_TIMEOUT };
         let run = async |db: &Session| match mode {
             Mode::Together => run_together(db, batch).await,
-            Mode::Isolated => run_isolated(db, batch, |step| side_lane.add(step)).await,
+            Mode::Isolated => run_isolated(db, batch, |command| side_lane.add(command)).await,
         };
         if (Transaction { link, shared, is_read_only: *is_read_only, lock_timeout }).run(run).await? {
             self.changes.written();

@@ -1,7 +1,7 @@
 //! Attempts, log lines, steps and signals whose job is gone. The delete trigger removes them with the job, but SQLite does not
 //! run it for a row that another process's `INSERT OR REPLACE` replaces.
 //!
-//! [`find`] scans the tables a step at a time, on a reader; [`delete`] writes.
+//! [`find`] scans the tables a slice at a time, on a reader; [`delete`] writes.
 
 use rusqlite::{Result, params};
 
@@ -29,8 +29,8 @@ macro_rules! tables {
 
 const TABLES: [(Sql, Sql); 4] = tables!("jobs__attempts", "jobs__logs", "jobs__steps", "jobs__signals");
 
-/// Jobs in one step, which takes some milliseconds.
-const STEP: usize = 2_000;
+/// Jobs in one slice, which takes some milliseconds.
+const SLICE: usize = 2_000;
 
 /// How far the scan of each table has come. It starts over at the end.
 #[derive(Clone, Copy, Debug)]
@@ -42,11 +42,11 @@ impl Default for OrphanCursor {
     }
 }
 
-/// Scans one step. Returns the jobs that are gone, and where the next step starts.
+/// Scans one slice. Returns the jobs that are gone, and where the next slice starts.
 pub(crate) fn find(db: &Session<'_>, mut cursor: OrphanCursor) -> Result<(Vec<JobRef>, OrphanCursor)> {
     let mut orphans = Vec::new();
     for ((scan, _), after) in TABLES.into_iter().zip(&mut cursor.0) {
-        *after = step(db, scan, *after, &mut orphans)?;
+        *after = scan_slice(db, scan, *after, &mut orphans)?;
     }
     orphans.sort_unstable();
     orphans.dedup();
@@ -62,12 +62,10 @@ pub(crate) fn delete(db: &Session<'_>, orphans: &[JobRef]) -> Result<()> {
     Ok(())
 }
 
-fn step(db: &Session<'_>, sql: Sql, after: i64, orphans: &mut Vec<JobRef>) -> Result<i64> {
+fn scan_slice(db: &Session<'_>, sql: Sql, after: i64, orphans: &mut Vec<JobRef>) -> Result<i64> {
     let known: Vec<(i64, bool)> =
-        db.all(sql, params![after, i64::try_from(STEP).unwrap_or(i64::MAX)], |row| Ok((row.get(0)?, row.get(1)?)))?;
+        db.all(sql, params![after, i64::try_from(SLICE).unwrap_or(i64::MAX)], |row| Ok((row.get(0)?, row.get(1)?)))?;
     orphans.extend(known.iter().filter(|(_, exists)| !exists).map(|(seq, _)| JobRef::from_seq(*seq)));
-    match known.last() {
-        Some((last, _)) if known.len() == STEP => Ok(*last),
-        _ => Ok(i64::MIN),
-    }
+    let last = known.last().filter(|_| known.len() == SLICE);
+    Ok(last.map_or(i64::MIN, |(seq, _)| *seq))
 }

@@ -62,11 +62,11 @@ pub(crate) struct PollTimer {
     /// Whether there was a write event without a change so far.
     announced: bool,
     /// Index of the next delay.
-    step: Option<usize>,
+    delay_index: Option<usize>,
     /// Where the delays end.
     end: usize,
     /// Whether there was no write event before the last poll: the next one begins a transaction.
-    quiet: bool,
+    is_idle: bool,
     /// The pause after the last change, while it lasts.
     pause: Option<Duration>,
     polled: Option<Instant>,
@@ -80,9 +80,9 @@ impl PollTimer {
             watched,
             missed: 0,
             announced: false,
-            step: None,
+            delay_index: None,
             end: DELAYS.len(),
-            quiet: true,
+            is_idle: true,
             pause: None,
             polled: None,
             due: None,
@@ -98,7 +98,7 @@ impl PollTimer {
 
     /// Whether to wake up early for a write event.
     pub(crate) const fn waits_for_writes(&self) -> bool {
-        self.watched && self.quiet && self.pause.is_none()
+        self.watched && self.is_idle && self.pause.is_none()
     }
 
     /// A new request: it wants earlier changes too.
@@ -110,8 +110,8 @@ impl PollTimer {
 
     /// There was a write event.
     pub(crate) fn written(&mut self, now: Instant) {
-        self.quiet = false;
-        (self.step, self.end) = (Some(1), DELAYS.len());
+        self.is_idle = false;
+        (self.delay_index, self.end) = (Some(1), DELAYS.len());
         self.due = Some(now + DELAYS[0]);
     }
 
@@ -119,7 +119,7 @@ impl PollTimer {
     pub(crate) fn polled(&mut self, now: Instant, written: bool, changed: bool) -> WriteEvents {
         let first = self.polled.replace(now).is_none();
         self.announced |= written;
-        self.quiet = !written;
+        self.is_idle = !written;
         if !changed {
             self.pause = None;
             self.schedule(now, written);
@@ -128,7 +128,7 @@ impl PollTimer {
         let missed = self.watched && !first && !std::mem::replace(&mut self.announced, written);
         let pause = self.pause.map_or(INITIAL_BACKOFF, |pause| (pause * 2).min(MAX_BACKOFF));
         self.pause = Some(pause);
-        (self.step, self.end) = (written.then_some(AFTER_A_CHANGE.start), AFTER_A_CHANGE.end);
+        (self.delay_index, self.end) = (written.then_some(AFTER_A_CHANGE.start), AFTER_A_CHANGE.end);
         self.due = Some(now + pause);
         self.missed += u32::from(missed);
         if self.watched && self.missed >= MAX_MISSED {
@@ -140,23 +140,25 @@ impl PollTimer {
 
     /// Schedules the next poll after one without a commit.
     fn schedule(&mut self, now: Instant, written: bool) {
-        let step = match (self.step, written) {
+        let delay_index = match (self.delay_index, written) {
             (None, false) => None,
             (None, true) => {
                 self.end = DELAYS.len();
                 Some(0)
             }
-            (Some(step), true) => Some(step.min(LONG_TRANSACTION)),
-            (Some(step), false) => Some(step),
+            (Some(delay_index), true) => Some(delay_index.min(LONG_TRANSACTION)),
+            (Some(delay_index), false) => Some(delay_index),
         };
-        let delay = step.filter(|step| self.watched && *step < self.end).and_then(|step| DELAYS.get(step));
+        let delay = delay_index
+            .filter(|delay_index| self.watched && *delay_index < self.end)
+            .and_then(|delay_index| DELAYS.get(delay_index));
         self.due = delay.map(|delay| now + *delay);
-        self.step = if delay.is_some() { step.map(|step| step + 1) } else { None };
+        self.delay_index = delay_index.filter(|_| delay.is_some()).map(|delay_index| delay_index + 1);
     }
 
     /// A poll failed: the next one is after `pause`.
     pub(crate) fn failed(&mut self, now: Instant, pause: Duration) {
-        self.step = None;
+        self.delay_index = None;
         self.pause = None;
         self.due = Some(now + pause);
     }

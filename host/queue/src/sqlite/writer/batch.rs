@@ -72,7 +72,7 @@ impl<R, T> Command<R, T> {
 }
 
 /// A command, with its types erased.
-pub(crate) trait Step: Any + Send {
+pub(crate) trait AnyCommand: Any + Send {
     fn order(&self) -> BatchOrder;
     /// Whether the receiver was dropped.
     fn is_abandoned(&self) -> bool;
@@ -82,14 +82,14 @@ pub(crate) trait Step: Any + Send {
     /// Returns whether no write is needed.
     fn precheck(&mut self, session: &Session<'_>) -> bool;
     /// Runs the command, and as many of the `following` ones as it can join. Returns their number.
-    fn write(&mut self, session: &Session<'_>, following: &mut [Box<dyn Step>]) -> Result<usize>;
+    fn write(&mut self, session: &Session<'_>, following: &mut [Box<dyn AnyCommand>]) -> Result<usize>;
     /// Makes the error the result.
     fn refuse(&mut self, error: rusqlite::Error);
     fn is_refused(&self) -> bool;
     fn reply(self: Box<Self>, committed: &Result<(), StoreError>);
 }
 
-impl<R: Send + 'static, T: Send + 'static> Step for Command<R, T> {
+impl<R: Send + 'static, T: Send + 'static> AnyCommand for Command<R, T> {
     fn order(&self) -> BatchOrder {
         self.order
     }
@@ -111,7 +111,7 @@ impl<R: Send + 'static, T: Send + 'static> Step for Command<R, T> {
         self.result.is_some()
     }
 
-    fn write(&mut self, session: &Session<'_>, following: &mut [Box<dyn Step>]) -> Result<usize> {
+    fn write(&mut self, session: &Session<'_>, following: &mut [Box<dyn AnyCommand>]) -> Result<usize> {
         session.set_author(self.author.clone());
         match self.operation {
             Operation::Single(write) => {
@@ -119,7 +119,8 @@ impl<R: Send + 'static, T: Send + 'static> Step for Command<R, T> {
                 Ok(0)
             }
             Operation::Joined(write) => {
-                let same = following.iter_mut().map_while(|step| (&mut **step as &mut dyn Any).downcast_mut::<Self>());
+                let same =
+                    following.iter_mut().map_while(|command| (&mut **command as &mut dyn Any).downcast_mut::<Self>());
                 let mut commands: Vec<&mut Self> = iter::once(self).chain(same).collect();
                 let results = write(session, &commands.iter().map(|command| &command.request).collect::<Vec<_>>())?;
                 commands.iter_mut().zip(results).for_each(|(command, result)| command.result = Some(Ok(result)));
@@ -147,7 +148,7 @@ impl<R: Send + 'static, T: Send + 'static> Step for Command<R, T> {
     }
 }
 
-pub(crate) type Batch = Vec<Box<dyn Step>>;
+pub(crate) type Batch = Vec<Box<dyn AnyCommand>>;
 
 /// The replies of a finished batch. Dropping it sends them.
 pub(crate) struct Replies {
@@ -168,7 +169,7 @@ impl Replies {
 
 impl Drop for Replies {
     fn drop(&mut self) {
-        self.batch.drain(..).for_each(|step| step.reply(&self.committed));
+        self.batch.drain(..).for_each(|command| command.reply(&self.committed));
     }
 }
 
@@ -216,8 +217,8 @@ pub(crate) type Runner = fn(&Session<'_>, &mut Batch) -> Result<Run>;
 /// Runs the commands until one fails.
 pub(crate) fn all_or_none(session: &Session<'_>, batch: &mut Batch) -> Result<Run> {
     let mut rest = batch.as_mut_slice();
-    while let Some((step, following)) = rest.split_first_mut() {
-        let joined = step.write(session, following)?;
+    while let Some((command, following)) = rest.split_first_mut() {
+        let joined = command.write(session, following)?;
         rest = &mut following[joined..];
     }
     Ok(Run::Finished)
@@ -226,22 +227,22 @@ pub(crate) fn all_or_none(session: &Session<'_>, batch: &mut Batch) -> Result<Ru
 /// Runs each command on a savepoint, so that only those that violate a constraint fail. Costs a copy of every page touched.
 pub(crate) fn each_on_a_savepoint(session: &Session<'_>, batch: &mut Batch) -> Result<Run> {
     session.is_isolating.set(true);
-    for step in batch.iter_mut().filter(|step| !step.is_refused()) {
+    for command in batch.iter_mut().filter(|command| !command.is_refused()) {
         let rollbacks = session.rollbacks.borrow().len();
         session.execute(sql!("SAVEPOINT one"), [])?;
-        match step.write(session, &mut []).and_then(|_| activity::write(session)) {
+        match command.write(session, &mut []).and_then(|_| activity::write(session)) {
             Ok(()) => {}
             Err(error) if error::concerns_one_command(&error) && session.connection().is_autocommit() => {
                 let can_skip_jobs = session.rollbacks.borrow().len() > rollbacks;
                 if !can_skip_jobs {
-                    step.refuse(error);
+                    command.refuse(error);
                 }
                 return Ok(Run::RolledBack);
             }
             Err(error) if error::concerns_one_command(&error) => {
                 session.execute(sql!("ROLLBACK TO one"), [])?;
                 session.take_tally();
-                step.refuse(error);
+                command.refuse(error);
             }
             Err(error) => return Err(error),
         }

@@ -100,7 +100,7 @@ impl Checkpointer {
     }
 
     /// Empties the log, so that deleted text is gone from it. Gives up after a second if read transactions stay open.
-    pub(crate) async fn truncate(&self) {
+    pub(crate) async fn erase_deleted(&self) {
         let (reply, done) = oneshot::channel();
         self.submit(CheckpointTask::Truncate(reply));
         // The sender is dropped without a reply if the thread ends or fails.

@@ -22,7 +22,7 @@ use tokio::runtime::Handle;
 use tokio::sync::oneshot;
 
 use self::batch::{
-    Batch, BatchError, Command, Operation, Precheck, Replies, Run, Runner, Step, Write, WriteJoined, all_or_none,
+    AnyCommand, Batch, BatchError, Command, Operation, Precheck, Replies, Run, Runner, Write, WriteJoined, all_or_none,
     each_on_a_savepoint,
 };
 use self::checkpoint::Checkpointer;
@@ -77,7 +77,7 @@ struct WriteFailures {
 }
 
 enum Message {
-    Do(Box<dyn Step>),
+    Do(Box<dyn AnyCommand>),
     Close,
 }
 
@@ -98,8 +98,8 @@ impl WriterThread {
     }
 
     /// Empties the write-ahead log, so that deleted text is gone from it.
-    pub(super) async fn truncate_log(&self) {
-        self.checkpointer.truncate().await;
+    pub(super) async fn erase_deleted(&self) {
+        self.checkpointer.erase_deleted().await;
     }
 
     /// How long the transactions took.
@@ -259,9 +259,9 @@ impl<'c> WriterLoop<'c> {
 
     /// Adds the commands that wait, in the order to run them.
     fn gather(&self, batch: &mut Batch, mut next: Option<Message>) {
-        while let Some(Message::Do(step)) = next {
-            if !step.is_abandoned() {
-                batch.push(step);
+        while let Some(Message::Do(command)) = next {
+            if !command.is_abandoned() {
+                batch.push(command);
             }
             if batch.len() >= MAX_BATCH {
                 next = None;
@@ -269,24 +269,24 @@ impl<'c> WriterLoop<'c> {
             }
             next = self.inbox.try_recv().ok();
         }
-        if batch.iter().any(|step| step.order() == BatchOrder::Enqueue) {
+        if batch.iter().any(|command| command.order() == BatchOrder::Enqueue) {
             batch.extend(self.long_poll());
         }
-        batch.sort_by_key(|step| step.order());
+        batch.sort_by_key(|command| command.order());
         if matches!(next, Some(Message::Close)) {
             self.is_closing.set(true);
         }
     }
 
     /// The long poll, as a command.
-    fn long_poll(&self) -> Option<Box<dyn Step>> {
+    fn long_poll(&self) -> Option<Box<dyn AnyCommand>> {
         let (request, reply) = self.shared.long_poll().take()?.take()?;
         Some(Box::new(Command::new(BatchOrder::Last, request, None, Operation::Single(claim::claim), reply)))
     }
 
     /// If every command can be read-only: replies to those that have nothing to write, and returns the rest.
     fn precheck(&self, batch: Batch) -> Batch {
-        if batch.is_empty() || !batch.iter().all(|step| step.has_precheck()) {
+        if batch.is_empty() || !batch.iter().all(|command| command.has_precheck()) {
             return batch;
         }
         let begun = self
@@ -299,11 +299,11 @@ impl<'c> WriterLoop<'c> {
         }
         self.session.tick();
         let mut rest = Batch::new();
-        for mut step in batch {
-            if step.precheck(&self.session) {
-                step.reply(&Ok(()));
+        for mut command in batch {
+            if command.precheck(&self.session) {
+                command.reply(&Ok(()));
             } else {
-                rest.push(step);
+                rest.push(command);
             }
         }
         self.session.roll_back();
@@ -401,9 +401,9 @@ impl<'c> WriterLoop<'c> {
         if !self.is_closing.get() && batch.len() < MAX_BATCH {
             self.gather(batch, self.inbox.try_recv().ok());
         }
-        batch.retain(|step| !step.is_abandoned());
+        batch.retain(|command| !command.is_abandoned());
         let now = Instant::now();
-        let batch = batch.extract_if(.., |step| step.has_timed_out(now)).collect();
+        let batch = batch.extract_if(.., |command| command.has_timed_out(now)).collect();
         Replies { batch, committed: Err(StoreError::Busy) }.send(self.shared.runtime.get());
     }
 

@@ -142,7 +142,7 @@ async fn a_daemon_hears_of_the_jobs_that_another_one_adds() {
 }
 
 #[test]
-async fn a_store_that_closes_sends_the_notification_that_it_has_held_back() {
+async fn a_store_that_closes_sends_its_pending_notification() {
     const NEVER: Duration = Duration::from_secs(3600);
     let stores = open(&options(), 2);
     let mut seen = stores[1].wait_for_change(ChangeCursor::default(), NEVER, NEVER).await.unwrap();

@@ -38,7 +38,7 @@ fn count(file: &File, table: &str) -> i64 {
 }
 
 #[test]
-async fn jobs_held_by_a_foreign_key_are_kept_and_the_others_deleted() {
+async fn jobs_referenced_by_a_foreign_key_are_kept_and_the_others_deleted() {
     for (column, value, rule) in [
         ("job TEXT REFERENCES jobs(id)", "id", ""),
         ("job INTEGER REFERENCES jobs ON DELETE RESTRICT", "seq", ""),
@@ -128,7 +128,7 @@ async fn rows_of_a_replaced_job_are_deleted_later() {
 }
 
 #[test]
-async fn the_orphan_scan_takes_one_step_at_a_time_and_starts_over() {
+async fn the_orphan_scan_takes_one_slice_at_a_time_and_starts_over() {
     let file = File::new();
     let store = file.store();
     let external = file.external();
