@@ -34,7 +34,9 @@ pub(super) async fn prune(db: &Session, limit: usize, mut cursor: PruneCursor) -
 /// Deletes jobs, except those that the application's tables or triggers protect. Finds those by bisection.
 pub(super) async fn delete(db: &Session, jobs: &[JobRef], deletion: &mut Deletion) -> Result<()> {
     let mut parts = vec![jobs];
-    while let Some(part) = parts.pop().filter(|part| !part.is_empty()) {
+    while let Some(part) = parts.pop()
+        && !part.is_empty()
+    {
         db.connection().batch("SAVEPOINT deletion").await?;
         let error = match delete_all(db, part).await {
             Ok(rows) => {

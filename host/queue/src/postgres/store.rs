@@ -154,7 +154,8 @@ impl Engine for PostgresStore {
         let workers = self.workers.clone();
         let count = async move |db: &Session| {
             let completed = completed::completed(db).await?;
-            Ok(counts::overview(db, by_start.then(|| StartNotes::of(&workers)).as_ref(), completed).await?)
+            let start_notes = if by_start { Some(StartNotes::of(&workers)) } else { None };
+            Ok(counts::overview(db, start_notes.as_ref(), completed).await?)
         };
         self.readers.read(count).await
     }

@@ -221,11 +221,9 @@ impl Engine for SqliteStore {
     async fn count_jobs(&self, by_start: bool) -> Result<Overview, StoreError> {
         let workers = self.workers.clone();
         let count = move |db: &Session<'_>| {
-            block_on(counts::overview(
-                db,
-                by_start.then(|| StartNotes::of(&workers)).as_ref(),
-                completed::completed(db)?,
-            ))
+            let start_notes = if by_start { Some(StartNotes::of(&workers)) } else { None };
+            let completed = completed::completed(db)?;
+            block_on(counts::overview(db, start_notes.as_ref(), completed))
         };
         self.readers.read(count).await
     }

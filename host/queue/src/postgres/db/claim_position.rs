@@ -64,14 +64,19 @@ impl SearchStart {
     /// Where the next search begins; `None` if it must begin at the start.
     pub(crate) fn position(self, now: Instant) -> Option<ClaimPosition> {
         let is_recent = now.saturating_duration_since(self.searched) < self.took * Self::SHARE;
-        (self.took >= Self::SLOW && self.jobs >= Self::MANY_JOBS && is_recent).then_some(self.found)
+        let is_slow = self.took >= Self::SLOW && self.jobs >= Self::MANY_JOBS;
+        if is_slow && is_recent { Some(self.found) } else { None }
     }
 
     /// Records a search that has found `jobs` jobs from `first` on. For a search from the start, `from_start` has when it
     /// began and how long it took.
     pub(crate) fn record(&mut self, first: ClaimPosition, jobs: usize, from_start: Option<(Instant, Duration)>) {
-        (self.found, self.jobs) = (first, self.jobs.saturating_add(jobs));
-        (self.searched, self.took) = from_start.unwrap_or((self.searched, self.took));
+        self.found = first;
+        self.jobs = self.jobs.saturating_add(jobs);
+        if let Some((searched, took)) = from_start {
+            self.searched = searched;
+            self.took = took;
+        }
     }
 }
 

@@ -130,16 +130,23 @@ impl Connection {
                 listener.ended.notify_one();
             }
         });
-        let commits = (options.durability == Durability::Normal).then_some("synchronous_commit = off");
-        let settings = SETTINGS.into_iter().chain(commits);
-        let prelude =
-            server.is_pooled.then(|| settings.clone().map(|setting| format!("; SET LOCAL {setting}")).collect());
+
+        let mut settings = SETTINGS.to_vec();
+        if options.durability == Durability::Normal {
+            settings.push("synchronous_commit = off");
+        }
+        let prelude = if server.is_pooled {
+            Some(settings.iter().map(|setting| format!("; SET LOCAL {setting}")).collect::<String>())
+        } else {
+            None
+        };
+
         let names = Names { schema: options.schema.clone(), table: options.table.clone() };
         let clock = options.clock.clone();
         let connection =
             Self { client, names, statements: RefCell::default(), prelude, clock, response_timeout, close };
         if !server.is_pooled {
-            connection.batch(&settings.map(|setting| format!("SET {setting}; ")).collect::<String>()).await?;
+            connection.batch(&settings.iter().map(|setting| format!("SET {setting}; ")).collect::<String>()).await?;
         }
         if let Some(key) = session_key {
             connection.batch(&format!("{LISTEN}; {}", key.lock())).await?;
@@ -161,8 +168,11 @@ impl Connection {
 
     /// Waits for the server's response. Without one, closes the connection: its state is unknown.
     async fn response<T>(&self, request: impl Future<Output = Result<T, tokio_postgres::Error>>) -> Result<T> {
-        let response = timeout(self.response_timeout, request).await.inspect_err(|_| self.close.notify_one());
-        Ok(response.map_err(|_| Error::Timeout(self.response_timeout))??)
+        let Ok(response) = timeout(self.response_timeout, request).await else {
+            self.close.notify_one();
+            return Err(Error::Timeout(self.response_timeout));
+        };
+        Ok(response?)
     }
 
     /// Begins a transaction with the first statement of `begin`, and runs the others in it. Returns the first value

@@ -145,7 +145,10 @@ impl ServerCertVerifier for Verifier {
         let mut algorithms = of_scheme.flat_map(|(_, algorithms)| *algorithms);
         let is_valid =
             algorithms.any(|algorithm| algorithm.verify_signature(key, message, signature.signature()).is_ok());
-        is_valid.then(HandshakeSignatureValid::assertion).ok_or(CertificateError::BadSignature.into())
+        if !is_valid {
+            return Err(CertificateError::BadSignature.into());
+        }
+        Ok(HandshakeSignatureValid::assertion())
     }
 
     fn verify_tls13_signature(

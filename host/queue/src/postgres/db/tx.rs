@@ -38,7 +38,9 @@ impl Tx for Session {
             let connection = self.connection();
             let statement = connection.prepare(sql.0).await?;
             values.truncate(statement.params);
-            values.extend(statement.uses_now.then(|| now.value()));
+            if statement.uses_now {
+                values.push(now.value());
+            }
             let values: Vec<&(dyn ToSql + Sync)> = values.iter().map(|value| value as _).collect();
             let Some(on_row) = on_row else { return Ok(connection.execute_prepared(&statement, &values).await?) };
             let rows = connection.query_prepared(&statement, &values).await?;
@@ -91,7 +93,7 @@ impl Tx for Session {
     fn tagged<'a>(&'a self, tags: &'a Tags, limit: usize) -> LocalFuture<'a, Result<Option<Vec<JobRef>>>> {
         Box::pin(async move {
             let jobs = <dyn Tx>::all(self, TAGGED, &[&tags.to_json(), &(limit + 1)], |row| row.get("seq")).await?;
-            Ok((jobs.len() <= limit).then_some(jobs))
+            if jobs.len() <= limit { Ok(Some(jobs)) } else { Ok(None) }
         })
     }
 }

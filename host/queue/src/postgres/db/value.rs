@@ -44,7 +44,9 @@ impl ToSql for Value<'_> {
             (Self::Integer(millis), &Type::TIMESTAMPTZ) => Timestamp::from_millis(*millis).to_sql(ty, out),
             (Self::Integer(number), _) => number.to_sql_checked(ty, out),
             (Self::Text(bytes) | Self::Blob(bytes), _) => {
-                out.extend((*ty == Type::JSONB).then_some(JSONB_VERSION));
+                if *ty == Type::JSONB {
+                    out.extend_from_slice(&[JSONB_VERSION]);
+                }
                 bytes.to_sql(ty, out)
             }
             (Self::AnyText(text), _) => escape(text).to_sql_checked(ty, out),

@@ -80,9 +80,9 @@ impl Readers {
                 }
             })
         });
-        match self.calls.lock().as_ref().map(|calls| calls.send(call)) {
-            Some(Ok(())) => {}
-            _ => return Err(StoreError::Closed),
+        match &*self.calls.lock() {
+            Some(calls) => calls.send(call).map_err(|_| StoreError::Closed)?,
+            None => return Err(StoreError::Closed),
         }
         reply_rx.await.unwrap_or(Err(StoreError::Closed))
     }

@@ -29,8 +29,9 @@ impl Retries {
     pub(crate) async fn pause(&mut self, link: &mut Link, error: Error) -> Result<(), Error> {
         let count = if error.is_connection_lost() {
             link.drop_connection(&error);
-            let is_second_timeout =
-                matches!(error, Error::Timeout(_)) && std::mem::replace(&mut self.has_timed_out, true);
+            let is_timeout = matches!(error, Error::Timeout(_));
+            let is_second_timeout = is_timeout && self.has_timed_out;
+            self.has_timed_out |= is_timeout;
             if is_second_timeout || error.is_read_only() || !link.may_retry() {
                 return Err(error);
             }

@@ -184,7 +184,8 @@ impl Changes {
                 let found = match link.lock().await.connection().await {
                     Ok(connection) => {
                         // Notifications are lost while there is no connection.
-                        if !std::mem::replace(&mut listening, Rc::downgrade(&connection)).ptr_eq(&listening) {
+                        let previous = std::mem::replace(&mut listening, Rc::downgrade(&connection));
+                        if !previous.ptr_eq(&listening) {
                             self.changed();
                         }
                         self::last(&connection).await
@@ -195,7 +196,11 @@ impl Changes {
                 if is_deaf && found.is_ok() {
                     self.changed();
                 }
-                let has_advanced = found.is_ok_and(|found| std::mem::replace(&mut last, found) != found);
+                let mut has_advanced = false;
+                if let Ok(found) = found {
+                    has_advanced = found != last;
+                    last = found;
+                }
                 if has_advanced || may_commit_later {
                     may_commit_later = has_open_insert(&mut *link.lock().await).await.unwrap_or(true);
                     self.changed();

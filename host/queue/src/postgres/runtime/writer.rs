@@ -112,9 +112,9 @@ impl Writer {
     }
 
     fn send(&self, command: Box<dyn AnyCommand>) -> Result<(), StoreError> {
-        match self.commands.lock().as_ref().map(|commands| commands.send(command)) {
-            Some(Ok(())) => Ok(()),
-            _ => Err(StoreError::Closed),
+        match &*self.commands.lock() {
+            Some(commands) => commands.send(command).map_err(|_| StoreError::Closed),
+            None => Err(StoreError::Closed),
         }
     }
 
@@ -158,7 +158,9 @@ impl WriterTask {
             }
             let committed = self.write(&mut batch).await;
             self.inbox.shared.failed_writes.fetch_add(u64::from(committed.is_err()), Ordering::Relaxed);
-            batch.into_iter().for_each(|command| command.reply(&committed));
+            for command in batch {
+                command.reply(&committed);
+            }
         }
         self.side_lane.close().await;
     }
@@ -175,18 +177,23 @@ impl WriterTask {
             }
             next = if batch.len() < MAX_BATCH { self.inbox.waiting.try_recv().ok() } else { None };
         }
-        if batch.iter().any(|command| command.order() == BatchOrder::Enqueue) {
-            batch.extend(self.long_poll());
+        let adds_jobs = batch.iter().any(|command| command.order() == BatchOrder::Enqueue);
+        if adds_jobs && let Some(long_poll) = self.long_poll() {
+            batch.push(long_poll);
         }
         batch.sort_by_key(|command| command.order());
-        batch.into_iter().fold(Batch::new(), |mut joined, command| {
-            let command = match joined.last_mut() {
+
+        let mut joined = Batch::new();
+        for command in batch {
+            let separate = match joined.last_mut() {
                 Some(last) => last.join(command),
                 None => Some(command),
             };
-            joined.extend(command);
-            joined
-        })
+            if let Some(command) = separate {
+                joined.push(command);
+            }
+        }
+        joined
     }
 
     /// The long poll, as a command.
@@ -212,7 +219,9 @@ impl WriterTask {
                 }
                 // The commit itself is blocked, for example by a migration.
                 Err(error) if error.is_conflict() => {
-                    batch.drain(..).for_each(|command| self.side_lane.add(command));
+                    for command in batch.drain(..) {
+                        self.side_lane.add(command);
+                    }
                     return Ok(());
                 }
                 Err(error) => retries.pause(&mut self.link, error).await?,

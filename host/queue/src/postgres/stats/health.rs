@@ -87,12 +87,13 @@ fn warning(Facts { holder, rows: (dead, live), offset }: &Facts) -> Option<Strin
              that autovacuum is enabled"
         ));
     }
-    (*offset >= LARGE_OFFSET).then(|| {
-        format!(
+    if *offset >= LARGE_OFFSET {
+        return Some(format!(
             "the clocks of this host and the database differ by {} seconds; the queue uses the database's",
             offset.as_secs()
-        )
-    })
+        ));
+    }
+    None
 }
 
 fn offset(here: Timestamp, there: Timestamp) -> Duration {

@@ -118,9 +118,11 @@ impl Settings {
             }
             settings.insert(option, value);
         }
-        // The name isn't repeated, because it could be the rest of a password with an `&`.
-        let unknown = || PostgresUrlError::Syntax("the URL has an unknown or malformed option".to_owned());
-        in_url.is_empty().then_some(Self(settings)).ok_or_else(unknown)
+        if !in_url.is_empty() {
+            // The error omits the option's name, which could be the rest of a password that contains `&`.
+            return Err(PostgresUrlError::Syntax("the URL has an unknown or malformed option".to_owned()));
+        }
+        Ok(Self(settings))
     }
 
     fn add_defaults(&mut self) {
@@ -167,7 +169,11 @@ impl Settings {
     fn tls(&self, home: Option<&Path>) -> Result<Tls, PostgresUrlError> {
         let by_default = |name: &str| Some(home?.join(".postgresql").join(name)).filter(|file| file.exists());
         let is_required = self.get("requiressl").is_some_and(|value| value != "0") || self.get("ssl") == Some("true");
-        let mode = self.get("sslmode").or(is_required.then_some("require"));
+        let mut mode = self.get("sslmode");
+        if mode.is_none() && is_required {
+            mode = Some("require");
+        }
+
         let mut roots = self.path("sslrootcert");
         if roots.is_none() && matches!(mode, Some("require" | "verify-ca" | "verify-full")) {
             roots = by_default("root.crt");
@@ -195,10 +201,13 @@ impl Settings {
             return Ok(Tls { mode, verify, roots, client: None });
         }
         let certificate = self.path("sslcert").or_else(|| by_default("postgresql.crt"));
-        let client = certificate.map(|certificate| {
+        let mut client = None;
+        if let Some(certificate) = certificate
+            && self.get("sslcertmode") != Some("disable")
+        {
             let key = self.path("sslkey").or_else(|| by_default("postgresql.key"));
-            ClientCertificate { key: key.unwrap_or_else(|| certificate.clone()), certificate }
-        });
+            client = Some(ClientCertificate { key: key.unwrap_or_else(|| certificate.clone()), certificate });
+        }
         Ok(Tls { mode, verify, roots, client })
     }
 
@@ -208,11 +217,16 @@ impl Settings {
         let mut passwords = self.list("host").zip(self.list("port").cycle()).map(|(host, port)| {
             let port = if port.is_empty() { "5432" } else { port };
             let mut logins = vec![[host, port, database, &user]];
-            logins.extend([SOCKET_DIRECTORY, "/tmp"].contains(&host).then_some(["localhost", port, database, &user]));
+            if [SOCKET_DIRECTORY, "/tmp"].contains(&host) {
+                logins.push(["localhost", port, database, &user]);
+            }
             passfile::find(file, &logins)
         });
         let first = passwords.next().flatten();
-        passwords.all(|other| other == first).then_some(first).ok_or(PostgresUrlError::PasswordPerHost)
+        if passwords.any(|other| other != first) {
+            return Err(PostgresUrlError::PasswordPerHost);
+        }
+        Ok(first)
     }
 }
 

@@ -64,8 +64,12 @@ fn refusal(text: String) -> String {
     if text.starts_with("FOREIGN KEY constraint failed") {
         return "a foreign key in an application table references this job".to_owned();
     }
-    let rule = rules.iter().find_map(|(prefix, words)| Some(format!("{words} `{}`", text.strip_prefix(prefix)?)));
-    rule.unwrap_or(text)
+    for (prefix, words) in rules {
+        if let Some(constraint) = text.strip_prefix(prefix) {
+            return format!("{words} `{constraint}`");
+        }
+    }
+    text
 }
 
 impl From<rusqlite::Error> for StoreError {

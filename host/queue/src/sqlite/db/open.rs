@@ -199,9 +199,11 @@ fn explain_reading(error: rusqlite::Error, database: &Path) -> OpenError {
         error.sqlite_error_code(),
         Some(ErrorCode::ReadOnly | ErrorCode::CannotOpen | ErrorCode::PermissionDenied)
     );
-    match refused.then(|| access(database, Access::READ_OK)) {
-        Some(Ok(())) => OpenError::NoLogIndex { database: database.to_owned() },
-        Some(Err(_)) => OpenError::Unreadable { database: database.to_owned() },
-        None => explain(error, database),
+    if !refused {
+        return explain(error, database);
+    }
+    match access(database, Access::READ_OK) {
+        Ok(()) => OpenError::NoLogIndex { database: database.to_owned() },
+        Err(_) => OpenError::Unreadable { database: database.to_owned() },
     }
 }

@@ -188,7 +188,10 @@ impl<'c> Session<'c> {
             Entry::Occupied(entry) => entry.into_mut(),
             Entry::Vacant(entry) => entry.insert(Statement::prepare(self.connection, self.table, sql)?),
         };
-        statement.as_mut().map_or(Ok(0), |statement| statement.run(params, self.now(), on_row))
+        match statement {
+            Some(statement) => statement.run(params, self.now(), on_row),
+            None => Ok(0),
+        }
     }
 
     fn prepare(&self, sql: Sql) -> Result<Prepared<'c>> {

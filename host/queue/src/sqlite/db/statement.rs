@@ -73,8 +73,9 @@ impl<'c> Prepared<'c> {
 
     fn bind_elements(&mut self, params: Params<'_>, first: usize, now: Timestamp) -> rusqlite::Result<()> {
         for row in 0..self.rows {
-            let mut numbered = (row * self.params + 1..).zip(params);
-            numbered.try_for_each(|(index, param)| self.bind(index, &param.element(first + row)))?;
+            for (index, param) in (row * self.params + 1..).zip(params) {
+                self.bind(index, &param.element(first + row))?;
+            }
         }
         if self.uses_now {
             self.bind(self.rows * self.params + 1, &Value::Integer(now.as_millis()))?;

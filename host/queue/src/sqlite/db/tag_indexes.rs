@@ -31,7 +31,7 @@ fn indexed(db: &Session<'_>) -> Result<Vec<String>> {
 pub(crate) fn precheck(db: &Session<'_>, tags: &[String]) -> Result<Option<()>> {
     let indexed = indexed(db)?;
     let are_same = indexed.len() == tags.len() && tags.iter().all(|tag| indexed.contains(tag));
-    Ok(are_same.then_some(()))
+    if are_same { Ok(Some(())) } else { Ok(None) }
 }
 
 /// Creates the indexes that are missing, and drops those of other tags. Reads every job for each new one.

@@ -66,7 +66,8 @@ impl Tx for Session<'_> {
     fn tagged<'a>(&'a self, tags: &'a Tags, limit: usize) -> LocalFuture<'a, Result<Option<Vec<JobRef>>>> {
         Box::pin(async move {
             for (name, value) in tags.iter() {
-                if let Some(jobs) = tag_indexes::find(self, name, value, limit + 1)?.filter(|jobs| jobs.len() <= limit)
+                if let Some(jobs) = tag_indexes::find(self, name, value, limit + 1)?
+                    && jobs.len() <= limit
                 {
                     return Ok(Some(jobs));
                 }

@@ -152,12 +152,13 @@ impl DbFiles {
             ));
         }
         let links = self.database.path.metadata().map_or(1, |database| database.nlink());
-        (links > 1).then(|| {
-            format!(
+        if links > 1 {
+            return Some(format!(
                 "`{}` has {links} hard links: opening the database through more than one can corrupt it",
                 self.database.path.display()
-            )
-        })
+            ));
+        }
+        None
     }
 }
 

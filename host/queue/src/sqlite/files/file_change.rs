@@ -32,9 +32,8 @@ pub(crate) struct FileChangeDetector {
 impl FileChangeDetector {
     /// Whether the file has changed since the last poll, and no checkpoint that has ended explains it.
     pub(crate) fn is_unexplained(&mut self, snapshot: FileSnapshot) -> bool {
-        self.last
-            .replace(snapshot)
-            .is_some_and(|last| last.file != snapshot.file && !snapshot.after.shows_a_checkpoint_since(last.before))
+        let Some(last) = self.last.replace(snapshot) else { return false };
+        last.file != snapshot.file && !snapshot.after.shows_a_checkpoint_since(last.before)
     }
 }
 

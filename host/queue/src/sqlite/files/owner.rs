@@ -50,12 +50,16 @@ impl fmt::Display for UnownedFile {
 
 /// The name of a user in `/etc/passwd`, or the number.
 fn name(uid: u32, users: &str) -> String {
-    let named = users.lines().find_map(|line| {
+    for line in users.lines() {
         let mut fields = line.split(':');
-        let name = fields.next()?;
-        (fields.nth(1)?.parse() == Ok(uid)).then(|| name.to_owned())
-    });
-    named.unwrap_or_else(|| uid.to_string())
+        if let Some(name) = fields.next()
+            && let Some(number) = fields.nth(1)
+            && number.parse::<u32>() == Ok(uid)
+        {
+            return name.to_owned();
+        }
+    }
+    uid.to_string()
 }
 
 #[cfg(test)]

@@ -123,12 +123,14 @@ impl LogState {
         // The header is written a moment after the log is restarted.
         let is_restarted_once =
             salt == salt_before.wrapping_add(1) || (salt == salt_before && self.size.length < before.size.length);
-        match is_restarted_once {
-            // A log that was already fully checkpointed can restart without another checkpoint. An empty one can't.
-            true if before.size.is_complete() && !before.size.is_empty() => self.size.checkpointed != 0,
-            true => true,
-            false => salt != salt_before || self.size.checkpointed != before.size.checkpointed,
+        if !is_restarted_once {
+            return salt != salt_before || self.size.checkpointed != before.size.checkpointed;
         }
+        // A log that was already fully checkpointed can restart without another checkpoint. An empty one can't.
+        if before.size.is_complete() && !before.size.is_empty() {
+            return self.size.checkpointed != 0;
+        }
+        true
     }
 }
 

@@ -128,9 +128,10 @@ fn refuse_older_daemons(connection: &Connection, options: &QueueOptions) -> Resu
 
 fn table_state(connection: &Connection, table: &TableName) -> Result<TableState> {
     let exists = |name: &str| connection.query_row(OBJECT, [name], |_| Ok(())).optional().map(|row| row.is_some());
-    let version: Option<i64> = match exists("jobq_queues")? {
-        true => connection.query_row(VERSION, [table.as_str()], |row| row.get(0)).optional()?,
-        false => None,
+    let version: Option<i64> = if exists("jobq_queues")? {
+        connection.query_row(VERSION, [table.as_str()], |row| row.get(0)).optional()?
+    } else {
+        None
     };
     Ok(match (version, exists(table.as_str())?) {
         (None, false) => TableState::Missing,

@@ -66,6 +66,9 @@ fn scan_slice(db: &Session<'_>, sql: Sql, after: i64, orphans: &mut Vec<JobRef>)
     let known: Vec<(i64, bool)> =
         db.all(sql, params![after, i64::try_from(SLICE).unwrap_or(i64::MAX)], |row| Ok((row.get(0)?, row.get(1)?)))?;
     orphans.extend(known.iter().filter(|(_, exists)| !exists).map(|(seq, _)| JobRef::from_seq(*seq)));
-    let last = known.last().filter(|_| known.len() == SLICE);
-    Ok(last.map_or(i64::MIN, |(seq, _)| *seq))
+    match known.last() {
+        Some((seq, _)) if known.len() == SLICE => Ok(*seq),
+        // The scan has reached the end of the table, so the next one starts over.
+        _ => Ok(i64::MIN),
+    }
 }

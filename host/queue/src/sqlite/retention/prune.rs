@@ -66,7 +66,7 @@ pub(crate) fn prune(db: &Session<'_>, prune: &Prune) -> Result<(Pruned, PruneCur
 pub(crate) fn precheck(db: &Session<'_>, prune: &Prune) -> Result<Option<(Pruned, PruneCursor)>> {
     let mut cursor = prune.from;
     let nothing = block_on(old::next(db, &mut cursor, 1))?.is_empty();
-    Ok(nothing.then(|| (Pruned::default(), PruneCursor::default())))
+    if nothing { Ok(Some((Pruned::default(), PruneCursor::default()))) } else { Ok(None) }
 }
 
 /// Deletes jobs, except those that the application's tables or triggers protect.

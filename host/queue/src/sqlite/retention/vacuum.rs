@@ -21,8 +21,13 @@ const INCREMENTAL: i64 = 2;
 
 /// Whether more pages are free than should be kept: 4 MB, or a tenth of the file.
 pub(crate) fn is_needed(db: &Session<'_>) -> Result<bool> {
-    let pages = db.first(PAGES, [], |row| Ok((row.get::<_, i64>(0)?, row.get::<_, i64>(1)?, row.get::<_, i64>(2)?)))?;
-    Ok(pages.is_some_and(|(mode, free, all)| mode == INCREMENTAL && free > KEPT.max(all / 10)))
+    let is_needed = db.first(PAGES, [], |row| {
+        let mode: i64 = row.get(0)?;
+        let free_pages: i64 = row.get(1)?;
+        let all_pages: i64 = row.get(2)?;
+        Ok(mode == INCREMENTAL && free_pages > KEPT.max(all_pages / 10))
+    })?;
+    Ok(is_needed == Some(true))
 }
 
 /// Returns one slice.

@@ -97,7 +97,10 @@ pub(crate) struct Correction {
 pub(crate) fn recount(db: &Session<'_>) -> Result<Option<Correction>> {
     let Counted { completed, watermark, corrections } = counted(db)?;
     let difference = number(db, UP_TO, watermark)? - completed;
-    Ok((difference != 0).then_some(Correction { difference, earlier: corrections }))
+    if difference == 0 {
+        return Ok(None);
+    }
+    Ok(Some(Correction { difference, earlier: corrections }))
 }
 
 /// Corrects the number, unless another process has done so since the [`recount`]. Other changes since then don't matter.

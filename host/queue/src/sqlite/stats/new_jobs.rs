@@ -46,6 +46,9 @@ pub(crate) fn read(db: &Session<'_>, limit: i64) -> Result<NewJobs> {
 impl NewJobs {
     /// Notes that they are counted.
     pub(crate) fn set_counted(&self, db: &Session<'_>) -> Result<()> {
-        self.last.map_or(Ok(()), |last| db.execute(SET_COUNTED, [last, self.completed]).map(drop))
+        if let Some(last) = self.last {
+            db.execute(SET_COUNTED, [last, self.completed])?;
+        }
+        Ok(())
     }
 }

@@ -30,5 +30,5 @@ pub(crate) fn run(db: &Session<'_>) -> Result<bool> {
 /// The result if there is nothing to count.
 pub(crate) fn precheck(db: &Session<'_>) -> Result<Option<bool>> {
     let is_behind = new_jobs::read(db, 1)?.count > 0 || completed::is_behind(db)?;
-    Ok((!is_behind).then_some(false))
+    if is_behind { Ok(None) } else { Ok(Some(false)) }
 }

@@ -83,9 +83,12 @@ impl ChangeWatcher {
         intervals: PollIntervals,
     ) -> Result<ChangeCursor, StoreError> {
         let (reply, received) = oneshot::channel();
-        match self.requests.lock().as_ref().map(|requests| requests.send(WaitRequest { since, intervals, reply })) {
-            Some(Ok(())) => self.wake_thread(),
-            _ => return Err(StoreError::Closed),
+        match &*self.requests.lock() {
+            Some(requests) => {
+                requests.send(WaitRequest { since, intervals, reply }).map_err(|_| StoreError::Closed)?;
+                self.wake_thread();
+            }
+            None => return Err(StoreError::Closed),
         }
         received.await.unwrap_or(Err(StoreError::Closed))
     }
@@ -194,9 +197,9 @@ impl WatchLoop {
     fn sleep(&mut self, time: Option<Duration>, watch: bool) -> bool {
         let time = time.and_then(|time| Timespec::try_from(time).ok());
         let mut fds = vec![PollFd::new(&self.woken, PollFlags::IN)];
-        let events = if watch { self.events.as_ref() } else { None };
-        let fd = events.map(FileEvents::fd);
-        fds.extend(fd.as_ref().map(|fd| PollFd::new(fd, PollFlags::IN)));
+        if watch && let Some(events) = &self.events {
+            fds.push(PollFd::from_borrowed_fd(events.fd(), PollFlags::IN));
+        }
         // A signal ends it early, which does no harm.
         _ = poll(&mut fds, time.as_ref());
         let ready: Vec<bool> = fds.iter().map(|fd| !fd.revents().is_empty()).collect();

@@ -111,7 +111,8 @@ impl PollTimer {
     /// There was a write event.
     pub(crate) fn written(&mut self, now: Instant) {
         self.is_idle = false;
-        (self.delay_index, self.end) = (Some(1), DELAYS.len());
+        self.delay_index = Some(1);
+        self.end = DELAYS.len();
         self.due = Some(now + DELAYS[0]);
     }
 
@@ -125,12 +126,20 @@ impl PollTimer {
             self.schedule(now, written);
             return WriteEvents::Unchanged;
         }
-        let missed = self.watched && !first && !std::mem::replace(&mut self.announced, written);
+
+        if self.watched && !first {
+            if !self.announced {
+                self.missed += 1;
+            }
+            self.announced = written;
+        }
+
         let pause = self.pause.map_or(INITIAL_BACKOFF, |pause| (pause * 2).min(MAX_BACKOFF));
         self.pause = Some(pause);
-        (self.delay_index, self.end) = (written.then_some(AFTER_A_CHANGE.start), AFTER_A_CHANGE.end);
+        self.delay_index = if written { Some(AFTER_A_CHANGE.start) } else { None };
+        self.end = AFTER_A_CHANGE.end;
         self.due = Some(now + pause);
-        self.missed += u32::from(missed);
+
         if self.watched && self.missed >= MAX_MISSED {
             self.watched = false;
             return WriteEvents::Unreliable;
@@ -149,11 +158,17 @@ impl PollTimer {
             (Some(delay_index), true) => Some(delay_index.min(LONG_TRANSACTION)),
             (Some(delay_index), false) => Some(delay_index),
         };
-        let delay = delay_index
-            .filter(|delay_index| self.watched && *delay_index < self.end)
-            .and_then(|delay_index| DELAYS.get(delay_index));
-        self.due = delay.map(|delay| now + *delay);
-        self.delay_index = delay_index.filter(|_| delay.is_some()).map(|delay_index| delay_index + 1);
+        if let Some(index) = delay_index
+            && self.watched
+            && index < self.end
+            && let Some(delay) = DELAYS.get(index)
+        {
+            self.due = Some(now + *delay);
+            self.delay_index = Some(index + 1);
+        } else {
+            self.due = None;
+            self.delay_index = None;
+        }
     }
 
     /// A poll failed: the next one is after `pause`.

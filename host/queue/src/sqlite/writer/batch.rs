@@ -123,7 +123,9 @@ impl<R: Send + 'static, T: Send + 'static> AnyCommand for Command<R, T> {
                     following.iter_mut().map_while(|command| (&mut **command as &mut dyn Any).downcast_mut::<Self>());
                 let mut commands: Vec<&mut Self> = iter::once(self).chain(same).collect();
                 let results = write(session, &commands.iter().map(|command| &command.request).collect::<Vec<_>>())?;
-                commands.iter_mut().zip(results).for_each(|(command, result)| command.result = Some(Ok(result)));
+                for (command, result) in commands.iter_mut().zip(results) {
+                    command.result = Some(Ok(result));
+                }
                 Ok(commands.len() - 1)
             }
         }
@@ -169,7 +171,9 @@ impl Replies {
 
 impl Drop for Replies {
     fn drop(&mut self) {
-        self.batch.drain(..).for_each(|command| command.reply(&self.committed));
+        for command in self.batch.drain(..) {
+            command.reply(&self.committed);
+        }
     }
 }
 

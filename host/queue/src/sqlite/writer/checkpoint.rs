@@ -300,8 +300,13 @@ mod tests {
         tasks.send(CheckpointTask::Truncate(oneshot::channel().0)).unwrap();
         drop(tasks);
         let files = Arc::new(DbFiles::of(&options.database).unwrap());
-        let (postponed, interrupt, cooldown_until) = Default::default();
-        let checkpoints = CheckpointLoop { inbox, postponed, files, interrupt, cooldown_until };
+        let checkpoints = CheckpointLoop {
+            inbox,
+            postponed: RefCell::default(),
+            files,
+            interrupt: Arc::default(),
+            cooldown_until: Arc::default(),
+        };
         checkpoints.perform(CheckpointTask::Truncate(oneshot::channel().0)).unwrap();
         IS_CHECKPOINTING.wait();
         other.join().unwrap();

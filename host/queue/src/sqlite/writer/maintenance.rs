@@ -115,10 +115,12 @@ pub(crate) fn close(connection: Connection, files: &DbFiles) {
     let is_small = || connection.query_row(MEASURE, [], WalSize::read).is_ok_and(|log| !log.is_large());
     let is_writable = connection.is_readonly(MAIN_DB) == Ok(false);
     let may_checkpoint = is_writable && files.check().is_ok() && is_small();
-    let closed = match may_checkpoint {
-        true if connection.total_changes() == 0 => Ok(()),
-        true => connection.query_row(CHECKPOINT, [], |_| Ok(())),
-        false => connection.set_db_config(DbConfig::SQLITE_DBCONFIG_NO_CKPT_ON_CLOSE, true).map(drop),
+    let closed = if !may_checkpoint {
+        connection.set_db_config(DbConfig::SQLITE_DBCONFIG_NO_CKPT_ON_CLOSE, true).map(drop)
+    } else if connection.total_changes() > 0 {
+        connection.query_row(CHECKPOINT, [], |_| Ok(()))
+    } else {
+        Ok(())
     };
     if let Err(error) = closed.and_then(|()| connection.close().map_err(|(_, error)| error)) {
         tracing::warn!(%error, "the queue's database was not closed cleanly; nothing is lost");

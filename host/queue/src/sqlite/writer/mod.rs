@@ -269,8 +269,9 @@ impl<'c> WriterLoop<'c> {
             }
             next = self.inbox.try_recv().ok();
         }
-        if batch.iter().any(|command| command.order() == BatchOrder::Enqueue) {
-            batch.extend(self.long_poll());
+        let adds_jobs = batch.iter().any(|command| command.order() == BatchOrder::Enqueue);
+        if adds_jobs && let Some(long_poll) = self.long_poll() {
+            batch.push(long_poll);
         }
         batch.sort_by_key(|command| command.order());
         if matches!(next, Some(Message::Close)) {
@@ -344,7 +345,7 @@ impl<'c> WriterLoop<'c> {
     /// While writes fail: how many rows this connection has changed.
     fn changes_if_failing(&self) -> Option<u64> {
         let is_failing = self.shared.failures.lock().last.is_some();
-        is_failing.then(|| self.session.connection().total_changes())
+        if is_failing { Some(self.session.connection().total_changes()) } else { None }
     }
 
     fn transact(&self, batch: &mut Batch, run: Runner) -> Result<Run, BatchError> {
@@ -386,7 +387,13 @@ impl<'c> WriterLoop<'c> {
     /// Takes the write lock; waits for other processes up to `busy_timeout`.
     fn begin(&self, batch: &mut Batch) -> Result<(), BatchError> {
         self.files.check()?;
-        let try_lock = || self.session.execute(sql!("BEGIN IMMEDIATE"), []).inspect_err(|_| self.time_out(batch));
+        let try_lock = || {
+            let locked = self.session.execute(sql!("BEGIN IMMEDIATE"), []);
+            if locked.is_err() {
+                self.time_out(batch);
+            }
+            locked
+        };
         self.lock_wait.retry(try_lock).map_err(|error| match error {
             LockWaitError::Busy => BatchError::Database(StoreError::Busy),
             LockWaitError::Sqlite(error) => BatchError::from(error),

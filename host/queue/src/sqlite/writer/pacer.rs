@@ -46,6 +46,7 @@ impl Pacer {
         if now.saturating_duration_since(last_external_commit) >= MEMORY {
             return None;
         }
+
         let (released, pause) = self.released?;
         let left = (released + pause).saturating_duration_since(now);
         if left.is_zero() { None } else { Some(left) }

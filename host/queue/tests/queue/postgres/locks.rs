@@ -115,7 +115,8 @@ async fn an_uncommitted_key_delays_only_the_calls_that_want_it() {
 async fn a_locked_job_delays_no_heartbeat_and_catches_up() {
     let (queue, application) = with_application().await;
     let jobs = [queue.running().await, queue.running().await];
-    let [locked, free] = [&jobs[0].id, &jobs[1].id];
+    let locked = &jobs[0].id;
+    let free = &jobs[1].id;
     lock(&application, locked).await;
     let leases = jobs.each_ref().map(|job| job.lease.clone());
     let progress = leases.clone().map(|lease| Progress { lease, lines: vec![line("hello")], progress: None });

@@ -88,7 +88,9 @@ async fn a_call_is_short_and_the_next_continues_after_jobs_that_are_kept() {
     let mut calls = 1;
     while more {
         let pruned = store.prune(ALL, usize::MAX).await.unwrap();
-        (deleted, more, calls) = (deleted + pruned.deleted, pruned.more, calls + 1);
+        deleted += pruned.deleted;
+        more = pruned.more;
+        calls += 1;
         assert!(calls <= ROWS, "no progress");
     }
     assert_eq!((deleted, count(&file, "jobs")), (ROWS / 2, 10_000));

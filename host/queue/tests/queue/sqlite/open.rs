@@ -53,7 +53,8 @@ fn invalid_paths_are_refused() {
 #[test]
 fn a_database_with_a_second_hard_link_is_refused() {
     let directory = tempfile::tempdir().unwrap();
-    let [original, link] = ["queue.db", "link.db"].map(|name| directory.path().join(name));
+    let original = directory.path().join("queue.db");
+    let link = directory.path().join("link.db");
     let _running = SqliteStore::open(QueueOptions::new(&original), OpenMode::Create).unwrap();
     fs::hard_link(original, &link).unwrap();
     let error = refused(QueueOptions::new(link), OpenMode::Create);
