@@ -64,10 +64,10 @@ pub enum OpenError {
     /// There is no such queue.
     #[error("{0}")]
     Missing(String),
-    /// Its name belongs to something else, or a newer version of jobq has migrated it.
+    /// The queue's name belongs to something else, or a newer version of jobq has migrated the queue.
     #[error("{0}")]
     Conflict(String),
-    /// This user cannot write it. [`OpenMode::ReadOnly`] may work.
+    /// This user can't write to the queue. [`OpenMode::ReadOnly`] may work.
     #[error("{0}")]
     ReadOnly(String),
     /// No server is responding.

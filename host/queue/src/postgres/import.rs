@@ -56,7 +56,8 @@ const COMMIT: &str = r#"
 ALTER TABLE "jobs" ENABLE TRIGGER USER; ALTER TABLE "jobs__after" ENABLE TRIGGER USER;
 ALTER TABLE "jobs__signals" ENABLE TRIGGER USER; COMMIT; ANALYZE "jobs""#;
 
-/// Whether the queue has or had a job. Other programs may number theirs themselves.
+/// Checks whether the queue has ever had a job. The sequence alone doesn't tell, because an application can set `seq`
+/// itself.
 const IS_USED: &str = r#"
 SELECT pg_sequence_last_value(pg_get_serial_sequence('"jobs"', 'seq')::regclass) IS NOT NULL OR EXISTS (SELECT 1 FROM "jobs")"#;
 
@@ -66,7 +67,7 @@ SELECT setval(pg_get_serial_sequence('"jobs"', 'seq'), greatest((SELECT max(seq)
 SELECT setval(pg_get_serial_sequence('"jobs__changes"', 'number'), (SELECT coalesce(max(number), 0) + 1 FROM "jobs__changes"));
 SELECT setval(pg_get_serial_sequence('"jobs__incidents"', 'number'), (SELECT coalesce(max(number), 0) + 1 FROM "jobs__incidents"))"#;
 
-/// Bytes that are sent at once.
+/// How many bytes are buffered before they are sent.
 const CHUNK: usize = 1 << 20;
 
 /// Why a queue was not moved. Nothing has changed then, unless the connection was lost during the commit.
@@ -142,7 +143,7 @@ pub fn import(
             return Err(ImportError::InUse);
         }
         for table in TABLES {
-            // A daemon may have written its settings there.
+            // A daemon that has run on the empty queue may have stored its schedules and limits.
             target.batch(&format!(r#"DELETE FROM "{table}""#)).await?;
             copy(&source, &target, table, &mut progress).await?;
             let found = target.count(table).await?;
@@ -158,7 +159,7 @@ pub fn import(
     LocalSet::new().block_on(&runtime, import)
 }
 
-/// Copies the columns that both have.
+/// Copies the rows of one table, with the columns that exist in both databases.
 async fn copy(
     source: &Export,
     target: &Connection,

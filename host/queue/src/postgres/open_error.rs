@@ -73,7 +73,7 @@ pub enum OpenError {
          hint: use a database that was created with `ENCODING 'UTF8'`"
     )]
     Encoding(String),
-    /// The names of its tables would be longer than PostgreSQL allows.
+    /// The names of the queue's tables would be longer than PostgreSQL allows.
     #[error("`{table}` is too long for a PostgreSQL queue name: the limit is {max} characters")]
     LongName {
         /// The queue's table.
@@ -110,7 +110,7 @@ pub enum OpenError {
 }
 
 impl OpenError {
-    /// Names the server that can't be reached.
+    /// Adds the server's address to an error that says it can't be reached.
     pub(super) fn at(self, url: &PostgresUrl) -> Self {
         match self {
             Self::Unreachable(reason) => Self::Unreachable(format!("{url}: {reason}")),

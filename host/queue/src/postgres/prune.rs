@@ -10,8 +10,8 @@ use crate::{JobRef, Pruned};
 
 const DELETE: Sql = sql!(r#"DELETE FROM "jobs" WHERE seq = ANY($1)"#);
 
-/// Deletes up to `limit` old jobs, and returns where the next call continues, so that jobs that are kept don't hold up
-/// the others.
+/// Deletes up to `limit` old jobs, and returns where the next call continues. Without the cursor, every call would
+/// start with the same jobs that can't be deleted.
 pub(super) async fn prune(db: &Session, limit: usize, mut cursor: PruneCursor) -> Result<(Pruned, PruneCursor)> {
     let mut deletion = Deletion::default();
     let more = loop {
@@ -56,9 +56,9 @@ pub(super) async fn delete(db: &Session, jobs: &[JobRef], deletion: &mut Deletio
     Ok(())
 }
 
-/// Returns how many rows it deleted.
+/// Deletes the jobs and releases the caller's savepoint. Returns how many rows were deleted.
 async fn delete_all(db: &Session, jobs: &[JobRef]) -> Result<usize> {
     let rows = <dyn Tx>::execute(db, DELETE, &[&jobs]).await?;
-    // A deferred constraint would fail the commit.
+    // Check deferred constraints now, because they would otherwise fail the whole commit.
     db.connection().batch("SET CONSTRAINTS ALL IMMEDIATE; RELEASE deletion").await.map(|()| rows)
 }

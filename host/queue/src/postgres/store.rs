@@ -35,7 +35,7 @@ pub struct PostgresStore {
     readers: Readers,
     watch: ChangeWatcher,
     thread: Thread,
-    /// `None` behind a pooler, where no session is its own.
+    /// The key of the lock that shows that this process is alive. `None` behind a pooler, where sessions are shared.
     session_key: Option<SessionKey>,
     workers: Arc<Workers>,
     /// How far the deletion of old jobs has come.
@@ -138,10 +138,10 @@ impl Engine for PostgresStore {
         Ok(pruned)
     }
 
-    /// Vacuum overwrites deleted rows; when it runs is up to the server.
+    /// Does nothing, because the server decides when vacuum reclaims deleted rows.
     async fn erase_deleted(&self) {}
 
-    /// One index covers all tags.
+    /// Does nothing, because one GIN index covers all tags.
     async fn set_tag_indexes(&self, _: Vec<String>) -> Result<(), StoreError> {
         Ok(())
     }

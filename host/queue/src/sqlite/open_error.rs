@@ -31,19 +31,19 @@ pub enum OpenError {
         /// The directory.
         directory: PathBuf,
     },
-    /// This user can't search its directory.
+    /// This user can't search a directory in the database's path.
     #[error("this user can't access `{}`, which contains the database", .directory.display())]
     NoAccess {
         /// The directory.
         directory: PathBuf,
     },
-    /// This user can't read it.
+    /// This user can't read the database.
     #[error("this user can't read `{}`", .database.display())]
     Unreadable {
         /// The file.
         database: PathBuf,
     },
-    /// This user can read it, but there is no index of its log and this user can't create one.
+    /// This user can read the database, but its `-shm` file is missing and this user can't create one.
     #[error(
         "this user can read `{}` only while another process has it open\n\
          hint: run this while the daemon is running, or as a user who can write to the directory: SQLite needs the \
@@ -93,19 +93,19 @@ pub enum OpenError {
         /// The number of links.
         links: u64,
     },
-    /// It is a directory or a device.
+    /// The path names a directory or a device.
     #[error("`{}` is not a file\nhint: set `queue.database` to the path of the database file", .database.display())]
     NotAFile {
         /// The path.
         database: PathBuf,
     },
-    /// It is a file in another format.
+    /// The file isn't a SQLite database.
     #[error("`{}` is not a SQLite database\nhint: set `queue.database` to another file", .database.display())]
     NotADatabase {
         /// The file.
         database: PathBuf,
     },
-    /// Its path is longer than SQLite allows.
+    /// The path is longer than SQLite allows.
     #[error(
         "the database path is {len} bytes long, but SQLite allows only {max}\n\
          hint: set `queue.database` to a shorter path"
@@ -116,13 +116,13 @@ pub enum OpenError {
         /// The maximum length in bytes.
         max: usize,
     },
-    /// It cannot be written, or files cannot be created beside it.
+    /// The database can't be written, or files can't be created beside it.
     #[error("`{}` cannot be written\nhint: its directory must be writable too, for the -wal and -shm files", .database.display())]
     ReadOnly {
         /// The file.
         database: PathBuf,
     },
-    /// It belongs to another user, and this one may not write it.
+    /// The database belongs to another user, and this user may not write it.
     #[error("{file}\nhint: {}", .file.hint())]
     WrongOwner {
         /// The file.

@@ -1,7 +1,7 @@
 //! Read-only connections. Each call has its own short snapshot: a long one would block checkpoints, and the log would grow.
 //!
-//! They run on their own threads. Guests that read from a dead file system can block all threads of the runtime, and
-//! renewing leases needs reads.
+//! The connections run on their own threads. Guests that read from a dead file system can block all of the runtime's
+//! threads, and leases can't be renewed without reads.
 
 use std::sync::Arc;
 use std::sync::mpsc::{self, Receiver, Sender};
@@ -18,16 +18,16 @@ use super::options::QueueOptions;
 use crate::StoreError;
 use crate::sql::sql;
 
-/// Reads that run at the same time. Others wait.
+/// How many reads can run at the same time.
 const THREADS: usize = 2;
 
 type Call = Box<dyn FnOnce(&mut ReaderThread) + Send>;
 
-/// A handle to the threads.
+/// Sends reads to the reader threads.
 pub(super) struct Readers {
-    /// `None` once they are closed.
+    /// `None` after [`close`](Self::close).
     calls: Mutex<Option<Sender<Call>>>,
-    /// Closed when the last thread has ended and dropped its sender.
+    /// Each thread holds a sender of this channel, so it closes when the last thread ends.
     ended: tokio::sync::Mutex<tokio::sync::mpsc::Receiver<()>>,
 }
 
@@ -41,7 +41,8 @@ impl Readers {
             let alive = alive.clone();
             let reader = ReaderThread { files: files.clone(), options: options.clone(), connection: None };
             thread::Builder::new().name("jobq-reader".to_owned()).spawn(move || {
-                // Dropped after the connection. SQLite removes the log when the last connection is closed, and this one may not.
+                // Declared first, so that it is dropped after the connection. `close` must wait for that, because only
+                // the last connection to close removes the log, and a read-only one can't.
                 let _alive = alive;
                 let mut reader = reader;
                 while let Some(call) = next(&waiting) {
@@ -61,7 +62,7 @@ impl Readers {
         let (reply, reply_rx) = oneshot::channel();
         let call: Call = Box::new(move |reader| {
             if !reply.is_closed() {
-                // Receiver dropped.
+                // Sending fails only if the caller has stopped waiting.
                 let _ = reply.send(reader.read(read));
             }
         });

@@ -62,7 +62,7 @@ impl SqliteStore {
         })
     }
 
-    /// Deletes attempts and log lines of jobs that are gone, one step at a time.
+    /// Scans one slice of the tables for rows whose job is gone, and deletes those rows.
     async fn delete_orphans(&self) -> Result<(), StoreError> {
         let cursor = self.cleaner.orphans();
         let (orphans, cursor) = self.readers.read(move |db| orphans::find(db, cursor)).await?;
@@ -83,8 +83,8 @@ impl SqliteStore {
         Ok(is_needed)
     }
 
-    /// Brings the counts up to date, a part at a time: the writer does so only while it has other things to write. Returns
-    /// whether there is more to do.
+    /// Runs one slice of the upkeep of the counts, which the writer neglects while it is idle. Returns whether there is
+    /// more to do.
     async fn keep_counts(&self) -> Result<bool, StoreError> {
         if self.cleaner.is_recount_due()
             && let Some(correction) = self.readers.read(completed::recount).await?
@@ -107,7 +107,8 @@ impl SqliteStore {
         self.workers.release_locks();
     }
 
-    /// Removes the files of workers that were not retired and hold no job. The others will be found dead.
+    /// Removes the files of this store's workers that hold no job. A worker that holds jobs keeps its file, so that
+    /// another daemon finds it dead and rescues them.
     async fn retire_idle_workers(&self) {
         for worker in self.workers.registered() {
             let holds_jobs = self
@@ -136,7 +137,7 @@ impl Engine for SqliteStore {
         self.writer.write(order, operation, |db, operation| block_on(operation(db))).await
     }
 
-    /// SQLite has no row locks.
+    /// SQLite has no row locks, so all items are written at once.
     async fn write_without_waiting<I: Clone + Send + Sync + 'static, T: Send + 'static>(
         &self,
         items: Vec<I>,

@@ -22,7 +22,7 @@ impl ClaimPosition {
     }
 }
 
-/// The parameters of some positions: their priorities, times and numbers.
+/// Splits positions into three array parameters: their priorities, due times and `seq`s.
 pub(crate) fn columns(positions: &[ClaimPosition]) -> (Vec<i64>, Vec<Timestamp>, Vec<i64>) {
     let of = |position: &ClaimPosition| (position.priority(), (position.scheduled_at, position.seq));
     let (priorities, rest): (Vec<_>, Vec<_>) = positions.iter().map(of).unzip();
@@ -47,16 +47,17 @@ pub(crate) struct SearchStart {
 }
 
 impl SearchStart {
-    /// A search that takes less always begins at the start.
+    /// While searches from the start take less than this, every search begins there.
     const SLOW: Duration = Duration::from_millis(8);
 
-    /// So does every search until this many jobs were found: before that, a slow one only means that the machine is busy.
+    /// Every search also begins at the start until this many jobs have been found. Before that there are few dead
+    /// entries, so a slow search only means that the machine is busy.
     const MANY_JOBS: usize = 10_000;
 
-    /// Searches from the start take this fraction of the time at most.
+    /// Slow searches from the start take at most one part in this many of the time.
     const SHARE: u32 = 20;
 
-    /// Before the first search.
+    /// Creates the state for a type that hasn't been searched yet.
     pub(crate) fn new(now: Instant) -> Self {
         Self { found: ClaimPosition::START, searched: now, took: Duration::ZERO, jobs: 0 }
     }

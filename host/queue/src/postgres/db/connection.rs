@@ -49,7 +49,7 @@ const SETTINGS: [&str; 11] = [
 
 const LISTEN: &str = r#"LISTEN "{schema}.{jobs}""#;
 
-/// What a connection that listens to other daemons has to do.
+/// The extra duties of the connection that listens for other daemons' notifications.
 pub(crate) struct Listener {
     /// Gets the payload of each notification.
     pub(crate) on_notification: Box<dyn Fn(&str)>,
@@ -88,7 +88,8 @@ pub(super) struct Prepared {
 pub(crate) struct Connection {
     client: Client,
     names: Names,
-    /// By address of the SQL constant, which is cheaper to hash than its text. Empty with a pooler.
+    /// Prepared statements, keyed by the address of their SQL, which is cheaper to hash than the text. Stays empty
+    /// behind a pooler.
     statements: RefCell<HashMap<(usize, usize), Rc<Prepared>>>,
     /// The statements that begin each transaction behind a pooler, which may give each one a different session.
     prelude: Option<String>,
@@ -220,7 +221,7 @@ impl Connection {
         self.query_prepared(&*self.prepare(sql).await?, params).await
     }
 
-    /// The same for a statement without rows. Returns how many it changed.
+    /// Like [`query`](Self::query), for a statement that returns no rows. Returns how many rows it changed.
     pub(crate) async fn execute(&self, sql: &'static str, params: Params<'_>) -> Result<usize> {
         self.execute_prepared(&*self.prepare(sql).await?, params).await
     }
@@ -236,12 +237,12 @@ impl Connection {
         Ok(usize::try_from(changed).unwrap_or(usize::MAX))
     }
 
-    /// Begins a `COPY` from here, in the text format.
+    /// Begins a `COPY ... FROM STDIN` in the text format.
     pub(crate) async fn copy(&self, sql: &str) -> Result<CopyInSink<Bytes>> {
         Ok(self.client.copy_in(&self.names.put_into(sql)).await?)
     }
 
-    /// The names of a table's columns with their types. The table is given as for a queue named `jobs`.
+    /// Returns the name and kind of each column of `table`. Name the table as if the queue were called `jobs`.
     pub(crate) async fn columns(&self, table: &str) -> Result<Vec<(String, ColumnKind)>> {
         let statement = self.client.prepare(&self.names.put_into(&format!(r#"SELECT * FROM "{table}""#))).await?;
         let columns = statement.columns().iter();

@@ -7,7 +7,7 @@ use tokio_postgres::types::Type;
 use super::value::escape;
 use crate::sqlite::files::export::Value;
 
-/// What the values of a column look like in PostgreSQL, where it differs from SQLite.
+/// How a column's values must be converted on their way from SQLite to PostgreSQL.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum ColumnKind {
     Plain,

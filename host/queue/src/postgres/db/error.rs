@@ -13,7 +13,7 @@ pub(crate) type Result<T, E = Error> = std::result::Result<T, E>;
 /// Why an operation failed.
 #[derive(Debug, Error)]
 pub(crate) enum Error {
-    /// The server or the connection to it.
+    /// The server reported an error, or the connection failed.
     #[error("{}", text(.0))]
     Database(#[from] tokio_postgres::Error),
     /// The queue can't do what was asked for.
@@ -25,12 +25,12 @@ pub(crate) enum Error {
 }
 
 impl Error {
-    /// Whether the rows of one command are at fault. Every other error concerns all commands of the transaction.
+    /// Returns whether the error was caused by the rows that one command wrote, rather than by the database.
     pub(crate) fn is_about_the_rows(&self) -> bool {
         match self {
             Self::Refused(_) => true,
             Self::Timeout(_) => false,
-            // A value that cannot be sent or read has no code.
+            // An error without a code is either a lost connection or a value that couldn't be converted.
             Self::Database(error) => match error.code() {
                 Some(code) => matches!(code.code().get(..2), Some("22" | "23" | "54" | "P0")),
                 None => !is_lost(error),
@@ -46,7 +46,7 @@ impl Error {
     /// Whether a trigger has failed for a reason of its own, such as a missing table or privilege.
     fn is_from_trigger(&self) -> bool {
         let Self::Database(error) = self else { return false };
-        // Only an error inside a function has a context. The classes left out are about the server's resources.
+        // Only an error inside a function has a context. The excluded classes are failures of the server itself.
         let in_function = error.as_db_error().filter(|error| error.where_().is_some());
         in_function.is_some_and(|error| !matches!(error.code().code().get(..2), Some("53" | "57" | "58" | "XX")))
             && !self.is_conflict()
@@ -111,7 +111,7 @@ impl Error {
         if is_reference { error.table() } else { None }
     }
 
-    /// Whether an earlier statement of the transaction has failed, and is the one to report.
+    /// Returns whether this error only says that an earlier statement has aborted the transaction.
     pub(crate) fn is_consequence(&self) -> bool {
         matches!(self, Self::Database(error) if error.code() == Some(&SqlState::IN_FAILED_SQL_TRANSACTION))
     }
@@ -133,7 +133,7 @@ fn text(error: &tokio_postgres::Error) -> String {
     }
 }
 
-/// What the server says about a row that it refused, in words that make sense without the SQL.
+/// Rewords a constraint violation for a user who doesn't see the SQL.
 fn refusal(error: &tokio_postgres::Error) -> String {
     let found = error.as_db_error().and_then(|db| Some((db.code(), db.constraint()?)));
     match found {

@@ -11,19 +11,21 @@ use crate::postgres::options::PostgresOptions;
 /// How long a call waits for a server that cannot be reached, before it fails.
 const TIMEOUT: Duration = Duration::from_secs(10);
 
-/// The pauses between attempts grow up to this. They are random, so that not all daemons connect at once after a restart.
+/// The longest pause between tries to connect. Pauses are random, so that daemons don't all connect at once after a
+/// restart of the server.
 const MAX_BACKOFF: Duration = Duration::from_secs(2);
 
 /// Tracks whether the server is unreachable. A store's connections share it, so that an outage is logged once.
 #[derive(Debug, Default)]
 pub(crate) struct Outage {
     begun: Cell<Option<Instant>>,
-    /// When the last one ended.
+    /// When the previous outage ended.
     ended: Cell<Option<Instant>>,
 }
 
 impl Outage {
-    /// A connection that was `opened` then has failed.
+    /// Records the failure of a connection that was opened at `opened`. A connection from before the previous outage
+    /// doesn't start a new one.
     fn begin(&self, opened: Instant, reason: impl std::fmt::Display) {
         let is_known = self.begun.get().is_some() || self.ended.get().is_some_and(|ended| opened < ended);
         if !is_known {
@@ -43,12 +45,12 @@ impl Outage {
 pub(crate) struct Link {
     options: PostgresOptions,
     outage: Rc<Outage>,
-    /// If the connection listens.
+    /// Set if the connection listens for notifications.
     listener: Option<Rc<Listener>>,
     connection: Option<Rc<Connection>>,
     /// When the last connection was opened.
     opened: Instant,
-    /// Since when there has been no working connection.
+    /// When the link last lost its connection, unless it has reconnected since.
     lost: Option<Instant>,
 }
 
@@ -57,12 +59,12 @@ impl Link {
         Self { options, outage, listener: None, connection, opened: Instant::now(), lost: None }
     }
 
-    /// One that listens to the notifications of other daemons.
+    /// Creates a link that listens for the notifications of other daemons.
     pub(crate) fn listening(options: PostgresOptions, outage: Rc<Outage>, listener: Rc<Listener>) -> Self {
         Self { options, outage, listener: Some(listener), connection: None, opened: Instant::now(), lost: None }
     }
 
-    /// The connection, or a new one.
+    /// Returns the connection, and reconnects first if necessary.
     pub(crate) async fn connection(&mut self) -> Result<Rc<Connection>> {
         if let Some(connection) = &self.connection {
             if !connection.is_closed() {

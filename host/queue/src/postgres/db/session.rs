@@ -16,7 +16,7 @@ use crate::policy::round_robin::Cursor;
 use crate::sql::Sql;
 use crate::{JobType, ManualClock, Timestamp};
 
-/// By the clock of the server, which all daemons share.
+/// Reads the server's clock, which all daemons share, in milliseconds since 1970.
 const NOW: &str = "SELECT floor(extract(epoch FROM clock_timestamp()) * 1000)";
 
 /// Runs SQL that is written for a queue named `jobs`.
@@ -27,14 +27,14 @@ pub(crate) struct Session {
     shared: Rc<Shared>,
 }
 
-/// What the operations of a store remember.
+/// State that the sessions of one connection share.
 #[derive(Default)]
 pub(crate) struct Shared {
     /// Attempts that ended in this transaction and are not written to the activity table yet.
     tally: RefCell<Tally>,
-    /// Where the round-robin of each type continues. Only a hint: it is lost with the process.
+    /// Where the round-robin over each type's groups continues. It is only a hint, and is lost with the process.
     round_robin_positions: RefCell<HashMap<JobType, Cursor>>,
-    /// By type, where searches for its first job begin.
+    /// Where the search for each type's first job begins.
     search_starts: RefCell<HashMap<JobType, SearchStart>>,
     /// See [`Tx::is_isolating`](crate::sql::Tx::is_isolating).
     is_isolating: Cell<bool>,
@@ -60,7 +60,7 @@ impl Session {
         Ok(Self { connection, now, author, shared })
     }
 
-    /// The same transaction, for a command of `author`.
+    /// Returns a session in the same transaction, for a command that `author` sent.
     pub(crate) fn acting_for(&self, author: Arc<str>) -> Self {
         Self { connection: self.connection.clone(), now: self.now.clone(), author, shared: self.shared.clone() }
     }
@@ -85,7 +85,7 @@ impl Session {
         self.shared.is_isolating.get()
     }
 
-    /// Who has sent the command that runs.
+    /// The user who sent the current command.
     pub(crate) fn author(&self) -> Arc<str> {
         self.author.clone()
     }

@@ -35,7 +35,7 @@ pub(crate) enum Verify {
     Nothing,
     /// That a trusted authority has signed it.
     Authority,
-    /// Also that it is valid for the host.
+    /// That a trusted authority has signed it, and that it is valid for the host.
     HostName,
 }
 
@@ -66,14 +66,15 @@ impl Tls {
             Some(client) => builder.with_client_cert_resolver(Arc::new(client.load(&provider)?)),
             None => builder.with_no_client_auth(),
         };
-        // `sslnegotiation=direct` requires it.
+        // `sslnegotiation=direct` requires this ALPN protocol name.
         config.alpn_protocols = vec![b"postgresql".to_vec()];
         Ok(MakeRustlsConnect::new(config))
     }
 }
 
 impl ClientCertificate {
-    /// Leaves checking the certificate to the server, because rustls can't parse X.509 version 1.
+    /// Loads the certificate without parsing it. `with_client_auth_cert` refuses X.509 version 1, which libpq accepts
+    /// (<https://github.com/rustls/rustls/issues/2364>). Use that method once it accepts them.
     fn load(&self, provider: &CryptoProvider) -> io::Result<SingleCertAndKey> {
         let chain = read(&self.certificate, "sslcert")?;
         let unusable = |error: &dyn std::fmt::Display| {
@@ -114,7 +115,8 @@ impl ServerCertVerifier for Verifier {
         let parsed = || ParsedCertificate::try_from(certificate);
         match self.verify {
             Verify::Nothing => {}
-            // `openssl req -x509` marks a self-signed certificate as an authority, which rustls refuses for a server.
+            // `openssl req -x509` marks a self-signed certificate as an authority, which rustls refuses for a server
+            // (https://github.com/rustls/webpki/issues/205). This arm can go once rustls accepts them.
             _ if self.trusted.iter().any(|trusted| trusted == certificate) => check_validity(certificate, now)?,
             _ => verify_server_cert_signed_by_trust_anchor(
                 &parsed()?,
@@ -170,7 +172,8 @@ impl ServerCertVerifier for Verifier {
     }
 }
 
-/// Unlike rustls, this accepts X.509 version 1, which `openssl x509 -req` writes by default.
+/// Parses a certificate. `openssl x509 -req` writes X.509 version 1 by default, which rustls refuses
+/// (<https://github.com/rustls/webpki/issues/29>). This can go once rustls accepts that version.
 fn parse(certificate: &CertificateDer<'_>) -> Result<Certificate, CertificateError> {
     Certificate::from_der(certificate).map_err(|_| CertificateError::BadEncoding)
 }

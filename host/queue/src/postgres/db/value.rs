@@ -19,7 +19,7 @@ const JSONB_VERSION: u8 = 1;
 
 impl ToSql for Timestamp {
     fn to_sql(&self, ty: &Type, out: &mut BytesMut) -> Result<IsNull> {
-        // The largest numbers mean infinity.
+        // PostgreSQL reads a saturated value as infinity.
         self.as_millis().saturating_sub(EPOCH).saturating_mul(1_000).to_sql(ty, out)
     }
 
@@ -99,7 +99,8 @@ pub(crate) fn count_in(row: &tokio_postgres::Row, column: usize) -> super::error
     Ok(u64::try_from(row.try_get::<_, i64>(column)?).unwrap_or(0))
 }
 
-/// PostgreSQL refuses NUL in text, so it is stored as this noncharacter and `0`. The mark itself is followed by `1`.
+/// The escape character. PostgreSQL refuses NUL in text, so NUL is stored as this noncharacter followed by `0`. The
+/// character itself is stored followed by `1`.
 const MARK: char = '\u{fdd0}';
 
 pub(super) fn escape(text: &str) -> Cow<'_, str> {

@@ -182,9 +182,9 @@ CREATE TABLE "jobs__steps" (
   seq         bigint NOT NULL,
   name        text COLLATE "C" NOT NULL,
   position    bigint NOT NULL,                        -- in the order in which the steps of the job were first begun
-  begun       bigint NOT NULL,                        -- attempts that began it
-  attempt     bigint NOT NULL,                        -- number of the latest of them
-  lease       bigint NOT NULL,                        -- its fencing token
+  begun       bigint NOT NULL,                        -- how many attempts began the step
+  attempt     bigint NOT NULL,                        -- the latest attempt that began it
+  lease       bigint NOT NULL,                        -- that attempt's fencing token
   begun_at    timestamptz(3) NOT NULL,
   finished_at timestamptz(3),                         -- NULL: not finished
   digest      bytea,                                  -- SHA-256 of the .wasm that began it
@@ -271,7 +271,7 @@ BEGIN
   SELECT completed_at, lease INTO job FROM "jobs" WHERE seq = new.seq FOR NO KEY UPDATE;
   IF NOT found THEN RAISE check_violation USING MESSAGE = 'there is no such job'; END IF;
   IF job.completed_at IS NOT NULL THEN RAISE check_violation USING MESSAGE = 'the job has finished'; END IF;
-  -- A duplicate is left to the primary key.
+  -- A signal whose name the job has already received is refused by the primary key.
   IF EXISTS (SELECT 1 FROM "jobs__signals" WHERE seq = new.seq AND name = new.name) THEN RETURN new; END IF;
   SELECT lease, deadline, finished_at INTO step FROM "jobs__steps" WHERE seq = new.seq AND name = new.name AND waits_for = 'signal';
   IF step.finished_at IS NOT NULL OR step.deadline <= new.sent_at THEN
@@ -313,11 +313,11 @@ CREATE TABLE "jobs__types" (
   paused_at       timestamptz(3),                     -- NULL: not paused
   resume_at       timestamptz(3),                     -- NULL: paused until it is resumed by hand
   reason          text,
-  max_running     bigint CHECK (max_running > 0),     -- limits of jobq.toml for all daemons together; NULL: none
+  max_running     bigint CHECK (max_running > 0),     -- the type's limits, across all daemons; NULL: no limit
   rate_starts     bigint CHECK (rate_starts > 0),
   rate_ms         bigint CHECK (rate_ms > 0),
   rate_burst      bigint CHECK (rate_burst > 0),
-  key_max_running bigint CHECK (key_max_running > 0), -- the same for each group
+  key_max_running bigint CHECK (key_max_running > 0), -- the limits of each group
   key_rate_starts bigint CHECK (key_rate_starts > 0),
   key_rate_ms     bigint CHECK (key_rate_ms > 0),
   key_rate_burst  bigint CHECK (key_rate_burst > 0)
@@ -431,8 +431,8 @@ CREATE TABLE "jobs__versions" (
   since         timestamptz(3) NOT NULL,              -- when it entered that state
   good          bigint NOT NULL DEFAULT 0,            -- attempts that completed during the trial
   bad_in_a_row  bigint NOT NULL DEFAULT 0,            -- bad attempts since a handler last returned
-  bad_jobs      text NOT NULL DEFAULT '',             -- seq of the first jobs among them
-  first_bad_at  timestamptz(3),                       -- the first of them
+  bad_jobs      text NOT NULL DEFAULT '',             -- the seqs of the first few jobs in that series
+  first_bad_at  timestamptz(3),                       -- when the first attempt of that series ended
   first_outcome text,
   first_error   text,
   returned      bigint NOT NULL DEFAULT 0,            -- attempts in which the handler returned
@@ -446,8 +446,8 @@ CREATE TABLE "jobs__spent" (
   digest       bytea NOT NULL,
   seq          bigint NOT NULL,                       -- the job
   lease        bigint NOT NULL,                       -- fencing token of the latest of its bad attempts
-  attempts     bigint NOT NULL,                       -- how many there were
-  scheduled_at timestamptz(3) NOT NULL,               -- when the job was due before the first of them
+  attempts     bigint NOT NULL,                       -- the number of its bad attempts
+  scheduled_at timestamptz(3) NOT NULL,               -- when the job was due before its first bad attempt
   PRIMARY KEY (type, digest, seq)
 );
 

@@ -35,7 +35,7 @@ IF NOT EXISTS (SELECT 1 FROM pg_class JOIN pg_namespace ON pg_namespace.oid = re
 END IF; END $prepare$;
 "#;
 
-/// Whether there are a registry and a relation of the queue's name. `to_regclass` would not see what another process has just
+/// Checks whether the registry and the queue's table exist. `to_regclass` wouldn't see a table that another process
 /// created while this one waited for the lock.
 const OBJECTS: &str = r#"
 SELECT bool_or(relname = 'jobq_queues'), bool_or(relname = '{jobs}') FROM pg_class
@@ -68,14 +68,15 @@ IF EXISTS (SELECT 1 FROM "{schema}".jobq_queues WHERE table_name = '{jobs}' AND 
 END IF; END $too_old$;
 "#;
 
-/// The owner runs the script, so it must not pick up functions of other roles.
+/// Begins the script. The tables' owner runs it, so its search path must not include functions of other roles.
 const BEGIN_SCRIPT: &str = "BEGIN ISOLATION LEVEL READ COMMITTED;\nSET LOCAL search_path = pg_catalog, pg_temp;";
 
-/// `SQL_ASCII` stores bytes as they are.
+/// Returns the database's encoding if it can't store all of Unicode. `SQL_ASCII` can, because it stores bytes as they
+/// are.
 const LOSSY_ENCODING: &str = "SELECT getdatabaseencoding() WHERE getdatabaseencoding() NOT IN ('UTF8', 'SQL_ASCII')";
 
-/// Until the end of the transaction. The number stands for jobq's migrations, the other one for the schema, whose queues share a
-/// registry.
+/// Keeps other processes from migrating until the transaction ends. The first key is jobq's number for migrations. The
+/// second is for the whole schema, because its queues share the registry.
 const LOCK: &str = "SELECT pg_advisory_xact_lock(1785684593, hashtext('{schema}'))";
 
 /// Returns the SQL that creates a queue, or brings an older one up to date.

@@ -14,14 +14,14 @@ use crate::sql::LocalFuture;
 
 type Reply<T> = oneshot::Sender<Result<T, StoreError>>;
 
-/// A command, with its types erased.
+/// A command with its types erased, so that different commands can share a batch.
 pub(crate) trait AnyCommand: Any + Send {
     fn order(&self) -> BatchOrder;
-    /// Whether the receiver was dropped.
+    /// Returns whether every caller has stopped waiting for the reply.
     fn is_abandoned(&self) -> bool;
     /// Runs the operation. May be called again after the transaction was rolled back.
     fn write<'a>(&'a mut self, db: &'a Session) -> LocalFuture<'a, Result<()>>;
-    /// Makes the error the result.
+    /// Makes the command reply with `error`, even if the batch commits.
     fn refuse(&mut self, error: Error);
     fn reply(self: Box<Self>, committed: &Result<(), StoreError>);
 
@@ -47,7 +47,7 @@ pub(crate) struct Command<R, T, W> {
 }
 
 impl<R, T, W: AsyncFn(&Session, &R) -> Result<T>> Command<R, T, W> {
-    /// A command by whoever acts in this task.
+    /// Creates a command, with the author of the current task.
     pub(crate) fn new(order: BatchOrder, request: R, write: W, reply: Reply<T>) -> Self {
         Self { order, request, write, author: author(), result: None, reply }
     }
@@ -85,7 +85,7 @@ where
             (Ok(()), Some(result)) => result.map_err(StoreError::from),
             (Ok(()), None) => Err(StoreError::Closed),
         };
-        // Receiver dropped.
+        // Sending fails only if the caller has stopped waiting.
         let _ = self.reply.send(reply);
     }
 
@@ -104,7 +104,7 @@ pub(crate) struct JoinedCommand<R, T, W> {
 }
 
 impl<R, T, W: AsyncFn(&Session, &[R]) -> Result<Vec<T>>> JoinedCommand<R, T, W> {
-    /// The call of one caller. `write` returns a result for each request.
+    /// Creates the command for a single call. `write` must return one result for each request.
     pub(crate) fn new(order: BatchOrder, request: R, write: W, reply: Reply<T>) -> Self {
         Self { order, write, requests: vec![request], replies: vec![reply], results: Ok(Vec::new()) }
     }
@@ -144,7 +144,7 @@ where
                 Ok(results) => results.next().ok_or(StoreError::Closed),
                 Err(error) => Err(error.clone()),
             };
-            // Receiver dropped.
+            // Sending fails only if the caller has stopped waiting.
             let _ = reply.send(result);
         }
     }

@@ -16,7 +16,8 @@ use crate::postgres::db::link::Link;
 use crate::postgres::db::session::Session;
 use crate::sql::{Sql, sql};
 
-/// A transaction that has written nothing has no number, and needs no mark.
+/// Inserts the mark, and returns the transaction's id. A transaction that has written nothing has no id, and gets no
+/// mark.
 const LEAVE: Sql = sql!(
     r#"
 INSERT INTO "jobs__commits" (mark) SELECT $1 WHERE pg_current_xact_id_if_assigned() IS NOT NULL
@@ -33,7 +34,7 @@ const TIMEOUT: Duration = Duration::from_secs(600);
 
 const PAUSE: Duration = Duration::from_millis(100);
 
-/// A transaction that has written.
+/// Identifies a transaction by the server's id for it (`number`) and its row in `jobs__commits` (`mark`).
 struct Mark {
     number: String,
     mark: i64,
@@ -54,7 +55,8 @@ pub(crate) async fn commit(db: &Session, link: &mut Link) -> Result<bool> {
     }
 }
 
-/// Marks grow with time, so that old ones are easy to delete.
+/// Returns the lowest mark for `time`. Marks grow with time, so that old ones are easy to delete, and their low 20 bits
+/// are random.
 fn mark_at(time: Timestamp) -> i64 {
     time.as_millis().saturating_mul(1 << 20)
 }
@@ -81,7 +83,7 @@ async fn was_committed(link: &mut Link, mark: &Mark) -> Result<bool> {
 async fn check_mark(connection: &Connection, Mark { number, mark }: &Mark) -> Result<Option<bool>> {
     let is_under_way = match connection.text(&format!("SELECT pg_xact_status('{number}') = 'in progress'")).await {
         Ok(reply) => is_true(reply),
-        // After a crash, a number that was lost lies in the future.
+        // After a crash, the server may reject the id of a lost transaction as lying in the future.
         Err(Error::Database(error)) if error.code() == Some(&SqlState::INVALID_PARAMETER_VALUE) => false,
         Err(error) => return Err(error),
     };

@@ -15,7 +15,7 @@ use crate::postgres::db::session::{Session, Shared};
 use crate::postgres::stats::upkeep;
 use crate::sql::LocalFuture;
 
-/// How often a task that is idle looks after the counts of the queue.
+/// How often a reader runs the upkeep of the queue's counts.
 const UPKEEP_INTERVAL: Duration = Duration::from_secs(5);
 
 /// How a transaction begins and ends.
@@ -32,13 +32,13 @@ const WRITE: Mode = Mode { begin: "BEGIN ISOLATION LEVEL READ COMMITTED", end: "
 /// A read, with its types erased.
 pub(crate) type Call = Box<dyn for<'a> FnOnce(&'a mut Reader) -> LocalFuture<'a, ()> + Send>;
 
-/// A handle to the tasks.
+/// Sends calls to the reader tasks.
 pub(crate) struct Readers {
-    /// `None` once they are closed.
+    /// `None` after [`close`](Self::close).
     calls: Mutex<Option<mpsc::UnboundedSender<Call>>>,
 }
 
-/// The tasks' end of the handle.
+/// The queue of calls, from which the reader tasks take turns to receive.
 pub(crate) type Calls = Rc<tokio::sync::Mutex<mpsc::UnboundedReceiver<Call>>>;
 
 impl Readers {
@@ -56,8 +56,8 @@ impl Readers {
         self.run(READ, read).await
     }
 
-    /// Runs `write` in a transaction of its own. For upkeep that the commands of the writer should not wait for. It may run again,
-    /// even after it was committed.
+    /// Runs `write` in its own transaction, for upkeep that shouldn't delay the writer. It must be idempotent, because
+    /// it may run again even after it has committed.
     pub(crate) async fn write<T, F>(&self, write: F) -> Result<T, StoreError>
     where
         F: AsyncFn(&Session) -> Result<T> + Send + 'static,
@@ -75,7 +75,7 @@ impl Readers {
         let call: Call = Box::new(move |reader| {
             Box::pin(async move {
                 if !reply.is_closed() {
-                    // Receiver dropped.
+                    // Sending fails only if the caller has stopped waiting.
                     let _ = reply.send(reader.transact(mode, run).await);
                 }
             })
@@ -118,7 +118,7 @@ impl Reader {
         }
     }
 
-    /// If this store has written since the last time. The other daemons do the same.
+    /// Runs the upkeep if this store has written since the last one. Other daemons take care of their own writes.
     async fn run_upkeep(&mut self) {
         self.next_upkeep = Instant::now() + UPKEEP_INTERVAL;
         if self.changes.take_dirty()

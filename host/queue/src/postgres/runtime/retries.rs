@@ -14,9 +14,10 @@ const MAX_RETRIES: u32 = 20;
 #[derive(Debug, Default)]
 pub(crate) struct Retries {
     conflicts: u32,
-    /// A transaction that crashes the server must not do so for ever.
+    /// Lost connections are limited too, because the transaction itself may be crashing the server.
     losses: u32,
-    /// Another server process may answer, but a statement that is just too slow would time out again.
+    /// A timeout is retried only once. A new connection helps if the server process was stuck, but not if the statement
+    /// is just too slow.
     has_timed_out: bool,
 }
 
@@ -45,7 +46,7 @@ impl Retries {
             return Err(error);
         }
         *count += 1;
-        // Random, so that the same two transactions don't conflict again.
+        // The pause is random, so that the same two transactions don't conflict again.
         sleep(Duration::from_millis(fastrand::u64(0..4 << (*count).min(6)))).await;
         Ok(())
     }

@@ -1,7 +1,7 @@
 //! Runs commands that would hold up the writer: those that wait for a lock, and very large ones.
 //!
-//! Each gets its own transaction on one of a few extra connections. A command that is still blocked gives its connection
-//! back before it tries again, so the commands take turns.
+//! Each gets its own transaction on one of a few extra connections. A command that still can't get its lock releases
+//! the connection before it tries again, so the commands take turns.
 
 use std::cell::{Cell, RefCell};
 use std::rc::Rc;
@@ -24,7 +24,7 @@ const CONNECTIONS: usize = 3;
 /// How long one try waits for a lock.
 const LOCK_TIMEOUT: Duration = Duration::from_millis(250);
 
-/// The same while other commands wait for a connection.
+/// How long one try waits for a lock while other commands are waiting for a connection.
 const CROWDED_LOCK_TIMEOUT: Duration = Duration::from_millis(10);
 
 /// How long a command can stay blocked before it fails with [`StoreError::Busy`].

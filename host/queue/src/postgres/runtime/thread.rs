@@ -23,13 +23,14 @@ use crate::postgres::migrations;
 use crate::postgres::open_error::OpenError;
 use crate::postgres::options::PostgresOptions;
 
-/// Reads that run at the same time. Others wait.
+/// How many reads can run at the same time.
 const READERS: usize = 2;
 
 /// How long closing waits for the notification of the last write to be sent.
 const LAST_NOTIFICATION_TIMEOUT: Duration = Duration::from_secs(1);
 
-/// Bytes of the longest table name: PostgreSQL allows 63 for the names of its indexes and constraints.
+/// The longest name of a queue, in bytes. It leaves room for the suffixes of indexes and constraints within
+/// PostgreSQL's limit of 63.
 const MAX_TABLE_NAME_LEN: usize = 40;
 
 /// A handle to the thread.
@@ -56,7 +57,7 @@ impl Thread {
                 let connection = Rc::new(Connection::open(&options, None).await?);
                 let is_standby = connection.text("SELECT pg_is_in_recovery()").await?.as_deref() == Some("t");
                 match mode {
-                    // A daemon waits for it to be promoted.
+                    // A daemon retries after this error, and so waits for the standby to be promoted.
                     OpenMode::Create if is_standby => {
                         return Err(OpenError::Unreachable("it is a read-only standby".to_owned()));
                     }
@@ -84,7 +85,7 @@ impl Thread {
                     return;
                 }
             };
-            // The caller waits for it.
+            // Sending can't fail, because `start` is waiting for the report.
             _ = report.send(Ok(()));
             let calls: Calls = Rc::new(tokio::sync::Mutex::new(calls));
             let reader =
@@ -95,7 +96,7 @@ impl Thread {
                 changes.close();
                 tokio::time::sleep(LAST_NOTIFICATION_TIMEOUT).await;
             };
-            // These share one task, so that a panic in any of them closes the store.
+            // The writer, the readers and the watcher share one task, so that a panic in any of them closes the store.
             select(pin!(work), pin!(watch)).await;
         };
         let thread = thread::Builder::new()

@@ -1,8 +1,8 @@
 //! Detects writes: this store's directly, other daemons' through notifications, and other processes' by polling the
 //! table's sequence.
 //!
-//! No trigger sends notifications: a commit with one takes a lock that the whole server shares. A daemon sends few, in
-//! transactions of their own.
+//! Notifications don't come from a trigger, because a commit that notifies takes a server-wide lock. Daemons send them
+//! at a limited rate, in separate transactions.
 
 use std::cell::Cell;
 use std::pin::pin;
@@ -93,7 +93,7 @@ impl ChangeWatcher {
 pub(crate) struct Changes {
     sender: watch::Sender<ChangeCursor>,
     poll_requested: Arc<Notify>,
-    /// A write of this store.
+    /// Notified after each write of this store, so that other daemons are told.
     own: Arc<Notify>,
     /// Whether this store has made its last write.
     closed: watch::Sender<bool>,
@@ -102,7 +102,7 @@ pub(crate) struct Changes {
 }
 
 impl Changes {
-    /// This store has written.
+    /// Records a write of this store, which wakes its own watchers and notifies other daemons.
     pub(crate) fn written(&self) {
         self.is_dirty.set(true);
         self.changed();
@@ -146,8 +146,9 @@ impl Changes {
                 changes.changed();
             }
         };
-        // Replace a lost session immediately, because other processes use it to tell that this one is alive.
+        // Behind a pooler or on a standby, no notifications arrive.
         let is_deaf = options.url.is_pooled() || is_standby;
+        // A lost session triggers a poll, which reconnects: other processes use the session to tell that this one is alive.
         let listener =
             Listener { on_notification: Box::new(on_notification), ended: self.poll_requested.clone(), session_key };
         let mut link = if is_standby {
@@ -164,13 +165,13 @@ impl Changes {
             let link = link.clone();
             async move {
                 loop {
-                    // `select` prefers its first future.
+                    // `select` prefers its first future, so a pending notification is still sent after `close`.
                     if let Either::Right(_) = select(pin!(changes.own.notified()), pin!(changes.closed())).await {
                         return;
                     }
                     let connection = link.lock().await.connection().await;
                     if let Ok(connection) = connection {
-                        // If this fails, the others notice the write when they poll.
+                        // If this fails, the other daemons notice the write when they poll.
                         _ = connection.batch(&notify).await;
                     }
                     _ = timeout(PACE, changes.closed()).await;
@@ -183,7 +184,7 @@ impl Changes {
                 self.poll_requested.notified().await;
                 let found = match link.lock().await.connection().await {
                     Ok(connection) => {
-                        // Notifications are lost while there is no connection.
+                        // A new connection counts as a change, because notifications were lost while there was none.
                         let previous = std::mem::replace(&mut listening, Rc::downgrade(&connection));
                         if !previous.ptr_eq(&listening) {
                             self.changed();

@@ -34,9 +34,9 @@ const LOCK_TIMEOUT: Duration = Duration::from_millis(100);
 /// How long each command waits while the writer looks for the ones that are blocked.
 const PROBE_LOCK_TIMEOUT: Duration = Duration::from_millis(1);
 
-/// The handle to the task.
+/// Sends commands to the [`WriterTask`].
 pub(crate) struct Writer {
-    /// `None` once it is closed.
+    /// `None` after [`close`](Self::close).
     commands: Mutex<Option<mpsc::UnboundedSender<Box<dyn AnyCommand>>>>,
     shared: Arc<Handle>,
 }
@@ -124,13 +124,13 @@ impl Writer {
     }
 }
 
-/// The task's end of the handle.
+/// The receiving end of a [`Writer`].
 pub(crate) struct Inbox {
     waiting: mpsc::UnboundedReceiver<Box<dyn AnyCommand>>,
     shared: Arc<Handle>,
 }
 
-/// The task.
+/// Runs the commands that a [`Writer`] sends, one batch at a time.
 pub(crate) struct WriterTask {
     pub(crate) inbox: Inbox,
     pub(crate) link: Link,
@@ -145,7 +145,7 @@ pub(crate) struct WriterTask {
 enum Mode {
     /// If one fails, they all fail.
     Together,
-    /// Each on a savepoint, to find those that are refused or blocked.
+    /// Each command runs in a savepoint, to find those that are refused or wait for a lock.
     Isolated,
 }
 
@@ -165,7 +165,7 @@ impl WriterTask {
         self.side_lane.close().await;
     }
 
-    /// The commands that wait, in the order to run them.
+    /// Collects `first` and the other waiting commands into a batch, sorted and joined in the order in which they run.
     fn gather(&mut self, first: Box<dyn AnyCommand>) -> Batch {
         let mut batch = Batch::new();
         let mut next = Some(first);
@@ -196,7 +196,7 @@ impl WriterTask {
         joined
     }
 
-    /// The long poll, as a command.
+    /// Takes the waiting long poll, if there is one, and turns it into a claim command.
     fn long_poll(&self) -> Option<Box<dyn AnyCommand>> {
         let (request, reply) = self.inbox.shared.long_poll.lock().take()?.take()?;
         let write = async |db: &Session, request: &Claim| claim::claim(db, request).await;

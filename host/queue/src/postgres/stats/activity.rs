@@ -37,17 +37,18 @@ const OLD: Sql = sql!(
 DELETE FROM "jobs__activity" WHERE length = $1 AND start < $2 RETURNING length, start, type, enqueued, counts"#
 );
 
-/// Each type with counts of its own has a row for the time before all other periods.
+/// Lists the types that have their own counters. Each has a row of length 0, for the time before all other periods.
 const KNOWN_TYPES: Sql = sql!(r#"SELECT DISTINCT type FROM "jobs__activity" WHERE length = 0"#);
 
-/// Types that were idle for a week.
+/// Forgets the types that have been idle for a week.
 const PRUNE_TYPES: Sql = sql!(
     r#"
 DELETE FROM "jobs__activity"
 WHERE length = 0 AND type NOT IN (SELECT type FROM "jobs__activity" WHERE length > 0)"#
 );
 
-/// Rows of the same period and type, and those of types that are not known yet.
+/// Deletes and returns the rows that need merging: those that share a period and type, and those whose type isn't in
+/// `$1`.
 const SCATTERED: Sql = sql!(
     r#"
 DELETE FROM "jobs__activity" AS part
@@ -73,7 +74,7 @@ pub(crate) async fn read(db: &Session, last: Duration) -> Result<Activities> {
     Ok(Activities { now: db.now(), periods: rows.into_iter().map(|(_, period)| period).collect() })
 }
 
-/// Adds up the rows of each period, and adds old periods to the longer ones that follow them.
+/// Merges old periods into periods of the next greater length, and then merges the rows of each period and type.
 pub(crate) async fn fold(db: &Session) -> Result<()> {
     for (level, (length, kept)) in LEVELS.into_iter().enumerate() {
         let longer = LEVELS.get(level + 1).map_or(Duration::ZERO, |(length, _)| *length);
@@ -109,7 +110,7 @@ async fn known_types(db: &Session) -> Result<BTreeSet<String>> {
     Ok(db.all(KNOWN_TYPES, &[], |found| Ok(found.try_get(0)?)).await?.into_iter().collect())
 }
 
-/// One period for each length, start and type.
+/// Merges the periods that have the same length, start and type.
 fn sums(periods: impl IntoIterator<Item = (Duration, ActivityPeriod)>) -> Vec<(Duration, ActivityPeriod)> {
     let mut sums = BTreeMap::<(Duration, Timestamp, String), Activity>::new();
     for (length, ActivityPeriod { start, job_type, activity }) in periods {

@@ -10,8 +10,8 @@ use crate::postgres::db::session::Session;
 use crate::postgres::db::value::count_in;
 use crate::sql::{Sql, sql};
 
-/// The oldest transaction, and the oldest replication slot or prepared transaction, that others' deleted rows are kept for. A role
-/// sees only its own sessions, unless it may read `pg_stat_activity`.
+/// Finds the oldest open or prepared transaction, which keeps vacuum from removing deleted rows. A role sees only its
+/// own sessions, unless it may read all of `pg_stat_activity`.
 const HOLDER: Sql = sql!(
     r#"
 SELECT * FROM (
@@ -27,7 +27,7 @@ SELECT * FROM (
 ) AS holder (who, since) ORDER BY since LIMIT 1"#
 );
 
-/// Rows that were deleted or changed and not cleaned up yet, and live ones.
+/// Reads the numbers of dead and live rows in the jobs table.
 const ROWS: Sql = sql!(r#"SELECT n_dead_tup, n_live_tup FROM pg_stat_user_tables WHERE relid = '"jobs"'::regclass"#);
 
 const SIZE: Sql = sql!(
@@ -37,13 +37,13 @@ WHERE relnamespace = '"{schema}"'::regnamespace AND relkind = 'r'
   AND (relname = '{jobs}' OR starts_with(relname, '{jobs}__'))"#
 );
 
-/// A transaction that is open for longer makes the queue slow.
+/// A transaction that stays open for longer than this slows the queue down.
 const LONG: Duration = Duration::from_secs(300);
 
-/// Deleted rows that make claims and lists slow, if they are more than the live ones.
+/// More dead rows than this slow down claims and lists, if they also outnumber the live rows.
 const MANY_DEAD: u64 = 500_000;
 
-/// Clocks that differ more confuse those who read logs and times side by side.
+/// A larger difference between the clocks confuses people who compare the daemon's log with the times of jobs.
 const LARGE_OFFSET: Duration = Duration::from_secs(10);
 
 /// A warning for the operator, if there is one.

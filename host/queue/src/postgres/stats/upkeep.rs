@@ -6,7 +6,7 @@ use crate::postgres::db::session::Session;
 use crate::postgres::runtime::commit;
 use crate::sql::{Sql, sql};
 
-/// Until the end of the transaction. One daemon at a time is enough.
+/// Takes a lock until the transaction ends, so that only one daemon at a time runs the upkeep.
 const TRY_LOCK: Sql = sql!("SELECT pg_try_advisory_xact_lock(1785684595, hashtext('{schema}.{jobs}'))");
 
 pub(crate) async fn run(db: &Session) -> Result<()> {

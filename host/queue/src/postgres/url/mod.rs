@@ -21,7 +21,7 @@ use super::db::tls::{ClientCertificate, Tls, Verify};
 /// Where distributions put the server's socket. Otherwise it is in `/tmp`.
 const SOCKET_DIRECTORY: &str = "/var/run/postgresql";
 
-/// Gives up on an unreachable server after a few seconds.
+/// The defaults of options. The timeouts give up on an unreachable server after a few seconds.
 const DEFAULTS: [(&str, &str); 5] = [
     ("application_name", "jobq"),
     ("connect_timeout", "5"),
@@ -180,7 +180,8 @@ impl Settings {
         }
         let has_roots = roots.is_some();
         let roots = roots.filter(|file| file != Path::new("system"));
-        // Anyone can get a certificate from one of the system's authorities, so those count only with the host name.
+        // Anyone can get a certificate from one of the system's authorities, so with those the host name is checked
+        // too.
         let authority = if roots.is_some() { Verify::Authority } else { Verify::HostName };
         let if_roots = if has_roots { authority } else { Verify::Nothing };
         let (mode, verify) = match mode {

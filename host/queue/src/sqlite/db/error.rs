@@ -4,7 +4,7 @@ use rusqlite::{ErrorCode, ffi};
 
 use crate::StoreError;
 
-/// Whether the rows of one command are at fault. Every other error concerns the database, and so all commands.
+/// Returns whether the error was caused by the rows that one command wrote, rather than by the database.
 pub(crate) fn is_about_the_rows(error: &rusqlite::Error) -> bool {
     match error.sqlite_error_code() {
         Some(code) => {
@@ -24,17 +24,17 @@ pub(crate) fn is_busy(error: &rusqlite::Error) -> bool {
     matches!(error.sqlite_error_code(), Some(ErrorCode::DatabaseBusy | ErrorCode::DatabaseLocked))
 }
 
-/// Whether the disk is full. For the index of the log, SQLite reports that it cannot be enlarged.
+/// Returns whether the disk is full. When the `-shm` file can't grow, SQLite reports an I/O error instead.
 pub(crate) fn is_full(error: &rusqlite::Error) -> bool {
     error.sqlite_error_code() == Some(ErrorCode::DiskFull)
         || error.sqlite_error().is_some_and(|error| error.extended_code == ffi::SQLITE_IOERR_SHMSIZE)
 }
 
-/// Errors after which the file cannot be relied on.
+/// Returns a fatal error if `error` means that the file can no longer be trusted.
 fn fatal(error: &rusqlite::Error, text: &str) -> Option<StoreError> {
     match error.sqlite_error()?.extended_code {
         ffi::SQLITE_READONLY_DBMOVED => Some(StoreError::Gone(text.to_owned())),
-        // A page of the log is missing.
+        // A short read means that a page of the log is missing.
         ffi::SQLITE_IOERR_SHORT_READ | ffi::SQLITE_IOERR_CORRUPTFS => Some(StoreError::Corrupt(text.to_owned())),
         _ => match error.sqlite_error_code()? {
             ErrorCode::DatabaseCorrupt | ErrorCode::NotADatabase => Some(StoreError::Corrupt(text.to_owned())),
@@ -43,8 +43,8 @@ fn fatal(error: &rusqlite::Error, text: &str) -> Option<StoreError> {
     }
 }
 
-/// The table that a statement of ours needs and that is missing. For one that a trigger of the application needs, SQLite adds
-/// the name of the schema.
+/// Returns the name of the missing table, if one of jobq's own statements needs it. A table that an application's
+/// trigger needs doesn't count; SQLite reports those with a schema name, as in `main.audit`.
 fn missing_table(error: &rusqlite::Error) -> Option<&str> {
     let message = match error {
         rusqlite::Error::SqliteFailure(_, Some(message)) => message,
@@ -54,7 +54,7 @@ fn missing_table(error: &rusqlite::Error) -> Option<&str> {
     message.strip_prefix("no such table: ").filter(|table| !table.contains('.'))
 }
 
-/// What SQLite says about a row that it refused, in words that make sense without its SQL.
+/// Rewords a constraint violation for a user who doesn't see the SQL.
 fn refusal(text: String) -> String {
     let rules = [
         ("CHECK constraint failed: ", "the table requires"),
@@ -86,7 +86,7 @@ impl From<rusqlite::Error> for StoreError {
         }
         match error.sqlite_error_code() {
             Some(ErrorCode::DatabaseBusy | ErrorCode::DatabaseLocked) => Self::Busy,
-            // Only the end of the checkpoint thread interrupts anything.
+            // A statement is only ever interrupted when the checkpoint thread is being closed.
             Some(ErrorCode::OperationInterrupted) => Self::Closed,
             Some(ErrorCode::ReadOnly) => Self::ReadOnly(text),
             Some(ErrorCode::ConstraintViolation | ErrorCode::TypeMismatch | ErrorCode::TooBig) => {

@@ -15,7 +15,7 @@ const LOG_INTERVAL: Duration = Duration::from_secs(5);
 
 /// Retries while another process holds the lock.
 pub(crate) struct LockWait {
-    /// `None`: without limit.
+    /// How long to wait in total. `None` waits indefinitely.
     pub(crate) limit: Option<Duration>,
     /// The wait before the first log line.
     pub(crate) first_notice: Duration,
@@ -30,12 +30,12 @@ pub(crate) enum LockWaitError {
 }
 
 impl LockWait {
-    /// For a write. Short waits are normal there.
+    /// Returns the policy for writes. Short waits are normal for them, so the first log line comes late.
     pub(crate) const fn to_write(limit: Option<Duration>) -> Self {
         Self { limit, first_notice: LOG_INTERVAL }
     }
 
-    /// For opening: a user may be waiting for the command to start.
+    /// Returns the policy for opening the queue. It logs early, because a user may be waiting for a command to start.
     pub(crate) const fn to_open(limit: Option<Duration>) -> Self {
         Self { limit, first_notice: Duration::from_secs(1) }
     }
@@ -72,13 +72,14 @@ impl LockWait {
     }
 }
 
-/// SQLite's own delays grow to 100 ms, so a program that uses them is starved by any that polls more often.
+/// The busy handler. SQLite's default handler backs off to 100 ms, and would lose the lock to every program that polls
+/// more often.
 fn sleep_and_retry(tries: i32) -> bool {
     thread::sleep(pause());
     u128::try_from(tries).is_ok_and(|tries| tries < SQLITE_WAIT.as_millis())
 }
 
-/// Random, so that two programs that wait don't collide again and again.
+/// Returns about a millisecond. The pause is random, so that two waiting programs don't keep colliding.
 fn pause() -> Duration {
     Duration::from_micros(fastrand::u64(500..1500))
 }

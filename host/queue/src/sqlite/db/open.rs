@@ -23,7 +23,7 @@ use crate::{Durability, OpenMode, UnownedFile};
 /// A reader waits only while the log is recovered or removed.
 const READ_BUSY_TIMEOUT: Duration = Duration::from_secs(5);
 
-/// The write connection. Creates or migrates the queue's tables.
+/// Opens the write connection, and creates or migrates the queue's tables.
 pub(crate) fn writer(options: &QueueOptions, mode: OpenMode) -> Result<Connection, OpenError> {
     if rusqlite::version_number() < 3_051_003 {
         return Err(OpenError::OldSqlite { found: rusqlite::version() });
@@ -46,7 +46,7 @@ pub(crate) fn writer(options: &QueueOptions, mode: OpenMode) -> Result<Connectio
     })
 }
 
-/// Replaces the write connection when writes aren't allowed.
+/// Opens the connection that stands in for the write connection when the store is read-only.
 fn reader(options: &QueueOptions) -> Result<Connection, OpenError> {
     let connection = read_only(&options.database)?;
     migrations::migrate(&connection, options, OpenMode::ReadOnly)?;
@@ -59,7 +59,7 @@ pub(crate) fn checkpointer(database: &Path) -> Result<Connection> {
     let connection = Connection::open_with_flags(database, flags)?;
     connection.pragma_update(None, "wal_autocheckpoint", 0)?;
     connection.pragma_update(None, "ignore_check_constraints", true)?;
-    // SQLite must not checkpoint when it closes: that could not be interrupted.
+    // Closing the connection must not run a checkpoint, because that one couldn't be interrupted.
     connection.set_db_config(DbConfig::SQLITE_DBCONFIG_NO_CKPT_ON_CLOSE, true)?;
     connection.busy_timeout(READ_BUSY_TIMEOUT)?;
     Ok(connection)
@@ -91,7 +91,7 @@ fn prepare_file(database: &Path, mode: OpenMode) -> Result<(), OpenError> {
     })
 }
 
-/// Bytes of the longest path that SQLite opens.
+/// The length in bytes of the longest path that SQLite opens.
 const MAX_PATH: usize = 512;
 
 fn check_path(database: &Path, mode: OpenMode) -> Result<(), OpenError> {
@@ -132,7 +132,7 @@ fn connect(options: &QueueOptions) -> Result<Connection, OpenError> {
     lock_wait.set(&mut connection)?;
     let pages: i64 = lock_wait.retry(|| connection.pragma_query_value(None, "page_count", |row| row.get(0)))?;
     if pages == 0 {
-        // Has to be set before anything is written. Later, only a `VACUUM` changes it.
+        // This must be set before the first write. After that, only `VACUUM` can change it.
         lock_wait.retry(|| connection.pragma_update(None, "auto_vacuum", "INCREMENTAL"))?;
     }
     lock_wait.retry(|| connection.query_row("PRAGMA journal_mode = wal", [], |_| Ok(())))?;
@@ -142,15 +142,15 @@ fn connect(options: &QueueOptions) -> Result<Connection, OpenError> {
         Durability::Normal => 1,
     };
     set(&connection, "synchronous", synchronous)?;
-    // The writer and the checkpoint thread do it.
+    // The writer and the checkpoint thread decide when to checkpoint.
     set(&connection, "wal_autocheckpoint", 0)?;
     set(&connection, "journal_size_limit", 64 << 20)?;
-    // 8 MiB. Most commits scan the whole cache, so a larger one is slower.
+    // The cache has 8 MiB. Most commits scan all of it, so a larger cache is slower.
     set(&connection, "cache_size", -(8 << 10))?;
     set(&connection, "temp_store", 2)?;
     // Deleted jobs may hold personal data: overwrite them.
     set(&connection, "secure_delete", 1)?;
-    // Without it, SQLite plans a statement again for new values of some parameters.
+    // The query planner stability guarantee keeps SQLite from replanning a statement when its parameters change.
     connection.set_db_config(DbConfig::SQLITE_DBCONFIG_ENABLE_QPSG, true)?;
     connection.set_prepared_statement_cache_capacity(128);
     Ok(connection)
@@ -172,7 +172,7 @@ where
     Err(OpenError::Pragma { pragma, wanted: wanted.to_string(), found: found.to_string() })
 }
 
-/// Why this user can't write the database: because of the file itself, or of its directory.
+/// Returns the error for a database that this user can't write, naming its owner if that is the reason.
 fn not_writable(database: &Path) -> OpenError {
     match UnownedFile::at(database) {
         Some(file) => OpenError::WrongOwner { file },
@@ -180,7 +180,7 @@ fn not_writable(database: &Path) -> OpenError {
     }
 }
 
-/// Turns an error of SQLite into one about the file.
+/// Translates an error from opening the write connection into one that names the file and a remedy.
 fn explain(error: rusqlite::Error, database: &Path) -> OpenError {
     if is_full(&error) {
         return OpenError::Full { database: database.to_owned() };
@@ -193,7 +193,7 @@ fn explain(error: rusqlite::Error, database: &Path) -> OpenError {
     }
 }
 
-/// The same for a connection that only reads.
+/// Like [`explain`], for a read-only connection.
 fn explain_reading(error: rusqlite::Error, database: &Path) -> OpenError {
     let refused = matches!(
         error.sqlite_error_code(),

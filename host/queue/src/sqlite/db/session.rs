@@ -23,13 +23,13 @@ pub(crate) struct Session<'c> {
     table: &'c TableName,
     clock: Option<ManualClock>,
     now: Cell<Timestamp>,
-    /// By address of the SQL constant, which is cheaper to look up than its text.
+    /// SQLite's own statements, keyed by the address of their SQL, which is cheaper to compare than the text.
     statements: RefCell<BTreeMap<(usize, usize), Prepared<'c>>>,
-    /// The same for the statements that both databases share.
+    /// The statements that both databases share, keyed in the same way. `None` marks one that only PostgreSQL runs.
     shared: RefCell<BTreeMap<(usize, usize), Option<Statement<'c>>>>,
-    /// Who has sent the command that runs.
+    /// The user who sent the current command.
     author: RefCell<Arc<str>>,
-    /// Where the round-robin of each type continues. Only a hint: it is lost with the connection.
+    /// Where the round-robin over each type's groups continues. It is only a hint, and is lost with the connection.
     round_robin_positions: RefCell<HashMap<JobType, Cursor>>,
     /// Attempts that ended in this transaction and are not written to the activity table yet.
     tally: RefCell<Tally>,
@@ -45,7 +45,7 @@ pub(crate) struct Session<'c> {
 type Prepared<'c> = Rc<RefCell<CachedStatement<'c>>>;
 
 impl<'c> Session<'c> {
-    /// The first upkeep comes after this time too, so that a command that adds one job does none.
+    /// The time between upkeeps. The first one is delayed as well, so that a short-lived command does none.
     const UPKEEP_INTERVAL: Duration = Duration::from_secs(1);
 
     pub(crate) fn new(connection: &'c Connection, table: &'c TableName) -> Self {
@@ -75,7 +75,7 @@ impl<'c> Session<'c> {
         self.now.get()
     }
 
-    /// Reads the clock, for the transaction that begins now.
+    /// Prepares for a new transaction: reads the clock, and clears the state of the previous one.
     pub(crate) fn tick(&self) {
         self.now.set(read_clock(self.clock.as_ref()));
         self.is_isolating.set(false);
@@ -91,7 +91,7 @@ impl<'c> Session<'c> {
         self.tally.take()
     }
 
-    /// Whether the activity table should be brought up to date now. Then the next time is a second later.
+    /// Returns whether an upkeep is due, and if so schedules the next one.
     pub(crate) fn is_upkeep_due(&self) -> bool {
         let is_due = self.now() >= self.next_upkeep.get();
         if is_due {
@@ -100,12 +100,12 @@ impl<'c> Session<'c> {
         is_due
     }
 
-    /// Lets the next transaction go on with an upkeep that was not finished.
+    /// Makes the next transaction continue an unfinished upkeep.
     pub(crate) fn continue_upkeep(&self) {
         self.next_upkeep.set(self.now());
     }
 
-    /// Who has sent the command that runs.
+    /// The user who sent the current command.
     pub(crate) fn author(&self) -> Arc<str> {
         self.author.borrow().clone()
     }

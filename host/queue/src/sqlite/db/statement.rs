@@ -28,7 +28,7 @@ impl<'c> Statement<'c> {
         Ok(Some(Self { single, repeated }))
     }
 
-    /// Runs for each element of its list parameters, or just once if it has none.
+    /// Runs the statement for each element of its list parameters, or once if it has no lists.
     pub(super) fn run(
         &mut self,
         params: Params<'_>,
@@ -55,7 +55,7 @@ struct Prepared<'c> {
     columns: Vec<String>,
     /// How many elements one run takes.
     rows: usize,
-    /// The number of parameters for each of them.
+    /// The number of parameters for each element.
     params: usize,
     uses_now: bool,
 }
@@ -94,7 +94,7 @@ impl<'c> Prepared<'c> {
         self.statement.raw_bind_parameter(index, ToSqlOutput::Borrowed(value))
     }
 
-    /// Returns how many rows it changed or returned.
+    /// Runs the statement, and returns how many rows it changed or returned.
     fn run(&mut self, on_row: &mut Option<OnRow<'_>>) -> sql::Result<usize> {
         let Some(on_row) = on_row else { return Ok(self.statement.raw_execute()?) };
         let mut rows = self.statement.raw_query();

@@ -10,12 +10,12 @@ const NAMES: Sql = sql!("SELECT name FROM sqlite_schema WHERE type = 'index' AND
 
 const EXISTS: Sql = sql!("SELECT 1 FROM sqlite_schema WHERE type = 'index' AND name = ?1");
 
-/// How the names of these indexes begin.
+/// Returns the prefix that the names of all tag indexes share.
 fn prefix(db: &Session<'_>) -> String {
     format!("{}__tag_", db.table())
 }
 
-/// SQL about the index of one tag. Its name has no quotes (`Tags::set`).
+/// Fills in the queue's name and a tag's name. `Tags::set` refuses quotes in names, so no escaping is needed.
 fn sql(db: &Session<'_>, template: &str, tag: &str) -> String {
     db.table().put_into(&template.replace("{tag}", tag))
 }
@@ -27,14 +27,14 @@ fn indexed(db: &Session<'_>) -> Result<Vec<String>> {
     Ok(names.iter().filter_map(|name| name.strip_prefix(&prefix)).map(str::to_owned).collect())
 }
 
-/// The result if exactly these tags have an index.
+/// Returns `Some` if exactly these tags have an index, so that there is nothing to write.
 pub(crate) fn precheck(db: &Session<'_>, tags: &[String]) -> Result<Option<()>> {
     let indexed = indexed(db)?;
     let are_same = indexed.len() == tags.len() && tags.iter().all(|tag| indexed.contains(tag));
     if are_same { Ok(Some(())) } else { Ok(None) }
 }
 
-/// Creates the indexes that are missing, and drops those of other tags. Reads every job for each new one.
+/// Creates the missing indexes, and drops those of other tags. Creating an index reads every job.
 pub(crate) fn set(db: &Session<'_>, tags: &[String]) -> Result<()> {
     let indexed = indexed(db)?;
     for tag in indexed.iter().filter(|tag| !tags.contains(tag)) {
@@ -49,7 +49,7 @@ pub(crate) fn set(db: &Session<'_>, tags: &[String]) -> Result<()> {
     Ok(())
 }
 
-/// At most `limit` jobs with this tag, newest first; `None` if it has no index.
+/// Returns up to `limit` jobs whose `tag` has this value, newest first, or `None` if the tag has no index.
 pub(crate) fn find(db: &Session<'_>, tag: &str, value: &str, limit: usize) -> Result<Option<Vec<JobRef>>> {
     if db.first(EXISTS, [prefix(db) + tag], |_| Ok(()))?.is_none() {
         return Ok(None);

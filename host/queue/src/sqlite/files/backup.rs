@@ -54,9 +54,9 @@ pub fn backup(database: &Path, to: &Path) -> Result<u64, BackupError> {
 
 fn copy(connection: &rusqlite::Connection, partial: &Path) -> Result<u64, BackupError> {
     let unwritable = |source| BackupError::Unwritable { path: partial.to_owned(), source };
-    // Left over from an interrupted backup.
+    // An interrupted backup may have left this file behind.
     _ = fs::remove_file(partial);
-    // SQLite takes an empty file as it is, so it keeps this mode.
+    // SQLite accepts an empty file as the destination, so creating it first sets the backup's permissions.
     OpenOptions::new().write(true).create_new(true).mode(0o600).open(partial).map_err(unwritable)?;
     connection.execute("VACUUM INTO ?1", [partial.to_string_lossy()])?;
     let file = File::open(partial).map_err(unwritable)?;

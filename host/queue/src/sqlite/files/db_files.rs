@@ -18,7 +18,7 @@ use super::file_change::{FileSnapshot, FileStamp};
 use super::wal::{LogState, MEASURE, WalSize};
 use crate::{Storage, StoreError};
 
-/// A larger log means that checkpoints cannot keep up.
+/// A log with more bytes than this means that checkpoints can't keep up.
 const LARGE_LOG: u64 = 256 << 20;
 
 /// Where the first salt is in the header of the log (fileformat2.html, "WAL Header Format").
@@ -33,7 +33,7 @@ pub(crate) struct DbFiles {
     named: PathBuf,
     database: OpenedFile,
     log: OpenedFile,
-    /// The log, to read its header.
+    /// The log, kept open for reading its header.
     log_header: File,
     index: OpenedFile,
     /// Set by the first fatal error. Nothing is written after it.
@@ -84,7 +84,7 @@ impl DbFiles {
         &self.index.path
     }
 
-    /// Checks that every file is still the one that was opened. Three `stat` calls, some 3 µs.
+    /// Checks that every file is still the one that was opened. This costs three `stat` calls, or about 3 µs.
     ///
     /// # Errors
     ///
@@ -116,14 +116,15 @@ impl DbFiles {
         Ok(LogState { size, salt })
     }
 
-    /// The database file, and the log before and after. `None` if the file is missing.
+    /// Reads the database file's stamp between two readings of the log's state. Returns `None` if the file is missing.
     pub(crate) fn inspect(&self, connection: &Connection) -> rusqlite::Result<Option<FileSnapshot>> {
         let before = self.log_state(connection)?;
         let Some(file) = self.stamp() else { return Ok(None) };
         Ok(Some(FileSnapshot { before, file, after: self.log_state(connection)? }))
     }
 
-    /// Keeps a fatal error, after which nothing is written, and returns the first one. Names the database if its disk is full.
+    /// Returns the error to report for `error`. The first fatal error is remembered: it stops all writes, and is
+    /// reported in place of later ones. An error about a full disk gets the database's path.
     pub(crate) fn record_error(&self, error: StoreError) -> StoreError {
         match error {
             StoreError::Full(_) => StoreError::Full(format!("`{}`", self.database.path.display())),
@@ -132,7 +133,7 @@ impl DbFiles {
         }
     }
 
-    /// Sizes of the files, and bytes that are free beside them.
+    /// Returns the sizes of the files and the free space on their disk, in bytes.
     pub(crate) fn sizes(&self) -> Storage {
         let size = |file: &OpenedFile| file.path.metadata().map(|file| file.len()).unwrap_or_default();
         let disk = statvfs(&self.database.path).ok();

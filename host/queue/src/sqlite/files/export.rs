@@ -20,7 +20,7 @@ pub(crate) enum Value {
     Bytes(Vec<u8>),
 }
 
-/// A queue that nobody else can write while this exists.
+/// An open queue. Nobody else can write to it until this value is dropped.
 pub(crate) struct Export {
     connection: Connection,
     table: TableName,
@@ -35,7 +35,7 @@ impl Export {
         Ok(Self { connection, table: options.table.clone() })
     }
 
-    /// The number of rows of a table, which is given as for a queue named `jobs`.
+    /// Returns the number of rows in `table`. Name the table as if the queue were called `jobs`.
     pub(crate) fn count(&self, table: &str) -> Result<i64> {
         let count = self.table.put_into(&format!(r#"SELECT count(*) FROM "{table}""#));
         Ok(self.connection.query_row(&count, [], |row| row.get(0))?)

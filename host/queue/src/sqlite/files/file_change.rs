@@ -14,8 +14,9 @@ pub(crate) struct FileStamp {
 
 /// A snapshot of the file, and of the log before and after it.
 ///
-/// The order matters. A checkpoint that wrote to the file before this snapshot and after an earlier one ended either before
-/// `after` was read, and shows, or is still running.
+/// The log is read on both sides so that no finished checkpoint is missed. Any checkpoint that wrote to the file
+/// between two snapshots either shows between the first one's `before` and the second one's `after`, or is still
+/// running.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct FileSnapshot {
     pub(crate) before: LogState,
@@ -30,7 +31,7 @@ pub(crate) struct FileChangeDetector {
 }
 
 impl FileChangeDetector {
-    /// Whether the file has changed since the last poll, and no checkpoint that has ended explains it.
+    /// Returns whether the file has changed since the last snapshot without a finished checkpoint to explain it.
     pub(crate) fn is_unexplained(&mut self, snapshot: FileSnapshot) -> bool {
         let Some(last) = self.last.replace(snapshot) else { return false };
         last.file != snapshot.file && !snapshot.after.shows_a_checkpoint_since(last.before)
@@ -76,7 +77,7 @@ mod tests {
             self.directory.path().join("queue.db")
         }
 
-        /// A commit of ours that writes `pages` pages, and the snapshot after it.
+        /// Commits about `pages` pages on our connection, and returns whether the detector then reports a change.
         fn commit_and_poll(&mut self, pages: i64) -> bool {
             let row = "x".repeat(4000);
             self.ours.execute("DELETE FROM ours", []).unwrap();
@@ -93,11 +94,11 @@ mod tests {
     }
 
     fn overwrite(database: &Path, backup: &Path) {
-        // In another process, because closing a descriptor of the file drops this process's locks.
+        // Another process copies the file, because closing a descriptor of it would drop this process's locks.
         assert!(std::process::Command::new("cp").args([backup, database]).status().unwrap().success());
     }
 
-    /// What another program may do between polls: write, give pages back, checkpoint in every way.
+    /// What another program may do between polls: write, free pages, and checkpoint in every mode.
     const EXTERNAL_WRITES: [&str; 9] = [
         "PRAGMA wal_checkpoint(PASSIVE)",
         "PRAGMA wal_checkpoint(FULL)",
@@ -114,7 +115,8 @@ mod tests {
     fn checkpoints_by_another_program_explain_every_change() {
         let mut setup = Setup::new();
         setup.poll();
-        // Each pair, with few and with many pages of ours behind it: the log may be longer than before, and not checkpointed.
+        // Try every pair of writes. Follow each with a small and a large commit of ours, so that the restarted log is
+        // sometimes longer than it was at the previous poll.
         for (first, second) in EXTERNAL_WRITES.iter().flat_map(|first| EXTERNAL_WRITES.map(|second| (first, second))) {
             for pages in [1, 40] {
                 assert!(!setup.commit_and_poll(pages), "{first}");
@@ -129,7 +131,7 @@ mod tests {
         }
     }
 
-    /// Each `jobq enqueue` does this.
+    /// Every `jobq enqueue` restarts the log and checkpoints it like this.
     #[test]
     fn a_checkpoint_between_two_restarts_of_the_log_explains_a_change() {
         let mut setup = Setup::new();

@@ -9,7 +9,7 @@ use crate::sqlite::open_error::OpenError;
 use crate::sqlite::options::QueueOptions;
 use crate::{OpenMode, TableName};
 
-/// Foreign keys and views go on naming `jobs`, and so refer to the queue afterwards.
+/// Keeps the rename from updating foreign keys and views, so that they refer to the new queue afterwards.
 const KEEP_REFERENCES: &str = "PRAGMA foreign_keys = off; PRAGMA legacy_alter_table = on";
 
 const RENAME: &str = r#"ALTER TABLE "jobs" RENAME TO "jobs_before_import""#;
@@ -21,7 +21,8 @@ SELECT rowid, CAST(id AS TEXT), (
     WHERE time <> '' AND (time NOT LIKE '____-__-__%' OR unixepoch(time) IS NULL)) AS invalid_time
 FROM "jobs_before_import" AS old ORDER BY rowid"#;
 
-/// A job that was running is pending again, and one that failed its last attempt is dead. A due time before 2001, such as Go's zero time, means "at once".
+/// Copies one job. A running job becomes pending, and a job that failed its last attempt becomes dead. A due time
+/// before 2001, such as Go's zero time, makes the job due at once.
 const COPY: &str = r#"
 INSERT INTO "jobs" (id, type, payload, status, priority, attempts, max_attempts, scheduled_at, started_at, completed_at,
     result, error, created_at, cancelled_by)
@@ -82,7 +83,7 @@ pub fn import(options: &QueueOptions) -> Result<usize, ImportError> {
     lock_wait.set(&mut connection).map_err(OpenError::from)?;
     connection.execute_batch(KEEP_REFERENCES)?;
     lock_wait.retry(|| connection.execute_batch("BEGIN IMMEDIATE")).map_err(OpenError::from)?;
-    // If another process has imported the table meanwhile, the new name is taken.
+    // The rename fails if another process has imported the table in the meantime.
     connection.execute_batch(&table.put_into(RENAME))?;
     migrations::create(&connection, table)?;
     let jobs = copy(&connection, table)?;

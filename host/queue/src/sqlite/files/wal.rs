@@ -4,10 +4,10 @@ use std::fmt;
 
 use rusqlite::{Result, Row};
 
-/// Measures the log without touching it, in some 2 µs.
+/// Measures the log without changing it. That takes about 2 µs.
 pub(crate) const MEASURE: &str = "PRAGMA wal_checkpoint(NOOP)";
 
-/// Checkpoints what no reader needs, and waits for nobody.
+/// Checkpoints the pages that no reader still needs, without waiting for any lock.
 pub(crate) const CHECKPOINT: &str = "PRAGMA wal_checkpoint(PASSIVE)";
 
 /// Checkpoints everything and empties the log. Returns without doing so if a reader or a writer uses it.
@@ -19,10 +19,11 @@ const CHECKPOINT_THRESHOLD: u32 = 1000;
 /// A log of this length hasn't been reset for a while, so even a small checkpoint is worthwhile to allow a reset.
 const OVERDUE: u32 = 4 * CHECKPOINT_THRESHOLD;
 
-/// The writer leaves more than this to the checkpoint thread: 16 MB take a busy disk a tenth of a second.
+/// A backlog of more pages than this (16 MB) goes to the checkpoint thread, because a busy disk would stall the writer
+/// for a tenth of a second.
 const LARGE: u32 = 4 * CHECKPOINT_THRESHOLD;
 
-/// The writer checkpoints up to this many new pages on top of that: 256 MiB.
+/// How many freshly written pages (256 MiB) the writer checkpoints itself, in addition to [`LARGE`].
 const MAX_BURST: u32 = 65_536;
 
 /// The size of the log, in pages.
@@ -35,11 +36,11 @@ pub(crate) struct WalSize {
 /// What to do about the log after a commit.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum CheckpointAdvice {
-    /// Nothing yet.
+    /// A checkpoint isn't worthwhile yet.
     Wait,
     /// The writer checkpoints.
     Checkpoint,
-    /// The checkpoint thread does it.
+    /// The checkpoint thread takes over.
     Delegate,
 }
 
@@ -65,7 +66,7 @@ impl WalSize {
         self.checkpointed > before.checkpointed
     }
 
-    /// Whether all of it is checkpointed.
+    /// Returns whether the whole log is checkpointed.
     const fn is_complete(self) -> bool {
         self.left() == 0
     }
@@ -84,10 +85,11 @@ impl WalSize {
         self.left() > LARGE
     }
 
-    /// What to do after a commit. `before` is the size after the previous one.
+    /// Decides what to do after a commit. `before` is the size of the log after the previous commit.
     ///
-    /// Pages that are new since then don't make the log large: checkpointing them takes about as long as writing them
-    /// did. If the writer left them to the thread and went on, the log would never be complete, and never be reset.
+    /// Pages written since `before` don't count towards a large backlog, because checkpointing them takes only about as
+    /// long as writing them did. If the writer left them to the thread and kept writing, the log would never be fully
+    /// checkpointed, and so never be reset.
     pub(crate) fn advice(self, before: Option<Self>) -> CheckpointAdvice {
         let new = before.map_or(0, |before| self.pages_since(before)).min(MAX_BURST);
         let worth_it = if self.length >= OVERDUE { CHECKPOINT_THRESHOLD / 10 } else { CHECKPOINT_THRESHOLD };
@@ -105,22 +107,25 @@ impl fmt::Display for WalSize {
     }
 }
 
-/// What a checkpoint changes when it ends: the size of the log, and its first salt when the log is restarted.
+/// The traces that a finished checkpoint leaves in the log.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct LogState {
     pub(crate) size: WalSize,
-    /// `None` while the log has no header. Grows by one with each restart, or becomes a random number.
+    /// The first salt in the log's header, or `None` if there is no header. Each restart of the log adds one to it or
+    /// replaces it with a random number.
     pub(crate) salt: Option<u32>,
 }
 
 impl LogState {
     /// Whether a checkpoint may have written to the database between `before` and now.
     ///
-    /// It misses a finished one only if a complete log was extended, checkpointed and restarted in between.
+    /// A finished checkpoint is missed only if a fully checkpointed log was extended, checkpointed and restarted in
+    /// between.
     pub(crate) fn shows_a_checkpoint_since(self, before: Self) -> bool {
         let Some(salt_before) = before.salt else { return before != self };
         let Some(salt) = self.salt else { return before != self };
-        // The header is written a moment after the log is restarted.
+        // The new salt is written a moment after a restart, so a shorter log with the old salt also counts as
+        // restarted.
         let is_restarted_once =
             salt == salt_before.wrapping_add(1) || (salt == salt_before && self.size.length < before.size.length);
         if !is_restarted_once {

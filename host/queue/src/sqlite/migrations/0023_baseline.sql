@@ -42,21 +42,22 @@ CREATE TABLE "jobs" (
   created_at INTEGER NOT NULL DEFAULT (CAST(round((julianday('now') - 2440587.5) * 86400000) AS INTEGER)),
   unique_key TEXT CONSTRAINT "unique_key must have 1 to 1024 bytes without NUL, or be NULL"
     CHECK (unique_key IS NULL OR length(CAST(unique_key AS BLOB)) BETWEEN 1 AND 1024 AND instr(unique_key, char(0)) = 0),
-  -- The fencing token, which only grows. It is at least the time of the claim, so it is unique even if seq is reset.
+  -- The fencing token, which grows with every claim. It is at least the time of the claim, so a token isn't repeated
+  -- even if seq is reset.
   lease INTEGER NOT NULL DEFAULT 0,
-  -- Set exactly while the job is running.
+  -- When the lease expires. NULL unless the job is running.
   lease_until INTEGER,
   -- The worker and progress of the latest attempt.
   worker TEXT,
   progress_percent INTEGER,
   progress_message TEXT,
-  -- Whether the job was due later when jobq last looked. Only a hint that keeps it out of the way of claims.
+  -- Whether the job wasn't due yet when jobq last looked. This hint keeps the job out of the indexes that claims read.
   deferred INTEGER NOT NULL DEFAULT 0 CHECK (deferred IN (0, 1)),
   has_steps INTEGER NOT NULL DEFAULT 0,
   group_key TEXT CONSTRAINT "group_key must have 1 to 255 bytes without NUL, or be NULL"
     CHECK (group_key IS NULL OR length(CAST(group_key AS BLOB)) BETWEEN 1 AND 255 AND instr(group_key, char(0)) = 0),
-  -- A CHECK can't iterate over an object. In JSON without spaces and escapes, each name is followed by `":"` if its value is
-  -- a string.
+  -- A CHECK can't iterate over an object, so this one looks at the text. Once spaces and escapes are removed, a name
+  -- whose value isn't a string is followed by a colon and something other than a quote.
   tags TEXT CONSTRAINT "tags must be a JSON object of strings, such as {""customer"": ""42""}, or be NULL"
     CHECK (CASE WHEN tags IS NULL THEN 1 WHEN NOT json_valid(tags) OR instr(tags, char(0)) THEN 0
       ELSE json_type(tags) = 'object' AND replace(replace(json(tags), '\\', ''), '\"', '') NOT GLOB '*[^{,:]":[^"]*' END),
@@ -70,22 +71,24 @@ CREATE TABLE "jobs" (
   exclusive_schedule TEXT,
   -- How many daemon crashes have interrupted the job since one of its attempts last ended on its own.
   crashes INTEGER NOT NULL DEFAULT 0,
-  -- Whether one of its dependencies is waiting.
+  -- Whether the job waits for a parent.
   blocked INTEGER NOT NULL DEFAULT 0,
-  -- Set while the job is cancelled: operator, parent, expiry, replacement or queue.
+  -- Who cancelled the job: operator, parent, expiry, replacement or queue. NULL unless it is cancelled.
   cancelled_by TEXT,
   -- The id of the job whose handler added this one. That job may have been deleted since.
   enqueued_by TEXT,
   -- 128 spaces that shrink as the first attempt fills other columns. The row keeps its size, so SQLite updates it in place.
   padding TEXT DEFAULT
     '                                                                                                                                ',
-  -- Last, so that the pages of a large payload hold nothing that changes. printf stops at a NUL, and is faster than instr.
+  -- The payload comes last, so that the pages of a large one hold nothing that changes. The check finds a NUL with
+  -- printf, which stops at one and is faster than instr.
   payload TEXT NOT NULL DEFAULT '{}' CONSTRAINT "payload must be JSON text without NUL"
     CHECK (json_valid(payload) AND printf('%s', payload) = payload)
 ) STRICT;
 
--- A waiting job is in exactly one of the next four indexes. Each ends with status so that counts and lists needn't read rows.
--- The parentheses matter: SQLite only derives the values of columns from the last operand of a condition.
+-- A waiting job is in exactly one of the next four indexes. Each includes status, so that counts and lists don't have
+-- to read the table. The parentheses matter: SQLite infers the values of columns only from the last operand of a
+-- condition.
 
 -- Due jobs without a group. group_key is listed because SQLite would otherwise read it from the row.
 CREATE INDEX "jobs__claim" ON "jobs" (type, priority DESC, scheduled_at, seq, status, group_key)
@@ -169,9 +172,9 @@ CREATE TABLE "jobs__steps" (
   seq         INTEGER NOT NULL,
   name        TEXT NOT NULL,
   position    INTEGER NOT NULL,                       -- in the order in which the steps of the job were first begun
-  begun       INTEGER NOT NULL,                       -- attempts that began it
-  attempt     INTEGER NOT NULL,                       -- number of the latest of them
-  lease       INTEGER NOT NULL,                       -- its fencing token
+  begun       INTEGER NOT NULL,                       -- how many attempts began the step
+  attempt     INTEGER NOT NULL,                       -- the latest attempt that began it
+  lease       INTEGER NOT NULL,                       -- that attempt's fencing token
   begun_at    INTEGER NOT NULL,
   finished_at INTEGER,                                -- NULL: not finished
   digest      BLOB,                                   -- SHA-256 of the .wasm that began it
@@ -181,7 +184,7 @@ CREATE TABLE "jobs__steps" (
   PRIMARY KEY (seq, name)
 ) STRICT, WITHOUT ROWID;
 
--- Manual changes, numbered within each job. Those that outlive their job or concern none have seq 0.
+-- Manual changes, numbered within each job. A change that outlives its job, or concerns no single job, has seq 0.
 CREATE TABLE "jobs__changes" (
   seq    INTEGER NOT NULL,
   number INTEGER NOT NULL,
@@ -209,7 +212,8 @@ CREATE INDEX "jobs__children" ON "jobs__after" (parent, state, seq);
 
 CREATE INDEX "jobs__parents" ON "jobs__after" (seq, state);
 
--- Every cycle contains a dependency on a job that isn't older. There are few of those.
+-- Every cycle contains a dependency on a job that isn't older than the child. Such dependencies are rare, so the search
+-- for cycles starts from them.
 CREATE INDEX "jobs__backward" ON "jobs__after" (parent, seq) WHERE seq <= parent AND state = 'waiting';
 
 CREATE TRIGGER "jobs__wait" AFTER INSERT ON "jobs__after" BEGIN
@@ -229,7 +233,7 @@ CREATE TABLE "jobs__signals" (
   PRIMARY KEY (seq, name)
 ) STRICT;
 
--- A duplicate passes these checks, and is left to the primary key.
+-- Checks a new signal. One whose name the job has already received passes, and is then refused by the primary key.
 CREATE TRIGGER "jobs__check_signal" BEFORE INSERT ON "jobs__signals" BEGIN
   SELECT CASE
     WHEN NOT EXISTS (SELECT 1 FROM "jobs" WHERE seq = new.seq) THEN RAISE(ABORT, 'there is no such job')
@@ -279,17 +283,17 @@ CREATE TABLE "jobs__types" (
   paused_at       INTEGER,                            -- NULL: not paused
   resume_at       INTEGER,                            -- NULL: paused until it is resumed by hand
   reason          TEXT,
-  max_running     INTEGER CHECK (max_running > 0),    -- limits of jobq.toml for all daemons together; NULL: none
+  max_running     INTEGER CHECK (max_running > 0),    -- the type's limits, across all daemons; NULL: no limit
   rate_starts     INTEGER CHECK (rate_starts > 0),
   rate_ms         INTEGER CHECK (rate_ms > 0),
   rate_burst      INTEGER CHECK (rate_burst > 0),
-  key_max_running INTEGER CHECK (key_max_running > 0), -- the same for each group
+  key_max_running INTEGER CHECK (key_max_running > 0), -- the limits of each group
   key_rate_starts INTEGER CHECK (key_rate_starts > 0),
   key_rate_ms     INTEGER CHECK (key_rate_ms > 0),
   key_rate_burst  INTEGER CHECK (key_rate_burst > 0)
 ) STRICT, WITHOUT ROWID;
 
--- How far each rate limit is used up. A row whose arrival time has passed means the same as none.
+-- How much of each rate limit is used up. A row whose arrival time has passed is equivalent to no row.
 CREATE TABLE "jobs__rates" (
   type       TEXT NOT NULL,
   group_key  TEXT NOT NULL,                           -- '': the rate of the type
@@ -343,7 +347,7 @@ CREATE TABLE "jobs__schedules" (
   CONSTRAINT "either cron or every_ms must be set" CHECK ((cron IS NULL) <> (every_ms IS NULL))
 ) STRICT, WITHOUT ROWID;
 
--- A change of timing, or the end of a pause, counts from now unless the same update sets next_at.
+-- When a schedule is retimed or resumed, its next run is computed from now, unless the same update sets next_at.
 CREATE TRIGGER "jobs__reschedule" AFTER UPDATE OF cron, every_ms, zone, paused_at ON "jobs__schedules"
 WHEN new.next_at IS old.next_at
  AND ((new.cron, new.every_ms, new.zone) IS NOT (old.cron, old.every_ms, old.zone)
@@ -360,10 +364,10 @@ CREATE TABLE "jobs__daemons" (
   seen_at    INTEGER NOT NULL,
   slots      INTEGER NOT NULL,
   busy       INTEGER NOT NULL,
-  drained_at INTEGER,                                 -- since when it is quiet
+  drained_at INTEGER,                                 -- when an operator paused the daemon
   failure    TEXT,                                    -- why its claims or writes are failing
   schedules  TEXT NOT NULL DEFAULT '',                -- the names of the schedules in its settings
-  external_workers TEXT NOT NULL DEFAULT '[]'         -- JSON: those that have recently asked it for jobs
+  external_workers TEXT NOT NULL DEFAULT '[]'         -- JSON: the external workers that recently asked it for jobs
 ) STRICT, WITHOUT ROWID;
 
 CREATE TABLE "jobs__plugins" (
@@ -396,8 +400,8 @@ CREATE TABLE "jobs__versions" (
   since         INTEGER NOT NULL,                     -- when it entered that state
   good          INTEGER NOT NULL DEFAULT 0,           -- attempts that completed during the trial
   bad_in_a_row  INTEGER NOT NULL DEFAULT 0,           -- bad attempts since a handler last returned
-  bad_jobs      TEXT NOT NULL DEFAULT '',             -- seq of the first jobs among them
-  first_bad_at  INTEGER,                              -- the first of them
+  bad_jobs      TEXT NOT NULL DEFAULT '',             -- the seqs of the first few jobs in that series
+  first_bad_at  INTEGER,                              -- when the first attempt of that series ended
   first_outcome TEXT,
   first_error   TEXT,
   returned      INTEGER NOT NULL DEFAULT 0,           -- attempts in which the handler returned
@@ -411,8 +415,8 @@ CREATE TABLE "jobs__spent" (
   digest       BLOB NOT NULL,
   seq          INTEGER NOT NULL,                      -- the job
   lease        INTEGER NOT NULL,                      -- fencing token of the latest of its bad attempts
-  attempts     INTEGER NOT NULL,                      -- how many there were
-  scheduled_at INTEGER NOT NULL,                      -- when the job was due before the first of them
+  attempts     INTEGER NOT NULL,                      -- the number of its bad attempts
+  scheduled_at INTEGER NOT NULL,                      -- when the job was due before its first bad attempt
   PRIMARY KEY (type, digest, seq)
 ) STRICT, WITHOUT ROWID;
 
@@ -426,10 +430,10 @@ CREATE TABLE "jobs__incidents" (
   error   TEXT
 ) STRICT;
 
--- How far each hook has reported them.
+-- What each hook has reported so far.
 CREATE TABLE "jobs__hooks" (
   name       TEXT PRIMARY KEY,
-  told       INTEGER NOT NULL,                        -- the last incident that it has reported or left out
+  told       INTEGER NOT NULL,                        -- the last incident that the hook has reported or skipped
   last_at    INTEGER,                                 -- when its last message was enqueued
   late_types TEXT NOT NULL DEFAULT ''                 -- the types that it has reported as late, and that still are
 ) STRICT, WITHOUT ROWID;
@@ -446,7 +450,7 @@ CREATE TABLE "jobs__activity" (
 -- One row of watermarks, which keeps counts fast with millions of jobs.
 CREATE TABLE "jobs__counted" (
   seq           INTEGER NOT NULL,                     -- every job up to this one is counted as enqueued
-  completed     INTEGER NOT NULL,                     -- completed jobs among these up to the place below in jobs__done
+  completed     INTEGER NOT NULL,                     -- how many of those jobs had completed by the watermark below
   completed_at  INTEGER NOT NULL,
   completed_seq INTEGER NOT NULL,
   corrections   INTEGER NOT NULL                      -- how often the number of completed jobs was corrected
@@ -454,7 +458,8 @@ CREATE TABLE "jobs__counted" (
 
 INSERT INTO "jobs__counted" VALUES (0, 0, 0, 0, 0);
 
--- Whoever deletes a job deletes everything that belongs to it. The conditions keep that cheap for ordinary jobs.
+-- Deleting a job deletes everything that belongs to it, whichever program does so. The WHEN clauses keep that cheap for
+-- jobs without steps or dependencies.
 CREATE TRIGGER "jobs__forget" AFTER DELETE ON "jobs" BEGIN
   DELETE FROM "jobs__attempts" WHERE seq = old.seq;
   DELETE FROM "jobs__logs" WHERE seq = old.seq;

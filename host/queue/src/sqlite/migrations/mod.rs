@@ -23,7 +23,8 @@ const LATEST: i64 = BASELINE + MIGRATIONS.len() as i64 - 1;
 
 const DAEMONS: &str = r#"SELECT worker, seen_at FROM "jobs__daemons" ORDER BY worker"#;
 
-/// The schema version of every queue in the file. Not `user_version`: that may belong to the application.
+/// Creates the table that holds the schema version of every queue in the file. `PRAGMA user_version` isn't used,
+/// because it may belong to the application.
 const REGISTRY: &str = "
 CREATE TABLE IF NOT EXISTS jobq_queues (
   table_name TEXT PRIMARY KEY,
@@ -58,7 +59,8 @@ pub fn schema(table: &TableName) -> String {
 /// Creates or upgrades the queue's tables in one transaction. Takes the write lock only if there is something to do.
 pub(super) fn migrate(connection: &Connection, options: &QueueOptions, mode: OpenMode) -> Result<(), OpenError> {
     let table = &options.table;
-    // One snapshot for all queries. Otherwise another process could create the queue in between, and it would look foreign.
+    // The queries share one snapshot. Otherwise another process could create the queue between them, and its table
+    // would look like one of the application's.
     let snapshot = connection.unchecked_transaction()?;
     if version(&snapshot, table, mode)? == Some(LATEST) {
         return Ok(());
@@ -112,7 +114,8 @@ fn version(connection: &Connection, table: &TableName, mode: OpenMode) -> Result
     }
 }
 
-/// An older daemon would misread the upgraded tables. Where its file proves nothing, its last report decides.
+/// Fails if a daemon is running, because it would misread the upgraded tables. If a daemon's worker file doesn't show
+/// whether it is alive, the time of its last report decides.
 fn refuse_older_daemons(connection: &Connection, options: &QueueOptions) -> Result<(), OpenError> {
     let workers = Workers::of(&options.database, &options.table)?;
     let silent_since = Timestamp::now().before(Daemon::SILENT);

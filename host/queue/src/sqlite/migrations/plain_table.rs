@@ -4,7 +4,7 @@ use rusqlite::{Connection, Result};
 
 use crate::TableName;
 
-/// The columns that such a table has. Times are RFC 3339 text.
+/// The columns that a table needs in order to be imported. Its times are RFC 3339 text.
 const COLUMNS: [&str; 13] = [
     "id",
     "type",

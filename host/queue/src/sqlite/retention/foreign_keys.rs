@@ -1,6 +1,7 @@
-//! Tables of the application with a foreign key that forbids the deletion of jobs.
+//! Finds the application's tables whose foreign keys forbid deleting a job.
 //!
-//! They are checked before a job is deleted: a deferred key would fail the commit, and every other command in it.
+//! They are checked before each deletion, because a deferred foreign key would fail the commit, and with it every other
+//! command in the batch.
 
 use rusqlite::{OptionalExtension, Result};
 
@@ -18,13 +19,13 @@ FROM sqlite_schema AS child, pragma_foreign_key_list(child.name) AS fk
 WHERE child.type = 'table' AND fk."table" = ?1 COLLATE NOCASE AND fk.on_delete IN ('NO ACTION', 'RESTRICT')"#
 );
 
-/// All such tables.
+/// The foreign keys that can keep a job from being deleted.
 pub(crate) struct Referrers(Vec<Referrer>);
 
 struct Referrer {
     table: String,
     key: i64,
-    /// Pairs: a column of this table, a column of the jobs table.
+    /// Each referencing column, with the column of the jobs table that it refers to.
     columns: Vec<(String, String)>,
 }
 

@@ -29,7 +29,7 @@ macro_rules! tables {
 
 const TABLES: [(Sql, Sql); 4] = tables!("jobs__attempts", "jobs__logs", "jobs__steps", "jobs__signals");
 
-/// Jobs in one slice, which takes some milliseconds.
+/// How many jobs one slice checks in each table. That takes a few milliseconds.
 const SLICE: usize = 2_000;
 
 /// How far the scan of each table has come. It starts over at the end.

@@ -21,13 +21,13 @@ use crate::{JobRef, Pruned};
 
 const DELETE: Sql = sql!(r#"DELETE FROM "jobs" WHERE seq = ?1"#);
 
-/// A call stops after this time.
+/// The time limit of one call.
 const SLICE: Duration = Duration::from_millis(5);
 
-/// How often the number of completed jobs is corrected, if other programs have changed them.
+/// How often the completed jobs are recounted, in case another program has changed them.
 const RECOUNT_INTERVAL: Duration = Duration::from_secs(3600);
 
-/// Rows read at once.
+/// How many candidates one query reads.
 const STRIDE: usize = 100;
 
 /// What to delete.
@@ -38,7 +38,7 @@ pub(crate) struct Prune {
     pub(crate) from: PruneCursor,
 }
 
-/// Deletes, and returns where the next call continues: at the start, if nothing is left.
+/// Deletes old jobs, and returns where the next call continues. If none are left, it starts over.
 pub(crate) fn prune(db: &Session<'_>, prune: &Prune) -> Result<(Pruned, PruneCursor)> {
     let started = Instant::now();
     let referrers = Referrers::find(db)?;
@@ -62,7 +62,7 @@ pub(crate) fn prune(db: &Session<'_>, prune: &Prune) -> Result<(Pruned, PruneCur
     Ok((pruned, if more { cursor } else { PruneCursor::default() }))
 }
 
-/// The result if nothing is old enough.
+/// Returns the result of [`prune`] if no job is old enough, so that the write lock isn't needed.
 pub(crate) fn precheck(db: &Session<'_>, prune: &Prune) -> Result<Option<(Pruned, PruneCursor)>> {
     let mut cursor = prune.from;
     let nothing = block_on(old::next(db, &mut cursor, 1))?.is_empty();
@@ -100,7 +100,7 @@ struct State {
     prune: PruneCursor,
     /// How far the scan for orphaned rows has come.
     orphans: OrphanCursor,
-    /// Whether the log has text of jobs that were deleted.
+    /// Whether the write-ahead log may still contain deleted data.
     has_deleted: bool,
     /// When completed jobs were last counted one by one.
     recounted_at: Option<Instant>,
@@ -132,7 +132,7 @@ impl CleanerState {
         std::mem::take(&mut self.lock().has_deleted)
     }
 
-    /// Whether to count the completed jobs one by one now: at first, and then every hour.
+    /// Returns whether the completed jobs should be recounted now: on the first call, and then once an hour.
     pub(crate) fn is_recount_due(&self) -> bool {
         let mut state = self.lock();
         let is_due = state.recounted_at.is_none_or(|last| last.elapsed() >= RECOUNT_INTERVAL);

@@ -10,13 +10,13 @@ const PAGES: Sql = sql!(
 FROM pragma_auto_vacuum, pragma_freelist_count, pragma_page_count"
 );
 
-/// One slice: less than a megabyte, some milliseconds.
+/// Frees less than a megabyte, which takes a few milliseconds.
 const VACUUM: Sql = sql!("PRAGMA incremental_vacuum(200)");
 
-/// Free pages that are kept: 4 MB. New jobs use them soon.
+/// The number of free pages that stay in the file (4 MB), because new jobs will soon use them.
 const KEPT: i64 = 1000;
 
-/// The mode of files that were created with incremental vacuum.
+/// The value of `PRAGMA auto_vacuum` that means incremental.
 const INCREMENTAL: i64 = 2;
 
 /// Whether more pages are free than should be kept: 4 MB, or a tenth of the file.
@@ -30,8 +30,8 @@ pub(crate) fn is_needed(db: &Session<'_>) -> Result<bool> {
     Ok(is_needed == Some(true))
 }
 
-/// Returns one slice.
+/// Returns one slice of free pages to the file system.
 pub(crate) fn vacuum(db: &Session<'_>) -> Result<()> {
-    // One row for each page, and each has to be read.
+    // The pragma frees one page for each row that is read from it.
     db.all(VACUUM, [], |_| Ok(())).map(drop)
 }

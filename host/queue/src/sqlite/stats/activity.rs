@@ -25,10 +25,10 @@ ON CONFLICT (length, start, type) DO UPDATE SET counts = excluded.counts"#
 
 const DELETE: Sql = sql!(r#"DELETE FROM "jobs__activity" WHERE length = ?1 AND start = ?2 AND type = ?3"#);
 
-/// Each type with counts of its own has a row for the time before all other periods.
+/// Counts the types that have their own counters. Each has one row of length 0, for the time before all other periods.
 const KNOWN_TYPES: Sql = sql!(r#"SELECT count(*) FROM "jobs__activity" WHERE length = 0"#);
 
-/// Types that were idle for a week.
+/// Forgets the types that have been idle for a week.
 const PRUNE_TYPES: Sql = sql!(
     r#"
 DELETE FROM "jobs__activity"
@@ -42,10 +42,10 @@ SELECT start, type, counts FROM "jobs__activity" WHERE length = ?1 AND start < ?
 
 const SINCE: Sql = sql!(r#"SELECT start, type, counts FROM "jobs__activity" WHERE length = ?1 AND start >= ?2"#);
 
-/// The maximum number of periods of each length that one call folds: some milliseconds.
+/// How many periods of each length one call folds. That takes a few milliseconds.
 const MAX_FOLDED: i64 = 500;
 
-/// New jobs that a read counts. There are more only if another program has just inserted very many.
+/// How many uncounted jobs a read includes at most. There are more only just after a very large insert.
 const MAX_READ: i64 = 100_000;
 
 /// Adds the attempts that this transaction has ended.
@@ -67,7 +67,7 @@ pub(crate) fn read(db: &Session<'_>, last: Duration) -> Result<Activities> {
     Ok(Activities { now: db.now(), periods })
 }
 
-/// Adds counts.
+/// Adds `tally` to the rows of the shortest periods.
 pub(crate) fn add(db: &Session<'_>, tally: Tally) -> Result<()> {
     let [(length, _), ..] = LEVELS;
     tally.into_periods().try_for_each(|period| add_to_row(db, length, period))
@@ -94,7 +94,7 @@ fn store(db: &Session<'_>, (length, start): (i64, i64), job_type: &str, activity
     db.execute(STORE, params![length, start, job_type, activity_bytes::encode(activity)]).map(drop)
 }
 
-/// Whether a type has counts of its own. A new one gets them if there is room.
+/// Returns whether a type has its own counters. A new type gets them unless there are too many types.
 fn has_counts(db: &Session<'_>, job_type: &str) -> Result<bool> {
     let always = (0, Activities::BEGINNING.as_millis());
     let is_known = db.first(COUNTS, params![always.0, always.1, job_type], |_| Ok(()))?.is_some();
@@ -112,7 +112,7 @@ fn known_types(db: &Session<'_>) -> Result<u64> {
     Ok(db.first(KNOWN_TYPES, [], |row| row.get(0))?.map_or(0, i64::unsigned_abs))
 }
 
-/// Adds some of the old periods to the longer ones that follow them.
+/// Merges a limited number of old periods into periods of the next greater length.
 pub(crate) fn fold(db: &Session<'_>) -> Result<()> {
     for (level, (length, kept)) in LEVELS.into_iter().enumerate() {
         let longer = LEVELS.get(level + 1).map_or(Duration::ZERO, |(length, _)| *length);
@@ -156,7 +156,7 @@ mod tests {
         read(db, last).unwrap().periods.iter().map(|period| period.activity.enqueued).sum()
     }
 
-    /// A job a minute for ten days.
+    /// The test counts one job a minute for ten days.
     #[test]
     fn old_periods_are_folded_and_nothing_is_lost() {
         let directory = tempfile::tempdir().unwrap();

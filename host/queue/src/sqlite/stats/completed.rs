@@ -50,10 +50,11 @@ const CORRECT: Sql = sql!(
 UPDATE "jobs__counted" SET completed = completed + ?1, corrections = corrections + 1 WHERE corrections = ?2"#
 );
 
-/// The watermark stays this far behind the clock, so that no job completes before it if the clock is set back a little.
+/// The watermark stays this far behind the clock, so that jobs still complete after it if the clock is set back a
+/// little.
 const MARGIN: Duration = Duration::from_secs(10);
 
-/// The maximum number of jobs that one call counts: some milliseconds.
+/// How many jobs one call counts. That takes a few milliseconds.
 const MAX_COUNTED: i64 = 20_000;
 
 /// A position in the index: `completed_at` and `seq`.
@@ -86,10 +87,10 @@ pub(crate) fn completed(db: &Session<'_>) -> Result<u64> {
     Ok(u64::try_from(completed).unwrap_or_default())
 }
 
-/// What has to be added to the number to make it right.
+/// The difference between the real number of completed jobs and the stored count.
 pub(crate) struct Correction {
     difference: i64,
-    /// How many corrections there were before.
+    /// The number of corrections at the time of the recount, which shows whether another process got there first.
     earlier: i64,
 }
 
@@ -123,7 +124,7 @@ fn counted(db: &Session<'_>) -> Result<Counted> {
     Ok(db.first(COUNTED, [], read)?.unwrap_or_default())
 }
 
-/// The jobs after a watermark, and whether each is counted as enqueued.
+/// Returns the positions of the jobs after a watermark, each with whether the job has been counted as enqueued.
 fn next(db: &Session<'_>, (completed_at, seq): Watermark, limit: i64) -> Result<Vec<(bool, Watermark)>> {
     let until = db.now().before(MARGIN).as_millis();
     let read = |row: &Row<'_>| Ok((row.get(2)?, (row.get(0)?, row.get(1)?)));

@@ -7,8 +7,8 @@ use crate::sql::{Sql, sql};
 use crate::sqlite::db::session::Session;
 use crate::{Activities, Timestamp};
 
-/// Jobs that were not counted yet, in order of insertion, and whether the watermark of completed jobs includes
-/// them: another program may insert a job that has long been completed.
+/// Selects the uncounted jobs in the order of insertion. The last column says whether the job lies before the watermark
+/// of completed jobs, which happens if another program inserts a job that completed long ago.
 const NEW: Sql = sql!(
     r#"
 SELECT seq, type, created_at,
@@ -18,11 +18,11 @@ FROM "jobs" WHERE seq > (SELECT seq FROM "jobs__counted") ORDER BY seq LIMIT ?1"
 
 const SET_COUNTED: Sql = sql!(r#"UPDATE "jobs__counted" SET seq = ?1, completed = completed + ?2"#);
 
-/// New jobs.
+/// Jobs that haven't been counted as enqueued yet.
 pub(crate) struct NewJobs {
     pub(crate) tally: Tally,
     pub(crate) count: i64,
-    /// Those among them that belong to the completed jobs that are counted.
+    /// How many of the jobs lie before the watermark of completed jobs, and so must be added to that count.
     pub(crate) completed: i64,
     last: Option<i64>,
 }
@@ -34,7 +34,7 @@ pub(crate) fn read(db: &Session<'_>, limit: i64) -> Result<NewJobs> {
     let oldest = db.now().before(Activities::KEPT);
     let rows = db.all(NEW, [limit], |row| {
         let job_type = String::from_utf8_lossy(row.get_ref(1)?.as_bytes()?);
-        // Another program may have set any instant.
+        // Another program may have written any value to `created_at`.
         let created_at = Timestamp::from_millis(row.get(2)?).clamp(oldest, db.now());
         tally.count(created_at, &job_type, |activity| activity.enqueued += 1);
         completed += row.get::<_, Option<i64>>(3)?.unwrap_or_default();
@@ -44,7 +44,7 @@ pub(crate) fn read(db: &Session<'_>, limit: i64) -> Result<NewJobs> {
 }
 
 impl NewJobs {
-    /// Notes that they are counted.
+    /// Records that these jobs have been counted.
     pub(crate) fn set_counted(&self, db: &Session<'_>) -> Result<()> {
         if let Some(last) = self.last {
             db.execute(SET_COUNTED, [last, self.completed])?;

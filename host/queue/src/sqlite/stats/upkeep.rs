@@ -6,7 +6,7 @@ use rusqlite::Result;
 use super::{activity, completed, new_jobs};
 use crate::sqlite::db::session::Session;
 
-/// The maximum number of new jobs that one call counts: some milliseconds.
+/// How many new jobs one call counts. That takes a few milliseconds.
 const MAX_COUNTED: i64 = 10_000;
 
 /// Runs a slice of the upkeep if one is due.
@@ -27,7 +27,7 @@ pub(crate) fn run(db: &Session<'_>) -> Result<bool> {
     Ok(completed::count(db)? || is_behind)
 }
 
-/// The result if there is nothing to count.
+/// Returns the result of [`run`] if there is nothing to count, so that the write lock isn't needed.
 pub(crate) fn precheck(db: &Session<'_>) -> Result<Option<bool>> {
     let is_behind = new_jobs::read(db, 1)?.count > 0 || completed::is_behind(db)?;
     if is_behind { Ok(None) } else { Ok(Some(false)) }

@@ -1,6 +1,7 @@
 //! Uses inotify to watch for writes to the write-ahead log, and for database files that are moved or deleted.
 //!
-//! It opens none of the files, for the reason given in `open`. The kernel coalesces unread write events into one.
+//! The files are never opened, because closing a descriptor would release SQLite's locks on them. The kernel coalesces
+//! unread write events into one.
 
 use std::io;
 use std::mem::MaybeUninit;
@@ -26,12 +27,12 @@ impl FileEvents {
         Ok(Self(events))
     }
 
-    /// Readable when there is an event.
+    /// Returns a descriptor that is readable while there are events.
     pub(crate) fn fd(&self) -> BorrowedFd<'_> {
         self.0.as_fd()
     }
 
-    /// Whether there were events since the last call.
+    /// Discards the pending events, and returns whether there were any.
     pub(crate) fn drain(&self) -> bool {
         let mut buffer = [MaybeUninit::uninit(); 1024];
         let mut events = Reader::new(&self.0, &mut buffer);

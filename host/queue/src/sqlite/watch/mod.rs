@@ -31,9 +31,9 @@ const DATA_VERSION: &str = "PRAGMA data_version";
 const INITIAL_BACKOFF: Duration = Duration::from_millis(50);
 const MAX_BACKOFF: Duration = Duration::from_secs(5);
 
-/// The handle to the thread.
+/// Sends requests to the watcher thread.
 pub(super) struct ChangeWatcher {
-    /// `None` once it is closed.
+    /// `None` after [`close`](Self::close).
     requests: Mutex<Option<Sender<WaitRequest>>>,
     /// Wakes the thread when a request is sent or the handle is closed.
     wake: UnixStream,
@@ -76,7 +76,7 @@ impl ChangeWatcher {
     ///
     /// # Errors
     ///
-    /// Only fatal ones. It retries after all others.
+    /// Returns only fatal errors. The watcher retries after all others.
     pub(super) async fn wait_for_change(
         &self,
         since: ChangeCursor,
@@ -116,14 +116,14 @@ impl Drop for ChangeWatcher {
     }
 }
 
-/// The thread's side.
+/// The state of the watcher thread.
 struct WatchLoop {
     timer: PollTimer,
     files: Arc<DbFiles>,
     inbox: Receiver<WaitRequest>,
     woken: UnixStream,
     events: Option<FileEvents>,
-    /// With the last `data_version`. Reopened after each error.
+    /// The connection, and the `data_version` that it last reported. It is reopened after each error.
     connection: Option<(Connection, Option<i64>)>,
     waiting: Vec<WaitRequest>,
     /// The last change noticed.
@@ -131,7 +131,7 @@ struct WatchLoop {
     last_error: Option<PersistentError>,
 }
 
-/// An error that lasts.
+/// The error of the latest poll, which is kept so that repetitions aren't logged.
 #[derive(Debug)]
 struct PersistentError {
     text: String,
@@ -193,14 +193,15 @@ impl WatchLoop {
         })
     }
 
-    /// Sleeps until a request arrives, `time` is over or, with `watch`, a file is written to. Returns whether one was.
+    /// Sleeps until a request arrives or `time` has passed. If `watch` is set, a write to the files also ends the
+    /// sleep. Returns whether there was such a write.
     fn sleep(&mut self, time: Option<Duration>, watch: bool) -> bool {
         let time = time.and_then(|time| Timespec::try_from(time).ok());
         let mut fds = vec![PollFd::new(&self.woken, PollFlags::IN)];
         if watch && let Some(events) = &self.events {
             fds.push(PollFd::from_borrowed_fd(events.fd(), PollFlags::IN));
         }
-        // A signal ends it early, which does no harm.
+        // A signal ends the sleep early, which is harmless.
         _ = poll(&mut fds, time.as_ref());
         let ready: Vec<bool> = fds.iter().map(|fd| !fd.revents().is_empty()).collect();
         if ready[0] {
@@ -262,7 +263,7 @@ impl WatchLoop {
 
     fn reply(&mut self, reply: &Result<ChangeCursor, StoreError>) {
         for request in self.waiting.drain(..) {
-            // Receiver dropped.
+            // Sending fails only if the caller has stopped waiting.
             let _ = request.reply.send(reply.clone());
         }
     }

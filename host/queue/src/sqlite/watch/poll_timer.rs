@@ -20,10 +20,11 @@ const DELAYS: [Duration; 11] = [
     Duration::from_millis(512),
 ];
 
-/// The delays used after a change: a write may belong to a later commit, but hardly ever does.
+/// The part of [`DELAYS`] that follows a detected commit. The write that came with it may belong to a later commit, but
+/// rarely does, so two more polls are enough.
 const AFTER_A_CHANGE: std::ops::Range<usize> = 6..8;
 
-/// The delay that is repeated while a large transaction keeps writing.
+/// The index in [`DELAYS`] that is repeated while a large transaction keeps writing.
 const LONG_TRANSACTION: usize = 6;
 
 /// The pause after a change; doubled after each change that follows at once.
@@ -37,18 +38,18 @@ const MAX_MISSED: u32 = 3;
 /// The time between regular polls.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct PollIntervals {
-    /// If write events are not available or not reliable.
+    /// The interval if write events are unavailable or unreliable.
     pub(crate) polled: Duration,
-    /// If they are.
+    /// The interval if write events work, so that polling is only a safety net.
     pub(crate) watched: Duration,
 }
 
 /// What a poll has shown about write events.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum WriteEvents {
-    /// Nothing new.
+    /// The poll gave no new reason to distrust write events.
     Unchanged,
-    /// Some are missing: from now on the timer polls.
+    /// Too many commits came without a write event, so the timer no longer relies on events.
     Unreliable,
 }
 
@@ -57,20 +58,20 @@ pub(crate) enum WriteEvents {
 pub(crate) struct PollTimer {
     /// Whether write events are available and reliable.
     watched: bool,
-    /// Changes without a write event.
+    /// How many commits were detected without a write event.
     missed: u32,
-    /// Whether there was a write event without a change so far.
+    /// Whether there has been a write event that no commit has explained yet.
     announced: bool,
-    /// Index of the next delay.
+    /// The index in [`DELAYS`] of the next delay, while polls are following up on a write.
     delay_index: Option<usize>,
-    /// Where the delays end.
+    /// The index in [`DELAYS`] at which the follow-up polls stop.
     end: usize,
-    /// Whether there was no write event before the last poll: the next one begins a transaction.
+    /// Whether the last poll saw no write event, so that the next event marks the start of a transaction.
     is_idle: bool,
     /// The pause after the last change, while it lasts.
     pause: Option<Duration>,
     polled: Option<Instant>,
-    /// `None`: one interval after the last poll.
+    /// When the next poll is due. `None` means one regular interval after the last poll.
     due: Option<Instant>,
 }
 
@@ -101,14 +102,15 @@ impl PollTimer {
         self.watched && self.is_idle && self.pause.is_none()
     }
 
-    /// A new request: it wants earlier changes too.
+    /// Records a new request. It may concern a commit that has already happened, so a poll is due at once, unless the
+    /// timer is backing off.
     pub(crate) fn requested(&mut self, now: Instant) {
         if self.pause.is_none() {
             self.due = Some(now);
         }
     }
 
-    /// There was a write event.
+    /// Records a write event, which starts a series of follow-up polls.
     pub(crate) fn written(&mut self, now: Instant) {
         self.is_idle = false;
         self.delay_index = Some(1);
@@ -116,7 +118,8 @@ impl PollTimer {
         self.due = Some(now + DELAYS[0]);
     }
 
-    /// The result of a poll: whether there was a write event since the last one, and whether there was a commit.
+    /// Records a poll. `written` says whether there was a write event since the previous poll, and `changed` whether
+    /// there was a commit.
     pub(crate) fn polled(&mut self, now: Instant, written: bool, changed: bool) -> WriteEvents {
         let first = self.polled.replace(now).is_none();
         self.announced |= written;
@@ -171,7 +174,7 @@ impl PollTimer {
         }
     }
 
-    /// A poll failed: the next one is after `pause`.
+    /// Records a failed poll, and schedules the next one after `pause`.
     pub(crate) fn failed(&mut self, now: Instant, pause: Duration) {
         self.delay_index = None;
         self.pause = None;

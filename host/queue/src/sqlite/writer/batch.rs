@@ -18,7 +18,8 @@ use crate::sqlite::db::session::Session;
 use crate::sqlite::stats::activity;
 use crate::store::lock_timeout;
 
-/// More replies than this are sent from the runtime: waking a task from another thread costs several times as much.
+/// A batch with more commands than this is answered from a task on the runtime, because waking a task from another
+/// thread costs several times as much.
 const MAX_DIRECT_REPLIES: usize = 4;
 
 /// An operation that runs in a transaction.
@@ -50,7 +51,7 @@ pub(crate) struct Command<R, T> {
 }
 
 impl<R, T> Command<R, T> {
-    /// A command by whoever acts in this task.
+    /// Creates a command, with the author and the lock timeout of the current task.
     pub(crate) fn new(
         order: BatchOrder,
         request: R,
@@ -71,19 +72,20 @@ impl<R, T> Command<R, T> {
     }
 }
 
-/// A command, with its types erased.
+/// A [`Command`] with its types erased, so that different commands can share a batch.
 pub(crate) trait AnyCommand: Any + Send {
     fn order(&self) -> BatchOrder;
-    /// Whether the receiver was dropped.
+    /// Returns whether the caller has stopped waiting for the reply.
     fn is_abandoned(&self) -> bool;
-    /// Whether its caller waits no longer for the lock.
+    /// Returns whether the caller's lock timeout has passed.
     fn has_timed_out(&self, now: Instant) -> bool;
     fn has_precheck(&self) -> bool;
-    /// Returns whether no write is needed.
+    /// Runs the command's read-only check. Returns `true` if that produced the result, so that no write is needed.
     fn precheck(&mut self, session: &Session<'_>) -> bool;
-    /// Runs the command, and as many of the `following` ones as it can join. Returns their number.
+    /// Runs the command together with as many of the `following` commands as it can join, and returns how many it
+    /// joined.
     fn write(&mut self, session: &Session<'_>, following: &mut [Box<dyn AnyCommand>]) -> Result<usize>;
-    /// Makes the error the result.
+    /// Makes the command reply with `error`, even if the batch commits.
     fn refuse(&mut self, error: rusqlite::Error);
     fn is_refused(&self) -> bool;
     fn reply(self: Box<Self>, committed: &Result<(), StoreError>);
@@ -145,7 +147,7 @@ impl<R: Send + 'static, T: Send + 'static> AnyCommand for Command<R, T> {
             (Ok(()), Some(result)) => result.map_err(StoreError::from),
             (Ok(()), None) => Err(StoreError::Closed),
         };
-        // Receiver dropped.
+        // Sending fails only if the caller has stopped waiting.
         let _ = self.reply.send(reply);
     }
 }
@@ -159,7 +161,7 @@ pub(crate) struct Replies {
 }
 
 impl Replies {
-    /// Sends many replies from the runtime, few from this thread.
+    /// Sends the replies by dropping `self`: on the runtime if there are many, and otherwise on this thread.
     pub(crate) fn send(self, runtime: Option<&Handle>) {
         if self.batch.len() > MAX_DIRECT_REPLIES
             && let Some(runtime) = runtime
@@ -228,7 +230,8 @@ pub(crate) fn all_or_none(session: &Session<'_>, batch: &mut Batch) -> Result<Ru
     Ok(Run::Finished)
 }
 
-/// Runs each command on a savepoint, so that only those that violate a constraint fail. Costs a copy of every page touched.
+/// Runs each command in a savepoint, so that only the commands that violate a constraint fail. This is slow, because
+/// SQLite copies every page that a savepoint touches.
 pub(crate) fn each_on_a_savepoint(session: &Session<'_>, batch: &mut Batch) -> Result<Run> {
     session.is_isolating.set(true);
     for command in batch.iter_mut().filter(|command| !command.is_refused()) {

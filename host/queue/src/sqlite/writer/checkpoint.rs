@@ -23,18 +23,18 @@ use crate::sqlite::db::open;
 use crate::sqlite::files::db_files::DbFiles;
 use crate::sqlite::files::wal::{CHECKPOINT, LogState, MEASURE, TRUNCATE, WalSize};
 
-/// The first inconsistency, or `ok`. Reads the whole file. Values that violate a constraint or the type of their column are no
-/// damage: they may be older than it.
+/// Reads the whole file, and returns the first inconsistency or `ok`. Values that violate a constraint or a column's
+/// type don't count as damage, because they may be older than the constraint.
 const INTEGRITY_CHECK: &str = "SELECT integrity_check FROM pragma_integrity_check
 WHERE integrity_check NOT LIKE '% value in %' LIMIT 1";
 
-/// The next integrity check is this many times as far away as the last one took.
+/// After an integrity check, the next one waits this many times as long as the check took.
 const COOLDOWN_FACTOR: u32 = 100;
 
-/// The pause while a reader needs everything that is left.
+/// The pause between checkpoints while a read transaction keeps them from making progress.
 const PAUSE: Duration = Duration::from_secs(1);
 
-/// The tries to empty the log, and the pause between them: short read transactions are waited for.
+/// How often to try emptying the log. Together with the delay, this outlasts short read transactions.
 const TRUNCATE_TRIES: u32 = 20;
 const TRUNCATE_RETRY_DELAY: Duration = Duration::from_millis(50);
 
@@ -45,12 +45,12 @@ pub(crate) enum CheckpointTask {
     Checkpoint,
     /// Empty the log, and reply.
     Truncate(oneshot::Sender<()>),
-    /// Check the integrity of a file that changed although the log, in this state then, shows no checkpoint.
+    /// Check the integrity of a file that changed without a checkpoint. The value is the log's state at that time.
     CheckIntegrity(LogState),
 }
 
 impl CheckpointTask {
-    /// For the message of an error.
+    /// Describes the task for an error message.
     const fn what(&self) -> &'static str {
         match self {
             Self::Checkpoint | Self::Truncate(_) => "checkpoint the write-ahead log",
@@ -59,11 +59,11 @@ impl CheckpointTask {
     }
 }
 
-/// The handle to the thread.
+/// Sends tasks to the checkpoint thread.
 pub(crate) struct Checkpointer {
-    /// `None` once it is closed.
+    /// `None` after [`close`](Self::close).
     tasks: Mutex<Option<Sender<CheckpointTask>>>,
-    /// Of the connection, while there is one.
+    /// Interrupts the running task, if there is one.
     interrupt: Arc<Mutex<Option<InterruptHandle>>>,
     thread: Mutex<Option<JoinHandle<()>>>,
     cooldown_until: Arc<Mutex<Option<Instant>>>,
@@ -94,12 +94,12 @@ impl Checkpointer {
     /// Hands the thread a task, without waiting for it.
     pub(crate) fn submit(&self, task: CheckpointTask) {
         if let Some(tasks) = &*self.tasks.lock() {
-            // The thread logged an error before it ended.
+            // Sending fails only if the thread has panicked, which closes the store anyway.
             let _ = tasks.send(task);
         }
     }
 
-    /// Empties the log, so that deleted text is gone from it. Gives up after a second if read transactions stay open.
+    /// Empties the log, which may still contain deleted data. Gives up after a second if read transactions stay open.
     pub(crate) async fn erase_deleted(&self) {
         let (reply, done) = oneshot::channel();
         self.submit(CheckpointTask::Truncate(reply));
@@ -120,16 +120,16 @@ impl Checkpointer {
         }
         let thread = self.thread.lock().take();
         if let Some(thread) = thread {
-            // It catches its own panics.
+            // The thread catches its own panics, so joining can't fail.
             let _ = thread.join();
         }
     }
 }
 
-/// The thread's side.
+/// The state of the checkpoint thread.
 struct CheckpointLoop {
     inbox: Receiver<CheckpointTask>,
-    /// Tasks that arrived during a pause of another one.
+    /// Tasks that arrived while another task was pausing.
     postponed: RefCell<VecDeque<CheckpointTask>>,
     files: Arc<DbFiles>,
     interrupt: Arc<Mutex<Option<InterruptHandle>>>,
@@ -169,7 +169,7 @@ impl CheckpointLoop {
             CheckpointTask::Checkpoint => self.checkpoint(&connection),
             CheckpointTask::Truncate(reply) => {
                 let done = self.truncate(&connection);
-                // Receiver dropped.
+                // Sending fails only if the caller has stopped waiting.
                 let _ = reply.send(());
                 done
             }
@@ -179,7 +179,7 @@ impl CheckpointLoop {
         done
     }
 
-    /// Checkpoints until the writer can do the rest.
+    /// Checkpoints until the backlog is small enough for the writer to handle.
     fn checkpoint(&self, connection: &Connection) -> Result<(), StoreError> {
         let mut before = measure(connection, MEASURE)?;
         while before.is_large() {
@@ -195,8 +195,8 @@ impl CheckpointLoop {
         Ok(())
     }
 
-    /// Empties the log. That takes the write lock, so most of the log is checkpointed before, and nothing is waited for with
-    /// the lock held.
+    /// Empties the log. Truncating takes the write lock, so a passive checkpoint does most of the work first, and the
+    /// connection never waits while it holds the lock.
     fn truncate(&self, connection: &Connection) -> Result<(), StoreError> {
         connection.busy_timeout(Duration::ZERO)?;
         for _ in 0..TRUNCATE_TRIES {

@@ -16,21 +16,21 @@ use crate::sqlite::files::db_files::DbFiles;
 use crate::sqlite::files::file_change::FileChangeDetector;
 use crate::sqlite::files::wal::{CHECKPOINT, CheckpointAdvice, MEASURE, WalSize};
 
-/// What the first page says about the file: its pages, how many of them are free, and the version of the schema.
+/// Reads the fields of the database header that tell one state of the file from another.
 const HEADER: &str = "SELECT page_count, freelist_count, schema_version
 FROM pragma_page_count, pragma_freelist_count, pragma_schema_version";
 
-/// The log grows by a few megabytes or one transaction in this time.
+/// How often the log is measured at most. In this time it grows by only a few megabytes, or by one transaction.
 const MEASURE_INTERVAL: Duration = Duration::from_millis(10);
 
-/// The state between two calls.
+/// The state of the housekeeping, which the writer keeps between batches.
 pub(crate) struct Maintenance<'c> {
     files: &'c DbFiles,
     checkpointer: &'c Checkpointer,
     file_changes: RefCell<FileChangeDetector>,
     /// When the log was last measured.
     measured: Cell<Option<Instant>>,
-    /// Its size after that, and after any checkpoint.
+    /// The size of the log at that time, or after the checkpoint that followed.
     size: Cell<Option<WalSize>>,
 }
 
@@ -39,7 +39,7 @@ impl<'c> Maintenance<'c> {
         Self { files, checkpointer, file_changes: RefCell::default(), measured: Cell::new(None), size: Cell::new(None) }
     }
 
-    /// Does what is due. `session` has no open transaction.
+    /// Checks the file and checkpoints the log, if that is due. `session` must not have an open transaction.
     pub(crate) fn run(&self, session: &Session<'_>) {
         let now = Instant::now();
         if self.measured.get().is_some_and(|measured| now - measured < MEASURE_INTERVAL) {
@@ -85,8 +85,8 @@ impl<'c> Maintenance<'c> {
         Ok(())
     }
 
-    /// A file that was copied over may be intact. If this connection, which has the first page in its cache, and a new one
-    /// disagree about the same commit, it is another file.
+    /// Detects that another database was copied over the file, which an integrity check would miss. The writer's
+    /// connection still has the old header in its cache, so it then disagrees with a new connection.
     fn compare_headers(&self, session: &Session<'_>) -> Result<()> {
         let read = |connection: &Connection| {
             connection.query_row(HEADER, [], |row| Ok([row.get::<_, i64>(0)?, row.get(1)?, row.get(2)?]))

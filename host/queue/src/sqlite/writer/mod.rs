@@ -44,7 +44,7 @@ const MAX_BATCH: usize = 1024;
 /// Changes whenever another connection commits.
 const DATA_VERSION: Sql = sql!("PRAGMA data_version");
 
-/// The handle to the thread.
+/// Sends commands to the writer thread.
 pub(super) struct WriterThread {
     inbox: Sender<Message>,
     thread: Mutex<Option<JoinHandle<()>>>,
@@ -55,7 +55,7 @@ pub(super) struct WriterThread {
 /// What the handle and the thread share.
 #[derive(Default)]
 struct Shared {
-    /// The runtime of the first command.
+    /// The runtime that sends the replies of large batches. It is taken from the first caller.
     runtime: OnceLock<Handle>,
     long_poll: Mutex<Option<LongPoll>>,
     times: Mutex<WriteTimes>,
@@ -72,7 +72,7 @@ impl Shared {
 #[derive(Default)]
 struct WriteFailures {
     count: u64,
-    /// Of the last transaction that had something to write, if it failed.
+    /// The error of the last transaction that had something to write, or `None` if it succeeded.
     last: Option<StoreError>,
 }
 
@@ -97,7 +97,7 @@ impl WriterThread {
         Ok(Self { inbox, thread: Mutex::new(Some(thread)), shared, checkpointer })
     }
 
-    /// Empties the write-ahead log, so that deleted text is gone from it.
+    /// Empties the write-ahead log, which may still contain deleted data.
     pub(super) async fn erase_deleted(&self) {
         self.checkpointer.erase_deleted().await;
     }
@@ -192,7 +192,7 @@ impl WriterThread {
     }
 }
 
-/// The thread's side.
+/// The state of the writer thread.
 struct WriterLoop<'c> {
     session: Session<'c>,
     inbox: Receiver<Message>,
@@ -257,7 +257,7 @@ impl<'c> WriterLoop<'c> {
         }
     }
 
-    /// Adds the commands that wait, in the order to run them.
+    /// Adds `next` and the other waiting commands to the batch, and sorts it into the order in which they run.
     fn gather(&self, batch: &mut Batch, mut next: Option<Message>) {
         while let Some(Message::Do(command)) = next {
             if !command.is_abandoned() {
@@ -279,13 +279,14 @@ impl<'c> WriterLoop<'c> {
         }
     }
 
-    /// The long poll, as a command.
+    /// Takes the waiting long poll, if there is one, and turns it into a claim command.
     fn long_poll(&self) -> Option<Box<dyn AnyCommand>> {
         let (request, reply) = self.shared.long_poll().take()?.take()?;
         Some(Box::new(Command::new(BatchOrder::Last, request, None, Operation::Single(claim::claim), reply)))
     }
 
-    /// If every command can be read-only: replies to those that have nothing to write, and returns the rest.
+    /// Answers the commands that turn out to need no write, and returns the rest. Does nothing unless every command has
+    /// a precheck, because the write lock is then needed anyway.
     fn precheck(&self, batch: Batch) -> Batch {
         if batch.is_empty() || !batch.iter().all(|command| command.has_precheck()) {
             return batch;
@@ -320,7 +321,7 @@ impl<'c> WriterLoop<'c> {
         self.session.rollbacks.take();
         let committed = committed.map_err(|error| self.files.record_error(error.into_store_error()));
         match &committed {
-            // A transaction that changes nothing needs no space: its success proves nothing.
+            // A transaction that changes nothing needs no disk space, so its success doesn't clear an earlier failure.
             Ok(()) if changes == self.changes_if_failing() => {}
             Ok(()) => self.shared.failures.lock().last = None,
             Err(error) if error.is_transient() && !matches!(error, StoreError::Busy) => {
@@ -342,7 +343,7 @@ impl<'c> WriterLoop<'c> {
         ended.map(drop)
     }
 
-    /// While writes fail: how many rows this connection has changed.
+    /// Returns how many rows this connection has changed so far, or `None` if the last write succeeded.
     fn changes_if_failing(&self) -> Option<u64> {
         let is_failing = self.shared.failures.lock().last.is_some();
         if is_failing { Some(self.session.connection().total_changes()) } else { None }

@@ -7,20 +7,20 @@
 
 use std::time::{Duration, Instant};
 
-/// After an external commit, more are expected for this long.
+/// How long the writer keeps pausing after another process has committed.
 const MEMORY: Duration = Duration::from_secs(1);
 
 /// A shorter pause is not worth a sleep.
 const MIN_PAUSE: Duration = Duration::from_millis(1);
 
-/// Up to this length, a pause is one and a half times as long as the lock was held: the lock is free for three fifths of the
-/// time. Longer ones are two thirds as long.
+/// A pause is normally 3/2 of the time that the lock was held, but no longer than this. After a long transaction, it is
+/// 2/3 of that time instead.
 const SHORT_HOLD: Duration = Duration::from_millis(3);
 
-/// The longest pause: every waiting process has polled by then.
+/// The longest pause. Every waiting process has polled for the lock by then.
 const MAX_PAUSE: Duration = Duration::from_millis(150);
 
-/// What is known about the lock.
+/// Tracks recent uses of the write lock.
 #[derive(Debug, Default)]
 pub(crate) struct Pacer {
     last_external_commit: Option<Instant>,
@@ -29,12 +29,12 @@ pub(crate) struct Pacer {
 }
 
 impl Pacer {
-    /// Another process has committed.
+    /// Records that another process has committed.
     pub(crate) fn external_commit(&mut self, now: Instant) {
         self.last_external_commit = Some(now);
     }
 
-    /// A transaction has ended that held the lock for `held`.
+    /// Records the end of a transaction that held the lock for `held`.
     pub(crate) fn released(&mut self, now: Instant, held: Duration) {
         let pause = (held * 3 / 2).min(SHORT_HOLD.max(held * 2 / 3));
         self.released = Some((now, pause.clamp(MIN_PAUSE, MAX_PAUSE)));

@@ -19,7 +19,7 @@ pub(super) async fn connect(url: &str, user: &str) -> Client {
     client
 }
 
-/// A queue, and a program that writes to its tables. `SQL` names them `queue.jobs`.
+/// Returns a new queue, and the connection of an application. [`sql`] replaces `queue.` with the queue's schema.
 async fn shared() -> (PostgresStore, PostgresOptions, Client) {
     let options = options();
     let store = PostgresStore::open(options.clone(), OpenMode::Create).unwrap();

@@ -21,7 +21,7 @@ fn sqlite() -> (TempDir, QueueOptions, Queue) {
     (directory, options, queue)
 }
 
-/// Everything about every job.
+/// Describes every job with its attempts, logs, steps, changes and waits, for comparing two queues.
 async fn everything(store: &dyn Store) -> Vec<String> {
     let mut jobs: Vec<Job> = store.list(Filter::default()).await.unwrap().jobs;
     jobs.sort_by_key(|job| job.reference.seq());

@@ -99,7 +99,7 @@ async fn an_uncommitted_key_delays_only_the_calls_that_want_it() {
     let (queue, application) = with_application().await;
     let insert = "BEGIN; INSERT INTO jobs (id, type, unique_key) VALUES ('theirs', 'work', 'k')";
     application.batch_execute(insert).await.unwrap();
-    // More than there are connections for them.
+    // Make more calls than the side lane has connections.
     let enqueue = |store: Arc<dyn Store>| tokio::spawn(async move { store.enqueue(vec![keyed("k")]).await });
     let waiting: Vec<_> = (0..8).map(|_| enqueue(queue.store.clone())).collect();
     until_it_blocks(&application).await;
@@ -240,7 +240,7 @@ async fn a_locked_parent_delays_only_its_children() {
 async fn a_holder_that_completes_during_an_enqueue_keeps_its_key() {
     let (queue, application) = with_application().await;
     let holder = queue.add(NewJob { unique_for: Some(DAY), ..keyed("k") }).await;
-    // Does what another daemon could do between two statements.
+    // The trigger completes the holder between two statements of the enqueue, as another daemon could.
     let complete = "CREATE FUNCTION complete() RETURNS trigger LANGUAGE plpgsql SET search_path FROM CURRENT
             AS $$ BEGIN UPDATE jobs SET status = 'completed', completed_at = now(); RETURN new; END $$;
         CREATE TRIGGER complete BEFORE INSERT ON jobs FOR EACH ROW EXECUTE FUNCTION complete()";

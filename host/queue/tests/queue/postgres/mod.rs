@@ -20,17 +20,17 @@ use jobq_harness::postgres::{url, worker_files};
 use jobq_queue::postgres::PostgresOptions;
 use jobq_queue::{Durability, TableName};
 
-/// A queue of its own on the server of this run.
+/// Returns options for a new queue, in its own schema on the server that the tests share.
 pub(crate) fn options() -> PostgresOptions {
     options_at(url())
 }
 
-/// The same on another server.
+/// Like [`options`], on the server at `url`.
 fn options_at(url: &str) -> PostgresOptions {
     static QUEUES: AtomicU64 = AtomicU64::new(0);
     let number = QUEUES.fetch_add(1, Ordering::Relaxed);
     let schema = TableName::parse(&format!("test_{}_{number}", std::process::id())).unwrap();
-    // The server shows which connections belong to the queue.
+    // The application name lets a test find the queue's connections in `pg_stat_activity`.
     let url = format!("{url}{}application_name={schema}", if url.contains('?') { '&' } else { '?' });
     let worker_files = Some(worker_files());
     PostgresOptions { schema, durability: Durability::Normal, worker_files, ..PostgresOptions::new(&url).unwrap() }

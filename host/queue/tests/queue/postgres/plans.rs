@@ -34,7 +34,7 @@ INSERT INTO queue.jobs (type, status, completed_at) SELECT 'work', 'cancelled', 
 /// Pages that a statement may read. A scan of the table reads thousands.
 const MAX_PAGES: u64 = 150;
 
-/// The same for one that may read an index, or the catalog.
+/// The limit for a statement that may read a whole index, or the catalog.
 const MAX_INDEX_PAGES: u64 = 1_000;
 
 #[test]
@@ -42,7 +42,7 @@ async fn no_statement_reads_the_rows_that_cannot_run() {
     let server = Server::start();
     let mut options = options_at(server.url());
     let admin = connect(server.url(), "jobq").await;
-    // It would come at any time, and what it does changes the plans and the pages that the last part looks at.
+    // Autovacuum could run at any time, and would change the plans and page counts that this test checks.
     admin.batch_execute("ALTER SYSTEM SET autovacuum = off").await.unwrap();
     admin.batch_execute("SELECT pg_reload_conf()").await.unwrap();
     let url = format!("{}?options={}", server.url(), encode(EXPLAIN));
@@ -58,8 +58,7 @@ async fn no_statement_reads_the_rows_that_cannot_run() {
     assert!(read.len() > 60, "only {} statements were seen", read.len());
     assert_few(read.into_iter().filter(|(text, _)| !may_read_index(text)), MAX_PAGES);
 
-    // Once the server knows the table, those that read an index read nothing else.
-    // VACUUM marks a page all-visible only once the asynchronous commits that wrote it are flushed.
+    // After `ANALYZE`, the statements that read a whole index must not also read the table.
     admin.batch_execute("CHECKPOINT").await.unwrap();
     admin.batch_execute(&format!("VACUUM ANALYZE {}.jobs", options.schema)).await.unwrap();
     let start = server.log().len();

@@ -53,7 +53,7 @@ impl Proxy {
         *self.cut.lock().unwrap() = Some(cut);
     }
 
-    /// Whether it has been cut.
+    /// Returns whether the requested cut has happened.
     pub(super) fn has_cut(&self) -> bool {
         self.cut.lock().unwrap().is_none()
     }
@@ -75,7 +75,7 @@ fn serve(client: UnixStream, server: UnixStream, next: &Arc<Mutex<Option<Cut>>>)
     thread::spawn(move || forward(replies, |_| !before_reply.load(Ordering::SeqCst)));
 }
 
-/// Passes on what comes, until `may_pass` says no. Then both ends are closed.
+/// Forwards bytes until `may_pass` returns `false`, and then closes both sockets.
 fn forward((mut from, mut to): (UnixStream, UnixStream), may_pass: impl Fn(&[u8]) -> bool) {
     let mut buffer = vec![0; 1 << 16];
     while let Ok(length @ 1..) = from.read(&mut buffer) {

@@ -167,7 +167,7 @@ async fn changes_are_reported_until_an_application_has_committed_its_insert() {
     let insert = format!("BEGIN; INSERT INTO {}.jobs (type) VALUES ('work')", options.schema);
     application.batch_execute(&insert).await.unwrap();
     let mut seen = ChangeCursor::default();
-    // More than follow the advance of the sequence alone.
+    // Wait for more changes than the advance of the sequence alone would cause.
     for _ in 0..10 {
         seen = change_after(seen).await;
     }

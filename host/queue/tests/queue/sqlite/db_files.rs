@@ -91,7 +91,7 @@ async fn waiting_for_a_change_ends_when_a_file_is_lost() {
     }
 }
 
-/// The copy is an intact database, older and smaller.
+/// The file is overwritten with an older backup, which an integrity check alone would accept.
 #[test]
 async fn a_copy_over_the_file_is_noticed() {
     for (before, checkpoint) in [(1, "PASSIVE"), (1, "TRUNCATE"), (2000, "PASSIVE"), (2000, "TRUNCATE")] {
@@ -106,7 +106,7 @@ async fn a_copy_over_the_file_is_noticed() {
         enqueue(1).await.unwrap();
         tokio::time::sleep(Duration::from_millis(20)).await;
         enqueue(1).await.unwrap();
-        // In another process, because closing a descriptor of the file drops this process's locks.
+        // Another process copies the file, because closing a descriptor of it would drop this process's locks.
         assert!(Command::new("cp").args([backup, file.path()]).status().unwrap().success());
         let noticed = async {
             while enqueue(1).await.is_ok() {

@@ -23,7 +23,7 @@ fn count(external: &Connection, what: &str) -> i64 {
     external.query_row(&format!("SELECT count(*) FROM jobs WHERE {what}"), [], |row| row.get(0)).unwrap()
 }
 
-/// `count` rows of type `work`, each with its own priority, due in an hour.
+/// Inserts `rows` jobs of type `work` that are due in an hour, each with its own priority.
 fn add_externally(external: &Connection, rows: u32) {
     let insert = "INSERT INTO jobs (type, priority, scheduled_at)
                   WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n WHERE i < ?1) SELECT 'work', i, ?2 FROM n";
@@ -104,7 +104,7 @@ async fn a_few_jobs_due_later_are_not_deferred() {
     let store = file.store();
     let external = file.external();
     add_externally(&external, 10);
-    // Changes with each commit of another connection.
+    // `data_version` changes with each commit of another connection.
     let commits = || external.pragma_query_value(None, "data_version", |row| row.get::<_, i64>(0)).unwrap();
     let before = commits();
     assert!(next_due(&claimed(&store, 9).await).is_some());

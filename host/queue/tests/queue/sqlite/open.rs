@@ -61,7 +61,7 @@ fn a_database_with_a_second_hard_link_is_refused() {
     assert!(matches!(error, OpenError::HardLinks { links: 2, .. }), "{error}");
 }
 
-/// `/proc`, because root may write in any ordinary directory.
+/// The test uses `/proc`, because root may write in any ordinary directory.
 #[test]
 #[cfg(target_os = "linux")]
 fn an_unwritable_directory_is_refused() {

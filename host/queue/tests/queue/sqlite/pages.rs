@@ -10,7 +10,7 @@ use crate::store::{claim, job, receipt};
 const PAGE: usize = 4096;
 
 fn job_of_pages(pages: usize) -> NewJob {
-    // Text that differs from itself when it is shifted.
+    // The text varies, so that shifting it within the row changes every page.
     let text: String = ('a'..='w').cycle().take(pages * PAGE).collect();
     NewJob { payload: Payload::parse(format!("\"{text}\""), usize::MAX).unwrap(), ..job("work") }
 }
@@ -22,7 +22,7 @@ fn log_length(db: &Connection) -> u32 {
 
 #[test]
 async fn the_first_attempt_does_not_write_the_payload_again() {
-    // A string of more than 57 bytes needs a longer header. So does the padding, until it gets that short.
+    // The sizes straddle 57 bytes, above which a string, including the padding, needs a longer header in the row.
     for (worker, result) in [(20, 0), (20, 57), (20, 58), (20, 80), (57, 30), (58, 30)] {
         let file = File::new();
         let store = file.store();

@@ -1,4 +1,4 @@
-//! Filters that no index decides, among many rows.
+//! Filters that can't use an index, on a table with many rows.
 
 use std::time::Duration;
 
@@ -9,7 +9,7 @@ use rusqlite::params;
 use super::File;
 use crate::store::HOUR;
 
-/// Completed jobs, one a second, the latest now. The first has another error than the others.
+/// Inserts completed jobs one second apart, ending now. The first has the error `rare`, and all others `common`.
 fn fill(file: &File, rows: u32) {
     let insert = "
         INSERT INTO jobs (type, status, error, created_at, completed_at)

@@ -121,7 +121,8 @@ async fn a_long_read_transaction_blocks_no_writer() {
     store.close().await;
 }
 
-/// Commits are visible only after they were written. With `synchronous=FULL`, the disk could delay them for any time.
+/// The other connection uses `synchronous = NORMAL`. With `FULL`, a slow disk could delay a commit until after the
+/// polls that follow its write.
 #[test]
 #[cfg(target_os = "linux")]
 async fn external_commits_are_noticed_without_polling() {
@@ -132,7 +133,7 @@ async fn external_commits_are_noticed_without_polling() {
     external.execute_batch("PRAGMA synchronous = NORMAL; PRAGMA wal_autocheckpoint = 0").unwrap();
     let mut seen = ChangeCursor::default();
     for size in (0..40).map(|round| round * 50) {
-        // Otherwise the polls that follow a new request or a change might find it.
+        // Wait until the watcher is idle. Otherwise a poll that follows an earlier change might find the commit.
         let change = loop {
             let mut change = Box::pin(store.wait_for_change(seen, NEVER, NEVER));
             match timeout(Duration::from_millis(150), &mut change).await {
@@ -149,7 +150,7 @@ async fn external_commits_are_noticed_without_polling() {
     }
 }
 
-/// By the checkpoint thread: there are no further calls to the store.
+/// The test makes no further calls to the store, so only the checkpoint thread can do the work.
 #[test]
 async fn the_log_is_checkpointed_after_a_long_read_transaction() {
     let file = File::new();

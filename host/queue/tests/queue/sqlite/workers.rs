@@ -14,7 +14,7 @@ use super::File;
 use crate::store::{DAY, claim, job, policies, receipt};
 
 impl File {
-    /// The files beside the database, without SQLite's own.
+    /// Returns the sorted names of the worker files beside the database.
     fn beside(&self) -> Vec<String> {
         let entries = fs::read_dir(self.path().parent().unwrap()).unwrap();
         let names = entries.map(|entry| entry.unwrap().file_name().into_string().unwrap());
