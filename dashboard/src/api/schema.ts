@@ -191,7 +191,7 @@ export interface components {
              * @description The number of attempts that it was running at `seen_at`.
              */
             busy: number;
-            /** @description When it became quiet and stopped claiming jobs; `null` if it isn't quiet. */
+            /** @description When it was paused and stopped claiming jobs; `null` if it isn't paused. */
             paused_at: components["schemas"]["Instant"] | null;
             /**
              * Format: uint32
