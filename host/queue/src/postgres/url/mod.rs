@@ -198,9 +198,6 @@ impl Settings {
         if is_local || mode == SslMode::Disable {
             return Ok(Tls { mode: SslMode::Disable, verify: Verify::Nothing, roots: None, client: None });
         }
-        if self.get("sslcertmode") == Some("disable") {
-            return Ok(Tls { mode, verify, roots, client: None });
-        }
         let certificate = self.path("sslcert").or_else(|| by_default("postgresql.crt"));
         let mut client = None;
         if let Some(certificate) = certificate
