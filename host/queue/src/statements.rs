@@ -26,10 +26,18 @@ pub(crate) fn record_execution(dialect: Dialect, source: &'static str) {
 /// Returns the statements that run on a database, each with its text for a queue named `jobs`.
 pub fn all(dialect: Dialect) -> impl Iterator<Item = (&'static Statement, String)> {
     let other_backend = if dialect == Dialect::Sqlite { "/postgres/" } else { "/sqlite/" };
-    let statements = inventory::iter::<Statement>().filter(move |statement| !statement.file.contains(other_backend));
-    statements
-        .map(move |statement| (statement, dialect.translate(statement.source).text))
-        .filter(|(_, text)| !text.is_empty())
+    let mut statements = Vec::new();
+    for statement in inventory::iter::<Statement>() {
+        if statement.file.contains(other_backend) {
+            continue;
+        }
+        // The text is empty if the whole statement is marked as being for the other database.
+        let text = dialect.translate(statement.source).text;
+        if !text.is_empty() {
+            statements.push((statement, text));
+        }
+    }
+    statements.into_iter()
 }
 
 impl Statement {

@@ -19,11 +19,21 @@ pub fn author() -> Arc<str> {
 
 /// The user running this process or, under `sudo`, the user who invoked it.
 static USER: LazyLock<Arc<str>> = LazyLock::new(|| {
-    let named = ["SUDO_USER", "USER", "LOGNAME"].into_iter().filter_map(|name| std::env::var(name).ok());
-    let user = named.into_iter().find(|name| !name.is_empty());
-    let user = user.unwrap_or_else(|| format!("uid {}", rustix::process::getuid().as_raw()));
-    format!("{user}@{}", rustix::system::uname().nodename().to_string_lossy()).into()
+    let user = user_name();
+    let system = rustix::system::uname();
+    format!("{user}@{}", system.nodename().to_string_lossy()).into()
 });
+
+fn user_name() -> String {
+    for variable in ["SUDO_USER", "USER", "LOGNAME"] {
+        if let Ok(name) = std::env::var(variable)
+            && !name.is_empty()
+        {
+            return name;
+        }
+    }
+    format!("uid {}", rustix::process::getuid().as_raw())
+}
 
 #[cfg(test)]
 mod tests {
@@ -31,8 +41,9 @@ mod tests {
 
     #[tokio::test]
     async fn a_change_is_by_the_user_unless_somebody_else_acts() {
-        let (user, host) = author().split_once('@').map(|(user, host)| (user.len(), host.len())).unwrap();
-        assert!(user > 0 && host > 0, "{}", author());
+        let process_user = author();
+        let (user, host) = process_user.split_once('@').unwrap();
+        assert!(!user.is_empty() && !host.is_empty(), "{process_user}");
         assert_eq!(&*acting_for("ana@10.0.0.7".into(), async { author() }).await, "ana@10.0.0.7");
     }
 }

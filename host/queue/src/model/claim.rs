@@ -124,7 +124,14 @@ impl Claimed {
     /// Returns whether it was claimed too late for its first attempt. `start_within` is the limit of its type, which applies
     /// if the job has none.
     pub fn is_expired(&self, start_within: Option<Duration>) -> bool {
-        let by_type = || start_within.map(|within| expiry::deadline(self.scheduled_at, self.created_at, within));
-        !self.has_started && self.start_by.or_else(by_type).is_some_and(|start_by| start_by < self.claimed_at)
+        if self.has_started {
+            return false;
+        }
+        let deadline = match (self.start_by, start_within) {
+            (Some(start_by), _) => start_by,
+            (None, Some(within)) => expiry::deadline(self.scheduled_at, self.created_at, within),
+            (None, None) => return false,
+        };
+        deadline < self.claimed_at
     }
 }

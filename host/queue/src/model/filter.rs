@@ -109,7 +109,10 @@ impl Filter {
 
     /// Returns whether a job in this state can match, regardless of the order.
     pub fn allows(&self, status: Status) -> bool {
-        (self.states.is_empty() || self.states.contains(&status)) && (self.waiting.is_none() || status.is_waiting())
+        if self.waiting.is_some() && !status.is_waiting() {
+            return false;
+        }
+        self.states.is_empty() || self.states.contains(&status)
     }
 
     /// The stored states of jobs that match: a pending job may already be leased.
@@ -222,9 +225,13 @@ impl fmt::Display for Position {
 impl Position {
     /// Parses the output of [`Display`](fmt::Display). Returns `None` for any other text.
     pub fn parse(text: &str) -> Option<Self> {
-        let (job, at) = text.split_once('.').map_or((text, None), |(job, at)| (job, Some(at)));
-        let at = at.map(|at| at.parse().map(Timestamp::from_millis)).transpose().ok()?;
-        Some(Self { at, job: JobRef::from_seq(job.parse().ok()?) })
+        let Some((seq, millis)) = text.split_once('.') else {
+            let job = JobRef::from_seq(text.parse().ok()?);
+            return Some(Self { at: None, job });
+        };
+        let job = JobRef::from_seq(seq.parse().ok()?);
+        let at = Timestamp::from_millis(millis.parse().ok()?);
+        Some(Self { at: Some(at), job })
     }
 
     /// Compares two positions in a list that is sorted by `order`.

@@ -76,7 +76,9 @@ impl Job {
 
     /// Marks a job that is claimed but hasn't started as pending, for display.
     pub fn show_as_pending(&mut self) {
-        (self.status, self.started_at, self.progress) = (Status::Pending, None, None);
+        self.status = Status::Pending;
+        self.started_at = None;
+        self.progress = None;
     }
 }
 
@@ -146,11 +148,15 @@ impl JobSummary {
 
     /// Returns what the job is waiting for at `now`, or `None` if it is running or finished.
     pub fn waiting(&self, now: Timestamp) -> Option<Waiting> {
-        self.status.is_waiting().then_some(match self.blocked {
-            true => Waiting::Blocked,
-            false if self.scheduled_at > now => Waiting::Scheduled,
-            false => Waiting::Due,
-        })
+        if !self.status.is_waiting() {
+            None
+        } else if self.blocked {
+            Some(Waiting::Blocked)
+        } else if self.scheduled_at > now {
+            Some(Waiting::Scheduled)
+        } else {
+            Some(Waiting::Due)
+        }
     }
 
     /// The maximum length of the error in a summary, in characters.

@@ -61,8 +61,11 @@ impl Pause {
 
     /// Returns the longer of two pauses.
     pub fn longer<'p>(&'p self, other: &'p Self) -> &'p Self {
-        let end = |pause: &Self| pause.until.map_or((1, None), |until| (0, Some(until)));
-        if end(other) > end(self) { other } else { self }
+        match (self.until, other.until) {
+            (Some(_), None) => other,
+            (Some(own_end), Some(other_end)) if other_end > own_end => other,
+            _ => self,
+        }
     }
 }
 

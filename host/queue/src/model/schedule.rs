@@ -30,8 +30,8 @@ impl ScheduleSpec {
     pub const TAG: &'static str = "jobq.schedule";
 
     /// Returns whether both schedules have the same occurrences.
-    fn has_slots_of(&self, other: &Self) -> bool {
-        (&self.cron, self.every_ms, &self.zone) == (&other.cron, other.every_ms, &other.zone)
+    fn has_same_timing(&self, other: &Self) -> bool {
+        self.cron == other.cron && self.every_ms == other.every_ms && self.zone == other.zone
     }
 }
 
@@ -56,14 +56,21 @@ impl Schedule {
     /// Creates a schedule from the settings. If it replaces `old`, it keeps the old state, but a changed timing takes
     /// effect from now on.
     pub fn from_settings(spec: ScheduleSpec, old: Option<&Self>) -> Self {
-        let next_at = old.filter(|old| old.spec.has_slots_of(&spec)).and_then(|old| old.next_at);
-        let (last_at, paused_at) = old.map_or((None, None), |old| (old.last_at, old.paused_at));
-        Self { spec, is_from_settings: true, next_at, last_at, paused_at, error: None }
+        let mut schedule =
+            Self { spec, is_from_settings: true, next_at: None, last_at: None, paused_at: None, error: None };
+        if let Some(old) = old {
+            schedule.last_at = old.last_at;
+            schedule.paused_at = old.paused_at;
+            if old.spec.has_same_timing(&schedule.spec) {
+                schedule.next_at = old.next_at;
+            }
+        }
+        schedule
     }
 
     /// Returns whether `self`, which was read earlier, still has the same timing and next occurrence as `now`.
-    pub fn may_tick(&self, now: &Self) -> bool {
-        now.paused_at.is_none() && self.next_at == now.next_at && self.spec.has_slots_of(&now.spec)
+    pub fn may_tick(&self, current: &Self) -> bool {
+        current.paused_at.is_none() && self.next_at == current.next_at && self.spec.has_same_timing(&current.spec)
     }
 }
 
@@ -121,9 +128,14 @@ impl ScheduleChanges {
                 Some(_) => {}
             }
         }
-        let is_gone = |old: &&Schedule| old.is_from_settings && !settings.iter().any(|spec| spec.name == old.spec.name);
-        changes.removed = queue.iter().filter(is_gone).map(|old| old.spec.name.clone()).collect();
-        changes.removed.retain(|name| !keep.contains(name));
+
+        for old in queue {
+            let name = &old.spec.name;
+            let is_configured = settings.iter().any(|spec| spec.name == *name);
+            if old.is_from_settings && !is_configured && !keep.contains(name) {
+                changes.removed.push(name.clone());
+            }
+        }
         changes
     }
 

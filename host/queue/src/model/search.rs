@@ -4,14 +4,41 @@ use std::collections::BTreeSet;
 
 use thiserror::Error;
 
-/// Whether an encoder escapes non-ASCII characters, and which ASCII ones it escapes although JSON doesn't require it.
-const ENCODERS: [(bool, &str); 5] = [
-    (false, ""),        // JavaScript, Rust
-    (true, ""),         // Python
-    (true, "/"),        // PHP
-    (false, "<>&"),     // Go, Rails
-    (true, "<>&+'`\""), // .NET
+/// The characters that a JSON encoder escapes although JSON doesn't require it.
+struct Encoder {
+    escapes_non_ascii: bool,
+    escaped_ascii: &'static str,
+}
+
+/// The default JSON encoders of common languages.
+const ENCODERS: [Encoder; 5] = [
+    Encoder { escapes_non_ascii: false, escaped_ascii: "" }, // JavaScript, Rust
+    Encoder { escapes_non_ascii: true, escaped_ascii: "" },  // Python
+    Encoder { escapes_non_ascii: true, escaped_ascii: "/" }, // PHP
+    Encoder { escapes_non_ascii: false, escaped_ascii: "<>&" }, // Go, Rails
+    Encoder { escapes_non_ascii: true, escaped_ascii: "<>&+'`\"" }, // .NET
 ];
+
+impl Encoder {
+    /// Returns `text` as this encoder writes it inside a JSON string. Control characters are left as they are.
+    fn escape(&self, text: &str) -> String {
+        let mut escaped = String::new();
+        for c in text.chars() {
+            let has_optional_escape = self.escaped_ascii.contains(c) || (self.escapes_non_ascii && !c.is_ascii());
+            match c {
+                '/' if has_optional_escape => escaped += "\\/",
+                _ if has_optional_escape => {
+                    let mut buffer = [0; 2];
+                    let units = c.encode_utf16(&mut buffer);
+                    escaped.extend(units.iter().map(|unit| format!("\\u{unit:04x}")));
+                }
+                '"' | '\\' => escaped.extend(['\\', c]),
+                _ => escaped.push(c),
+            }
+        }
+        escaped
+    }
+}
 
 /// A substring of a job's id, payload, unique key, group or error, or of one of its tags written as `name=value`.
 ///
@@ -34,7 +61,10 @@ impl Search {
     ///
     /// If it is empty, which would match every job, or longer than [`MAX_LEN`](Self::MAX_LEN).
     pub fn parse(text: &str) -> Result<Self, SearchError> {
-        (1..=Self::MAX_LEN).contains(&text.len()).then(|| Self(text.to_ascii_lowercase())).ok_or(SearchError)
+        if text.is_empty() || text.len() > Self::MAX_LEN {
+            return Err(SearchError);
+        }
+        Ok(Self(text.to_ascii_lowercase()))
     }
 
     /// Returns the text, with ASCII letters in lowercase.
@@ -46,20 +76,6 @@ impl Search {
     ///
     /// Payloads are stored byte for byte, so any of them can occur.
     pub fn escaped(&self) -> BTreeSet<String> {
-        let escape = |(escapes_unicode, also): (bool, &str)| {
-            let mut text = String::new();
-            for c in self.0.chars() {
-                match c {
-                    '/' if also.contains(c) => text += "\\/",
-                    _ if also.contains(c) || escapes_unicode && !c.is_ascii() => {
-                        text.extend(c.encode_utf16(&mut [0; 2]).iter().map(|unit| format!("\\u{unit:04x}")));
-                    }
-                    '"' | '\\' => text.extend(['\\', c]),
-                    _ => text.push(c),
-                }
-            }
-            text
-        };
-        ENCODERS.into_iter().map(escape).filter(|text| *text != self.0).collect()
+        ENCODERS.iter().map(|encoder| encoder.escape(&self.0)).filter(|text| *text != self.0).collect()
     }
 }

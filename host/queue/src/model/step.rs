@@ -31,8 +31,11 @@ impl StepRecord {
     /// Returns how many attempts began the step without finishing it. `running` is the fencing token of the current
     /// attempt, which may still finish it.
     pub fn interrupted(&self, running: Option<i64>) -> u32 {
-        let may_finish = self.finished_at.is_some() || running == Some(self.lease);
-        self.begun.saturating_sub(u32::from(may_finish))
+        // Every attempt but the latest was interrupted, or the step wouldn't have been begun again.
+        if self.finished_at.is_some() || running == Some(self.lease) {
+            return self.begun.saturating_sub(1);
+        }
+        self.begun
     }
 }
 

@@ -85,7 +85,10 @@ pub struct FinishedJob {
 impl FinishedJob {
     /// Creates the outcome from a job's columns. A result that isn't JSON becomes a JSON string, and an empty one `null`.
     pub fn new(id: &Id, status: Status, result: Option<String>, error: Option<String>) -> Self {
-        let result = result.filter(|result| !result.is_empty()).unwrap_or_else(|| "null".to_owned());
+        let result = match result {
+            Some(text) if !text.is_empty() => text,
+            _ => "null".to_owned(),
+        };
         Self { id: id.to_string(), status: status.as_str(), result, error }
     }
 }
@@ -140,8 +143,12 @@ pub enum WaitTarget {
 impl WaitTarget {
     /// Returns the target of a wait for the signal `name`, or `None` if it has been `received` or has timed out.
     pub fn signal(name: &str, deadline: Option<Timestamp>, received: &[SignalRecord], now: Timestamp) -> Option<Self> {
-        let is_over = received.iter().any(|signal| signal.name == name) || deadline.is_some_and(|time| time <= now);
-        (!is_over).then_some(Self::Signal { deadline })
+        let has_arrived = received.iter().any(|signal| signal.name == name);
+        let has_timed_out = deadline.is_some_and(|deadline| deadline <= now);
+        if has_arrived || has_timed_out {
+            return None;
+        }
+        Some(Self::Signal { deadline })
     }
 }
 

@@ -77,8 +77,10 @@ pub struct Verdict {
 impl Verdict {
     /// Returns the failure that makes the job dead, or `None` if the job is to be requeued.
     pub fn failure(&self) -> Option<AttemptFailure> {
-        let outcome = self.outcome;
-        outcome.is_failure().then(|| AttemptFailure { outcome, error: self.error.clone(), next: Next::Dead })
+        if !self.outcome.is_failure() {
+            return None;
+        }
+        Some(AttemptFailure { outcome: self.outcome, error: self.error.clone(), next: Next::Dead })
     }
 
     /// Returns the job's new state.
@@ -95,21 +97,37 @@ impl Crash {
         let Lost { job, token, attempts, crashes, scheduled_at, started_at, .. } = *lost;
         let job_type = JobType::parse(&lost.job_type).ok()?;
         let lease = Lease { job, token, worker: WorkerName::new(lost.worker.as_deref()?) };
-        let was_alone = |suspect: &Suspect| (suspect.job, suspect.token) == (job, token);
-        let guilty = self.alone.filter(|suspect| crashes.is_suspect() && was_alone(suspect));
+
+        let ran_alone = self.alone.filter(|suspect| suspect.job == job && suspect.token == token);
+        let guilty = if crashes.is_suspect() { ran_alone } else { None };
         let dead_on = &policies.of(job_type.as_str()).dead_on;
-        let outcome = match guilty {
-            Some(_) => Outcome::Trapped,
-            // This setting promises not to repeat an attempt that was cut off.
-            None if dead_on.contains(&Outcome::Lost) => Outcome::Lost,
-            None => Outcome::Requeued,
+        let outcome = if guilty.is_some() {
+            Outcome::Trapped
+        } else if dead_on.contains(&Outcome::Lost) {
+            // Listing `lost` in `dead_on` promises that an interrupted attempt is never repeated.
+            Outcome::Lost
+        } else {
+            Outcome::Requeued
         };
         let crashes = Crashes(crashes.0.saturating_add(1));
         let error = self.error(outcome, &lease, crashes);
+
+        // Only a guilty job's attempt counts against the plugin version that it ran on.
         let digest = guilty.and_then(|suspect| suspect.digest);
-        let trial = digest.zip(policies.trial_of(job_type.as_str()).cloned()).map(|(digest, rules)| {
-            Box::new(TrialAttempt { job_type: job_type.clone(), digest, scheduled_at, rules, dead_on: dead_on.clone() })
-        });
+        let trial = if let Some(digest) = digest
+            && let Some(rules) = policies.trial_of(job_type.as_str())
+        {
+            Some(Box::new(TrialAttempt {
+                job_type: job_type.clone(),
+                digest,
+                scheduled_at,
+                rules: rules.clone(),
+                dead_on: dead_on.clone(),
+            }))
+        } else {
+            None
+        };
+
         let receipt = Receipt {
             lease,
             job_type,

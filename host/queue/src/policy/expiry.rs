@@ -26,8 +26,9 @@ impl Timing {
     /// Reschedules the job, and moves its deadline so that the start window keeps its length.
     #[must_use]
     pub fn rescheduled(self, due: Timestamp, now: Timestamp) -> Self {
-        let within = |start_by: Timestamp| start_by.since(self.scheduled_at.max(self.created_at));
-        Self { scheduled_at: due, start_by: self.start_by.map(|start_by| deadline(due, now, within(start_by))), ..self }
+        let Some(old_deadline) = self.start_by else { return Self { scheduled_at: due, ..self } };
+        let window = old_deadline.since(self.scheduled_at.max(self.created_at));
+        Self { scheduled_at: due, start_by: Some(deadline(due, now, window)), ..self }
     }
 
     /// Releases the job after its last parent has finished. It becomes due now, unless it was scheduled for later.

@@ -89,8 +89,14 @@ impl Quota {
 
     /// Returns how many more jobs may start at `now`.
     pub fn capacity(&self, usage: Usage, now: Timestamp) -> usize {
-        let free = self.max_running.map_or(usize::MAX, |max| (max.get() as usize).saturating_sub(usage.running));
-        self.rate.map_or(free, |rate| free.min(rate.capacity(usage.arrival, now)))
+        let free = match self.max_running {
+            Some(max) => (max.get() as usize).saturating_sub(usage.running),
+            None => usize::MAX,
+        };
+        match self.rate {
+            Some(rate) => free.min(rate.capacity(usage.arrival, now)),
+            None => free,
+        }
     }
 
     /// Counts a job that starts at `now`.
@@ -130,10 +136,15 @@ impl Rate {
         stored.unwrap_or(i64::MIN).clamp(micros(now), self.latest_arrival(now))
     }
 
+    /// Returns how many jobs may start at `now` before the theoretical arrival time is too far ahead of the clock.
     fn capacity(self, stored: Option<i64>, now: Timestamp) -> usize {
         let ahead = self.arrival(stored, now) - micros(now);
-        let left = self.tolerance() - ahead;
-        if left < 0 { 0 } else { usize::try_from(left / self.interval() + 1).unwrap_or(usize::MAX) }
+        let slack = self.tolerance() - ahead;
+        if slack < 0 {
+            return 0;
+        }
+        // One job may start even without slack, and each whole interval of slack allows another.
+        usize::try_from(slack / self.interval() + 1).unwrap_or(usize::MAX)
     }
 
     /// Returns when the next job may start, rounded up to a millisecond.
@@ -142,6 +153,7 @@ impl Rate {
         Timestamp::from_millis(opens.div_euclid(1_000) + i64::from(opens.rem_euclid(1_000) > 0))
     }
 
+    /// Returns the theoretical arrival time to store after a job has started at `now`.
     fn after_start(self, stored: Option<i64>, now: Timestamp) -> i64 {
         self.arrival(stored, now).saturating_add(self.interval())
     }

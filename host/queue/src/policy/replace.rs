@@ -29,7 +29,11 @@ impl Replacement {
 
 /// Returns the holder's due time after `job` overwrites it: at most `max_wait` after the holder was first enqueued.
 pub fn due(job: &NewJob, created_at: Timestamp, max_wait: Option<Duration>, now: Timestamp) -> Timestamp {
-    job.due.instant(now).min(max_wait.map_or(Timestamp::LATEST_DUE, |wait| created_at.after(wait)))
+    let latest = match max_wait {
+        Some(max_wait) => created_at.after(max_wait),
+        None => Timestamp::LATEST_DUE,
+    };
+    job.due.instant(now).min(latest)
 }
 
 /// Lets the first of a step's jobs that has the running job's own type and key succeed the running job.
@@ -39,7 +43,9 @@ pub fn succeed_running(follow_ups: &mut [NewJob], job_type: &str, key: &str) {
     let has_key = |job: &&mut NewJob| {
         job.job_type.as_str() == job_type && job.key.as_ref().is_some_and(|own| own.as_str() == key)
     };
-    if let Some(job) = follow_ups.iter_mut().find(has_key).filter(|job| job.on_duplicate == OnDuplicate::Keep) {
+    if let Some(job) = follow_ups.iter_mut().find(has_key)
+        && job.on_duplicate == OnDuplicate::Keep
+    {
         job.on_duplicate = OnDuplicate::Replace { max_wait: None };
     }
 }

@@ -131,18 +131,22 @@ impl RetryPolicy {
     /// Decides what happens after an attempt fails with `outcome`. `asked` is a delay that the handler requested, which
     /// replaces the backoff.
     pub fn after_failure(&self, outcome: Outcome, tries: Tries<'_>, asked: Option<Duration>, chance: f64) -> Next {
-        let own = self.by_outcome.get(&outcome).copied().unwrap_or_default();
+        let outcome_policy = self.by_outcome.get(&outcome).copied().unwrap_or_default();
         let count_with_outcome = tries.count_with_outcome(outcome);
-        let are_used_up = tries.attempt >= tries.max_attempts.unwrap_or(self.max_attempts)
-            || own.max_attempts.is_some_and(|max| count_with_outcome >= max);
-        if are_used_up || self.dead_on.contains(&outcome) {
+        let is_at_job_limit = tries.attempt >= tries.max_attempts.unwrap_or(self.max_attempts);
+        let is_at_outcome_limit = outcome_policy.max_attempts.is_some_and(|max| count_with_outcome >= max);
+        if is_at_job_limit || is_at_outcome_limit || self.dead_on.contains(&outcome) {
             return Next::Dead;
         }
-        let backoff = || match own.backoff {
-            Some(backoff) => backoff.delay(count_with_outcome, chance),
-            None => self.backoff.delay(tries.attempt, chance),
+
+        let delay = if let Some(asked) = asked {
+            asked
+        } else if let Some(backoff) = outcome_policy.backoff {
+            backoff.delay(count_with_outcome, chance)
+        } else {
+            self.backoff.delay(tries.attempt, chance)
         };
-        Next::Retry(asked.unwrap_or_else(backoff))
+        Next::Retry(delay)
     }
 
     /// Returns the job's own attempt limit after a manual retry, which always allows at least one more attempt.
@@ -280,8 +284,8 @@ mod tests {
         let delay = |outcome, asked| policy.after_failure(outcome, tries(5, 9, &earlier), asked, 0.5);
         assert_eq!(delay(Outcome::TimedOut, None), Next::Retry(Duration::from_secs(120)));
         assert_eq!(delay(Outcome::TimedOut, Some(Duration::ZERO)), Next::Retry(Duration::ZERO), "the handler decides");
-        for as_always in [Outcome::Lost, Outcome::Failed] {
-            assert_eq!(delay(as_always, None), Next::Retry(Duration::from_secs(16)), "{as_always}");
+        for without_own_backoff in [Outcome::Lost, Outcome::Failed] {
+            assert_eq!(delay(without_own_backoff, None), Next::Retry(Duration::from_secs(16)), "{without_own_backoff}");
         }
     }
 }

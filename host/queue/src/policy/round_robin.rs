@@ -269,15 +269,25 @@ impl RoundRobin {
             self.not_due.push(member.head);
             return;
         }
-        let until = if let Some(hold_end) = member.usage.hold(self.now) {
-            Some(hold_end)
-        } else if let Gate::Closed(until) = self.quota.gate(member.usage, self.now) {
-            self.is_rate_limited |= until.is_some();
-            until
-        } else {
-            self.first = Some(member);
+        if let Some(hold_end) = member.usage.hold(self.now) {
+            self.note_opening(hold_end);
             return;
-        };
-        self.opens = self.opens.into_iter().chain(until).min();
+        }
+        match self.quota.gate(member.usage, self.now) {
+            Gate::Open => self.first = Some(member),
+            Gate::Closed(Some(until)) => {
+                self.is_rate_limited = true;
+                self.note_opening(until);
+            }
+            // The group is at its concurrency limit, and nobody knows when one of its running jobs will end.
+            Gate::Closed(None) => {}
+        }
+    }
+
+    /// Notes that a group may start a job at `time`. Only the earliest such time is kept.
+    fn note_opening(&mut self, time: Timestamp) {
+        if self.opens.is_none_or(|earliest| time < earliest) {
+            self.opens = Some(time);
+        }
     }
 }

@@ -105,7 +105,7 @@ impl CancelledBy {
     pub fn parse(word: &str) -> Option<Self> {
         [Self::Operator, Self::Parent, Self::Expiry, Self::Replacement, Self::Queue]
             .into_iter()
-            .find(|it| it.as_str() == word)
+            .find(|cause| cause.as_str() == word)
     }
 }
 

@@ -183,7 +183,9 @@ impl Trial {
             Outcome::Completed | Outcome::Failed | Outcome::Snoozed => {
                 self.bad_in_a_row = 0;
                 self.bad_jobs.clear();
-                self.good = self.good.saturating_add(u32::from(outcome == Outcome::Completed));
+                if outcome == Outcome::Completed {
+                    self.good = self.good.saturating_add(1);
+                }
                 self.returned = self.returned.saturating_add(1);
             }
             _ if rules.on.contains(&outcome) => {
@@ -215,8 +217,8 @@ impl Trial {
 
     /// Returns whether too many consecutive attempts, or too many jobs overall, have ended badly.
     pub fn is_tripped(&self, rules: &TrialRules, before: Option<&Self>) -> bool {
-        let is_row_bad = self.bad_in_a_row >= rules.trip && self.bad_jobs.len() >= TrialRules::MIN_JOBS;
-        is_row_bad || before.is_some_and(|before| self.is_worse_than(before, rules))
+        let has_bad_streak = self.bad_in_a_row >= rules.trip && self.bad_jobs.len() >= TrialRules::MIN_JOBS;
+        has_bad_streak || before.is_some_and(|before| self.is_worse_than(before, rules))
     }
 
     /// Returns whether at least a third of the jobs end badly, and at least twice as large a share as on the previous
@@ -226,8 +228,12 @@ impl Trial {
         let bad_before = before.all_bad_jobs.len() as u64;
         let all = bad + u64::from(self.returned);
         let all_before = bad_before + u64::from(before.returned);
-        let is_share_high = 3 * bad >= all && bad * all_before >= 2 * bad_before * all;
-        self.all_bad_jobs.len() >= rules.min_share_jobs() && is_share_high
+
+        let has_enough_jobs = self.all_bad_jobs.len() >= rules.min_share_jobs();
+        let is_a_third_bad = 3 * bad >= all;
+        // This is `bad / all >= 2 * bad_before / all_before`, multiplied out to avoid a division.
+        let has_share_doubled = bad * all_before >= 2 * bad_before * all;
+        has_enough_jobs && is_a_third_bad && has_share_doubled
     }
 
     /// Returns how many jobs had a bad attempt.
@@ -321,7 +327,7 @@ mod tests {
     }
 
     #[test]
-    fn a_handler_that_returns_ends_the_row_and_a_lost_attempt_does_not() {
+    fn a_handler_that_returns_ends_the_streak_and_a_lost_attempt_does_not() {
         for (between, expected) in [
             (Outcome::Completed, VersionState::Trial),
             (Outcome::Failed, VersionState::Trial),
@@ -419,8 +425,9 @@ mod tests {
                 let returns = |(_, outcome): &(i64, Outcome)| {
                     matches!(outcome, Outcome::Completed | Outcome::Failed | Outcome::Snoozed)
                 };
-                let row = seen.rsplit(returns).next().unwrap_or_default();
-                let bad: Vec<i64> = row.iter().filter(|(_, outcome)| rules.on.contains(outcome)).map(|(job, _)| *job).collect();
+                let streak = seen.rsplit(returns).next().unwrap_or_default();
+                let bad: Vec<i64> =
+                    streak.iter().filter(|(_, outcome)| rules.on.contains(outcome)).map(|(job, _)| *job).collect();
                 let jobs: BTreeSet<_> = bad.iter().collect();
                 if completed >= needed as usize {
                     expected = VersionState::Good;

@@ -25,34 +25,45 @@ impl TrialAttempt {
         let mut after = versions.to_vec();
         let Some(index) = versions.iter().position(|version| version.digest == self.digest) else { return after };
         let own = &versions[index];
-        let mut is_evidence = true;
+
+        // If the job also crashes another version, and either version is known to work, the job is to blame.
+        let mut is_job_to_blame = false;
         if self.rules.on.contains(&ended.outcome) {
-            for other in
-                after.iter_mut().filter(|other| other.digest != own.digest && ended.crashed.contains(&other.digest))
-            {
-                is_evidence &= !other.is_baseline_for(own) && !own.is_baseline_for(other);
+            for other in &mut after {
+                if other.digest == own.digest || !ended.crashed.contains(&other.digest) {
+                    continue;
+                }
                 if own.is_baseline_for(other) {
+                    is_job_to_blame = true;
                     other.acquit(ended.job);
+                } else if other.is_baseline_for(own) {
+                    is_job_to_blame = true;
                 }
             }
         }
+
         let own = &mut after[index];
         match own.state {
-            VersionState::Trial if is_evidence => {
+            VersionState::Trial if !is_job_to_blame => {
                 own.trial.count(&self.rules, ended.job, ended.outcome, ended.error, now);
                 own.state = own.trial.verdict(&self.rules, VersionRecord::trial_before(own.digest, versions));
             }
-            VersionState::Quarantined => own.trial.good += u32::from(ended.outcome == Outcome::Completed),
-            VersionState::Trial | VersionState::Good => {}
+            // A completed job shows that the version can work, which `keep_one_in_service` needs to know.
+            VersionState::Quarantined if ended.outcome == Outcome::Completed => own.trial.good += 1,
+            VersionState::Trial | VersionState::Good | VersionState::Quarantined => {}
         }
         keep_one_in_service(&mut after);
-        for (version, _) in after.iter_mut().zip(versions).filter(|(after, before)| after.state != before.state) {
-            version.since = now;
+
+        for (version, before) in after.iter_mut().zip(versions) {
+            if version.state != before.state {
+                version.since = now;
+            }
         }
         after
     }
 }
 
+/// If every version is quarantined, puts the newest version that has completed a job back on trial.
 fn keep_one_in_service(versions: &mut [VersionRecord]) {
     if versions.iter().all(|version| version.state == VersionState::Quarantined) {
         let working = versions.iter_mut().filter(|version| version.trial.good > 0);
@@ -81,7 +92,8 @@ impl VersionRecord {
         trial.all_bad_jobs.retain(|bad| *bad != job);
         trial.bad_jobs.retain(|bad| *bad != job);
         if trial.all_bad_jobs.len() < TrialRules::MIN_JOBS {
-            (self.state, trial.bad_in_a_row) = (VersionState::Trial, 0);
+            self.state = VersionState::Trial;
+            trial.bad_in_a_row = 0;
             trial.bad_jobs.clear();
         }
     }

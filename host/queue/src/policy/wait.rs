@@ -31,12 +31,16 @@ impl Inbox {
     ///
     /// The deadline decides the race with a timeout, no matter when the job next runs.
     pub const fn accept(self) -> Delivery {
-        match self {
-            Self { status, .. } if status.is_terminal() => Delivery::Finished(status),
-            Self { has_name: true, .. } => Delivery::Duplicate,
-            Self { is_closed: true, .. } => Delivery::TimedOut,
-            Self { count: Signal::MAX_PER_JOB.., .. } => Delivery::TooMany,
-            _ => Delivery::Delivered,
+        if self.status.is_terminal() {
+            Delivery::Finished(self.status)
+        } else if self.has_name {
+            Delivery::Duplicate
+        } else if self.is_closed {
+            Delivery::TimedOut
+        } else if self.count >= Signal::MAX_PER_JOB {
+            Delivery::TooMany
+        } else {
+            Delivery::Delivered
         }
     }
 }
@@ -51,7 +55,8 @@ pub fn for_signal(signal: Option<String>, deadline: Option<Timestamp>, now: Time
     match (signal, deadline) {
         (Some(value), _) => done(&WaitOutcome::Signal(value), max_size),
         (None, Some(deadline)) if deadline <= now => done(&WaitOutcome::TimedOut, max_size),
-        (None, deadline) => WaitReply::Suspend(deadline.map_or(Duration::MAX, |deadline| deadline.since(now))),
+        (None, Some(deadline)) => WaitReply::Suspend(deadline.since(now)),
+        (None, None) => WaitReply::Suspend(Duration::MAX),
     }
 }
 
@@ -95,9 +100,13 @@ pub fn for_jobs(
         return Some(BLOCKED);
     }
     let size: usize = ids.iter().filter_map(|id| candidates.get(id)).map(|job| job.size).sum();
-    (size > max_size).then_some(WaitReply::TooLarge)
+    if size > max_size {
+        return Some(WaitReply::TooLarge);
+    }
+    None
 }
 
+/// Returns why a handler may not wait for the job `id`, or `None` if it may. `job` is `None` if there is no such job.
 fn refusal(id: &Id, job: Option<&Candidate>, readable: &BTreeSet<JobType>) -> Option<String> {
     // One message for foreign and unknown ids, so that a handler can't probe for jobs.
     let Some(job) = job.filter(|job| job.is_child || job.is_dependency) else {
@@ -113,7 +122,11 @@ fn refusal(id: &Id, job: Option<&Candidate>, readable: &BTreeSet<JobType>) -> Op
              settings of this job's type in jobq.toml"
         ));
     }
-    (job.is_dependent && !job.status.is_terminal()).then(|| {
-        format!("job `{id}` can't start until this job has finished, so waiting for it would form a cycle; remove one of the two waits")
-    })
+    if job.is_dependent && !job.status.is_terminal() {
+        return Some(format!(
+            "job `{id}` can't start until this job has finished, so waiting for it would form a cycle; remove one of \
+             the two waits"
+        ));
+    }
+    None
 }

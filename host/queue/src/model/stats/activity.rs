@@ -38,7 +38,9 @@ impl Activity {
     /// Adds the activity of another period.
     pub fn merge(&mut self, other: &Self) {
         self.enqueued = self.enqueued.saturating_add(other.enqueued);
-        other.ended.iter().for_each(|(outcome, count)| *self.ended.entry(*outcome).or_default() += count);
+        for (outcome, count) in &other.ended {
+            *self.ended.entry(*outcome).or_default() += count;
+        }
         self.waits.merge(&other.waits);
         self.runs.merge(&other.runs);
         self.fuel = self.fuel.saturating_add(other.fuel);
@@ -116,11 +118,12 @@ pub struct Tally(BTreeMap<Timestamp, BTreeMap<String, Activity>>);
 
 impl Tally {
     /// Updates the counts of the period that contains `at`.
-    pub fn count(&mut self, at: Timestamp, job_type: &str, count: impl FnOnce(&mut Activity)) {
+    pub fn count(&mut self, at: Timestamp, job_type: &str, update: impl FnOnce(&mut Activity)) {
         let types = self.0.entry(at.floor(Activities::PERIOD)).or_default();
+        // `entry` needs an owned name, so look the type up first to avoid an allocation for every job.
         match types.get_mut(job_type) {
-            Some(activity) => count(activity),
-            None => count(types.entry(job_type.to_owned()).or_default()),
+            Some(activity) => update(activity),
+            None => update(types.entry(job_type.to_owned()).or_default()),
         }
     }
 
@@ -136,6 +139,8 @@ impl Tally {
                 activity.runs.add(receipt.duration);
             }
         });
+
+        // The wait belongs to the period in which the attempt started.
         if has_run {
             let started_at = now.before(receipt.duration);
             self.count(started_at, job_type, |activity| activity.waits.add(started_at.since(receipt.scheduled_at)));

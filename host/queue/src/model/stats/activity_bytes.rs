@@ -23,13 +23,25 @@ pub(crate) fn encode(activity: &Activity) -> Vec<u8> {
 }
 
 pub(crate) fn decode(mut bytes: &[u8]) -> Activity {
-    let [enqueued, fuel, peak_memory, waited, ran] = std::array::from_fn(|_| take(&mut bytes));
-    let ended = take_counts(&mut bytes);
-    let ended = ended.into_iter().filter_map(|(code, count)| Some((*CODES.get(usize::from(code))?, count))).collect();
-    let waits = Histogram { bins: take_counts(&mut bytes), sum: waited };
-    let runs = Histogram { bins: take_counts(&mut bytes), sum: ran };
+    let enqueued = take(&mut bytes);
+    let fuel = take(&mut bytes);
+    let peak_memory = take(&mut bytes);
+    let waits_sum = take(&mut bytes);
+    let runs_sum = take(&mut bytes);
+
+    let mut ended = BTreeMap::new();
+    for (code, count) in take_counts(&mut bytes) {
+        // An unknown code is an outcome that a newer version of jobq has added.
+        if let Some(outcome) = CODES.get(usize::from(code)) {
+            ended.insert(*outcome, count);
+        }
+    }
+
+    let waits = Histogram { bins: take_counts(&mut bytes), sum: waits_sum };
+    let runs = Histogram { bins: take_counts(&mut bytes), sum: runs_sum };
     let oldest_due = Duration::from_millis(take(&mut bytes));
-    Activity { enqueued, ended, waits, runs, fuel, peak_memory, oldest_due, depth: take(&mut bytes) }
+    let depth = take(&mut bytes);
+    Activity { enqueued, ended, waits, runs, fuel, peak_memory, oldest_due, depth }
 }
 
 /// The number of an outcome is its position. Only append to it.
@@ -46,6 +58,7 @@ const CODES: [Outcome; 10] = [
     Outcome::Requeued,
 ];
 
+/// Appends the number of entries, and then each entry as a one-byte key followed by its count.
 fn put_counts(bytes: &mut Vec<u8>, counts: impl ExactSizeIterator<Item = (u8, u64)>) {
     put(bytes, counts.len() as u64);
     for (key, count) in counts {
@@ -64,6 +77,7 @@ fn take_counts(bytes: &mut &[u8]) -> BTreeMap<u8, u64> {
     counts
 }
 
+/// Appends a number as LEB128: seven bits per byte, lowest first, with the top bit set in every byte but the last.
 fn put(bytes: &mut Vec<u8>, mut number: u64) {
     while number >= 0x80 {
         bytes.push(number as u8 | 0x80);
@@ -72,6 +86,7 @@ fn put(bytes: &mut Vec<u8>, mut number: u64) {
     bytes.push(number as u8);
 }
 
+/// Reads a LEB128 number and advances `bytes` past it. Returns zero if no bytes are left.
 fn take(bytes: &mut &[u8]) -> u64 {
     let mut number = 0;
     let mut shift = 0;

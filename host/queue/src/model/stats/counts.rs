@@ -43,10 +43,13 @@ pub enum Outlook {
 /// Formats the status line, such as `pending: 5, running: 2, completed: 100, failed: 3, dead: 1`. It includes
 /// `cancelled` only if there are cancelled jobs.
 pub fn summary(counts: &Counts) -> String {
-    let count = |status| counts.get(&status).copied().unwrap_or(0);
-    let shown = |status: &Status| *status != Status::Cancelled || count(*status) > 0;
-    let parts: Vec<String> =
-        Status::ALL.into_iter().filter(shown).map(|status| format!("{status}: {}", count(status))).collect();
+    let mut parts = Vec::new();
+    for status in Status::ALL {
+        let count = counts.get(&status).copied().unwrap_or(0);
+        if status != Status::Cancelled || count > 0 {
+            parts.push(format!("{status}: {count}"));
+        }
+    }
     parts.join(", ")
 }
 

@@ -25,7 +25,9 @@ impl Histogram {
 
     /// Adds all durations of `other`.
     pub fn merge(&mut self, other: &Self) {
-        other.bins.iter().for_each(|(bin, count)| *self.bins.entry(*bin).or_default() += count);
+        for (bin, count) in &other.bins {
+            *self.bins.entry(*bin).or_default() += count;
+        }
         self.sum = self.sum.saturating_add(other.sum);
     }
 
@@ -43,13 +45,13 @@ impl Histogram {
     pub fn percentile(&self, percent: u64) -> Option<Duration> {
         let rank = (self.count() * percent).div_ceil(100).max(1);
         let mut seen = 0;
-        let (bin, _) = self.bins.iter().find(|(_, count)| {
+        for (bin, count) in &self.bins {
             seen += *count;
-            seen >= rank
-        })?;
-        let first = lower_bound(*bin);
-        let next = lower_bound(bin.saturating_add(1));
-        Some(Duration::from_millis(first + next.saturating_sub(first) / 2))
+            if seen >= rank {
+                return Some(Duration::from_millis(midpoint(*bin)));
+            }
+        }
+        None
     }
 
     /// Returns how many durations are shorter than `limit`, which must be a power of two in milliseconds.
@@ -59,6 +61,7 @@ impl Histogram {
     }
 }
 
+/// Returns the bin for a duration in milliseconds.
 fn bin(millis: u64) -> u8 {
     let millis = u32::try_from(millis).unwrap_or(u32::MAX);
     let octave = millis.checked_ilog2().unwrap_or(0).saturating_sub(BITS);
@@ -70,6 +73,13 @@ fn bin(millis: u64) -> u8 {
 fn lower_bound(bin: u8) -> u64 {
     let octave = u32::from(bin >> BITS).saturating_sub(1);
     (u64::from(bin) - u64::from(octave << BITS)) << octave
+}
+
+/// Returns the duration in the middle of a bin, in milliseconds. Percentiles use it for every sample in that bin.
+fn midpoint(bin: u8) -> u64 {
+    let start = lower_bound(bin);
+    let end = lower_bound(bin.saturating_add(1));
+    start + end.saturating_sub(start) / 2
 }
 
 #[cfg(test)]
@@ -99,7 +109,9 @@ mod tests {
             percent in 1..=100_u64,
         ) {
             let mut histogram = Histogram::default();
-            millis.iter().for_each(|millis| histogram.add(Duration::from_millis(*millis)));
+            for sample in &millis {
+                histogram.add(Duration::from_millis(*sample));
+            }
             millis.sort_unstable();
             let exact = millis[(millis.len() * percent as usize).div_ceil(100) - 1];
             let found = histogram.percentile(percent).unwrap().as_millis() as u64;
@@ -111,7 +123,9 @@ mod tests {
             millis in proptest::collection::vec(0..5_000_u64, 0..200), power in 0..14_u32,
         ) {
             let mut histogram = Histogram::default();
-            millis.iter().for_each(|millis| histogram.add(Duration::from_millis(*millis)));
+            for sample in &millis {
+                histogram.add(Duration::from_millis(*sample));
+            }
             let below = millis.iter().filter(|millis| **millis < 1 << power).count() as u64;
             prop_assert_eq!(histogram.count_below(Duration::from_millis(1 << power)), below);
         }

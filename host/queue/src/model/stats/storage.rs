@@ -48,8 +48,8 @@ impl WriteTimes {
 
     /// Counts a write.
     pub(crate) fn add(&mut self, took: Duration) {
-        let found = Self::LIMITS.partition_point(|limit| *limit < took);
-        if let Some(count) = self.counts.get_mut(found) {
+        let bucket = Self::LIMITS.partition_point(|limit| *limit < took);
+        if let Some(count) = self.counts.get_mut(bucket) {
             *count += 1;
         }
         self.sum += took;

@@ -24,11 +24,12 @@ impl TableName {
     /// Fails if the name is malformed or reserved.
     pub fn parse(text: &str) -> Result<Self, TableNameError> {
         let lower = text.to_ascii_lowercase();
-        let well_formed = (1..=48).contains(&text.len())
+        let is_well_formed = (1..=48).contains(&text.len())
             && !text.starts_with(|c: char| c.is_ascii_digit())
             && text.bytes().all(|b| b.is_ascii_alphanumeric() || b == b'_')
             && !text.contains("__");
-        if !well_formed || lower.starts_with("sqlite_") || lower == "jobq_queues" {
+        let is_reserved = lower.starts_with("sqlite_") || lower == "jobq_queues";
+        if !is_well_formed || is_reserved {
             return Err(TableNameError(text.chars().take(80).collect()));
         }
         Ok(Self(text.to_owned()))

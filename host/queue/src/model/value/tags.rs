@@ -55,7 +55,10 @@ impl Tags {
     ///
     /// Fails unless the name follows the same rules as a job type.
     pub fn check_name(name: &str) -> Result<(), TagError> {
-        if name::is_name(name) { Ok(()) } else { Err(TagError::Name(name.chars().take(80).collect())) }
+        if !name::is_name(name) {
+            return Err(TagError::Name(name.chars().take(80).collect()));
+        }
+        Ok(())
     }
 
     /// Removes a tag.
@@ -80,15 +83,21 @@ impl Tags {
 
     /// Returns the JSON to store in the database, or `None` if there are no tags. Intended for backends.
     pub fn to_json(&self) -> Option<String> {
+        if self.is_empty() {
+            return None;
+        }
         let object = self.iter().map(|(name, value)| (name.to_owned(), Value::from(value))).collect();
-        (!self.is_empty()).then(|| Value::Object(object).to_string())
+        Some(Value::Object(object).to_string())
     }
 
     /// Reads tags from the database without validating them. A value that isn't a string becomes its JSON text.
     /// Intended for backends.
     pub fn stored(json: &str) -> Self {
         let Ok(Value::Object(object)) = serde_json::from_str(json) else { return Self::default() };
-        let text = |value| if let Value::String(text) = value { text } else { value.to_string() };
+        let text = |value: Value| match value {
+            Value::String(text) => text,
+            other => other.to_string(),
+        };
         Self(object.into_iter().map(|(name, value)| (name, text(value))).collect())
     }
 }
@@ -109,7 +118,9 @@ mod tests {
             assert!(tags.set(name, value).is_err(), "{name:?} {value:?}");
         }
         let mut full = Tags::default();
-        (0..Tags::MAX_COUNT).for_each(|n| full.set(&n.to_string(), "1").unwrap());
+        for n in 0..Tags::MAX_COUNT {
+            full.set(&n.to_string(), "1").unwrap();
+        }
         assert_eq!(full.set("more", "1"), Err(TagError::TooMany));
         full.set("0", "2").unwrap();
     }

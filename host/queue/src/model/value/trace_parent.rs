@@ -28,18 +28,19 @@ impl TraceParent {
     /// Fails if a field is missing or isn't lower-case hex, or if an id is zero.
     pub fn parse(text: &str) -> Result<Self, TraceParentError> {
         let mut parts = text.split('-');
-        let mut next = |length: usize| {
-            let is_hex =
-                |part: &&str| part.len() == length && part.bytes().all(|c| matches!(c, b'0'..=b'9' | b'a'..=b'f'));
-            parts.next().filter(is_hex).ok_or(TraceParentError)
-        };
-        let version = next(2)?;
-        let trace = next(32)?;
-        let span = next(16)?;
-        let flags = next(2)?;
+        let version = hex_field(parts.next(), 2)?;
+        let trace = hex_field(parts.next(), 32)?;
+        let span = hex_field(parts.next(), 16)?;
+        let flags = hex_field(parts.next(), 2)?;
+
+        // The standard forbids version ff, and allows extra fields only in versions after 00.
+        let has_extra_fields = parts.next().is_some();
+        if version == "ff" || (version == "00" && has_extra_fields) {
+            return Err(TraceParentError);
+        }
+
         let is_zero = |id: &str| id.bytes().all(|c| c == b'0');
-        let has_more = parts.next().is_some();
-        if version == "ff" || version == "00" && has_more || is_zero(trace) || is_zero(span) {
+        if is_zero(trace) || is_zero(span) {
             return Err(TraceParentError);
         }
         Ok(Self(format!("00-{trace}-{span}-{flags}").into()))
@@ -54,6 +55,16 @@ impl TraceParent {
     pub fn trace_id(&self) -> &str {
         self.0.split('-').nth(1).unwrap_or_default()
     }
+}
+
+/// Checks that a field is present and consists of exactly `length` lower-case hex digits.
+fn hex_field(field: Option<&str>, length: usize) -> Result<&str, TraceParentError> {
+    let field = field.ok_or(TraceParentError)?;
+    let is_hex = field.bytes().all(|c| matches!(c, b'0'..=b'9' | b'a'..=b'f'));
+    if field.len() != length || !is_hex {
+        return Err(TraceParentError);
+    }
+    Ok(field)
 }
 
 impl fmt::Display for TraceParent {
