@@ -1,4 +1,5 @@
-//! All SQL statements of this crate and which of them this process has run. Only for this crate's tests.
+//! A registry of this crate's SQL statements, which records those that have been executed. The crate's tests use it to
+//! check that every statement is covered.
 
 use std::collections::BTreeSet;
 

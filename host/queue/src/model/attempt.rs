@@ -11,23 +11,23 @@ use crate::{
 pub struct AttemptRecord {
     /// The attempt number.
     pub attempt: u32,
-    /// How it ended.
+    /// How the attempt ended.
     pub outcome: Outcome,
     /// The error message, if the attempt failed.
     pub error: Option<String>,
-    /// Its fencing token.
+    /// The attempt's fencing token.
     pub lease: i64,
     /// When the guest started.
     pub started_at: Timestamp,
-    /// How long it ran.
+    /// How long the attempt ran.
     pub duration: Duration,
-    /// The fuel used, or `None` if it wasn't metered.
+    /// The fuel used, or `None` if the attempt wasn't metered.
     pub fuel: Option<u64>,
     /// Peak memory in bytes; `None` if unknown.
     pub peak_memory: Option<u64>,
     /// The digest of the `.wasm` file that ran.
     pub digest: Option<Digest>,
-    /// The worker that ran it; `None` if an earlier version of jobq recorded it.
+    /// The worker that ran the attempt, or `None` if it is unknown.
     pub worker: Option<String>,
 }
 
@@ -39,7 +39,7 @@ impl AttemptRecord {
 /// What a worker reports about an attempt when it ends.
 #[derive(Clone, Debug)]
 pub struct Receipt {
-    /// Its lease.
+    /// The attempt's lease.
     pub lease: Lease,
     /// The type of the job.
     pub job_type: JobType,
@@ -49,7 +49,7 @@ pub struct Receipt {
     pub attempt: u32,
     /// How long ago the guest started.
     pub duration: Duration,
-    /// The fuel used, or `None` if it isn't metered.
+    /// The fuel used, or `None` if the attempt isn't metered.
     pub fuel: Option<u64>,
     /// The peak combined size of the guest's memories and tables in bytes, or `None` if no guest ran.
     pub peak_memory: Option<u64>,
@@ -57,11 +57,12 @@ pub struct Receipt {
     pub digest: Option<Digest>,
     /// Log lines since the last `Executor::save_progress`.
     pub lines: Vec<LogLine>,
-    /// Whether the job has steps that are deleted when it completes.
+    /// Whether the job has steps that are deleted when the job completes.
     pub drops_steps: bool,
-    /// Set if the version that ran was on trial. The attempt is then counted in the transaction that ends it.
+    /// Set if the plugin version that ran was on trial. The transaction that ends the attempt then counts it towards
+    /// the trial.
     pub trial: Option<Box<TrialAttempt>>,
-    /// How long to hold back the other jobs in the job's group, if the attempt failed.
+    /// The length of the group hold that begins if the attempt failed. No job of the group starts during a hold.
     pub group_hold: Option<Duration>,
     /// The trace that the job continues, for the log.
     pub trace_parent: Option<TraceParent>,
@@ -91,7 +92,7 @@ impl Receipt {
 /// New log lines and progress of a running attempt.
 #[derive(Clone, Debug)]
 pub struct Progress {
-    /// The attempt.
+    /// The lease of the running attempt.
     pub lease: Lease,
     /// New log lines.
     pub lines: Vec<LogLine>,
@@ -102,7 +103,7 @@ pub struct Progress {
 /// How an attempt failed, and what happens to the job next.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct AttemptFailure {
-    /// Its outcome in the attempts table.
+    /// The attempt's outcome in the attempts table.
     pub outcome: Outcome,
     /// The error message.
     pub error: String,

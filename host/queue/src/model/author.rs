@@ -17,7 +17,7 @@ pub fn author() -> Arc<str> {
     AUTHOR.try_with(Arc::clone).unwrap_or_else(|_| USER.clone())
 }
 
-/// The user running this process or, under `sudo`, the user who invoked it.
+/// The default author, as `user@host`. The user is the owner of this process or, under `sudo`, whoever ran `sudo`.
 static USER: LazyLock<Arc<str>> = LazyLock::new(|| {
     let user = user_name();
     let system = rustix::system::uname();

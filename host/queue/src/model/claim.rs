@@ -24,7 +24,7 @@ pub struct Claim {
 /// A job type that a worker can serve, and how many jobs of that type it wants.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Want {
-    /// The type.
+    /// The job type.
     pub job_type: JobType,
     /// The maximum number of jobs that may take a free slot.
     pub slots: usize,
@@ -70,7 +70,7 @@ pub struct Claims {
 /// A wanted type that has no other job to claim now.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Exhausted {
-    /// The type.
+    /// The job type.
     pub job_type: JobType,
     /// The delay until the type's next job is due, or `None` if only a write to the queue can make one available.
     pub next_in: Option<Duration>,
@@ -88,11 +88,11 @@ impl Exhausted {
 /// A leased job.
 #[derive(Clone, Debug)]
 pub struct Claimed {
-    /// The lease.
+    /// The lease, which every write for this attempt must include.
     pub lease: Lease,
-    /// Its id.
+    /// The job's id.
     pub id: Id,
-    /// Its type.
+    /// The job's type.
     pub job_type: JobType,
     /// The input of the handler; `Err` if another process stored bytes that are not UTF-8.
     pub payload: Result<String, std::str::Utf8Error>,
@@ -102,27 +102,27 @@ pub struct Claimed {
     pub max_attempts: Option<u32>,
     /// The job's own timeout, which overrides its type's.
     pub timeout: Option<Duration>,
-    /// When it was enqueued.
+    /// When the job was enqueued.
     pub created_at: Timestamp,
-    /// When it was due.
+    /// When the job was due.
     pub scheduled_at: Timestamp,
-    /// When it was claimed, by the database's clock.
+    /// When the job was claimed, by the database's clock.
     pub claimed_at: Timestamp,
     /// Whether earlier attempts have stored steps.
     pub has_steps: bool,
-    /// The deadline for starting its first attempt. If `None`, the setting of its type applies.
+    /// The deadline for starting the job's first attempt. If `None`, the setting of its type applies.
     pub start_by: Option<Timestamp>,
     /// Whether an earlier attempt has started.
     pub has_started: bool,
-    /// The trace that it continues.
+    /// The trace that the job continues.
     pub trace_parent: Option<TraceParent>,
-    /// The number of worker crashes that have interrupted it.
+    /// The number of worker crashes that have interrupted the job.
     pub crashes: Crashes,
 }
 
 impl Claimed {
-    /// Returns whether it was claimed too late for its first attempt. `start_within` is the limit of its type, which applies
-    /// if the job has none.
+    /// Returns whether the job was claimed after the deadline for its first attempt. `start_within` is the setting of
+    /// the job's type, which applies if the job has no deadline of its own.
     pub fn is_expired(&self, start_within: Option<Duration>) -> bool {
         if self.has_started {
             return false;

@@ -7,27 +7,27 @@ use crate::Timestamp;
 /// A daemon's status report.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Daemon {
-    /// Its name in the `worker` column.
+    /// The daemon's name in the `worker` column.
     pub worker: String,
     /// Process id.
     pub pid: u32,
-    /// When it started.
+    /// When the daemon started.
     pub started_at: Timestamp,
-    /// When it wrote this report. Set by the store.
+    /// When the daemon wrote this report. Set by the store.
     pub seen_at: Timestamp,
-    /// The number of attempts that it can run concurrently.
+    /// The number of attempts that the daemon can run concurrently.
     pub slots: u32,
-    /// The number of attempts that it was running.
+    /// The number of attempts that were running at the time of the report.
     pub busy: u32,
-    /// When an operator paused it, which stops it from claiming jobs. Set by the store.
+    /// When an operator paused the daemon. A paused daemon claims no jobs. Set by the store.
     pub paused_at: Option<Timestamp>,
-    /// Why its claims or writes are failing, if they are.
+    /// Why the daemon's claims or writes are failing, if they are.
     pub failure: Option<String>,
-    /// The names of the schedules in its settings.
+    /// The names of the schedules in the daemon's settings.
     pub schedules: Vec<String>,
-    /// The status of each of its plugins.
+    /// The status of each of the daemon's plugins.
     pub plugins: Vec<PluginReport>,
-    /// The external workers that have recently asked it for jobs.
+    /// The external workers that have recently asked the daemon for jobs.
     pub external_workers: Vec<ExternalWorker>,
 }
 
@@ -45,9 +45,9 @@ impl Daemon {
 pub struct ExternalWorker {
     /// The name that the worker gives itself. Several processes may share one.
     pub name: String,
-    /// The job types that it has asked for, sorted.
+    /// The job types that the worker has asked for, sorted.
     pub types: Vec<String>,
-    /// When it last asked.
+    /// When the worker last asked.
     pub seen_at: Timestamp,
 }
 
@@ -60,7 +60,7 @@ impl ExternalWorker {
 /// A daemon's report about the plugin of one type.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct PluginReport {
-    /// The type.
+    /// The job type that the plugin handles.
     pub job_type: String,
     /// File name in the plugin directory.
     pub file: String,
@@ -70,9 +70,9 @@ pub struct PluginReport {
     pub digest: Option<String>,
     /// Why the newest file cannot be loaded.
     pub reason: Option<String>,
-    /// When it entered this state; for an external type, when a worker last asked for its jobs.
+    /// When the plugin entered this state; for an external type, when a worker last asked for its jobs.
     pub since: Timestamp,
-    /// The number of attempts that this daemon has run on it.
+    /// The number of attempts that this daemon has run on the plugin.
     pub attempts: u64,
 }
 
@@ -80,6 +80,6 @@ impl PluginReport {
     /// The state of a type handled by external workers.
     pub const EXTERNAL: &'static str = "external";
 
-    /// The placeholder for the file name of such a type.
+    /// The placeholder in `file` for a type that external workers handle.
     pub const NO_FILE: &'static str = "(external workers)";
 }

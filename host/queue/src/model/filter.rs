@@ -15,7 +15,7 @@ use crate::{Id, JobRef, Search, Status, Tags, Timestamp, Waiting};
 pub struct Filter {
     /// Only jobs in one of these states. If empty, any state matches.
     pub states: Vec<Status>,
-    /// Only pending and failed jobs that are waiting for this.
+    /// Only pending and failed jobs that are waiting for this reason.
     pub waiting: Option<Waiting>,
     /// Only these jobs. The list must have no duplicates.
     pub among: Option<Vec<JobRef>>,
@@ -43,7 +43,7 @@ pub struct Filter {
     pub since: Option<Moment>,
     /// The exclusive end of the time range.
     pub until: Option<Moment>,
-    /// The order of a list. `Inspector::select` has its own.
+    /// The order of a list. `Inspector::select` ignores it.
     pub order: Order,
     /// Starts a list after this position.
     pub after: Option<Position>,
@@ -97,7 +97,8 @@ impl Filter {
             || self.until.is_some()
     }
 
-    /// Returns whether a job in this state is listed.
+    /// Returns whether a job in this state can be listed. Unlike [`allows`](Self::allows), this takes the order into
+    /// account, because some orders cover only finished or only waiting jobs.
     pub fn names(&self, status: Status) -> bool {
         let is_in_order = match self.order {
             Order::Created => true,
@@ -115,7 +116,8 @@ impl Filter {
         self.states.is_empty() || self.states.contains(&status)
     }
 
-    /// The stored states of jobs that match: a pending job may already be leased.
+    /// Returns the values of the `status` column that a matching job can have. A filter for pending jobs also needs the
+    /// running rows, because a leased job is listed as pending until its guest starts.
     pub(crate) fn stored_states(&self) -> impl Iterator<Item = Status> {
         let names_pending = self.names(Status::Pending);
         Status::ALL
@@ -151,13 +153,13 @@ pub enum Moment {
 /// One of a job's timestamps.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum JobTime {
-    /// When it was enqueued.
+    /// When the job was enqueued.
     Created,
-    /// When its latest attempt started. Jobs that never started have none.
+    /// When the job's latest attempt started. Jobs that never started have none.
     Started,
-    /// When it ended. Unfinished jobs have none.
+    /// When the job ended. Unfinished jobs have none.
     Ended,
-    /// When it ended or, if it is unfinished, when it was enqueued.
+    /// When the job ended or, if it is unfinished, when it was enqueued.
     #[default]
     Latest,
 }

@@ -1,7 +1,7 @@
 //! Incidents that hooks report: dead jobs and quarantined plugin versions.
 //!
-//! An incident is recorded in the transaction that causes it, and each hook keeps a watermark. Each incident is
-//! therefore reported once, even with crashes and multiple daemons.
+//! An incident is recorded in the transaction that causes it, and each hook stores the number of the last incident that
+//! it has handled (its watermark). Each incident is therefore reported once, even with crashes and multiple daemons.
 
 use std::collections::BTreeSet;
 
@@ -14,7 +14,7 @@ pub struct Incident {
     pub number: i64,
     /// The kind of incident.
     pub kind: IncidentKind,
-    /// When it happened.
+    /// When the incident happened.
     pub at: Timestamp,
     /// The job type.
     pub job_type: String,
@@ -59,9 +59,9 @@ impl IncidentKind {
 /// What a hook has reported so far.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct HookState {
-    /// The number of the last incident that it has reported or skipped.
+    /// The number of the last incident that the hook has reported or skipped.
     pub watermark: i64,
-    /// When its last message was enqueued.
+    /// When the hook's last message was enqueued.
     pub last_at: Option<Timestamp>,
     /// The types that the hook has reported as late, and that were still late at the last poll.
     pub late_types: BTreeSet<String>,
@@ -90,9 +90,9 @@ pub struct PendingHookEvents {
 pub struct HookAdvance {
     /// The name of the hook.
     pub hook: String,
-    /// Its state as it was read.
+    /// The hook's state when it was read, or `None` if the hook was new.
     pub before: Option<HookState>,
-    /// Its new state.
+    /// The hook's new state.
     pub after: HookState,
     /// The job that carries the message.
     pub job: Option<NewJob>,

@@ -9,60 +9,60 @@ use crate::{CancelledBy, Crashes, Id, JobRef, Priority, Status, Tags, Timestamp,
 pub struct Job {
     /// Identifies the job in bulk operations. References are ordered by insertion.
     pub reference: JobRef,
-    /// Its public id.
+    /// The job's public id.
     pub id: Id,
-    /// Its type, as stored.
+    /// The job's type, as stored.
     pub job_type: String,
-    /// JSON text.
+    /// The input of the job's handler, as JSON text.
     pub payload: String,
-    /// Its state.
+    /// The job's state.
     pub status: Status,
-    /// Whether one of its dependencies is waiting. No attempt starts while it is blocked.
+    /// Whether the job has an unfinished parent to wait for. No attempt starts while the job is blocked.
     pub blocked: bool,
-    /// Why the job was cancelled. `None` if it isn't cancelled, or if an application or an earlier version of jobq
-    /// cancelled it.
+    /// Who or what cancelled the job. `None` if the job isn't cancelled, or if the cause wasn't recorded, as when an
+    /// application cancels it with SQL.
     pub cancelled_by: Option<CancelledBy>,
-    /// Its priority. Higher values are claimed first.
+    /// The job's priority. Higher values are claimed first.
     pub priority: Priority,
-    /// The number of attempts that count towards its limit.
+    /// The number of attempts that count towards the job's limit.
     pub attempts: u32,
-    /// The number of worker crashes that have interrupted it.
+    /// The number of worker crashes that have interrupted the job.
     pub crashes: Crashes,
     /// The job's own attempt limit, which overrides its type's.
     pub max_attempts: Option<u32>,
     /// The job's own timeout, which overrides its type's.
     pub timeout: Option<Duration>,
-    /// When it may run.
+    /// When the job may run.
     pub scheduled_at: Timestamp,
     /// Start of the latest attempt.
     pub started_at: Option<Timestamp>,
-    /// When it ended.
+    /// When the job ended.
     pub completed_at: Option<Timestamp>,
-    /// What its handler returned.
+    /// What the job's handler returned.
     pub result: Option<String>,
     /// What went wrong in the latest failed attempt.
     pub error: Option<String>,
-    /// When it was enqueued.
+    /// When the job was enqueued.
     pub created_at: Timestamp,
-    /// The key it holds or held.
+    /// The unique key that the job holds or used to hold.
     pub key: Option<String>,
-    /// Its group.
+    /// The job's group.
     pub group: Option<String>,
-    /// When it releases its unique key, if it completes before then.
+    /// Until when the job holds its unique key, even if it completes sooner.
     pub unique_until: Option<Timestamp>,
-    /// Its tags.
+    /// The job's tags.
     pub tags: Tags,
-    /// The deadline for starting its first attempt.
+    /// The deadline for starting the job's first attempt.
     pub start_by: Option<Timestamp>,
-    /// The trace that it continues.
+    /// The trace that the job continues.
     pub trace_parent: Option<TraceParent>,
     /// The job whose handler added it, which may have been deleted since.
     pub enqueued_by: Option<Id>,
-    /// Latest fencing token.
+    /// The fencing token of the latest attempt.
     pub lease: i64,
     /// When the lease expires.
     pub lease_until: Option<Timestamp>,
-    /// Latest worker.
+    /// The worker of the latest attempt.
     pub worker: Option<String>,
     /// Latest progress report of the latest attempt: percent and a message.
     pub progress: Option<(u8, String)>,
@@ -87,54 +87,54 @@ impl Job {
 pub struct JobSummary {
     /// See [`Job::reference`].
     pub reference: JobRef,
-    /// Its public id.
+    /// The job's public id.
     pub id: Id,
-    /// Its type.
+    /// The job's type.
     pub job_type: String,
     /// The first [`JobSummary::MAX_PAYLOAD`] characters of the payload. In a list, it is empty without
     /// [`previews`](crate::Filter::previews).
     pub payload_prefix: String,
-    /// Its state.
+    /// The job's state.
     pub status: Status,
-    /// Whether one of its dependencies is waiting. No attempt starts while it is blocked.
+    /// Whether the job has an unfinished parent to wait for. No attempt starts while the job is blocked.
     pub blocked: bool,
-    /// Its priority. Higher values are claimed first.
+    /// The job's priority. Higher values are claimed first.
     pub priority: Priority,
-    /// The number of attempts that count towards its limit.
+    /// The number of attempts that count towards the job's limit.
     pub attempts: u32,
     /// The job's own attempt limit, which overrides its type's.
     pub max_attempts: Option<u32>,
     /// The job's own timeout, which overrides its type's.
     pub timeout: Option<Duration>,
-    /// When it may run.
+    /// When the job may run.
     pub scheduled_at: Timestamp,
     /// Start of the latest attempt.
     pub started_at: Option<Timestamp>,
-    /// When it ended.
+    /// When the job ended.
     pub completed_at: Option<Timestamp>,
     /// The first [`JobSummary::MAX_ERROR`] characters of what went wrong in the latest failed attempt.
     pub error: Option<String>,
-    /// When it was enqueued.
+    /// When the job was enqueued.
     pub created_at: Timestamp,
-    /// The key it holds or held.
+    /// The unique key that the job holds or used to hold.
     pub key: Option<String>,
-    /// Its group.
+    /// The job's group.
     pub group: Option<String>,
-    /// When it releases its unique key, if it completes before then.
+    /// Until when the job holds its unique key, even if it completes sooner.
     pub unique_until: Option<Timestamp>,
-    /// Its tags.
+    /// The job's tags.
     pub tags: Tags,
-    /// The deadline for starting its first attempt.
+    /// The deadline for starting the job's first attempt.
     pub start_by: Option<Timestamp>,
-    /// The trace that it continues.
+    /// The trace that the job continues.
     pub trace_parent: Option<TraceParent>,
     /// The job whose handler added it, which may have been deleted since.
     pub enqueued_by: Option<Id>,
-    /// Latest fencing token.
+    /// The fencing token of the latest attempt.
     pub lease: i64,
     /// When the lease expires.
     pub lease_until: Option<Timestamp>,
-    /// Latest worker.
+    /// The worker of the latest attempt.
     pub worker: Option<String>,
     /// Latest progress report of the running attempt: percent and a few words.
     pub progress: Option<(u8, String)>,
@@ -202,11 +202,11 @@ impl From<&Job> for JobSummary {
 /// What a pending or failed job is waiting for.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Waiting {
-    /// A worker. A pause or a limit may be holding it back.
+    /// The job is due and waits for a worker. Its type may be paused, or its type or group throttled.
     Due,
-    /// Its scheduled time, or the end of its backoff.
+    /// The job waits for its scheduled time, or for the end of its backoff.
     Scheduled,
-    /// Its parents.
+    /// The job waits for its parents to finish.
     Blocked,
 }
 

@@ -36,8 +36,8 @@ impl fmt::Display for WorkerName {
 pub struct Lease {
     /// The job.
     pub job: JobRef,
-    /// The fencing token. It is at least the time of the claim in milliseconds, so it differs even if the table was reset
-    /// and another job now has the same [`JobRef`].
+    /// The fencing token. It is at least the time of the claim in milliseconds, so it differs even if the table was
+    /// reset and another job now has the same [`JobRef`].
     pub token: i64,
     /// The worker that holds it.
     pub worker: WorkerName,
@@ -46,7 +46,7 @@ pub struct Lease {
 /// A lease that is no longer valid.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct StaleLease {
-    /// The lease.
+    /// The lease as the worker presented it.
     pub lease: Lease,
     /// Whether the job was cancelled. Otherwise another worker took over, or the job was deleted.
     pub cancelled: bool,

@@ -1,4 +1,5 @@
-//! The stored state of a lease. External workers need it because their daemon may have restarted since the claim.
+//! The stored state of a lease. A daemon reads it when an external worker reports on a job, because the daemon may have
+//! restarted since the claim.
 
 use std::time::Duration;
 
@@ -18,9 +19,9 @@ pub enum LeaseState {
 /// A running job and its attempt.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct HeldJob {
-    /// Its id.
+    /// The job's id.
     pub id: Id,
-    /// Its type.
+    /// The job's type.
     pub job_type: JobType,
     /// The attempt number, starting at 1.
     pub attempt: u32,
@@ -28,17 +29,17 @@ pub struct HeldJob {
     pub max_attempts: Option<u32>,
     /// The job's own timeout, which overrides its type's.
     pub timeout: Option<Duration>,
-    /// When it was due.
+    /// When the job was due.
     pub scheduled_at: Timestamp,
-    /// When it was claimed.
+    /// When the job was claimed.
     pub started_at: Timestamp,
     /// Whether earlier attempts have stored steps.
     pub has_steps: bool,
-    /// Its group.
+    /// The job's group.
     pub group: Option<String>,
-    /// Its tags.
+    /// The job's tags.
     pub tags: Tags,
-    /// The trace that it continues.
+    /// The trace that the job continues.
     pub trace_parent: Option<TraceParent>,
     /// The size of this attempt's log in bytes. Each line counts as at least [`HeldJob::MIN_LINE`].
     pub logged: u64,

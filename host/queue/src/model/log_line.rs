@@ -36,12 +36,12 @@ pub struct LogLine {
     pub attempt: u32,
     /// Fencing token of the attempt. The store sets it on read.
     pub lease: i64,
-    /// When it was written.
+    /// When the line was written.
     pub time: Timestamp,
-    /// Its source.
+    /// The line's source.
     pub source: LogSource,
     /// `debug`, `info`, `warn` or `error`; `None` for stdout and stderr.
     pub level: Option<&'static str>,
-    /// Returns the value as a string slice.
+    /// The text of the line.
     pub message: String,
 }

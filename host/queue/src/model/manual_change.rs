@@ -31,20 +31,20 @@ pub fn retry_detail(was: Status, steps: &DropSteps) -> String {
     }
 }
 
-/// New values for a waiting job. `None` keeps the old one.
+/// New values for a waiting job. A field that is `None` keeps its current value.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Edit {
-    /// The input of its handler. Steps that are finished keep their results.
+    /// The input of the job's handler. Steps that are finished keep their results.
     pub payload: Option<Payload>,
-    /// Its priority. Higher values are claimed first.
+    /// The job's priority. Higher values are claimed first.
     pub priority: Option<Priority>,
-    /// When it may run. Its start deadline, if it has one, moves with it.
+    /// When the job may run. Its start deadline, if it has one, moves with it.
     pub due: Option<Due>,
     /// The maximum number of attempts. The job gets at least one more attempt regardless.
     pub max_attempts: Option<u32>,
     /// The timeout of each attempt.
     pub timeout: Option<Duration>,
-    /// The group whose limits it shares.
+    /// The group whose limits the job shares.
     pub group: Option<Group>,
 }
 

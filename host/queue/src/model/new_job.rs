@@ -41,13 +41,13 @@ pub struct Dependency {
 /// What a new job does if another job holds its key.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum OnDuplicate {
-    /// It is not added.
+    /// The new job is a duplicate, and isn't added.
     Keep,
-    /// If the holder has never started, the new job overwrites it and keeps its id. Otherwise the new job takes over the key
-    /// under its own id, and waits until the holder has finished.
+    /// If the holder has never started, the new job overwrites it and keeps its id. Otherwise the new job takes over
+    /// the key under its own id, and waits until the holder has finished.
     ///
-    /// A holder that is waiting for a retry and has begun no step is cancelled instead, and the jobs that wait for it wait
-    /// for the new one.
+    /// A holder that is waiting for a retry and has begun no step is cancelled instead. Its children then wait for the
+    /// new job.
     Replace {
         /// The job becomes due no later than this long after it was first enqueued. Without a limit, a job that keeps
         /// being replaced never runs.
@@ -58,15 +58,15 @@ pub enum OnDuplicate {
 /// A job to be enqueued.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct NewJob {
-    /// Its public id.
+    /// The job's public id.
     pub id: Id,
-    /// Which handler runs it.
+    /// Which handler runs the job.
     pub job_type: JobType,
-    /// The input of its handler.
+    /// The input of the job's handler.
     pub payload: Payload,
-    /// Its priority. Higher values are claimed first.
+    /// The job's priority. Higher values are claimed first.
     pub priority: Priority,
-    /// When it may run.
+    /// When the job may run.
     pub due: Due,
     /// The maximum number of attempts, at least 1. If `None`, the limit that its type has when the job fails applies.
     pub max_attempts: Option<u32>,
@@ -74,23 +74,24 @@ pub struct NewJob {
     pub timeout: Option<Duration>,
     /// At most one unfinished job of each type holds a key. Jobs of different types never conflict.
     pub key: Option<Key>,
-    /// The name of the schedule that enqueues it, if that schedule's jobs must not overlap. The job isn't added while another
-    /// one of the schedule is unfinished. Never set this from untrusted input. Default: none.
+    /// The name of the job's schedule, if that schedule's jobs must not overlap. The job isn't added while another job
+    /// of the schedule is unfinished. Never set this from untrusted input. Default: none.
     pub exclusive_schedule: Option<String>,
-    /// The group whose limits it shares. Groups are served round-robin. Default: none.
+    /// The group whose limits the job shares. Groups are served round-robin. Default: none.
     pub group: Option<Group>,
     /// What happens if another job holds the key. Default: nothing is added.
     pub on_duplicate: OnDuplicate,
-    /// How long it holds its unique key, even if it completes sooner. If `None`, it holds the key until it finishes.
+    /// How long the job holds its unique key, even if it completes sooner. If `None`, it holds the key until it
+    /// finishes.
     pub unique_for: Option<Duration>,
     /// Name-value pairs that you can filter jobs by.
     pub tags: Tags,
-    /// Its first attempt must start within this time after it is due and its parents have finished. Otherwise it is
-    /// cancelled with the error `expired`. If `None`, the setting of its type applies.
+    /// The job's first attempt must start within this time after it is due and its parents have finished. Otherwise it
+    /// is cancelled with the error `expired`. If `None`, the setting of its type applies.
     pub start_within: Option<Duration>,
     /// Jobs that must end before this one may start. Default: none.
     pub after: Vec<Dependency>,
-    /// The trace that it continues. Default: none.
+    /// The trace that the job continues. Default: none.
     pub trace_parent: Option<TraceParent>,
     /// The job whose handler adds it. The store sets this for follow-ups. Default: none.
     pub enqueued_by: Option<Id>,
@@ -125,12 +126,13 @@ impl NewJob {
         self.key.is_some() && self.key == other.key && self.job_type == other.job_type
     }
 
-    /// Returns the deadline for starting its first attempt, given that it is stored at `now` and due at `due`.
+    /// Returns the deadline for starting the job's first attempt, given that the job is stored at `now` and due at
+    /// `due`.
     pub fn start_by(&self, due: Timestamp, now: Timestamp) -> Option<Timestamp> {
         self.start_within.map(|within| expiry::deadline(due, now, within))
     }
 
-    /// Returns when it releases its unique key, given that it is stored at `now` and completes before then.
+    /// Returns until when the job holds its unique key even if it completes, given that it is stored at `now`.
     pub fn unique_until(&self, now: Timestamp) -> Option<Timestamp> {
         self.unique_for.map(|hold| now.after(hold).min(Timestamp::LATEST_DUE))
     }

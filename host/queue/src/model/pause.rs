@@ -40,9 +40,9 @@ impl fmt::Display for PauseScope {
 /// A pause, during which no daemon claims jobs of the type. Running attempts continue.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Pause {
-    /// When it began.
+    /// When the pause began.
     pub since: Timestamp,
-    /// When it ends automatically, or `None` if it lasts until it is resumed manually.
+    /// When the pause ends automatically, or `None` if it lasts until it is resumed manually.
     pub until: Option<Timestamp>,
     /// The reason that the operator gave.
     pub reason: Option<String>,
@@ -59,7 +59,7 @@ impl Pause {
         self.until.is_none_or(|until| until > now)
     }
 
-    /// Returns the longer of two pauses.
+    /// Returns the pause that ends later. A pause without an end outlasts any other.
     pub fn longer<'p>(&'p self, other: &'p Self) -> &'p Self {
         match (self.until, other.until) {
             (Some(_), None) => other,
@@ -81,32 +81,32 @@ pub struct TypeStates {
 /// The pause and limits of one job type.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct TypeState {
-    /// Its own pause.
+    /// The type's own pause.
     pub pause: Option<Pause>,
-    /// Its limits, which apply across all daemons.
+    /// The type's limits, which apply across all daemons.
     pub limits: TypeLimits,
-    /// Its running jobs, if `max_running` limits them.
+    /// The number of running jobs of the type. They are counted only if the type has a `max_running` limit.
     pub running: usize,
-    /// How many jobs may start now, if a rate limits them.
+    /// How many jobs the type's rate limit allows to start now, or `None` if it has no rate limit.
     pub starts_left: Option<usize>,
 }
 
 /// Why a waiting job can't be claimed, other than its due time or a lack of free slots.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Obstacle {
-    /// Its type is paused.
+    /// The job's type is paused.
     Paused(Pause),
-    /// Its type is at its limit until this time or, if `None`, until a running job ends.
+    /// The job's type is throttled until this time or, if `None`, until a running job ends.
     TypeLimit(Quota, Option<Timestamp>),
-    /// Its group is at its limit until this time or, if `None`, until a running job ends.
+    /// The job's group is throttled until this time or, if `None`, until a running job ends.
     GroupLimit(Quota, Option<Timestamp>),
-    /// Its group is held back until this time, because the handler of one of its jobs asked to retry later.
+    /// The job's group is on hold until this time, because the handler of a job in the group asked to retry later.
     GroupHeld(Timestamp),
-    /// The database refuses to change its row, so operations skip it for now.
+    /// The database refuses to change the job's row, so operations skip the job for now.
     SetAside {
         /// What failed, and why.
         error: String,
-        /// When it is tried again.
+        /// When jobq next tries to change the row.
         retry_at: Timestamp,
     },
 }

@@ -5,12 +5,12 @@ use crate::{Digest, JobType, Timestamp};
 /// A plugin in the queue, without its content.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct PushedPlugin {
-    /// The name of its file, without `.wasm`.
+    /// The name of the plugin's file, without `.wasm`.
     pub name: JobType,
-    /// SHA-256 of its content.
+    /// SHA-256 of the plugin's content.
     pub digest: Digest,
-    /// When it was pushed.
+    /// When the plugin was pushed.
     pub pushed_at: Timestamp,
-    /// The user who pushed it.
+    /// The user who pushed the plugin.
     pub pushed_by: String,
 }

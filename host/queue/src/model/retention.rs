@@ -17,19 +17,19 @@ pub struct Retention {
 }
 
 impl Retention {
-    /// The finished states in the order of pruning, each with its retention.
+    /// Returns each finished status with its retention period, in the order in which they are pruned.
     const fn by_status(&self) -> [(Status, Option<Duration>); 3] {
         [(Status::Completed, self.completed), (Status::Cancelled, self.cancelled), (Status::Dead, self.dead)]
     }
 }
 
-/// Where a scan for old jobs continues.
+/// The position of a scan for jobs that are past their retention period. The scan goes through one status at a time.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(crate) struct PruneCursor {
     retention: Retention,
-    /// An index into [`Retention::by_status`].
+    /// The status that is being scanned, as an index into [`Retention::by_status`].
     state: usize,
-    /// The last row read; `None` before the first row of the state.
+    /// The `completed_at` and the row of the last job that was read, or `None` at the start of a status.
     pub(crate) last: Option<(Timestamp, JobRef)>,
 }
 
@@ -39,7 +39,7 @@ impl PruneCursor {
         if self.retention == retention { self } else { Self { retention, ..Self::default() } }
     }
 
-    /// The status that is being scanned and its retention, or `None` at the end.
+    /// Returns the status that is being scanned and its retention period, or `None` if the scan is complete.
     pub(crate) fn status(&self) -> Option<(Status, Option<Duration>)> {
         self.retention.by_status().get(self.state).copied()
     }

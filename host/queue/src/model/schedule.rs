@@ -5,11 +5,11 @@ use crate::{Enqueued, NewJob, Timestamp};
 /// What a schedule enqueues, and when. The fields aren't validated, because any program may write them.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ScheduleSpec {
-    /// Its unique name.
+    /// The schedule's unique name.
     pub name: String,
-    /// The type of its jobs.
+    /// The type of the schedule's jobs.
     pub job_type: String,
-    /// Their payload, as JSON.
+    /// The payload of the schedule's jobs, as JSON.
     pub payload: String,
     /// The cron expression, or `None` if the schedule uses `every_ms`.
     pub cron: Option<String>,
@@ -38,17 +38,17 @@ impl ScheduleSpec {
 /// A schedule and its state.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Schedule {
-    /// What it enqueues, and when.
+    /// What the schedule enqueues, and when.
     pub spec: ScheduleSpec,
-    /// Whether it is defined in the settings, rather than inserted by an application.
+    /// Whether the schedule is defined in the settings, rather than inserted by an application.
     pub is_from_settings: bool,
     /// The next occurrence, or `None` until a daemon has computed it.
     pub next_at: Option<Timestamp>,
     /// The most recent occurrence.
     pub last_at: Option<Timestamp>,
-    /// When it was paused.
+    /// When the schedule was paused.
     pub paused_at: Option<Timestamp>,
-    /// Why it enqueues nothing, if a daemon has found it invalid.
+    /// Why the schedule enqueues nothing, if a daemon has found it invalid.
     pub error: Option<String>,
 }
 
@@ -68,7 +68,8 @@ impl Schedule {
         schedule
     }
 
-    /// Returns whether `self`, which was read earlier, still has the same timing and next occurrence as `now`.
+    /// Returns whether a tick that was computed from `self` is still valid. `current` is the schedule as it is stored
+    /// now: it must not be paused, and must have the same timing and next occurrence.
     pub fn may_tick(&self, current: &Self) -> bool {
         current.paused_at.is_none() && self.next_at == current.next_at && self.spec.has_same_timing(&current.spec)
     }
@@ -117,8 +118,8 @@ pub struct ScheduleChanges {
 }
 
 impl ScheduleChanges {
-    /// Compares the queue's schedules with the configured ones. Schedules that applications inserted are ignored,
-    /// unless a configured one has the same name. Those named in `keep` aren't removed.
+    /// Compares the queue's schedules with the configured ones. A schedule that an application inserted is ignored,
+    /// unless a configured schedule has the same name. Schedules named in `keep` aren't removed.
     pub fn between(queue: &[Schedule], settings: &[ScheduleSpec], keep: &[String]) -> Self {
         let mut changes = Self::default();
         for spec in settings {

@@ -59,7 +59,7 @@ impl Search {
     ///
     /// # Errors
     ///
-    /// If it is empty, which would match every job, or longer than [`MAX_LEN`](Self::MAX_LEN).
+    /// Fails if the text is empty, which would match every job, or is longer than [`MAX_LEN`](Self::MAX_LEN).
     pub fn parse(text: &str) -> Result<Self, SearchError> {
         if text.is_empty() || text.len() > Self::MAX_LEN {
             return Err(SearchError);
@@ -74,7 +74,7 @@ impl Search {
 
     /// Returns the other ways in which common encoders write the text inside a JSON string, in lowercase.
     ///
-    /// Payloads are stored byte for byte, so any of them can occur.
+    /// Payloads are stored byte for byte, so a search has to try each of these spellings.
     pub fn escaped(&self) -> BTreeSet<String> {
         ENCODERS.iter().map(|encoder| encoder.escape(&self.0)).filter(|text| *text != self.0).collect()
     }

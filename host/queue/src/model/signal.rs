@@ -95,13 +95,13 @@ pub enum Delivery {
 pub struct SignalRecord {
     /// The signal's name.
     pub name: String,
-    /// The first [`SignalRecord::MAX_PREVIEW`] characters of its value.
+    /// The first [`SignalRecord::MAX_PREVIEW`] characters of the signal's value.
     pub preview: String,
-    /// The size of its value, in bytes.
+    /// The size of the signal's value, in bytes.
     pub size: u64,
-    /// When it was sent.
+    /// When the signal was sent.
     pub sent_at: Timestamp,
-    /// Who sent it. `None` if an application inserted it with SQL.
+    /// Who sent the signal. `None` if an application inserted it with SQL.
     pub sent_by: Option<String>,
 }
 

@@ -7,23 +7,23 @@ use crate::{Digest, Lease, NewJob, Timestamp};
 /// A step of a job, without its value.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct StepRecord {
-    /// Its name, unique within the job.
+    /// The step's name, unique within the job.
     pub name: String,
-    /// The number of attempts that began it.
+    /// The number of attempts that began the step.
     pub begun: u32,
-    /// The number of the latest attempt that began it.
+    /// The number of the latest attempt that began the step.
     pub attempt: u32,
     /// Fencing token of that attempt.
     pub lease: i64,
-    /// When that attempt began it.
+    /// When that attempt began the step.
     pub begun_at: Timestamp,
-    /// When its value was stored; `None` if it isn't finished.
+    /// When the step's value was stored; `None` if it isn't finished.
     pub finished_at: Option<Timestamp>,
-    /// The digest of the `.wasm` file that began it.
+    /// The digest of the `.wasm` file that began the step.
     pub digest: Option<Digest>,
-    /// The size of its value in bytes.
+    /// The size of the step's value in bytes.
     pub size: Option<u64>,
-    /// Whether it waits for a signal or for other jobs.
+    /// Whether the step waits for a signal or for other jobs.
     pub is_wait: bool,
 }
 
@@ -42,15 +42,15 @@ impl StepRecord {
 /// What earlier attempts have stored about a step.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct StoredStep {
-    /// Its name.
+    /// The step's name.
     pub name: String,
-    /// Its position among the steps of the job, in the order in which they were first begun.
+    /// The position among the job's steps, in the order in which they were first begun.
     pub position: u32,
-    /// The number of attempts that began it.
+    /// The number of attempts that began the step.
     pub begun: u32,
-    /// The digest of the `.wasm` file that began it.
+    /// The digest of the `.wasm` file that began the step.
     pub digest: Option<Digest>,
-    /// Its value, once it is finished.
+    /// The step's value, once it is finished.
     pub value: Option<Vec<u8>>,
 }
 
@@ -65,7 +65,7 @@ pub struct StepBegin {
     pub digest: Option<Digest>,
     /// Name of the step.
     pub name: String,
-    /// Its position, if it is new.
+    /// The step's position among the job's steps. It is used only if no attempt has begun the step before.
     pub position: u32,
 }
 
@@ -76,19 +76,19 @@ pub struct StepFinish {
     pub lease: Lease,
     /// Name of the step.
     pub name: String,
-    /// What to store.
+    /// The step's value, which later attempts get instead of running the step.
     pub value: Vec<u8>,
     /// How long to extend the lease for, from now.
     pub hold: Duration,
-    /// Jobs to enqueue in the same transaction, unless the step was already finished. One that has the running job's
-    /// own key becomes its successor.
+    /// Jobs to enqueue in the same transaction, unless the step was already finished. A follow-up with the running
+    /// job's own type and unique key takes over that key, and waits until the running job has finished.
     pub follow_ups: Vec<NewJob>,
 }
 
 /// The result of beginning or finishing a step.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum StepWrite {
-    /// It was written, or another attempt had finished the step before.
+    /// The step was written, or an earlier attempt had already finished it.
     Done,
     /// The lease is stale. Nothing was written.
     LeaseLost,

@@ -24,7 +24,7 @@ pub struct StepWait {
 pub enum WaitCondition {
     /// The signal that has the step's name.
     Signal {
-        /// Counts from the first request. `None` waits indefinitely.
+        /// How long to wait, measured from the job's first request for this wait. `None` waits indefinitely.
         timeout: Option<Duration>,
     },
     /// The end of other jobs.
@@ -83,7 +83,8 @@ pub struct FinishedJob {
 }
 
 impl FinishedJob {
-    /// Creates the outcome from a job's columns. A result that isn't JSON becomes a JSON string, and an empty one `null`.
+    /// Creates the outcome from a job's columns. A result that isn't JSON becomes a JSON string, and an empty one
+    /// `null`.
     pub fn new(id: &Id, status: Status, result: Option<String>, error: Option<String>) -> Self {
         let result = match result {
             Some(text) if !text.is_empty() => text,
@@ -93,7 +94,7 @@ impl FinishedJob {
     }
 }
 
-/// Copies JSON text without parsing its numbers, and serializes any other text as a string.
+/// Serializes valid JSON verbatim, so that its numbers keep all their digits. Any other text becomes a JSON string.
 fn embed<S: Serializer>(text: &str, serializer: S) -> Result<S::Ok, S::Error> {
     match serde_json::from_str::<&RawValue>(text) {
         Ok(json) => json.serialize(serializer),
@@ -113,11 +114,11 @@ pub struct Waits {
 /// A wait that isn't over.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Wait {
-    /// The name of its step.
+    /// The name of the wait's step.
     pub name: String,
-    /// When it began.
+    /// When the wait began.
     pub since: Timestamp,
-    /// What it is waiting for.
+    /// What the wait is waiting for.
     pub target: WaitTarget,
 }
 
@@ -133,9 +134,9 @@ pub enum WaitTarget {
     Jobs {
         /// The number of awaited jobs.
         total: usize,
-        /// How many of them haven't finished.
+        /// The number of awaited jobs that haven't finished.
         unfinished: usize,
-        /// The oldest unfinished ones, up to [`Relatives::LISTED`](crate::Relatives::LISTED).
+        /// The oldest unfinished jobs, up to [`Relatives::LISTED`](crate::Relatives::LISTED).
         listed: Vec<JobLink>,
     },
 }

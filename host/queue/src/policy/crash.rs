@@ -39,19 +39,19 @@ pub struct Lost {
     pub token: i64,
     /// The job's id.
     pub id: Id,
-    /// Its type, as stored.
+    /// The job's type, as stored.
     pub job_type: String,
-    /// The worker that held it.
+    /// The worker that held the job's lease.
     pub worker: Option<String>,
-    /// The attempts that it had used before this one.
+    /// The number of attempts that the job had used before the interrupted attempt.
     pub attempts: u32,
-    /// Its own attempt limit.
+    /// The job's own attempt limit.
     pub max_attempts: Option<u32>,
-    /// When it was claimed.
+    /// When the job was claimed.
     pub started_at: Option<Timestamp>,
-    /// When it was due.
+    /// When the job was due.
     pub scheduled_at: Timestamp,
-    /// The crashes that interrupted its earlier attempts.
+    /// The crashes that interrupted the job's earlier attempts.
     pub crashes: Crashes,
 }
 
@@ -69,7 +69,7 @@ pub struct Verdict {
     pub receipt: Receipt,
     /// The attempt's error.
     pub error: String,
-    /// The job's new count. A dead job keeps it, so that a manual retry is isolated too.
+    /// The job's new number of crashes. A dead job keeps this count, so that it also runs alone after a manual retry.
     pub crashes: Crashes,
     outcome: Outcome,
 }

@@ -69,13 +69,13 @@ impl DependencyState {
 /// What happens to a job whose dependencies have changed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Consequence {
-    /// It keeps its status.
+    /// The job keeps its status.
     Nothing,
-    /// It is cancelled.
+    /// The job is cancelled.
     Cancel,
-    /// It is already running, so its broken dependencies are waived.
+    /// The job is already running, so its broken dependencies are waived.
     Waive,
-    /// It is pending again, unless another job has taken its key.
+    /// The job is pending again, unless another job has taken its key.
     Revive,
 }
 
@@ -102,18 +102,18 @@ pub fn broken_error(parent: Option<(&Id, Status)>) -> String {
 /// The error message for a job that was cancelled because its dependencies form a cycle.
 pub const CYCLE: &str = "it waits for itself: its dependencies form a cycle";
 
-/// Why a job is not deleted.
+/// The reason that is reported for not deleting a job whose children still wait for it.
 pub const CHILDREN_WAIT: &str = "dependent jobs are still waiting";
 
-/// Why retention keeps a job that was cancelled because of a parent.
+/// The reason that pruning reports for keeping jobs that were cancelled because of a parent.
 pub const PARENT_REMAINS: &str = "retrying a parent would revive them";
 
 /// A parent or a child of a job.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Relative {
-    /// Its id.
+    /// The related job's id.
     pub id: Id,
-    /// Its state.
+    /// The related job's state.
     pub status: Status,
     /// The state of the dependency between the two jobs.
     pub dependency: DependencyState,
@@ -122,11 +122,11 @@ pub struct Relative {
 /// A job's dependencies, dependents and follow-ups.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Relatives {
-    /// The first [`Relatives::LISTED`] jobs that it waits for, in order of insertion.
+    /// The first [`Relatives::LISTED`] jobs that the job waits for, in order of insertion.
     pub parents: Vec<Relative>,
-    /// The first [`Relatives::LISTED`] jobs that wait for it, by dependency state and then oldest first.
+    /// The first [`Relatives::LISTED`] jobs that wait for the job, by dependency state and then oldest first.
     pub children: Vec<Relative>,
-    /// The last [`Relatives::LISTED`] jobs that its handler added, oldest first.
+    /// The last [`Relatives::LISTED`] jobs that the job's handler added, oldest first.
     pub follow_ups: Vec<JobLink>,
 }
 

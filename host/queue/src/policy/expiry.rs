@@ -14,9 +14,9 @@ pub fn deadline(scheduled_at: Timestamp, created_at: Timestamp, within: Duration
 /// The times that decide when a waiting job may start.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Timing {
-    /// When it was enqueued.
+    /// When the job was enqueued.
     pub created_at: Timestamp,
-    /// When it is due.
+    /// When the job is due.
     pub scheduled_at: Timestamp,
     /// The job's own start deadline, if it has one.
     pub start_by: Option<Timestamp>,

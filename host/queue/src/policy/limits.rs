@@ -1,7 +1,16 @@
 //! Concurrency and rate limits that apply across all daemons.
 //!
-//! A claim checks them in its transaction. Running jobs are counted from their rows, so a crash can't corrupt a count.
-//! Rates use the generic cell rate algorithm (GCRA), which stores one timestamp per rate.
+//! A claim checks the limits in its transaction. Running jobs are counted from their rows, so a crash can't corrupt a
+//! count.
+//!
+//! Rate limits use the generic cell rate algorithm (GCRA), which stores a single timestamp per limit. GCRA calls that
+//! timestamp the *theoretical arrival time*: it is when the next job would start if the recent starts had been evenly
+//! spaced. Each start moves it one interval (`period / starts`) later. A job may start as long as the timestamp is at
+//! most `burst - 1` intervals ahead of the clock.
+//!
+//! For example, a rate of 10 per second has an interval of 100 ms. With a burst of 3, three jobs can start at 0 ms,
+//! which moves the timestamp to 300 ms. The fourth job can start at 100 ms, when the timestamp is only two intervals
+//! ahead.
 
 use std::fmt;
 use std::num::NonZeroU32;
@@ -45,10 +54,12 @@ pub struct Rate {
 pub struct Usage {
     /// The number of running jobs, across all daemons.
     pub running: usize,
-    /// The rate's theoretical arrival time, at which the next job would start at the steady rate, in microseconds since
-    /// the Unix epoch. `None` if no job has started recently.
+    /// The state of the rate limit: when the next job would start if the recent starts had been evenly spaced, in
+    /// microseconds since the Unix epoch. GCRA calls this the theoretical arrival time; see the [module docs](self).
+    /// `None` if no job has started recently.
     pub arrival: Option<i64>,
-    /// No job starts before this time, regardless of the quota, because a handler asked to retry later.
+    /// The end of a group hold, which a handler causes by asking to retry later. No job of the group starts before this
+    /// time, regardless of the quota.
     pub held_until: Option<Timestamp>,
 }
 
@@ -116,13 +127,13 @@ impl Rate {
         (period / starts + i64::from(period % starts > 0)).max(1)
     }
 
-    /// Returns how many microseconds the arrival time may be ahead of the clock when a job starts. This allows the
-    /// burst.
+    /// Returns how many microseconds early a job may start, compared with evenly spaced starts. Starting early is what
+    /// allows a burst: the last job of a burst is `burst - 1` intervals early.
     fn tolerance(self) -> i64 {
         self.interval().saturating_mul(i64::from(self.burst.get()) - 1)
     }
 
-    /// Returns the arrival time at which the whole burst is used up.
+    /// Returns the highest valid [`Usage::arrival`] at `now`, which is its value just after a whole burst has started.
     ///
     /// A stored time can be later only if the rate has changed or the clock was set back. Stores must then lower it, or
     /// the rate would stay exhausted until the old time has passed.
@@ -130,8 +141,10 @@ impl Rate {
         micros(now).saturating_add(self.tolerance()).saturating_add(self.interval())
     }
 
-    /// Clamps the stored arrival time, so that neither an idle period nor an invalid value counts for more than one
-    /// burst.
+    /// Returns GCRA's theoretical arrival time: when the next job would start if starts were evenly spaced.
+    ///
+    /// A stored time in the past is raised to `now`, so that an idle period saves up at most one burst. A time too far
+    /// in the future is lowered, so that an invalid value costs at most one burst.
     fn arrival(self, stored: Option<i64>, now: Timestamp) -> i64 {
         stored.unwrap_or(i64::MIN).clamp(micros(now), self.latest_arrival(now))
     }
@@ -159,7 +172,7 @@ impl Rate {
     }
 }
 
-/// Converts a time to microseconds since the Unix epoch, the unit of arrival times.
+/// Converts a time to microseconds since the Unix epoch, the unit of [`Usage::arrival`].
 pub fn micros(instant: Timestamp) -> i64 {
     instant.as_millis().saturating_mul(1_000)
 }

@@ -16,8 +16,9 @@ pub enum Replacement {
 }
 
 impl Replacement {
-    /// Handlers use a job's id as an idempotency key, so a job's payload never changes once it has started. A holder
-    /// with steps is partway through its work, and has to finish it.
+    /// Chooses how to replace a holder with the given status. Handlers use a job's id as an idempotency key, so a job's
+    /// payload never changes once it has started. A holder with steps is partway through its work, and has to finish
+    /// it.
     pub const fn of(holder: Status, has_started: bool, has_steps: bool) -> Self {
         match holder {
             Status::Pending if !has_started => Self::Overwrite,
@@ -36,9 +37,11 @@ pub fn due(job: &NewJob, created_at: Timestamp, max_wait: Option<Duration>, now:
     job.due.instant(now).min(latest)
 }
 
-/// Lets the first of a step's jobs that has the running job's own type and key succeed the running job.
+/// Makes a step's follow-up job replace the running job, instead of being its duplicate, if both have the same type and
+/// unique key. Only the first such follow-up is changed.
 ///
-/// A job that is enqueued on completion finds that key free. During a step it is still held, and the job would be dropped.
+/// A follow-up that is enqueued on completion needs no such help, because the key is free by then. During a step, the
+/// running job still holds the key.
 pub fn succeed_running(follow_ups: &mut [NewJob], job_type: &str, key: &str) {
     let has_key = |job: &&mut NewJob| {
         job.job_type.as_str() == job_type && job.key.as_ref().is_some_and(|own| own.as_str() == key)

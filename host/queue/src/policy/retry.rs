@@ -39,7 +39,8 @@ impl Backoff {
 /// The maximum delay before another attempt, however it is set.
 pub const MAX_DELAY: Duration = Duration::from_secs(366 * 86_400);
 
-/// A handler that snoozed for less would keep the queue busy.
+/// The shortest snooze. Without a minimum, a handler that always snoozes would keep the queue busy with claims and
+/// writes.
 const MIN_SNOOZE: Duration = Duration::from_millis(100);
 
 /// Clamps the delay that a handler `asked` for to between 100 ms and 366 days.
@@ -93,7 +94,7 @@ pub struct Tries<'a> {
 }
 
 impl Tries<'_> {
-    /// Attempts with this outcome, including the last.
+    /// Returns how many of the job's attempts ended with `outcome`, including the attempt that has just ended with it.
     fn count_with_outcome(&self, outcome: Outcome) -> u32 {
         let earlier = self.earlier.iter().filter(|earlier| **earlier == outcome).count();
         u32::try_from(earlier).unwrap_or(u32::MAX).saturating_add(1)
@@ -167,7 +168,8 @@ pub struct RetryPolicies {
     pub default: RetryPolicy,
     /// Policies by job type.
     pub by_type: BTreeMap<JobType, RetryPolicy>,
-    /// The trial that a job counts against if it crashes a worker, for types that aren't in `trial_by_type`.
+    /// The trial rules for types that aren't in `trial_by_type`. A rescue needs them to count a worker's crash against
+    /// the plugin version that caused it.
     pub default_trial: Option<TrialRules>,
     /// Trial rules by job type. `None` turns trials off.
     pub trial_by_type: BTreeMap<JobType, Option<TrialRules>>,
@@ -179,7 +181,7 @@ impl RetryPolicies {
         self.by_type.get(job_type).unwrap_or(&self.default)
     }
 
-    /// The trial rules of `job_type`, if it has trials.
+    /// Returns the trial rules of `job_type`, or `None` if trials are turned off for that type.
     pub(crate) fn trial_of(&self, job_type: &str) -> Option<&TrialRules> {
         self.trial_by_type.get(job_type).unwrap_or(&self.default_trial).as_ref()
     }

@@ -9,8 +9,8 @@ use std::time::Duration;
 use super::limits::{Gate, Usage};
 use crate::{JobRef, Quota, Timestamp};
 
-/// A claim gives up after visiting this many groups that can't start a job, which takes a fraction of a millisecond
-/// (I8).
+/// A claim gives up after visiting this many groups that can't start a job. This keeps the search to a fraction of a
+/// millisecond, however many groups are throttled (invariant I8 in ARCHITECTURE.md).
 const MAX_VISITED: usize = 64;
 
 /// How long a worker waits after a claim has given up, before its next claim continues the search.
@@ -87,9 +87,10 @@ pub struct RoundRobin {
     /// How many visited groups couldn't start a job.
     visited: usize,
     has_taken: bool,
-    /// The group whose job is next.
+    /// The group that is served next, once the search has found a job that may start.
     first: Option<Member>,
-    /// The future jobs that the search has stepped over, which the claim may defer.
+    /// The jobs that the search has skipped because they aren't due yet. The claim may defer them, so that later
+    /// searches don't read them again.
     pub(crate) not_due: Vec<Head>,
     /// The earliest time at which a group's rate limit or group hold allows another start.
     opens: Option<Timestamp>,
@@ -124,7 +125,8 @@ impl RoundRobin {
     /// Continues where the previous claim ended. `quota` has the limits of each group. There is no
     /// [first](Self::first) job until [`Self::advance`] has found one.
     pub fn new(quota: Quota, cursor: Cursor, now: Timestamp) -> Self {
-        // A finished round above all priorities makes the first lookup ask for the highest priority.
+        // Without a search to resume, start as if the round of an impossibly high priority had just ended. The first
+        // lookup then asks for the next lower priority, which is the highest that any job has.
         let start = SearchPosition { priority: i64::MAX, round: Round::Known, at: None };
         let SearchPosition { priority, round, at } = cursor.gave_up_at.unwrap_or(start);
         Self {
@@ -157,7 +159,8 @@ impl RoundRobin {
         let taken = (member.head, member.usage);
         self.last = Some(member.head.job);
         self.has_taken = true;
-        // A group from the partial round joins the rotation when the whole round reaches it.
+        // A group that is served in `Round::Rest` doesn't join the rotation yet, because `Round::Whole` will visit it
+        // again.
         if self.round != Round::Rest {
             self.quota.start(&mut member.usage, self.now);
             self.members.push_back(member);
@@ -176,7 +179,8 @@ impl RoundRobin {
             }
             let Some(member) = self.members.front() else { return Some(Lookup::NextPriority { below: priority }) };
             if member.next.is_empty() {
-                // Read the group's whole share of the claim at once.
+                // The groups in the rotation split the rest of the claim evenly, so read this group's share in one
+                // query.
                 let share = limit.div_ceil(self.members.len()).max(1);
                 return Some(Lookup::FirstOfGroup { priority, job: member.head.job, limit: share });
             }
@@ -254,7 +258,7 @@ impl RoundRobin {
         self.first.is_none() && !self.is_exhausted && self.visited >= MAX_VISITED
     }
 
-    /// Gives the next known group another turn. A group with no job left drops out of the rotation.
+    /// Gives the group at the front of the rotation another turn. A group with no job left drops out of the rotation.
     fn rotate(&mut self) {
         if let Some(mut member) = self.members.pop_front()
             && let Some(head) = member.next.pop_front()
@@ -263,7 +267,8 @@ impl RoundRobin {
         }
     }
 
-    /// Makes the group's current job the next one if it may start. Otherwise, notes when that may change.
+    /// Selects the group's current job as the next to be claimed, if it may start now. Otherwise, notes when it may
+    /// start.
     fn visit(&mut self, member: Member) {
         if member.head.scheduled_at > self.now {
             self.not_due.push(member.head);

@@ -81,7 +81,7 @@ pub enum CancelledBy {
     Operator,
     /// A parent that is dead, cancelled or deleted. Retrying that parent revives the job.
     Parent,
-    /// Its start deadline.
+    /// The job's start deadline, which passed before its first attempt.
     Expiry,
     /// Another job that took its unique key.
     Replacement,
@@ -112,21 +112,21 @@ impl CancelledBy {
 /// What can happen to a job.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub enum Event {
-    /// A worker leases it.
+    /// A worker leases the job.
     Claim,
-    /// Its handler returned a result.
+    /// The job's handler returned a result.
     Complete,
     /// An attempt failed or was lost, and there will be another.
     FailRetryably,
-    /// An attempt failed, and it was the last.
+    /// An attempt failed, and there will be no other.
     FailPermanently,
-    /// Its handler asked to be called again later.
+    /// The job's handler asked to be called again later.
     Snooze,
-    /// A worker that is shutting down returns it to the queue.
+    /// A worker that is shutting down returns the job to the queue.
     Requeue,
-    /// It is cancelled on request.
+    /// The job is cancelled on request.
     Cancel,
-    /// It is retried manually.
+    /// The job is retried manually.
     Retry,
 }
 
@@ -202,14 +202,15 @@ impl Outcome {
 
     /// Parses the name that is stored in the database.
     pub fn parse(word: &str) -> Option<Self> {
-        // jobq 0.1.0 stores this name. The upgrade renames it, but can't notice every daemon that is still running.
+        // jobq 0.1.0 stored `requeued` as `given_back`. The migration renames existing rows, but a 0.1.0 daemon that is
+        // still running can write more.
         if word == "given_back" {
             return Some(Self::Requeued);
         }
         Self::ALL.into_iter().find(|outcome| outcome.as_str() == word)
     }
 
-    /// Returns whether it is a failure, which counts as an attempt and may be named by `dead_on`.
+    /// Returns whether the outcome is a failure, which uses up an attempt and may be listed in `dead_on`.
     pub const fn is_failure(self) -> bool {
         matches!(self, Self::Failed | Self::Trapped | Self::TimedOut | Self::OutOfFuel | Self::OutOfMemory | Self::Lost)
     }

@@ -5,10 +5,10 @@ use std::time::Duration;
 /// The number of crashes that makes a job a suspect.
 const SUSPECT_AFTER: u32 = 2;
 
-/// The head start of a new suspect.
+/// How long a job may have a worker to itself (its head start) when it first becomes a suspect.
 const FIRST_HEAD_START: Duration = Duration::from_secs(2);
 
-/// The longest head start.
+/// The upper limit of [`Crashes::head_start`], which would otherwise grow with every crash.
 const MAX_HEAD_START: Duration = Duration::from_secs(366 * 86_400);
 
 /// The number of crashes that have interrupted a job since one of its attempts last ended on its own.

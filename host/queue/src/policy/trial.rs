@@ -13,11 +13,11 @@ use crate::{Digest, JobRef, JobType, Outcome, Status, Timestamp};
 /// The state of a plugin version. The names are stable, because they are stored in the versions table.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum VersionState {
-    /// Its attempts are counted.
+    /// The version's attempts are counted.
     Trial,
-    /// It has passed its trial. Nothing is counted any more.
+    /// The version has passed its trial. Nothing is counted any more.
     Good,
-    /// It has failed its trial and isn't served.
+    /// The version has failed its trial and isn't served.
     Quarantined,
 }
 
@@ -59,7 +59,8 @@ impl TrialRules {
     /// however often it is retried.
     pub const MIN_JOBS: usize = 3;
 
-    /// How many jobs must have ended badly before their share is compared with that of the version before.
+    /// Returns how many jobs must have ended badly before a version's share of bad jobs is compared with the previous
+    /// version's. A share of fewer jobs could be chance.
     fn min_share_jobs(&self) -> usize {
         (self.trip as usize).saturating_mul(2)
     }
@@ -108,19 +109,19 @@ impl TrialAttempt {
 /// A version of a type's plugin, as the store knows it.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct VersionRecord {
-    /// The type.
+    /// The job type.
     pub job_type: String,
     /// SHA-256 of the `.wasm`.
     pub digest: Digest,
-    /// When a daemon last found it in its plugin directory as the new version.
+    /// When a daemon last found the version in its plugin directory as the new version.
     pub activated_at: Timestamp,
-    /// Its state.
+    /// The version's state.
     pub state: VersionState,
-    /// When it entered that state.
+    /// When the version entered that state.
     pub since: Timestamp,
-    /// The counts of its trial.
+    /// The counts of the version's trial.
     pub trial: Trial,
-    /// Whether it is quarantined and has spent attempts that were not refunded yet.
+    /// Whether the version is quarantined and has spent attempts that were not refunded yet.
     pub has_pending_refund: bool,
 }
 
@@ -141,7 +142,7 @@ impl VersionRecord {
 pub struct Trial {
     /// Attempts that completed.
     pub good: u32,
-    /// Bad attempts since the last one in which the handler returned.
+    /// The length of the current streak: the number of bad attempts since the handler last returned.
     pub bad_in_a_row: u32,
     /// The first bad attempt of the streak. It is kept after the streak ends.
     pub first_bad: Option<BadAttempt>,
@@ -149,18 +150,19 @@ pub struct Trial {
     pub bad_jobs: Vec<JobRef>,
     /// Attempts in which the handler returned, whatever it returned.
     pub returned: u32,
-    /// The jobs with a bad attempt, as far as they are needed.
+    /// The distinct jobs that have had a bad attempt. To bound its size, the list stops growing at four times
+    /// [`TrialRules::trip`].
     pub all_bad_jobs: Vec<JobRef>,
 }
 
 /// The first attempt in a streak of bad attempts.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct BadAttempt {
-    /// When it ended.
+    /// When the attempt ended.
     pub at: Timestamp,
-    /// How it ended.
+    /// How the attempt ended.
     pub outcome: Outcome,
-    /// The beginning of its error, with its first frames.
+    /// The beginning of the attempt's error, with its first frames.
     pub error: String,
 }
 
@@ -221,8 +223,8 @@ impl Trial {
         has_bad_streak || before.is_some_and(|before| self.is_worse_than(before, rules))
     }
 
-    /// Returns whether at least a third of the jobs end badly, and at least twice as large a share as on the previous
-    /// version. Without a previous version, there is nothing better to roll back to.
+    /// Returns whether this version is clearly worse than the previous version: enough jobs have ended badly to tell,
+    /// they make up at least a third of its jobs, and that share is at least twice the previous version's.
     fn is_worse_than(&self, before: &Self, rules: &TrialRules) -> bool {
         let bad = self.all_bad_jobs.len() as u64;
         let bad_before = before.all_bad_jobs.len() as u64;
@@ -236,7 +238,7 @@ impl Trial {
         has_enough_jobs && is_a_third_bad && has_share_doubled
     }
 
-    /// Returns how many jobs had a bad attempt.
+    /// Returns how many jobs have had a bad attempt, up to four times [`TrialRules::trip`].
     pub fn all_bad_jobs(&self) -> usize {
         self.all_bad_jobs.len()
     }
@@ -247,24 +249,24 @@ impl Trial {
 pub struct SpentAttempts {
     /// The job's row.
     pub job: JobRef,
-    /// The fencing token of the latest of them.
+    /// The fencing token of the job's latest bad attempt.
     pub token: i64,
     /// The number of attempts to refund if the version is quarantined.
     pub attempts: u32,
-    /// When the job was due before the first of them.
+    /// When the job was due before its first bad attempt.
     pub scheduled_at: Timestamp,
 }
 
 /// How a refund affects a job.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Restore {
-    /// It is running. Its attempts are refunded when it isn't.
+    /// The job is running, so the refund has to wait until the attempt has ended.
     Later,
-    /// It is pending again at its old position, as if the attempts had not happened.
+    /// The job is pending again at its old position, as if the attempts had not happened.
     Position,
-    /// Something else has happened to it since, so only its count of attempts is lowered.
+    /// The job has changed since its latest bad attempt, so only its count of attempts is lowered.
     Count,
-    /// It has ended for another reason.
+    /// The job has ended for another reason.
     Nothing,
 }
 
@@ -299,7 +301,8 @@ mod tests {
 
     const NOW: Timestamp = Timestamp::from_millis(1_700_000_000_000);
 
-    /// The state after these attempts, each with its job.
+    /// Counts attempts, given as `(job, outcome)`, until the trial ends. Returns the version's state and the trial's
+    /// counts.
     fn state_after(rules: &TrialRules, attempts: &[(i64, Outcome)]) -> (VersionState, Trial) {
         let mut trial = Trial::default();
         let mut state = VersionState::Trial;
@@ -343,7 +346,8 @@ mod tests {
         }
     }
 
-    /// The trial of a version that crashes on the jobs whose number `crashes` selects, until it is over.
+    /// Runs a trial to its end. The version traps on each job whose number `crashes` accepts, and completes the other
+    /// jobs.
     fn trial_of(before: Option<&Trial>, crashes: impl Fn(i64) -> bool) -> (VersionState, Trial) {
         let rules = TrialRules::default();
         let mut trial = Trial::default();
@@ -414,7 +418,8 @@ mod tests {
     }
 
     proptest! {
-        /// Compared with the rule as it is documented, read from the whole history.
+        /// `Trial` keeps only running counts. This test checks them against the documented rule, applied to the whole
+        /// history of attempts.
         #[test]
         fn a_trial_ends_as_documented(attempts in outcomes(), needed in 1..12_u32, trip in 3..8_u32) {
             let rules = TrialRules { attempts: needed, trip, ..TrialRules::default() };

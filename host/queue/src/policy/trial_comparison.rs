@@ -5,11 +5,11 @@ use crate::{Digest, JobRef, Outcome, Timestamp, TrialAttempt, TrialRules, Versio
 /// An attempt that has just ended.
 #[derive(Clone, Copy, Debug)]
 pub struct EndedAttempt<'a> {
-    /// Its job.
+    /// The attempt's job.
     pub job: JobRef,
-    /// How it ended.
+    /// How the attempt ended.
     pub outcome: Outcome,
-    /// Its error.
+    /// The attempt's error.
     pub error: Option<&'a str>,
     /// The versions on which the job has had a bad attempt.
     pub crashed: &'a [Digest],
@@ -18,8 +18,8 @@ pub struct EndedAttempt<'a> {
 impl TrialAttempt {
     /// Returns the `versions` of the attempt's type as they are after it has ended.
     ///
-    /// - A job that crashes two versions, the earlier of which has completed jobs, counts against neither. If that leaves
-    ///   fewer than [`TrialRules::MIN_JOBS`] jobs against a quarantined version, its quarantine is lifted.
+    /// - A job that crashes two versions, the earlier of which has completed jobs, counts against neither. If that
+    ///   leaves fewer than [`TrialRules::MIN_JOBS`] jobs against a quarantined version, its quarantine is lifted.
     /// - If all versions would be quarantined, the newest one that has completed a job stays in service.
     pub fn judge(&self, versions: &[VersionRecord], ended: EndedAttempt<'_>, now: Timestamp) -> Vec<VersionRecord> {
         let mut after = versions.to_vec();
@@ -74,7 +74,8 @@ fn keep_one_in_service(versions: &mut [VersionRecord]) {
 }
 
 impl VersionRecord {
-    /// Whether this version works well enough that a job which crashes it says nothing about `other`.
+    /// Returns whether this version is known to work, so that a job which crashes both it and `other` is no evidence
+    /// against `other`. A version on trial qualifies if it has completed a job and isn't newer than `other`.
     fn is_baseline_for(&self, other: &Self) -> bool {
         match self.state {
             VersionState::Good => true,
@@ -83,7 +84,8 @@ impl VersionRecord {
         }
     }
 
-    /// Stops counting `job` against this version.
+    /// Stops counting `job` against this version. If too few bad jobs remain, the version's streak of bad attempts is
+    /// reset and any quarantine is lifted.
     fn acquit(&mut self, job: JobRef) {
         let trial = &mut self.trial;
         if self.state == VersionState::Good || !trial.all_bad_jobs.contains(&job) {

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use crate::{Delivery, Id, JobType, Signal, Status, Timestamp, WaitOutcome, WaitReply};
 
-/// Why retention keeps a job that its creator could still wait for.
+/// The reason that pruning reports for keeping jobs whose creators could still wait for them.
 pub const CREATOR_REMAINS: &str = "the jobs that enqueued them haven't completed, and may still read their results";
 
 /// Returns the error message for a job that was cancelled together with the job that awaited it.
@@ -18,9 +18,9 @@ pub fn abandoned_error(waiter: &Id) -> String {
 pub struct Inbox {
     /// The job's status.
     pub status: Status,
-    /// The number of signals that it has, of any name.
+    /// The number of signals that the job has received, of any name.
     pub count: usize,
-    /// Whether one of them has this name.
+    /// Whether the job has already received a signal with this name.
     pub has_name: bool,
     /// Whether a wait for this name has ended or is past its deadline.
     pub is_closed: bool,
@@ -29,7 +29,8 @@ pub struct Inbox {
 impl Inbox {
     /// Decides what happens to a new signal. A trigger enforces the same rules for plain `INSERT`s.
     ///
-    /// The deadline decides the race with a timeout, no matter when the job next runs.
+    /// A signal that arrives after the wait's deadline is rejected, even if the job hasn't run since and so hasn't seen
+    /// the timeout yet.
     pub const fn accept(self) -> Delivery {
         if self.status.is_terminal() {
             Delivery::Finished(self.status)
@@ -66,27 +67,29 @@ pub fn done(outcome: &WaitOutcome, max_size: usize) -> WaitReply {
     if value.len() > max_size { WaitReply::TooLarge } else { WaitReply::Done(value) }
 }
 
-/// The reply while jobs are unfinished. Its dependencies on them block the job, so it needs no delay.
+/// The reply to a wait for jobs that haven't all finished. The delay is zero because the awaited jobs become parents of
+/// the waiting job, which stays blocked until they finish.
 pub const BLOCKED: WaitReply = WaitReply::Suspend(Duration::ZERO);
 
 /// An existing job that a handler asks to wait for.
 #[derive(Clone, Debug)]
 pub struct Candidate {
-    /// Its type.
+    /// The job's type.
     pub job_type: String,
-    /// Its status.
+    /// The job's status.
     pub status: Status,
-    /// The combined size of its result and error, in bytes.
+    /// The combined size of the job's result and error, in bytes.
     pub size: usize,
-    /// Whether the waiting job created it.
+    /// Whether the waiting job created this job.
     pub is_child: bool,
-    /// Whether the waiting job was enqueued to run after it.
+    /// Whether the waiting job was enqueued to run after this job.
     pub is_dependency: bool,
-    /// Whether it can't finish before the waiting job does.
+    /// Whether this job can't finish before the waiting job does, so that the wait would form a cycle.
     pub is_dependent: bool,
 }
 
-/// Decides a wait for jobs without reading their results. Returns `None` if the wait is over and they should be read.
+/// Decides a wait for jobs without reading their results. Returns `None` if the wait is over, in which case the caller
+/// reads the results.
 pub fn for_jobs(
     ids: &[Id],
     candidates: &HashMap<Id, Candidate>,
@@ -108,7 +111,8 @@ pub fn for_jobs(
 
 /// Returns why a handler may not wait for the job `id`, or `None` if it may. `job` is `None` if there is no such job.
 fn refusal(id: &Id, job: Option<&Candidate>, readable: &BTreeSet<JobType>) -> Option<String> {
-    // One message for foreign and unknown ids, so that a handler can't probe for jobs.
+    // An unrelated job gets the same message as a job that doesn't exist, so that a handler can't find out which ids
+    // exist.
     let Some(job) = job.filter(|job| job.is_child || job.is_dependency) else {
         return Some(format!(
             "job `{id}` is not a child or a dependency of this job, or has been deleted; a job can wait only for the \

@@ -87,10 +87,10 @@ impl Activities {
     /// The shortest period.
     pub const PERIOD: Duration = Duration::from_secs(15);
 
-    /// The beginning of the period that has everything older than [`KEPT`](Self::KEPT).
+    /// The start of the catch-all period, which sums up all activity older than [`KEPT`](Self::KEPT).
     pub const BEGINNING: Timestamp = Timestamp::from_millis(0);
 
-    /// How long other periods are kept.
+    /// How long a period is kept before it is merged into the catch-all period.
     pub const KEPT: Duration = Duration::from_secs(7 * 86_400 + 3600);
 
     /// Returns the sum of all periods, by type.
@@ -103,8 +103,8 @@ impl Activities {
     }
 }
 
-/// The period lengths, shortest first, and how long each is kept. They are chosen so that each point in a chart of 15
-/// minutes, an hour, a day or a week covers whole periods.
+/// Pairs of a period length and how long periods of that length are kept, shortest first. The lengths are chosen so
+/// that each point in a chart of 15 minutes, an hour, a day or a week covers whole periods.
 pub(crate) const LEVELS: [(Duration, Duration); 4] = [
     (Activities::PERIOD, Duration::from_secs(16 * 60)),
     (Duration::from_secs(60), Duration::from_secs(70 * 60)),
@@ -112,7 +112,7 @@ pub(crate) const LEVELS: [(Duration, Duration); 4] = [
     (Duration::from_secs(3600), Activities::KEPT),
 ];
 
-/// Counts by period and type, all periods of the shortest length.
+/// Activity that is collected in memory, by period and job type. Periods are [`Activities::PERIOD`] long.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Tally(BTreeMap<Timestamp, BTreeMap<String, Activity>>);
 
@@ -161,7 +161,7 @@ impl Tally {
         self.count(now, job_type, |activity| *activity.ended.entry(outcome).or_default() += 1);
     }
 
-    /// Adds the periods that ended before `horizon` to the one that begins in 1970.
+    /// Merges the periods that began before `horizon` into the catch-all period at [`Activities::BEGINNING`].
     pub fn fold(&mut self, horizon: Timestamp) {
         let recent = self.0.split_off(&horizon);
         let old = std::mem::replace(&mut self.0, recent);

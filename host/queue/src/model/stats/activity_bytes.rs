@@ -44,7 +44,8 @@ pub(crate) fn decode(mut bytes: &[u8]) -> Activity {
     Activity { enqueued, ended, waits, runs, fuel, peak_memory, oldest_due, depth }
 }
 
-/// The number of an outcome is its position. Only append to it.
+/// An outcome is stored as its index in this array. Add new outcomes only at the end, or existing rows would be
+/// misread.
 const CODES: [Outcome; 10] = [
     Outcome::Completed,
     Outcome::Failed,

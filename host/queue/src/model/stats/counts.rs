@@ -21,7 +21,7 @@ pub struct Overview {
 pub struct TypeOverview {
     /// The type.
     pub job_type: String,
-    /// Its pending, running, failed and dead jobs.
+    /// The type's pending, running, failed and dead jobs.
     pub counts: Counts,
     /// The number of jobs that are [due](crate::Waiting::Due).
     pub due: u64,

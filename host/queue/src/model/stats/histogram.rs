@@ -12,7 +12,8 @@ pub struct Histogram {
     pub(crate) sum: u64,
 }
 
-/// Eight bins for each power of two. Below eight milliseconds, each millisecond has its own.
+/// The range from one power of two to the next (an octave) is split into `2^BITS` bins, which is eight. Below 16 ms,
+/// that leaves one bin for each millisecond.
 const BITS: u32 = 3;
 
 impl Histogram {
@@ -65,11 +66,12 @@ impl Histogram {
 fn bin(millis: u64) -> u8 {
     let millis = u32::try_from(millis).unwrap_or(u32::MAX);
     let octave = millis.checked_ilog2().unwrap_or(0).saturating_sub(BITS);
-    // The highest bit of the shifted number is the eighth that the octave adds.
+    // Durations below 16 ms are their own bin number. For longer durations, the shift keeps the four highest bits,
+    // which gives a number from 8 to 15, and each bit that is shifted out adds eight bins.
     u8::try_from((octave << BITS) + (millis >> octave)).unwrap_or(u8::MAX)
 }
 
-/// The shortest duration of a bin in milliseconds.
+/// Returns the shortest duration that falls into a bin, in milliseconds.
 fn lower_bound(bin: u8) -> u64 {
     let octave = u32::from(bin >> BITS).saturating_sub(1);
     (u64::from(bin) - u64::from(octave << BITS)) << octave

@@ -15,7 +15,7 @@ pub struct Storage {
     pub capacity: Option<u64>,
     /// How long the write transactions of this process took.
     pub writes: WriteTimes,
-    /// How many of them have failed because of the disk, the file or the server.
+    /// How many write transactions of this process have failed because of the disk, the file or the server.
     pub failed_writes: u64,
     /// How many jobs are skipped because the database refuses to change their rows.
     pub set_aside: u64,
@@ -46,7 +46,7 @@ impl WriteTimes {
         Duration::from_secs(3),
     ];
 
-    /// Counts a write.
+    /// Counts a write in the first bucket whose limit it doesn't exceed.
     pub(crate) fn add(&mut self, took: Duration) {
         let bucket = Self::LIMITS.partition_point(|limit| *limit < took);
         if let Some(count) = self.counts.get_mut(bucket) {

@@ -29,7 +29,8 @@ pub enum PayloadError {
 }
 
 impl Payload {
-    /// The limit of SQLite's JSON parser, checked here for a clearer message.
+    /// The maximum nesting depth. This is the limit of SQLite's JSON parser, which jobq checks first to give a clearer
+    /// error.
     pub const MAX_DEPTH: usize = 1000;
 
     /// Checks that `text` is a single JSON value of at most `max` bytes.
@@ -59,7 +60,7 @@ impl Payload {
     }
 }
 
-/// The nesting depth of valid JSON.
+/// Returns how deeply the arrays and objects in `json` are nested. The text must be valid JSON.
 fn depth(json: &str) -> usize {
     let mut depth = 0_usize;
     let mut deepest = 0;

@@ -40,7 +40,8 @@ impl TableName {
         &self.0
     }
 
-    /// Turns SQL for a queue named `jobs` into SQL for this one, by replacing every `"jobs`.
+    /// Adapts a statement to this queue. Statements are written for a queue named `jobs` and quote every table and
+    /// index name, so replacing the prefix `"jobs` renames them all.
     pub(crate) fn put_into(&self, sql: &str) -> String {
         sql.replace("\"jobs", &format!("\"{}", self.0))
     }

@@ -83,7 +83,9 @@ impl Running {
 pub(crate) struct Limited {
     pub(crate) limits: TypeLimits,
     usage: Usage,
-    /// The rate's arrival time as it was read, so that an unchanged value isn't written again.
+    /// The value of [`Usage::arrival`] in the database, kept so that an unchanged value isn't written again. It is the
+    /// rate limit's only state: when the next job would start if starts were evenly spaced (GCRA's theoretical arrival
+    /// time).
     stored_arrival: Option<i64>,
 }
 

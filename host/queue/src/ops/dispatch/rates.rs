@@ -1,4 +1,7 @@
 //! Stores the usage of each rate limit. A type's own rate is stored under the empty group.
+//!
+//! The usage is one timestamp, the *arrival time*: when the next job would start if starts were evenly spaced. This is
+//! GCRA's theoretical arrival time, which [`crate::policy::limits`] explains.
 
 use crate::policy::limits::micros;
 use crate::sql::{Result, Sql, Tx, sql};
