@@ -37,7 +37,7 @@ export interface components {
             peak_memory_bytes: number | null;
             /** @description When the attempt started. */
             started_at: components["schemas"]["Instant"];
-            /** @description The daemon or external worker that ran it; `null` if an earlier version of jobq recorded it. */
+            /** @description The daemon or external worker that ran it; `null` if unknown. */
             worker: string | null;
         };
         /** @enum {string} */

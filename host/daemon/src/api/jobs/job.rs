@@ -227,7 +227,7 @@ pub struct Attempt {
     pub peak_memory_bytes: Option<u64>,
     /// The SHA-256 of the `.wasm` file that ran.
     pub digest: Option<String>,
-    /// The daemon or external worker that ran it; `null` if an earlier version of jobq recorded it.
+    /// The daemon or external worker that ran it; `null` if unknown.
     worker: Option<String>,
 }
 

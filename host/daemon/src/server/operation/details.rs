@@ -109,7 +109,7 @@ pub(in crate::server) const WHY: &str = "\
 | `parents` | is waiting for its dependencies |
 | `signal`, `jobs` | is suspended until a signal arrives, or until other jobs finish |
 | `not_due`, `retry` | is scheduled for later, or is waiting for a retry |
-| `paused`, `type_limit`, `group_limit` | is held back by a pause or a limit |
+| `paused`, `type_limit`, `group_limit` | is of a paused type, or its type or group is throttled |
 | `group_held` | is in a group that a `retry_after` has put on hold |
 | `daemon_gone` | was running on a daemon that has disappeared |
 | `no_daemon`, `no_plugin`, `broken_plugin`, `refused_plugin`, `compiling` | has no daemon that can run it |
@@ -118,7 +118,7 @@ pub(in crate::server) const WHY: &str = "\
 | `external_worker` | is waiting for an external worker |
 | `suspect`, `isolation` | is suspected of crashing a daemon, or is waiting while a suspect runs alone |
 | `type_full`, `slots_full` | is waiting for a free slot |
-| `next` | is due, and nothing is holding it back |";
+| `next` | is due, and nothing keeps it from starting |";
 
 pub(in crate::server) const CLAIM: &str = "\
 Each job comes with a `lease`, which identifies the attempt in your reports. Renew it after a third of `lease_ms`. \
