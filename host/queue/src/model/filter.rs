@@ -43,7 +43,7 @@ pub struct Filter {
     pub since: Option<Moment>,
     /// The exclusive end of the time range.
     pub until: Option<Moment>,
-    /// The order of a list. `Inspector::select` ignores it.
+    /// The order of a list. `Inspector::select` always returns the earliest finished or due jobs first.
     pub order: Order,
     /// Starts a list after this position.
     pub after: Option<Position>,
