@@ -15,30 +15,26 @@ use crate::{Job, Status};
 /// count as not started.
 pub(crate) struct StartNotes<'w> {
     workers: &'w Workers,
-    read: RefCell<HashMap<String, Option<Notes>>>,
+    by_worker: RefCell<HashMap<String, Option<Notes>>>,
 }
 
 impl<'w> StartNotes<'w> {
     pub(crate) fn of(workers: &'w Workers) -> Self {
-        Self { workers, read: RefCell::default() }
+        Self { workers, by_worker: RefCell::default() }
     }
 
     /// Returns whether this attempt is known not to have started.
-    pub(crate) fn exclude(&self, worker: Option<&str>, attempt: Attempt) -> bool {
-        self.inspect(worker, |notes| !notes.has(attempt)).unwrap_or(false)
-    }
-
-    /// Applies `read` to the notes of a worker, if it has any.
-    pub(crate) fn inspect<T>(&self, worker: Option<&str>, read: impl FnOnce(&Notes) -> T) -> Option<T> {
-        let worker = worker?;
-        let mut known = self.read.borrow_mut();
-        let notes = known.entry(worker.to_owned()).or_insert_with(|| self.workers.notes_of(worker));
-        notes.as_ref().map(read)
+    pub(crate) fn prove_not_started(&self, worker: Option<&str>, attempt: Attempt) -> bool {
+        let Some(worker) = worker else { return false };
+        let mut by_worker = self.by_worker.borrow_mut();
+        let notes = by_worker.entry(worker.to_owned()).or_insert_with(|| self.workers.notes_of(worker));
+        notes.as_ref().is_some_and(|notes| !notes.has(attempt))
     }
 
     /// Shows a job as pending if it is leased but hasn't started.
     pub(crate) fn show(&self, mut job: Job) -> Job {
-        if job.status == Status::Running && self.exclude(job.worker.as_deref(), (job.reference.seq(), job.lease)) {
+        let attempt = (job.reference.seq(), job.lease);
+        if job.status == Status::Running && self.prove_not_started(job.worker.as_deref(), attempt) {
             job.show_as_pending();
         }
         job

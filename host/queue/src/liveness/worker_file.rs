@@ -44,6 +44,9 @@ pub(crate) const EMPTY_FILE: u64 = offset(EXTENT);
 /// Uniquely identifies an attempt by its job's row and its fencing token.
 pub(crate) type Attempt = (i64, i64);
 
+/// The device and inode numbers of a file. A copy of the file has different numbers.
+type FileId = (u64, u64);
+
 /// The first lines of a file.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Header {
@@ -55,30 +58,37 @@ pub(crate) struct Header {
 
 impl Header {
     /// Serializes the header for the file with this device and inode.
-    fn to_bytes(&self, (device, inode): (u64, u64)) -> io::Result<Vec<u8>> {
+    fn to_bytes(&self, (device, inode): FileId) -> io::Result<Vec<u8>> {
         let text = format!("{FIRST_LINE}\nworker {}\nboot {}\nfile {device} {inode}\n", self.worker, self.boot);
         let fits = text.len() < HEADER - CRASH && text.lines().count() == 4;
+        if !fits {
+            return Err(io::Error::new(io::ErrorKind::InvalidInput, "the worker's name does not fit on a line"));
+        }
+
         let mut bytes = text.into_bytes();
         bytes.resize(HEADER, 0);
-        if fits {
-            Ok(bytes)
-        } else {
-            Err(io::Error::new(io::ErrorKind::InvalidInput, "the worker's name does not fit on a line"))
-        }
+        Ok(bytes)
     }
 
     /// The header, and the identity of the file that it was written to.
-    fn parse(bytes: &[u8]) -> Option<(Self, (u64, u64))> {
-        let text = str::from_utf8(bytes.get(..HEADER)?.split(|byte| *byte == 0).next()?).ok()?;
+    fn parse(bytes: &[u8]) -> Option<(Self, FileId)> {
+        let before_padding = bytes.get(..HEADER)?.split(|byte| *byte == 0).next()?;
+        let text = str::from_utf8(before_padding).ok()?;
         let mut lines = text.strip_suffix('\n')?.split('\n');
-        let first = lines.next()?;
-        let worker = lines.next()?;
-        let boot = lines.next()?;
-        let file = lines.next()?;
-        let header = Self { worker: worker.strip_prefix("worker ")?.into(), boot: boot.strip_prefix("boot ")?.into() };
-        let (device, inode) = file.strip_prefix("file ")?.split_once(' ')?;
-        let file = (device.parse().ok()?, inode.parse().ok()?);
-        (first == FIRST_LINE && lines.next().is_none()).then_some((header, file))
+        if lines.next()? != FIRST_LINE {
+            return None;
+        }
+
+        let worker = lines.next()?.strip_prefix("worker ")?;
+        let boot = lines.next()?.strip_prefix("boot ")?;
+        let (device, inode) = lines.next()?.strip_prefix("file ")?.split_once(' ')?;
+        if lines.next().is_some() {
+            return None;
+        }
+
+        let header = Self { worker: worker.to_owned(), boot: boot.to_owned() };
+        let file_id = (device.parse().ok()?, inode.parse().ok()?);
+        Some((header, file_id))
     }
 }
 
@@ -112,19 +122,26 @@ impl WorkerFile {
     pub(crate) fn create(path: PathBuf, header: &Header, permissions: Permissions) -> io::Result<Self> {
         let mode = permissions.mode() & 0o666;
         let file = File::options().read(true).write(true).create_new(true).mode(mode).open(&path)?;
-        // No process locks a file without a header, so the lock is ours before there is one.
-        let created = file.try_lock().map_err(io::Error::from).and_then(|()| {
-            file.set_permissions(Permissions::from_mode(mode))?;
-            let mut bytes = header.to_bytes(identity(&file.metadata()?))?;
-            bytes.resize(HEADER + NOTE * EXTENT as usize, 0);
-            file.write_all_at(&bytes, 0)
-        });
-        if let Err(error) = created {
+        if let Err(error) = Self::initialize(&file, header, mode) {
             _ = fs::remove_file(&path);
             return Err(error);
         }
+
         let slots = Mutex::new(NoteSlots { end: EXTENT, ..NoteSlots::default() });
         Ok(Self { file, path, slots })
+    }
+
+    /// Locks a new file, and then writes its header and the first empty slots.
+    fn initialize(file: &File, header: &Header, mode: u32) -> io::Result<()> {
+        // The lock must come first. Other processes ignore a file without a header, but would take an unlocked file
+        // with a header for that of a dead worker.
+        file.try_lock().map_err(io::Error::from)?;
+        // The umask may have cleared some bits of `mode` when the file was created.
+        file.set_permissions(Permissions::from_mode(mode))?;
+
+        let mut bytes = header.to_bytes(file_id(&file.metadata()?))?;
+        bytes.resize(HEADER + NOTE * EXTENT as usize, 0);
+        file.write_all_at(&bytes, 0)
     }
 
     /// Notes that the guest of this attempt is being started.
@@ -133,15 +150,18 @@ impl WorkerFile {
     ///
     /// The first time that a note cannot be written. The file is then removed: without it, every attempt counts as started.
     pub(crate) fn started(&self, attempt: Attempt) -> io::Result<()> {
-        let written = self.slot(attempt).and_then(|slot| match slot {
-            Some(slot) => self.file.write_all_at(&note(attempt), offset(slot)),
-            None => Ok(()),
-        });
-        if written.is_err() && !std::mem::replace(&mut self.slots().disabled, true) {
-            self.remove();
-            return written;
+        let Err(error) = self.write_note(attempt) else { return Ok(()) };
+        let was_disabled = std::mem::replace(&mut self.slots().disabled, true);
+        if was_disabled {
+            return Ok(());
         }
-        Ok(())
+        self.remove();
+        Err(error)
+    }
+
+    fn write_note(&self, attempt: Attempt) -> io::Result<()> {
+        let Some(slot) = self.assign_slot(attempt)? else { return Ok(()) };
+        self.file.write_all_at(&encode_note(attempt), offset(slot))
     }
 
     /// The end of this attempt was written: its slot may be reused.
@@ -156,7 +176,7 @@ impl WorkerFile {
     pub(crate) fn crash_recorder(&self) -> io::Result<CrashRecorder> {
         let file = self.file.try_clone()?;
         // Without the record, the crash is treated like a kill.
-        Ok(Box::new(move |crash| _ = file.write_all_at(&crash_record(crash), CRASH_OFFSET)))
+        Ok(Box::new(move |crash| _ = file.write_all_at(&encode_crash(crash), CRASH_OFFSET)))
     }
 
     /// Removes the file, so that this worker is never presumed dead.
@@ -165,7 +185,7 @@ impl WorkerFile {
     }
 
     /// Assigns a slot, extending the file if necessary; `None` if notes are disabled.
-    fn slot(&self, attempt: Attempt) -> io::Result<Option<u64>> {
+    fn assign_slot(&self, attempt: Attempt) -> io::Result<Option<u64>> {
         let mut slots = self.slots();
         if slots.disabled {
             return Ok(None);
@@ -177,8 +197,9 @@ impl WorkerFile {
                     self.file.write_all_at(&vec![0; NOTE * EXTENT as usize], offset(slots.end))?;
                     slots.end += EXTENT;
                 }
+                let slot = slots.unused;
                 slots.unused += 1;
-                slots.unused - 1
+                slot
             }
         };
         slots.taken.insert(attempt, slot);
@@ -228,17 +249,18 @@ impl FoundFile {
         let file = File::open(&path)?;
         let mut bytes = [0; HEADER];
         match file.read_exact_at(&mut bytes, 0) {
-            Ok(()) => {
-                let Some((mut header, written_to)) = Header::parse(&bytes) else { return Ok(None) };
-                // Nobody locks a copy.
-                if written_to != identity(&file.metadata()?) {
-                    header.boot.clear();
-                }
-                Ok(Some(Self { file, path, header }))
-            }
-            Err(error) if error.kind() == io::ErrorKind::UnexpectedEof => Ok(None),
-            Err(error) => Err(error),
+            Ok(()) => {}
+            Err(error) if error.kind() == io::ErrorKind::UnexpectedEof => return Ok(None),
+            Err(error) => return Err(error),
         }
+        let Some((mut header, original)) = Header::parse(&bytes) else { return Ok(None) };
+
+        // A copy of a worker file is unlocked even while the worker is alive. Clearing the boot id makes callers
+        // distrust the copy, as they do a file from another boot.
+        if original != file_id(&file.metadata()?) {
+            header.boot.clear();
+        }
+        Ok(Some(Self { file, path, header }))
     }
 
     /// Takes the lock; `false` if the worker holds it, or another process that found the worker dead.
@@ -265,9 +287,11 @@ impl FoundFile {
         let size = usize::try_from(self.file.metadata()?.len()).unwrap_or(usize::MAX);
         let mut bytes = vec![0; size.saturating_sub(HEADER)];
         self.file.read_exact_at(&mut bytes, offset(0))?;
+        let started = bytes.chunks_exact(NOTE).filter_map(decode_note).collect();
+
         let mut record = [0; CRASH];
         self.file.read_exact_at(&mut record, CRASH_OFFSET)?;
-        Ok(Notes { started: bytes.chunks_exact(NOTE).filter_map(attempt).collect(), crash: crash(&record) })
+        Ok(Notes { started, crash: decode_crash(&record) })
     }
 
     /// Removes the file. The lock is held until this is dropped.
@@ -288,7 +312,7 @@ const fn offset(slot: u64) -> u64 {
 }
 
 /// Encodes both numbers with their complements, so that neither zeros nor a torn write can be mistaken for a note.
-fn note((job, token): Attempt) -> [u8; NOTE] {
+fn encode_note((job, token): Attempt) -> [u8; NOTE] {
     let mut bytes = [0; NOTE];
     for (part, number) in bytes.chunks_exact_mut(8).zip([job, token, !job, !token]) {
         part.copy_from_slice(&number.to_le_bytes());
@@ -296,29 +320,34 @@ fn note((job, token): Attempt) -> [u8; NOTE] {
     bytes
 }
 
-fn attempt(bytes: &[u8]) -> Option<Attempt> {
-    let number = |at: usize| Some(i64::from_le_bytes(bytes.get(at..at + 8)?.try_into().ok()?));
-    let attempt = (number(0)?, number(8)?);
-    (note(attempt) == bytes).then_some(attempt)
+fn decode_note(bytes: &[u8]) -> Option<Attempt> {
+    let (job, rest) = bytes.split_first_chunk::<8>()?;
+    let token = rest.first_chunk::<8>()?;
+    let attempt = (i64::from_le_bytes(*job), i64::from_le_bytes(*token));
+    if encode_note(attempt) == bytes { Some(attempt) } else { None }
 }
 
-fn crash_record(crash: Crash) -> [u8; CRASH] {
+fn encode_crash(crash: Crash) -> [u8; CRASH] {
     let mut bytes = [0; CRASH];
     bytes[..4].copy_from_slice(&crash.signal.to_le_bytes());
     if let Some(Suspect { job, token, digest }) = crash.alone {
-        bytes[4..4 + NOTE].copy_from_slice(&note((job.seq(), token)));
+        bytes[4..4 + NOTE].copy_from_slice(&encode_note((job.seq(), token)));
         bytes[4 + NOTE..].copy_from_slice(&digest.map_or([0; 32], |digest| digest.0));
     }
     bytes
 }
 
-fn crash(record: &[u8; CRASH]) -> Option<Crash> {
-    let (signal, rest) = record.split_first_chunk()?;
-    let (note, digest) = rest.split_last_chunk()?;
+fn decode_crash(record: &[u8; CRASH]) -> Option<Crash> {
+    let (signal, rest) = record.split_first_chunk::<4>()?;
     let signal = i32::from_le_bytes(*signal);
-    let digest = (*digest != [0; 32]).then_some(Digest(*digest));
-    let alone = attempt(note).map(|(job, token)| Suspect { job: JobRef::from_seq(job), token, digest });
-    (signal != 0).then_some(Crash { signal, alone })
+    if signal == 0 {
+        return None;
+    }
+
+    let (note, digest) = rest.split_last_chunk::<32>()?;
+    let digest = if *digest == [0; 32] { None } else { Some(Digest(*digest)) };
+    let alone = decode_note(note).map(|(job, token)| Suspect { job: JobRef::from_seq(job), token, digest });
+    Some(Crash { signal, alone })
 }
 
 /// Removes a file, unless its name now belongs to another file.
@@ -331,14 +360,13 @@ fn remove(path: &Path, file: &File) {
     }
 }
 
-/// Device and inode, which a copy doesn't share.
-fn identity(file: &fs::Metadata) -> (u64, u64) {
-    (file.dev(), file.ino())
+fn file_id(metadata: &fs::Metadata) -> FileId {
+    (metadata.dev(), metadata.ino())
 }
 
 fn is_at(path: &Path, file: &File) -> bool {
     match (path.symlink_metadata(), file.metadata()) {
-        (Ok(named), Ok(open)) => identity(&named) == identity(&open),
+        (Ok(named), Ok(open)) => file_id(&named) == file_id(&open),
         _ => false,
     }
 }
@@ -443,7 +471,9 @@ mod tests {
         }
         assert_eq!(size(), empty);
         let many: Vec<Attempt> = (0..=extent).map(|job| (job, 2)).collect();
-        many.iter().for_each(|attempt| own.started(*attempt).unwrap());
+        for attempt in &many {
+            own.started(*attempt).unwrap();
+        }
         assert!(size() > empty);
         assert_eq!(found(&dir).notes().unwrap(), notes(&many));
     }
@@ -456,9 +486,9 @@ mod tests {
         own.started((7, 1)).unwrap();
         for torn in 1..NOTE {
             let slot = u64::try_from(torn).unwrap() + 1;
-            own.file.write_all_at(&note((77, 77))[..torn], offset(slot)).unwrap();
+            own.file.write_all_at(&encode_note((77, 77))[..torn], offset(slot)).unwrap();
         }
-        own.file.write_all_at(&note((78, 78))[..NOTE - 1], offset(EXTENT)).unwrap();
+        own.file.write_all_at(&encode_note((78, 78))[..NOTE - 1], offset(EXTENT)).unwrap();
         assert_eq!(found(&dir).notes().unwrap(), notes(&[(0, 0), (7, 1)]));
     }
 

@@ -32,7 +32,7 @@ const UNFINISHED: Duration = Duration::from_secs(60);
 /// The worker files of one queue, and those that this process holds.
 pub(crate) struct Workers {
     /// The file whose permissions worker files copy.
-    model: PathBuf,
+    permissions_source: PathBuf,
     directory: PathBuf,
     prefix: OsString,
     boot: String,
@@ -77,14 +77,14 @@ impl Workers {
     pub(crate) fn within(directory: PathBuf, prefix: OsString) -> Self {
         let own = RwLock::default();
         let warned = AtomicBool::new(false);
-        Self { model: directory.clone(), directory, prefix, boot: boot_id(), own, warned }
+        Self { permissions_source: directory.clone(), directory, prefix, boot: boot_id(), own, warned }
     }
 
     fn on_boot(database: PathBuf, table: &TableName, boot: String) -> Self {
         let mut prefix = database.file_name().unwrap_or_default().to_owned();
         prefix.push(format!("-jobq-{}-", table.as_str().to_ascii_lowercase()));
         let directory = database.parent().unwrap_or(Path::new("/")).to_owned();
-        Self { model: database, boot, ..Self::within(directory, prefix) }
+        Self { permissions_source: database, boot, ..Self::within(directory, prefix) }
     }
 
     /// Creates and locks the file for a worker in this process.
@@ -97,9 +97,10 @@ impl Workers {
         if self.own().contains_key(worker) || self.directory.as_os_str().is_empty() {
             return Ok(());
         }
+
         let header = Header { worker: worker.to_owned(), boot: self.boot.clone() };
         fs::DirBuilder::new().recursive(true).mode(0o700).create(&self.directory)?;
-        let permissions = self.model.metadata()?.permissions();
+        let permissions = self.permissions_source.metadata()?.permissions();
         let file = WorkerFile::create(self.path_of(worker), &header, permissions)?;
         self.own_mut().insert(worker.to_owned(), Arc::new(file));
         Ok(())
@@ -125,8 +126,14 @@ impl Workers {
 
     /// Returns the function that records a crash in the file of a worker of this process.
     pub(crate) fn crash_recorder(&self, worker: &str) -> Option<CrashRecorder> {
-        let file = self.own().get(worker)?.crash_recorder();
-        file.inspect_err(|error| tracing::warn!("a crash of this daemon will be treated like a kill: {error}")).ok()
+        let recorder = self.own().get(worker)?.crash_recorder();
+        match recorder {
+            Ok(recorder) => Some(recorder),
+            Err(error) => {
+                tracing::warn!("a crash of this daemon will be treated like a kill: {error}");
+                None
+            }
+        }
     }
 
     /// Removes the file of a worker of this process that holds no job.
@@ -173,43 +180,58 @@ impl Workers {
         if self.own().contains_key(worker) {
             return Some(true);
         }
-        let file = FoundFile::open(self.path_of(worker)).ok().flatten()?;
-        let is_proof = file.header.worker == worker && self.is_of_this_boot(&file);
-        if is_proof { file.is_unlocked().ok().map(|is_unlocked| !is_unlocked) } else { None }
+        let file = self.open_trusted(worker)?;
+        let is_unlocked = file.is_unlocked().ok()?;
+        Some(!is_unlocked)
     }
 
     /// The attempts that a worker, live or dead, has started; `None` if its file is no proof.
     pub(crate) fn notes_of(&self, worker: &str) -> Option<Notes> {
+        self.open_trusted(worker)?.notes().ok()
+    }
+
+    /// Opens the file of `worker`. Returns `None` if the file is missing, unreadable or from another boot.
+    fn open_trusted(&self, worker: &str) -> Option<FoundFile> {
         let file = FoundFile::open(self.path_of(worker)).ok().flatten()?;
-        let is_proof = file.header.worker == worker && self.is_of_this_boot(&file);
-        if is_proof { file.notes().ok() } else { None }
+        // Two workers can map to the same file name, so the header decides whose file this is.
+        if file.header.worker == worker && self.is_of_this_boot(&file) { Some(file) } else { None }
     }
 
     fn scan(&self) -> io::Result<Vec<StoppedWorker>> {
         let mut stopped = Vec::new();
         let entries = match self.directory.read_dir() {
+            Ok(entries) => entries,
             Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(stopped),
-            entries => entries?,
+            Err(error) => return Err(error),
         };
+
         for entry in entries {
             let entry = entry?;
-            let is_ours = entry.file_name().as_bytes().starts_with(self.prefix.as_bytes());
-            if is_ours && entry.file_type().is_ok_and(|kind| kind.is_file()) {
-                stopped.extend(self.inspect(&entry));
+            let has_prefix = entry.file_name().as_bytes().starts_with(self.prefix.as_bytes());
+            if has_prefix
+                && entry.file_type().is_ok_and(|kind| kind.is_file())
+                && let Some(worker) = self.lock_if_stopped(&entry)
+            {
+                stopped.push(worker);
             }
         }
         Ok(stopped)
     }
 
     /// The worker of a file, if it has stopped. One whose file cannot be opened or locked counts as live.
-    fn inspect(&self, entry: &DirEntry) -> Option<StoppedWorker> {
+    fn lock_if_stopped(&self, entry: &DirEntry) -> Option<StoppedWorker> {
         let Some(file) = FoundFile::open(entry.path()).ok()? else {
             if is_unfinished(entry) {
                 _ = fs::remove_file(entry.path());
             }
             return None;
         };
-        if self.own().contains_key(&file.header.worker) || !file.lock().ok()? {
+        if self.own().contains_key(&file.header.worker) {
+            return None;
+        }
+
+        let got_lock = file.lock().ok()?;
+        if !got_lock {
             return None;
         }
         let is_dead = self.is_of_this_boot(&file);
@@ -249,10 +271,13 @@ fn boot_id() -> String {
 /// Whether a file without a header was left by a killed worker. A new one may belong to a worker that is starting, and one
 /// with other content is not ours.
 fn is_unfinished(entry: &DirEntry) -> bool {
-    let Ok(found) = entry.metadata() else { return false };
-    let age = found.modified().ok().and_then(|time| time.elapsed().ok());
-    let is_blank = || fs::read(entry.path()).is_ok_and(|bytes| bytes.iter().all(|byte| *byte == 0));
-    age.is_some_and(|age| age >= UNFINISHED) && found.len() <= EMPTY_FILE && is_blank()
+    let Ok(metadata) = entry.metadata() else { return false };
+    let age = metadata.modified().ok().and_then(|time| time.elapsed().ok());
+    let is_old = age.is_some_and(|age| age >= UNFINISHED);
+    if !is_old || metadata.len() > EMPTY_FILE {
+        return false;
+    }
+    fs::read(entry.path()).is_ok_and(|bytes| bytes.iter().all(|byte| *byte == 0))
 }
 
 #[cfg(test)]
@@ -272,7 +297,9 @@ mod tests {
     fn dead(dir: &tempfile::TempDir, worker: &str, boot: &str, attempts: &[Attempt]) {
         let workers = workers(dir, "jobs", boot);
         workers.register(worker).unwrap();
-        attempts.iter().for_each(|attempt| workers.started(worker, *attempt));
+        for attempt in attempts {
+            workers.started(worker, *attempt);
+        }
     }
 
     fn names(dir: &tempfile::TempDir) -> Vec<String> {

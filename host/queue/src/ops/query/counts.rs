@@ -97,7 +97,7 @@ pub(crate) async fn backlog(tx: &dyn Tx, notes: Option<&StartNotes<'_>>) -> Resu
     let mut leased = |row: &dyn Row| {
         let worker = row.get::<Option<String>>("worker")?;
         let attempt = (row.get("seq")?, row.get("lease")?);
-        if notes.is_some_and(|notes| notes.exclude(worker.as_deref(), attempt)) {
+        if notes.is_some_and(|notes| notes.prove_not_started(worker.as_deref(), attempt)) {
             add(row, Status::Pending, 1, Some((1, row.get("scheduled_at")?)))
         } else {
             add(row, Status::Running, 1, None)
