@@ -1,4 +1,4 @@
-//! Finds prefetched jobs, which are leased but have no start record in their worker's file.
+//! Finds prefetched jobs, which are leased but have no start note in their worker's file.
 
 use std::cell::RefCell;
 use std::collections::HashMap;
@@ -7,14 +7,16 @@ use super::worker_file::{Attempt, Notes};
 use super::workers::Workers;
 use crate::{Job, Status};
 
-/// The start notes of workers. Each file is read once.
+/// A cache of the workers' start notes for one query, so that each worker file is read at most once.
 ///
-/// A worker on another host has no file here: its attempts count as started.
+/// A worker on another host has no file here, so all of its attempts count as started.
 ///
-/// Read the rows first, so that a job that starts in between counts as started. One that starts and ends in between may
-/// count as not started.
+/// Read a job's row before asking about the job. In the opposite order, a job that starts between the two reads would
+/// be shown as pending. A job that both starts and ends between them can still be shown as pending, because its note
+/// may have been overwritten.
 pub(crate) struct StartNotes<'w> {
     workers: &'w Workers,
+    /// The value is `None` for a worker that has no trustworthy file.
     by_worker: RefCell<HashMap<String, Option<Notes>>>,
 }
 
@@ -23,7 +25,7 @@ impl<'w> StartNotes<'w> {
         Self { workers, by_worker: RefCell::default() }
     }
 
-    /// Returns whether this attempt is known not to have started.
+    /// Returns `true` if `worker` has a trustworthy file, and that file has no start note for `attempt`.
     pub(crate) fn prove_not_started(&self, worker: Option<&str>, attempt: Attempt) -> bool {
         let Some(worker) = worker else { return false };
         let mut by_worker = self.by_worker.borrow_mut();
@@ -31,7 +33,7 @@ impl<'w> StartNotes<'w> {
         notes.as_ref().is_some_and(|notes| !notes.has(attempt))
     }
 
-    /// Shows a job as pending if it is leased but hasn't started.
+    /// Returns `job` as users should see it: a job that is leased but hasn't started is shown as pending.
     pub(crate) fn show(&self, mut job: Job) -> Job {
         let attempt = (job.reference.seq(), job.lease);
         if job.status == Status::Running && self.prove_not_started(job.worker.as_deref(), attempt) {

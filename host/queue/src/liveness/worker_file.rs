@@ -1,14 +1,21 @@
-//! A worker's lock file, which lets other processes detect its death and records the attempts that it started.
+//! The format of a worker file, which lets other processes detect a worker's death and see which attempts it started.
 //!
-//! The worker holds `flock` on it. The kernel releases the lock when the process ends, however it ends, but not while
-//! it is only stopped. A process that gets the lock knows that the worker is dead. This works across containers on one
-//! kernel that share the directory. The header names the boot of that kernel; a file from another boot proves nothing,
-//! and neither does a copy.
+//! The worker holds an exclusive `flock` on its file. The kernel releases that lock when the process exits or is
+//! killed, but not while it is suspended. Another process that acquires the lock therefore knows that the worker is
+//! dead. This also works between containers that share a kernel and the directory.
 //!
-//! After the header there is a note for each attempt whose guest was started and whose end was not written. A note is
-//! one write into the page cache: it takes about a microsecond and survives the process, though not the machine.
+//! The file has three parts:
 //!
-//! The last bytes of the header are zero unless the worker crashed. Its signal handler writes a crash record there.
+//! The *header* is text that names the worker, the kernel's boot id and the file's inode. Readers use it to recognize a
+//! copy of the file, or a file from another boot. An unlocked file of either kind doesn't prove that the worker is
+//! dead.
+//!
+//! The *crash record* occupies the last bytes of the header. It is all zeros until the worker crashes, when a signal
+//! handler fills it in.
+//!
+//! The rest is an array of fixed-size *slots*. Each attempt writes a start note to a free slot when its guest starts,
+//! and frees the slot once its outcome is in the database. Notes aren't synced to disk, so writing one takes about a
+//! microsecond. They survive the death of the process, but not a crash of the machine.
 
 use std::collections::{HashMap, HashSet};
 use std::fs::{self, File, Permissions, TryLockError};
@@ -20,39 +27,41 @@ use parking_lot::{Mutex, MutexGuard};
 
 use crate::{Crash, CrashRecorder, Digest, JobRef, Suspect};
 
-/// The first line. It changes with the version of the format.
+/// The first line of the header. Readers ignore a file that has a different version.
 const FIRST_LINE: &str = "jobq worker file, version 2";
 
-/// The size of the header in bytes. It is padded with zeros.
+/// The size of the header in bytes, including the crash record. Zeros fill the space after the text.
 const HEADER: usize = 1024;
 
-/// The size of a note in bytes. It divides the page size, so no note spans two pages.
+/// The size of a start note in bytes. The page size is a multiple of this, so no note spans two pages.
 const NOTE: usize = 32;
 
-/// Bytes of a crash record: the signal, then the note and digest of a suspect that ran alone.
+/// The size of the crash record in bytes. The record starts with the signal number. If a suspect job was running alone,
+/// its start note and its plugin's digest follow.
 const CRASH: usize = 4 + NOTE + 32;
 
-/// Where the crash record begins.
+/// The position of the crash record in the file, which is at the end of the header.
 const CRASH_OFFSET: u64 = (HEADER - CRASH) as u64;
 
-/// The number of notes to preallocate at a time, so that a full disk doesn't affect later writes.
+/// The number of slots by which the file grows. Slots are allocated in advance, so that notes can still be written when
+/// the disk is full.
 const EXTENT: u64 = 4096;
 
-/// The size in bytes of a file without notes.
+/// The size in bytes of a newly created worker file.
 pub(crate) const EMPTY_FILE: u64 = offset(EXTENT);
 
-/// Uniquely identifies an attempt by its job's row and its fencing token.
+/// Identifies an attempt as `(seq, token)`: the row number of its job, and the fencing token of its lease.
 pub(crate) type Attempt = (i64, i64);
 
 /// The device and inode numbers of a file. A copy of the file has different numbers.
 type FileId = (u64, u64);
 
-/// The first lines of a file.
+/// The part of a worker file that says which worker created it.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Header {
-    /// The worker's name.
+    /// The worker's name in full. The file name may have a shortened or sanitized form.
     pub(crate) worker: String,
-    /// The boot of the kernel that it runs under.
+    /// The boot id of the worker's kernel. It is empty if the id was unknown, or if the file is a copy.
     pub(crate) boot: String,
 }
 
@@ -70,7 +79,8 @@ impl Header {
         Ok(bytes)
     }
 
-    /// The header, and the identity of the file that it was written to.
+    /// Parses a header, and also returns the id of the file that it was originally written to. Returns `None` if the
+    /// header is incomplete, malformed or of another version.
     fn parse(bytes: &[u8]) -> Option<(Self, FileId)> {
         let before_padding = bytes.get(..HEADER)?.split(|byte| *byte == 0).next()?;
         let text = str::from_utf8(before_padding).ok()?;
@@ -92,7 +102,7 @@ impl Header {
     }
 }
 
-/// A worker's own file. Dropping it releases the lock and leaves the file.
+/// A worker file, as held by the worker that owns it. Dropping this value unlocks the file, but doesn't remove it.
 #[derive(Debug)]
 pub(crate) struct WorkerFile {
     file: File,
@@ -100,21 +110,23 @@ pub(crate) struct WorkerFile {
     slots: Mutex<NoteSlots>,
 }
 
-/// Which slot of the file has the note of which attempt.
+/// Tracks which slots of a worker file are in use.
 #[derive(Debug, Default)]
 struct NoteSlots {
+    /// The slot of each attempt that has started and not yet ended.
     taken: HashMap<Attempt, u64>,
+    /// The slots of attempts that have ended. Their old notes stay in the file until the slots are reused.
     free: Vec<u64>,
     /// The first slot that was never used.
     unused: u64,
     /// The number of slots in the file.
     end: u64,
-    /// A note could not be written, so the file was removed: it would prove that a guest had not started.
+    /// Whether writing a note has failed. The file has then been removed, and no more notes are written.
     disabled: bool,
 }
 
 impl WorkerFile {
-    /// Creates and locks the file, with the permissions of the database.
+    /// Creates and locks the file. It gets the read and write bits of `permissions`.
     ///
     /// # Errors
     ///
@@ -144,11 +156,12 @@ impl WorkerFile {
         file.write_all_at(&bytes, 0)
     }
 
-    /// Notes that the guest of this attempt is being started.
+    /// Writes a start note for `attempt`.
     ///
     /// # Errors
     ///
-    /// The first time that a note cannot be written. The file is then removed: without it, every attempt counts as started.
+    /// Fails if the note can't be written. The file is then removed, because the missing note would wrongly suggest
+    /// that the guest never ran. Later calls do nothing and succeed.
     pub(crate) fn started(&self, attempt: Attempt) -> io::Result<()> {
         let Err(error) = self.write_note(attempt) else { return Ok(()) };
         let was_disabled = std::mem::replace(&mut self.slots().disabled, true);
@@ -164,7 +177,7 @@ impl WorkerFile {
         self.file.write_all_at(&encode_note(attempt), offset(slot))
     }
 
-    /// The end of this attempt was written: its slot may be reused.
+    /// Frees the slot of `attempt` for reuse, without writing to the file.
     pub(crate) fn ended(&self, attempt: Attempt) {
         let mut slots = self.slots();
         if let Some(slot) = slots.taken.remove(&attempt) {
@@ -175,16 +188,16 @@ impl WorkerFile {
     /// Returns a function that writes the crash record. It is async-signal-safe, because it only calls `pwrite`.
     pub(crate) fn crash_recorder(&self) -> io::Result<CrashRecorder> {
         let file = self.file.try_clone()?;
-        // Without the record, the crash is treated like a kill.
+        // A signal handler can't report a failed write. Without the record, the crash is treated like a kill.
         Ok(Box::new(move |crash| _ = file.write_all_at(&encode_crash(crash), CRASH_OFFSET)))
     }
 
-    /// Removes the file, so that this worker is never presumed dead.
+    /// Removes the file. Other processes can then no longer detect this worker's death.
     pub(crate) fn remove(&self) {
         remove(&self.path, &self.file);
     }
 
-    /// Assigns a slot, extending the file if necessary; `None` if notes are disabled.
+    /// Reserves a slot for `attempt`, and grows the file if none is free. Returns `None` if notes are disabled.
     fn assign_slot(&self, attempt: Attempt) -> io::Result<Option<u64>> {
         let mut slots = self.slots();
         if slots.disabled {
@@ -212,18 +225,19 @@ impl WorkerFile {
 }
 
 impl Drop for WorkerFile {
-    /// Closing is not enough: a child process that has not yet called `exec` may have a copy of the descriptor.
+    /// Unlocks the file explicitly. Closing it wouldn't release the lock while a forked child that hasn't called `exec`
+    /// yet still has a copy of the descriptor.
     fn drop(&mut self) {
         _ = self.file.unlock();
     }
 }
 
-/// The file of any worker, as other processes see it.
+/// A worker file that was opened for reading, usually by a process other than its owner. Dropping this value releases
+/// any lock that was taken through it.
 #[derive(Debug)]
 pub(crate) struct FoundFile {
     file: File,
     path: PathBuf,
-    /// Its header.
     pub(crate) header: Header,
 }
 
@@ -233,19 +247,22 @@ impl Drop for FoundFile {
     }
 }
 
-/// What a worker has recorded in its file.
+/// The start notes and the crash record that were read from a worker file.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(crate) struct Notes {
-    /// The attempts that it has started and not ended, and some that it has ended.
+    /// The attempts that have a start note. This includes attempts that have ended, until their slots are reused.
     started: HashSet<Attempt>,
-    /// How it died, if it crashed.
+    /// The crash record, or `None` if the worker is alive or ended without crashing.
     pub(crate) crash: Option<Crash>,
 }
 
 impl FoundFile {
-    /// Opens a file; `None` if it has no header: it is being created, was never finished, or has another version.
+    /// Opens a worker file and reads its header.
+    ///
+    /// Returns `None` if there is no valid header. The worker may still be creating the file, may have been killed
+    /// while doing so, or may use another version of the format.
     pub(crate) fn open(path: PathBuf) -> io::Result<Option<Self>> {
-        // Read access is enough for the lock.
+        // `flock` doesn't need write access, even for an exclusive lock.
         let file = File::open(&path)?;
         let mut bytes = [0; HEADER];
         match file.read_exact_at(&mut bytes, 0) {
@@ -263,7 +280,10 @@ impl FoundFile {
         Ok(Some(Self { file, path, header }))
     }
 
-    /// Takes the lock; `false` if the worker holds it, or another process that found the worker dead.
+    /// Tries to lock the file exclusively, and returns whether that succeeded.
+    ///
+    /// Returns `false` if the worker is alive, or if another process has already found the worker dead and has locked
+    /// or removed the file.
     pub(crate) fn lock(&self) -> io::Result<bool> {
         match self.file.try_lock() {
             // The previous holder of the lock may have removed the file since it was opened here.
@@ -273,7 +293,9 @@ impl FoundFile {
         }
     }
 
-    /// Whether neither the worker nor a process that found it dead holds the lock. Several processes can ask at once.
+    /// Returns whether the file still exists and no process has locked it exclusively.
+    ///
+    /// The check takes a shared lock, so several processes can make it at once without affecting each other's result.
     pub(crate) fn is_unlocked(&self) -> io::Result<bool> {
         match self.file.try_lock_shared() {
             Ok(()) => Ok(is_at(&self.path, &self.file)),
@@ -282,7 +304,7 @@ impl FoundFile {
         }
     }
 
-    /// All complete notes.
+    /// Reads the start notes and the crash record. Empty slots and partly written notes are skipped.
     pub(crate) fn notes(&self) -> io::Result<Notes> {
         let size = usize::try_from(self.file.metadata()?.len()).unwrap_or(usize::MAX);
         let mut bytes = vec![0; size.saturating_sub(HEADER)];
@@ -294,24 +316,26 @@ impl FoundFile {
         Ok(Notes { started, crash: decode_crash(&record) })
     }
 
-    /// Removes the file. The lock is held until this is dropped.
+    /// Removes the file. Its lock stays held until this value is dropped.
     pub(crate) fn remove(&self) {
         remove(&self.path, &self.file);
     }
 }
 
 impl Notes {
-    /// Whether the guest of this attempt was started.
+    /// Returns whether there is a start note for `attempt`.
     pub(crate) fn has(&self, attempt: Attempt) -> bool {
         self.started.contains(&attempt)
     }
 }
 
+/// Returns the position of a slot in the file, in bytes.
 const fn offset(slot: u64) -> u64 {
     HEADER as u64 + slot * NOTE as u64
 }
 
-/// Encodes both numbers with their complements, so that neither zeros nor a torn write can be mistaken for a note.
+/// Encodes a start note as the row number and the token, followed by the bitwise complement of each. The complements
+/// act as a checksum, so that an empty slot or a partial write is never mistaken for a note.
 fn encode_note((job, token): Attempt) -> [u8; NOTE] {
     let mut bytes = [0; NOTE];
     for (part, number) in bytes.chunks_exact_mut(8).zip([job, token, !job, !token]) {
@@ -320,6 +344,7 @@ fn encode_note((job, token): Attempt) -> [u8; NOTE] {
     bytes
 }
 
+/// Returns the attempt in a slot, or `None` if the slot is empty or only partly written.
 fn decode_note(bytes: &[u8]) -> Option<Attempt> {
     let (job, rest) = bytes.split_first_chunk::<8>()?;
     let token = rest.first_chunk::<8>()?;
@@ -337,6 +362,7 @@ fn encode_crash(crash: Crash) -> [u8; CRASH] {
     bytes
 }
 
+/// Returns `None` if the worker hasn't written a crash record.
 fn decode_crash(record: &[u8; CRASH]) -> Option<Crash> {
     let (signal, rest) = record.split_first_chunk::<4>()?;
     let signal = i32::from_le_bytes(*signal);
@@ -350,12 +376,12 @@ fn decode_crash(record: &[u8; CRASH]) -> Option<Crash> {
     Some(Crash { signal, alone })
 }
 
-/// Removes a file, unless its name now belongs to another file.
+/// Removes `path`, unless another file has replaced `file` at that path.
 fn remove(path: &Path, file: &File) {
     if is_at(path, file)
         && let Err(error) = fs::remove_file(path)
     {
-        // Harmless; it is retried at every scan.
+        // A leftover file does no harm. Once it is unlocked, a later scan finds it and tries again.
         tracing::debug!("cannot remove `{}`: {error}", path.display());
     }
 }
@@ -364,6 +390,7 @@ fn file_id(metadata: &fs::Metadata) -> FileId {
     (metadata.dev(), metadata.ino())
 }
 
+/// Returns whether `path` still refers to the open `file`, which it doesn't if the file was removed or replaced.
 fn is_at(path: &Path, file: &File) -> bool {
     match (path.symlink_metadata(), file.metadata()) {
         (Ok(named), Ok(open)) => file_id(&named) == file_id(&open),

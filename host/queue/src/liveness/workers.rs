@@ -1,7 +1,8 @@
 //! Uses worker files to find out which workers on this host have died, and which attempts they had started.
 //!
-//! With SQLite, a file is named `DATABASE-jobq-TABLE-WORKER` and is in the directory of the real database, even if that
-//! was opened through a symbolic link. With PostgreSQL, the options name a directory.
+//! With SQLite, a worker file is named `DATABASE-jobq-TABLE-WORKER` and is kept next to the database. Symbolic links
+//! are resolved first, so that all processes use the same directory. With PostgreSQL, the store's options name the
+//! directory.
 
 use std::collections::HashMap;
 use std::ffi::{OsStr, OsString};
@@ -20,60 +21,69 @@ use super::worker_file::{Attempt, EMPTY_FILE, FoundFile, Header, Notes, WorkerFi
 use crate::CrashRecorder;
 use crate::model::value::table_name::TableName;
 
-/// The kernel's boot id: the same in all containers, new after each restart.
+/// The file that holds the kernel's boot id. All containers on a host see the same id, and a reboot changes it.
 const BOOT_ID: &str = "/proc/sys/kernel/random/boot_id";
 
-/// The longest file name.
+/// The maximum length of a file name on Linux, in bytes.
 const MAX_NAME_LEN: usize = 255;
 
-/// A file without a header that is older than this belonged to a worker that was killed while it created the file.
+/// How long a worker may take to write the header of its new file. After this time, a file that is still blank is
+/// assumed to belong to a worker that was killed, and is removed.
 const UNFINISHED: Duration = Duration::from_secs(60);
 
-/// The worker files of one queue, and those that this process holds.
+/// Creates the worker files of this process, and inspects those of other processes on the same queue.
 pub(crate) struct Workers {
-    /// The file whose permissions worker files copy.
+    /// New worker files get the permissions of this path, which is the SQLite database or else `directory`.
     permissions_source: PathBuf,
     directory: PathBuf,
+    /// The start of the name of every worker file of this queue.
     prefix: OsString,
+    /// The kernel's boot id, or an empty string if it is unknown.
     boot: String,
+    /// The locked files of the workers in this process, by worker name.
     own: RwLock<HashMap<String, Arc<WorkerFile>>>,
-    /// Whether an unreadable directory has been logged.
+    /// Whether the warning about an unreadable directory has been logged, so that each scan doesn't repeat it.
     warned: AtomicBool,
 }
 
-/// A worker whose lock was free. It is locked until this is dropped, so that no other process finds it.
+/// A worker whose file was found unlocked.
+///
+/// This value holds the file's lock until it is dropped, so that two processes don't handle the same worker at once.
 #[derive(Debug)]
 pub(crate) struct StoppedWorker {
     file: FoundFile,
-    /// Whether the free lock proves its death. Otherwise it ran under another boot, or runs under another kernel.
+    /// Whether the worker is certainly dead. This is `false` if the file is a copy or is from another boot, because the
+    /// worker could then be alive on another machine.
     pub(crate) is_dead: bool,
 }
 
 impl StoppedWorker {
-    /// Its name in the `worker` column.
+    /// Returns the worker's name, as it appears in the `worker` column of its jobs.
     pub(crate) fn name(&self) -> &str {
         &self.file.header.worker
     }
 
-    /// The attempts that it has started.
+    /// Reads the worker's start notes and crash record.
     pub(crate) fn notes(&self) -> io::Result<Notes> {
         self.file.notes()
     }
 
-    /// Removes its file: there is nothing left to rescue.
+    /// Removes the worker's file. Call this once the worker has no jobs left to rescue.
     pub(crate) fn remove_file(&self) {
         self.file.remove();
     }
 }
 
 impl Workers {
-    /// The workers of the queue `table` in a SQLite file.
+    /// Returns the workers of the queue that is stored in `table` of the SQLite file `database`.
     pub(crate) fn of(database: &Path, table: &TableName) -> io::Result<Self> {
         Ok(Self::on_boot(fs::canonicalize(database)?, table, boot_id()))
     }
 
-    /// Returns the workers whose files are in `directory` and have names that start with `prefix`. The directory is
-    /// created with the first file. Without a directory there are no files, so no death can be proved.
+    /// Returns the workers whose files are in `directory` and have names that start with `prefix`.
+    ///
+    /// The directory is created when the first worker registers. An empty path turns worker files off, and no worker is
+    /// then ever found dead.
     pub(crate) fn within(directory: PathBuf, prefix: OsString) -> Self {
         let own = RwLock::default();
         let warned = AtomicBool::new(false);
@@ -91,8 +101,8 @@ impl Workers {
     ///
     /// # Errors
     ///
-    /// Fails if the file can't be created or locked. The worker's death then can't be proved, so its jobs wait for
-    /// their leases to expire.
+    /// Fails if the file can't be created or locked. If the worker then dies, other processes can't detect that, so its
+    /// jobs wait for their leases to expire.
     pub(crate) fn register(&self, worker: &str) -> io::Result<()> {
         if self.own().contains_key(worker) || self.directory.as_os_str().is_empty() {
             return Ok(());
@@ -106,7 +116,7 @@ impl Workers {
         Ok(())
     }
 
-    /// Notes that the guest of this attempt is being started, if its worker is registered.
+    /// Writes a start note for `attempt`. Does nothing if `worker` isn't registered in this process.
     pub(crate) fn started(&self, worker: &str, attempt: Attempt) {
         let Some(file) = self.own().get(worker).cloned() else { return };
         if let Err(error) = file.started(attempt) {
@@ -117,14 +127,14 @@ impl Workers {
         }
     }
 
-    /// The end of this attempt was written.
+    /// Allows the start note of `attempt` to be overwritten. Call this once the attempt's outcome is in the database.
     pub(crate) fn ended(&self, worker: &str, attempt: Attempt) {
         if let Some(file) = self.own().get(worker) {
             file.ended(attempt);
         }
     }
 
-    /// Returns the function that records a crash in the file of a worker of this process.
+    /// Returns a function that writes a crash record to the file of `worker`, which must be registered in this process.
     pub(crate) fn crash_recorder(&self, worker: &str) -> Option<CrashRecorder> {
         let recorder = self.own().get(worker)?.crash_recorder();
         match recorder {
@@ -136,24 +146,25 @@ impl Workers {
         }
     }
 
-    /// Removes the file of a worker of this process that holds no job.
+    /// Removes the file of a worker in this process. The worker must not hold any leases, because nobody can detect its
+    /// death afterwards.
     pub(crate) fn retire(&self, worker: &str) {
         if let Some(file) = self.own_mut().remove(worker) {
             file.remove();
         }
     }
 
-    /// Releases the locks of all workers of this process.
+    /// Unlocks the files of all workers in this process, so that other processes treat these workers as dead.
     pub(crate) fn release_locks(&self) {
         self.own_mut().clear();
     }
 
-    /// The workers of this process.
+    /// Returns the names of the workers that are registered in this process.
     pub(crate) fn registered(&self) -> Vec<String> {
         self.own().keys().cloned().collect()
     }
 
-    /// The workers whose lock is free, except those of this process.
+    /// Finds the worker files of other processes that are no longer locked, and locks them.
     pub(crate) fn stopped(&self) -> Vec<StoppedWorker> {
         match self.scan() {
             Ok(stopped) => stopped,
@@ -170,12 +181,13 @@ impl Workers {
         }
     }
 
-    /// Whether a worker is proved dead. Doesn't keep others from taking its lock.
+    /// Returns whether `worker` is certainly dead. Unlike [`stopped`](Self::stopped), this doesn't keep the file
+    /// locked.
     pub(crate) fn is_dead(&self, worker: &str) -> bool {
         self.is_alive(worker) == Some(false)
     }
 
-    /// Whether a worker's process is running, or `None` if there is no proof either way.
+    /// Returns whether the process of `worker` is running, or `None` if the worker has no trustworthy file.
     pub(crate) fn is_alive(&self, worker: &str) -> Option<bool> {
         if self.own().contains_key(worker) {
             return Some(true);
@@ -185,7 +197,7 @@ impl Workers {
         Some(!is_unlocked)
     }
 
-    /// The attempts that a worker, live or dead, has started; `None` if its file is no proof.
+    /// Reads the start notes of a worker, which may be alive or dead. Returns `None` if it has no trustworthy file.
     pub(crate) fn notes_of(&self, worker: &str) -> Option<Notes> {
         self.open_trusted(worker)?.notes().ok()
     }
@@ -218,7 +230,9 @@ impl Workers {
         Ok(stopped)
     }
 
-    /// The worker of a file, if it has stopped. One whose file cannot be opened or locked counts as live.
+    /// Locks the worker file at `entry` and returns its worker, unless that worker may still be running.
+    ///
+    /// If the file can't be opened or locked, the worker is assumed to be running.
     fn lock_if_stopped(&self, entry: &DirEntry) -> Option<StoppedWorker> {
         let Some(file) = FoundFile::open(entry.path()).ok()? else {
             if is_unfinished(entry) {
@@ -238,8 +252,10 @@ impl Workers {
         Some(StoppedWorker { file, is_dead })
     }
 
-    /// A file from another boot proves nothing: its notes may not have reached the disk, and its lock may be held under
-    /// another kernel.
+    /// Returns whether `file` was written since this machine last booted.
+    ///
+    /// Other files can't be trusted. A reboot may have lost some of their start notes. On a network file system, their
+    /// worker may also be alive on another machine, whose lock this kernel doesn't see.
     fn is_of_this_boot(&self, file: &FoundFile) -> bool {
         !self.boot.is_empty() && file.header.boot == self.boot
     }
@@ -247,7 +263,7 @@ impl Workers {
     fn path_of(&self, worker: &str) -> PathBuf {
         let plain = |c: char| if c.is_ascii_alphanumeric() || "._-".contains(c) { c } else { '_' };
         let name: String = worker.chars().map(plain).collect();
-        // The end of the name tells the workers of a host apart.
+        // If the name is too long, keep its end. Workers on one host have names that start alike.
         let capacity = MAX_NAME_LEN.saturating_sub(self.prefix.len());
         let mut file = self.prefix.clone();
         file.push(OsStr::new(&name[name.len().saturating_sub(capacity)..]));
@@ -263,13 +279,15 @@ impl Workers {
     }
 }
 
-/// The current boot; empty if the kernel does not say.
+/// Returns the kernel's boot id, or an empty string if it can't be read.
 fn boot_id() -> String {
     fs::read_to_string(BOOT_ID).map(|id| id.trim().to_owned()).unwrap_or_default()
 }
 
-/// Whether a file without a header was left by a killed worker. A new one may belong to a worker that is starting, and one
-/// with other content is not ours.
+/// Returns whether a file without a header was left by a worker that was killed while creating it.
+///
+/// The file must be old, because a recent file may belong to a worker that is still starting. It must also contain only
+/// zeros, because any other content wasn't written by this version of jobq.
 fn is_unfinished(entry: &DirEntry) -> bool {
     let Ok(metadata) = entry.metadata() else { return false };
     let age = metadata.modified().ok().and_then(|time| time.elapsed().ok());
@@ -293,7 +311,7 @@ mod tests {
         Workers::on_boot(database, &TableName::parse(table).unwrap(), boot.to_owned())
     }
 
-    /// Leaves the file of a dead worker that had started these attempts.
+    /// Simulates a worker that starts `attempts` and then dies, leaving its file unlocked.
     fn dead(dir: &tempfile::TempDir, worker: &str, boot: &str, attempts: &[Attempt]) {
         let workers = workers(dir, "jobs", boot);
         workers.register(worker).unwrap();
