@@ -6,7 +6,7 @@ use jiff::fmt::friendly::SpanPrinter;
 use jiff::{Span, SpanRelativeTo};
 use thiserror::Error;
 
-const DAY: u64 = 86_400;
+const SECONDS_PER_DAY: u64 = 86_400;
 
 /// An error from [`parse`]. The message suggests what to write instead.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Error)]
@@ -46,13 +46,15 @@ pub fn parse(text: &str) -> Result<Duration, ParseDurationError> {
 
 /// Formats a duration exactly, using days and smaller units.
 pub fn format(duration: Duration) -> String {
-    let days = duration.as_secs() / DAY;
-    let rest = Duration::new(duration.as_secs() % DAY, duration.subsec_nanos());
-    let text = SpanPrinter::new().unsigned_duration_to_string(&rest);
-    match (days, rest) {
-        (0, _) => text,
-        (_, Duration::ZERO) => format!("{days}d"),
-        _ => format!("{days}d {text}"),
+    let days = duration.as_secs() / SECONDS_PER_DAY;
+    let rest = Duration::new(duration.as_secs() % SECONDS_PER_DAY, duration.subsec_nanos());
+    let rest_text = SpanPrinter::new().unsigned_duration_to_string(&rest);
+    if days == 0 {
+        rest_text
+    } else if rest.is_zero() {
+        format!("{days}d")
+    } else {
+        format!("{days}d {rest_text}")
     }
 }
 

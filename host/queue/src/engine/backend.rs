@@ -36,8 +36,8 @@ impl BatchOrder {
     const MAX_BATCHED_JOBS: usize = 500;
 
     pub(crate) fn to_enqueue(jobs: &[NewJob]) -> Self {
-        let is_slow = jobs.iter().filter(|job| !enqueue::is_plain(job)).count() > Self::MAX_BATCHED_JOBS;
-        if is_slow { Self::Alone } else { Self::Enqueue }
+        let slow_jobs = jobs.iter().filter(|job| !enqueue::is_plain(job)).count();
+        if slow_jobs > Self::MAX_BATCHED_JOBS { Self::Alone } else { Self::Enqueue }
     }
 
     /// Ending an attempt touches only its job, unless the attempt counts towards a plugin version's trial.

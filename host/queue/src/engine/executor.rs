@@ -21,7 +21,7 @@ impl<E: Engine> Executor for E {
     }
 
     fn start_long_poll(&self, claim: LongPoll) {
-        self.start_long_poll(claim);
+        Engine::start_long_poll(self, claim);
     }
 
     fn started(&self, lease: &Lease) {
@@ -38,8 +38,8 @@ impl<E: Engine> Executor for E {
 
     async fn renew(&self, leases: Vec<Lease>, lease: Duration) -> Result<Vec<StaleLease>, StoreError> {
         let renew = async move |tx: &dyn Tx, leases: &[Lease]| {
-            let renew = async |leases: &[Lease]| heartbeat::renew(tx, leases, lease).await;
-            set_aside::each(tx, "renew its lease", leases, |lease| lease.job, renew).await
+            let renew_some = async |leases: &[Lease]| heartbeat::renew(tx, leases, lease).await;
+            set_aside::each(tx, "renew its lease", leases, |lease| lease.job, renew_some).await
         };
         self.write_without_waiting(leases, |lease| lease.job, renew).await
     }

@@ -35,12 +35,15 @@ impl<E: Engine> Fleet for E {
 
     async fn retire(&self, worker: &WorkerName) -> Result<(), StoreError> {
         let name = worker.clone();
-        let holds_jobs = self.write(BatchOrder::First, async move |tx| {
+        let write = self.write(BatchOrder::First, async move |tx| {
             daemons::retire(tx, name.as_str()).await?;
             rescue::holds_jobs(tx, name.as_str()).await
         });
-        // Otherwise its file stays locked until the process ends, and its jobs are rescued then.
-        if !holds_jobs.await? {
+        let holds_jobs = write.await?;
+
+        // A worker that still holds leases keeps its file. When this process exits, the file is unlocked, and another
+        // daemon can rescue the jobs at once.
+        if !holds_jobs {
             self.workers().retire(worker.as_str());
         }
         Ok(())
@@ -48,8 +51,11 @@ impl<E: Engine> Fleet for E {
 
     async fn daemons(&self) -> Result<Vec<Daemon>, StoreError> {
         let workers = self.workers().clone();
-        let is_alive = move |daemon: &Daemon| !workers.is_dead(&daemon.worker);
-        self.read(async move |tx| Ok(daemons::all(tx).await?.into_iter().filter(&is_alive).collect())).await
+        self.read(async move |tx| {
+            let all = daemons::all(tx).await?;
+            Ok(all.into_iter().filter(|daemon| !workers.is_dead(&daemon.worker)).collect())
+        })
+        .await
     }
 
     async fn set_daemon_paused(&self, worker: &WorkerName, paused: bool) -> Result<bool, StoreError> {

@@ -24,7 +24,11 @@ impl<E: Engine> Inspector for E {
     async fn find(&self, id: &Id) -> Result<Option<Job>, StoreError> {
         let id = id.clone();
         let workers = self.workers().clone();
-        self.read(async move |tx| Ok(find::find(tx, &id).await?.map(|job| StartNotes::of(&workers).show(job)))).await
+        self.read(async move |tx| {
+            let job = find::find(tx, &id).await?;
+            Ok(job.map(|job| StartNotes::of(&workers).show(job)))
+        })
+        .await
     }
 
     async fn list(&self, filter: Filter) -> Result<Page<Job>, StoreError> {
@@ -56,7 +60,9 @@ impl<E: Engine> Inspector for E {
         let workers = self.workers().clone();
         self.read(async move |tx| {
             let Some(job) = find::find(tx, &id).await? else { return Ok(None) };
-            Ok(Some((StartNotes::of(&workers).show(job), attempts::of_job(tx, &id).await?)))
+            let job = StartNotes::of(&workers).show(job);
+            let attempts = attempts::of_job(tx, &id).await?;
+            Ok(Some((job, attempts)))
         })
         .await
     }

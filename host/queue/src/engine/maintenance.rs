@@ -35,6 +35,7 @@ impl<E: Engine> Maintenance for E {
         if max_lease.is_none() && stopped.is_empty() {
             return Ok(Vec::new());
         }
+
         let workers = self.workers().clone();
         let locked = stopped.clone();
         let evidence = self.read(async move |tx| {
@@ -43,10 +44,15 @@ impl<E: Engine> Maintenance for E {
             Evidence::gather(tx, &workers, &locked, expiry, limit).await
         });
         let Some(evidence) = evidence.await? else { return Ok(Vec::new()) };
+
         let rescue = self
             .write(BatchOrder::First, async move |tx| rescue::rescue(tx, &policies, &evidence, limit).await)
             .await?;
-        stopped.iter().filter(|worker| rescue.finished.contains(worker.name())).for_each(|worker| worker.remove_file());
+        for worker in stopped.iter() {
+            if rescue.finished.contains(worker.name()) {
+                worker.remove_file();
+            }
+        }
         Ok(rescue.rescued)
     }
 
@@ -57,11 +63,13 @@ impl<E: Engine> Maintenance for E {
     ) -> Result<Vec<Expired>, StoreError> {
         let deadlines = start_within.clone();
         let is_due = async move |tx: &dyn Tx| {
-            Ok(!expire::overdue(tx, &deadlines, 1).await?.is_empty() || set_aside::is_due(tx).await?)
+            let has_overdue = !expire::overdue(tx, &deadlines, 1).await?.is_empty();
+            Ok(has_overdue || set_aside::is_due(tx).await?)
         };
         if !self.read(is_due).await? {
             return Ok(Vec::new());
         }
+
         let expire = async move |tx: &dyn Tx| {
             set_aside::release(tx).await?;
             expire::expire(tx, &start_within, limit).await

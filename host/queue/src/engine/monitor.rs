@@ -47,6 +47,8 @@ impl<E: Engine> Monitor for E {
     }
 
     async fn storage(&self) -> Result<Storage, StoreError> {
-        Ok(Storage { set_aside: self.read(set_aside::count).await?, ..self.measure_storage().await? })
+        let set_aside = self.read(set_aside::count).await?;
+        let storage = self.measure_storage().await?;
+        Ok(Storage { set_aside, ..storage })
     }
 }

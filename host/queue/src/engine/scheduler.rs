@@ -13,7 +13,8 @@ impl<E: Engine> Scheduler for E {
     }
 
     async fn set_schedules(&self, specs: Vec<ScheduleSpec>, keep: Vec<String>) -> Result<ScheduleChanges, StoreError> {
-        if ScheduleChanges::between(&self.schedules().await?.all, &specs, &keep).is_empty() {
+        let stored = self.schedules().await?.all;
+        if ScheduleChanges::between(&stored, &specs, &keep).is_empty() {
             return Ok(ScheduleChanges::default());
         }
         self.write(BatchOrder::First, async move |tx| schedules::set(tx, &specs, &keep).await).await

@@ -36,11 +36,11 @@ impl LongPoll {
     #[must_use]
     pub fn withdraw(&self) -> bool {
         let mut state = self.lock();
-        let is_open = matches!(*state, State::Open(..));
-        if is_open {
-            *state = State::Withdrawn;
+        if !matches!(*state, State::Open(..)) {
+            return false;
         }
-        is_open
+        *state = State::Withdrawn;
+        true
     }
 
     /// Returns when the store took the claim, before it began the transaction; `None` if it hasn't.
