@@ -13,45 +13,48 @@ use crate::{
     Pruned, Receipt, Retention, Status, Storage, StoreError,
 };
 
-/// The position of a write within a batch of writes that share a transaction.
+/// The position of a write within a batch of writes that share a transaction. Writes run in the order of the variants.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub(crate) enum BatchOrder {
-    /// Inserts jobs. A long poll runs in the same transaction.
+    /// The write inserts jobs. If a long poll is waiting, it runs later in the same transaction.
     Enqueue,
-    /// May touch any row.
+    /// The write may touch any row. Most operations use this position.
     First,
-    /// Completes a job. Multiple completions are combined into one statement.
+    /// The write completes a job. The completions in a batch are combined into one statement.
     #[cfg(feature = "postgres")]
     Complete,
-    /// Touches only this job. SQLite sorts such writes by page, and PostgreSQL pipelines them.
+    /// The write touches only the given job. SQLite sorts such writes by row, and PostgreSQL pipelines them.
     Row(JobRef),
-    /// Runs after all writes that could add to its result.
+    /// The write runs at the end of the batch. A claim does this so that it sees the jobs that the batch has added.
     Last,
-    /// May be slow, so on PostgreSQL it runs in its own transaction.
+    /// The write may be slow, so on PostgreSQL it runs in its own transaction.
     Alone,
 }
 
 impl BatchOrder {
-    /// Jobs with keys or parents take several statements each. A call with more than this many counts as slow.
+    /// The maximum number of jobs with unique keys or parents that an enqueue may have and still share a transaction.
+    /// Each such job takes several statements, so a larger call would delay the rest of the batch.
     const MAX_BATCHED_JOBS: usize = 500;
 
+    /// Returns the position for a write that enqueues `jobs`.
     pub(crate) fn to_enqueue(jobs: &[NewJob]) -> Self {
         let slow_jobs = jobs.iter().filter(|job| !enqueue::is_plain(job)).count();
         if slow_jobs > Self::MAX_BATCHED_JOBS { Self::Alone } else { Self::Enqueue }
     }
 
-    /// Ending an attempt touches only its job, unless the attempt counts towards a plugin version's trial.
+    /// Returns the position for a write that ends an attempt. Such a write touches only its job, unless the attempt
+    /// counts towards a plugin version's trial.
     pub(crate) fn of(receipt: &Receipt) -> Self {
         if receipt.trial.is_some() { Self::First } else { Self::Row(receipt.lease.job) }
     }
 }
 
-/// An operation with its arguments. It runs again if its transaction is rolled back and retried.
+/// A closure that runs in a transaction. It is called again if the transaction is rolled back and retried.
 pub(crate) trait Operation<T>: AsyncFn(&dyn Tx) -> sql::Result<T> + Send + 'static {}
 
 impl<T, F: AsyncFn(&dyn Tx) -> sql::Result<T> + Send + 'static> Operation<T> for F {}
 
-/// Returns the job that an item refers to.
+/// A function that returns the job that an item of a [`ListOperation`] refers to.
 pub(crate) type JobOf<I> = fn(&I) -> JobRef;
 
 /// An operation that can run on any subset of a list of items, each of which refers to one job.
@@ -77,19 +80,23 @@ pub(crate) trait Engine: Send + Sync + 'static {
         operation: impl ListOperation<I, T>,
     ) -> Result<T, StoreError>;
 
-    /// Runs an idempotent write that other processes don't need to notice, so watchers needn't report it.
+    /// Runs an idempotent write that no other process is waiting for. The backend may skip waking the callers of
+    /// [`watch`](Self::watch).
     async fn write_unnoticed(&self, operation: impl Operation<()>) -> Result<(), StoreError> {
         self.write(BatchOrder::First, operation).await
     }
 
-    /// The files that show which workers on this host are alive.
+    /// Returns the worker files, which show which workers on this host are alive.
     fn workers(&self) -> &Arc<Workers>;
 
-    /// The key of a lock that shows other hosts that this process is alive.
+    /// Returns the key of the PostgreSQL advisory lock that shows other hosts that this process is alive, if there is
+    /// one.
     fn session_key(&self) -> Option<i64>;
 
+    /// Implements [`Producer::enqueue`](crate::Producer::enqueue).
     async fn insert_jobs(&self, jobs: Vec<NewJob>) -> Result<Vec<Enqueued>, StoreError>;
 
+    /// Implements [`Executor::claim`](crate::Executor::claim).
     async fn lease_jobs(&self, claim: Claim) -> Result<Claims, StoreError>;
 
     fn start_long_poll(&self, claim: LongPoll);
@@ -97,17 +104,21 @@ pub(crate) trait Engine: Send + Sync + 'static {
     /// Completes a job that has no follow-ups and doesn't count towards a trial.
     async fn complete_plain(&self, receipt: Receipt, result: String) -> Result<AttemptWrite, StoreError>;
 
+    /// Implements [`Admin::delete_many`](crate::Admin::delete_many).
     async fn delete_jobs(&self, jobs: Vec<JobRef>, from: Vec<Status>) -> Result<Deleted, StoreError>;
 
+    /// Deletes up to `limit` finished jobs for [`Maintenance::prune`](crate::Maintenance::prune).
     async fn delete_old_jobs(&self, retention: Retention, limit: usize) -> Result<Pruned, StoreError>;
 
     async fn erase_deleted(&self);
 
     async fn set_tag_indexes(&self, tags: Vec<String>) -> Result<(), StoreError>;
 
+    /// Implements [`Inspector::wait_for_change`](crate::Inspector::wait_for_change).
     async fn watch(&self, since: ChangeCursor, poll: Duration, max_poll: Duration) -> Result<ChangeCursor, StoreError>;
 
-    /// With `by_start`, a leased job that is known not to have started counts as pending.
+    /// Counts jobs by type and status. If `by_start` is set, a leased job that is known not to have started counts as
+    /// pending.
     async fn count_jobs(&self, by_start: bool) -> Result<Overview, StoreError>;
 
     async fn read_activity(&self, last: Duration) -> Result<Activities, StoreError>;

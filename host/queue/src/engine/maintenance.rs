@@ -1,4 +1,7 @@
-//! [`Maintenance`] for both databases. The frequent calls first check on a snapshot whether there is anything to write.
+//! [`Maintenance`] for both databases.
+//!
+//! Daemons call `rescue` and `expire` on a timer, and there is usually nothing to do. These calls therefore check with
+//! a read before they start a write transaction.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -39,7 +42,8 @@ impl<E: Engine> Maintenance for E {
         let workers = self.workers().clone();
         let locked = stopped.clone();
         let evidence = self.read(async move |tx| {
-            // A lease that expires while this call waits for the database doesn't count: its worker waits too.
+            // Compare leases with the time at which this call began. While the call waited for the database, heartbeats
+            // were probably waiting too, so a lease that expired in that time may belong to a healthy worker.
             let expiry = max_lease.map(|max_lease| Expiry { horizon: tx.now().before(asked.elapsed()), max_lease });
             Evidence::gather(tx, &workers, &locked, expiry, limit).await
         });

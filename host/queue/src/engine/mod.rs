@@ -1,4 +1,5 @@
-//! Implements the [`Store`](crate::Store) traits once for both databases, by sending [`ops`](crate::ops) to a backend.
+//! Implements the [`Store`](crate::Store) traits once for both databases. Most methods ask the backend to run a
+//! function from [`ops`](crate::ops) in a transaction.
 
 mod admin;
 pub(crate) mod backend;

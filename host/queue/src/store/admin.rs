@@ -24,8 +24,8 @@ pub trait Admin: Send + Sync + 'static {
     /// `policies` supplies the attempt limit for jobs without their own. `steps` are deleted in the same transaction.
     async fn retry(&self, id: &Id, policies: Arc<RetryPolicies>, steps: DropSteps) -> Result<Retried, StoreError>;
 
-    /// Like [`retry`](Self::retry), for several jobs in one transaction, so that none starts before a parent among
-    /// them.
+    /// Like [`retry`](Self::retry), for several jobs in one transaction. If `ids` has both a parent and its child, the
+    /// child therefore can't start before the parent has been retried.
     ///
     /// Returns the results in the order of `ids`.
     async fn retry_each(
@@ -44,15 +44,13 @@ pub trait Admin: Send + Sync + 'static {
         payload: Payload,
     ) -> Result<Retried, StoreError>;
 
-    /// Updates a pending or failed job.
+    /// Changes the fields of a pending or failed job that are set in `edit`, and keeps the rest.
     async fn edit(&self, id: &Id, edit: Edit) -> Result<Edited, StoreError>;
 
-    /// Cancels those of `jobs` that are still in one of the states `from`, in one transaction. See
-    /// [`cancel`](Self::cancel).
+    /// Cancels each job in `jobs` whose status is still in `from`, in one transaction. See [`cancel`](Self::cancel).
     async fn cancel_many(&self, jobs: Vec<JobRef>, from: Vec<Status>) -> Result<BulkResult, StoreError>;
 
-    /// Retries those of `jobs` that are still in one of the states `from`, in one transaction. See
-    /// [`retry`](Self::retry).
+    /// Retries each job in `jobs` whose status is still in `from`, in one transaction. See [`retry`](Self::retry).
     async fn retry_many(
         &self,
         jobs: Vec<JobRef>,
@@ -61,7 +59,7 @@ pub trait Admin: Send + Sync + 'static {
         steps: DropSteps,
     ) -> Result<BulkResult, StoreError>;
 
-    /// Deletes those of `jobs` whose status is in `from`, with their attempts, logs and steps, in one transaction.
+    /// Deletes each job in `jobs` whose status is in `from`, with its attempts, logs and steps, in one transaction.
     ///
     /// Running jobs are never deleted. Deleted data may remain on disk until [`erase_deleted`](Self::erase_deleted).
     async fn delete_many(&self, jobs: Vec<JobRef>, from: Vec<Status>) -> Result<Deleted, StoreError>;
@@ -79,6 +77,6 @@ pub trait Admin: Send + Sync + 'static {
         reason: Option<String>,
     ) -> Result<Pause, StoreError>;
 
-    /// Ends a pause, and returns it; `None` if there is none.
+    /// Ends the pause of `scope` and returns it, or returns `None` if `scope` isn't paused.
     async fn resume(&self, scope: PauseScope) -> Result<Option<Pause>, StoreError>;
 }

@@ -11,7 +11,7 @@ pub enum StoreError {
     /// Another process holds the database's lock. A retry may help.
     #[error("the database is locked by another process")]
     Busy,
-    /// The disk that holds this file or server is full. A retry can succeed once space is freed.
+    /// The disk is full. Contains the name of the database file or server. A retry can succeed once space is freed.
     #[error("no space is left on the disk of {0}")]
     Full(String),
     /// The database cannot be written.

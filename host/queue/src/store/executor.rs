@@ -17,7 +17,7 @@ pub type CrashRecorder = Box<dyn Fn(Crash) + Send + Sync>;
 /// Every write after the claim carries a [`Lease`]. A write with a stale lease is a no-op, and its result says so.
 #[async_trait]
 pub trait Executor: Send + Sync + 'static {
-    /// Leases due jobs of the types, and up to the counts, that `claim` requests.
+    /// Leases due jobs. `claim` says which types to take, and how many jobs of each.
     ///
     /// Jobs are ordered by priority (highest first), then `scheduled_at`, then insertion. Within a priority, the groups
     /// of a type are served round-robin. Pauses and limits apply across all workers.
@@ -25,23 +25,25 @@ pub trait Executor: Send + Sync + 'static {
     /// The cost depends on the jobs claimed, not on those that are finished, due later or of other types.
     async fn claim(&self, claim: Claim) -> Result<Claims, StoreError>;
 
-    /// Starts a long poll, which runs when jobs are added through this store. Replaces the previous one. A backend may ignore it, so callers
-    /// must not rely on a reply.
+    /// Registers a claim that runs the next time jobs are added through this store, replacing any earlier long poll.
+    ///
+    /// A backend may ignore the long poll, so callers must not rely on a reply.
     fn start_long_poll(&self, claim: LongPoll) {
         _ = claim;
     }
 
-    /// Records that the guest for this lease is starting.
+    /// Writes a start note, which records that the guest for this lease is starting.
     ///
-    /// The record needs no transaction, and survives a process crash but not a reboot. If a registered worker dies, its
-    /// jobs without such a record are treated as never started.
+    /// The note needs no transaction, and survives a process crash but not a reboot. If a registered worker dies, its
+    /// jobs without a note are treated as never started.
     fn started(&self, lease: &Lease) {
         _ = lease;
     }
 
-    /// Clears the record made by [`started`](Self::started), once the outcome is stored or the lease is stale.
+    /// Discards the note written by [`started`](Self::started). Call this once the outcome is stored or the lease is
+    /// stale.
     ///
-    /// Don't call this if storing the outcome failed: the record is then the only proof that the guest ran.
+    /// Don't call this if storing the outcome failed, because the note is then the only proof that the guest ran.
     fn ended(&self, lease: &Lease) {
         _ = lease;
     }
@@ -59,14 +61,15 @@ pub trait Executor: Send + Sync + 'static {
     /// If another transaction has locked a job, its lease counts as valid and is extended in the background.
     async fn renew(&self, leases: Vec<Lease>, lease: Duration) -> Result<Vec<StaleLease>, StoreError>;
 
-    /// Returns those of `leases` that are no longer valid, without writing.
+    /// Returns the leases that are no longer valid. Unlike [`renew`](Self::renew), this never writes.
     async fn stale(&self, leases: Vec<Lease>) -> Result<Vec<StaleLease>, StoreError>;
 
     /// Returns the state of each lease, in input order. Never writes.
     async fn lease_states(&self, leases: Vec<Lease>) -> Result<Vec<LeaseState>, StoreError>;
 
-    /// Writes the log lines and progress of running attempts. Entries with a stale lease are dropped, except log lines of a
-    /// cancelled job.
+    /// Writes the log lines and progress of running attempts.
+    ///
+    /// Entries with a stale lease are dropped, except for the log lines of a job that was cancelled.
     async fn save_progress(&self, progress: Vec<Progress>) -> Result<(), StoreError>;
 
     /// Returns a running job's steps in the order they first began, or `None` if the lease is stale.
@@ -78,10 +81,13 @@ pub trait Executor: Send + Sync + 'static {
     /// Stores the value of a begun step and extends the lease. An existing value is never overwritten.
     async fn finish_step(&self, step: StepFinish) -> Result<StepWrite, StoreError>;
 
-    /// Finishes a step with the outcome of a wait if that is known, and records the wait otherwise. Idempotent.
+    /// Waits for a signal or for other jobs, as a step. Idempotent.
+    ///
+    /// If the wait is already over, its outcome is stored as the step's value. Otherwise the wait is recorded, and the
+    /// reply tells the worker to suspend the job.
     async fn wait(&self, wait: StepWait) -> Result<WaitReply, StoreError>;
 
-    /// Deletes steps of a running job.
+    /// Deletes the named steps of a running job, so that they run again when the handler next reaches them.
     async fn forget_steps(&self, lease: Lease, names: Vec<String>) -> Result<StepWrite, StoreError>;
 
     /// Marks a running job as completed, and deletes its steps if `receipt` requests that.

@@ -40,13 +40,13 @@ pub trait Fleet: Send + Sync + 'static {
     /// Records `digest` as the newest version of a type. A previously unseen version starts its trial.
     async fn activate_version(&self, job_type: JobType, digest: Digest) -> Result<(), StoreError>;
 
-    /// Refunds the attempts that jobs spent on a quarantined version.
+    /// Refunds the attempts that jobs used while running a plugin version that is now quarantined.
     ///
-    /// Jobs that it left failed or dead become pending at their original positions. Running jobs are left for a later
-    /// call.
+    /// Jobs that the version left failed or dead become pending at their original positions in the queue. Running jobs
+    /// are left for a later call.
     async fn refund_attempts(&self, job_type: JobType, digest: Digest) -> Result<Refund, StoreError>;
 
-    /// Puts the newest version of a type on trial again and returns it, if it is quarantined.
+    /// If the newest version of a type is quarantined, puts it on trial again and returns its digest.
     async fn release_version(&self, job_type: JobType) -> Result<Option<Digest>, StoreError>;
 
     /// Stores a plugin for daemons to fetch, replacing any plugin with the same name.

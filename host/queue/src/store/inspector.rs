@@ -60,7 +60,7 @@ pub trait Inspector: Send + Sync + 'static {
     /// Returns a job's log lines in order, skipping the first `skip`.
     async fn logs(&self, id: &Id, skip: usize) -> Result<Vec<LogLine>, StoreError>;
 
-    /// Returns what blocks a pending or failed job from being claimed, other than its due time or a lack of free slots.
+    /// Returns the pause, limit or group hold that keeps a pending or failed job from being claimed, if there is one.
     async fn obstacle(&self, id: &Id) -> Result<Option<Obstacle>, StoreError>;
 
     /// Waits until any process writes to the queue after `since`, and returns the cursor for the next call.

@@ -14,7 +14,7 @@ pub async fn with_lock_timeout<T>(timeout: Duration, writes: impl Future<Output 
     DEADLINE.scope(Instant::now().checked_add(timeout), writes).await
 }
 
-/// Returns when the current task stops waiting for the lock.
+/// Returns the time at which the current task's writes stop waiting for the lock, or `None` if no timeout is set.
 pub(crate) fn deadline() -> Option<Instant> {
     DEADLINE.try_with(|deadline| *deadline).ok().flatten()
 }

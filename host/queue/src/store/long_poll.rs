@@ -1,7 +1,8 @@
-//! A long poll waits in the store until jobs are added.
+//! A long poll is a claim that waits in the store until jobs are added.
 //!
-//! Without it, a worker with free slots would learn of a new job after its commit and claim it with a second one. A
-//! long poll runs in the transaction that adds the job, which saves a commit and two thread switches.
+//! Without a long poll, an idle worker learns of a new job only after the job is committed, and needs a second
+//! transaction to claim it. A long poll runs in the transaction that adds the job, which saves a commit and two thread
+//! switches.
 
 use std::mem;
 use std::sync::Arc;
@@ -12,10 +13,13 @@ use tokio::sync::oneshot;
 
 use crate::{Claim, Claims, StoreError};
 
-/// Where the reply to a long poll goes.
+/// The channel on which the store sends the result of a long poll.
 pub type LongPollReply = oneshot::Sender<Result<Claims, StoreError>>;
 
-/// A claim that is shared between a worker and the store. Only the first of them to take it gets it.
+/// A waiting claim, shared between a worker and the store.
+///
+/// Either the store [takes](Self::take) the claim and replies, or the worker [withdraws](Self::withdraw) it, but never
+/// both.
 #[derive(Clone)]
 pub struct LongPoll(Arc<Mutex<State>>);
 
@@ -43,7 +47,8 @@ impl LongPoll {
         true
     }
 
-    /// Returns when the store took the claim, before it began the transaction; `None` if it hasn't.
+    /// Returns the time at which the store took the claim, or `None` if it hasn't. This is earlier than the start of
+    /// the claim's transaction.
     pub fn taken_at(&self) -> Option<Instant> {
         match *self.lock() {
             State::Taken(at) => Some(at),
@@ -51,7 +56,8 @@ impl LongPoll {
         }
     }
 
-    /// Takes the claim and its reply channel, or returns `None` if it was withdrawn. Intended for backends.
+    /// Takes the claim and its reply channel, so that a backend can run it. Returns `None` if the claim was already
+    /// withdrawn or taken.
     pub fn take(&self) -> Option<(Claim, LongPollReply)> {
         let mut state = self.lock();
         match mem::replace(&mut *state, State::Taken(Instant::now())) {

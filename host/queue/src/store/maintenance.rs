@@ -16,11 +16,13 @@ use crate::{
 pub trait Maintenance: Send + Sync + 'static {
     /// Fails up to `limit` abandoned attempts with the outcome `lost`.
     ///
-    /// An attempt is abandoned if its worker is known to be dead. If `max_lease` is set, so is one whose lease has
-    /// expired, or ends more than `max_lease` from now, which means that the clock was set back.
+    /// An attempt is abandoned if its worker is known to be dead. If `max_lease` is set, an attempt is also abandoned
+    /// if its lease has expired, or if the lease ends more than `max_lease` from now, which means that the clock was
+    /// set back.
     ///
-    /// A job that is known not to have started returns to its position in the queue without using an attempt.
-    /// If the worker recorded a crash, [`Crash::verdict`](crate::Crash::verdict) decides what happens to its other jobs.
+    /// A job that is known not to have started returns to its position in the queue without using an attempt. If the
+    /// worker recorded a crash, [`Crash::verdict`](crate::Crash::verdict) decides what happens to the jobs that had
+    /// started.
     async fn rescue(
         &self,
         policies: Arc<RetryPolicies>,
@@ -51,7 +53,7 @@ pub trait Maintenance: Send + Sync + 'static {
         Ok(())
     }
 
-    /// Records in the [`activity`](crate::Monitor::activity) a sample of the [`backlog`](crate::Monitor::backlog).
+    /// Adds a sample of the [`backlog`](crate::Monitor::backlog) to the [`activity`](crate::Monitor::activity) history.
     async fn record_backlog(&self, backlog: Vec<TypeOverview>) -> Result<(), StoreError>;
 
     /// Returns a hook's state and the incidents that it hasn't reported yet.

@@ -7,8 +7,8 @@ use crate::Timestamp;
 
 /// A clock that only moves when it is [`set`](Self::set). Clones share their time.
 ///
-/// A store that is opened with one uses it for due times, leases, rates and retention. Column defaults, which apply to
-/// rows inserted with plain SQL, still use the database's clock.
+/// A store that is opened with a manual clock uses it for due times, leases, rates and retention. Column defaults,
+/// which apply to rows inserted with plain SQL, still use the database's clock.
 #[derive(Clone, Debug)]
 pub struct ManualClock(Arc<AtomicI64>);
 

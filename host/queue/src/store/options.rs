@@ -1,6 +1,6 @@
 //! Options for opening a store that apply to every backend.
 
-/// What an acknowledged write survives.
+/// The kinds of failure that an acknowledged write survives.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Durability {
     /// Writes survive a power failure.
@@ -9,7 +9,7 @@ pub enum Durability {
     Normal,
 }
 
-/// Whether to create what is missing.
+/// Whether opening a store may create the queue, and whether the store may write to it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum OpenMode {
     /// Creates the tables if needed and, on SQLite, the file.

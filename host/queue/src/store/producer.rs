@@ -9,8 +9,8 @@ use crate::{Delivery, Enqueued, Id, JobType, KeyedResponse, Lease, NewJob, Recip
 pub trait Producer: Send + Sync + 'static {
     /// Enqueues jobs atomically and returns one result per job, in input order.
     ///
-    /// If a job's unique key is held within its type, the job is skipped unless it [replaces](NewJob::on_duplicate) the holder.
-    /// Its result contains the holder's id.
+    /// A job is a duplicate if another job of its type holds its unique key. A duplicate is skipped, unless it
+    /// [replaces](NewJob::on_duplicate) the holder, and its result contains the holder's id.
     async fn enqueue(&self, jobs: Vec<NewJob>) -> Result<Vec<Enqueued>, StoreError>;
 
     /// Like [`enqueue`](Self::enqueue), but at most once for each key within [`RequestKey::RETENTION`].
@@ -26,6 +26,9 @@ pub trait Producer: Send + Sync + 'static {
     /// Returns the job's id and what became of the signal, or `None` if there is no such job.
     async fn signal(&self, recipient: Recipient, signal: Signal) -> Result<Option<(Id, Delivery)>, StoreError>;
 
-    /// Returns the job of this type that holds `key`. Ignores the job leased as `except` if completing it would free the key.
+    /// Returns the id of the job of this type that holds the unique key `key`.
+    ///
+    /// The job that is leased as `except` is ignored if completing it would free the key. This lets a handler enqueue a
+    /// follow-up job with its own key.
     async fn holder(&self, job_type: &JobType, key: &str, except: Option<Lease>) -> Result<Option<Id>, StoreError>;
 }

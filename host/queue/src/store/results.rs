@@ -7,11 +7,11 @@ use crate::{Id, JobRef, Status};
 /// The result for one enqueued job.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Enqueued {
-    /// It was added under this id.
+    /// The job was added with this id.
     Added(Id),
-    /// The job with this id holds its key. Nothing was added.
+    /// The job wasn't added, because the job with this id holds its unique key.
     Duplicate(Id),
-    /// It replaced the job with this id, which held its key.
+    /// The job replaced the holder of its unique key, and keeps the holder's id.
     Replaced(Id),
 }
 
@@ -42,7 +42,7 @@ pub enum Retried {
     From(Status),
     /// A job in this state can't be retried.
     Forbidden(Status),
-    /// Another unfinished job holds its key.
+    /// The job wasn't retried, because the unfinished job with this id holds its unique key.
     KeyTaken(Id),
     /// The job has no step with the given name. Contains the names of the steps that it has.
     NoStep(Vec<String>),
@@ -53,7 +53,7 @@ pub enum Retried {
 /// The result of a lookup by an id that may be abbreviated.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Resolved {
-    /// The only match.
+    /// Exactly one job matches. Contains its full id.
     Job(Id),
     /// Several ids start with the prefix. Contains the first few, in order.
     Ambiguous(Vec<Id>),
@@ -62,10 +62,10 @@ pub enum Resolved {
 }
 
 impl Resolved {
-    /// The shortest prefix of an id that is accepted.
+    /// The minimum length of an abbreviated id, in characters.
     pub const MIN_PREFIX: usize = 6;
 
-    /// How many ids an ambiguous result lists.
+    /// The maximum number of ids in [`Ambiguous`](Self::Ambiguous).
     pub const LISTED: usize = 10;
 
     /// Builds the result from the ids that start with a prefix.
@@ -78,54 +78,54 @@ impl Resolved {
     }
 }
 
-/// The jobs that a bulk operation is to change.
+/// The jobs that were selected for a bulk operation.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Selected {
-    /// The jobs. A reference takes an eighth of the memory of an id.
+    /// All selected jobs. They are listed by reference, which takes an eighth of the memory of an id.
     pub jobs: Vec<JobRef>,
-    /// The ids of the first few, for display.
+    /// The ids of the first few selected jobs, for display.
     pub first: Vec<Id>,
 }
 
 impl Selected {
-    /// How many ids are returned.
+    /// The maximum number of ids in [`first`](Self::first).
     pub const FIRST: usize = 10;
 }
 
 /// The result of a bulk operation.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct BulkResult {
-    /// Jobs whose state it changed.
+    /// The number of jobs whose status was changed.
     pub moved: usize,
-    /// Jobs that had left the given states or were deleted meanwhile.
+    /// The number of jobs that were skipped because they had changed status or been deleted since they were selected.
     pub gone: usize,
-    /// Jobs whose key another unfinished job holds.
+    /// The number of jobs that were skipped because another unfinished job holds their unique key.
     pub key_taken: usize,
-    /// Jobs that do not have the given step.
+    /// The number of jobs that were skipped because they don't have the step to retry from.
     pub no_step: usize,
 }
 
 /// The result of a manual deletion.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Deleted {
-    /// Jobs deleted.
+    /// The number of jobs that were deleted.
     pub deleted: usize,
-    /// Jobs that were running, had left the given states or were deleted meanwhile.
+    /// The number of jobs that were skipped because they were running, had changed status or were already deleted.
     pub gone: usize,
-    /// Jobs kept because something refers to them.
+    /// The number of jobs that were kept because something still refers to them, such as a waiting child.
     pub kept: usize,
-    /// Why they were kept.
+    /// The distinct reasons for keeping jobs, as messages for the user.
     pub obstacles: BTreeSet<String>,
 }
 
-/// A rescued job: its attempt was lost, or never started.
+/// A job that was taken from a worker because the worker died or the lease expired.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Rescued {
-    /// The job.
+    /// The job's id.
     pub id: Id,
-    /// Its type.
+    /// The job's type, as stored in its row.
     pub job_type: String,
-    /// The worker that held it.
+    /// The worker that held the job's lease.
     pub worker: Option<String>,
     /// The new state: failed or dead, or pending if the attempt doesn't count.
     pub status: Status,
@@ -136,18 +136,21 @@ pub struct Rescued {
 /// A job that was cancelled because its first attempt had not started in time.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Expired {
-    /// The job.
+    /// The job's id.
     pub id: Id,
-    /// Its type.
+    /// The job's type, as stored in its row.
     pub job_type: String,
 }
 
 impl Expired {
-    /// The error of such a job.
+    /// The error message that is stored in an expired job.
     pub const ERROR: &'static str = "expired";
 }
 
-/// The number of changes noticed so far, by any process. The default comes before all changes.
+/// A position in the sequence of writes to the queue, for [`wait_for_change`](crate::Inspector::wait_for_change).
+///
+/// The cursor counts the changes that a store has noticed, whichever process made them. The default value comes before
+/// all changes.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub struct ChangeCursor(u64);
 

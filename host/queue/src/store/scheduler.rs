@@ -10,7 +10,8 @@ pub trait Scheduler: Send + Sync + 'static {
     /// Returns all schedules and the store's current time.
     async fn schedules(&self) -> Result<Schedules, StoreError>;
 
-    /// Adds, updates and deletes configured schedules so that they match `specs`. Those named in `keep` aren't deleted.
+    /// Adds, updates and deletes configured schedules so that they match `specs`. Schedules named in `keep` aren't
+    /// deleted.
     ///
     /// Schedules added through SQL are kept unless `specs` has one with the same name. If a schedule's timing has
     /// changed, its next occurrence is recomputed.
