@@ -8,17 +8,21 @@ use crate::table::Table;
 impl Table {
     /// pending, failed or running → cancelled. Ends a running attempt.
     pub fn cancel(&mut self, id: &Id, now: Timestamp) -> Cancelled {
-        self.indexes.of_id(id).map_or(Cancelled::NotFound, |job| self.cancel_one(job, now))
+        let Some(job) = self.indexes.of_id(id) else { return Cancelled::NotFound };
+        self.cancel_one(job, now)
     }
 
     /// [`cancel`](Self::cancel) for every job of `jobs` that is still in one of the states `from`.
     pub fn cancel_many(&mut self, jobs: &[JobRef], from: &[Status], now: Timestamp) -> BulkResult {
         let mut result = BulkResult::default();
         for job in jobs {
-            let asked = self.rows.get(job).is_some_and(|row| from.contains(&row.job.status));
-            match asked.then(|| self.cancel_one(*job, now)) {
-                Some(Cancelled::From(_)) => result.moved += 1,
-                Some(Cancelled::Forbidden(_) | Cancelled::NotFound) | None => result.gone += 1,
+            if !self.has_status(*job, from) {
+                result.gone += 1;
+                continue;
+            }
+            match self.cancel_one(*job, now) {
+                Cancelled::From(_) => result.moved += 1,
+                Cancelled::Forbidden(_) | Cancelled::NotFound => result.gone += 1,
             }
         }
         result
@@ -26,7 +30,11 @@ impl Table {
 
     fn cancel_one(&mut self, job: JobRef, now: Timestamp) -> Cancelled {
         let cancelled = self.cancel_alone(job, now);
-        let mut waiters = Vec::from_iter(matches!(cancelled, Cancelled::From(_)).then_some(job));
+        if !matches!(cancelled, Cancelled::From(_)) {
+            return cancelled;
+        }
+
+        let mut waiters = vec![job];
         while let Some(waiter) = waiters.pop() {
             let error = abandoned_error(&self.rows[&waiter].job.id);
             let is_cancellable =
@@ -57,8 +65,12 @@ impl Table {
                 row.end_attempt_without_receipt(Outcome::Cancelled, None, now);
             }
             row.history.changed("cancelled", format!("was {status}"), now);
-            (row.job.status, row.job.cancelled_by) = (Status::Cancelled, Some(CancelledBy::Operator));
-            row.job.error.take_if(|_| status == Status::Cancelled);
+            row.job.status = Status::Cancelled;
+            row.job.cancelled_by = Some(CancelledBy::Operator);
+            if status == Status::Cancelled {
+                // The job had been cancelled because of a parent, and its error says so. That reason no longer applies.
+                row.job.error = None;
+            }
             row.job.completed_at.get_or_insert(now);
             row.job.lease_until = None;
         });

@@ -38,10 +38,16 @@ impl Table {
                 let Entry { any_end, state, .. } = self.dependencies.entries[&(child, parent)];
                 if DependencyState::outdated(status).contains(&state) {
                     self.dependencies.set_state(child, parent, DependencyState::of(status, any_end));
-                    revived.extend(self.update_child(child, &error, now).then_some(child));
+                    let is_revived = self.update_child(child, &error, now);
+                    if is_revived {
+                        revived.push(child);
+                    }
                 }
             }
-            revived.into_iter().for_each(|child| self.block_children(child));
+            for child in revived {
+                self.block_children(child);
+            }
+
             if found.is_some_and(|job| job.waits_for_parents()) && self.is_in_cycle(parent) {
                 self.cancel_by(parent, CancelledBy::Queue, CYCLE, now);
             }
@@ -56,9 +62,11 @@ impl Table {
             (Consequence::Nothing, _) => {}
             (Consequence::Cancel, _) => self.cancel_by(child, CancelledBy::Parent, error, now),
             (Consequence::Waive, _) => {
-                let entries = self.dependencies.entries.iter_mut().filter(|((of, _), _)| *of == child);
-                let broken = entries.filter(|(_, entry)| entry.state == DependencyState::Broken);
-                broken.for_each(|(_, entry)| entry.state = DependencyState::Waived);
+                for ((dependent, _), entry) in &mut self.dependencies.entries {
+                    if *dependent == child && entry.state == DependencyState::Broken {
+                        entry.state = DependencyState::Waived;
+                    }
+                }
             }
             (Consequence::Revive, Some(holder)) => {
                 self.cancel_by(child, CancelledBy::Replacement, &superseded_error(&holder.id), now);
@@ -66,15 +74,18 @@ impl Table {
             (Consequence::Revive, None) => {
                 self.change(child, |row| {
                     let job = &mut row.job;
-                    (job.status, job.completed_at, job.cancelled_by, job.error) = (Status::Pending, None, None, None);
+                    job.status = Status::Pending;
+                    job.completed_at = None;
+                    job.cancelled_by = None;
+                    job.error = None;
                 });
             }
         }
         self.update_blocked(child);
         let after = &self.rows[&child].job;
         let is_revived = before.status.is_terminal() && !after.status.is_terminal();
-        if matches!(after.status, Status::Pending | Status::Failed) && !after.blocked && (before.blocked || is_revived)
-        {
+        let is_claimable = matches!(after.status, Status::Pending | Status::Failed) && !after.blocked;
+        if is_claimable && (before.blocked || is_revived) {
             self.change(child, |row| set_timing(&mut row.job, |timing| timing.released(now)));
         }
         is_revived
@@ -83,16 +94,17 @@ impl Table {
     pub(crate) fn cancel_by(&mut self, job: JobRef, by: CancelledBy, error: &str, now: Timestamp) {
         self.change(job, |row| {
             let job = &mut row.job;
-            (job.status, job.cancelled_by, job.error) = (Status::Cancelled, Some(by), Some(error.to_owned()));
+            job.status = Status::Cancelled;
+            job.cancelled_by = Some(by);
+            job.error = Some(error.to_owned());
             job.completed_at.get_or_insert(now);
         });
     }
 
     /// Updates the dependencies of a finished job that is about to run again, and blocks its children.
     pub(crate) fn rejoin(&mut self, job: JobRef) {
-        for (parent, entry) in
-            self.dependencies.parents_of(job).map(|(parent, entry)| (parent, *entry)).collect::<Vec<_>>()
-        {
+        let parents: Vec<_> = self.dependencies.parents_of(job).map(|(parent, entry)| (parent, *entry)).collect();
+        for (parent, entry) in parents {
             let status = self.rows.get(&parent).map(|row| row.job.status);
             let state = entry.state.after_retry(status, entry.any_end);
             if state != entry.state {
@@ -130,9 +142,11 @@ impl Table {
             if self.rows.get(&child).is_none_or(|row| row.job.status.is_terminal()) {
                 continue;
             }
-            let waiting =
-                self.dependencies.parents_of(child).filter(|(_, entry)| entry.state == DependencyState::Waiting);
-            next.extend(waiting.map(|(parent, _)| parent).filter(|parent| ancestors.insert(*parent)));
+            for (parent, entry) in self.dependencies.parents_of(child) {
+                if entry.state == DependencyState::Waiting && ancestors.insert(parent) {
+                    next.push(parent);
+                }
+            }
         }
         ancestors
     }
@@ -144,7 +158,7 @@ impl Table {
             let state = self.dependencies.entries[&(child, parent)].state;
             let has_not_failed =
                 state == DependencyState::Waiting || self.rows[&parent].job.status == Status::Completed;
-            !job.status.is_terminal() || job.cancelled_by == Some(CancelledBy::Parent) && has_not_failed
+            !job.status.is_terminal() || (job.cancelled_by == Some(CancelledBy::Parent) && has_not_failed)
         })
     }
 
@@ -164,29 +178,30 @@ impl Table {
         };
         let parents = self.dependencies.parents_of(job).filter(|(_, entry)| !entry.is_awaited);
         let parents = parents.filter_map(|(parent, entry)| relative(parent, entry.state));
-        let mut children: Vec<(DependencyState, JobRef)> = self
-            .dependencies
-            .children_of(job)
-            .filter(|child| !self.dependencies.entries[&(*child, job)].is_awaited)
-            .map(|child| (self.dependencies.entries[&(child, job)].state, child))
-            .collect();
+
+        let mut children: Vec<(DependencyState, JobRef)> = Vec::new();
+        for child in self.dependencies.children_of(job) {
+            let entry = self.dependencies.entries[&(child, job)];
+            if !entry.is_awaited {
+                children.push((entry.state, child));
+            }
+        }
         let order = DependencyState::ALL;
         children.sort_by_key(|(state, child)| (order.iter().position(|listed| listed == state), *child));
+        let children = children.into_iter().filter_map(|(state, child)| relative(child, state));
+
         let mut follow_ups = self.latest(Relatives::LISTED, |job| job.enqueued_by.as_ref() == Some(id));
         follow_ups.reverse();
         Relatives {
             follow_ups,
             parents: parents.take(Relatives::LISTED).collect(),
-            children: children
-                .into_iter()
-                .filter_map(|(state, child)| relative(child, state))
-                .take(Relatives::LISTED)
-                .collect(),
+            children: children.take(Relatives::LISTED).collect(),
         }
     }
 }
 
 pub(crate) fn set_timing(job: &mut Job, change: impl FnOnce(Timing) -> Timing) {
     let timing = change(Timing { created_at: job.created_at, scheduled_at: job.scheduled_at, start_by: job.start_by });
-    (job.scheduled_at, job.start_by) = (timing.scheduled_at, timing.start_by);
+    job.scheduled_at = timing.scheduled_at;
+    job.start_by = timing.start_by;
 }

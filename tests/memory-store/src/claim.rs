@@ -19,21 +19,28 @@ impl Table {
         let mut types: Vec<TypeClaim> = Vec::with_capacity(claim.wants.len());
         let mut reply = Claims::default();
         for want in claim.wants.iter().filter(|want| want.is_open(claim.slots)) {
-            if types.iter().all(|found| found.want.job_type != want.job_type) {
-                types.extend(self.open(want, claim.slots, now, &mut reply));
+            let is_repeated = types.iter().any(|found| found.want.job_type == want.job_type);
+            if !is_repeated && let Some(found) = self.open(want, claim.slots, now, &mut reply) {
+                types.push(found);
             }
         }
+
         let mut free = claim.slots;
         while let Some((found, position)) = next(&mut types, free) {
-            reply.jobs.extend(self.lease(position, &found.want, claim, now));
+            if let Some(claimed) = self.lease(position, &found.want, claim, now) {
+                reply.jobs.push(claimed);
+            }
             self.count_start(position.job, now);
             found.take(position, &mut free);
             if found.want.slots > 0 || found.want.ahead > 0 {
                 found.advance(self, now);
             }
         }
+
         for found in types {
-            reply.exhausted.extend(self.exhausted(&found, now));
+            if let Some(exhausted) = self.exhausted(&found, now) {
+                reply.exhausted.push(exhausted);
+            }
             self.round_robin_positions.insert(found.want.job_type, found.round_robin.end());
         }
         reply
@@ -83,8 +90,11 @@ impl Table {
             return Some(closed_until(job_type, until, now, is_throttled));
         }
         let Gate::Closed(next_of_groups) = found.round_robin.gate() else { return None };
+        if !found.is_exhausted {
+            return None;
+        }
         let next = found.next_due.into_iter().chain(next_of_groups).min();
-        found.is_exhausted.then(|| closed_until(job_type, next, now, found.round_robin.is_throttled()))
+        Some(closed_until(job_type, next, now, found.round_robin.is_throttled()))
     }
 
     fn has_due(&self, job_type: &JobType, now: Timestamp) -> bool {

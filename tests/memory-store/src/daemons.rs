@@ -31,7 +31,11 @@ impl Daemons {
     /// Returns whether the daemon has announced itself.
     pub(crate) fn set_daemon_paused(&mut self, worker: &WorkerName, paused: bool, now: Timestamp) -> bool {
         let Some(daemon) = self.announced.get_mut(worker.as_str()) else { return false };
-        daemon.paused_at = paused.then(|| daemon.paused_at.unwrap_or(now));
+        if !paused {
+            daemon.paused_at = None;
+        } else if daemon.paused_at.is_none() {
+            daemon.paused_at = Some(now);
+        }
         true
     }
 

@@ -46,17 +46,20 @@ impl Dependencies {
     }
 
     pub(crate) fn set_state(&mut self, child: JobRef, parent: JobRef, state: DependencyState) {
-        self.entries.entry((child, parent)).and_modify(|entry| entry.state = state);
+        if let Some(entry) = self.entries.get_mut(&(child, parent)) {
+            entry.state = state;
+        }
     }
 
     /// Makes the children of `old` wait for `new` instead.
     pub(crate) fn move_children(&mut self, old: JobRef, new: JobRef) {
-        for child in self.children_of(old).filter(|child| !self.entries[&(*child, old)].is_awaited).collect::<Vec<_>>()
-        {
+        let children: Vec<_> = self.children_of(old).filter(|child| !self.entries[&(*child, old)].is_awaited).collect();
+        for child in children {
             self.children.remove(&(old, child));
             self.children.insert((new, child));
-            let entry = self.entries.remove(&(child, old));
-            self.entries.extend(entry.map(|entry| ((child, new), entry)));
+            if let Some(entry) = self.entries.remove(&(child, old)) {
+                self.entries.insert((child, new), entry);
+            }
         }
         self.parent_changed(new);
     }

@@ -25,10 +25,18 @@ impl Table {
             if let Some(payload) = edit.payload {
                 job.payload = payload.into_text();
             }
-            job.group = edit.group.map(|group| group.as_str().to_owned()).or_else(|| job.group.take());
-            job.priority = edit.priority.unwrap_or(job.priority);
-            job.max_attempts = edit.max_attempts.or(job.max_attempts);
-            job.timeout = edit.timeout.map(|timeout| timeout.max(Duration::from_millis(1))).or(job.timeout);
+            if let Some(group) = edit.group {
+                job.group = Some(group.as_str().to_owned());
+            }
+            if let Some(priority) = edit.priority {
+                job.priority = priority;
+            }
+            if let Some(max_attempts) = edit.max_attempts {
+                job.max_attempts = Some(max_attempts);
+            }
+            if let Some(timeout) = edit.timeout {
+                job.timeout = Some(timeout.max(Duration::from_millis(1)));
+            }
         });
         Edited::Done
     }

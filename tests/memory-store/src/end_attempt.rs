@@ -27,7 +27,7 @@ impl Table {
             return Ok(AttemptWrite::LeaseLost);
         }
         // The job is completed before its follow-ups are added, so that one of them may take its key.
-        let before = (!follow_ups.is_empty()).then(|| self.clone());
+        let snapshot = if follow_ups.is_empty() { None } else { Some(self.clone()) };
         self.activity.end(&receipt, Outcome::Completed, now);
         let job = receipt.lease.job;
         let trial = receipt.trial.clone();
@@ -40,16 +40,20 @@ impl Table {
             row.job.error = None;
             row.job.lease_until = None;
             if receipt.drops_steps {
-                (row.steps, row.has_steps) = (Vec::new(), false);
+                row.steps = Vec::new();
+                row.has_steps = false;
             }
             row.end_attempt(receipt, Outcome::Completed, None, now);
         });
-        let added = self.enqueue_follow_ups(job, follow_ups, now);
-        match (&added, before) {
-            (Err(_), Some(before)) => *self = before,
-            _ => self.count_attempt(trial, &lease, Outcome::Completed, None, now),
+
+        if let Err(error) = self.enqueue_follow_ups(job, follow_ups, now) {
+            if let Some(snapshot) = snapshot {
+                *self = snapshot;
+            }
+            return Err(error);
         }
-        added.map(|_| AttemptWrite::Done)
+        self.count_attempt(trial, &lease, Outcome::Completed, None, now);
+        Ok(AttemptWrite::Done)
     }
 
     /// running → failed, or dead.
@@ -131,8 +135,10 @@ impl Table {
 
     /// If the job was cancelled while the guest ran, adds what the guest used to the attempt, and its last log lines.
     fn complete_cancelled(&mut self, receipt: &Receipt, now: Timestamp) {
-        let row = self.rows.get_mut(&receipt.lease.job).filter(|row| row.holds(&receipt.lease));
-        if let Some(row) = row.filter(|row| row.job.status == Status::Cancelled) {
+        if let Some(row) = self.rows.get_mut(&receipt.lease.job)
+            && row.holds(&receipt.lease)
+            && row.job.status == Status::Cancelled
+        {
             row.history.complete_cancelled(receipt, now);
         }
     }
@@ -155,7 +161,7 @@ impl crate::history::Row {
         let job = &mut self.job;
         job.status = next.status();
         job.scheduled_at = next.due(now).unwrap_or(job.scheduled_at);
-        job.completed_at = job.status.is_terminal().then_some(now);
+        job.completed_at = if job.status.is_terminal() { Some(now) } else { None };
         job.error = Some(error);
         job.lease_until = None;
     }

@@ -20,19 +20,21 @@ impl Table {
     pub fn enqueue(&mut self, jobs: Vec<NewJob>, now: Timestamp) -> Result<Vec<Enqueued>, StoreError> {
         let before = self.inserted;
         let may_replace = jobs.iter().any(|job| job.on_duplicate != OnDuplicate::Keep);
-        let whole = may_replace.then(|| self.clone());
-        // Jobs that were not added, with the holder of their key.
-        let mut held = HashMap::new();
-        let add = |job| self.add_with_parents(job, &mut held, now);
-        let added: Result<Vec<Enqueued>, StoreError> = jobs.into_iter().map(add).collect();
-        if added.is_err()
-            && let Some(whole) = whole
-        {
-            *self = whole;
-        } else if added.is_err() {
-            (before + 1..=self.inserted).for_each(|seq| self.delete(JobRef::from_seq(seq)));
-            self.inserted = before;
+        // Deleting the new rows can't undo a replacement, so rolling one back needs a copy of the table.
+        let snapshot = if may_replace { Some(self.clone()) } else { None };
+
+        let added = self.add_all(jobs, now);
+        if added.is_err() {
+            if let Some(snapshot) = snapshot {
+                *self = snapshot;
+            } else {
+                for seq in before + 1..=self.inserted {
+                    self.delete(JobRef::from_seq(seq));
+                }
+                self.inserted = before;
+            }
         }
+
         for (_, row) in self.rows.range(JobRef::from_seq(before + 1)..) {
             self.activity.count(now, &row.job.job_type, |activity| activity.enqueued += 1);
         }
@@ -76,7 +78,7 @@ impl Table {
             let is_leased = row.job.reference == lease.job && row.job.status == Status::Running && row.holds(lease);
             is_leased && row.job.unique_until.is_none_or(|until| until <= now)
         };
-        (!except.is_some_and(is_excepted)).then_some(&row.job.id)
+        if except.is_some_and(is_excepted) { None } else { Some(&row.job.id) }
     }
 
     /// The unfinished job that keeps the finished `job` from running again.
@@ -107,20 +109,38 @@ impl Table {
         self.jobs().filter(holds).max_by_key(|job| job.unique_until).map(|job| &job.id)
     }
 
+    /// Adds jobs in order, and stops at the first error without undoing anything.
+    fn add_all(&mut self, jobs: Vec<NewJob>, now: Timestamp) -> Result<Vec<Enqueued>, StoreError> {
+        let mut aliases = HashMap::new();
+        let mut results = Vec::with_capacity(jobs.len());
+        for job in jobs {
+            results.push(self.add_with_parents(job, &mut aliases, now)?);
+        }
+        Ok(results)
+    }
+
+    /// Adds a job and its dependencies.
+    ///
+    /// `aliases` maps the id of each duplicate or superseded job in this call to the job that stands in for it, so that
+    /// later jobs in the call can still name it as a parent.
     fn add_with_parents(
         &mut self,
         mut job: NewJob,
-        held: &mut HashMap<Id, Id>,
+        aliases: &mut HashMap<Id, Id>,
         now: Timestamp,
     ) -> Result<Enqueued, StoreError> {
         let id = job.id.clone();
         let after = std::mem::take(&mut job.after);
         let (result, replaced) = self.add(job, now)?;
         match (&result, &replaced) {
-            (Enqueued::Duplicate(holder) | Enqueued::Replaced(holder), _) => _ = held.insert(id, holder.clone()),
+            (Enqueued::Duplicate(holder) | Enqueued::Replaced(holder), _) => _ = aliases.insert(id, holder.clone()),
             (_, Some((Replacement::Supersede, holder))) => {
-                held.values_mut().filter(|alias| *alias == holder).for_each(|alias| *alias = id.clone());
-                held.insert(holder.clone(), id);
+                for alias in aliases.values_mut() {
+                    if *alias == *holder {
+                        *alias = id.clone();
+                    }
+                }
+                aliases.insert(holder.clone(), id);
             }
             _ => {}
         }
@@ -131,9 +151,12 @@ impl Table {
             return Ok(result);
         };
         for dependency in &after {
-            let parent = held.get(&dependency.parent).unwrap_or(&dependency.parent);
-            if parent != result.id() && !self.add_dependency(job, &Dependency { parent: parent.clone(), ..*dependency })
-            {
+            let parent = aliases.get(&dependency.parent).unwrap_or(&dependency.parent);
+            if parent == result.id() {
+                continue;
+            }
+            let parent_exists = self.add_dependency(job, &Dependency { parent: parent.clone(), ..*dependency });
+            if !parent_exists {
                 return Err(StoreError::Refused(format!("there is no job `{parent}` to wait for")));
             }
         }
@@ -190,7 +213,9 @@ impl Table {
                     let parent = self.rows.get(&parent).filter(|row| !row.job.status.is_terminal())?;
                     Some(Dependency { parent: parent.job.id.clone(), any_end: entry.any_end })
                 });
-                parents.collect::<Vec<_>>().iter().for_each(|parent| _ = self.add_dependency(successor, parent));
+                for parent in parents.collect::<Vec<_>>() {
+                    self.add_dependency(successor, &parent);
+                }
                 added
             }
             Replacement::Succeed => {

@@ -12,17 +12,20 @@ impl Table {
     /// Cancels at most `limit` jobs that have not started in time.
     pub fn expire(&mut self, start_within: &BTreeMap<JobType, Duration>, limit: usize, now: Timestamp) -> Vec<Expired> {
         let is_overdue = |job: &&Job| {
-            let by_type = || {
-                start_within
-                    .get(job.job_type.as_str())
-                    .map(|within| deadline(job.scheduled_at, job.created_at, *within))
-            };
-            let start_by = job.start_by.or_else(by_type);
+            let within = start_within.get(job.job_type.as_str());
+            let type_deadline = within.map(|within| deadline(job.scheduled_at, job.created_at, *within));
+            let start_by = job.start_by.or(type_deadline);
             may_expire(job) && start_by.is_some_and(|start_by| start_by < now)
         };
         let overdue: Vec<JobRef> = self.jobs().filter(is_overdue).map(|job| job.reference).take(limit).collect();
-        let expire = |job| self.change(job, |row| mark_expired(&mut row.job, now));
-        overdue.into_iter().filter_map(expire).collect()
+
+        let mut expired = Vec::new();
+        for job in overdue {
+            if let Some(result) = self.change(job, |row| mark_expired(&mut row.job, now)) {
+                expired.push(result);
+            }
+        }
+        expired
     }
 
     /// Whether any job is running or has a deadline of its own.
@@ -38,7 +41,9 @@ impl Table {
     /// running → cancelled, for a guest that has not started.
     pub fn expire_claimed(&mut self, lease: &Lease, now: Timestamp) -> AttemptWrite {
         let holds = self.change_held(lease, |row| {
-            (row.job.lease_until, row.job.worker, row.job.started_at) = (None, None, None);
+            row.job.lease_until = None;
+            row.job.worker = None;
+            row.job.started_at = None;
             mark_expired(&mut row.job, now);
         });
         if holds { AttemptWrite::Done } else { AttemptWrite::LeaseLost }
@@ -46,7 +51,9 @@ impl Table {
 }
 
 fn mark_expired(job: &mut Job, now: Timestamp) -> Expired {
-    (job.status, job.completed_at, job.cancelled_by) = (Status::Cancelled, Some(now), Some(CancelledBy::Expiry));
+    job.status = Status::Cancelled;
+    job.completed_at = Some(now);
+    job.cancelled_by = Some(CancelledBy::Expiry);
     job.error = Some(Expired::ERROR.to_owned());
     Expired { id: job.id.clone(), job_type: job.job_type.clone() }
 }

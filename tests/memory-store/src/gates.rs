@@ -35,15 +35,21 @@ impl Table {
         let job_type = row.job.job_type.clone();
         let group = row.job.group.clone();
         let Some(limits) = self.limits.get(&job_type).copied() else { return };
-        let of_group = group.map(|group| (limits.per_group, Some(group)));
-        for (quota, group) in [(limits.total, None)].into_iter().chain(of_group) {
+        let mut quotas = vec![(limits.total, None)];
+        if group.is_some() {
+            quotas.push((limits.per_group, group));
+        }
+
+        for (quota, group) in quotas {
             let mut usage = self.usage(&job_type, group.as_deref());
             quota.start(&mut usage, now);
             if quota.rate.is_some()
                 && let Some(arrival) = usage.arrival
-                && self.arrivals.insert((job_type.clone(), group), (arrival, now)).is_none()
             {
-                self.arrivals.retain(|_, (arrival, _)| *arrival >= micros(now));
+                let is_new = self.arrivals.insert((job_type.clone(), group), (arrival, now)).is_none();
+                if is_new {
+                    self.arrivals.retain(|_, (arrival, _)| *arrival >= micros(now));
+                }
             }
         }
     }
@@ -51,7 +57,8 @@ impl Table {
     /// After the clock was set back, continues as if no time had passed since each rate was last used.
     pub(crate) fn follow_clock(&mut self, now: Timestamp) {
         for (arrival, updated_at) in self.arrivals.values_mut().filter(|(_, updated_at)| *updated_at > now) {
-            (*arrival, *updated_at) = (*arrival - (micros(*updated_at) - micros(now)), now);
+            *arrival -= micros(*updated_at) - micros(now);
+            *updated_at = now;
         }
     }
 }
@@ -106,9 +113,12 @@ impl GroupsOfType<'_> {
             Some(group) => (-priority, group, Timestamp::from_millis(i64::MAX), JobRef::from_seq(i64::MAX)),
             None => first_position(priority, String::new()),
         };
-        let head = self.waiting_behind(position).next().filter(|head| head.priority == priority);
-        let usage = |head: &Head| self.table.usage(self.job_type.as_str(), self.group_of(head.job).as_deref());
-        head.map(|head| (head, usage(&head)))
+        let head = self.waiting_behind(position).next()?;
+        if head.priority != priority {
+            return None;
+        }
+        let usage = self.table.usage(self.job_type.as_str(), self.group_of(head.job).as_deref());
+        Some((head, usage))
     }
 
     fn first_of_group(&self, priority: i64, job: JobRef, limit: usize) -> Vec<Head> {

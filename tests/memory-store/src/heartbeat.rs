@@ -22,12 +22,14 @@ impl Table {
 
     /// Returns those of `leases` that are no longer valid.
     pub fn stale(&self, leases: &[Lease]) -> Vec<StaleLease> {
-        let stale = |lease: &Lease| {
+        let mut stale = Vec::new();
+        for lease in leases {
             let status = self.rows.get(&lease.job).filter(|row| row.holds(lease)).map(|row| row.job.status);
-            let cancelled = status == Some(Status::Cancelled);
-            (status != Some(Status::Running)).then(|| StaleLease { lease: lease.clone(), cancelled })
-        };
-        leases.iter().filter_map(stale).collect()
+            if status != Some(Status::Running) {
+                stale.push(StaleLease { lease: lease.clone(), cancelled: status == Some(Status::Cancelled) });
+            }
+        }
+        stale
     }
 
     /// Writes the log lines and progress of running attempts. The log of a cancelled job goes on until its guest has ended.
@@ -37,8 +39,8 @@ impl Table {
             if matches!(row.job.status, Status::Running | Status::Cancelled) {
                 row.history.log(lease.token, row.job.attempts.saturating_add(1), lines);
             }
-            if row.job.status == Status::Running {
-                row.job.progress = progress.or(row.job.progress.take());
+            if row.job.status == Status::Running && progress.is_some() {
+                row.job.progress = progress;
             }
         }
     }

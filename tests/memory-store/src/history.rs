@@ -53,12 +53,17 @@ impl History {
     /// Adds what the guest used to an attempt that a cancel has ended.
     pub(crate) fn complete_cancelled(&mut self, receipt: &Receipt, now: Timestamp) {
         let token = receipt.lease.token;
-        let is_open = |entry: &&mut AttemptRecord| {
-            (entry.lease, entry.outcome, entry.digest) == (token, Outcome::Cancelled, None)
-        };
-        let Some(entry) = self.attempts.last_mut().filter(is_open) else { return };
-        (entry.started_at, entry.duration) = (now.before(receipt.duration), whole_millis(receipt.duration));
-        (entry.fuel, entry.peak_memory, entry.digest) = (receipt.fuel, receipt.peak_memory, receipt.digest);
+        let Some(entry) = self.attempts.last_mut() else { return };
+        let lacks_usage = entry.lease == token && entry.outcome == Outcome::Cancelled && entry.digest.is_none();
+        if !lacks_usage {
+            return;
+        }
+
+        entry.started_at = now.before(receipt.duration);
+        entry.duration = whole_millis(receipt.duration);
+        entry.fuel = receipt.fuel;
+        entry.peak_memory = receipt.peak_memory;
+        entry.digest = receipt.digest;
         self.log(token, receipt.attempt, receipt.lines.clone());
     }
 

@@ -10,9 +10,11 @@ impl Table {
     pub fn pending_hook_events(&self, hook: &str, now: Timestamp) -> PendingHookEvents {
         let Incidents { all, newest, hooks } = &self.incidents;
         let state = hooks.get(hook);
-        let since =
-            |state: &HookState| all.iter().filter(|incident| incident.number > state.watermark).cloned().collect();
-        PendingHookEvents { now, state: state.cloned(), incidents: state.map_or_else(Vec::new, since), newest: *newest }
+        let incidents = match state {
+            Some(state) => all.iter().filter(|incident| incident.number > state.watermark).cloned().collect(),
+            None => Vec::new(),
+        };
+        PendingHookEvents { now, state: state.cloned(), incidents, newest: *newest }
     }
 
     /// Moves a hook on and adds the job that carries its message. `false` if it has moved since it was read.

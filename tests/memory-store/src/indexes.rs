@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use jobq_queue::policy::round_robin::Head;
-use jobq_queue::{Id, Job, JobRef, Priority, Status, Timestamp};
+use jobq_queue::{Id, Job, JobRef, Status, Timestamp};
 
 /// The position of a waiting job in the order of claims: highest priority first, then by time, then by insertion.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -22,8 +22,7 @@ impl ClaimPosition {
     };
 
     fn of(job: &Job) -> Self {
-        let inverse = |priority: Priority| -i32::from(priority);
-        Self { inverse_priority: inverse(job.priority), scheduled_at: job.scheduled_at, job: job.reference }
+        Self { inverse_priority: -i32::from(job.priority), scheduled_at: job.scheduled_at, job: job.reference }
     }
 
     pub(crate) fn of_head(head: Head) -> Self {
@@ -80,11 +79,11 @@ impl Indexes {
 
     /// Adds the id of a job; `false` if another job has it.
     pub(crate) fn add_id(&mut self, id: &Id, job: JobRef) -> bool {
-        let is_free = !self.ids.contains_key(id);
-        if is_free {
-            self.ids.insert(id.clone(), job);
+        if self.ids.contains_key(id) {
+            return false;
         }
-        is_free
+        self.ids.insert(id.clone(), job);
+        true
     }
 
     pub(crate) fn remove_id(&mut self, id: &Id) {

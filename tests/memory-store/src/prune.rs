@@ -9,7 +9,9 @@ impl Table {
     pub fn prune(&mut self, retention: &Retention, limit: usize, now: Timestamp) -> Pruned {
         self.activity.fold(now.before(Activities::KEPT));
         let old: Vec<JobRef> = self.old(retention, now).take(limit).collect();
-        old.iter().for_each(|job| self.delete(*job));
+        for job in &old {
+            self.delete(*job);
+        }
         Pruned { deleted: old.len(), more: old.len() == limit, ..Pruned::default() }
     }
 

@@ -91,8 +91,12 @@ impl Table {
             *entry.counts.entry(job.status).or_default() += 1;
             let is_due =
                 matches!(job.status, Status::Pending | Status::Failed) && !job.blocked && job.scheduled_at <= now;
-            entry.due += u64::from(is_due);
-            entry.oldest_due = entry.oldest_due.into_iter().chain(is_due.then_some(job.scheduled_at)).min();
+            if is_due {
+                entry.due += 1;
+                if entry.oldest_due.is_none_or(|oldest| job.scheduled_at < oldest) {
+                    entry.oldest_due = Some(job.scheduled_at);
+                }
+            }
         }
         let types = types.into_iter().map(|(job_type, found)| TypeOverview { job_type, ..found }).collect();
         Overview { counts, types }

@@ -4,21 +4,32 @@ use std::collections::BTreeMap;
 
 use jobq_queue::{Digest, Enqueued, KeyedResponse, RequestKey, Timestamp};
 
-/// By key: the hash of the body, the results, and their time.
+/// The stored responses, by the hash of their idempotency key.
 #[derive(Debug, Default)]
-pub(crate) struct Requests(BTreeMap<Digest, (Digest, Vec<Enqueued>, Timestamp)>);
+pub(crate) struct Requests(BTreeMap<Digest, Response>);
+
+#[derive(Debug)]
+struct Response {
+    /// The hash of the request's body, which detects a key that is reused for a different request.
+    body: Digest,
+    results: Vec<Enqueued>,
+    stored_at: Timestamp,
+}
 
 impl Requests {
     pub(crate) fn find(&self, request: RequestKey) -> Option<KeyedResponse> {
-        let (body, results, _) = self.0.get(&request.key)?;
-        Some(if *body == request.body { KeyedResponse::Replayed(results.clone()) } else { KeyedResponse::Conflict })
+        let response = self.0.get(&request.key)?;
+        if response.body != request.body {
+            return Some(KeyedResponse::Conflict);
+        }
+        Some(KeyedResponse::Replayed(response.results.clone()))
     }
 
     pub(crate) fn add(&mut self, request: RequestKey, results: Vec<Enqueued>, now: Timestamp) {
-        self.0.insert(request.key, (request.body, results, now));
+        self.0.insert(request.key, Response { body: request.body, results, stored_at: now });
     }
 
     pub(crate) fn prune(&mut self, now: Timestamp) {
-        self.0.retain(|_, (.., at)| *at >= now.before(RequestKey::RETENTION));
+        self.0.retain(|_, response| response.stored_at >= now.before(RequestKey::RETENTION));
     }
 }

@@ -44,11 +44,14 @@ impl Table {
             let crash = lost.crashes.iter().find(|(name, _)| Some(name) == worker.as_ref());
             let lease = worker.map(|worker| Lease { job, token: row.job.lease, worker });
             let is_started = lease.as_ref().is_none_or(&started);
-            rescued.extend(match (lease, crash) {
-                (Some(lease), _) if !is_started => self.put_back(&lease),
-                (_, Some((_, crash))) => self.judge(job, crash, policies, now),
-                (_, None) => self.lose(job, cause, policies, chance(), now),
-            });
+            let result = match (lease, crash) {
+                (Some(lease), _) if !is_started => self.rescue_unstarted(&lease),
+                (_, Some((_, crash))) => self.rescue_crashed(job, crash, policies, now),
+                (_, None) => self.fail_as_lost(job, cause, policies, chance(), now),
+            };
+            if let Some(result) = result {
+                rescued.push(result);
+            }
         }
         rescued
     }
@@ -71,7 +74,7 @@ impl Table {
         expired.chain(dead).map(|(_, job)| *job).take(lost.limit).collect()
     }
 
-    fn put_back(&mut self, lease: &Lease) -> Option<Rescued> {
+    fn rescue_unstarted(&mut self, lease: &Lease) -> Option<Rescued> {
         let job = &self.rows.get(&lease.job)?.job;
         let id = job.id.clone();
         let job_type = job.job_type.clone();
@@ -80,7 +83,13 @@ impl Table {
         Some(Rescued { id, job_type, worker, status: Status::Pending, crash_error: None })
     }
 
-    fn judge(&mut self, job: JobRef, crash: &Crash, policies: &RetryPolicies, now: Timestamp) -> Option<Rescued> {
+    fn rescue_crashed(
+        &mut self,
+        job: JobRef,
+        crash: &Crash,
+        policies: &RetryPolicies,
+        now: Timestamp,
+    ) -> Option<Rescued> {
         let row = &self.rows.get(&job)?.job;
         let lost = Lost {
             job,
@@ -99,7 +108,7 @@ impl Table {
         Some(lost.rescued(verdict.status(), Some(verdict.error)))
     }
 
-    fn lose(
+    fn fail_as_lost(
         &mut self,
         job: JobRef,
         cause: LossCause,

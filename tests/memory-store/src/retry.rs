@@ -8,7 +8,8 @@ use crate::table::Table;
 impl Table {
     /// failed, dead or cancelled → pending, due now, with at least one more attempt.
     pub fn retry(&mut self, id: &Id, policies: &RetryPolicies, steps: &DropSteps, now: Timestamp) -> Retried {
-        self.indexes.of_id(id).map_or(Retried::NotFound, |job| self.retry_one(job, policies, steps, now))
+        let Some(job) = self.indexes.of_id(id) else { return Retried::NotFound };
+        self.retry_one(job, policies, steps, now)
     }
 
     /// [`retry`](Self::retry) for every job of `jobs` that is still in one of the states `from`.
@@ -22,12 +23,15 @@ impl Table {
     ) -> BulkResult {
         let mut result = BulkResult::default();
         for job in jobs {
-            let asked = self.rows.get(job).is_some_and(|row| from.contains(&row.job.status));
-            match asked.then(|| self.retry_one(*job, policies, steps, now)) {
-                Some(Retried::From(_)) => result.moved += 1,
-                Some(Retried::KeyTaken(_)) => result.key_taken += 1,
-                Some(Retried::NoStep(_)) => result.no_step += 1,
-                Some(Retried::Forbidden(_) | Retried::NotFound) | None => result.gone += 1,
+            if !self.has_status(*job, from) {
+                result.gone += 1;
+                continue;
+            }
+            match self.retry_one(*job, policies, steps, now) {
+                Retried::From(_) => result.moved += 1,
+                Retried::KeyTaken(_) => result.key_taken += 1,
+                Retried::NoStep(_) => result.no_step += 1,
+                Retried::Forbidden(_) | Retried::NotFound => result.gone += 1,
             }
         }
         result
@@ -48,7 +52,9 @@ impl Table {
         };
         self.change(job, |row| {
             row.steps.truncate(kept);
-            row.has_steps &= *steps != DropSteps::All;
+            if *steps == DropSteps::All {
+                row.has_steps = false;
+            }
             row.history.changed("retried", retry_detail(status, steps), now);
             let job = &mut row.job;
             job.max_attempts = policies.of(&job.job_type).limit_for_retry(job.attempts, job.max_attempts);

@@ -34,21 +34,30 @@ impl Table {
         }
         let added = self.enqueue(jobs, now)?;
         if let Some(schedule) = self.schedules.get_mut(&seen.spec.name) {
-            (schedule.next_at, schedule.last_at, schedule.error) = (next_at, last_at, None);
+            schedule.next_at = next_at;
+            schedule.last_at = last_at;
+            schedule.error = None;
         }
         Ok(Ticked::Done(added))
     }
 
     /// Notes why a schedule enqueues nothing. Returns whether that is new.
     pub fn record_schedule_error(&mut self, name: &str, error: &str) -> bool {
-        let schedule = self.schedules.get_mut(name).filter(|schedule| schedule.error.as_deref() != Some(error));
-        schedule.map(|schedule| schedule.error = Some(error.to_owned())).is_some()
+        let Some(schedule) = self.schedules.get_mut(name) else { return false };
+        if schedule.error.as_deref() == Some(error) {
+            return false;
+        }
+        schedule.error = Some(error.to_owned());
+        true
     }
 
     /// Pauses a schedule. Returns whether there is one of this name.
     pub fn pause_schedule(&mut self, name: &str, now: Timestamp) -> bool {
-        let schedule = self.schedules.get_mut(name);
-        schedule.map(|schedule| schedule.paused_at = schedule.paused_at.or(Some(now))).is_some()
+        let Some(schedule) = self.schedules.get_mut(name) else { return false };
+        if schedule.paused_at.is_none() {
+            schedule.paused_at = Some(now);
+        }
+        true
     }
 
     /// Ends a pause. The next slot is computed from now. Returns whether there is a schedule of this name.

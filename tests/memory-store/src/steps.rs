@@ -63,7 +63,10 @@ impl Table {
             is_wait: false,
         };
         match row.steps.iter_mut().find(|known| known.record.name == record.name) {
-            Some(known) => (known.record, known.signal_deadline) = (record, None),
+            Some(known) => {
+                known.record = record;
+                known.signal_deadline = None;
+            }
             None => row.steps.push(Step { position, record, value: None, signal_deadline: None }),
         }
         row.steps.sort_by_key(|step| step.position);

@@ -122,9 +122,11 @@ impl State {
     }
 
     fn run_long_poll(&mut self, now: Timestamp) {
-        if let Some((claim, result)) = self.long_poll.take().and_then(|long_poll| long_poll.take()) {
-            // Receiver dropped.
-            _ = result.send(Ok(self.table.claim(&claim, now)));
+        if let Some(long_poll) = self.long_poll.take()
+            && let Some((claim, reply)) = long_poll.take()
+        {
+            // Sending fails only if the worker has stopped waiting for the reply.
+            _ = reply.send(Ok(self.table.claim(&claim, now)));
         }
     }
 }
@@ -265,7 +267,9 @@ impl Inspector for MemoryStore {
         let previews = filter.previews;
         let Page { mut jobs, next, compared } = self.list(filter).await?;
         if !previews {
-            jobs.iter_mut().for_each(|job| job.payload.clear());
+            for job in &mut jobs {
+                job.payload.clear();
+            }
         }
         Ok(Page { jobs: jobs.iter().map(JobSummary::from).collect(), next, compared })
     }

@@ -79,18 +79,24 @@ impl Table {
         self.rows.get(&self.indexes.of_id(id)?)
     }
 
+    /// Returns whether `job` exists and has one of these statuses.
+    pub(crate) fn has_status(&self, job: JobRef, statuses: &[Status]) -> bool {
+        self.rows.get(&job).is_some_and(|row| statuses.contains(&row.job.status))
+    }
+
     /// The row of a lease, if the lease is valid.
     pub(crate) fn held(&mut self, lease: &Lease) -> Option<&mut Row> {
-        self.rows.get_mut(&lease.job).filter(|row| row.holds(lease) && row.job.status == Status::Running)
+        let row = self.rows.get_mut(&lease.job)?;
+        if row.holds(lease) && row.job.status == Status::Running { Some(row) } else { None }
     }
 
     /// Changes the row of a lease. `false` if the lease is stale.
     pub(crate) fn change_held(&mut self, lease: &Lease, change: impl FnOnce(&mut Row)) -> bool {
-        let holds = self.held(lease).is_some();
-        if holds {
-            self.change(lease.job, change);
+        if self.held(lease).is_none() {
+            return false;
         }
-        holds
+        self.change(lease.job, change);
+        true
     }
 
     /// Changes a row and updates the indexes.

@@ -36,7 +36,8 @@ impl Table {
             let usage = self.usage(name, None);
             let rate = Quota { max_running: None, ..limits.total };
             let running = if limits.total.max_running.is_some() { usage.running } else { 0 };
-            TypeState { pause, limits, running, starts_left: rate.rate.map(|_| rate.capacity(usage, now)) }
+            let starts_left = if rate.rate.is_some() { Some(rate.capacity(usage, now)) } else { None };
+            TypeState { pause, limits, running, starts_left }
         };
         TypeStates::of(self.pauses.keys().chain(self.limits.keys()).map(|name| (name.clone(), state(name))).collect())
     }

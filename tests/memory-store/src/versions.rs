@@ -38,7 +38,9 @@ impl Table {
         let mut of_type: Vec<_> = records.iter().filter(|((name, _), _)| name == job_type.as_str()).collect();
         of_type.sort_by_key(|(_, record)| Reverse(record.activated_at));
         let old: Vec<_> = of_type.into_iter().skip(VersionRecord::KEPT).map(|(key, _)| key.clone()).collect();
-        old.iter().for_each(|key| self.versions.forget(key));
+        for key in &old {
+            self.versions.forget(key);
+        }
     }
 
     /// Puts the newest version of a type on trial again and returns it, if it is quarantined.
@@ -48,7 +50,8 @@ impl Table {
         if newest.state != VersionState::Quarantined {
             return None;
         }
-        (newest.state, newest.since) = (VersionState::Trial, now);
+        newest.state = VersionState::Trial;
+        newest.since = now;
         newest.trial = Trial { first_bad: newest.trial.first_bad.take(), ..Trial::default() };
         Some(newest.digest)
     }

@@ -35,9 +35,12 @@ impl Table {
             WaitReply::Suspend(_) => None,
             _ => return reply,
         };
-        let (position, begun, begun_at) =
-            stored.map_or((position, 0, now), |step| (step.position, step.record.begun, step.record.begun_at));
-        let (finished_at, size) = value.as_ref().map(|value| (now, value.len() as u64)).unzip();
+
+        let position = stored.as_ref().map_or(position, |step| step.position);
+        let begun = stored.as_ref().map_or(0, |step| step.record.begun);
+        let begun_at = stored.as_ref().map_or(now, |step| step.record.begun_at);
+        let finished_at = if value.is_some() { Some(now) } else { None };
+        let size = value.as_ref().map(|value| value.len() as u64);
         let record =
             StepRecord { name, begun, attempt, lease: lease.token, begun_at, finished_at, digest, size, is_wait: true };
         self.change(lease.job, |row| {
@@ -127,7 +130,10 @@ impl Table {
         let mut listed: Vec<_> = self.awaited(job).filter(|job| !job.status.is_terminal()).map(link).collect();
         let unfinished = listed.len();
         listed.truncate(Relatives::LISTED);
-        (unfinished > 0).then(|| WaitTarget::Jobs { total: self.awaited(job).count(), unfinished, listed })
+        if unfinished == 0 {
+            return None;
+        }
+        Some(WaitTarget::Jobs { total: self.awaited(job).count(), unfinished, listed })
     }
 }
 
