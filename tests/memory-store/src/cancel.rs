@@ -1,4 +1,4 @@
-//! Cancel: pending, failed, running → cancelled.
+//! Cancels jobs on an operator's request.
 
 use jobq_queue::policy::wait::abandoned_error;
 use jobq_queue::{BulkResult, Cancelled, CancelledBy, Event, Id, Job, JobRef, Outcome, Status, Timestamp};
@@ -6,13 +6,13 @@ use jobq_queue::{BulkResult, Cancelled, CancelledBy, Event, Id, Job, JobRef, Out
 use crate::table::Table;
 
 impl Table {
-    /// pending, failed or running → cancelled. Ends a running attempt.
+    /// Cancels a pending, failed or running job. A running attempt ends with the outcome `cancelled`.
     pub fn cancel(&mut self, id: &Id, now: Timestamp) -> Cancelled {
         let Some(job) = self.indexes.of_id(id) else { return Cancelled::NotFound };
         self.cancel_one(job, now)
     }
 
-    /// [`cancel`](Self::cancel) for every job of `jobs` that is still in one of the states `from`.
+    /// Cancels each job in `jobs` whose status is still in `from`.
     pub fn cancel_many(&mut self, jobs: &[JobRef], from: &[Status], now: Timestamp) -> BulkResult {
         let mut result = BulkResult::default();
         for job in jobs {
@@ -28,6 +28,7 @@ impl Table {
         result
     }
 
+    /// Cancels a job and, recursively, the jobs that its handler is waiting for.
     fn cancel_one(&mut self, job: JobRef, now: Timestamp) -> Cancelled {
         let cancelled = self.cancel_alone(job, now);
         if !matches!(cancelled, Cancelled::From(_)) {
@@ -51,6 +52,7 @@ impl Table {
         cancelled
     }
 
+    /// Cancels a job without touching the jobs that its handler is waiting for.
     fn cancel_alone(&mut self, job: JobRef, now: Timestamp) -> Cancelled {
         let Some(row) = self.rows.get(&job) else { return Cancelled::NotFound };
         let status = row.job.status;

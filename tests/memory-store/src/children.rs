@@ -1,4 +1,4 @@
-//! Jobs that wait for other jobs.
+//! Blocks, releases, cancels and revives jobs as their parents change.
 
 use std::collections::BTreeSet;
 
@@ -11,7 +11,7 @@ use crate::dependencies::Entry;
 use crate::table::Table;
 
 impl Table {
-    /// Makes a job wait for another one. `false` if there is none with this id.
+    /// Makes `child` wait for a parent. Returns `false` if the parent doesn't exist.
     pub(crate) fn add_dependency(&mut self, child: JobRef, dependency: &Dependency) -> bool {
         let Some(parent) = self.indexes.of_id(&dependency.parent) else { return false };
         let any_end =
@@ -54,7 +54,8 @@ impl Table {
         }
     }
 
-    /// Brings a job in line with the states of its dependencies. Returns whether it was revived.
+    /// Cancels, revives or releases `child` according to the states of its dependencies. Returns whether it was
+    /// revived.
     fn update_child(&mut self, child: JobRef, error: &str, now: Timestamp) -> bool {
         let before = self.rows[&child].job.clone();
         let is_broken = self.dependencies.has(child, DependencyState::Broken);
@@ -134,7 +135,7 @@ impl Table {
         self.ancestors(job).contains(&job)
     }
 
-    /// The jobs that have to finish before `job` can start.
+    /// Returns the jobs that must finish before `job` can start, including indirect parents.
     pub(crate) fn ancestors(&self, job: JobRef) -> BTreeSet<JobRef> {
         let mut ancestors = BTreeSet::new();
         let mut next = vec![job];
@@ -151,7 +152,7 @@ impl Table {
         ancestors
     }
 
-    /// Whether a child keeps this job from being deleted.
+    /// Returns whether a child still needs `parent`, which then must not be deleted.
     pub(crate) fn is_awaited(&self, parent: JobRef) -> bool {
         self.dependencies.children_of(parent).any(|child| {
             let job = &self.rows[&child].job;
@@ -169,7 +170,7 @@ impl Table {
             && broken.any(|(parent, _)| self.rows.contains_key(&parent))
     }
 
-    /// The jobs that a job waits for, and those that wait for it.
+    /// Returns a job's parents, children and follow-up jobs.
     pub fn relatives(&self, id: &Id) -> Relatives {
         let Some(job) = self.indexes.of_id(id) else { return Relatives::default() };
         let relative = |relative: JobRef, dependency: DependencyState| {

@@ -1,4 +1,4 @@
-//! Claim: pending, failed → running.
+//! Leases due jobs, subject to pauses and limits.
 
 use std::collections::BTreeSet;
 use std::ops::Bound;
@@ -12,7 +12,7 @@ use crate::indexes::ClaimPosition;
 use crate::table::Table;
 
 impl Table {
-    /// Leases due jobs in the order of claims.
+    /// Leases due jobs, ordered by priority, then due time, then insertion.
     pub fn claim(&mut self, claim: &Claim, now: Timestamp) -> Claims {
         self.follow_clock(now);
         self.resolve_dependencies(now);
@@ -46,14 +46,17 @@ impl Table {
         reply
     }
 
-    /// Whether a job of `job_type` waits that a claim would take.
+    /// Returns whether a claim for `job_type` would lease a job now.
     pub fn has_claimable(&self, job_type: &JobType, now: Timestamp) -> bool {
         let want = Want { job_type: job_type.clone(), slots: 1, ahead: 0 };
         let mut ignored = Claims::default();
         self.open(&want, 1, now, &mut ignored).is_some_and(|found| found.first().is_some())
     }
 
-    /// Begins to claim a type; `None` if it is paused or at its limits, which the answer says then.
+    /// Starts reading the waiting jobs of a type.
+    ///
+    /// Returns `None` if the type is paused, throttled or has nothing to claim. `reply` then gets the time at which to
+    /// try again, if that is known.
     fn open(&self, want: &Want, free: usize, now: Timestamp, reply: &mut Claims) -> Option<TypeClaim> {
         if let Some(until) = self.paused_until(want.job_type.as_str(), now) {
             reply.exhausted.push(closed_until(&want.job_type, until, now, false));
@@ -80,7 +83,8 @@ impl Table {
         None
     }
 
-    /// When a type has another job to claim; `None` if it may have one now.
+    /// Reports that a type has nothing more to claim, and when that will change. Returns `None` if the type may still
+    /// have a claimable job.
     fn exhausted(&self, found: &TypeClaim, now: Timestamp) -> Option<Exhausted> {
         let job_type = &found.want.job_type;
         if let Some(limits) = self.limits.get(job_type.as_str())
@@ -137,19 +141,19 @@ fn closed_until(job_type: &JobType, until: Option<Timestamp>, now: Timestamp, is
     Exhausted { job_type: job_type.clone(), next_in: until.map(|until| until.since(now)), is_throttled }
 }
 
-/// Reads the waiting jobs of one wanted type in order.
+/// The progress of a claim through the waiting jobs of one type. Jobs with and without a group are read separately.
 struct TypeClaim {
-    /// How many may still be taken.
+    /// The type, and how many more of its jobs the claim may take.
     want: Want,
-    /// The last job without a group that was met.
+    /// How far the search for jobs without a group has advanced through the index.
     at: ClaimPosition,
-    /// The first job without a group that is due and not taken.
+    /// The next due job without a group, which the claim hasn't taken yet.
     first: Option<ClaimPosition>,
-    /// When the earliest job without a group that was met and is not due will be.
+    /// The earliest due time among the jobs without a group that were skipped because they aren't due yet.
     next_due: Option<Timestamp>,
     /// Whether every due job without a group has been taken.
     is_exhausted: bool,
-    /// The jobs with a group.
+    /// Chooses the next job among those that have a group.
     round_robin: RoundRobin,
 }
 
@@ -176,7 +180,7 @@ impl TypeClaim {
         }
     }
 
-    /// Moves to the next due jobs.
+    /// Finds the next due job with a group, and the next one without.
     fn advance(&mut self, table: &Table, now: Timestamp) {
         groups(table, &self.want.job_type).advance(&mut self.round_robin, self.want.slots + self.want.ahead);
         if self.first.is_none() {
@@ -202,6 +206,7 @@ impl TypeClaim {
                 return;
             }
             self.next_due = Some(self.next_due.map_or(position.scheduled_at, |known| known.min(position.scheduled_at)));
+            // The remaining jobs of this priority are due even later, so skip to the next priority.
             self.at = position.end_of_priority();
         }
     }
@@ -212,7 +217,7 @@ fn groups<'t>(table: &'t Table, job_type: &'t JobType) -> GroupsOfType<'t> {
     GroupsOfType { table, job_type, quota: limits.per_group }
 }
 
-/// The type whose first job comes next, among those that may take one with this many free slots.
+/// Returns the next job to lease, and its type. Only types that may take a job with `free` slots left are considered.
 fn next(types: &mut [TypeClaim], free: usize) -> Option<(&mut TypeClaim, ClaimPosition)> {
     let open = types.iter_mut().filter(|found| found.want.is_open(free));
     open.filter_map(|found| found.first().map(|position| (found, position))).min_by_key(|(_, position)| *position)

@@ -1,4 +1,4 @@
-//! What the daemons of a queue say about themselves, and what they have started.
+//! Keeps the daemons' reports, and the start notes and crash records that the real backends keep in worker files.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, OnceLock};
@@ -28,7 +28,7 @@ impl Daemons {
         self.announced.values().cloned().collect()
     }
 
-    /// Returns whether the daemon has announced itself.
+    /// Pauses or resumes a daemon. Returns `false` if the daemon hasn't announced itself.
     pub(crate) fn set_daemon_paused(&mut self, worker: &WorkerName, paused: bool, now: Timestamp) -> bool {
         let Some(daemon) = self.announced.get_mut(worker.as_str()) else { return false };
         if !paused {
@@ -69,7 +69,8 @@ impl Daemons {
         }
     }
 
-    /// Whether the guest of this lease may have started: it has, or its worker never registered.
+    /// Returns whether the guest of this lease may have started. A worker that never registered keeps no start notes,
+    /// so all of its leases count as started.
     pub(crate) fn may_have_started(&self, lease: &Lease) -> bool {
         self.started.get(&lease.worker).is_none_or(|started| started.contains(&(lease.job, lease.token)))
     }

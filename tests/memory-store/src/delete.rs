@@ -1,4 +1,4 @@
-//! Deletes jobs by request, with their attempts and logs.
+//! Deletes jobs on an operator's request, with their attempts and logs.
 
 use jobq_queue::policy::dependency::CHILDREN_WAIT;
 use jobq_queue::{Deleted, JobRef, Status};
@@ -6,7 +6,7 @@ use jobq_queue::{Deleted, JobRef, Status};
 use crate::table::Table;
 
 impl Table {
-    /// Deletes every job of `jobs` that is in one of the states `from` and not running.
+    /// Deletes each job in `jobs` whose status is in `from`, unless it is running or a child still needs it.
     pub fn delete_many(&mut self, jobs: &[JobRef], from: &[Status]) -> Deleted {
         let mut deleted = Deleted::default();
         let awaited: Vec<JobRef> =

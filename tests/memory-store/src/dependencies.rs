@@ -1,4 +1,4 @@
-//! The dependencies of jobs on other jobs, as a value with an index.
+//! Stores which jobs depend on which, so that both a job's parents and its children can be looked up.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -7,9 +7,9 @@ use jobq_queue::{DependencyState, JobRef};
 /// The dependencies of all jobs.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Dependencies {
-    /// By child and parent.
+    /// Every dependency, keyed by `(child, parent)`.
     pub(crate) entries: BTreeMap<(JobRef, JobRef), Entry>,
-    /// Each parent with its children.
+    /// The keys of `entries` as `(parent, child)`, for finding the children of a job.
     pub(crate) children: BTreeSet<(JobRef, JobRef)>,
     /// Parents whose state has changed since their children were last updated.
     pub(crate) changed: BTreeSet<JobRef>,
@@ -17,8 +17,9 @@ pub(crate) struct Dependencies {
 
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Entry {
+    /// Whether the child may run however the parent ends, and not only if the parent completes.
     pub(crate) any_end: bool,
-    /// Whether the child's handler added it, for the duration of a wait.
+    /// Whether the child's handler added this dependency by waiting for the parent. Such a dependency is temporary.
     pub(crate) is_awaited: bool,
     pub(crate) state: DependencyState,
 }
@@ -34,7 +35,7 @@ impl Dependencies {
         self.children.range(all).map(|(_, child)| *child)
     }
 
-    /// Notes that the state of a job has changed, if others depend on it.
+    /// Marks `job` as changed if it has children, so that the next claim updates them.
     pub(crate) fn parent_changed(&mut self, job: JobRef) {
         if self.children_of(job).next().is_some() {
             self.changed.insert(job);
@@ -64,13 +65,13 @@ impl Dependencies {
         self.parent_changed(new);
     }
 
-    /// Forgets what a deleted job has waited for.
+    /// Removes a deleted job's dependencies on its parents, and marks the job as changed for its children.
     pub(crate) fn delete(&mut self, job: JobRef) {
         self.remove(job, |_| true);
         self.parent_changed(job);
     }
 
-    /// Removes those dependencies of a job that match `predicate`.
+    /// Removes each dependency of `job` on a parent for which `predicate` returns `true`.
     pub(crate) fn remove(&mut self, job: JobRef, predicate: impl Fn(&Entry) -> bool) {
         let parents = self.parents_of(job).filter(|(_, entry)| predicate(entry)).map(|(parent, _)| parent);
         for parent in parents.collect::<Vec<_>>() {

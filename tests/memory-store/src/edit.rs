@@ -1,4 +1,4 @@
-//! Edit manually: new values for a job that waits.
+//! Edits a waiting job on an operator's request.
 
 use std::time::Duration;
 
@@ -8,7 +8,7 @@ use crate::children::set_timing;
 use crate::table::Table;
 
 impl Table {
-    /// Gives a pending or failed job new values.
+    /// Changes the fields of a pending or failed job that are set in `edit`, and keeps the rest.
     pub fn edit(&mut self, id: &Id, edit: Edit, now: Timestamp) -> Edited {
         let Some(found) = self.find(id) else { return Edited::NotFound };
         let job = found.reference;

@@ -1,4 +1,4 @@
-//! How a worker ends an attempt: complete, fail, snooze, give back, release.
+//! The ways in which a worker ends a lease: complete, fail, snooze, requeue and unclaim.
 
 use std::time::Duration;
 
@@ -11,10 +11,11 @@ use jobq_queue::{
 use crate::table::Table;
 
 impl Table {
-    /// running → completed. Adds `follow_ups`.
+    /// Marks a running job as completed, and enqueues `follow_ups`.
     ///
     /// # Errors
-    /// [`StoreError::Refused`] if a follow-up is refused. Nothing has changed then.
+    ///
+    /// Returns [`StoreError::Refused`] if a follow-up is refused, and leaves the table unchanged.
     pub fn complete(
         &mut self,
         receipt: Receipt,
@@ -26,7 +27,8 @@ impl Table {
         if self.held(&receipt.lease).is_none() {
             return Ok(AttemptWrite::LeaseLost);
         }
-        // The job is completed before its follow-ups are added, so that one of them may take its key.
+        // The job is completed before its follow-ups are added, so that a follow-up can take over its unique key. The
+        // snapshot undoes the completion if a follow-up is refused.
         let snapshot = if follow_ups.is_empty() { None } else { Some(self.clone()) };
         self.activity.end(&receipt, Outcome::Completed, now);
         let job = receipt.lease.job;
@@ -56,7 +58,7 @@ impl Table {
         Ok(AttemptWrite::Done)
     }
 
-    /// running → failed, or dead.
+    /// Records a failed attempt. The job becomes failed if it will be retried, and dead otherwise.
     pub fn fail(&mut self, receipt: Receipt, failure: AttemptFailure, now: Timestamp) -> AttemptWrite {
         self.complete_cancelled(&receipt, now);
         let AttemptFailure { outcome, error, next } = failure;
@@ -79,7 +81,7 @@ impl Table {
         written(holds)
     }
 
-    /// running → pending, due after `delay`. The attempt does not count.
+    /// Makes a running job pending again, due after `delay`. The attempt doesn't count towards the job's limit.
     pub fn snooze(&mut self, receipt: Receipt, delay: Duration, now: Timestamp) -> AttemptWrite {
         self.complete_cancelled(&receipt, now);
         self.count_end(&receipt, Outcome::Snoozed, now);
@@ -99,12 +101,12 @@ impl Table {
         written(holds)
     }
 
-    /// running → pending at the same position in the queue.
+    /// Returns a running job to its original position in the queue. The attempt gets the outcome `requeued`.
     pub fn requeue(&mut self, receipt: Receipt, now: Timestamp) -> AttemptWrite {
         self.requeue_with(receipt, None, now)
     }
 
-    /// running → pending or dead, for an attempt interrupted by a worker crash.
+    /// Ends an attempt that a crash of its worker interrupted. `verdict` says whether the job is requeued or dead.
     pub(crate) fn crashed(&mut self, verdict: &Verdict, now: Timestamp) {
         let receipt = verdict.receipt.clone();
         match verdict.failure() {
@@ -126,14 +128,15 @@ impl Table {
         written(holds)
     }
 
-    /// Counts the end of an attempt, unless its lease is stale.
+    /// Adds a finished attempt to the activity statistics, unless its lease is stale.
     fn count_end(&mut self, receipt: &Receipt, outcome: Outcome, now: Timestamp) {
         if self.held(&receipt.lease).is_some() {
             self.activity.end(receipt, outcome, now);
         }
     }
 
-    /// If the job was cancelled while the guest ran, adds what the guest used to the attempt, and its last log lines.
+    /// If the job was cancelled while its guest ran, adds the guest's resource usage and last log lines to that
+    /// attempt.
     fn complete_cancelled(&mut self, receipt: &Receipt, now: Timestamp) {
         if let Some(row) = self.rows.get_mut(&receipt.lease.job)
             && row.holds(&receipt.lease)
@@ -143,7 +146,7 @@ impl Table {
         }
     }
 
-    /// running → pending at the same position in the queue, without an attempt.
+    /// Returns jobs that never started to their original positions in the queue, without recording an attempt.
     pub fn unclaim(&mut self, leases: &[Lease]) {
         for lease in leases {
             self.change_held(lease, |row| {
@@ -156,7 +159,7 @@ impl Table {
 }
 
 impl crate::history::Row {
-    /// Changes a job whose attempt failed. The caller adds the attempt.
+    /// Makes the job failed or dead, as `next` says. The caller must add the attempt to the history.
     pub(crate) fn fail(&mut self, error: String, next: jobq_queue::Next, now: Timestamp) {
         let job = &mut self.job;
         job.status = next.status();

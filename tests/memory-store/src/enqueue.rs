@@ -1,4 +1,4 @@
-//! Enqueue.
+//! Adds jobs, and decides what happens to a job whose unique key another job holds.
 
 use std::collections::BTreeMap;
 use std::collections::HashMap;
@@ -13,10 +13,11 @@ use crate::history::{History, Row};
 use crate::table::Table;
 
 impl Table {
-    /// Adds jobs, all or none. Results are in the same order.
+    /// Enqueues jobs atomically and returns one result per job, in input order.
     ///
     /// # Errors
-    /// [`StoreError::Refused`] if an id is taken or a job has a limit of zero attempts.
+    ///
+    /// Returns [`StoreError::Refused`] if an id is taken or a job has a limit of zero attempts.
     pub fn enqueue(&mut self, jobs: Vec<NewJob>, now: Timestamp) -> Result<Vec<Enqueued>, StoreError> {
         let before = self.inserted;
         let may_replace = jobs.iter().any(|job| job.on_duplicate != OnDuplicate::Keep);
@@ -41,7 +42,7 @@ impl Table {
         added
     }
 
-    /// Like [`enqueue`](Self::enqueue), on behalf of `job`.
+    /// Like [`enqueue`](Self::enqueue), but records `job` as the job that enqueued the new ones.
     pub(crate) fn enqueue_follow_ups(
         &mut self,
         job: JobRef,
@@ -52,7 +53,7 @@ impl Table {
         self.enqueue(jobs.into_iter().map(|new| NewJob { enqueued_by: id.clone(), ..new }).collect(), now)
     }
 
-    /// Adds jobs as an application does with `INSERT … ON CONFLICT DO NOTHING`, then the dependencies of each child.
+    /// Adds jobs and then their dependencies, as an application does with `INSERT … ON CONFLICT DO NOTHING`.
     ///
     /// A dependency is skipped if either job doesn't exist.
     pub fn insert(&mut self, jobs: Vec<NewJob>, dependencies: &[(Id, Dependency)], now: Timestamp) {
@@ -69,7 +70,8 @@ impl Table {
         }
     }
 
-    /// The job that holds `key`, unless it is the one with lease `except` and its key is free once it completes.
+    /// Returns the id of the job that holds `key`. The job leased as `except` is ignored if completing it would free
+    /// the key.
     pub fn holder(&self, job_type: &str, key: &str, except: Option<&Lease>, now: Timestamp) -> Option<&Id> {
         let Some(row) = self.indexes.of_key(job_type, key).and_then(|job| self.rows.get(&job)) else {
             return self.completed_holder(job_type, key, now);
@@ -81,7 +83,8 @@ impl Table {
         if except.is_some_and(is_excepted) { None } else { Some(&row.job.id) }
     }
 
-    /// The unfinished job that keeps the finished `job` from running again.
+    /// Returns the unfinished job that keeps the finished `job` from running again, because the two have the same
+    /// unique key or belong to a schedule whose jobs must not overlap.
     pub(crate) fn blocker(&self, job: JobRef) -> Option<&Job> {
         let row = self.rows.get(&job)?;
         let by_key = row.job.key.as_deref().and_then(|key| self.unfinished_holder(&row.job.job_type, key));
@@ -93,12 +96,11 @@ impl Table {
         rows.map(|row| &row.job).find(|job| !job.status.is_terminal())
     }
 
-    /// The unfinished job that holds `key`.
     fn unfinished_holder(&self, job_type: &str, key: &str) -> Option<&Job> {
         self.indexes.of_key(job_type, key).and_then(|job| self.rows.get(&job)).map(|row| &row.job)
     }
 
-    /// The completed job that still holds `key`.
+    /// Returns the completed job that still holds `key`, because its `unique_until` hasn't passed.
     fn completed_holder(&self, job_type: &str, key: &str, now: Timestamp) -> Option<&Id> {
         let holds = |job: &&Job| {
             job.status == Status::Completed
@@ -168,7 +170,8 @@ impl Table {
         }
     }
 
-    /// Also returns how the job replaced the holder of its key, if it did.
+    /// Adds a job unless it is a duplicate. If the job replaced the holder of its unique key, also returns the kind of
+    /// replacement and the holder's id.
     fn add(&mut self, new: NewJob, now: Timestamp) -> Result<(Enqueued, Option<(Replacement, Id)>), StoreError> {
         if let Some(holder) = new.exclusive_schedule.as_deref().and_then(|name| self.unfinished_of_schedule(name)) {
             return Ok((Enqueued::Duplicate(holder.id.clone()), None));

@@ -1,4 +1,4 @@
-//! Expiry: pending → cancelled, for jobs whose first attempt had to start by now.
+//! Cancels jobs whose first attempt didn't start by their deadline.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -28,7 +28,7 @@ impl Table {
         expired
     }
 
-    /// Whether any job is running or has a deadline of its own.
+    /// Returns whether any job is running or has a start deadline of its own.
     pub fn outlook(&self) -> Outlook {
         let of_job = |job: &Job| match job.status {
             Status::Running => Outlook::Running,
@@ -38,7 +38,7 @@ impl Table {
         self.jobs().map(of_job).max().unwrap_or(Outlook::Idle)
     }
 
-    /// running → cancelled, for a guest that has not started.
+    /// Cancels a leased job that missed its start deadline before its guest started.
     pub fn expire_claimed(&mut self, lease: &Lease, now: Timestamp) -> AttemptWrite {
         let holds = self.change_held(lease, |row| {
             row.job.lease_until = None;

@@ -1,4 +1,4 @@
-//! What a claim may take: the limits of a type and of its groups.
+//! Tracks the concurrency and rate limits of types and groups, and finds grouped jobs for a claim.
 
 use std::collections::BTreeSet;
 use std::ops::Bound;
@@ -11,7 +11,7 @@ use crate::indexes::GroupPosition;
 use crate::table::Table;
 
 impl Table {
-    /// How far the limits of a type, or of one of its groups, are used.
+    /// Returns how much of its limits a type is using, or one group of the type if `group` is set.
     pub(crate) fn usage(&self, job_type: &str, group: Option<&str>) -> Usage {
         let counts =
             |job: &&Job| job.job_type == job_type && group.is_none_or(|group| job.group.as_deref() == Some(group));
@@ -20,7 +20,7 @@ impl Table {
         Usage { running: self.running().filter(counts).count(), arrival, held_until }
     }
 
-    /// Lets no job of this one's group start before an instant.
+    /// Puts a group hold on the group of `job`, so that none of its jobs starts before `until`. Never shortens a hold.
     pub(crate) fn hold_group(&mut self, job: JobRef, until: Timestamp, now: Timestamp) {
         if let Some(Job { job_type, group: Some(group), .. }) = self.rows.get(&job).map(|row| &row.job) {
             let held_until = self.holds.entry((job_type.clone(), group.clone())).or_insert(until);
@@ -29,7 +29,7 @@ impl Table {
         self.holds.retain(|_, until| *until > now);
     }
 
-    /// Counts a job that was leased in the rates.
+    /// Counts a newly leased job against the rate limits of its type and its group.
     pub(crate) fn count_start(&mut self, job: JobRef, now: Timestamp) {
         let Some(row) = self.rows.get(&job) else { return };
         let job_type = row.job.job_type.clone();
@@ -54,7 +54,7 @@ impl Table {
         }
     }
 
-    /// After the clock was set back, continues as if no time had passed since each rate was last used.
+    /// Adjusts the rate limits if the clock was set back, as if no time had passed since each limit was last used.
     pub(crate) fn follow_clock(&mut self, now: Timestamp) {
         for (arrival, updated_at) in self.arrivals.values_mut().filter(|(_, updated_at)| *updated_at > now) {
             *arrival -= micros(*updated_at) - micros(now);
@@ -71,7 +71,7 @@ pub(crate) struct GroupsOfType<'t> {
 }
 
 impl GroupsOfType<'_> {
-    /// The waiting jobs behind a position, in order.
+    /// Returns the waiting jobs that sort after `position`, in order.
     fn waiting_behind(&self, position: GroupPosition) -> impl Iterator<Item = Head> {
         let grouped = self.table.indexes.grouped.get(self.job_type.as_str()).into_iter();
         let rest =
@@ -87,7 +87,7 @@ impl GroupsOfType<'_> {
         self.table.rows.get(&job).and_then(|row| row.job.group.clone())
     }
 
-    /// Answers the lookups of `round_robin` until it has found its next job, or that there is none.
+    /// Answers the lookups of `round_robin` until it has found its next job, or knows that there is none.
     pub(crate) fn advance(&self, round_robin: &mut RoundRobin, limit: usize) {
         while let Some(lookup) = round_robin.advance(limit) {
             match lookup {
@@ -130,7 +130,7 @@ impl GroupsOfType<'_> {
     }
 }
 
-/// Before the jobs of a group with this priority.
+/// Returns a position that sorts just before the jobs of `group` that have this priority.
 fn first_position(priority: i64, group: String) -> GroupPosition {
     (-priority, group, Timestamp::from_millis(i64::MIN), JobRef::from_seq(i64::MIN))
 }

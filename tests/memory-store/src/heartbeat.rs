@@ -1,4 +1,4 @@
-//! What a heartbeat writes about running attempts: longer leases, log lines and progress.
+//! Renews the leases of running attempts, and saves their log lines and progress.
 
 use std::time::Duration;
 
@@ -15,12 +15,12 @@ impl Table {
         self.stale(leases)
     }
 
-    /// The running jobs, by the end of their leases.
+    /// Returns the running jobs, ordered by when their leases expire.
     pub fn running(&self) -> impl Iterator<Item = &Job> {
         self.indexes.running.iter().filter_map(|(_, job)| self.rows.get(job)).map(|row| &row.job)
     }
 
-    /// Returns those of `leases` that are no longer valid.
+    /// Returns the leases that are no longer valid.
     pub fn stale(&self, leases: &[Lease]) -> Vec<StaleLease> {
         let mut stale = Vec::new();
         for lease in leases {
@@ -32,7 +32,8 @@ impl Table {
         stale
     }
 
-    /// Writes the log lines and progress of running attempts. The log of a cancelled job goes on until its guest has ended.
+    /// Writes the log lines and progress of running attempts. A cancelled job still gets its log lines, because its
+    /// guest runs until the worker notices the cancellation.
     pub fn save_progress(&mut self, progress: Vec<Progress>) {
         for Progress { lease, lines, progress } in progress {
             let Some(row) = self.rows.get_mut(&lease.job).filter(|row| row.holds(&lease)) else { continue };

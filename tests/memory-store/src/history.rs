@@ -1,4 +1,4 @@
-//! A row: the job, its last 100 attempts, their log lines, and its steps.
+//! The row that the table keeps for each job, with its last 100 attempts, their log lines, and its steps.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -12,11 +12,11 @@ pub(crate) struct Row {
     pub(crate) job: Job,
     pub(crate) exclusive_schedule: Option<String>,
     pub(crate) history: History,
-    /// In the order in which they were first begun.
+    /// The job's steps, in the order in which they first began.
     pub(crate) steps: Vec<Step>,
-    /// Whether it has begun a step. Forgetting single steps doesn't reset this.
+    /// Whether the job has ever begun a step. Deleting individual steps doesn't reset this.
     pub(crate) has_steps: bool,
-    /// The signals that it has received, with their values, by name.
+    /// The signals that the job has received, with their values, by name.
     pub(crate) signals: BTreeMap<String, (SignalRecord, String)>,
 }
 
@@ -26,7 +26,8 @@ pub(crate) struct Step {
     pub(crate) position: u32,
     pub(crate) record: StepRecord,
     pub(crate) value: Option<Vec<u8>>,
-    /// Set to the deadline, if any, for a step that waits for a signal.
+    /// `None` unless the step waits for a signal. The inner value is the wait's deadline, or `None` if it has no
+    /// timeout.
     pub(crate) signal_deadline: Option<Option<Timestamp>>,
 }
 
@@ -50,7 +51,7 @@ impl History {
         self.changes.drain(..extra);
     }
 
-    /// Adds what the guest used to an attempt that a cancel has ended.
+    /// Adds the guest's resource usage and log lines to an attempt that was ended by cancelling its job.
     pub(crate) fn complete_cancelled(&mut self, receipt: &Receipt, now: Timestamp) {
         let token = receipt.lease.token;
         let Some(entry) = self.attempts.last_mut() else { return };
@@ -79,7 +80,7 @@ impl History {
 }
 
 impl Row {
-    /// Adds the attempt that a worker ends `now`, and its last log lines.
+    /// Records an attempt that its worker has just ended, with its last log lines.
     pub(crate) fn end_attempt(&mut self, receipt: Receipt, outcome: Outcome, error: Option<String>, now: Timestamp) {
         let Receipt { lease, attempt, duration, fuel, peak_memory, digest, lines, .. } = receipt;
         self.history.log(lease.token, attempt, lines);
@@ -102,7 +103,8 @@ impl Row {
         });
     }
 
-    /// Adds the running attempt, which ends `now` without a receipt: its worker was lost or the job was cancelled.
+    /// Records the end of the running attempt when there is no receipt, because the worker was lost or the job was
+    /// cancelled.
     pub(crate) fn end_attempt_without_receipt(&mut self, outcome: Outcome, error: Option<String>, now: Timestamp) {
         let started_at = self.job.started_at.unwrap_or(now);
         self.history.add(AttemptRecord {
@@ -119,7 +121,7 @@ impl Row {
         });
     }
 
-    /// Restores worker and start to before the attempt, which never started.
+    /// Clears `worker` and restores `started_at`, which were set by a claim whose guest never started.
     pub(crate) fn undo_attempt(&mut self) {
         self.job.worker = None;
         self.job.started_at = self.history.attempts.last().map(|entry| entry.started_at);

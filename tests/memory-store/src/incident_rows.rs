@@ -1,19 +1,22 @@
-//! Incidents, and how far each hook has told them, as a value.
+//! Stores incidents, and how many of them each hook has reported.
 
 use std::collections::BTreeMap;
 
 use jobq_queue::{HookState, Incident, IncidentKind, Job, Timestamp};
 
-/// What hooks tell.
+/// The events that hooks report, such as a job's death or a version's quarantine.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Incidents {
-    /// The latest ones, in order.
+    /// The most recent incidents, oldest first.
     pub(crate) all: Vec<Incident>,
+    /// The number of the most recent incident, or 0 if there has been none.
     pub(crate) newest: i64,
     pub(crate) hooks: BTreeMap<String, HookState>,
 }
 
 impl Incidents {
+    /// Records the death of a job. Jobs that deliver a hook's message are exempt, or a failing hook would report
+    /// itself.
     pub(crate) fn job_died(&mut self, job: &Job) {
         if job.tags.get(HookState::TAG).is_none() {
             let at = job.completed_at.unwrap_or(job.created_at);
@@ -21,7 +24,7 @@ impl Incidents {
         }
     }
 
-    /// Notes an incident, if there are hooks.
+    /// Records an incident, unless there is no hook to report it.
     pub(crate) fn note(
         &mut self,
         kind: IncidentKind,

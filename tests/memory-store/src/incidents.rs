@@ -6,7 +6,7 @@ use crate::incident_rows::Incidents;
 use crate::table::Table;
 
 impl Table {
-    /// What a hook has to tell.
+    /// Returns a hook's state and the incidents that it hasn't reported yet.
     pub fn pending_hook_events(&self, hook: &str, now: Timestamp) -> PendingHookEvents {
         let Incidents { all, newest, hooks } = &self.incidents;
         let state = hooks.get(hook);
@@ -17,10 +17,12 @@ impl Table {
         PendingHookEvents { now, state: state.cloned(), incidents, newest: *newest }
     }
 
-    /// Moves a hook on and adds the job that carries its message. `false` if it has moved since it was read.
+    /// Advances a hook's watermark and enqueues the job that delivers its message. Returns `false`, and changes
+    /// nothing, if the hook was advanced since it was read.
     ///
     /// # Errors
-    /// [`StoreError::Refused`] if the job is refused. Nothing has changed then.
+    ///
+    /// Returns [`StoreError::Refused`] if the job is refused, and leaves the table unchanged.
     pub fn advance_hook(&mut self, advance: HookAdvance, now: Timestamp) -> Result<bool, StoreError> {
         let HookAdvance { hook, before, after, job } = advance;
         if self.incidents.hooks.get(&hook) != before.as_ref() {

@@ -1,4 +1,4 @@
-//! Indexes of the table: by id, by key, and by position among the waiting, running and finished jobs.
+//! The table's indexes, which find jobs by id or unique key, and keep waiting, running and finished jobs in order.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -14,7 +14,7 @@ pub(crate) struct ClaimPosition {
 }
 
 impl ClaimPosition {
-    /// Before every position.
+    /// A position that sorts before those of all jobs.
     pub(crate) const FIRST: Self = Self {
         inverse_priority: i32::MIN,
         scheduled_at: Timestamp::from_millis(i64::MIN),
@@ -30,7 +30,7 @@ impl ClaimPosition {
         Self { inverse_priority, scheduled_at: head.scheduled_at, job: head.job }
     }
 
-    /// After every position of the same priority.
+    /// Returns a position that sorts after all jobs with this priority.
     pub(crate) fn end_of_priority(self) -> Self {
         let scheduled_at = Timestamp::from_millis(i64::MAX);
         let job = JobRef::from_seq(i64::MAX);
@@ -45,19 +45,19 @@ fn group_position(job: &Job) -> Option<GroupPosition> {
     Some((-i64::from(job.priority), job.group.clone()?, job.scheduled_at, job.reference))
 }
 
-/// All indexes. A job must be removed before it changes, and added again after.
+/// The indexes of a table. A job must be removed from them before it changes, and added again afterwards.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Indexes {
     ids: BTreeMap<Id, JobRef>,
     /// The unfinished job that holds each key, by type and key.
     keys: BTreeMap<(String, String), JobRef>,
-    /// The jobs that aren't blocked, by type.
+    /// The pending and failed jobs that aren't blocked, by type. This includes jobs that aren't due yet.
     pub(crate) waiting: BTreeMap<String, BTreeSet<ClaimPosition>>,
-    /// Those of them that have a group, by type.
+    /// The jobs in `waiting` that have a group, by type.
     pub(crate) grouped: BTreeMap<String, BTreeSet<GroupPosition>>,
-    /// By the end of the lease.
+    /// The running jobs, ordered by when their leases expire.
     pub(crate) running: BTreeSet<(Option<Timestamp>, JobRef)>,
-    /// By state and the end of the job.
+    /// The finished jobs, ordered by status and then by when they finished.
     pub(crate) ended: BTreeSet<(Status, Option<Timestamp>, JobRef)>,
 }
 
@@ -66,18 +66,18 @@ impl Indexes {
         self.ids.get(id).copied()
     }
 
-    /// The ids that begin with this one, in order.
+    /// Returns the ids that start with `prefix`, in order.
     pub(crate) fn ids_from<'a>(&'a self, prefix: &'a Id) -> impl Iterator<Item = &'a Id> {
         let from = self.ids.range::<Id, _>(prefix..).map(|(id, _)| id);
         from.take_while(|id| id.as_str().starts_with(prefix.as_str()))
     }
 
-    /// The unfinished job that holds this key.
+    /// Returns the unfinished job that holds this unique key.
     pub(crate) fn of_key(&self, job_type: &str, key: &str) -> Option<JobRef> {
         self.keys.get(&(job_type.to_owned(), key.to_owned())).copied()
     }
 
-    /// Adds the id of a job; `false` if another job has it.
+    /// Adds the id of a new job. Returns `false` if another job already has that id.
     pub(crate) fn add_id(&mut self, id: &Id, job: JobRef) -> bool {
         if self.ids.contains_key(id) {
             return false;

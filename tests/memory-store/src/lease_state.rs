@@ -1,4 +1,4 @@
-//! What became of leases.
+//! Looks up whether a lease is still held, or how its attempt ended.
 
 use jobq_queue::{HeldJob, JobType, Lease, LeaseState, Status};
 
@@ -6,7 +6,7 @@ use crate::history::Row;
 use crate::table::Table;
 
 impl Table {
-    /// What became of each lease, in the same order.
+    /// Returns the state of each lease, in input order.
     pub fn lease_states(&self, leases: &[Lease]) -> Vec<LeaseState> {
         leases.iter().map(|lease| self.lease_state(lease)).collect()
     }

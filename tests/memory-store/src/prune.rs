@@ -15,7 +15,7 @@ impl Table {
         Pruned { deleted: old.len(), more: old.len() == limit, ..Pruned::default() }
     }
 
-    /// The jobs that [`prune`](Self::prune) would delete without a limit.
+    /// Returns the jobs that [`prune`](Self::prune) would delete if it had no limit.
     pub fn prunable(&self, retention: &Retention, now: Timestamp) -> Selected {
         self.selected(self.old(retention, now).collect())
     }

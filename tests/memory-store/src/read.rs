@@ -1,4 +1,4 @@
-//! Looking at many jobs: lists, selections, counts.
+//! Lists, selects and counts jobs.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -12,7 +12,7 @@ use crate::indexes::ClaimPosition;
 use crate::table::Table;
 
 impl Table {
-    /// A page of jobs, each passed through `show`.
+    /// Returns one page of the jobs that match `filter`. `show` turns a stored job into the form that readers see.
     pub(crate) fn list(&self, filter: &Filter, show: impl Fn(&Job) -> Job, now: Timestamp) -> Page<Job> {
         let mut jobs = self.matching(filter, show, now);
         let is_after = |job: &Job, after: Position| position(job, filter.order).cmp_in(&after, filter.order).is_gt();
@@ -24,7 +24,7 @@ impl Table {
         Page { jobs, next, compared }
     }
 
-    /// All jobs that match the filter, in its order.
+    /// Returns all jobs that match `filter`, in the order that it requests.
     pub(crate) fn matching(&self, filter: &Filter, show: impl Fn(&Job) -> Job, now: Timestamp) -> Vec<Job> {
         let fits = |job: &Job| filter.names(job.status) && self.fits(filter, job, now);
         let mut jobs: Vec<Job> = self.jobs().rev().map(show).filter(fits).collect();
@@ -32,7 +32,7 @@ impl Table {
         jobs
     }
 
-    /// Whether a job fits a filter, whatever its state.
+    /// Returns whether a job meets all conditions of `filter` other than its status.
     fn fits(&self, filter: &Filter, job: &Job, now: Timestamp) -> bool {
         let is = |wanted: &Option<String>, found: Option<&str>| wanted.is_none() || wanted.as_deref() == found;
         let contains = |text: &String| {
@@ -71,14 +71,14 @@ impl Table {
         self.jobs().rev().filter(|job| predicate(job)).take(limit).map(link).collect()
     }
 
-    /// What happened since `last` before now.
+    /// Returns the activity statistics for the `last` period before `now`.
     pub fn activity(&self, last: Duration, now: Timestamp) -> Activities {
         let since = now.before(last).floor(Activities::PERIOD);
         let periods = self.activity.clone().into_periods().filter(|period| period.start >= since);
         Activities { now, periods: periods.collect() }
     }
 
-    /// The number of jobs in total and of each type.
+    /// Counts jobs by status, in total and for each type.
     pub(crate) fn overview(&self, now: Timestamp, show: impl Fn(&Job) -> Job) -> Overview {
         let mut types = BTreeMap::<String, TypeOverview>::new();
         let mut counts = Counts::new();
@@ -102,7 +102,8 @@ impl Table {
         Overview { counts, types }
     }
 
-    /// The jobs that match `filter`: of each state, those that ended or are due first before the others.
+    /// Selects the jobs that match `filter` for a bulk operation. They are ordered by status, and then by when they
+    /// finished or are due.
     pub fn select(&self, filter: &Filter, now: Timestamp) -> Selected {
         let is_named = |status: &Status| filter.allows(*status);
         let found = Status::ALL.into_iter().filter(is_named).flat_map(|status| self.of_state(status));
@@ -110,12 +111,12 @@ impl Table {
         self.selected(fitting.take(filter.limit).map(|job| job.reference).collect())
     }
 
-    /// How many jobs have not ended.
+    /// Counts the jobs that are pending, failed or running.
     pub fn unfinished(&self) -> usize {
         self.rows.len() - self.indexes.ended.len()
     }
 
-    /// The number of jobs in each state.
+    /// Counts jobs by status.
     pub fn counts(&self) -> Counts {
         let mut counts = Counts::new();
         for job in self.jobs() {
@@ -124,7 +125,7 @@ impl Table {
         counts
     }
 
-    /// How many waiting jobs are not due and come due `within` this time.
+    /// Counts the waiting jobs that aren't due yet but will be `within` this time.
     pub fn due_within(&self, within: Duration, now: Timestamp) -> u64 {
         let is_due = |spot: &&ClaimPosition| spot.scheduled_at > now && spot.scheduled_at <= now.after(within);
         self.indexes.waiting.values().flatten().filter(is_due).count() as u64
@@ -136,7 +137,7 @@ impl Table {
         Selected { jobs, first }
     }
 
-    /// The jobs of one state in the order in which a selection takes them.
+    /// Returns the jobs with this status, ordered by when they finished or are due.
     fn of_state(&self, status: Status) -> Vec<&Job> {
         let mut jobs: Vec<&Job> = self.jobs().filter(|job| job.status == status).collect();
         jobs.sort_by_key(|job| job.completed_at.unwrap_or(job.scheduled_at));

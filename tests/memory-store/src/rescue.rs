@@ -1,4 +1,5 @@
-//! The reaper's operation: running → failed, or dead; → pending if the guest never started.
+//! Rescues jobs whose lease has expired or whose worker has died. They become failed or dead, or pending if their guest
+//! never started.
 
 use std::time::Duration;
 
@@ -8,23 +9,24 @@ use jobq_queue::{Crash, JobRef, Lease, Outcome, Rescued, RetryPolicies, Status, 
 
 use crate::table::Table;
 
-/// Which attempts count as lost.
+/// Tells [`Table::rescue`] which attempts to treat as lost.
 #[derive(Clone, Copy, Debug)]
 pub struct LostAttempts<'a> {
-    /// Those of these dead workers.
+    /// The workers that are known to be dead. All of their attempts are lost.
     pub dead: &'a [WorkerName],
     /// The crashes that workers have recorded.
     pub crashes: &'a [(WorkerName, Crash)],
-    /// Those whose lease has expired, or ends later than this from now; `None`: neither.
+    /// If set, an attempt is also lost if its lease has expired, or ends more than this long from now.
     pub max_lease: Option<Duration>,
-    /// The most to end.
+    /// The maximum number of attempts to end.
     pub limit: usize,
 }
 
 impl Table {
-    /// Ends lost attempts, the oldest leases first.
+    /// Ends lost attempts: first those whose lease has expired, then those of dead workers.
     ///
-    /// `started`: whether the guest of a lease may have started. `chance`: the jitter of the backoff, called once for each.
+    /// `started` returns whether the guest of a lease may have started. `chance` returns a random number between 0 and
+    /// 1 for the jitter of the backoff, and is called once for each attempt that ends as `lost`.
     pub fn rescue(
         &mut self,
         policies: &RetryPolicies,

@@ -1,4 +1,4 @@
-//! Manual retry: failed, dead, cancelled → pending.
+//! Retries jobs on an operator's request.
 
 use jobq_queue::model::manual_change::retry_detail;
 use jobq_queue::{BulkResult, DropSteps, Event, Id, JobRef, Retried, RetryPolicies, Status, Timestamp};
@@ -6,13 +6,13 @@ use jobq_queue::{BulkResult, DropSteps, Event, Id, JobRef, Retried, RetryPolicie
 use crate::table::Table;
 
 impl Table {
-    /// failed, dead or cancelled → pending, due now, with at least one more attempt.
+    /// Makes a failed, dead or cancelled job pending and due now, with at least one attempt left.
     pub fn retry(&mut self, id: &Id, policies: &RetryPolicies, steps: &DropSteps, now: Timestamp) -> Retried {
         let Some(job) = self.indexes.of_id(id) else { return Retried::NotFound };
         self.retry_one(job, policies, steps, now)
     }
 
-    /// [`retry`](Self::retry) for every job of `jobs` that is still in one of the states `from`.
+    /// Retries each job in `jobs` whose status is still in `from`.
     pub fn retry_many(
         &mut self,
         jobs: &[JobRef],

@@ -1,16 +1,17 @@
-//! Schedules.
+//! Stores schedules and enqueues their occurrences.
 
 use jobq_queue::{Schedule, ScheduleChanges, ScheduleSpec, Schedules, StoreError, Tick, Ticked, Timestamp};
 
 use crate::table::Table;
 
 impl Table {
-    /// Every schedule, by name.
+    /// Returns all schedules, ordered by name.
     pub fn schedules(&self, now: Timestamp) -> Schedules {
         Schedules { now, all: self.schedules.values().cloned().collect() }
     }
 
-    /// Makes the schedules of the settings exactly these, apart from those in `keep`.
+    /// Adds, updates and deletes configured schedules so that they match `specs`. Schedules named in `keep` aren't
+    /// deleted.
     pub fn set_schedules(&mut self, specs: Vec<ScheduleSpec>, keep: &[String]) -> ScheduleChanges {
         let old: Vec<Schedule> = self.schedules.values().cloned().collect();
         let changes = ScheduleChanges::between(&old, &specs, keep);
@@ -23,10 +24,11 @@ impl Table {
         changes
     }
 
-    /// Moves a schedule on and adds the jobs of its slots, unless it has changed since it was read.
+    /// Advances a schedule and enqueues its due occurrences, unless the schedule has changed since it was read.
     ///
     /// # Errors
-    /// As [`enqueue`](Self::enqueue). Then the schedule stays where it is.
+    ///
+    /// Fails like [`enqueue`](Self::enqueue), and doesn't advance the schedule in that case.
     pub fn tick(&mut self, tick: Tick, now: Timestamp) -> Result<Ticked, StoreError> {
         let Tick { schedule: seen, next_at, last_at, jobs } = tick;
         if !self.schedules.get(&seen.spec.name).is_some_and(|schedule| seen.may_tick(schedule)) {
@@ -41,7 +43,7 @@ impl Table {
         Ok(Ticked::Done(added))
     }
 
-    /// Notes why a schedule enqueues nothing. Returns whether that is new.
+    /// Records why a schedule can't enqueue jobs. Returns whether the error is new.
     pub fn record_schedule_error(&mut self, name: &str, error: &str) -> bool {
         let Some(schedule) = self.schedules.get_mut(name) else { return false };
         if schedule.error.as_deref() == Some(error) {
@@ -51,7 +53,7 @@ impl Table {
         true
     }
 
-    /// Pauses a schedule. Returns whether there is one of this name.
+    /// Pauses a schedule until it is resumed. Returns whether the schedule exists.
     pub fn pause_schedule(&mut self, name: &str, now: Timestamp) -> bool {
         let Some(schedule) = self.schedules.get_mut(name) else { return false };
         if schedule.paused_at.is_none() {
@@ -60,7 +62,7 @@ impl Table {
         true
     }
 
-    /// Ends a pause. The next slot is computed from now. Returns whether there is a schedule of this name.
+    /// Resumes a schedule, skipping occurrences that passed during the pause. Returns whether the schedule exists.
     pub fn resume_schedule(&mut self, name: &str) -> bool {
         let Some(schedule) = self.schedules.get_mut(name) else { return false };
         if schedule.paused_at.take().is_some() {

@@ -49,7 +49,7 @@ impl Table {
 }
 
 impl Row {
-    /// Whether the latest attempt waits for a signal that has arrived.
+    /// Returns whether the job's latest attempt is waiting for a signal that has since arrived.
     pub(crate) fn is_signalled(&self) -> bool {
         self.open_waits().any(|step| step.signal_deadline.is_some() && self.signals.contains_key(&step.record.name))
     }

@@ -1,4 +1,4 @@
-//! Steps: results that outlive their attempt.
+//! Stores the steps of jobs, so that later attempts can skip those that have finished.
 
 use jobq_queue::policy::replace;
 use jobq_queue::{
@@ -9,7 +9,8 @@ use crate::history::{Row, Step};
 use crate::table::Table;
 
 impl Row {
-    /// How many steps a manual retry keeps. If there is no such step, the names of all.
+    /// Returns how many steps a manual retry keeps. If `drop` names a step that doesn't exist, the error lists the
+    /// names of the job's steps.
     pub(crate) fn kept_steps(&self, drop: &DropSteps) -> Result<usize, Vec<String>> {
         match drop {
             DropSteps::None => Ok(self.steps.len()),
@@ -30,17 +31,17 @@ impl Step {
 }
 
 impl Table {
-    /// The steps of a running job; `None` if the lease is stale.
+    /// Returns the steps of a running job, or `None` if the lease is stale.
     pub fn load_steps(&mut self, lease: &Lease) -> Option<Vec<StoredStep>> {
         Some(self.held(lease)?.steps.iter().map(Step::stored).collect())
     }
 
-    /// The steps of a job in any state, with their values.
+    /// Returns a job's steps with their values, whatever the job's status.
     pub fn step_values(&self, id: &Id) -> Vec<StoredStep> {
         self.row(id).map_or(Vec::new(), |row| row.steps.iter().map(Step::stored).collect())
     }
 
-    /// Begins a step that isn't finished.
+    /// Begins a step of a running job. Does nothing if the step has already finished.
     pub fn begin_step(&mut self, step: StepBegin, now: Timestamp) -> StepWrite {
         let Some(row) = self.held(&step.lease) else { return StepWrite::LeaseLost };
         let StepBegin { lease, attempt, digest, name, position } = step;
@@ -76,7 +77,8 @@ impl Table {
     /// Stores the value of a step, enqueues its jobs and extends the lease.
     ///
     /// # Errors
-    /// [`StoreError::Refused`] if a follow-up is refused. Nothing has changed then.
+    ///
+    /// Returns [`StoreError::Refused`] if a follow-up is refused, and leaves the table unchanged.
     pub fn finish_step(&mut self, finish: StepFinish, now: Timestamp) -> Result<StepWrite, StoreError> {
         let StepFinish { lease, name, value, hold, mut follow_ups } = finish;
         let Some(row) = self.held(&lease) else { return Ok(StepWrite::LeaseLost) };
@@ -109,7 +111,7 @@ impl Table {
         StepWrite::Done
     }
 
-    /// The steps of a job, in the order in which they were first begun.
+    /// Returns a job's steps in the order in which they first began.
     pub fn steps(&self, id: &Id) -> Vec<StepRecord> {
         self.row(id).map_or(Vec::new(), |row| row.steps.iter().map(|step| step.record.clone()).collect())
     }

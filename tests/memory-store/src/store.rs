@@ -1,4 +1,4 @@
-//! The table with a lock and a clock, as a [`Store`].
+//! Implements [`Store`] by wrapping a [`Table`] with a lock and a clock.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -49,23 +49,23 @@ impl Default for MemoryStore {
 }
 
 impl MemoryStore {
-    /// An empty queue that uses the clock of this machine.
+    /// Creates an empty queue that uses the system clock.
     pub fn new() -> Self {
         Self::with_clock(Timestamp::now)
     }
 
-    /// An empty queue that uses another clock.
+    /// Creates an empty queue that gets the current time from `clock`.
     pub fn with_clock(clock: impl Fn() -> Timestamp + Send + Sync + 'static) -> Self {
         let changes = watch::Sender::new(ChangeCursor::default().next());
         Self { state: Mutex::default(), changes, clock: Box::new(clock) }
     }
 
-    /// See [`Table::insert`].
+    /// Adds jobs and dependencies as an application does with plain SQL. See [`Table::insert`].
     pub fn insert(&self, jobs: Vec<NewJob>, dependencies: &[(Id, Dependency)]) {
         _ = self.write(|state, now| state.table.insert(jobs, dependencies, now));
     }
 
-    /// Reads the queue.
+    /// Calls `f` with the locked state and the current time, without waking the callers of `wait_for_change`.
     fn with_state<T>(&self, f: impl FnOnce(&mut State, Timestamp) -> T) -> Result<T, StoreError> {
         let mut state = self.lock();
         if state.is_closed {
@@ -74,12 +74,12 @@ impl MemoryStore {
         Ok(f(&mut state, (self.clock)()))
     }
 
-    /// Changes the queue and notifies waiting calls.
+    /// Changes the queue, and wakes the callers of `wait_for_change`.
     fn write<T>(&self, write: impl FnOnce(&mut State, Timestamp) -> T) -> Result<T, StoreError> {
         self.write_if(|_| true, write)
     }
 
-    /// Changes the queue, and notifies waiting calls if the result says that something changed.
+    /// Like [`write`](Self::write), but wakes callers only if `changed` returns `true` for the result.
     fn write_if<T>(
         &self,
         changed: impl FnOnce(&T) -> bool,
@@ -98,7 +98,7 @@ impl MemoryStore {
 }
 
 impl State {
-    /// The job as a reader sees it: pending, where it is leased and known not to have started.
+    /// Returns `job` as users should see it: a job that is leased but known not to have started is shown as pending.
     fn shown(&self, job: &Job) -> Job {
         let mut shown = job.clone();
         let worker = job.worker.as_deref().unwrap_or_default();
@@ -421,7 +421,7 @@ impl Admin for MemoryStore {
         self.write(|state, _| state.table.delete_many(&jobs, &from))
     }
 
-    /// Nothing remains.
+    /// Does nothing, because this store has no files in which deleted data could remain.
     async fn erase_deleted(&self) {}
 
     async fn pause(
@@ -468,7 +468,7 @@ impl Scheduler for MemoryStore {
 
 #[async_trait]
 impl Maintenance for MemoryStore {
-    /// No worker is ever proved dead here: the queue dies with the process.
+    /// Rescues only jobs with expired leases. This store lives in its workers' process, so it never sees a worker die.
     async fn rescue(
         &self,
         policies: Arc<RetryPolicies>,

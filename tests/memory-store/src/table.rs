@@ -1,4 +1,4 @@
-//! The rows, and what the operations share: find a row, check its lease, change it.
+//! The state of the queue, and the helpers that all operations use to find a row, check its lease and change it.
 
 use std::collections::BTreeMap;
 
@@ -14,7 +14,9 @@ use crate::incident_rows::Incidents;
 use crate::indexes::Indexes;
 use crate::version_rows::Versions;
 
-/// A queue as a value. Each operation of [`Store`](jobq_queue::Store) is a method that takes the time.
+/// The whole state of a queue, as a plain value.
+///
+/// Each operation of [`Store`](jobq_queue::Store) is a method. Those that depend on the time take it as an argument.
 #[derive(Clone, Debug, Default)]
 pub struct Table {
     pub(crate) rows: BTreeMap<JobRef, Row>,
@@ -23,15 +25,17 @@ pub struct Table {
     /// The number of jobs ever added. A row number is never reused.
     pub(crate) inserted: i64,
     pub(crate) schedules: BTreeMap<String, Schedule>,
-    /// By type, or [`PauseScope::ALL`](jobq_queue::PauseScope::ALL).
+    /// The pauses by job type. A pause of all types has the key [`PauseScope::ALL`](jobq_queue::PauseScope::ALL).
     pub(crate) pauses: BTreeMap<String, Pause>,
-    /// The types that have limits.
+    /// The limits by job type. A type without limits has no entry.
     pub(crate) limits: BTreeMap<String, TypeLimits>,
-    /// How far each rate is in use, by type and group; no group: the rate of the type. With when that was stored.
+    /// The state of each rate limit, by type and group. The group is `None` for the limit of the whole type.
+    ///
+    /// The value is the limit's theoretical arrival time in microseconds, and the time at which that was last updated.
     pub(crate) arrivals: BTreeMap<(String, Option<String>), (i64, Timestamp)>,
-    /// The groups that are held, by type and group.
+    /// The time at which each group hold ends, by type and group.
     pub(crate) holds: BTreeMap<(String, String), Timestamp>,
-    /// Where the round-robin of each type continues.
+    /// For each type, the position at which the next claim resumes the round-robin over its groups.
     pub(crate) round_robin_positions: BTreeMap<JobType, Cursor>,
     pub(crate) versions: Versions,
     pub(crate) activity: Tally,
@@ -39,22 +43,22 @@ pub struct Table {
 }
 
 impl Table {
-    /// An empty queue.
+    /// Creates an empty queue.
     pub fn new() -> Self {
         Self::default()
     }
 
-    /// Every job, in order of insertion.
+    /// Returns all jobs, in the order in which they were inserted.
     pub fn jobs(&self) -> impl DoubleEndedIterator<Item = &Job> {
         self.rows.values().map(|row| &row.job)
     }
 
-    /// One job.
+    /// Returns the job with exactly this id.
     pub fn find(&self, id: &Id) -> Option<&Job> {
         self.row(id).map(|row| &row.job)
     }
 
-    /// The job whose id this is, or begins with it.
+    /// Resolves a full id, or a unique prefix of at least [`Resolved::MIN_PREFIX`] characters.
     pub fn resolve(&self, id: &Id) -> Resolved {
         if self.find(id).is_some() {
             return Resolved::Job(id.clone());
@@ -65,12 +69,12 @@ impl Table {
         Resolved::of_candidates(self.indexes.ids_from(id).take(Resolved::LISTED).cloned().collect())
     }
 
-    /// The last 100 attempts of a job that have ended, oldest first.
+    /// Returns a job's last 100 finished attempts, oldest first.
     pub fn attempts(&self, id: &Id) -> &[AttemptRecord] {
         self.row(id).map_or(&[], |row| &row.history.attempts)
     }
 
-    /// Their log lines, in order.
+    /// Returns a job's log lines, oldest first.
     pub fn logs(&self, id: &Id) -> &[LogLine] {
         self.row(id).map_or(&[], |row| &row.history.lines)
     }
@@ -84,13 +88,13 @@ impl Table {
         self.rows.get(&job).is_some_and(|row| statuses.contains(&row.job.status))
     }
 
-    /// The row of a lease, if the lease is valid.
+    /// Returns the row of the leased job, or `None` if the lease is stale.
     pub(crate) fn held(&mut self, lease: &Lease) -> Option<&mut Row> {
         let row = self.rows.get_mut(&lease.job)?;
         if row.holds(lease) && row.job.status == Status::Running { Some(row) } else { None }
     }
 
-    /// Changes the row of a lease. `false` if the lease is stale.
+    /// Changes the row of the leased job. Returns `false`, and changes nothing, if the lease is stale.
     pub(crate) fn change_held(&mut self, lease: &Lease, change: impl FnOnce(&mut Row)) -> bool {
         if self.held(lease).is_none() {
             return false;
@@ -99,7 +103,7 @@ impl Table {
         true
     }
 
-    /// Changes a row and updates the indexes.
+    /// Changes a row, and does what triggers and indexes do in a database. Returns `None` if there is no such row.
     pub(crate) fn change<T>(&mut self, job: JobRef, change: impl FnOnce(&mut Row) -> T) -> Option<T> {
         let row = self.rows.get_mut(&job)?;
         self.indexes.remove(&row.job);
@@ -109,7 +113,8 @@ impl Table {
         if row.job.status != before && row.job.status == Status::Dead {
             self.incidents.job_died(&row.job);
         }
-        // As in the databases, a claim or a snooze doesn't count. That decides which job of a cycle is cancelled.
+        // Children are only updated when their parent finishes or is revived, not when it is claimed or snoozed. The
+        // databases do the same, and this must match because it decides which job of a cycle is cancelled.
         if row.job.status != before && (row.job.status.is_terminal() || before.is_terminal()) {
             self.dependencies.parent_changed(job);
         }
@@ -126,7 +131,7 @@ impl Table {
 }
 
 impl Row {
-    /// Whether this is the latest lease.
+    /// Returns whether `lease` is the most recent lease on this job. The job may no longer be running.
     pub(crate) fn holds(&self, lease: &Lease) -> bool {
         self.job.lease == lease.token && self.job.worker.as_deref() == Some(lease.worker.as_str())
     }

@@ -1,4 +1,4 @@
-//! What the queue keeps about job types: pauses and limits.
+//! Stores the pauses and limits of job types.
 
 use std::time::Duration;
 
@@ -10,7 +10,7 @@ use jobq_queue::{
 use crate::table::Table;
 
 impl Table {
-    /// Begins a pause. Replaces an earlier one.
+    /// Pauses `scope`, replacing any earlier pause of the same scope.
     pub fn pause(
         &mut self,
         scope: &PauseScope,
@@ -23,12 +23,12 @@ impl Table {
         pause
     }
 
-    /// Ends a pause, and returns it.
+    /// Ends the pause of `scope` and returns it, or returns `None` if `scope` isn't paused.
     pub fn resume(&mut self, scope: &PauseScope, now: Timestamp) -> Option<Pause> {
         self.pauses.remove(scope.as_str()).filter(|pause| pause.holds(now))
     }
 
-    /// What keeps due jobs from running, by type.
+    /// Returns the pauses and limits of each type.
     pub fn types(&self, now: Timestamp) -> TypeStates {
         let state = |name: &String| {
             let pause = self.pauses.get(name).filter(|pause| pause.holds(now)).cloned();
@@ -42,7 +42,7 @@ impl Table {
         TypeStates::of(self.pauses.keys().chain(self.limits.keys()).map(|name| (name.clone(), state(name))).collect())
     }
 
-    /// What keeps a waiting job from being claimed.
+    /// Returns the pause, limit or group hold that keeps a pending or failed job from being claimed, if there is one.
     pub fn obstacle(&self, id: &Id, now: Timestamp) -> Option<Obstacle> {
         let job = self.find(id).filter(|job| matches!(job.status, Status::Pending | Status::Failed))?;
         if let Some(pause) = self.types(now).pause_of(&job.job_type) {
@@ -76,8 +76,8 @@ impl Table {
         self.limits.retain(|_, limits| !limits.is_unlimited());
     }
 
-    /// When jobs of a paused type may be claimed again, `Some(None)`: when it is resumed manually. `None`: it is not
-    /// paused.
+    /// Returns `None` if the type isn't paused. Otherwise, the inner value is the time at which the pause ends, or
+    /// `None` if it lasts until the type is resumed.
     pub(crate) fn paused_until(&self, job_type: &str, now: Timestamp) -> Option<Option<Timestamp>> {
         let pauses = [job_type, PauseScope::ALL].into_iter().filter_map(|name| self.pauses.get(name));
         pauses.filter(|pause| pause.holds(now)).reduce(Pause::longer).map(|pause| pause.until)

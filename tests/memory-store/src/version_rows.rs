@@ -1,11 +1,11 @@
-//! Versions of plugins, and the attempts that those on trial have spent.
+//! Stores plugin versions, and the attempts to refund if a version is quarantined.
 
 use std::collections::BTreeMap;
 
 use jobq_queue::policy::trial::SpentAttempts;
 use jobq_queue::{Digest, JobRef, VersionRecord};
 
-/// The versions of all types.
+/// The plugin versions of all types. Both maps are keyed by job type and digest.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Versions {
     pub(crate) records: BTreeMap<(String, Digest), VersionRecord>,

@@ -1,4 +1,4 @@
-//! The operations for versions of plugins.
+//! Activates plugin versions, runs their trials, and refunds attempts after a quarantine.
 
 use std::cmp::Reverse;
 
@@ -12,7 +12,7 @@ use crate::table::Table;
 use crate::version_rows::Versions;
 
 impl Table {
-    /// Every version, by type.
+    /// Returns all plugin versions, ordered by type.
     pub fn versions(&self) -> Vec<VersionRecord> {
         let Versions { records, spent } = &self.versions;
         let with_debt = |(key, record): (&(String, Digest), &VersionRecord)| {
@@ -22,7 +22,8 @@ impl Table {
         records.iter().map(with_debt).collect()
     }
 
-    /// Notes the newest version of a type, on trial unless it is known. Forgets the oldest versions of the type.
+    /// Records `digest` as the newest version of a type, and forgets the type's oldest versions. A previously unseen
+    /// version starts its trial.
     pub fn activate_version(&mut self, job_type: &JobType, digest: Digest, now: Timestamp) {
         let new = VersionRecord {
             job_type: job_type.as_str().to_owned(),
@@ -43,7 +44,7 @@ impl Table {
         }
     }
 
-    /// Puts the newest version of a type on trial again and returns it, if it is quarantined.
+    /// If the newest version of a type is quarantined, puts it on trial again and returns its digest.
     pub fn release_version(&mut self, job_type: &JobType, now: Timestamp) -> Option<Digest> {
         let versions = self.versions.records.values_mut().filter(|record| record.job_type == job_type.as_str());
         let newest = versions.max_by_key(|record| record.activated_at)?;
@@ -56,7 +57,8 @@ impl Table {
         Some(newest.digest)
     }
 
-    /// Counts an attempt that has just ended, if its version is on trial.
+    /// Counts an attempt that has just ended towards the trial of its plugin version. `attempt` is `None` if the
+    /// version isn't on trial.
     pub(crate) fn count_attempt(
         &mut self,
         attempt: Option<Box<TrialAttempt>>,
@@ -92,7 +94,7 @@ impl Table {
         }
     }
 
-    /// Refunds the attempts that a version has spent. Leaves those of jobs that are running for a later call.
+    /// Refunds the attempts that jobs used on a quarantined version. Running jobs are left for a later call.
     pub fn refund_attempts(&mut self, job_type: &JobType, digest: Digest) -> Refund {
         let key = (job_type.as_str().to_owned(), digest);
         let mut refund = Refund::default();

@@ -13,7 +13,7 @@ use crate::history::{Row, Step};
 use crate::table::Table;
 
 impl Table {
-    /// Ends a wait if its outcome is known, and records it otherwise.
+    /// Finishes a step with the outcome of a wait if that is already known, and records the wait otherwise.
     pub fn wait(&mut self, StepWait { step, condition, max_size }: StepWait, now: Timestamp) -> WaitReply {
         let StepBegin { lease, attempt, digest, name, position } = step;
         let Some(row) = self.held(&lease) else { return WaitReply::LeaseLost };
@@ -81,7 +81,8 @@ impl Table {
         reply
     }
 
-    /// Whether the latest attempt waits for jobs, or for a signal that has arrived.
+    /// Returns whether a snooze of this job should ignore its delay. That is the case if the latest attempt is waiting
+    /// for other jobs, which block it instead, or for a signal that has since arrived.
     pub(crate) fn skips_snooze(&self, job: JobRef) -> bool {
         let has_awaited = self.dependencies.parents_of(job).any(|(_, entry)| entry.is_awaited);
         let waits_for_jobs = |row: &Row| has_awaited && row.open_waits().any(|step| step.signal_deadline.is_none());
@@ -94,13 +95,13 @@ impl Table {
         self.update_blocked(job);
     }
 
-    /// The jobs that a handler is waiting for, oldest first.
+    /// Returns the jobs that the handler of `job` is waiting for, oldest first.
     pub(crate) fn awaited(&self, job: JobRef) -> impl Iterator<Item = &Job> {
         let awaited = self.dependencies.parents_of(job).filter(|(_, entry)| entry.is_awaited);
         awaited.filter_map(|(job, _)| Some(&self.rows.get(&job)?.job))
     }
 
-    /// Whether the job that enqueued this one could still wait for it.
+    /// Returns whether the job that enqueued `job` could still wait for it and read its result.
     pub(crate) fn is_readable(&self, job: JobRef) -> bool {
         self.creator(&self.rows[&job].job).is_some_and(|creator| creator.status != Status::Completed)
     }
@@ -109,7 +110,7 @@ impl Table {
         self.find(job.enqueued_by.as_ref()?).filter(|creator| creator.reference < job.reference)
     }
 
-    /// What a job is waiting for, and the signals that it has received.
+    /// Returns what a job is waiting for, and the signals that it has received.
     pub fn waits(&self, id: &Id, now: Timestamp) -> Waits {
         let Some(row) = self.row(id) else { return Waits::default() };
         let mut signals: Vec<_> = row.signals.values().map(|(record, _)| record.clone()).collect();
@@ -138,7 +139,7 @@ impl Table {
 }
 
 impl Row {
-    /// The unfinished waits of the latest attempt. A handler stops at the first.
+    /// Returns the unfinished waits of the latest attempt. The handler is suspended at the first of them.
     pub(crate) fn open_waits(&self) -> impl Iterator<Item = &Step> {
         let is_open = |step: &&Step| step.record.is_wait && step.value.is_none() && step.record.lease == self.job.lease;
         self.steps.iter().filter(is_open)
