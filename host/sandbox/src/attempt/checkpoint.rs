@@ -18,8 +18,8 @@ use wasmtime::{CallHook, CallHookHandler, Store, StoreContextMut, UpdateDeadline
 use super::halt::{Halt, Interrupt};
 use super::state::Host;
 
-/// Host memory is measured at every tick, and also after this many host calls. A measurement visits every handle, so
-/// the interval grows by one call for each handle that the last measurement found.
+/// Host memory is measured at every epoch tick, and also after this many host calls. Measuring visits every handle, so
+/// the interval is extended by one call per handle, which keeps the average cost of a call constant.
 const CALLS_PER_MEASUREMENT: usize = 32;
 
 pub(super) fn install(store: &mut Store<Host>) {
@@ -78,7 +78,8 @@ fn check(host: &mut Host) -> Result<Next, Halt> {
 
 struct BeforeHostCall;
 
-// `#[async_trait]` would allocate twice per host call. Boxing a zero-sized future doesn't allocate.
+// This is implemented without `#[async_trait]`, which would allocate twice per host call. The common path returns a
+// zero-sized future, and boxing that doesn't allocate.
 impl CallHookHandler<Host> for BeforeHostCall {
     fn handle_call_event<'hook, 'store, 'future>(
         &'hook self,
@@ -101,7 +102,7 @@ impl CallHookHandler<Host> for BeforeHostCall {
             store.data_mut().halt = Some(Halt::Interrupt(Interrupt::Stopped));
             tokio::task::yield_now().await;
             store.data_mut().halt = None;
-            // Time spent waiting for a thread isn't part of the guest's next time slice.
+            // Skip the ticks that passed during the yield, so that the guest resumes with a new time slice.
             store.data_mut().ticks.advance();
             Ok(())
         })

@@ -37,7 +37,8 @@ pub(crate) struct DebugInfo {
     one_at_a_time: Mutex<()>,
 }
 
-/// The position of a frame. It is relative to the function, because [`instrument`](crate::instrument) moves functions.
+/// The position of a stack frame in the guest's code. The offset is relative to the start of the function, because
+/// [`instrument`](crate::instrument) moves functions within the module.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Address {
     pub(crate) module: Option<String>,

@@ -30,8 +30,9 @@ impl Halt {
 
     /// Returns the error that ends a halted attempt, whatever the guest's `result` was.
     ///
-    /// A guest can finish before the halt reaches it. The host call that failed didn't do its work, so the guest's
-    /// result can't be trusted. If `result` is the halt itself, it is kept, because it has a backtrace.
+    /// A guest can finish despite a failed checkpoint, because compiled code ignores some errors. The failed host call
+    /// didn't do its work, so the guest's result can't be trusted. If `result` already is the halt's error, that error
+    /// is kept, because it has a backtrace.
     pub(super) fn overrule<T>(self, result: wasmtime::Result<T>) -> wasmtime::Error {
         match result {
             Err(error) if error.is::<Interrupt>() || error.is::<HostMemoryExceeded>() => error,

@@ -219,7 +219,7 @@ impl EndedAttempt<'_> {
         }
 
         let mut end = response.body.len();
-        // A truncated body may end partway through a secret.
+        // A truncated body may end partway through a secret. Redaction wouldn't recognize that part, so cut it off.
         if response.len > response.body.len() as u64 {
             end -= secrets.partial_at_end_of(&response.body);
         }
@@ -313,7 +313,8 @@ impl EndedAttempt<'_> {
             return self.host_refusal().unwrap_or_else(|| self.gc_heap_full());
         }
 
-        // Guests react to a refused allocation with an abort, an exception, or a null pointer dereference.
+        // A refused allocation doesn't trap by itself. The guest reacts with an abort, an exception or a null pointer
+        // dereference, so those traps are reported as a lack of memory if an allocation was refused.
         let may_be_allocation = matches!(trap, None | Some(Trap::UnreachableCodeReached | Trap::MemoryOutOfBounds));
         if may_be_allocation {
             if let Some(refusal) = self.refusal() {

@@ -63,7 +63,8 @@ pub(crate) async fn send(
     let mut response = Err(NoResponse::NotSet);
     {
         let mut handling = pin!(instance.wasi_http_incoming_handler().call_handle(store, request, response_out));
-        // The guest blocks if its body isn't read. `unconstrained` lets one poll read everything that has been written.
+        // Read the response while the handler runs, because the guest blocks if its body isn't read. `unconstrained`
+        // turns off tokio's cooperative yielding, so that one poll reads everything that has been written.
         let mut reading = pin!(unconstrained(read(receiver, max_body, &mut response)));
         tokio::select! {
             biased;

@@ -28,8 +28,8 @@ use crate::services::follow_ups::FollowUpGate;
 use crate::services::step_gate::StepGate;
 use crate::services::{Services, follow_ups};
 
-/// How long after its deadline a guest is stopped if it is waiting in a host call, where ticks can't interrupt it. The
-/// delay lets a tick stop a computing guest first, which yields a backtrace.
+/// How long past its deadline a guest may wait in a host call before it is stopped. A guest that is computing is
+/// stopped by an epoch tick instead, which gives a backtrace, and this delay lets that tick come first.
 const GRACE: Duration = Duration::from_millis(50);
 
 /// The minimum time allowed for renaming the `stdout` file, even past the deadline. A rename can't be undone, so it
@@ -42,10 +42,10 @@ const TMP_REMOVAL: Duration = Duration::from_millis(500);
 /// The longest time limit. Longer ones are clamped, so that computing the deadline can't overflow.
 const MAX_TIMEOUT: Duration = Duration::from_secs(100 * 365 * 86_400);
 
-/// The extra bytes that one call may copy into the host, to leave room for the arguments beside its largest value.
+/// The bytes that a host call may copy on top of its largest allowed value, to leave room for its other arguments.
 const EXTRA_COPY: usize = 64 << 10;
 
-/// A guest that may have more memory than this counts as CPU-bound from its start. A single `memory.fill` or
+/// A guest whose memory limit is above this counts as CPU-bound from its start, because a single `memory.fill` or
 /// `memory.copy` can't be interrupted, and takes seconds on gigabytes.
 const LARGE_MEMORY: usize = 256 << 20;
 
@@ -243,14 +243,16 @@ fn new_store(plugin: &Plugin, host: Host, limits: &Limits) -> Store<Host> {
 
 /// Returns how many bytes one call may copy into the host before the guest traps.
 ///
-/// A component gets room for an HTTP body of twice its limit, so that an oversized body is an error instead of a trap.
-/// A core module gets its whole memory limit, because it may read or write a file through a buffer of any size.
+/// A component may copy twice the maximum size of an HTTP request body, so that an oversized body gives it an error
+/// instead of a trap. A core module may copy as much as its memory limit, because it can read or write a file through a
+/// buffer of any size.
 fn max_copy(plugin: &Plugin, limits: &Limits) -> usize {
     if plugin.is_core_module() {
         return limits.memory;
     }
     let largest_value = follow_ups::MAX_BYTES.max(limits.max_result).max(max_request(limits).saturating_mul(2));
-    // The items of a list may overlap in guest memory, so a copy could be far larger than the guest's memory.
+    // Also cap the copy by the memory limit. The items of a list may overlap in guest memory, so a small guest could
+    // otherwise make the host allocate far more than the guest itself may use.
     largest_value.min(limits.memory.saturating_mul(2)).saturating_add(EXTRA_COPY)
 }
 

@@ -29,7 +29,8 @@ use crate::services::step_gate::StepGate;
 
 /// The host's side of one attempt.
 pub(crate) struct Host {
-    /// Declared before `wasi`, so that uploads are aborted before their handles are dropped.
+    /// The attempt's outgoing HTTP requests. This field is declared before `wasi` so that it is dropped first, which
+    /// aborts uploads before their handles are dropped.
     pub(crate) http: HttpGate,
     /// The context and the handles of WASI 0.2, and the file descriptors of preview 1.
     wasi: WasiP1Ctx,

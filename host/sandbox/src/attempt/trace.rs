@@ -25,7 +25,7 @@ const MAX_FRAMES: usize = 40;
 /// How the line of a frame starts if its function has no name.
 const UNNAMED: &str = "  at <wasm function ";
 
-/// Prefixes of the functions that only carry out a panic or an abort.
+/// Name prefixes of the runtime functions that a panic or an abort passes through.
 const PANIC_MACHINERY: [&str; 5] = ["std::", "core::", "alloc::", "__rustc::", "runtime."];
 
 /// Formats the backtrace of `error`, innermost frame first, with one line per frame. Returns an empty string if there
@@ -66,7 +66,7 @@ pub(crate) fn named(frames: &str) -> String {
     named.trim_end_matches('\n').to_owned()
 }
 
-/// The output of `work`, or the default if it takes too long or the attempt is stopped.
+/// Returns the output of `work`, or `T::default()` if `work` takes too long or the attempt is stopped.
 async fn with_timeout<T: Default>(work: impl Future<Output = T>, handle: &AttemptHandle) -> T {
     tokio::select! {
         biased;

@@ -99,8 +99,8 @@ pub(super) fn check_values(expanded: &Expanded<'_>, dirs: &[DirGrant]) -> Result
             return Err(FieldError::new(field, "would put `..` into a path"));
         }
 
-        // The path is the text between the nearest literal separators. It must stay in the directory that the text
-        // before the value names.
+        // An argument can contain more than a path, so take the text between the template's nearest separators as the
+        // path. The value must not move that path out of the grant that the text before the value points into.
         let start = literal(SEPARATORS).rfind(|at| *at < value.start).map_or(0, |at| at + 1);
         let end = literal(SEPARATORS).find(|at| *at >= value.end).unwrap_or(text.len());
         let named = mount_of(&text[start..value.start], dirs);

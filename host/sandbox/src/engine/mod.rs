@@ -39,7 +39,7 @@ const CORE_INSTANCES: u32 = 32;
 /// The bytes that wasmtime may keep for the instances of one guest, besides their function references.
 const INSTANCE_SIZE: usize = 1 << 20;
 
-/// The bytes that an instance needs for each function that is in a table.
+/// The bytes that an instance needs for each function that a table refers to.
 const FUNCTION_REFERENCE: usize = 32;
 
 /// The size of the largest 32-bit memory, in bytes. jobq applies the same limit to 64-bit memories.
@@ -182,7 +182,8 @@ impl Sandbox {
         Ok(settings_hash(self.engine(metering)?))
     }
 
-    /// Returns the placeholders for core modules' built-in directories. The first call blocks.
+    /// Returns the empty directories that stand in for a core module's root and `/tmp`. The first call creates them,
+    /// and blocks.
     pub(crate) fn placeholders(&self) -> Option<&Placeholders> {
         let create = || {
             let placeholders =
@@ -230,7 +231,7 @@ enum Reservation {
     Full,
     /// Each memory of the pool gets only as much as the largest memory limit.
     Minimal,
-    /// No pool: each memory is mapped when it is created.
+    /// There is no pool, and each memory is mapped when it is created.
     OnDemand,
 }
 
@@ -276,11 +277,11 @@ fn pooling(options: &SandboxOptions) -> PoolingAllocationConfig {
     let scan = PoolingAllocationConfig::is_pagemap_scan_available();
     let instance_size = options.max_table_elements.saturating_mul(FUNCTION_REFERENCE).saturating_add(INSTANCE_SIZE);
     let mut pool = PoolingAllocationConfig::new();
-    // Component instances take no pooled resources, so their number needn't be limited. Loading a core program briefly
-    // creates one outside any slot.
+    // Component instances take no pooled resources, so their number needn't be limited. A limit per slot would be too
+    // low, because loading a program that is a core module briefly creates an instance without holding a slot.
     pool.total_component_instances(u32::MAX)
         .total_stacks(slots)
-        // A GC heap occupies a memory slot.
+        // Each guest's GC heap takes one more memory from the pool.
         .total_memories(slots.saturating_mul(MEMORIES + u32::from(options.wasm_extensions)))
         .total_gc_heaps(slots)
         .total_tables(slots.saturating_mul(TABLES))
@@ -304,9 +305,9 @@ fn pooling(options: &SandboxOptions) -> PoolingAllocationConfig {
 /// Returns how many bytes of a memory wasmtime resets in place after an attempt. The rest is released, and costs the
 /// next attempt a page fault per page.
 ///
-/// If the kernel can `scan` for written pages, only those count: nearly 1 MiB for the Python template, and over 2 MiB
-/// with asyncio. Otherwise, wasmtime overwrites the start of the memory whether it was used or not, so the amount is
-/// kept small.
+/// If the kernel can `scan` for written pages, only written pages count towards this amount. The Python template writes
+/// nearly 1 MiB, and over 2 MiB with asyncio. Without the scan, wasmtime overwrites the start of the memory whether it
+/// was used or not, so the amount is kept small.
 fn keep_resident(slots: u32, scan: bool) -> usize {
     if scan { (RESIDENT_BUDGET / slots as usize).clamp(1 << 20, 4 << 20) } else { 64 << 10 }
 }

@@ -109,7 +109,8 @@ impl Secrets {
         text.truncate(text.len() - unsearched);
         let mut text = self.redact(text);
 
-        // Redacting can shorten the text, which would bring a secret that was cut in half into view.
+        // The truncation above may have cut a secret in half, which redaction doesn't recognize. Drop that half,
+        // because redacting can shorten the text enough to bring it within `max_len`.
         let partial = if unsearched > 0 { self.partial_at_end_of(text.as_bytes()) } else { 0 };
         let kept = text.floor_char_boundary(max_len.min(text.len() - partial));
         let cut = unsearched + text.len() - kept;
@@ -180,8 +181,8 @@ fn longest_prefix_at_end(spelling: &[u8], text: &[u8]) -> usize {
 
 /// Returns the spellings of a secret that redaction looks for.
 ///
-/// These are the value and each of its lines, because stderr is logged line by line, both as they are and as JSON
-/// encoders escape them. The whole value is also matched in its percent-encoded spellings.
+/// The spellings are the whole value and each of its lines, because stderr is logged line by line. Each is matched both
+/// unchanged and as JSON encoders escape it. The whole value is also matched percent-encoded.
 fn spellings_of(name: &str, value: &str) -> Vec<Spelling> {
     let lines = value.lines().map(str::trim).filter(|line| line.len() >= MIN_SECRET_LEN);
     let mut texts: Vec<String> = Vec::new();

@@ -37,7 +37,8 @@ fn handle(
 ) -> wasmtime::Result<(Sent,)> {
     let mut http = store.data_mut().http();
     let options_handle = options.as_ref().map(Resource::rep);
-    // The request line needs a limit, because a request in flight counts against the memory limit with a fixed size.
+    // Limit the request line, because the memory limit counts each request in flight at a fixed size, and a huge
+    // request line would go uncounted.
     let sent = if request_line(http.table.get(&request)?) > MAX_REQUEST_LINE {
         http.table.delete(request)?;
         Err(ErrorCode::HttpRequestUriTooLong.into())

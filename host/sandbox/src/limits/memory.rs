@@ -28,9 +28,9 @@ pub(crate) struct HostMemoryExceeded {
 
 /// Adds up the memory that a guest uses, and refuses growth beyond the limit.
 ///
-/// A growth that is allowed here and then fails stays counted. wasmtime 48 also reports failures of growths that it
-/// never asked about, so subtracting failed growths would let a guest lower its count. No upstream report is known.
-/// Failures can be subtracted once wasmtime reports only those of growths that it asked about.
+/// A growth that this limiter allows stays counted even if it then fails. wasmtime 48 also reports failed growths that
+/// it never asked the limiter about, so subtracting failures would let a guest lower its count. No upstream report is
+/// known. Failures can be subtracted once wasmtime reports only the growths that it asked about.
 #[derive(Debug)]
 pub(crate) struct Memory {
     limit: usize,
@@ -127,8 +127,8 @@ impl ResourceLimiter for Memory {
     }
 
     fn table_growing(&mut self, current: usize, desired: usize, maximum: Option<usize>) -> wasmtime::Result<bool> {
-        // `maximum` is the smaller of the guest's declared maximum and the pool's. The setting is only to blame if the
-        // guest's own maximum isn't lower.
+        // `maximum` is the smaller of the guest's declared maximum and the pool's. Record `max_table_elements` as the
+        // reason for the refusal only if the guest's own maximum isn't lower, because raising it wouldn't help then.
         if desired > self.max_table_elements && fits(self.max_table_elements, maximum) {
             self.refused.get_or_insert(Refused::Table { elements: desired });
             return Ok(false);

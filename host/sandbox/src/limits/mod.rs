@@ -102,8 +102,8 @@ impl Default for Limits {
 
 /// Returns how many handles (files, streams, timers) each of `guests` concurrent guests may have open.
 ///
-/// Each handle may be a file descriptor. A process without free descriptors fails in its database and its other guests,
-/// so this raises the soft limit as far as the system allows and divides it among the guests.
+/// Each handle may be a file descriptor. If one guest used up the process's descriptors, the database and the other
+/// guests would fail too. So this raises the soft limit as far as the system allows, and divides it among the guests.
 pub(crate) fn handles_per_guest(guests: u32) -> usize {
     let Rlimit { current, maximum } = getrlimit(Resource::Nofile);
     let Some(soft_limit) = current else { return usize::MAX };
@@ -114,8 +114,8 @@ pub(crate) fn handles_per_guest(guests: u32) -> usize {
     };
 
     let share = usize::try_from(available.saturating_sub(RESERVED_FDS) / u64::from(guests)).unwrap_or(usize::MAX);
-    // Path lookups use descriptors too, but only briefly. Room is left for them only if the guest still gets the
-    // default number of handles.
+    // Path lookups briefly use descriptors too. Reserve part of the share for them, but only as far as that leaves the
+    // guest the default number of handles.
     let without_lookups = share.saturating_sub(MAX_LOOKUP_DESCRIPTORS);
     without_lookups.max(share.clamp(MIN_HANDLES, DEFAULT_HANDLES))
 }

@@ -11,7 +11,8 @@ use thiserror::Error;
 use super::disk::{Disk, DiskReserve, DiskSpace};
 use super::file_threads::FileThreads;
 
-/// The cost of a new file, directory or link, and the disk space that the smallest write may take.
+/// The size of a disk block, in bytes. A new file, directory or link is charged this much, and every write is assumed
+/// to take at least this much disk space.
 const BLOCK: u64 = 4 << 10;
 
 /// A write that a limit refused. This error ends the attempt, because a guest could ignore an error code and complete
@@ -65,7 +66,8 @@ impl WriteBudget {
         self.charge(BLOCK, BLOCK)
     }
 
-    /// Charges `bytes` against `max_write`, and allots disk space for `data` bytes.
+    /// Charges `bytes` against `max_write`, and allots disk space for the `data` bytes that are actually written. The
+    /// two differ when a write leaves a hole in a file or fills one.
     fn charge(self: &Arc<Self>, bytes: u64, data: u64) -> Result<Charge, WriteRefused> {
         let spent = self.remaining.fetch_update(Relaxed, Relaxed, |remaining| remaining.checked_sub(bytes));
         spent.map_err(|_| WriteRefused::MaxWrite(ByteSize::b(self.max_write)))?;

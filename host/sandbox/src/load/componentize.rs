@@ -38,8 +38,8 @@ pub fn componentize(wasm: &[u8]) -> Result<Cow<'_, [u8]>, LoadError> {
 
 /// Like [`componentize`], but leaves a module that needs an adapter as it is.
 ///
-/// Adapting decodes the module's world, which can overflow the stack or exhaust memory, so the compiler process does
-/// it.
+/// Adapting is left to the compiler process, because it decodes the module's WIT world, which can overflow the stack or
+/// exhaust memory.
 pub(crate) fn prepare(wasm: &[u8]) -> Result<Cow<'_, [u8]>, LoadError> {
     convert(wasm, |_| Ok(Cow::Borrowed(wasm)))
 }
@@ -55,8 +55,8 @@ fn convert<'a>(
     match kind {
         FileKind::Component => Ok(Cow::Borrowed(wasm)),
         FileKind::World(adapter) => adapt(adapter).map_err(|error| {
-            // A world's imports have names such as `wasi:io/poll`. If the module has other imports that the host
-            // doesn't provide, listing them is clearer than the encoder's error.
+            // Adapting failed. The imports of a WIT world have names such as `wasi:io/poll`. If the module also has
+            // other imports that the host doesn't provide, report those, which is clearer than the encoder's error.
             let outside_world = imports.iter().filter(|import| !import.module.contains([':', '$']));
             MissingImports::of_module(outside_world).map_or(error, LoadError::MissingImports)
         }),

@@ -131,7 +131,7 @@ pub(crate) fn link(linker: &Linker<Host>, module: &Module) -> Result<InstancePre
     for import in module.imports().filter(is_repeated) {
         let module = import.module();
         let name = import.name();
-        // If the original name isn't defined, `instantiate_pre` reports that below.
+        // Aliasing fails if the linker doesn't define the original name, which `instantiate_pre` reports below.
         _ = linker.to_mut().alias(module, &name.to_ascii_lowercase(), module, name);
     }
 

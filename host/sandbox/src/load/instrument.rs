@@ -4,7 +4,7 @@
 //! frames deep and run long straight-line code in each frame on the way back, holding its thread for minutes. An empty
 //! loop on every long path that follows a call prevents this. Most functions need none.
 //!
-//! Catching an exception counts as a return.
+//! Catching an exception is treated like returning from a call, because it also resumes a function without a check.
 //!
 //! This applies to wasmtime 48, and no upstream report is known. The empty loops can go when wasmtime bounds the code
 //! that runs between two epoch checks.
@@ -112,7 +112,8 @@ fn with_checks(body: &FunctionBody<'_>) -> Result<Vec<u8>> {
     while !reader.eof() {
         let position = reader.original_position() - body.range().start;
         let operator = reader.read()?;
-        // A catch in the same function restarts the count, so the path to a throw must end in a check.
+        // The count of unchecked instructions restarts at 0 in a catch handler. Check the epoch before a throw, so that
+        // a throw that is caught in the same function can't reset the count without a check.
         let throws = matches!(operator, Operator::Throw { .. } | Operator::ThrowRef);
         if flow.unchecked.is_some_and(|count| throws || count >= MAX_UNCHECKED) {
             flow.unchecked = None;
@@ -141,9 +142,9 @@ struct Flow {
 
 #[derive(Default)]
 struct Block {
-    /// The count on the path that skips the first arm of an `if`.
+    /// For an `if`, the number of unchecked instructions on the path that skips its first arm.
     to_else: Unchecked,
-    /// The highest count on the paths that branch to this block's label.
+    /// The highest number of unchecked instructions on any path that branches to this block's label.
     to_end: Unchecked,
     catches: usize,
 }

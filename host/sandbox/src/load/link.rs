@@ -59,7 +59,8 @@ impl Sandbox {
 
         let (entry, imports) = match program {
             Some(program) => {
-                // Create the placeholders on the loader's thread, so that no attempt has to.
+                // Create the placeholder directories now, on the loader's thread, so that no attempt blocks on creating
+                // them.
                 self.placeholders();
                 let mut imports = Vec::new();
                 if program.imports().len() > 0 {

@@ -48,7 +48,7 @@ const OTHER_HOSTS: &[OtherHost] = &[
         cause: "It was built with wasm-bindgen for a JavaScript host; build it with `--target wasm32-wasip2` instead",
     },
     OtherHost {
-        // Emscripten's optimized builds shorten all names, and call the import module `a`.
+        // Emscripten's optimized builds shorten all names, and name the import module `a`.
         provides: |import| {
             import.module == "a" || import.name.contains("emscripten_") || import.name.starts_with("__syscall_")
         },

@@ -236,7 +236,7 @@ fn lossy(bytes: &[u8]) -> String {
 /// Returns where to split an overlong line, so that neither a character nor a secret is cut in two.
 fn split_point(bytes: &[u8], secrets: &Secrets) -> usize {
     match bytes.len() - secrets.partial_at_end_of(bytes) {
-        // The whole line could be the beginning of a secret.
+        // The whole line could be the beginning of a secret. Emit it anyway, because splitting at 0 makes no progress.
         0 => bytes.len(),
         cut => whole_characters(&bytes[..cut]),
     }

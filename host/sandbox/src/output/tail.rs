@@ -32,7 +32,8 @@ impl Tail {
     pub(super) fn text(&self, secrets: &Secrets) -> String {
         let tail = secrets.redact(String::from_utf8_lossy(&self.bytes).into_owned());
 
-        // Truncation may have cut a secret in two, and its second half wouldn't have been redacted.
+        // Truncation may have cut a secret in two, and redaction doesn't recognize the second half. So skip as many
+        // bytes at the start as the longest secret has.
         let maybe_secret = if self.is_truncated { secrets.longest().min(tail.len()) } else { 0 };
         let surplus = tail.len().saturating_sub(SHOWN);
         let cut = tail.ceil_char_boundary(surplus.max(maybe_secret));

@@ -46,8 +46,8 @@ impl EarlierVersions {
         None
     }
 
-    /// Selects the first `count` of `digests` that aren't known to be missing. Marks the selected versions that are new
-    /// as loading, and returns them for the caller to load.
+    /// Returns the versions that the caller has to load, and marks them as loading. The candidates are the first
+    /// `count` of `digests` that aren't known to be missing; those already loaded or loading are left out.
     pub(super) fn prepare(&mut self, digests: &[Digest], metering: Metering, count: usize) -> Vec<Digest> {
         let is_missing = |digest: &&Digest| matches!(self.versions.get(&(**digest, metering)), Some(Earlier::Missing));
         let wanted: Vec<Digest> = digests.iter().filter(|digest| !is_missing(digest)).take(count).copied().collect();

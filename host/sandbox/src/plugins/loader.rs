@@ -28,10 +28,10 @@ use crate::{LoadError, Metering, Sandbox};
 /// The maximum size of a plugin file, in bytes.
 const MAX_FILE: u64 = 256 << 20;
 
-/// A file up to this size is small: on a free core it compiles in a second or two.
+/// The size in bytes up to which a file counts as small. Such a file compiles in a second or two on a free core.
 const SMALL: u64 = 1 << 20;
 
-/// The lane of each loader thread. Big files take up to a minute to compile, so they have their own threads and small
+/// The files that each loader thread compiles. Big files take up to a minute, so they have their own threads and small
 /// files don't wait for them.
 const THREADS: [CompileLane; 4] = [CompileLane::SMALL, CompileLane::SMALL, CompileLane::BIG, CompileLane::BIG];
 
@@ -39,8 +39,8 @@ const THREADS: [CompileLane; 4] = [CompileLane::SMALL, CompileLane::SMALL, Compi
 #[derive(Clone, PartialEq)]
 struct CompileLane {
     sizes: RangeInclusive<u64>,
-    /// The thread's nice value. It stays well below the maximum of 19, at which seconds of work took half a minute on a
-    /// busy machine.
+    /// The thread's nice value. It stays well below the maximum of 19, because on a busy machine that priority
+    /// stretched a few seconds of compiling to half a minute.
     nice: i32,
 }
 

@@ -196,8 +196,8 @@ impl UnitState {
 /// The file that should serve a job type, and the versions that may serve the type instead.
 struct TypeSource {
     source: Source,
-    /// The version that served before the settings named this source. It keeps serving until the new source is loaded
-    /// or its file is removed.
+    /// The version that was serving when the settings switched the type to `source`. It keeps serving until `source` is
+    /// loaded or its file is removed.
     previous: Option<Arc<Version>>,
     /// The latest decision of [`Registry::admit`].
     admitted: Option<Admitted>,

@@ -11,8 +11,8 @@ use std::{fmt, io};
 /// A file name in the plugin directory, without a path.
 pub type FileName = String;
 
-/// The metadata that identifies a file's content. While the fingerprint stays the same, the content is assumed to as
-/// well.
+/// The metadata that identifies a file's content. A file whose fingerprint is unchanged is assumed to have the same
+/// content.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct Fingerprint {
     real_path: PathBuf,

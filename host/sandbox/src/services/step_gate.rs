@@ -58,7 +58,8 @@ impl StepGate {
             Some(value) => wake_up_time(&value)?,
             None => {
                 let wake_up_ms = now_ms.saturating_add(duration_ms);
-                // The time isn't checked for secrets: its digits could match a numeric one by chance.
+                // Skip the check for secrets, because the digits of the wake-up time could match a numeric secret by
+                // chance.
                 self.steps.finish(name, wake_up_ms.to_string().into_bytes()).await?;
                 wake_up_ms
             }

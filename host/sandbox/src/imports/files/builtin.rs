@@ -3,7 +3,7 @@
 use super::tmp;
 use crate::grants::DirGrant;
 
-/// The directories that a guest gets after its grants. Each is omitted if it would shadow granted files.
+/// Which built-in directories a guest gets in addition to its grants. Each is omitted if it would hide granted files.
 #[derive(Clone, Copy)]
 pub(crate) struct Builtin {
     root: bool,
@@ -11,7 +11,7 @@ pub(crate) struct Builtin {
 }
 
 impl Builtin {
-    /// The directories of a guest without grants.
+    /// Both built-in directories, which is what a guest without directory grants gets.
     pub(crate) const ALL: Self = Self { root: true, tmp: true };
 
     /// Returns the built-in directories for a guest that is granted `dirs`. This may block on the file system.
@@ -23,8 +23,8 @@ impl Builtin {
 
     /// Returns the guest paths of the built-in directories.
     ///
-    /// `/tmp` is last because some runtimes use the first directory as their working directory. Output that went there
-    /// by accident would be lost silently.
+    /// `/tmp` is last because some runtimes use the first directory as their working directory. Files that a guest
+    /// wrote to `/tmp` by accident would be deleted without any error.
     pub(crate) fn paths(self) -> impl Iterator<Item = &'static str> {
         let paths: &[&str] = match (self.root, self.tmp) {
             (true, true) => &["/", tmp::TMP],

@@ -339,7 +339,8 @@ impl HostDescriptor for Files<'_> {
         let new_fd = self.dir_for(new_fd, &new).await?;
         let rep = fd.rep();
         let new_rep = new_fd.rep();
-        // Charge for a new entry: the destination directory may grow, and the source directory doesn't shrink.
+        // A rename is charged like a new entry, because the destination directory may grow while the source directory
+        // doesn't shrink.
         let charge = self.gate.create().map_err(FsError::trap)?;
         let renamed = self.gate.threads.scope(self.inner.rename_at(fd, old.clone(), new_fd, new.clone())).await;
         let renamed = self.record_if_denied(rep, &old, refund_on_error(charge, renamed));

@@ -24,7 +24,8 @@ use crate::grants::origin::Origin;
 /// window when jobq can set that limit through hyper.
 const CONNECTION_WINDOW: u32 = 8 << 20;
 
-/// The next chunk of an HTTP/2 request waits while this many bytes are unsent. Tiny chunks have a high memory overhead.
+/// An HTTP/2 connection takes no further chunk of a request body while this many bytes are unsent. The limit is low
+/// because a buffer of many tiny chunks takes far more memory than its byte count.
 const SEND_BUFFER: usize = 1 << 10;
 
 /// How long to wait for a pooled connection to become ready. A healthy connection only needs its task to be scheduled.

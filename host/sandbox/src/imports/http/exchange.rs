@@ -124,7 +124,7 @@ fn request_to_retry(
     if let Some(request) = unsent {
         return Ok(request);
     }
-    // An error that hyper blames on its user, such as a broken request body, would only happen again.
+    // Don't retry if hyper reports a user error, such as a broken request body, because it would happen again.
     if !received
         && !error.is_user()
         && let Some(copy) = copy

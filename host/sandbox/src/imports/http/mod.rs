@@ -197,8 +197,8 @@ impl HttpGate {
         self.refused.take()
     }
 
-    /// Starts a `wasi:http` request. The size of the headers is checked here and not in `start`, because the callers of
-    /// `send` check it earlier, before the host adds its own headers.
+    /// Starts a `wasi:http` request, after checking the size of its headers. That check isn't in `start`, because
+    /// requests from `send` also pass through there, and those were checked before the host added its own headers.
     fn start_streamed(&mut self, request: Request<WasiBody>, options: RequestOptions) -> Result<Sending, SendError> {
         if let Err(limits) = fields::check(request.headers()) {
             let text = format!("denied a request whose headers are too large: {limits}");

@@ -69,7 +69,8 @@ impl HttpPolicy {
     /// Whether a request to `origin` may connect to `address`, which its name resolved to. The address must be public,
     /// or have a grant of its own.
     ///
-    /// Anyone may control a name that only `*` allows, so its address must be public, even if that address is granted.
+    /// If only the `*` grant allows the name, the address must be public even if it has a grant of its own, because
+    /// anyone could point such a name at that address.
     pub(super) fn permits(&self, origin: &Origin, address: IpAddr) -> bool {
         reserved(address).is_none() || (self.is_granted_by_name(origin) && self.allows(&at(origin, address)))
     }
@@ -81,8 +82,8 @@ impl HttpPolicy {
 
     /// Denies a request to an origin that isn't granted, and logs the setting that would allow it.
     pub(super) fn refuse(&self, origin: &Origin) -> SendError {
-        // With `*`, the URL probably comes from a customer, so suggesting a grant for a private address would be
-        // dangerous.
+        // Don't suggest a grant for a private address to a type that is granted `*`. Such a type probably fetches URLs
+        // from untrusted users, who could then reach that address.
         let private = origin.host.fixed_addresses().into_iter().flatten().find_map(reserved);
         if let Some(what) = private
             && self.granted.iter().any(HttpGrant::is_any_public_host)
@@ -117,7 +118,7 @@ impl HttpPolicy {
 
     fn setting_with(&self, origin: &Origin) -> String {
         if !self.headers.is_empty() {
-            // Pasting a list of plain origins would drop the headers.
+            // Don't suggest a complete `http = [...]` line, because pasting it would drop the grants' secret headers.
             return format!("\"{origin}\" added to `http` under `{}` in jobq.toml", table_of(&self.job_type));
         }
         let mut list: Vec<_> = self.granted.iter().map(|grant| format!("\"{grant}\"")).collect();

@@ -31,7 +31,7 @@ pub(super) fn check<B>(response: &Response<B>, origin: &Origin, policy: &HttpPol
 /// Returns the origin that `location` leads to, or `None` if HTTP libraries could disagree about it.
 fn target(base: &Origin, location: &[u8]) -> Option<Origin> {
     let before_query = location.split(|byte| b"?#".contains(byte)).next()?;
-    // Only some parsers treat a backslash as a slash, or remove tabs.
+    // URL parsers disagree on whether a backslash is a slash and whether tabs are removed, so the target is unknown.
     if before_query.iter().any(|byte| b"\\\t".contains(byte)) {
         return None;
     }

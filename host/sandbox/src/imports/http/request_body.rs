@@ -63,15 +63,16 @@ struct Streamed {
 impl Streamed {
     /// Fails if the guest can no longer finish the body, so that the server doesn't treat a partial body as complete.
     fn poll_frame(&mut self, cx: &mut Context<'_>) -> Poll<Option<Result<Frame<Bytes>, Error>>> {
-        // Check this before polling the body. In the other order, the guest could write more and return in between, and
-        // a complete body would look abandoned.
+        // Check whether the guest has returned before polling the body. In the other order, the guest could write more
+        // and return in between, and a complete body would look abandoned.
         let has_returned = self.guest_returned.as_mut().poll(cx).is_ready();
         let is_abandoned = match Pin::new(&mut self.body).poll_frame(cx) {
             Poll::Ready(Some(frame)) => return Poll::Ready(Some(frame.and_then(|frame| self.admit(frame)))),
-            // wasmtime also reports a clean end when the guest's store is dropped, so an end after the attempt's
-            // doesn't count.
+            // wasmtime also reports a clean end of the body when the guest's store is dropped. If the attempt has
+            // already ended, the body therefore counts as abandoned.
             Poll::Ready(None) => self.attempt_ended.is_cancelled(),
-            // A task that has used up its coop budget gets `Pending` even if data is available.
+            // The guest has returned without finishing the body. `Pending` only proves that while the task has tokio's
+            // cooperative budget left, because without budget it gets `Pending` even if data is available.
             Poll::Pending if has_returned && has_budget_remaining() => true,
             Poll::Pending => return Poll::Pending,
         };

@@ -9,8 +9,8 @@ use crate::attempt::state::Host;
 use crate::imports::files::path::{MAX_DEPTH, MAX_LINK_DEPTH, MAX_PATH, is_too_long};
 use crate::limits::write::{Charge, WriteRefused};
 
-/// A read or write fails if it has more buffers than this and the first this many are all empty. The value is `IOV_MAX`
-/// on Linux.
+/// The maximum number of buffers that a read or write searches for a non-empty one. If these are all empty and more
+/// follow, the call fails. The value is `IOV_MAX` on Linux.
 const MAX_BUFFERS: u32 = 1024;
 
 /// What a call does, as far as limits and denials are concerned.
@@ -191,8 +191,8 @@ impl<'a> FileCall<'a> {
                 let size = if how.contains(Oflags::TRUNC) { 0 } else { self.size.unwrap_or(0) };
                 host.files.opened(memory.read(out)?, size);
             }
-            // In append mode, a write moves the position to the end of the file. The meter must learn the new size,
-            // or it would charge that jump as a hole on the next write.
+            // In append mode, a write moves the position to the end of the file. Tell the meter that the file reaches
+            // that far, or it would take the next write for one past the end, and charge for the gap.
             Effect::Write { fd, offset: None, .. } => {
                 if self.charge.is_some()
                     && let Some(meter) = host.files.meter(fd)

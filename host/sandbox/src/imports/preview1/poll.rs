@@ -12,8 +12,8 @@ use crate::attempt::state::Host;
 /// The maximum number of subscriptions in one call.
 const MAX_SUBSCRIPTIONS: u32 = 1024;
 
-/// Polls each file or stream in turn, because they always become ready. Waits for the clock subscriptions only if there
-/// are no others.
+/// Polls each file or stream subscription in turn, which is fine because files and streams always become ready. Waits
+/// for the clock subscriptions only if there are no others.
 pub(super) async fn poll_oneoff(
     host: &mut Host,
     memory: &mut GuestMemory<'_>,

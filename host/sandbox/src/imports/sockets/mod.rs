@@ -1,8 +1,10 @@
 //! `wasi:sockets`: TCP connections to the granted peers, and nothing else.
 //!
-//! A socket costs nothing until it connects. The path of a connection: `lookup` resolves a granted name, `policy`
-//! remembers its addresses and checks the one that the guest connects to, `connect` connects and starts TLS if the
-//! grant says so, and `connection` is what the guest then reads and writes. UDP, binding and listening are denied.
+//! A socket costs nothing until it connects. UDP, binding and listening are denied.
+//!
+//! A connection passes through four modules. `lookup` resolves a granted name. `policy` remembers the name's addresses,
+//! and checks the address that the guest connects to. `connect` connects, and starts TLS if the grant says so. The
+//! guest then reads and writes through `connection`.
 
 mod connect;
 mod connection;

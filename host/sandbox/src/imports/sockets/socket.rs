@@ -282,7 +282,8 @@ impl HostTcpSocket for Sockets<'_> {
     fn drop(&mut self, this: This) -> wasmtime::Result<()> {
         let socket = self.inner.table.delete(Resource::<Socket>::new_own(this.rep()))?;
         if let State::Connected(connection) = socket.state {
-            // With TLS, this lets the peer distinguish a clean close from a broken connection.
+            // With TLS, shutting down the sending side lets the peer distinguish a clean close from a broken
+            // connection.
             connection.lock().stop_sending();
         }
         Ok(())

@@ -58,7 +58,8 @@ struct Rewriter<'a> {
     modules: Vec<Option<&'a [u8]>>,
     instances: Vec<CoreInstance<'a>>,
     items: PerKind<Vec<Item<'a>>>,
-    /// Whether a module is exported or given to another component, which would break because modules are renumbered.
+    /// Whether a core module is exported or passed to another component. Merging renumbers the modules, which would
+    /// break such a reference.
     passes_modules: bool,
     /// The instantiations that the next [`flush`](Self::flush) merges into one module.
     unwritten: Vec<Instantiation<'a>>,
@@ -77,7 +78,7 @@ impl<'a> Rewriter<'a> {
             Payload::InstanceSection(instances) => instances.into_iter().try_for_each(|one| self.add_instance(one?)),
             Payload::ComponentAliasSection(aliases) => aliases.into_iter().try_for_each(|one| self.add_alias(one?)),
             Payload::ComponentCanonicalSection(all) => all.into_iter().try_for_each(|one| self.add_canonical(one?)),
-            // Custom sections may refer to the old indices, and wasmtime doesn't need those at the component level.
+            // Drop the component's custom sections. They may refer to the old indices, and wasmtime doesn't need them.
             Payload::Version { .. } | Payload::CustomSection(_) => Ok(()),
             payload => {
                 // Instantiating a component or calling its start function can run code, which must find the tables and
@@ -128,8 +129,8 @@ impl<'a> Rewriter<'a> {
             }
         }
         self.unwritten.push(Instantiation { number, module, imports });
-        // A merged module runs its start function after applying all of its segments. The group must end here, so that
-        // the segments of later modules don't take effect before this start function.
+        // A merged module applies all of its data and element segments before it runs its start function. Write the
+        // merged module now, so that the segments of later modules don't take effect before this start function runs.
         if has_start {
             self.flush()?;
         }

@@ -31,7 +31,8 @@ pub(super) fn merge(wasm: &[u8], features: WasmFeatures) -> Option<Vec<u8>> {
         let mut payloads = Parser::new(0).parse_all(wasm).map_while(std::result::Result::ok);
         payloads.any(|payload| matches!(payload, Payload::CustomSection(section) if section.name() == name))
     };
-    // Source lines are looked up by the original function indices and offsets.
+    // Only shared libraries (`dylink.0`) are worth merging. A component with debug information is left alone, because
+    // source lines are looked up by the original function indices and offsets.
     if !has_section("dylink.0") || has_section(".debug_line") {
         return None;
     }

@@ -193,7 +193,8 @@ impl Cache {
 
         let mut deleted = 0;
         for path in self.files() {
-            // Only the code file's time is updated on use, so a `.sha256` file goes by the time of its code file.
+            // Using an entry updates only the modification time of its code file, so judge a `.sha256` file by that
+            // time too.
             let code = path.with_extension("cwasm");
             let meta = fs::metadata(&code).or_else(|_| fs::metadata(&path));
             if meta.is_ok_and(|meta| is_unused(&meta)) && fs::remove_file(&path).is_ok() {

@@ -15,7 +15,8 @@ const MAX_LEN: usize = 64 << 10;
 const ESCAPED: &AsciiSet =
     &CONTROLS.add(b' ').add(b'"').add(b'<').add(b'>').add(b'\\').add(b'^').add(b'`').add(b'{').add(b'|').add(b'}');
 
-/// The characters that [`join_paths`] hides from [`Url`]: everything except letters, digits, `/` and `.`.
+/// The characters that [`join_paths`] percent-encodes so that [`Url`] can't normalize them: everything except letters,
+/// digits, `/` and `.`.
 const OPAQUE: &AsciiSet = &NON_ALPHANUMERIC.remove(b'/').remove(b'.');
 
 /// Parses an absolute URL; the error says what is wrong, and quotes nothing, because URLs may contain secrets.
