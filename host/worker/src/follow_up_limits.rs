@@ -45,7 +45,8 @@ impl JobTypes {
     /// Only such types can multiply without bound. Any other chain of follow-ups ends after a fixed number of
     /// generations.
     pub(crate) fn is_recursive(&self, job_type: &str) -> bool {
-        // Repeatedly keep the types that a remaining type may enqueue. Only a cycle keeps the set from becoming empty.
+        // Start with all types, and repeatedly drop those that no remaining type may enqueue. The types that are left
+        // are on a cycle or reachable from one.
         let mut types: BTreeSet<&str> = self.by_type.keys().map(|name| name.as_str()).collect();
         loop {
             let enqueued = types.iter().flat_map(|name| &self.of(name).grants.enqueue);

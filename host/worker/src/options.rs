@@ -279,7 +279,8 @@ pub struct FollowUpLimits {
     pub max_attempts: u32,
     /// Follow-ups are denied while about this many jobs of their type are waiting. Default 100,000.
     ///
-    /// This applies only in or downstream of a cycle of `enqueue` grants. A job may always enqueue one successor of its own type.
+    /// This applies only in or downstream of a cycle of `enqueue` grants. A job may always enqueue one successor of its
+    /// own type.
     pub max_pending: u64,
 }
 

@@ -1,4 +1,4 @@
-//! Repeats calls to the store that fail for a passing reason, such as a locked database or a full disk.
+//! Retries calls to the store that fail with a transient error, such as a locked database or a full disk.
 
 use std::time::Duration;
 

@@ -13,8 +13,8 @@ use crate::state::PoolState;
 use crate::state::in_flight::InFlightGuard;
 use crate::telemetry::events::RunningGuard;
 
-/// How long a suspect waits for the outcomes of other attempts to be recorded. The dispatcher only waits for their
-/// slots, which are free earlier.
+/// How long a suspect waits, before it starts, for the outcomes of other attempts to be recorded. The dispatcher has
+/// only waited for those attempts to free their slots, which they do before recording.
 const RECORDING_WAIT: Duration = Duration::from_millis(500);
 
 /// The turn of a job that is suspected of crashing the daemon. Dropping the turn lets the next suspect start.
@@ -124,8 +124,8 @@ pub(super) struct RunningAttempt<'a> {
 impl<'a> RunningAttempt<'a> {
     /// Announces that the guest of `job` is about to start on the plugin version `digest`.
     ///
-    /// The store is told too, so that the attempt counts if this process dies (I15). Only recording the outcome clears
-    /// the store's note.
+    /// The store also notes the start, so that the attempt counts if this process dies (I15). That note outlives this
+    /// guard, and is cleared when the outcome is recorded.
     pub(super) fn announce(pool: &'a PoolState, job: &Claimed, digest: Option<Digest>) -> Self {
         let listed = pool.events.started(job);
         let in_flight = pool.attempts.in_flight().enter(job, digest);

@@ -1,4 +1,4 @@
-//! The call of a handler: its arguments, the services that it uses, and the receipt for what it did.
+//! Calls a handler: builds its arguments and services, and returns a [`Receipt`] with the details of the attempt.
 
 use std::panic::AssertUnwindSafe;
 use std::sync::Arc;

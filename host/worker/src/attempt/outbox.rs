@@ -30,7 +30,7 @@ pub(crate) struct Outbox {
     totals: Mutex<Totals>,
 }
 
-/// What an attempt has enqueued, whether or not it is committed.
+/// Counts of everything that an attempt has enqueued, whether or not it is committed yet.
 #[derive(Default)]
 struct Totals {
     jobs: BTreeMap<JobType, u64>,
@@ -69,8 +69,8 @@ impl Outbox {
         let gate = &self.pool.follow_ups;
         let store = &*self.pool.store;
         let reserve = self.job_types.of(parent.as_str()).limits.disk_reserve;
-        // The threshold is half of the reserve, so that a guest that fills the disk up to the reserve doesn't stop the
-        // follow-ups of other jobs.
+        // Refuse follow-ups only once half of the disk reserve is used up. Guests may fill the disk right up to the
+        // reserve, and that alone shouldn't stop the follow-ups of other jobs.
         if let Some(disk) = gate.disk(store).await
             && disk.free < reserve.bytes(disk.total) / 2
         {
@@ -79,11 +79,12 @@ impl Outbox {
             ));
         }
 
-        // A successor takes the running job's place, so the backlog doesn't grow.
+        // The backlog needs no check if follow-ups can't multiply forever. That holds for a type that no cycle of
+        // `enqueue` grants leads to, and for the first follow-up of the job's own type, which just takes its place.
         let is_successor = job.job_type == *parent && siblings == 0;
         let is_bounded = is_successor || !self.job_types.is_recursive(parent.as_str());
-        // The bound only holds for jobs that the completion commits. A job completes once, but it can snooze and finish
-        // further steps forever.
+        // A follow-up that a step may commit is always checked. A job completes only once, but it can keep snoozing and
+        // finishing new steps, and so enqueue without end.
         if is_bounded && !commits.include_step() {
             return Ok(());
         }
@@ -91,7 +92,8 @@ impl Outbox {
         self.job_types.check_backlog(parent.as_str(), job.job_type.as_str(), pending + siblings)
     }
 
-    /// Refuses a job that could never start. Otherwise the whole step or attempt would fail at its end.
+    /// Refuses a job whose parent doesn't exist or can no longer complete. Without this early check, the whole step or
+    /// attempt would fail when it commits the job.
     async fn check_parents(&self, job: &NewJob) -> Result<(), FollowUpError> {
         for after in &job.after {
             let parent = &after.parent;
@@ -101,7 +103,7 @@ impl Outbox {
             match self.pool.store.find(parent).await {
                 Ok(None) => return Err(FollowUpError::Invalid(format!("there is no job `{parent}` to wait for"))),
                 Ok(Some(found)) => require_completable(after, found.status).map_err(|error| invalid(&error))?,
-                // The store checks again when the job is committed.
+                // A failed lookup is ignored, because the store checks the parents again when the job is committed.
                 Err(_) => {}
             }
         }

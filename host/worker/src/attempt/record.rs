@@ -13,7 +13,8 @@ use crate::JobTypeOptions;
 use crate::retry::retry_transient;
 use crate::state::PoolState;
 
-/// Decides how an attempt of job `id` ends, and notes any group hold in `receipt`. `max_attempts` is the job's own limit.
+/// Decides how an attempt of job `id` ends, and notes any group hold in `receipt`. `max_attempts` is the job's own
+/// limit, if it overrides its type's.
 pub(crate) async fn conclude(
     pool: &PoolState,
     id: &Id,
@@ -26,7 +27,7 @@ pub(crate) async fn conclude(
         receipt.group_hold = type_options.group_hold(*after);
     }
 
-    // Earlier outcomes cost a query, and only a policy with rules for specific outcomes uses them.
+    // Loading the earlier outcomes costs a query, so skip it unless the retry policy has rules for specific outcomes.
     let has_failed = !matches!(outcome, GuestOutcome::Completed(_));
     let needs_earlier = has_failed && receipt.attempt > 1 && !type_options.policy.by_outcome.is_empty();
     let earlier = if needs_earlier { earlier_outcomes(pool, id).await } else { Vec::new() };

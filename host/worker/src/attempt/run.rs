@@ -21,7 +21,7 @@ const SHORTAGE_PAUSE: Duration = Duration::from_secs(1);
 /// `lease_length` is how long the lease lasts after a finished step has renewed it.
 pub(crate) async fn attempt(pool: Arc<PoolState>, job: Claimed, handler: Arc<dyn Handler>, lease_length: Duration) {
     let handle = Arc::new(AttemptHandle::default());
-    // Boxed at once, because the future is large and would be copied with each move.
+    // Box the future at once, because it is large and would be copied with each move.
     let attempt = Box::pin(run_and_record(pool.clone(), job, handler, handle.clone(), lease_length));
     pool.attempts.run(&handle, attempt).await;
 }

@@ -5,13 +5,13 @@ use jobq_queue::{Claimed, Digest, Outcome, TrialAttempt};
 use crate::JobTypeOptions;
 use crate::state::PoolState;
 
-/// The part that one attempt plays in the trials of its type.
+/// What is needed to count one attempt towards the trial of the plugin version that runs it.
 pub(super) struct AttemptTrial<'a> {
     job: &'a Claimed,
     /// The plugin version that runs, or `None` for a native handler.
     digest: Option<Digest>,
     type_options: &'a JobTypeOptions,
-    /// Whether the attempt counts whatever its outcome, because its version hasn't passed its trial.
+    /// Whether the attempt is counted even if it succeeds, which is the case until its version has passed its trial.
     is_counted: bool,
 }
 
@@ -34,8 +34,8 @@ impl<'a> AttemptTrial<'a> {
 
     /// Returns what the store needs to count the attempt, or `None` if the attempt doesn't count.
     ///
-    /// A bad outcome counts even on a version that has passed its trial. It shows that the job is at fault, and so
-    /// clears any later version that the same job has crashed.
+    /// A bad outcome counts even on a version that has passed its trial. Failing on a good version shows that the job
+    /// itself is at fault, so a later version isn't blamed for failing on the same job.
     pub(super) fn end(self, outcome: Outcome) -> Option<Box<TrialAttempt>> {
         let rules = self.type_options.trial.as_ref()?;
         let digest = self.digest?;

@@ -28,7 +28,8 @@ pub(crate) fn incarnation(name: &str, owner: Option<&str>) -> WorkerName {
 
 /// Returns the [owner](crate::Wanted::owner) that an external worker's lease was claimed for.
 ///
-/// The owner is part of the worker's name, which the store compares on every write. A lease with a forged owner is stale.
+/// The owner is part of the worker's name, which the store compares on every write. A lease with a forged owner is
+/// stale.
 pub fn lease_owner(lease: &Lease) -> Option<&str> {
     let (_, incarnation) = lease.worker.as_str().rsplit_once(MARK)?;
     incarnation.split_once(OWNER_MARK).map(|(_, owner)| owner)

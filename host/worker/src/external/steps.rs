@@ -36,7 +36,8 @@ impl ExternalWorkers {
         let stored = if job.has_steps { self.pool.store.steps(&job.id).await? } else { Vec::new() };
         let stored = stored.iter().find(|step| step.name == name);
         let (position, mut started) = match cache.begin(name) {
-            // A repeated request can't come after the end of the step, so this is a second step with the same name.
+            // This attempt has finished the step itself. A worker only resends `begin` before it finishes a step, so
+            // this request is for a second step with the same name.
             Ok(Begin::Replay(_)) if stored.is_some_and(|step| step.lease == lease.token) => {
                 return Ok(StepResponse::Refused(StepError::Duplicate));
             }
@@ -57,7 +58,8 @@ impl ExternalWorkers {
         Ok(to_response(self.pool.store.begin_step(begin).await?, started))
     }
 
-    /// Stores the value of a step, enqueues its jobs and extends the lease. Does nothing if the step already has a value.
+    /// Stores the value of a step, enqueues its jobs and extends the lease. Does nothing if the step already has a
+    /// value.
     ///
     /// # Errors
     ///

@@ -1,7 +1,7 @@
 //! A queue of external workers that are waiting for the same job types.
 //!
-//! Only the first worker polls, so the others add no load. Workers don't queue while there are more jobs than one can
-//! take.
+//! Only the first worker polls, so the others add no load. While the last claim has left due jobs behind, workers skip
+//! the line and claim at once.
 
 use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicBool, Ordering};

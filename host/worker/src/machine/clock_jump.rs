@@ -1,7 +1,7 @@
 //! Detects jumps of the wall clock, caused by a suspend or by setting the time.
 //!
-//! Leases and due times are wall-clock instants. After a jump ahead, every lease looks expired although its worker is alive,
-//! and retention would delete jobs that it should keep. After a jump back, jobs wait longer than they should.
+//! Leases and due times are wall-clock instants. After a jump ahead, every lease looks expired although its worker is
+//! alive, and retention would delete jobs that it should keep. After a jump back, jobs wait longer than they should.
 
 use std::time::{Duration, Instant, SystemTime};
 

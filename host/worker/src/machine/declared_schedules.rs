@@ -1,7 +1,7 @@
 //! Which of the queue's schedules belong to a daemon, when the daemons of one queue have different settings.
 //!
-//! A daemon enqueues jobs only for the configured schedules that its own settings declare. A schedule that nobody declares
-//! therefore does nothing, and deleting it is only housekeeping that can be skipped when in doubt.
+//! A daemon enqueues jobs only for the configured schedules that its own settings declare. A schedule that no daemon
+//! declares does nothing, so when in doubt it is safe to keep it instead of deleting it.
 
 use std::time::Duration;
 
@@ -22,8 +22,9 @@ pub(crate) fn is_any_missing(queue: &[Schedule], settings: &[ScheduleSpec]) -> b
 
 /// Returns the schedules that a daemon must not delete although its settings lack them.
 ///
-/// `before` is what its settings had until now, and `others` are the other daemons. A schedule may belong to a daemon
-/// that is restarting, so it is also kept if deleting it would forget a pause or a missed occurrence.
+/// A schedule is kept if one of the `others`, the other daemons, is running and declares it. A paused or overdue
+/// schedule is kept too, because it may belong to a daemon that is restarting. That doesn't apply if it is in `before`,
+/// this daemon's previous settings, since it was then removed on purpose.
 pub(crate) fn to_keep(queue: &[Schedule], before: &[ScheduleSpec], others: &[Daemon], now: Timestamp) -> Vec<String> {
     let running = || others.iter().filter(|daemon| now.since(daemon.seen_at) < Daemon::SILENT);
     let is_overdue = |schedule: &Schedule| schedule.next_at.is_some_and(|at| at <= now && now.since(at) < GRACE);

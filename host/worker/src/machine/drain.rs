@@ -1,8 +1,8 @@
 //! Decides when a draining pool has finished: it must be idle, claim once more, and be idle again without having run
 //! anything in between.
 //!
-//! The second claim finds any follow-ups and immediate retries from the last attempts that the pool hasn't been
-//! notified of yet.
+//! The second claim finds follow-ups and immediate retries that the last attempts added, in case the pool hasn't been
+//! notified of them yet.
 
 /// What the dispatcher of a draining pool does next.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

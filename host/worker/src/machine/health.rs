@@ -7,7 +7,8 @@ use jobq_queue::Claims;
 /// Errors must go on for this long, so that a single one doesn't take the daemon out of a load balancer.
 const MIN_STREAK: Duration = Duration::from_secs(1);
 
-/// A streak is over after this long without an error. Failed calls are retried at least every five seconds.
+/// A streak of errors ends after this long without another. That is well above the five seconds within which a failed
+/// call is retried.
 const MAX_GAP: Duration = Duration::from_secs(12);
 
 /// How long the daemon counts as failing after the database refused every job that a claim tried to lease. A claim that

@@ -1,9 +1,9 @@
 //! Decides when to renew this pool's leases, and when to rescue the jobs of other daemons.
 //!
-//! After a clock jump, a suspend, or a long external lock, other daemons had no chance to renew their leases. So a
-//! daemon that could not renew in time does not rescue expired leases for the length of one lease, and every daemon can
-//! renew first. A daemon that has just started waits for two heartbeats, because the clock may just have jumped. Jobs
-//! of daemons that are proved dead are always rescued.
+//! After a clock jump, a suspend or a long external lock, leases can be expired although their daemons are alive. So a
+//! daemon that notices such an event waits for the length of one lease before it rescues expired leases, which lets
+//! every daemon renew first. A daemon that has just started waits for two heartbeats, because the clock may just have
+//! jumped. The jobs of a daemon that is known to be dead are always rescued at once.
 //!
 //! While nothing runs anywhere there is nothing to renew or to rescue, and the heartbeat slows down. Any claim is a
 //! write to the queue, which every daemon notices: the next heartbeat follows within [`INTERVAL`].
@@ -14,8 +14,8 @@ use jobq_queue::Outlook;
 
 use super::clock_jump::{ClockJumpDetector, Jump};
 
-/// The pause between two heartbeats while a job runs. Logs, progress and cancel requests are handled within a second, and so
-/// are the jobs of a daemon that died.
+/// The pause between two heartbeats while a job runs. It is short enough that logs, progress, cancel requests and the
+/// jobs of a dead daemon are all handled within a second.
 pub(crate) const INTERVAL: Duration = Duration::from_millis(500);
 
 /// The pause while no job runs. A jump of the wall clock is noticed within this time.
@@ -30,11 +30,12 @@ const SEARCH_SHARE: u32 = 20;
 /// What one heartbeat has to do.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(crate) struct Beat {
-    /// Renew all leases. Otherwise, only check which are no longer valid.
+    /// Whether to renew all leases. If not, the heartbeat only checks which leases are no longer valid.
     pub(crate) renew: bool,
-    /// The wall clock was set since the last heartbeat.
+    /// How the wall clock has jumped since the last heartbeat, if it has.
     pub(crate) jump: Option<Jump>,
-    /// Rescuing expired leases is postponed by one lease, because of a jump or a pause.
+    /// Whether the rescue of expired leases is postponed by the length of a lease, because the clock has jumped or this
+    /// heartbeat is very late.
     pub(crate) postpones_rescue: bool,
 }
 

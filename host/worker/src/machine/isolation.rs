@@ -1,8 +1,9 @@
 //! When to start jobs that are suspected of crashing the daemon.
 //!
-//! A pool runs one suspect at a time. A crash only proves guilt if nothing else was running, so the pool first lets its
-//! other attempts finish, and then gives the suspect a [head start](jobq_queue::Crashes::head_start). The head start
-//! also limits the wait, so neither a long neighbour nor a long suspect stalls the pool.
+//! A pool runs one suspect at a time. A crash only identifies its cause if nothing else was running, so the pool first
+//! lets its other attempts finish, and then runs the suspect alone for a [head start](jobq_queue::Crashes::head_start).
+//! The wait for the other attempts is limited to the same length, so neither a long attempt nor a long suspect stalls
+//! the pool.
 
 use std::mem;
 use std::time::{Duration, Instant};
@@ -46,7 +47,8 @@ impl Isolation {
         now: Instant,
     ) -> Option<Claimed> {
         if matches!(self.phase, Phase::Idle) {
-            // Fewest crashes first, so that a long job that is repeatedly interrupted doesn't delay the culprits' turns.
+            // Pick the suspect with the fewest crashes. Otherwise, a long, innocent job that every crash interrupts
+            // would keep going first, and delay the jobs that cause the crashes.
             let startable = self.waiting.iter().enumerate().filter(|(_, (job, _))| has_slot(job));
             let (index, _) = startable.min_by_key(|(_, (job, _))| job.crashes)?;
             let (job, _) = self.waiting.remove(index);
@@ -86,10 +88,10 @@ impl Isolation {
         matches!(self.phase, Phase::Idle) && self.waiting.is_empty()
     }
 
-    /// Between two turns, removes the suspects that were claimed at least `max_wait` ago.
+    /// Removes and returns the suspects that were claimed at least `max_wait` ago, unless a suspect is having its turn.
     ///
-    /// They have to be claimed again, so that current pauses and rate limits apply. Unclaiming them during a turn would
-    /// only bring them back with the next claim.
+    /// The caller unclaims these jobs, so that current pauses and rate limits apply when they are claimed again.
+    /// Unclaiming them during a turn would be pointless, because the next claim would bring them back.
     pub(crate) fn take_overdue(&mut self, max_wait: Duration, now: Instant) -> Vec<Claimed> {
         if !matches!(self.phase, Phase::Idle) {
             return Vec::new();

@@ -1,7 +1,7 @@
 //! The leases this pool holds, from the claim until the outcome of the attempt is recorded.
 //!
-//! A guest starts only while its lease is valid by this process's monotonic clock (I3), and not at all after the pool has
-//! stopped its guests (I13).
+//! A guest starts only while its lease is valid by this process's monotonic clock (I3), and not at all after the pool
+//! has stopped its guests (I13).
 
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
@@ -59,7 +59,8 @@ impl<G: Clone> Leases<G> {
         let held = Held { lease: lease.clone(), until: asked + length, state: LeaseState::Ready };
         self.held.insert(key(lease), held);
         let earlier = self.held.range((lease.job, i64::MIN)..key(lease));
-        // Only the latest guest needs stopping. Older guests were stopped when their successors were claimed.
+        // Only the latest earlier guest needs stopping. Each older one was stopped when the attempt after it was
+        // claimed.
         earlier.rev().find_map(|(_, held)| match &held.state {
             LeaseState::Running(guest) => Some(guest.clone()),
             LeaseState::Ready | LeaseState::Stale => None,

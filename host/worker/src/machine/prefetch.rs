@@ -15,7 +15,8 @@ pub(crate) const HORIZON: Duration = Duration::from_millis(20);
 /// The maximum number of jobs of one type that may wait for a slot, however short they are.
 const MAX_PREFETCH: usize = 1024;
 
-/// A shorter run lowers the estimate by the difference divided by this number. A longer run replaces the estimate.
+/// How slowly the estimated duration falls: a shorter run moves the estimate `1 / WEIGHT` of the way towards its own
+/// duration. A longer run replaces the estimate at once.
 const WEIGHT: u32 = 8;
 
 /// Estimated durations by type.
@@ -47,8 +48,8 @@ impl Prefetch {
         self.measured(job_type, HORIZON * (cores + 1));
     }
 
-    /// How many jobs of `job_type` may wait for a slot if at most `at_once` of them run at once and `sharers` types share the
-    /// horizon.
+    /// Returns how many jobs of `job_type` may be prefetched. `at_once` is how many of them can run concurrently, and
+    /// `sharers` is the number of types that [`HORIZON`] is divided among.
     pub(super) fn of(&self, job_type: &JobType, at_once: usize, sharers: usize) -> usize {
         let Some(estimate) = self.estimates.get(job_type) else { return 0 };
         let parallel = self.cores.min(at_once) as u128;

@@ -14,8 +14,8 @@ const LATE: Duration = Duration::from_secs(30);
 /// The maximum number of occurrences that are enqueued at once.
 const MAX_OCCURRENCES: usize = 100;
 
-/// If the latest occurrence is farther in the future than this, the clock was set back, and the next occurrence is computed anew.
-/// After a smaller jump, the schedule waits, so that no occurrence is enqueued twice.
+/// The largest backward jump of the clock that a schedule waits out, so that no occurrence is enqueued twice. If its
+/// last occurrence is farther in the future than this, the schedule starts over from the current time.
 const MAX_CLOCK_JUMP: Duration = Duration::from_secs(3600);
 
 /// What to do about a schedule.

@@ -2,7 +2,7 @@
 //!
 //! These rules apply only to types without a `concurrency` of their own.
 
-/// A pool with fewer slots has none to spare.
+/// A pool with fewer slots than this is too small to keep any free for other types.
 const MIN_SLOTS: usize = 4;
 
 /// Returns how many of a pool's `slots` one type may use: all but one in eight if the pool serves several `types`.
@@ -12,7 +12,7 @@ pub fn default_share(slots: usize, types: usize) -> usize {
 
 /// Returns how many slots a type that is already running a job must leave free for the `idle_types`, which run none.
 ///
-/// That is one for each, up to a quarter of the slots or two, whichever is more.
+/// One slot is reserved per idle type. The total is capped at a quarter of the slots or at two, whichever is more.
 pub fn reserved_slots(slots: usize, idle_types: usize) -> usize {
     if slots < MIN_SLOTS { 0 } else { idle_types.min((slots / 4).max(2)) }
 }

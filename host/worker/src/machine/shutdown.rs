@@ -1,8 +1,8 @@
 //! How a pool stops: running attempts may continue for the grace period, then they are stopped, and their outcomes are
 //! recorded while time is left.
 //!
-//! All of it takes at most the grace period plus one second (I13). The constants below divide that second; the rest is a
-//! reserve for slow machines.
+//! A shutdown takes at most the grace period plus one second (I13). The timeouts below use part of that second, and the
+//! rest is a reserve for slow machines.
 
 use std::time::{Duration, Instant};
 

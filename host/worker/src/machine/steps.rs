@@ -38,7 +38,7 @@ enum Value {
 pub(crate) enum Begin {
     /// An earlier attempt has finished the step.
     Replay(Vec<u8>),
-    /// The beginning must be stored before the guest goes on.
+    /// The step has to run, and the store must record that it has begun before the guest continues.
     Write {
         /// The step's position among the steps of its job.
         position: u32,

@@ -26,7 +26,7 @@ pub(crate) struct Trials {
 #[derive(Debug, PartialEq, Eq)]
 struct Known {
     newest: Digest,
-    /// Whether this daemon has seen to it that the table lists the version as the newest.
+    /// Whether this daemon has already activated the version in the versions table, or found it active there.
     is_activated: bool,
     decision: Option<Decision>,
     /// Whether the version's current streak of bad attempts has been logged.
@@ -57,12 +57,13 @@ pub(crate) enum Action {
     Passed(JobType, Digest),
     /// Log that the quarantine of this version is over.
     Lifted(JobType, Digest),
-    /// Log that the attempts of this version end badly, although it stays in service.
+    /// Log that this version's attempts keep ending badly, although the version stays in service.
     Report(JobType, Digest),
 }
 
 impl Trials {
-    /// Decides from the newest version of each type, the versions table, and the rules of each type.
+    /// Returns what the daemon has to do, given the `newest` version of each type, the `records` of the versions table,
+    /// and each type's trial `rules`.
     pub(crate) fn poll<'r>(
         &mut self,
         newest: &BTreeMap<JobType, Digest>,
@@ -113,8 +114,8 @@ impl Known {
     ) {
         let newest = versions.iter().find(|record| record.digest == self.newest);
         let is_last = versions.first().is_some_and(|record| record.digest == self.newest);
-        // A daemon activates its version only once per start or new file. Otherwise, daemons with different files
-        // would keep overruling each other.
+        // A daemon activates its version only once after it starts or its file changes. Otherwise, daemons with
+        // different files would keep overruling each other.
         let record = match newest {
             Some(record) if self.is_activated || is_last => record,
             _ => {

@@ -18,7 +18,8 @@ pub struct Uncommitted {
 /// A transaction that can commit jobs.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 enum Commit {
-    /// The end of the nth step that began. A step that is forgotten and begun again gets a new number.
+    /// The transaction that finishes the step with this number. Steps are numbered as they begin, so a step that is
+    /// forgotten and begun again gets a new number.
     Step(u64),
     Completion,
 }
@@ -63,23 +64,26 @@ impl Uncommitted {
         Ok(Commits(match owner {
             Owner::Attempt => [Commit::Completion].into(),
             Owner::Step(name) => {
-                // The name isn't repeated, because it hasn't been checked for length or secrets.
+                // The error doesn't quote the name, which hasn't been checked for length or secrets.
                 let closed =
                     || FollowUpError::Invalid("the job's step isn't open: it hasn't begun, or has finished".into());
                 [*self.open.get(name).ok_or_else(closed)?].into()
             }
-            // A step whose error was caught stays open, so the innermost step may never finish.
+            // Let any open step or the completion commit the job. The innermost step alone isn't enough: if the guest
+            // caught an error in that step, it stays open and never finishes.
             Owner::Innermost => self.open.values().copied().chain([Commit::Completion]).collect(),
         }))
     }
 
-    /// Returns the id of the uncommitted job that has the type and key of `job`.
+    /// Returns the id of the uncommitted job that holds the unique key of `job`, if there is one.
     ///
-    /// That job may never be committed, so `job` stands in for it under the same id. The first to be committed wins.
+    /// The holder's step may never finish, so `job` is kept as a fallback under the same id. Whichever of the two is
+    /// committed first is enqueued, and the other is dropped.
     pub fn share_holder(&mut self, job: &NewJob, commits: &Commits) -> Option<Id> {
         let holder = self.jobs.iter().find(|entry| entry.job.shares_key_with(job))?;
         let id = holder.id.clone();
-        // If the ids differ, the holder replaces a job that is already in the queue, so `id` needs no stand-in.
+        // A fallback is only needed if `job` could be committed without the holder. It isn't needed either if the
+        // holder's own id differs from `id`, because `id` then names a job that is already in the queue.
         if holder.job.id == id && !holder.commits.0.is_superset(&commits.0) {
             self.add(id.clone(), NewJob { id: id.clone(), ..job.clone() }, commits.clone());
         }
@@ -120,8 +124,8 @@ impl Uncommitted {
         let Some(commit) = self.open.get(step) else { return Ok(Vec::new()) };
         let (now, later): (Vec<&Entry>, Vec<&Entry>) =
             self.jobs.iter().partition(|entry| entry.commits.0.contains(commit));
-        // These are the jobs' own ids, not the ids that the guest was given. A replaced job is already in the queue, so
-        // waiting for it is fine.
+        // Collect the jobs' own ids, not the ids that the guest was given. The two differ if a job replaces one in the
+        // queue, and the guest's id then names that existing job, which is fine to wait for.
         let mut later: BTreeSet<&Id> = later.into_iter().map(|entry| &entry.job.id).collect();
 
         let mut jobs = Vec::new();

@@ -14,8 +14,8 @@ use crate::state::PoolState;
 /// How often to check whether the status has changed, while the queue is in use.
 const INTERVAL: Duration = Duration::from_secs(5);
 
-/// After this time an unchanged status is written again. Commands treat a daemon as gone after missing a few of these. On
-/// SQLite, every write wakes all daemons on the queue, so an idle one should seldom write.
+/// An unchanged status is written again after this time, and commands treat a daemon as gone once it has missed a few
+/// such writes. The interval is long because, on SQLite, every write wakes all daemons on the queue.
 const REFRESH: Duration = Duration::from_secs(30);
 
 /// Changes within this time are written together.

@@ -1,5 +1,5 @@
-//! Renews the leases of this pool, stores logs and progress of running attempts, stops cancelled guests, and has the reaper
-//! rescue the jobs of other daemons.
+//! Renews the leases of this pool, stores the logs and progress of running attempts, and stops cancelled guests. It
+//! also calls the reaper to rescue the jobs of other daemons.
 
 use std::sync::Arc;
 use std::time::{Duration, Instant, SystemTime};
@@ -71,7 +71,8 @@ async fn search(pool: &Arc<PoolState>, machine: &mut Heartbeat, lease: Duration)
         has_failed = end_late(pool).await.is_err();
     }
 
-    // Ask the machine again: if the store was blocked just now, other daemons couldn't renew their leases.
+    // Call `may_rescue_expired` again, because the calls above may have waited for a locked store. Other daemons
+    // couldn't renew their leases during that time.
     let began = Instant::now();
     let searches_leases = outlook == Outlook::Running && may_rescue_expired() && machine.is_lease_search_due(began);
     let lease_length = if searches_leases { Some(lease) } else { None };
@@ -165,8 +166,8 @@ fn stop_guest(pool: &PoolState, stale: &StaleLease) {
     }
 }
 
-/// Stores what running attempts have logged and reported since the last heartbeat. What can't be stored now is kept for the next one;
-/// `max_log` limits how much that is.
+/// Stores the logs and progress that running attempts have produced since the last heartbeat. Output that can't be
+/// stored now is kept for the next heartbeat, and `max_log` limits its size.
 async fn store_progress(pool: &PoolState, errors: &mut RepeatedError) {
     let mut taken = Vec::new();
     for (lease, handle) in pool.leases().running() {

@@ -1,7 +1,8 @@
 //! Reports incidents to the configured URLs. [`decide`] chooses what to send and when. Each message is a `webhook` job,
 //! so it is signed, retried and recorded.
 //!
-//! Every daemon does this. [`Maintenance::advance_hook`](jobq_queue::Maintenance::advance_hook) lets only the first one enqueue a message.
+//! Every daemon does this. [`Maintenance::advance_hook`](jobq_queue::Maintenance::advance_hook) lets only the first one
+//! enqueue a message.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -19,7 +20,8 @@ use crate::state::PoolState;
 use crate::telemetry::headline::headline;
 use crate::{HookOptions, WorkerOptions};
 
-/// The minimum time between two polls that writes to the queue trigger, and the pause after an error.
+/// The minimum time between a poll and the next one that a write to the queue triggers. It is also the pause after an
+/// error.
 const COOLDOWN: Duration = Duration::from_secs(1);
 
 /// The maximum poll interval.

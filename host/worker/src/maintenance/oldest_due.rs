@@ -1,4 +1,5 @@
-//! Samples the due jobs of each type, for charts and hooks. A job that nobody starts leaves no other trace.
+//! Samples how long the jobs of each type have been due, for charts and hooks. Sampling is needed because a job that no
+//! daemon starts causes no event.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -23,7 +24,8 @@ pub(crate) async fn sample(pool: Arc<PoolState>, due_ages: watch::Sender<DueAges
     let mut may_be_waiting = true;
     let mut writes = Writes::of(&pool);
     loop {
-        // A waiting job becomes due without a write, so only a queue without waiting jobs can wait for one.
+        // While jobs are waiting, sample on a timer, because they become due without any write. Otherwise, nothing can
+        // change until the queue is written to.
         if may_be_waiting {
             sleep(pause).await
         } else {

@@ -11,8 +11,8 @@ use crate::state::PoolState;
 /// The maximum number of jobs changed in one transaction.
 const BATCH: usize = 200;
 
-/// A lease that expires later than this many of our own leases from now was granted before the clock was set back.
-/// Daemons on one queue can have different lease settings, but hardly ones that differ by this factor.
+/// A lease that expires more than this many lease lengths from now is assumed to have been granted before the clock was
+/// set back. Daemons on one queue can have different lease settings, but are unlikely to differ by this factor.
 pub(crate) const MAX_LEASE_FACTOR: u32 = 10;
 
 /// Cancels every pending job that has missed its start deadline, including jobs of types that this daemon doesn't

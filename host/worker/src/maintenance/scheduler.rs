@@ -18,7 +18,8 @@ use crate::machine::declared_schedules::{is_any_missing, is_served, to_keep};
 use crate::machine::schedule::{Decision, DueOccurrences, decide};
 use crate::state::PoolState;
 
-/// The minimum time between two polls that writes to the queue trigger, and the pause after an error.
+/// The minimum time between a poll and the next one that a write to the queue triggers. It is also the pause after an
+/// error.
 const COOLDOWN: Duration = Duration::from_secs(1);
 
 /// The longest pause between two polls. It limits how late a job is enqueued if the clock is set during a pause.

@@ -22,9 +22,9 @@ use crate::telemetry::headline::headline;
 /// The minimum time between two polls for changes that other daemons have made to the versions table.
 const PAUSE: Duration = Duration::from_millis(500);
 
-/// Keeps the handlers in line with the versions table until the task is cancelled.
+/// Tells the handlers which versions may serve, following the versions table, until the task is cancelled.
 pub(crate) async fn run(pool: Arc<PoolState>, mut options: watch::Receiver<Arc<WorkerOptions>>) {
-    // The rescue may quarantine the version that crashed the previous daemon.
+    // Wait for the first rescue of dead daemons' jobs, which may quarantine the version that crashed the last daemon.
     pool.lifecycle.recovered().await;
     let mut handlers = pool.handlers.changes();
     let mut writes = Writes::of(&pool);

@@ -66,7 +66,7 @@ pub(crate) async fn watch(pool: Arc<PoolState>, mut options: watch::Receiver<Arc
     }
 }
 
-/// The limits of a type, here and on the queue.
+/// A type's limits in this daemon's settings (`here`), and the different limits that are stored in the `queue`.
 struct Difference {
     here: TypeLimits,
     queue: TypeLimits,

@@ -49,8 +49,8 @@ impl Health {
     pub fn request_failed(&self, error: &StoreError) {
         const WHAT: &str = "serve a request";
         match error {
-            // The client itself may hold the lock that its request waited for, so this doesn't make the daemon count as
-            // failing.
+            // A busy database doesn't make the daemon count as failing, because the client itself may hold the lock
+            // that its request waited for.
             StoreError::Busy => self.pool.health.count_error(),
             _ => self.pool.health.count_failure(Call::Other, WHAT, error),
         }

@@ -1,6 +1,7 @@
 //! Parses schedules and computes their occurrences. `maintenance::scheduler` enqueues the jobs.
 //!
-//! Start with [`Plan`], a validated schedule. Its [`Recurrence`] yields the occurrences, usually from a [`CronExpression`].
+//! Start with [`Plan`], a validated schedule. Its [`Recurrence`] yields the occurrences, usually from a
+//! [`CronExpression`].
 
 mod cron;
 mod plan;

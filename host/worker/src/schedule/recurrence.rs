@@ -39,7 +39,8 @@ impl Recurrence {
         std::iter::successors(self.next_after(instant), |occurrence| self.next_after(*occurrence))
     }
 
-    /// Returns the last `limit` occurrences from `first` to `now`, oldest first. `first` itself counts as an occurrence.
+    /// Returns the last `limit` occurrences from `first` to `now`, oldest first. `first` itself counts as an
+    /// occurrence.
     pub(crate) fn latest(&self, first: Timestamp, now: Timestamp, limit: usize) -> Vec<Timestamp> {
         // There may be years of occurrences, so start with a short window before `now` and widen it as needed.
         let mut window = Duration::from_secs(limit as u64);

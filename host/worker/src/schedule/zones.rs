@@ -1,5 +1,5 @@
-//! Checks the occurrences from 2020 to 2035 in time zones with unusual transitions against a brute-force walk through those
-//! years.
+//! Checks cron occurrences in time zones with unusual clock changes, by comparing them with a brute-force walk through
+//! the years 2020 to 2035.
 
 use std::time::Duration;
 
@@ -34,13 +34,14 @@ const SCHEDULES: [(&str, HourKind, Names); 9] = [
 
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum HourKind {
-    /// Fires once a day for each time that it names.
+    /// The expression lists specific hours, and fires once for each matching time, even if the clock skips or repeats
+    /// it.
     Named,
-    /// Fires whenever the clock shows such a time.
+    /// The expression fires whenever the clock shows a matching time.
     Any,
 }
 
-/// What a clock shows.
+/// A local time, as far as the expressions above look at it.
 #[derive(Clone, Copy)]
 struct Minute {
     weekday: i64,
@@ -66,13 +67,13 @@ fn walk(zone: &TimeZone, from: i64, to: i64) -> Vec<Vec<i64>> {
     let mut shown_until = i64::MIN;
     let mut before = offset(from - RESOLUTION);
     for now in (from..to).step_by(RESOLUTION as usize) {
-        // Clocks change at half hours of UTC.
+        // Look up the offset only every half hour, because these zones change their clocks at no other time.
         let current = if now % 30 == 0 { offset(now) } else { before };
         let local = now + current;
         if current < before {
             shown_until = now + before;
         }
-        // The time that the clock shows, and those that it has just skipped.
+        // `passed` has the current local time, and any local times that a clock change has just skipped.
         let passed = (now + before.min(current)..=local).step_by(RESOLUTION as usize);
         for (occurrences, (_, kind, names)) in occurrences.iter_mut().zip(SCHEDULES) {
             let fires = match kind {

@@ -53,13 +53,14 @@ pub(super) struct Daemon {
     pub(super) leases: Leases<Key>,
     pub(super) heartbeat: Heartbeat,
     pub(super) guests: BTreeMap<Key, Guest>,
-    /// The types of attempts that were spawned but have not run yet.
+    /// The attempts whose tasks were spawned but haven't been polled yet, each with the index of its job type.
     pub(super) unpolled: BTreeMap<Key, usize>,
     /// The number and the claim of the long poll that is waiting in the store, if any.
     pub(super) long_poll: Option<(u64, Claim)>,
     /// The number of spawned attempts that have not ended.
     pub(super) open: usize,
-    /// The earliest instant at which each lease can expire. It is tracked apart from `leases`, in order to check them.
+    /// The earliest instant at which each lease can expire. The simulation tracks this itself, so that it can check the
+    /// `leases` state machine against it.
     pub(super) promises: BTreeMap<Key, Instant>,
     /// The attempts whose guests have started, which the real store notes in the worker's lock file.
     pub(super) notes: BTreeSet<Key>,
@@ -76,7 +77,8 @@ pub(super) struct Daemon {
     pub(super) actions: Vec<Action>,
     /// Whether an event has reached the dispatcher since it last acted.
     pub(super) must_act: bool,
-    /// When the daemon last started a job or had no way to start one. The check for idle slots measures from here.
+    /// The last time that the daemon started a job or was unable to start any. The check for idle slots measures from
+    /// this time.
     pub(super) busy_since: Duration,
 }
 
@@ -128,7 +130,7 @@ impl Daemon {
         self.guests.values().filter(|guest| guest.kind == kind).count()
     }
 
-    /// Slots used by a type, by running guests or attempts that are about to start one.
+    /// Returns how many slots a type uses, counting running guests and attempts that are about to start a guest.
     pub(super) fn taken_by(&self, kind: usize) -> usize {
         self.running_of(kind) + self.unpolled.values().filter(|other| **other == kind).count()
     }

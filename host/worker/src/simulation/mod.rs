@@ -1,22 +1,23 @@
-//! A simulation of the worker: several daemons on one store in memory, with a fake clock, crashes, freezes, clock jumps and
-//! lost replies, generated from a seed. A violation begins with the name of what it violates:
+//! A simulation of the worker: several daemons share one in-memory store and a fake clock. Crashes, freezes, clock
+//! jumps and lost replies are generated from a seed. The message of a violation begins with one of these names:
 //!
-//! | | finds, among others | checked in |
-//! |---|---|---|
-//! | `I1`, `I4`, `I6` | jobs that are lost, attempts that are counted twice or not at all | `world/checks.rs`, at the end |
-//! | `I2`, `I16`, `claim` | claims of jobs that are not due, paused, over a limit, or more than was asked for | `world/checks.rs` |
-//! | `I3` | guests without a valid lease, and the rescue of a job whose daemon is alive | `world/{guests,checks}.rs` |
-//! | `I13` | shutdowns that take too long or leave jobs running | `world/shutdown.rs` |
-//! | `I14` | a free slot that waits for the next poll, because a claim for one type found nothing and another has due jobs | `world/checks.rs` |
-//! | `I15` | attempts that count although their guest never started | `world/{store,checks}.rs` |
-//! | `overlap` | a job that was cancelled and retried, and whose earlier guest goes on beside the new one | `world/guests.rs` |
-//! | `rescue` | jobs that stay `running` after their daemon died, for example because the clock was set back | `world/checks.rs` |
-//! | `slots` | more guests than slots | `world/guests.rs` |
-//! | `steps` | steps that are repeated or change their value | `world/steps.rs` |
-//! | `spins`, `starved` | endless loops, and jobs that never end | `world/mod.rs` |
+//! - `I1`, `I4`, `I6`: jobs that are lost, attempts that are counted twice or not at all (`world/checks.rs`).
+//! - `I2`, `I16`, `claim`: claims of jobs that are not due, paused, over a limit, or more than was asked for
+//!   (`world/checks.rs`).
+//! - `I3`: guests without a valid lease, and the rescue of a job whose daemon is alive (`world/{guests,checks}.rs`).
+//! - `I13`: shutdowns that take too long or leave jobs running (`world/shutdown.rs`).
+//! - `I14`: a slot that stays free until the next poll although a type has due jobs (`world/checks.rs`).
+//! - `I15`: attempts that count although their guest never started (`world/{store,checks}.rs`).
+//! - `overlap`: a job that was cancelled and retried, and whose earlier guest keeps running beside the new one
+//!   (`world/guests.rs`).
+//! - `rescue`: jobs that stay `running` after their daemon died, for example because the clock was set back
+//!   (`world/checks.rs`).
+//! - `slots`: more guests than slots (`world/guests.rs`).
+//! - `steps`: steps that are repeated or change their value (`world/steps.rs`).
+//! - `spins`, `starved`: endless loops, and jobs that never end (`world/mod.rs`).
 //!
-//! Dispatchers are notified of a commit only if it adds work. The real store reports every commit, which would hide a
-//! slot that waits for the next report.
+//! Dispatchers are notified of a commit only if it adds work. The real store reports every commit, and those extra
+//! wake-ups would hide bugs in which a slot stays idle until the next report.
 //!
 //! `JOBQ_SIMULATION=10000..60000` runs other seeds; `JOBQ_SIMULATION=4711` runs one and prints its events.
 

@@ -1,5 +1,5 @@
-//! Several daemons and one schedule, with kills, freezes, lost replies and clocks that are set: each occurrence has exactly
-//! one job.
+//! Simulates several daemons that serve one schedule, with kills, freezes, lost replies and clock changes, and checks
+//! that each occurrence gets exactly one job.
 
 use std::time::Duration;
 
@@ -11,13 +11,14 @@ use crate::machine::schedule::{Decision, decide};
 
 const HISTORIES: u64 = 1_000;
 
-/// The longest forward jump of the clock, in seconds. It stays below the 100 missed occurrences that a daemon catches up on.
+/// The longest forward jump of the clock, in seconds. It is short enough that fewer than 100 occurrences are missed,
+/// which is the most that a daemon catches up on.
 const OUTAGE: u64 = 40;
 
 /// The farthest that the clock is set back. After a larger jump, the scheduler would repeat occurrences on purpose.
 const MAX_CLOCK_JUMP: Duration = Duration::from_secs(3_600);
 
-/// What a daemon has decided and not written yet.
+/// The tick that a daemon has decided on and hasn't written yet, if any.
 type Pending = Option<Tick>;
 
 struct History {

@@ -1,5 +1,5 @@
-//! The script of one history: what happens to its daemons. It is generated from a seed, and can be reduced to the inputs
-//! that make it fail.
+//! The script of one history: what happens to its daemons. It is generated from a seed, and can be reduced to the
+//! inputs that make it fail.
 
 use std::num::NonZeroU32;
 use std::time::Duration;

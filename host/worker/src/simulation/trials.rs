@@ -210,7 +210,7 @@ impl World {
         }
     }
 
-    /// A job is dead only if a version that is not quarantined has crashed it.
+    /// Checks that a job is dead only if it crashed on a version that isn't quarantined.
     fn check_dead(&self) {
         let states = self.states();
         for job in self.table.jobs().filter(|job| job.status == Status::Dead) {

@@ -7,7 +7,7 @@ use arc_swap::ArcSwap;
 use jobq_queue::{Digest, JobType, VersionRecord, VersionState};
 use tokio::sync::Notify;
 
-/// The link between the attempts, which need to know whether they count, and the loop that follows the trials.
+/// The versions whose attempts are counted. The loop that follows the trials sets them, and attempts look them up.
 #[derive(Debug, Default)]
 pub(crate) struct CountedVersions {
     /// The versions of each type that are on trial or quarantined.

@@ -11,7 +11,7 @@ const REUSE_FACTOR: u32 = 10;
 /// A write with more follow-up jobs and dependencies than this is large.
 const LARGE_WRITE: usize = 100;
 
-/// What the attempts of a pool consult before they add follow-up jobs to the queue.
+/// The measurements and the write lock that a pool's attempts use before they add follow-up jobs to the queue.
 #[derive(Default)]
 pub(crate) struct FollowUpGate {
     backlog: Sample<Vec<TypeOverview>>,

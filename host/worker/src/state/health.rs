@@ -18,7 +18,7 @@ pub(crate) struct PoolHealth {
     streaks: Mutex<Streaks>,
     errors: AtomicU64,
     changed: Notify,
-    /// The first error after which nothing that the pool writes is kept.
+    /// The first fatal error, which means that the database no longer keeps what the pool writes.
     fatal: OnceLock<StoreError>,
     given_up: CancellationToken,
 }
@@ -66,7 +66,8 @@ impl PoolHealth {
         self.fatal.get().cloned()
     }
 
-    /// Waits until a call to the store makes the pool start or stop failing. A failure that merely ages out isn't reported.
+    /// Waits until a call to the store makes the pool start or stop failing. A failure that merely ages out isn't
+    /// reported.
     pub(crate) async fn changed(&self) {
         self.changed.notified().await;
     }
@@ -74,7 +75,8 @@ impl PoolHealth {
     /// Counts a failed call without logging it. Calls that keep failing make the pool count as failing.
     pub(crate) fn count_failure(&self, call: Call, what: impl fmt::Display, error: &StoreError) {
         self.count_error();
-        // Health checks probe the database themselves. A streak would keep them failing after it is reachable again.
+        // An unreachable database doesn't count towards a streak of failures. Health checks probe the database
+        // themselves, and a streak would keep them failing after the database is back.
         if !matches!(error, StoreError::Unreachable(_)) {
             self.update(|streaks, now| streaks.failed(call, format!("cannot {what}: {error}"), now));
         }

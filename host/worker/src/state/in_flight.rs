@@ -11,8 +11,8 @@ use tokio::sync::Notify;
 #[derive(Debug, Default)]
 pub(crate) struct InFlight {
     count: AtomicUsize,
-    /// The suspect that is running, if any. The signal handler uses this mutex, and `parking_lot`'s may allocate or
-    /// block while it is being unlocked.
+    /// The suspect that is running, if any. This is the standard library's mutex because the signal handler uses it,
+    /// and unlocking a `parking_lot` mutex may allocate or block.
     suspect: Mutex<Option<Suspect>>,
     emptied: Notify,
 }

@@ -22,8 +22,8 @@ impl Lifecycle {
 
     /// Waits for the first rescue of dead daemons' jobs.
     ///
-    /// Claims wait for that rescue, because a pool that crashed again before counting the previous crash would never
-    /// find the job that causes it.
+    /// Claims wait for that rescue, because it counts the previous crash against the jobs that were running. If the
+    /// pool crashed again before that, it would never find the job that causes the crashes.
     pub(crate) async fn recovered(&self) {
         self.recovered.cancelled().await;
     }

@@ -12,7 +12,8 @@ use crate::machine::dispatch::Event;
 pub(crate) enum DispatcherMessage {
     /// An event for the dispatcher's state machine.
     Event(Event),
-    /// The response to a claim that was sent at `asked`. The new leases are timed from that instant, to be safe.
+    /// The response to a claim that was sent at `asked`. The new leases are timed from `asked`, so that they never seem
+    /// to last longer than they do in the store.
     Claimed { number: u64, asked: Instant, reply: Result<Claims, StoreError> },
     /// A request to show that the dispatcher's loop is running.
     Ping(oneshot::Sender<()>),

@@ -75,7 +75,7 @@ impl Failures {
 #[derive(Default)]
 pub(crate) struct JobEvents {
     pub(crate) failures: Failures,
-    /// Events without a type share one limit across all types.
+    /// The rate limit, by kind of event and job type. Events that are logged without a type share one limit per kind.
     limit: Mutex<LogLimit<(Kind, Option<JobType>)>>,
     /// Notified when the limit suppresses an event, so that the count is logged later.
     suppressed: Notify,
@@ -200,7 +200,7 @@ impl JobEvents {
 
     /// Logs that a job was cancelled because its first attempt didn't start in time.
     pub(crate) fn expired(&self, id: &Id, job_type: &str) {
-        // Not limited per type, because a client can enqueue expiring jobs with arbitrary type names.
+        // This limit isn't per type, because a client can enqueue expiring jobs with any number of type names.
         if self.admit_any(Kind::Expired, None) {
             let id = one_line(id.as_str());
             let job_type = one_line(job_type);

@@ -6,8 +6,8 @@ const MAX_TEXT: usize = 300;
 /// The prefix of each line of a stack trace.
 const FRAME: &str = "  at ";
 
-/// The first line with text, without characters that control a terminal, cut to 300 characters. A line that ends in a colon, as
-/// in the message of a Rust panic, is joined with the next.
+/// Returns the first non-blank line of `text`, without terminal control characters, truncated to [`MAX_TEXT`]
+/// characters. A line that ends in a colon, as in the message of a Rust panic, is joined with the next.
 pub(crate) fn one_line(text: &str) -> String {
     let is_blank = |c: char| c.is_whitespace() || c.is_control() || changes_direction(c);
     let mut lines = text.lines().map(|line| line.trim_matches(is_blank)).filter(|line| !line.is_empty());
@@ -22,7 +22,7 @@ pub(crate) fn one_line(text: &str) -> String {
     short
 }
 
-/// An error in one line: its message and the function where it happened, if the error has a stack trace.
+/// Summarizes an error in one line: its message and, if it has a stack trace, the function where it happened.
 pub(crate) fn headline(error: &str) -> String {
     let message = one_line(error);
     match error.lines().skip(1).find(|line| line.starts_with(FRAME)) {

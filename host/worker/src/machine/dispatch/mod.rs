@@ -26,8 +26,8 @@ const MIN_RETRY_PAUSE: Duration = Duration::from_millis(50);
 /// The longest pause after a failed claim.
 const MAX_RETRY_PAUSE: Duration = Duration::from_secs(5);
 
-/// While nothing happens, the pause between two polls grows to this multiple of `max_poll_interval`. Changes of the queue are
-/// reported by the store, which checks for them every `max_poll_interval` itself; these polls are only a safety net.
+/// While nothing happens, the pause between two polls grows to this multiple of `max_poll_interval`. These polls are
+/// only a safety net, because the store reports changes to the queue, and checks for them every `max_poll_interval`.
 const IDLE_POLL_FACTOR: u32 = 60;
 
 /// What a pool may run now.
@@ -37,7 +37,8 @@ pub(crate) struct Capacity {
     pub(crate) slots: usize,
     /// The types that can be served, and how many slots each may use.
     pub(crate) types: BTreeMap<JobType, usize>,
-    /// The types without a limit of their own, which leave some slots to idle types.
+    /// The types without a `concurrency` of their own. They must leave some slots free for types that have no running
+    /// job.
     pub(crate) sharing: BTreeSet<JobType>,
     /// The length of a lease.
     pub(crate) lease: Duration,
@@ -96,7 +97,8 @@ enum Pending {
     Withdrawing { number: u64, claim: Claim, changes: u64 },
 }
 
-/// The state machine. Pass it events by [`Dispatch::take`], then call [`Dispatch::act`], at the latest at [`Dispatch::wake_at`].
+/// The dispatcher's state machine. Pass it events with [`Dispatch::take`], and then call [`Dispatch::act`]. If no event
+/// arrives, call `act` at [`Dispatch::wake_at`].
 #[derive(Debug)]
 pub(crate) struct Dispatch {
     worker: WorkerName,
@@ -113,7 +115,7 @@ pub(crate) struct Dispatch {
     positions: u64,
     /// How often the queue has changed. Comparing counts reveals a change that happened while a claim was in flight.
     changes: u64,
-    /// When to claim although nothing has happened.
+    /// When the next regular poll is due, which claims even if no change was reported.
     next_poll: Instant,
     pause: Duration,
     /// When the next claim may be sent, if the last one failed.
@@ -257,8 +259,8 @@ impl Dispatch {
         }
     }
 
-    /// Updates the backlog of the requested types from a response. Unless the response `is_current`, the queue has
-    /// changed since the claim was sent, and the response says nothing about the backlog.
+    /// Updates the backlog of the requested types from the response to a claim. `is_current` is false if the queue has
+    /// changed since the claim was sent, in which case the backlog is left as it is.
     fn update_backlog(&mut self, claim: &Claim, claims: &Claims, is_current: bool, now: Instant) {
         let PollIntervals { min: min_poll, max: max_poll } = self.capacity.poll;
         if !claims.jobs.is_empty() {
@@ -271,7 +273,7 @@ impl Dispatch {
         for want in &claim.wants {
             self.state(&want.job_type).backlog = Backlog::MayHaveDue;
         }
-        // A type without a next job gets a time so late that the regular poll comes first.
+        // If a type has no upcoming job, use a delay so long that the regular poll always comes first.
         let never = max_poll * IDLE_POLL_FACTOR * 2;
         for Exhausted { job_type, next_in, is_throttled } in &claims.exhausted {
             let next = now + next_in.unwrap_or(never);
@@ -299,7 +301,8 @@ impl Dispatch {
         }
     }
 
-    /// The regular poll: claims although no change was reported. Its pause doubles while nothing is claimed.
+    /// Performs the regular poll, by acting as if the queue had changed. The pause between polls doubles while they
+    /// find no job.
     fn poll(&mut self, now: Instant) {
         let PollIntervals { min: min_poll, max: max_poll } = self.capacity.poll;
         self.changed();
@@ -374,7 +377,8 @@ impl Dispatch {
         }
     }
 
-    /// Unclaims jobs that have waited too long: the slots are taken by jobs that run longer than estimated.
+    /// Unclaims prefetched jobs that have waited too long for a slot, which happens when the running jobs take longer
+    /// than estimated.
     fn unclaim_overdue(&mut self, now: Instant, actions: &mut Vec<Action>) {
         if self.ready == 0 {
             return;
@@ -397,7 +401,8 @@ impl Dispatch {
         }
     }
 
-    /// Claims jobs of types that may have due jobs. If there are none, starts a long poll for jobs that will be enqueued.
+    /// Claims jobs of types that may have due jobs. If there are none, starts a long poll for jobs that will be
+    /// enqueued.
     fn claim(&mut self, now: Instant, actions: &mut Vec<Action>) {
         if matches!(self.pending, Pending::Asked { .. } | Pending::Withdrawing { .. }) {
             return;
@@ -458,7 +463,8 @@ impl Dispatch {
         Load { slots: self.capacity.slots, running: self.running, idle_types }
     }
 
-    /// Slots that are neither in use nor needed by waiting jobs. A job that waits for the limit of its type needs none.
+    /// Returns the number of slots that are neither in use nor needed by claimed jobs. A claimed job that can't start
+    /// because its type is at its limit doesn't count as needing a slot.
     fn free(&self) -> usize {
         let load = self.load();
         let needed: usize = self.types.values().map(|state| state.ready.len().min(state.room(load))).sum();
@@ -468,7 +474,7 @@ impl Dispatch {
     /// Builds a claim for as many jobs as there is room for, of the types that `is_asked` selects. Returns `None` if
     /// there is no room.
     ///
-    /// To save claims, a type prefetches again only when at most half of its prefetched jobs are left.
+    /// To send fewer claims, a type's prefetched jobs are topped up only when at most half of them are left.
     fn wanted(&self, is_asked: impl Fn(&TypeState) -> bool) -> Option<Claim> {
         let free = self.free();
         let load = self.load();

@@ -86,8 +86,8 @@ impl Pool {
         }
     }
 
-    /// Responds to a claim with jobs of type `a` that were interrupted by this many crashes. Returns the crashes of
-    /// those that start, and the number of the next claim.
+    /// Responds to a claim with one job of type `a` for each crash count in `crashes`. Returns the crash counts of the
+    /// jobs that start, and the number of the next claim, if one is sent.
     fn reply_crashed(&mut self, number: u64, crashes: &[u32]) -> (Vec<u32>, Option<u64>) {
         let jobs = crashes.iter().map(|count| Claimed { crashes: Crashes(*count), ..self.job("a") }).collect();
         self.take(Event::Claimed(number, Some(Claims { jobs, exhausted: vec![], limited: vec![], refusal: None })));
@@ -120,7 +120,7 @@ impl Pool {
         self.machine.is_idle(self.now)
     }
 
-    /// An idle pool that has measured its type `short` as short.
+    /// Returns an idle pool that has run one quick job of the type `short`, and so will prefetch that type.
     fn idle(types: &[(&str, usize)]) -> Self {
         let mut pool = Self::new(types);
         let (number, _) = pool.claims();

@@ -72,7 +72,8 @@ impl TypeState {
         let first = usize::from(self.running == 0);
         let reserved = reserved_slots(load.slots, load.idle_types.saturating_sub(first));
         if reserved == 0 {
-            // Busy slots aren't subtracted here, because a prefetched job takes the next one that becomes free.
+            // No slot is reserved, so only the type's own limit applies. Slots that other types are using aren't
+            // subtracted, because a prefetched job takes the next slot that becomes free.
             return room;
         }
         let unreserved = load.slots.saturating_sub(load.running + reserved);

@@ -8,8 +8,8 @@ const MAX_IDLE_SLOT: Duration = Duration::from_millis(160);
 /// How long the jobs of a dead daemon may wait until another daemon rescues them.
 const MAX_RESCUE_DELAY: Duration = Duration::from_secs(1);
 
-/// How long those jobs may wait if nothing proves that the daemon is dead. Its leases have to expire first, and a
-/// rescuer may wait for one more lease.
+/// How long the jobs of a dead daemon may wait for a rescue if nothing proves that the daemon is dead. Its leases have
+/// to expire first, and the rescuing daemon may wait for the length of one more lease.
 const MAX_EXPIRY_DELAY: Duration = LEASE.saturating_mul(2);
 
 impl World<'_> {
@@ -29,7 +29,7 @@ impl World<'_> {
         }
     }
 
-    /// I16: no limit is exceeded, counted from the rows and from the instants of the claims.
+    /// Checks that a claim took no job of a paused type, and exceeded no concurrency or rate limit (I16).
     fn check_limits(&mut self, claims: &Claims) -> Check {
         let now = self.timestamp();
         if let Some(job) = claims.jobs.iter().find(|job| self.paused_until[kind_of(job)] > now) {
@@ -63,7 +63,7 @@ impl World<'_> {
         Ok(())
     }
 
-    /// A daemon that lives and could renew its leases must not lose them.
+    /// Checks that `job` wasn't rescued from a daemon that is alive and was able to renew its leases (I3).
     pub(super) fn check_rescued(&self, job: &Rescued, asked: Instant) -> Check {
         let owner = self.daemons.iter().flatten().find(|process| Some(process.name.as_str()) == job.worker.as_deref());
         let Some(owner) = owner else { return Ok(()) };
@@ -120,7 +120,7 @@ impl World<'_> {
         Ok(())
     }
 
-    /// If another daemon runs, the jobs of a dead one are rescued within [`MAX_RESCUE_DELAY`].
+    /// Checks that the jobs of dead daemons are rescued in time, provided that another daemon is running.
     fn check_dead_workers(&self) -> Check {
         let able_since = |process: &Daemon| process.frozen_until.unwrap_or_default().max(process.started_at);
         let running = self.daemons.iter().flatten().filter(|process| process.stopping.is_none());

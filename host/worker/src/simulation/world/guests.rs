@@ -5,11 +5,11 @@ use super::*;
 /// The timeout of a guest that hangs.
 const TIMEOUT: Duration = Duration::from_secs(2);
 
-/// How long an attempt may go on after the next one of its job has started under the same daemon, which stops it at once.
+/// How long two attempts of one job may overlap under the same daemon, which stops the earlier attempt at once.
 const MAX_OVERLAP_HERE: Duration = Duration::from_millis(20);
 
-/// How long the two attempts may overlap under different daemons. The earlier attempt's daemon finds out at its next
-/// heartbeat.
+/// How long two attempts of one job may overlap under different daemons. The earlier attempt's daemon only finds out at
+/// its next heartbeat.
 const MAX_OVERLAP_ELSEWHERE: Duration = Duration::from_millis(600);
 
 /// The percentage of guests that complete their job.
@@ -76,10 +76,10 @@ impl World<'_> {
         }
     }
 
-    /// A daemon runs no more guests than it has slots, and of a type no more than its limit.
+    /// Checks that a daemon runs no more guests than it has slots, and that the type `kind` stays within its limit.
     fn check_slots(&self, daemon: usize, kind: usize) -> Check {
         let Some(process) = &self.daemons[daemon] else { return Ok(()) };
-        // After a resize, guests of the earlier size may still run.
+        // Compare with the most slots that the daemon can have had, because guests from before a resize may still run.
         let running = process.guests.len();
         let slots = process.capacity.slots.max(self.script.slots[daemon]).max(6);
         if running > slots {

@@ -68,7 +68,8 @@ impl World<'_> {
         }
         self.clock_set_at = Some(now);
         self.claimed_at.clear();
-        // Earlier leases may expire at once or far too late, which is not the daemons' fault.
+        // Leases from before the clock change may expire at once or far too late. That isn't the daemons' fault, so
+        // suspend the timing checks.
         self.fault_until = self.fault_until.max(self.now + LEASE);
     }
 
@@ -96,7 +97,7 @@ impl World<'_> {
         }
     }
 
-    /// Jobs enqueued in the process of a daemon are claimed by its long poll in the same transaction.
+    /// Lets a daemon's long poll claim the jobs that were just enqueued in its process, as if in the same transaction.
     fn take_long_poll(&mut self, daemon: usize) {
         let now = self.now;
         let Some(process) = &mut self.daemons[daemon] else { return };
@@ -110,7 +111,8 @@ impl World<'_> {
         self.schedule_in(daemon, delay, ProcessEvent::Reply(Box::new(reply)));
     }
 
-    /// Every daemon notices a change of the queue a little later. One notice stands for all changes before it.
+    /// Notifies every daemon of a change to the queue, after a short delay. A notice that is already on its way covers
+    /// this change too.
     pub(super) fn notify_all(&mut self) {
         for daemon in 0..self.daemons.len() {
             if let Some(process) = &mut self.daemons[daemon]
@@ -123,7 +125,7 @@ impl World<'_> {
         }
     }
 
-    /// A commit ends the idle pause of every heartbeat.
+    /// Ends the idle pause of every daemon's heartbeat. Call it after a commit.
     pub(super) fn wake_heartbeats(&mut self) {
         for daemon in 0..self.daemons.len() {
             self.end_idle_pause(daemon);
@@ -168,7 +170,8 @@ impl World<'_> {
         self.schedule(self.now + down, WorldEvent::Restart(daemon));
     }
 
-    /// Kills all daemons and erases their start notes, so that every running job has to count as started.
+    /// Kills all daemons and erases their records of which guests started, so every running job has to count as
+    /// started.
     fn power_cut(&mut self, down: Duration, clock: i64) {
         (0..self.daemons.len()).for_each(|daemon| self.kill(daemon, down));
         self.dead_workers.values_mut().for_each(|dead| dead.notes = None);

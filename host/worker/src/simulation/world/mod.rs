@@ -1,5 +1,5 @@
-//! The environment of one history: the clock and the event queue. The submodules play the loops of the worker, the store and
-//! the people who act on both, and check the invariants.
+//! The environment of one history: the clock and the event queue. The submodules simulate the worker's loops, the store
+//! and the outside world, and check the invariants.
 
 mod checks;
 mod dispatcher;
@@ -107,14 +107,14 @@ pub(super) struct World<'s> {
     /// The end of the last failure that keeps daemons from renewing leases.
     stalled_until: Duration,
     clock_set_at: Option<Instant>,
-    /// When the clock was last set twice within the length of a lease. If the second change undoes the first before the
-    /// next heartbeat, no daemon can notice, and the leases granted in between have wrong expiry times.
+    /// The last time that the clock was set twice within the length of a lease. If the second change undoes the first
+    /// before the next heartbeat, no daemon can notice, and the leases granted in between have wrong expiry times.
     clock_swung_at: Option<Instant>,
     /// Jobs that a daemon has claimed without receiving the response.
     orphans: BTreeSet<Id>,
     /// Until when each type is paused, by the wall clock.
     paused_until: [Timestamp; TYPES.len()],
-    /// When jobs with a rate were claimed, by type and group.
+    /// When the jobs of rate-limited types were claimed, by type and group.
     claimed_at: BTreeMap<(usize, Option<String>), Vec<i64>>,
     /// What happened to the steps of each job.
     steps: BTreeMap<(jobq_queue::JobRef, usize), ActualStep>,

@@ -1,7 +1,8 @@
-//! Guests with steps: each step has an effect, which happens between its beginning and its end in the store.
+//! Simulates guests with steps. Each step has a side effect, which happens between the writes that begin and finish it.
 //!
-//! Checked here: a recorded value never changes; no stale lease records one; after a step was finished, no later attempt
-//! repeats its effect; and `interrupted` counts every earlier attempt whose effect may have happened.
+//! This module checks that a recorded value never changes, that no stale lease records a value, and that no attempt
+//! repeats the effect of a finished step. It also checks that `interrupted` counts every earlier attempt whose effect
+//! may have happened.
 
 use jobq_queue::{StepBegin, StepFinish, StepWrite, StoredStep};
 

@@ -143,7 +143,8 @@ impl World<'_> {
         }
     }
 
-    /// Ends the attempts of dead workers, using their start notes, and those with expired leases.
+    /// Ends the attempts of dead workers, using their records of which guests started. With `rescues_expired`, also
+    /// ends the attempts whose leases have expired.
     fn rescue(&mut self, rescues_expired: bool, asked: Instant) -> Result<Vec<Rescued>, String> {
         let now = self.timestamp();
         let proved = self.dead_workers.iter().filter(|(_, dead)| dead.notes.is_some());
