@@ -19,7 +19,8 @@ pub(crate) const INCIDENTS: Sql = sql!(
     {postgres: SELECT pg_advisory_xact_lock(1785684597, hashtext('{schema}.{jobs}')) FROM "jobs__hooks" LIMIT 1}"#
 );
 
-/// Locks the rows of `jobs` without waiting. Returns the jobs that it could not lock, because another transaction has.
+/// Locks the rows of `jobs` without waiting. Returns the jobs that were skipped because another transaction has locked
+/// them.
 pub(crate) async fn try_lock_jobs(tx: &dyn Tx, jobs: &[JobRef]) -> Result<Vec<JobRef>> {
     const LOCKED: Sql = sql!(
         r#"

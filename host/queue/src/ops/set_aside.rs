@@ -1,9 +1,10 @@
 //! Sets aside a job whose row the database refuses to change, so that it can't stop operations on other jobs (I22).
 //!
-//! The row itself stays as it is, since the cause is usually an application's trigger or constraint. Operations skip the
-//! job for a while and then try again, so it recovers when the cause is fixed.
+//! The row itself stays as it is, since the cause is usually an application's trigger or constraint. Operations skip
+//! the job for a while and then try again, so it recovers when the cause is fixed.
 //!
-//! Savepoints are expensive. A transaction first runs without any, and the writer repeats it in isolating mode if it fails.
+//! Savepoints are expensive. A transaction first runs without any, and the writer repeats it in isolating mode if it
+//! fails.
 
 use std::time::Duration;
 
@@ -27,7 +28,8 @@ macro_rules! not_set_aside {
 }
 pub(crate) use not_set_aside;
 
-/// A job is skipped for as long as it has already been failing, so the delay doubles between these two bounds.
+/// The bounds on how long a job is skipped before the next try. The delay equals the time for which the job has been
+/// refused so far, so it doubles with each try.
 const MIN_DELAY: Duration = Duration::from_secs(5);
 const MAX_DELAY: Duration = Duration::from_secs(300);
 
@@ -50,8 +52,8 @@ const OF_JOB: Sql = sql!(r#"SELECT error, retry_at FROM "jobs__set_aside" WHERE 
 
 const COUNT: Sql = sql!(r#"SELECT count(*) AS jobs FROM "jobs__set_aside" WHERE is_skipped"#);
 
-/// `$1` is [`MAX_DELAY`] ago, and `$2` is [`MAX_DELAY`] from now. A `retry_at` after `$2` means that the clock was set
-/// back.
+/// Returns a row if [`RELEASE`] or [`FORGET`] would change anything. `$1` is [`MAX_DELAY`] ago, and `$2` is
+/// [`MAX_DELAY`] from now. A `retry_at` after `$2` means that the clock was set back.
 const IS_DUE: Sql = sql!(
     r#"SELECT 1 FROM "jobs__set_aside" WHERE is_skipped AND retry_at <= $now OR retry_at < $1 OR retry_at > $2 LIMIT 1"#
 );
@@ -177,10 +179,12 @@ pub(crate) async fn is_due(tx: &dyn Tx) -> Result<bool> {
     tx.exists(IS_DUE, &[&tx.now().before(MAX_DELAY), &tx.now().after(MAX_DELAY)]).await
 }
 
-/// Stops skipping the jobs whose delay is over, and forgets the jobs that haven't been refused again since.
+/// Stops skipping the jobs whose delay is over. Also forgets the jobs that were released more than [`MAX_DELAY`] ago
+/// and haven't been refused since.
 pub(crate) async fn release(tx: &dyn Tx) -> Result<()> {
     let released: Vec<JobRef> = tx.all(RELEASE, &[&tx.now().after(MAX_DELAY)], |row| row.get("seq")).await?;
-    // Updates of children skipped these jobs while they were set aside, so their parents are processed again.
+    // While these jobs were set aside, they missed any changes of their parents. Marking the parents as changed makes
+    // the next claim catch up.
     let parents = tx.all(PARENTS, &[&released], |row| row.get("parent")).await?;
     dependencies::parents_changed(tx, &parents).await?;
     tx.execute(FORGET, &[&tx.now().before(MAX_DELAY)]).await.map(drop)

@@ -45,8 +45,8 @@ const TABLES: [&str; 20] = [
     "jobs__set_aside",
 ];
 
-/// Moved jobs aren't new, so they aren't counted or blocked on their parents again, and their signals aren't
-/// revalidated.
+/// Begins the move and disables the triggers. The triggers would treat the moved rows as new: they would count the jobs
+/// again, block them on their parents, and validate their signals.
 const BEGIN: &str = r#"
 BEGIN ISOLATION LEVEL READ COMMITTED; LOCK TABLE "jobs";
 ALTER TABLE "jobs" DISABLE TRIGGER USER; ALTER TABLE "jobs__after" DISABLE TRIGGER USER;
@@ -137,7 +137,7 @@ pub fn import(
         let target = Connection::open(to, None).await.map_err(OpenError::from)?;
         migrations::migrate(&target, OpenMode::Create).await?;
         target.begin(BEGIN).await?;
-        // Counting the rows of a large file takes a while.
+        // This transaction is idle while the rows of the SQLite file are counted, which can take a while.
         target.batch("SET LOCAL idle_in_transaction_session_timeout = 0").await?;
         if target.query(IS_USED, &[]).await?.first().is_some_and(|found| found.get(0)) {
             return Err(ImportError::InUse);

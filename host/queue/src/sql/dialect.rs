@@ -4,7 +4,8 @@
 //!
 //! - `{sqlite: …}` and `{postgres: …}` hold text for one database only, such as an index hint or a row lock.
 //!   A statement that ends up empty is skipped.
-//! - `{rows: …}` holds one row of a `VALUES` clause. SQLite may repeat it, to insert several elements of a list at once.
+//! - `{rows: …}` holds one row of a `VALUES` clause. SQLite may repeat it, to insert several elements of a list at
+//!   once.
 //! - `$now` is the transaction's timestamp.
 //!
 //! For SQLite, `$1::type` becomes `?1`, `greatest` becomes `max`, and `= ANY ($1)` becomes `= (?1)` because a

@@ -16,7 +16,8 @@ pub(crate) enum Error {
 }
 
 impl Error {
-    /// Returns the error for a row that an application's trigger silently skipped with `RAISE(IGNORE)` or `RETURN NULL`.
+    /// Returns the error for a row that an application's trigger silently skipped with `RAISE(IGNORE)` or
+    /// `RETURN NULL`.
     pub(crate) fn skipped_by_trigger() -> Self {
         Self::Refused("a trigger on the table skipped the row".to_owned())
     }

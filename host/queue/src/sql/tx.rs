@@ -57,7 +57,8 @@ impl dyn Tx + '_ {
         self.run(sql, params, None).await
     }
 
-    /// Runs a statement that is expected to affect `rows` rows, which must be new or locked. Fails if a trigger skips any.
+    /// Runs a statement that is expected to affect `rows` rows, which must be new or locked. Fails if a trigger skips
+    /// any.
     pub(crate) async fn execute_on(&self, rows: usize, sql: Sql, params: Params<'_>) -> Result<()> {
         if self.run(sql, params, None).await? < rows { Err(Error::skipped_by_trigger()) } else { Ok(()) }
     }

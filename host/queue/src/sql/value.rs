@@ -37,7 +37,8 @@ pub(crate) trait Param {
         None
     }
 
-    /// Returns one element of a list without converting the others. A single value stands for all its elements.
+    /// Returns one element of a list without converting the whole list. A parameter that isn't a list returns its value
+    /// for every index.
     fn element(&self, _index: usize) -> Value<'_> {
         self.value()
     }

@@ -1,4 +1,5 @@
-//! Read-only connections. Each call has its own short snapshot: a long one would block checkpoints, and the log would grow.
+//! Read-only connections. Each call has its own short snapshot: a long one would block checkpoints, and the log would
+//! grow.
 //!
 //! The connections run on their own threads. Guests that read from a dead file system can block all of the runtime's
 //! threads, and leases can't be renewed without reads.
@@ -41,8 +42,9 @@ impl Readers {
             let alive = alive.clone();
             let reader = ReaderThread { files: files.clone(), options: options.clone(), connection: None };
             thread::Builder::new().name("jobq-reader".to_owned()).spawn(move || {
-                // Declared first, so that it is dropped after the connection. `close` must wait for that, because only
-                // the last connection to close removes the log, and a read-only one can't.
+                // `_alive` is declared first, so that it is dropped after the reader's connection. `close` waits for
+                // it, because the writer's connection must close last: only the last connection removes the log, and a
+                // read-only connection can't.
                 let _alive = alive;
                 let mut reader = reader;
                 while let Some(call) = next(&waiting) {

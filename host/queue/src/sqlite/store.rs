@@ -83,8 +83,8 @@ impl SqliteStore {
         Ok(is_needed)
     }
 
-    /// Runs one slice of the upkeep of the counts, which the writer neglects while it is idle. Returns whether there is
-    /// more to do.
+    /// Runs one slice of the upkeep of the counts, and returns whether there is more to do. The writer runs the upkeep
+    /// only as part of other writes, so an idle queue depends on this call.
     async fn keep_counts(&self) -> Result<bool, StoreError> {
         if self.cleaner.is_recount_due()
             && let Some(correction) = self.readers.read(completed::recount).await?

@@ -21,16 +21,18 @@ pub(crate) trait ClaimBackend {
     /// The claim's transaction.
     fn tx(&self) -> &dyn Tx;
 
-    /// Finds out what the claim has to deal with besides due jobs. It is called again whenever the claim has made more
-    /// jobs claimable.
+    /// Checks for the conditions that give a claim extra work (see [`Survey`]). The planner calls this again whenever
+    /// it has made more jobs claimable.
     ///
-    /// If a wanted type has limits or groups, no other such claim may run from here until the transaction ends (I16).
+    /// If a wanted type has limits or groups, this must also exclude other claims for such types until the transaction
+    /// ends, so that concurrent claims can't exceed a limit together (I16).
     async fn survey(&mut self, claim: &Claim) -> Result<Survey>;
 
     /// Returns `false` if the latest survey has shown that the type has no claimable job with a group.
     fn may_have_groups(&self, job_type: &JobType) -> bool;
 
-    /// Returns when the type's earliest [deferred](super::deferred) job is due. The answer may date from the latest survey.
+    /// Returns when the type's earliest [deferred](super::deferred) job is due. The answer may date from the latest
+    /// survey.
     async fn next_deferred(&self, job_type: &JobType) -> Result<Option<Timestamp>>;
 
     /// Fills each empty scan with at least the first due job of its type, if there is one.
@@ -42,8 +44,8 @@ pub(crate) trait ClaimBackend {
     where
         Self::ScanState: 'a;
 
-    /// Reads further due jobs if the scan has none left. It is called after [`Self::lease_one`], so a backend that batches
-    /// leases must read all that a type can take in [`Self::start_scans`].
+    /// Reads further due jobs if the scan has none left. The planner calls this only after [`Self::lease_one`]. A
+    /// backend that batches leases must therefore read all the jobs that a type can take in [`Self::start_scans`].
     async fn continue_scan(&self, _want: &Want, _scan: &mut Scan<Self::ScanState>, _free_slots: usize) -> Result<()> {
         Ok(())
     }

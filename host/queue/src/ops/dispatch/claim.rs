@@ -132,7 +132,8 @@ impl<B: ClaimBackend> Plan<B> {
         Ok(())
     }
 
-    /// Takes the first job among all types, again and again, until no type that has a due job may take another.
+    /// Repeatedly leases the job that comes first in claim order across all types, until no type has both a due job and
+    /// room for it.
     async fn lease(&mut self, db: &B, claim: &Claim) -> Result<Vec<Claimed>> {
         let mut free_slots = claim.slots;
         let mut jobs = Vec::new();

@@ -25,11 +25,11 @@ const DUE: Sql = sql!(
     "AND type = $1 AND scheduled_at <= $now ORDER BY scheduled_at, seq LIMIT $2"
 );
 
-/// The row keeps its size, so SQLite overwrites it in place.
+/// Sets or clears the `deferred` mark. The row keeps its size, so SQLite overwrites it in place.
 const MARK: Sql = sql!(r#"UPDATE "jobs" SET deferred = $2 WHERE seq = ANY ($1)"#);
 
-/// Makes a type's deferred jobs claimable if they are due. [`MAX_MOVED`] is divided among the `types` that the claim
-/// has admitted.
+/// Makes a type's deferred jobs claimable if they are due. `types` is the number of types in the claim, each of which
+/// gets an equal share of [`MAX_MOVED`].
 pub(crate) async fn promote(tx: &dyn Tx, job_type: &JobType, types: usize) -> Result<()> {
     let due = tx.all(DUE, &[job_type, &MAX_MOVED.div_ceil(types.max(1))], |row| row.get("seq")).await?;
     mark(tx, due, false).await

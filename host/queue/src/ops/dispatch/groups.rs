@@ -22,7 +22,8 @@ const NEXT_PRIORITY: Sql = sql!(
     "AND type = $1 AND priority < $2 ORDER BY priority DESC LIMIT 1"
 );
 
-/// `$1`, `$2` and `$3` say which parts of the group's usage to read, so that limits that aren't set cost nothing.
+/// Finds the next group in the round-robin, and its usage. `$1`, `$2` and `$3` say whether to read its running jobs,
+/// its rate and its hold, so that a limit that isn't set costs nothing.
 const NEXT_GROUP: Sql = sql!(
     r#"
     SELECT priority, scheduled_at, seq,
@@ -68,7 +69,7 @@ const HOLD: Sql = sql!(
     ON CONFLICT (type, group_key) DO UPDATE SET held_until = greatest(hold.held_until, excluded.held_until)"#
 );
 
-/// Runs whenever a group hold is added, so that expired holds don't need a maintenance task.
+/// Deletes expired group holds. It runs whenever a hold is added, so that no maintenance task is needed.
 const PRUNE_HOLDS: Sql = sql!(
     r#"
     DELETE FROM "jobs__holds" WHERE (type, group_key) IN (
@@ -92,7 +93,8 @@ impl GroupScan {
 
     /// Finds the next job that may start. `limit` is how many more jobs the type can take.
     pub(super) async fn advance(&mut self, tx: &dyn Tx, limit: usize) -> Result<()> {
-        // The search passes some groups a second time when it wraps around, and needn't query them again.
+        // The round-robin looks up some groups a second time when it wraps around. `passed` caches those lookups, to
+        // save the queries.
         let mut passed = Vec::new();
         while let Some(lookup) = self.round_robin.advance(limit) {
             match lookup {

@@ -12,7 +12,7 @@ use crate::sql::{Result, Tx};
 use crate::{Claim, Claimed, Exhausted, JobRef, JobType, Timestamp, Want};
 
 pub(super) struct TypeClaim<B: ClaimBackend> {
-    /// How many more jobs the type may take. Its limits have already been applied to this.
+    /// How many more jobs the type may take, after its limits have been applied.
     pub(super) want: Want,
     limited: Option<Limited>,
     /// When the type's earliest deferred job is due.

@@ -31,7 +31,7 @@ const SET_LIMITS: Sql = sql!(
         key_max_running = $6, key_rate_starts = $7, key_rate_ms = $8, key_rate_burst = $9"#
 );
 
-/// A row with neither a pause nor limits would cost every claim a query.
+/// Deletes a type's row once it has neither a pause nor limits. Any row in this table costs every claim an extra query.
 const PRUNE: Sql = sql!(
     r#"
     DELETE FROM "jobs__types"

@@ -37,8 +37,9 @@ const SET_PAUSED: Sql = sql!(
 
 const IS_PAUSED: Sql = sql!(r#"SELECT 1 FROM "jobs__daemons" WHERE worker = $1 AND paused_at IS NOT NULL"#);
 
-/// Omits the daemons that have lost their PostgreSQL session, because they have died or are still reconnecting.
-/// `classid` is the `LOCK_CLASS` of a session key.
+/// Lists the daemons' reports. On PostgreSQL it omits the daemons that have lost their session, because they have died
+/// or are still reconnecting. A live session holds an advisory lock, whose `classid` is the `LOCK_CLASS` in
+/// `postgres/db/session_key.rs`.
 const DAEMONS: Sql = sql!(
     r#"SELECT worker, pid, started_at, seen_at, slots, busy, paused_at, failure, schedules, external_workers FROM "jobs__daemons"
        {postgres: WHERE session_key IS NULL OR session_key IN (
@@ -141,7 +142,8 @@ fn encode_workers(workers: &[ExternalWorker]) -> String {
     workers.iter().map(encode).collect::<serde_json::Value>().to_string()
 }
 
-/// Reads invalid JSON as an empty list, because the list is only displayed.
+/// Parses the JSON from [`encode_workers`]. Invalid JSON yields an empty list rather than an error, because the list is
+/// only displayed.
 fn decode_workers(json: &str) -> Vec<ExternalWorker> {
     let decode = |(name, types, millis)| ExternalWorker { name, types, seen_at: Timestamp::from_millis(millis) };
     serde_json::from_str::<Vec<_>>(json).unwrap_or_default().into_iter().map(decode).collect()

@@ -1,12 +1,15 @@
-//! Incidents and each hook's watermark. A message is enqueued in the transaction that advances the watermark.
+//! Stores incidents, which are dead jobs and quarantined plugin versions, for hooks to report.
+//!
+//! Each hook has a watermark: the last incident that it has reported or skipped. A hook's message is enqueued in the
+//! transaction that advances the watermark.
 
 use crate::ops::lifecycle::enqueue;
 use crate::ops::locks;
 use crate::sql::{AnyText, Params, Result, Row, Sql, Tx, sql};
 use crate::{HookAdvance, HookState, Incident, JobRef, PendingHookEvents, TrialAttempt};
 
-/// Records nothing if there are no hooks. A hook's own job is left out too, so that a failing hook doesn't trigger
-/// itself.
+/// Records that a job has died, if any hooks exist. Jobs that deliver a hook's message are left out, so that a failing
+/// hook doesn't trigger itself.
 const JOB_DIED: Sql = sql!(
     r#"
     INSERT INTO "jobs__incidents" (kind, at, type, subject, error)
@@ -36,7 +39,8 @@ const ADD_HOOK: Sql = sql!(
     INSERT INTO "jobs__hooks" (name, told, last_at, late_types) VALUES ($1, $2, $3, $4) ON CONFLICT (name) DO NOTHING"#
 );
 
-/// Changes no row if another daemon has already advanced the hook, so that no message is enqueued twice.
+/// Advances a hook's watermark. It changes no row if another daemon has already done so, which keeps a message from
+/// being enqueued twice.
 const ADVANCE: Sql = sql!(
     r#"
     UPDATE "jobs__hooks" SET told = $2, last_at = $3, late_types = $4

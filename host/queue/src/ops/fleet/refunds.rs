@@ -22,7 +22,8 @@ const IS_DUE: Sql = sql!(
     "LIMIT 1"
 );
 
-/// Rows that another transaction has locked are left for a later call.
+/// Locks and lists the jobs that have spent attempts on a version. Rows that another transaction has locked are left
+/// for a later call.
 const SPENT: Sql = sql!(
     r#"
     SELECT spent.seq, spent.lease, spent.attempts, spent.scheduled_at, job.status, job.lease AS token
@@ -104,7 +105,7 @@ async fn restore(tx: &dyn Tx, spent: &SpentAttempts, status: Status, token: i64)
     }))
 }
 
-/// Returns what a job has spent, and its current status and token.
+/// Reads a row of [`SPENT`]: the attempts that a job has spent, its current status and its fencing token.
 fn read(row: &dyn Row) -> Result<(SpentAttempts, Status, i64)> {
     let spent = SpentAttempts {
         job: row.get("seq")?,

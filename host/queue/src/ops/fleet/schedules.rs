@@ -14,7 +14,7 @@ const ALL: Sql = sql!(
 /// Lets one daemon at a time change the set of schedules. Readers don't wait for this lock.
 const LOCK: Sql = sql!(r#"{postgres: LOCK TABLE "jobs__schedules" IN SHARE ROW EXCLUSIVE MODE}"#);
 
-/// A trigger sets `next_at` to NULL if the timing has changed.
+/// Adds or updates a schedule. If its timing has changed, a trigger resets `next_at` to NULL.
 const SET: Sql = sql!(
     r#"
     INSERT INTO "jobs__schedules" (source, name, type, payload, cron, every_ms, zone, missed, overlap, jitter_ms)
@@ -25,7 +25,8 @@ const SET: Sql = sql!(
 
 const REMOVE: Sql = sql!(r#"DELETE FROM "jobs__schedules" WHERE name = ANY ($1)"#);
 
-/// A no-op if another daemon has already advanced the schedule, so no occurrence is enqueued twice.
+/// Advances a schedule to its next occurrence. It changes no row if another daemon has already done so, which keeps an
+/// occurrence from being enqueued twice.
 const TICK: Sql = sql!(
     r#"
     UPDATE "jobs__schedules" SET next_at = $6, last_at = $7, error = NULL

@@ -108,7 +108,7 @@ pub(crate) async fn count(
     Ok(())
 }
 
-/// Returns the versions on which a job has had a bad attempt.
+/// Returns the plugin versions on which an attempt of `job` has ended with an outcome that counts against a trial.
 async fn crashed(tx: &dyn Tx, job: JobRef, attempt: &TrialAttempt) -> Result<Vec<Digest>> {
     let read = |row: &dyn Row| Ok((row.get::<Outcome>("outcome")?, row.get::<Digest>("digest")?));
     let mut digests = Vec::new();

@@ -1,15 +1,16 @@
 //! An update of one job that may leave its row unchanged.
 //!
-//! A trigger is free to skip such an update, as PostgreSQL's `suppress_redundant_updates_trigger` does, so the row count
-//! alone doesn't show whether the update was lost.
+//! A trigger is free to skip such an update, as PostgreSQL's `suppress_redundant_updates_trigger` does, so the row
+//! count alone doesn't show whether the update was lost.
 
 use crate::sql::{Error, Params, Result, Sql, Tx};
 
-/// Two statements that must list the same columns and values. `$1` is the job, which the caller has locked.
+/// An `UPDATE` of one job, and a query that checks whether it is in effect. Both must list the same columns and values.
+/// `$1` is the job, which the caller has locked.
 pub(super) struct Assignment {
     pub(super) update: Sql,
-    /// Returns a row if the job already has the values. PostgreSQL compares them as text, because it has no equality for
-    /// `json`.
+    /// Returns a row if the job already has the values. PostgreSQL compares them as text, because it has no equality
+    /// for `json`.
     pub(super) is_in_effect: Sql,
 }
 

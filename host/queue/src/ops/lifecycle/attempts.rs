@@ -4,7 +4,8 @@ use super::logs;
 use crate::sql::{AnyText, Params, Result, Row, Sql, Tx, sql};
 use crate::{AttemptRecord, Id, JobRef, Lease, Outcome, Receipt, Timestamp};
 
-/// The conflict clause is for a job whose token another program has reset, so that a token is used a second time.
+/// Inserts an attempt, keyed by its job and fencing token. The key conflicts only if another program has reset the
+/// job's token, and the new attempt then overwrites the old one.
 const INSERT: Sql = sql!(
     r#"
     INSERT INTO "jobs__attempts" (seq, lease, attempt, outcome, error, started_at, duration_ms, fuel, peak_memory_bytes, digest,
@@ -54,8 +55,8 @@ pub(crate) async fn add_receipt(tx: &dyn Tx, receipt: &Receipt, outcome: Outcome
 pub(crate) async fn finish(tx: &dyn Tx, receipt: &Receipt, outcome: Outcome) -> Result<()> {
     logs::append(tx, &receipt.lease, receipt.attempt, &receipt.lines).await?;
     tx.tally().end(receipt, outcome, tx.now());
-    // Trimming is skipped for the most common outcome. A job completes only once, so that keeps at most one extra
-    // attempt.
+    // Old attempts aren't trimmed after a completion, which saves work in the most common case. A job completes only
+    // once, so it keeps at most one attempt too many.
     if outcome == Outcome::Completed { Ok(()) } else { trim(tx, receipt.lease.job).await }
 }
 
@@ -88,7 +89,8 @@ impl Interrupted<'_> {
     }
 }
 
-/// Adds the resource usage and last log lines to an attempt that a cancel has ended. A no-op for other stale leases.
+/// Adds the resource usage and the last log lines to an attempt that ended because its job was cancelled. Does nothing
+/// if the lease ended for any other reason.
 pub(crate) async fn complete_cancelled(tx: &dyn Tx, receipt: &Receipt) -> Result<()> {
     let Receipt { lease, attempt, duration, fuel, peak_memory, digest, lines, .. } = receipt;
     let started_at = started_at(tx, receipt);
@@ -100,7 +102,8 @@ pub(crate) async fn complete_cancelled(tx: &dyn Tx, receipt: &Receipt) -> Result
     Ok(())
 }
 
-/// Returns when an attempt began, assuming that it ends now. This avoids relying on the worker's clock.
+/// Computes when an attempt began, by subtracting its duration from the transaction's timestamp. This avoids relying on
+/// the worker's clock.
 pub(crate) fn started_at(tx: &dyn Tx, receipt: &Receipt) -> Timestamp {
     tx.now().before(receipt.duration)
 }

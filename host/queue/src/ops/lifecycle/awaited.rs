@@ -10,8 +10,10 @@ use crate::policy::wait::{self, BLOCKED, Candidate};
 use crate::sql::{Result, Row, Sql, Tx, sql};
 use crate::{FinishedJob, Id, JobRef, JobType, Relatives, Status, WaitOutcome, WaitReply, WaitTarget};
 
-/// `is_child` also compares `seq`, because an older job with the same `enqueued_by` was enqueued by a deleted job that
-/// had the same id.
+/// Reads the jobs `$2` that the job `$1` wants to wait for.
+///
+/// `is_child` says that `$1` enqueued the job. Ids can be reused after a deletion, so `enqueued_by` alone doesn't prove
+/// that: the child must also have been inserted after `$1`.
 const CANDIDATES: Sql = sql!(
     r#"
     SELECT job.seq, job.id, job.type, job.status,
@@ -48,7 +50,8 @@ const UPDATE_BLOCKED: Sql = sql!(
     r#"UPDATE "jobs" SET blocked = EXISTS (SELECT 1 FROM "jobs__after" WHERE seq = $1 AND state = 'waiting') WHERE seq = $1"#
 );
 
-/// Includes the jobs that a parent has cancelled, because retrying that parent would otherwise revive them.
+/// Locks and lists the awaited jobs that are cancelled along with the job `$1`. These include jobs that a parent has
+/// already cancelled, because retrying that parent would otherwise revive them.
 const CANCELLABLE: Sql = sql!(
     r#"
     SELECT job.seq, job.id, job.status, EXISTS (SELECT 1 FROM "jobs__after" WHERE seq = job.seq AND awaited) AS is_waiter

@@ -17,8 +17,8 @@ const BUDGET: usize = 500;
 
 const NEXT_CHANGED: Sql = sql!(r#"SELECT min(parent) AS parent FROM "jobs__changed_parents" WHERE parent > $1"#);
 
-/// Locks a parent against concurrent changes. A transaction that changes the parent has either committed already, so
-/// this one sees the change, or runs afterwards and sees every dependency that this one has seen.
+/// Reads a parent and locks it against changes. Any transaction that changes the parent has then either committed
+/// already, so that the claim sees the change, or commits later and sees every dependency that the claim saw.
 const LOCK_PARENT: Sql =
     sql!(r#"SELECT id, status, blocked FROM "jobs" WHERE seq = $1 {postgres: FOR SHARE SKIP LOCKED}"#);
 
@@ -88,14 +88,15 @@ pub(crate) async fn update(tx: &dyn Tx) -> Result<bool> {
             continue;
         }
 
-        // This value remains if the update is abandoned because it would have to wait for a lock.
+        // `progress` keeps this initial value if the update below is abandoned because it would have to wait for a
+        // lock.
         let mut progress = Progress { updated: 0, has_locked: true };
         let update = async {
             progress = update_children(tx, job, parent.as_ref(), left).await?;
             Ok(())
         };
-        // Reviving a child can wait for another transaction that has its key or has locked its children. A claim must
-        // not wait (I22).
+        // Reviving a child may have to wait for a transaction that has taken the child's unique key, or has locked the
+        // child's own children. A claim must never wait (I22), so the update is abandoned in that case.
         if may_revive(tx, job, parent.as_ref()).await? {
             tx.unless_blocked(Box::pin(update)).await?;
         } else {
@@ -135,7 +136,8 @@ struct Progress {
 /// Updates up to `limit` children of a parent. `parent` is `None` if it has been deleted. If children remain, the
 /// parent stays recorded as changed.
 async fn update_children(tx: &dyn Tx, job: JobRef, parent: Option<&Parent>, limit: usize) -> Result<Progress> {
-    // The record is deleted first, because the update may cancel the parent itself, which records a new change.
+    // The parent is removed from the changed parents before the update, not after it. The update may cancel the parent
+    // itself, and that new change must stay recorded.
     tx.execute(CHANGE_DONE, &[&job]).await?;
     let status = parent.map(|parent| parent.status);
     let if_any_end = DependencyState::of(status, true);
@@ -146,7 +148,8 @@ async fn update_children(tx: &dyn Tx, job: JobRef, parent: Option<&Parent>, limi
     for state in DependencyState::outdated(status) {
         let outdated: Vec<JobRef> =
             tx.all(OUTDATED, &[&job, state, &(limit - children.len())], |row| row.get("seq")).await?;
-        // Every transaction that changes a job's dependencies locks the job, so `reconcile` sees all earlier changes.
+        // The children are locked first. Every transaction that changes a job's dependencies locks the job too, so
+        // `reconcile` then sees all earlier changes. `locked` lists the children that another transaction holds.
         let locked = locks::try_lock_jobs(tx, &outdated).await?;
         children.extend(outdated.into_iter().filter(|child| !locked.contains(child)).map(|child| (child, state)));
         has_locked |= !locked.is_empty();
@@ -234,8 +237,9 @@ async fn reconcile(tx: &dyn Tx, jobs: &[JobRef], error: &str) -> Result<()> {
     dependencies::parents_reopened(tx, &revived).await
 }
 
-/// Revives a job immediately, so that a sibling with the same key sees the key as taken. If another job already holds
-/// the key, this job stays cancelled and is never revived automatically.
+/// Revives a job that has a unique key or a non-overlapping schedule, and returns whether that succeeded. Such jobs are
+/// revived one at a time, so that a sibling with the same key finds the key taken. If another job already holds the
+/// key, `job` stays cancelled and is never revived automatically.
 async fn take_key(tx: &dyn Tx, job: JobRef) -> Result<bool> {
     if let Some(holder) = holders::rival(tx, job).await? {
         cancel(tx, &[job], CancelledBy::Replacement, &superseded_error(&holder)).await?;

@@ -49,15 +49,17 @@ const OF_CHILD: Sql = sql!(
 
 const SET_STATE: Sql = sql!(r#"UPDATE "jobs__after" SET state = $3 WHERE seq = $1 AND parent = $2"#);
 
-/// A cheap precheck: any cycle through a job must contain a dependency with `child <= job <= parent`, in `seq` order.
+/// Returns a row if the job `$1` might be part of a cycle, which is much cheaper to check than [`IS_OWN_ANCESTOR`]. A
+/// cycle has to come back to where it started, so one of its dependencies must span the job's `seq`:
+/// `child <= $1 <= parent`.
 const MAY_BE_IN_CYCLE: Sql = sql!(
     r#"
     SELECT 1 FROM "jobs__after" {sqlite: INDEXED BY "jobs__backward"}
     WHERE seq <= parent AND state = 'waiting' AND parent >= $1 AND seq + 0 <= $1 LIMIT 1"#
 );
 
-/// Follows the dependencies that keep a child from starting. The child's status is checked as well as the state,
-/// because a cancelled child keeps its waiting dependencies in case it is retried.
+/// Returns a row if a job waits for itself, directly or indirectly. It checks each child's status as well as the
+/// dependency's state, because a cancelled child keeps its `waiting` dependencies in case it is retried.
 const IS_OWN_ANCESTOR: Sql = sql!(
     r#"
     WITH RECURSIVE ancestors (seq) AS (
@@ -87,8 +89,8 @@ pub(super) async fn add(tx: &dyn Tx, child: &Id, parent: &Id, any_end: bool) -> 
     if tx.execute(ADD, &[child, parent, &any_end]).await? > 0 {
         return Ok(true);
     }
-    // Either the parent doesn't exist, or the child already depends on it. In that case, the stricter condition
-    // applies.
+    // Nothing was inserted, so either the parent doesn't exist or the child already depends on it. An existing
+    // dependency is replaced by one with the stricter of the two conditions.
     let Some(earlier) = tx.first(REMOVE, &[child, parent], |row| row.get::<bool>("any_end")).await? else {
         return Ok(false);
     };
@@ -103,7 +105,7 @@ pub(crate) async fn parents_changed(tx: &dyn Tx, jobs: &[JobRef]) -> Result<()> 
     tx.execute(RECORD_CHANGES, &[&jobs]).await.map(drop)
 }
 
-/// Blocks the children of jobs that were finished and no longer are.
+/// Blocks the children of `jobs`, which had finished but have now been retried or revived.
 pub(super) async fn parents_reopened(tx: &dyn Tx, jobs: &[JobRef]) -> Result<()> {
     let children: Vec<JobRef> = tx.all(WAIT_AGAIN, &[&jobs], |row| row.get("seq")).await?;
     tx.execute(SET_BLOCKED, &[&children, &true]).await?;

@@ -11,8 +11,11 @@ use crate::policy::crash::Verdict;
 use crate::sql::{AnyText, Params, Result, Sql, Tx, column, sql};
 use crate::{AttemptFailure, AttemptWrite, JobRef, Lease, NewJob, Next, Outcome, Receipt, Timestamp, snooze_delay};
 
-/// On SQLite, the padding shrinks so that the row keeps its size, as it does in a claim's `LEASE` statement. The row
-/// gains the result and two letters of status, and `completed_at` takes the room of `lease_until`.
+/// Marks a job as completed.
+///
+/// On SQLite, the `padding` column shrinks by as much as the row grows, so that the row can be updated in place (see
+/// `LEASE` in `sqlite/dispatch/claim.rs`). The row grows by the result, and by 2 bytes because `completed` is longer
+/// than `running`. Setting `completed_at` and clearing `lease_until` cancel out.
 const COMPLETE: Sql = sql!(
     r#"
     UPDATE "jobs" SET status = 'completed', completed_at = $now, started_at = $4, attempts = $5, result = $6, error = NULL,
@@ -22,8 +25,8 @@ const COMPLETE: Sql = sql!(
     WHERE seq = $1 AND lease = $2 AND worker = $3 AND status = 'running'"#
 );
 
-/// `$3` is the worker, or NULL for a lost attempt. A failure that a worker reports shows that the job didn't crash the
-/// daemon, so only that resets `crashes`.
+/// Marks a job as failed or dead. `$3` is the worker that reports the failure, or NULL for a lost attempt. Only a
+/// reported failure resets `crashes`, because it shows that the job can run without crashing the daemon.
 const FAIL: Sql = sql!(
     r#"
     UPDATE "jobs" SET status = $4, scheduled_at = coalesce($5, scheduled_at), completed_at = $6, started_at = $7, attempts = $8,
@@ -46,7 +49,7 @@ const REQUEUE: Sql = sql!(
 
 const SET_CRASHES: Sql = sql!(r#"UPDATE "jobs" SET crashes = $2 WHERE seq = $1"#);
 
-/// Resets `started_at` to the start of the previous attempt, because this attempt never started.
+/// Undoes a claim. The attempt never started, so `started_at` goes back to the start of the previous attempt.
 const UNCLAIM: Sql = sql!(
     r#"
     UPDATE "jobs" SET status = 'pending', lease_until = NULL, worker = NULL,
@@ -130,7 +133,7 @@ pub(crate) async fn snooze(tx: &dyn Tx, receipt: &Receipt, delay: Duration) -> R
     record(tx, is_held, receipt, Outcome::Snoozed, None).await
 }
 
-/// running → pending at the same position, for a guest that a shutdown or a crash interrupted.
+/// running → pending, keeping the job's place in claim order. For a guest that a shutdown or a crash interrupted.
 pub(crate) async fn requeue(tx: &dyn Tx, receipt: &Receipt, error: Option<&str>) -> Result<AttemptWrite> {
     let Lease { job, token, worker } = &receipt.lease;
     let is_held = fence::update(tx, REQUEUE, &[job, token, worker, &attempts::started_at(tx, receipt)]).await?;

@@ -37,7 +37,8 @@ pub(super) async fn follow_ups(tx: &dyn Tx, job: JobRef, mut follow_ups: Vec<New
 
 /// Adds the jobs of many callers, with as few statements as possible.
 pub(crate) async fn enqueue_calls(tx: &dyn Tx, calls: &[impl AsRef<[NewJob]>]) -> Result<Vec<Vec<Enqueued>>> {
-    // All daemons take keys in the same order, to avoid deadlocks. The stable sort keeps calls with the same key in order.
+    // All daemons take keys in the same order, to avoid deadlocks. The stable sort keeps calls with the same key in
+    // order.
     let mut sorted: Vec<_> = calls.iter().map(AsRef::as_ref).enumerate().collect();
     sorted.sort_by_cached_key(|(_, jobs)| jobs.iter().find_map(|job| Some((job.key.as_ref()?, &job.job_type))));
     let mut plain = Vec::new();
@@ -71,7 +72,8 @@ async fn add_all<'a>(tx: &dyn Tx, jobs: &'a [NewJob], plain: &mut Vec<&'a NewJob
         if !matches!(outcome, Outcome::Duplicate(_)) {
             add_parents(tx, job, result.id(), &aliases).await?;
         }
-        // Only a job that replaces another can already have children, and so form a cycle.
+        // A new job has no children yet, so it can't be part of a cycle. The exception is a job that replaces another,
+        // and takes over its children.
         if let Outcome::Replaced(replaced) = outcome
             && !job.after.is_empty()
             && dependencies::is_in_cycle(tx, replaced.job).await?
@@ -99,8 +101,8 @@ enum Outcome {
     Replaced(Replaced),
 }
 
-/// Maps the id of a job that was a duplicate or was replaced to the id of the job that took its place. Later jobs of
-/// the same call may name the first id as their parent.
+/// Maps the id of a duplicate or replaced job to the id of the job that took its place. This is needed because a later
+/// job in the same call may name the original id as its parent.
 #[derive(Default)]
 struct Aliases(HashMap<Id, Id>);
 
@@ -124,8 +126,10 @@ impl Aliases {
         result
     }
 
-    /// Follows up to two aliases, because an id may map to a key's holder that was superseded later in the call. A
-    /// superseding job hasn't started, so it can't be superseded in turn.
+    /// Returns the id of the job that has taken the place of `id`, or `id` itself.
+    ///
+    /// Two lookups are enough. A duplicate maps to the holder of its key, and a later job in the call may have
+    /// superseded that holder. The later job hasn't started, so it can't be superseded in turn.
     fn resolve<'a>(&'a self, id: &'a Id) -> &'a Id {
         let follow = |id| self.0.get(id).unwrap_or(id);
         follow(follow(id))
@@ -157,7 +161,8 @@ async fn add_with_key(tx: &dyn Tx, job: &NewJob, key: &Key) -> Result<Option<Out
         return Ok(Some(Outcome::Duplicate(completed)));
     }
     if insert::unless_held(tx, job).await? {
-        // The holder may have completed since the first lookup, and still hold the key.
+        // The insert conflicts only with unfinished jobs. The key's holder may have completed since the lookup above
+        // and kept its key because of `unique_for`, so look again.
         let Some(completed) = holders::completed(tx, &job.job_type, key.as_str()).await? else {
             return Ok(Some(Outcome::Added));
         };

@@ -33,7 +33,8 @@ const NEXT_PRIORITY: Sql =
 
 const OF_PRIORITY: Sql = sql!(by_type!(claim, "AND priority = $4"));
 
-/// This reads all of the type's index entries, because the index is ordered by group before due time.
+/// Finds a type's overdue jobs that have a group. It reads all of the type's index entries, because the index is
+/// ordered by group before due time.
 const GROUPED: Sql = sql!(by_type!(grouped, ""));
 
 const DEFERRED: Sql = sql!(by_type!(deferred, ""));

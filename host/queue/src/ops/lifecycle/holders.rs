@@ -41,7 +41,8 @@ const RIVAL: Sql = sql!(
       AND exclusive_schedule IS NOT NULL AND status IN ('pending', 'running', 'failed')"#
 );
 
-/// Returns the job that holds `key`. The job leased as `except` doesn't count if completing it would free the key.
+/// Returns the job that holds `key`. `except` is the lease of a running job, which is ignored if its completion would
+/// free the key.
 pub(crate) async fn of_key(tx: &dyn Tx, job_type: &JobType, key: &str, except: Option<&Lease>) -> Result<Option<Id>> {
     let Some(id) = unfinished(tx, job_type, key).await? else { return completed(tx, job_type, key).await };
     let Some(Lease { job, token, worker }) = except else { return Ok(Some(id)) };
@@ -66,8 +67,8 @@ pub(super) async fn of_schedule(tx: &dyn Tx, name: &str) -> Result<Option<Id>> {
     tx.first(OF_SCHEDULE, &[&name], |row| row.get("id")).await
 }
 
-/// Returns the unfinished job that has taken the unique key or schedule of the finished `job`, which therefore can't
-/// run again.
+/// Returns the unfinished job that has taken over the unique key or the non-overlapping schedule of `job`. While such a
+/// job exists, the finished `job` can't be run again.
 pub(crate) async fn rival(tx: &dyn Tx, job: JobRef) -> Result<Option<Id>> {
     tx.first(RIVAL, &[&job], |row| row.get("id")).await
 }

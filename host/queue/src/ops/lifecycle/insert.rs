@@ -13,7 +13,8 @@ const INSERT: Sql = sql!(
         $12::timestamptz[], $13::text[], $14::text[], $15::text[])}"#
 );
 
-/// This must have the same columns as [`INSERT`], because [`run`] passes the same parameters to both.
+/// Inserts a job unless its unique key is held. It must have the same columns as [`INSERT`], because [`run`] passes the
+/// same parameters to both.
 const INSERT_UNLESS_HELD: Sql = sql!(
     r#"
     INSERT INTO "jobs" (id, type, payload, priority, max_attempts, timeout_ms, scheduled_at, unique_key, group_key,

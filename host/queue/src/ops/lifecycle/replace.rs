@@ -16,7 +16,7 @@ const HOLDER: Sql = sql!(
     {postgres: FOR NO KEY UPDATE}"#
 );
 
-/// The job keeps its id, its creation time and its dependencies.
+/// Overwrites the key's holder with the new job. The holder keeps its id, its creation time and its dependencies.
 const OVERWRITE: Assignment = Assignment {
     update: sql!(
         r#"

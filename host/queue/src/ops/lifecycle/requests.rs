@@ -4,7 +4,8 @@ use super::enqueue;
 use crate::sql::{Error, Result, Row, Sql, Tx, sql};
 use crate::{Digest, Enqueued, Id, KeyedResponse, NewJob, RequestKey};
 
-/// On PostgreSQL, this waits for a concurrent request with the same key.
+/// Stores a response under its idempotency key, unless the key is taken. On PostgreSQL, this waits for a concurrent
+/// request with the same key.
 const TAKE_KEY: Sql = sql!(
     r#"INSERT INTO "jobs__requests" (key, body, created_at, response) VALUES ($1, $2, $now, $3) ON CONFLICT (key) DO NOTHING"#
 );

@@ -1,5 +1,5 @@
-//! Rescues jobs whose lease has expired or whose worker has died. They become failed or dead, or pending if the guest is
-//! known not to have started. After a crash, [`Crash::verdict`](crate::Crash::verdict) decides.
+//! Rescues jobs whose lease has expired or whose worker has died. They become failed or dead, or pending if the guest
+//! is known not to have started. After a crash, [`Crash::verdict`](crate::Crash::verdict) decides.
 //!
 //! [`Evidence::gather`] reads the table and the worker files without a write lock. [`rescue`] then writes.
 
@@ -18,8 +18,8 @@ use crate::policy::retry::LossCause;
 use crate::sql::{Result, Row, Sql, Tx, sql};
 use crate::{AttemptWrite, Daemon, Lease, Outcome, Rescued, RetryPolicies, Status, Timestamp, Tries, WorkerName};
 
-/// Finds expired leases. No daemon grants a lease that ends after `$2`, so such a lease dates from before the clock was
-/// set back.
+/// Finds the leases that ended by `$1`, and those that end after `$2`. No daemon grants a lease that long, so the
+/// latter must date from before the clock was set back.
 ///
 /// This reads all running jobs, which is cheap because the daemons' slots and prefetching bound their number.
 const EXPIRED: Sql = sql!(
@@ -68,13 +68,13 @@ pub(crate) struct Evidence {
     /// The stopped workers that still have jobs or a report in the database. The value is `true` if the worker is known
     /// to be dead.
     stopped: BTreeMap<String, bool>,
-    /// The attempts that each worker has started.
+    /// What each worker has recorded in its lock file, such as the attempts that it has started.
     notes: HashMap<String, Notes>,
 }
 
 impl Evidence {
-    /// Returns `None` if there is nothing to rescue. The locks of `stopped` must have been taken before the transaction
-    /// began, so that it sees a dead worker's last write.
+    /// Collects the evidence, or returns `None` if there is nothing to rescue. The caller must have locked the files of
+    /// the `stopped` workers before it began `tx`, so that `tx` sees each dead worker's last write.
     pub(crate) async fn gather(
         tx: &dyn Tx,
         workers: &Workers,
@@ -106,7 +106,7 @@ impl Evidence {
         Ok(Some(evidence))
     }
 
-    /// Adds a stopped worker. A dead worker whose notes can't be read is left for a later rescue.
+    /// Adds a stopped worker to the evidence. A dead worker whose lock file can't be read is left for a later rescue.
     fn add(&mut self, worker: &StoppedWorker) {
         if worker.is_dead {
             let notes = match worker.notes() {
@@ -172,8 +172,8 @@ enum Leftover {
     /// The worker has no jobs, but still has a row in the daemons table.
     Announcement,
     Jobs,
-    /// The worker's file is from another boot, so the worker may be alive under another kernel. Its jobs wait for their
-    /// leases to expire.
+    /// The worker's lock file was written under another boot or kernel, so it doesn't prove that the worker is dead.
+    /// The worker's jobs are rescued only once their leases expire.
     Unknown,
 }
 

@@ -16,8 +16,8 @@ const LOCKED_FENCE: Sql = sql!(
 
 const MARK: Sql = sql!(r#"UPDATE "jobs" SET has_steps = $2 WHERE seq = $1 AND has_steps <> $2"#);
 
-/// Counts a start of an unfinished step. A repeat under the same lease isn't counted, because a worker repeats the call
-/// if it doesn't know whether the first one committed.
+/// Records that an unfinished step has begun, and counts that in `begun`. A second call under the same lease isn't
+/// counted, because a worker repeats the call if it doesn't know whether the first one committed.
 const BEGIN: Sql = sql!(
     r#"
     INSERT INTO "jobs__steps" AS step (seq, name, position, begun, attempt, lease, begun_at, digest)
@@ -28,7 +28,7 @@ const BEGIN: Sql = sql!(
     WHERE step.value IS NULL"#
 );
 
-/// The first value that is stored wins.
+/// Stores a step's value, unless the step already has one.
 const FINISH: Sql =
     sql!(r#"UPDATE "jobs__steps" SET value = $3, finished_at = $now WHERE seq = $1 AND name = $2 AND value IS NULL"#);
 
@@ -54,7 +54,8 @@ const NAMES: Sql = sql!(r#"SELECT position, name FROM "jobs__steps" WHERE seq = 
 
 const LOAD: Sql = sql!(r#"SELECT position, name, begun, digest, value FROM "jobs__steps" WHERE seq = $1"#);
 
-/// If `has_steps` is false, any stored steps belong to an earlier job whose row another program has overwritten.
+/// Finds a job by id, if its `has_steps` is `$2`. Steps that are stored for a job without that flag are leftovers of an
+/// earlier job, whose row another program has overwritten.
 const WITH_STEPS: Sql = sql!(r#"SELECT seq FROM "jobs" WHERE id = $1 AND has_steps = $2"#);
 
 const OF_JOB: Sql = sql!(
@@ -81,7 +82,7 @@ pub(super) async fn lock(tx: &dyn Tx, Lease { job, token, worker }: &Lease) -> R
 
 /// Prepares a locked job for its first step.
 pub(super) async fn mark(tx: &dyn Tx, job: JobRef) -> Result<()> {
-    // Another program may have overwritten the row of a job that had steps.
+    // Delete any leftover steps. They exist if another program has overwritten the row of a job that had steps.
     tx.execute(DELETE, &[&job]).await?;
     tx.execute_on(1, MARK, &[&job, &true]).await
 }

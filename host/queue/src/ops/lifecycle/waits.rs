@@ -7,7 +7,8 @@ use crate::{Id, JobRef, Lease, StepBegin, StepWait, Timestamp, Wait, WaitConditi
 
 const STORED: Sql = sql!(r#"SELECT waits_for, deadline, value FROM "jobs__steps" WHERE seq = $1 AND name = $2"#);
 
-/// `begun` stays 0: a wait has no effects, so it never counts as interrupted.
+/// Stores a wait as a step. Its `begun` count stays 0, because a wait has no side effects and so never counts as
+/// interrupted.
 const STORE: Sql = sql!(
     r#"
     INSERT INTO "jobs__steps" (seq, name, position, begun, attempt, lease, begun_at, digest, waits_for, deadline, finished_at, value)
@@ -38,7 +39,7 @@ const SKIP_SNOOZE: Sql = sql!(
 const SIGNAL: &str = "signal";
 const JOBS: &str = "jobs";
 
-/// What an earlier call has stored for the step that has a wait's name.
+/// The step row that an earlier call has stored under the wait's name.
 #[derive(Default)]
 struct Stored {
     waits_for: Option<String>,
@@ -104,8 +105,8 @@ pub(crate) async fn wait(tx: &dyn Tx, StepWait { step, condition, max_size }: &S
     Ok(reply)
 }
 
-/// Makes a job that was just snoozed due again in two cases: its signal arrived while the attempt was ending, or it
-/// waits for other jobs and is blocked by them instead.
+/// Cancels the delay of a snooze that has just suspended a job for a wait, if the delay isn't needed. That is the case
+/// if the signal arrived while the attempt was ending, or if the job waits for other jobs, which block it anyway.
 pub(super) async fn snoozed(tx: &dyn Tx, lease: &Lease) -> Result<()> {
     tx.execute(SKIP_SNOOZE, &[&lease.job, &lease.token]).await.map(drop)
 }

@@ -16,8 +16,8 @@ macro_rules! select_job {
         select_job!(summary, "substr({sqlite: payload} {postgres: payload::text}, 1, 300)")
     };
     (summary, $payload:literal) => {
-        // Twice the length of a summary's error is read, because PostgreSQL may store one character as an escape of
-        // two.
+        // A summary shows at most 300 characters of the error. This reads twice as many, because on PostgreSQL an
+        // escaped character takes up two.
         select_job!(concat!($payload, " AS payload, NULL AS result, substr(error, 1, 600) AS error"))
     };
     ($large:expr) => {

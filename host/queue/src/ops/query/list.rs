@@ -113,7 +113,7 @@ async fn fill(
     Ok(())
 }
 
-/// Returns the candidates that can be on this page or a later one, in order.
+/// Sorts the candidates into the filter's order, and drops those that have the wrong status or belong to earlier pages.
 fn in_order(filter: &Filter, candidates: Vec<Candidate>) -> Vec<Position> {
     let position = |Candidate { job, completed_at, scheduled_at, .. }| match filter.order {
         Order::Created => Position { at: None, job },

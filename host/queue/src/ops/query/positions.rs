@@ -15,7 +15,8 @@ const END: Sql = sql!(r#"SELECT coalesce(max(seq), 0) + 1 AS seq FROM "jobs""#);
 /// This many of the newest rows are scanned before an index is used, which takes a few milliseconds.
 const NEWEST: i64 = 10_000;
 
-/// `$3` lists the wanted states. A substring search is enough, because no status's name contains another's.
+/// Scans a range of rows, newest first. `$3` is a string that lists the wanted states. A substring search in it is
+/// enough, because no status's name contains another's.
 const INSERTED: Sql = sql!(
     r#"
     SELECT seq, NULL AS at FROM "jobs" {sqlite: NOT INDEXED}
@@ -27,13 +28,13 @@ const INSERTED: Sql = sql!(
 static INSERTED_BY_STATUS: ByStatus =
     by_status!("SELECT seq, NULL AS at", "AND seq + 0 >= $3 AND seq + 0 < $4 ORDER BY seq + 0 DESC LIMIT $5");
 
-/// `seq` follows `created_at`, except after a clock change or a long transaction. Searches by creation time allow for
-/// this much disagreement.
+/// How far the order of `seq` may deviate from the order of `created_at`, as it does after a clock change or a long
+/// transaction. A search by creation time widens its period by this much at each end.
 const DISORDER: Duration = Duration::from_secs(3600);
 
 const CREATED_FROM: Sql = sql!(r#"SELECT seq, created_at FROM "jobs" WHERE seq >= $1 ORDER BY seq LIMIT 1"#);
 
-/// Ordering by due time lists only waiting jobs, so the query for finished jobs is empty.
+/// Lists jobs by due time. Only waiting jobs are listed in this order, so the query for finished jobs is empty.
 static SCHEDULED: ByStatus = by_status!(
     "SELECT seq, scheduled_at AS at",
     "AND (scheduled_at, seq) > ($3, $4) ORDER BY scheduled_at, seq LIMIT $5",

@@ -5,7 +5,8 @@ use crate::ops::indexes::{ByStatus, by_status};
 use crate::sql::{Result, Row, Sql, Tx, sql};
 use crate::{Filter, Id, JobRef, JobTime, Position, Selected, Status};
 
-/// The period is the last condition, so that SQLite can answer from the index alone if there is no period.
+/// Lists jobs, earliest first, optionally within the period from `$3` to `$4`. The period is the last condition, so
+/// that SQLite can answer from the index alone if there is no period.
 static EARLIEST: ByStatus = by_status!(
     "SELECT seq, scheduled_at AS at",
     "AND ($3::timestamptz IS NULL OR created_at BETWEEN $3 AND $4) ORDER BY scheduled_at, seq LIMIT $5",
@@ -18,11 +19,13 @@ const IDS: Sql = sql!(r#"SELECT seq, id FROM "jobs" WHERE seq = ANY ($1)"#);
 /// How many jobs are compared with a filter in one statement.
 const CHUNK_SIZE: usize = 10_000;
 
-/// Returns the jobs that match a filter, by status. Within a status, those that finished or are due first come first.
+/// Returns the jobs that match a filter, grouped by status. Finished jobs are ordered by when they finished, and other
+/// jobs by when they are due.
 pub(crate) async fn select(tx: &dyn Tx, filter: &Filter) -> Result<Selected> {
     let candidates = search::candidates(tx, filter).await?;
 
-    // `EARLIEST` checks a period of `JobTime::Latest` itself, so `rest` keeps only the remaining conditions.
+    // If the filter's period is by `JobTime::Latest`, the `EARLIEST` query checks it. `rest` has the conditions that
+    // remain to be checked afterwards.
     let mut rest = filter.clone();
     let mut period = None;
     if candidates.is_none() && filter.by == JobTime::Latest && filter.since.or(filter.until).is_some() {

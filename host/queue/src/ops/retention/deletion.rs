@@ -24,7 +24,8 @@ const REVIVABLE: Sql = sql!(
         WHERE after.seq = job.seq AND after.state = 'broken' AND parent.seq = after.parent)"#
 );
 
-/// A job may wait for its children at any time until it completes, including after a manual retry.
+/// Finds the jobs whose result may still be read by the job that enqueued them. That job can wait for its follow-ups
+/// until it completes, even if it is dead or cancelled now, because it may be retried.
 const READABLE: Sql = sql!(
     r#"
     SELECT job.seq FROM "jobs" AS job CROSS JOIN "jobs" AS creator

@@ -30,12 +30,12 @@ pub(crate) fn columns(positions: &[ClaimPosition]) -> (Vec<i64>, Vec<Timestamp>,
     (priorities, times, seqs)
 }
 
-/// Where the search for a type's first job can start, because all earlier jobs have been claimed.
+/// Remembers where in the claim index the search for a type's first job can resume.
 ///
 /// Claiming a job leaves a dead index entry. Vacuum can't remove it while an older transaction, such as that of
-/// `pg_dump`, is open, so every search from the start has to read all dead entries. Once searches become slow, they
-/// therefore start where the previous one found a job. Jobs that are inserted before that position wait for the next
-/// search from the start. Such searches are limited to a twentieth of the time.
+/// `pg_dump`, is open, so a search from the start of the index has to read all dead entries. Once such searches become
+/// slow, most searches resume where the previous one found a job. A job that is inserted before that position waits for
+/// the next search from the start. Searches from the start then take at most a twentieth of the time.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct SearchStart {
     found: ClaimPosition,
@@ -47,14 +47,15 @@ pub(crate) struct SearchStart {
 }
 
 impl SearchStart {
-    /// While searches from the start take less than this, every search begins there.
+    /// A search from the start of the index counts as slow if it takes this long. Searches resume midway only after a
+    /// slow one.
     const SLOW: Duration = Duration::from_millis(8);
 
-    /// Every search also begins at the start until this many jobs have been found. Before that there are few dead
-    /// entries, so a slow search only means that the machine is busy.
+    /// Searches don't resume midway until this many jobs have been found. Before that there are few dead entries, so a
+    /// slow search only means that the machine is busy.
     const MANY_JOBS: usize = 10_000;
 
-    /// Slow searches from the start take at most one part in this many of the time.
+    /// The next search from the start is due after this many times the duration of the last slow one.
     const SHARE: u32 = 20;
 
     /// Creates the state for a type that hasn't been searched yet.
@@ -69,8 +70,8 @@ impl SearchStart {
         if is_slow && is_recent { Some(self.found) } else { None }
     }
 
-    /// Records a search that has found `jobs` jobs from `first` on. For a search from the start, `from_start` has when it
-    /// began and how long it took.
+    /// Records that a search has found `jobs` jobs, the first of them at `first`. If the search began at the start of
+    /// the index, `from_start` says when it began and how long it took.
     pub(crate) fn record(&mut self, first: ClaimPosition, jobs: usize, from_start: Option<(Instant, Duration)>) {
         self.found = first;
         self.jobs = self.jobs.saturating_add(jobs);

@@ -25,14 +25,16 @@ use crate::{Durability, ManualClock, TableName};
 /// The values of parameters, in order.
 pub(crate) type Params<'a> = &'a [&'a (dyn ToSql + Sync)];
 
-/// A daemon whose host is frozen or disconnected may hold locks that all other daemons wait for, so its transaction
-/// must time out long before their leases do.
+/// The settings of every session.
+///
+/// Idle transactions time out long before a lease expires, because a daemon whose host is frozen or disconnected may
+/// hold locks that all other daemons wait for.
 ///
 /// Statements run thousands of times on tables whose size changes, so they are planned once and always use an index.
 /// JIT compilation would cost more than it saves.
 ///
-/// With the default `search_path`, a role that can create functions in `public` could overload a built-in one and run
-/// code as jobq.
+/// `search_path` is restricted, because otherwise a role that can create functions in `public` could overload a
+/// built-in function and run code as jobq.
 const SETTINGS: [&str; 11] = [
     "search_path = pg_catalog, pg_temp",
     "jit = off",
@@ -59,7 +61,7 @@ pub(crate) struct Listener {
     pub(crate) session_key: SessionKey,
 }
 
-/// The names in the SQL of a queue.
+/// The schema and table name that are substituted into a queue's SQL.
 #[derive(Clone, Debug)]
 pub(crate) struct Names {
     pub(crate) schema: TableName,
@@ -67,8 +69,8 @@ pub(crate) struct Names {
 }
 
 impl Names {
-    /// Turns SQL for a queue named `jobs` into SQL for this one: replaces every `"jobs` by the name with its schema, `{jobs}`
-    /// and `{schema}` by the names alone.
+    /// Adapts SQL that is written for a queue named `jobs` to this queue. `"jobs` becomes the table's name, qualified
+    /// with its schema. `{jobs}` and `{schema}` become the bare names.
     pub(crate) fn put_into(&self, sql: &str) -> String {
         let Self { schema, table } = self;
         sql.replace("\"jobs", &format!("\"{schema}\".\"{table}"))
@@ -91,7 +93,8 @@ pub(crate) struct Connection {
     /// Prepared statements, keyed by the address of their SQL, which is cheaper to hash than the text. Stays empty
     /// behind a pooler.
     statements: RefCell<HashMap<(usize, usize), Rc<Prepared>>>,
-    /// The statements that begin each transaction behind a pooler, which may give each one a different session.
+    /// Behind a pooler, the statements that apply [`SETTINGS`] at the start of each transaction, because each
+    /// transaction may get a different session.
     prelude: Option<String>,
     clock: Option<ManualClock>,
     response_timeout: Duration,
@@ -167,7 +170,7 @@ impl Connection {
         self.client.is_closed()
     }
 
-    /// Waits for the server's response. Without one, closes the connection: its state is unknown.
+    /// Waits for the server's response. After a timeout, closes the connection, because its state is then unknown.
     async fn response<T>(&self, request: impl Future<Output = Result<T, tokio_postgres::Error>>) -> Result<T> {
         let Ok(response) = timeout(self.response_timeout, request).await else {
             self.close.notify_one();
@@ -176,10 +179,11 @@ impl Connection {
         Ok(response?)
     }
 
-    /// Begins a transaction with the first statement of `begin`, and runs the others in it. Returns the first value
-    /// that they select, as text.
+    /// Runs the statements in `begin`, of which the first must begin a transaction. Returns the first value that they
+    /// select, as text.
     ///
-    /// With a pooler, everything but [`batch`](Self::batch) and [`text`](Self::text) needs a transaction.
+    /// Behind a pooler, every method except [`batch`](Self::batch) and [`text`](Self::text) must be called inside a
+    /// transaction.
     pub(crate) async fn begin(&self, begin: &str) -> Result<Option<String>> {
         let (first, others) = begin.split_once(';').unwrap_or((begin, ""));
         self.first_value(&format!("{first}{}; {others}", self.prelude.as_deref().unwrap_or_default())).await

@@ -24,8 +24,8 @@ pub(crate) struct Outage {
 }
 
 impl Outage {
-    /// Records the failure of a connection that was opened at `opened`. A connection from before the previous outage
-    /// doesn't start a new one.
+    /// Records the failure of a connection that was opened at `opened`, and logs it if it begins a new outage. A
+    /// connection that was opened before the previous outage ended was broken by that outage, so it doesn't begin one.
     fn begin(&self, opened: Instant, reason: impl std::fmt::Display) {
         let is_known = self.begun.get().is_some() || self.ended.get().is_some_and(|ended| opened < ended);
         if !is_known {

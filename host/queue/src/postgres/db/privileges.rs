@@ -6,7 +6,8 @@ use super::connection::Connection;
 use crate::postgres::open_error::OpenError;
 use crate::postgres::options::PostgresOptions;
 
-/// The statements that grant what is missing. A role that may create the tables owns them, and has all privileges.
+/// Selects a `GRANT` statement for each privilege that the role lacks. If the queue doesn't exist yet, the role only
+/// needs to be able to create it, because it will then own the tables.
 const MISSING: &str = r#"
 WITH place AS (SELECT oid FROM pg_namespace WHERE nspname = '{schema}'),
 queue AS (SELECT class.oid, relkind, relname FROM pg_class AS class JOIN place ON relnamespace = place.oid

@@ -76,7 +76,7 @@ impl Session {
         Ok(())
     }
 
-    /// Makes this transaction's operations isolate the rows that caused its previous try to fail.
+    /// Makes this transaction's operations use savepoints, to find the rows that made the previous try fail.
     pub(crate) fn begin_isolating(&self) {
         self.shared.is_isolating.set(true);
     }

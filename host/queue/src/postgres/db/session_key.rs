@@ -3,10 +3,11 @@
 //! A lost session doesn't prove that the daemon is dead: the network may have failed, and its leases remain valid. It
 //! therefore affects only what commands such as `jobq status` show.
 
-/// The first half of the lock's key. The statement that lists daemons looks for the same number.
+/// The first of the two keys of the advisory lock. `DAEMONS` in `ops/fleet/daemons.rs` must use the same number.
 const LOCK_CLASS: i32 = 1_785_684_598;
 
-/// The key of a lock that a session holds, and that is written to the daemon's row. Chosen at random for each store.
+/// The second key of the advisory lock that a daemon's session holds. It is chosen at random for each store, and
+/// written to the daemon's row so that other processes can look for the lock.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct SessionKey(i32);
 
@@ -15,12 +16,12 @@ impl SessionKey {
         Self(fastrand::i32(0..))
     }
 
-    /// For the column `session_key`.
+    /// Returns the value to store in the `session_key` column.
     pub(crate) fn number(self) -> i64 {
         self.0.into()
     }
 
-    /// Takes the lock until the session ends.
+    /// Returns the statement that takes the lock, which is held until the session ends.
     pub(crate) fn lock(self) -> String {
         format!("SELECT pg_advisory_lock_shared({LOCK_CLASS}, {})", self.0)
     }

@@ -77,8 +77,8 @@ impl ClaimBackend for PostgresClaim<'_> {
         let needs_lock = wanted.have_limits || !wanted.with_groups.is_empty() || survey.is_clock_set_back;
         if needs_lock && !self.is_locked {
             self.db.execute(locks::LIMITS, &[]).await?;
-            // The claim that held the lock may have begun later than this one, and the clock of a rate limit must not
-            // go backwards.
+            // Read the clock again. The claim that held the lock may have used a later timestamp than this claim's, and
+            // a rate limit must never see time go backwards.
             self.db.tick().await?;
             self.is_locked = true;
         }

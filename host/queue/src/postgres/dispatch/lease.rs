@@ -76,7 +76,8 @@ pub(super) async fn one(db: &Session, claim: &Claim, job: JobRef) -> Result<Opti
 /// See [`ClaimBackend::lease_batch`](crate::ops::dispatch::backend::ClaimBackend::lease_batch).
 pub(super) async fn batch(db: &Session, claim: &Claim, picks: &[Pick]) -> Result<Vec<Claimed>> {
     let lease = async |picks: &[Pick]| match picks {
-        // A lane could lease another job instead, and if that one were refused, the wrong job would be set aside.
+        // While looking for a refused row, lease exactly the picked job. `lease_lanes` might take another job in its
+        // place, and a refusal of that job would then be blamed on the picked one.
         [only] if db.is_isolating() => lease_row(db, claim, only.position.job()).await,
         _ => lease_lanes(db, claim, picks).await,
     };
@@ -115,7 +116,7 @@ async fn lease_lanes(db: &Session, claim: &Claim, picks: &[Pick]) -> Result<Vec<
     Ok(leased)
 }
 
-/// Runs one of the two statements. Fails if a trigger has skipped the update of a locked row.
+/// Runs [`LEASE_LANES`] or [`LEASE_ONE`]. Fails if a trigger has skipped the update of a locked row.
 async fn run(tx: &dyn Tx, statement: Sql, params: Params<'_>, claim: &Claim) -> Result<Vec<Leased>> {
     let read_row = |row: &dyn Row| Ok((row.get::<usize>("locked")?, read(row, claim, tx.now())?));
     let rows = tx.all(statement, params, read_row).await?;
@@ -127,7 +128,7 @@ async fn run(tx: &dyn Tx, statement: Sql, params: Params<'_>, claim: &Claim) -> 
     Ok(leased)
 }
 
-/// Returns `None` for the row that only carries the count when nothing was leased.
+/// Reads a leased job. Returns `None` for the placeholder row that the statements return when they lease nothing.
 fn read(row: &dyn Row, claim: &Claim, now: Timestamp) -> Result<Option<Leased>> {
     let Some(name) = row.get::<Option<String>>("type")? else { return Ok(None) };
     let Some(want) = claim.wants.iter().find(|want| want.job_type.as_str() == name) else {

@@ -11,12 +11,13 @@ use crate::postgres::db::error::Result;
 use crate::postgres::db::session::Session;
 use crate::sql::{Sql, sql};
 
-/// Returns up to `most` due jobs and the first future job of each lane, which is one priority of one type. It takes no
-/// locks, so concurrent claims may see the same jobs.
+/// Returns up to `most` due jobs and the first future job of each lane. A lane is the jobs of one type with one
+/// priority. The statement takes no locks, so concurrent claims may see the same jobs.
 ///
-/// `lanes` finds the first job of each lane. For a type's top lane, it tries a higher priority than the search's start,
-/// then the same priority from the start onwards, and then a lower one. The final `SELECT` continues from these first
-/// jobs, so that the dead index entries before them are read only once.
+/// `lanes` finds the first job of each lane, from the highest priority down. A search may resume at a given position,
+/// so there are three places to look for a type's first lane: at a higher priority than that position, at the same
+/// priority from the position onwards, and at a lower priority. The final `SELECT` continues from each lane's first
+/// job, so that the dead index entries before it are read only once.
 const FIRST_JOBS: Sql = sql!(
     r#"
 WITH RECURSIVE lanes AS (

@@ -59,7 +59,8 @@ IF NOT EXISTS (SELECT 1 FROM "{schema}".jobq_queues WHERE table_name = '{jobs}' 
 END IF; END $migration$;
 "#;
 
-/// Aborts the script that [`schema`] returns, in the case where [`migrate`] fails with [`OpenError::TooOld`].
+/// Aborts the script from [`schema`] if the queue is too old to upgrade. It is the script's equivalent of
+/// [`OpenError::TooOld`].
 const REFUSE_TOO_OLD: &str = r#"
 DO $too_old$ BEGIN
 IF EXISTS (SELECT 1 FROM "{schema}".jobq_queues WHERE table_name = '{jobs}' AND version < {version}) THEN

@@ -26,7 +26,7 @@ RETURNING pg_current_xact_id()::text"#
 
 const PRUNE: Sql = sql!(r#"DELETE FROM "jobs__commits" WHERE mark < $1"#);
 
-/// How long marks are kept: longer than any daemon looks for one.
+/// How long marks are kept. This must be longer than [`TIMEOUT`], for which a daemon may still be looking for its mark.
 const KEPT: Duration = Duration::from_secs(3600);
 
 /// How long a call waits for a server that was lost during a commit. Failing sooner would leave the outcome unknown.

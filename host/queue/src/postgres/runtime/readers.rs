@@ -87,7 +87,7 @@ impl Readers {
         reply_rx.await.unwrap_or(Err(StoreError::Closed))
     }
 
-    /// Ends the tasks after the reads that wait.
+    /// Makes the reader tasks end once they have finished the queued calls.
     pub(crate) fn close(&self) {
         self.calls.lock().take();
     }

@@ -33,15 +33,15 @@ const PATIENCE: Duration = Duration::from_secs(30);
 /// The maximum delay between retries. The delay is randomized, so that two commands don't deadlock again.
 const MAX_PAUSE: Duration = Duration::from_millis(20);
 
-/// The maximum number of commands that keep trying. Each holds a caller's resources, such as one of the HTTP server's
-/// permits, so any others fail as busy after their first try.
+/// The maximum number of blocked commands that are retried. Further commands fail as busy after their first try,
+/// because each one ties up resources of its caller, such as one of the HTTP server's permits.
 const MAX_BLOCKED: usize = 32;
 
 pub(crate) struct SideLane {
     /// One permit for each idle link.
     permits: Semaphore,
     idle: RefCell<Vec<Link>>,
-    /// One permit for each further command that may keep trying.
+    /// Limits the blocked commands that are being retried to [`MAX_BLOCKED`].
     blocked: Semaphore,
     /// How many commands wait for a link.
     queued: Cell<usize>,

@@ -24,12 +24,14 @@ use crate::{ChangeCursor, StoreError};
 /// The minimum interval between notifications. The first write is announced immediately.
 const PACE: Duration = Duration::from_millis(100);
 
-/// A number is taken from the sequence before its row is committed, so the watcher polls again after it advances.
+/// After the sequence has advanced, the watcher reports a change again after each of these delays. An insert takes its
+/// number before it commits, so the new job may not have been visible at first.
 const REPOLL_DELAYS: [Duration; 3] = [Duration::from_millis(5), Duration::from_millis(20), Duration::from_millis(50)];
 
 const LAST: &str = r#"SELECT last_value + is_called::int FROM "jobs_seq_seq""#;
 
-/// Returns a row while a transaction that has taken a number is open: it keeps its lock on the sequence.
+/// Returns a row while a transaction that has inserted a job is still open. Such a transaction holds a lock on the
+/// sequence until it ends.
 const OPEN_INSERT: &str = r#"
 SELECT 1 FROM pg_locks WHERE relation = '"jobs_seq_seq"'::regclass AND mode = 'RowExclusiveLock'
   AND database = (SELECT oid FROM pg_database WHERE datname = current_database()) LIMIT 1"#;
@@ -39,7 +41,8 @@ pub(crate) struct ChangeWatcher {
     cursor: watch::Receiver<ChangeCursor>,
     /// Asks for a poll.
     poll_requested: Arc<Notify>,
-    /// When a poll was last requested. Callers may stop waiting long before the next one.
+    /// When a poll was last requested. This is shared, because a caller may stop waiting long before the next poll is
+    /// due.
     polled_at: parking_lot::Mutex<Instant>,
 }
 
@@ -148,7 +151,8 @@ impl Changes {
         };
         // Behind a pooler or on a standby, no notifications arrive.
         let is_deaf = options.url.is_pooled() || is_standby;
-        // A lost session triggers a poll, which reconnects: other processes use the session to tell that this one is alive.
+        // When the session is lost, the listener requests a poll in order to reconnect. Other processes rely on the
+        // session to tell that this daemon is alive.
         let listener =
             Listener { on_notification: Box::new(on_notification), ended: self.poll_requested.clone(), session_key };
         let mut link = if is_standby {
@@ -193,7 +197,8 @@ impl Changes {
                     }
                     Err(error) => Err(error),
                 };
-                // Without notifications, any poll may be the first after a change by another daemon.
+                // Without notifications, there is no way to tell whether another daemon has written, so every poll
+                // counts as a change.
                 if is_deaf && found.is_ok() {
                     self.changed();
                 }

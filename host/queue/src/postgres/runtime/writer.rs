@@ -28,10 +28,11 @@ use crate::{Claim, LongPoll, StoreError, WriteTimes};
 /// The maximum number of commands in one transaction.
 const MAX_BATCH: usize = 1024;
 
-/// How long a batch waits for a lock. That is enough for the transactions of other daemons, and ends a deadlock with one.
+/// How long a batch waits for a lock. This is long enough for another daemon's transaction to finish, and short enough
+/// to break a deadlock with one quickly.
 const LOCK_TIMEOUT: Duration = Duration::from_millis(100);
 
-/// How long each command waits while the writer looks for the ones that are blocked.
+/// How long each command waits for a lock in [`Mode::Isolated`], which only has to find out which commands are blocked.
 const PROBE_LOCK_TIMEOUT: Duration = Duration::from_millis(1);
 
 /// Sends commands to the [`WriterTask`].
@@ -41,7 +42,7 @@ pub(crate) struct Writer {
     shared: Arc<Handle>,
 }
 
-/// What the handle and the task share.
+/// The state that [`Writer`] and [`WriterTask`] share.
 #[derive(Default)]
 pub(crate) struct Handle {
     long_poll: Mutex<Option<LongPoll>>,
@@ -99,7 +100,8 @@ impl Writer {
         });
     }
 
-    /// Like [`write`](Self::write), for an operation that takes the requests of many callers at once, and returns a result for each.
+    /// Like [`write`](Self::write), for an operation that takes the requests of many callers at once, and returns a
+    /// result for each.
     pub(crate) async fn write_joined<R, T, W>(&self, order: BatchOrder, request: R, write: W) -> Result<T, StoreError>
     where
         R: Send + 'static,
@@ -118,7 +120,7 @@ impl Writer {
         }
     }
 
-    /// Ends the task after the commands that wait.
+    /// Makes the writer task end once it has finished the queued commands.
     pub(crate) fn close(&self) {
         self.commands.lock().take();
     }
@@ -203,7 +205,7 @@ impl WriterTask {
         Some(Box::new(Command::new(BatchOrder::Last, request, write, reply)))
     }
 
-    /// Repeats the transaction until it is committed or cannot be.
+    /// Runs the batch in a transaction, and retries until it commits or fails for good.
     async fn write(&mut self, batch: &mut Batch) -> Result<(), StoreError> {
         let mut mode = Mode::Together;
         let mut retries = Retries::default();

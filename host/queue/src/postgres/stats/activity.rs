@@ -37,7 +37,8 @@ const OLD: Sql = sql!(
 DELETE FROM "jobs__activity" WHERE length = $1 AND start < $2 RETURNING length, start, type, enqueued, counts"#
 );
 
-/// Lists the types that have their own counters. Each has a row of length 0, for the time before all other periods.
+/// Lists the types that have their own counters. Each such type has a row with `length = 0`, which holds its totals
+/// from before the oldest period.
 const KNOWN_TYPES: Sql = sql!(r#"SELECT DISTINCT type FROM "jobs__activity" WHERE length = 0"#);
 
 /// Forgets the types that have been idle for a week.

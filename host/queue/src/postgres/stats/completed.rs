@@ -1,9 +1,9 @@
-//! The number of completed jobs, of which there may be millions: PostgreSQL would read an index entry for each.
+//! Counts completed jobs incrementally. There may be millions, and `count(*)` would read an index entry for each.
 //!
-//! Jobs complete in the order of the index `jobs__done`. `jobs__counted` holds the count up to a watermark, which
-//! upkeep advances, so a reader counts only the jobs after it. A trigger records deletions in separate rows to avoid
-//! lock contention. If another process moves a job out of `completed`, or a transaction stays open for long, the count
-//! is wrong until the next recount, at most an hour later.
+//! Jobs complete in the order of the index `jobs__done`. `jobs__counted` holds the count up to a position in that
+//! index, the watermark, so a reader counts only the jobs after it. The upkeep advances the watermark. A trigger
+//! records deletions in separate rows, to avoid lock contention. If another process moves a job out of `completed`, or
+//! a transaction stays open for long, the count is wrong until the next recount, at most an hour later.
 
 use std::time::Duration;
 
@@ -21,7 +21,7 @@ SELECT (SELECT coalesce(sum(completed), 0)::bigint FROM "jobs__counted") + (
                                (SELECT seq FROM "jobs__counted" WHERE completed_at IS NOT NULL)))"#
 );
 
-/// Advances the watermark to the last job that completed before `$1`, and adds the rows up.
+/// Advances the watermark to the last job that completed before `$1`, and merges the rows of `jobs__counted` into one.
 const ADVANCE_WATERMARK: Sql = sql!(
     r#"
 WITH next AS MATERIALIZED (
@@ -37,7 +37,7 @@ SELECT (SELECT sum(completed) FROM old) + (SELECT count(*) FROM next),
 FROM old WHERE old.completed_at IS NOT NULL"#
 );
 
-/// Counts all jobs up to the watermark, if that was not done since `$1`.
+/// Replaces the stored count with an exact count of the jobs up to the watermark, if the last recount was before `$1`.
 const RECOUNT: Sql = sql!(
     r#"
 WITH due AS (
@@ -50,10 +50,11 @@ SELECT (SELECT count(*) FROM "jobs" AS job WHERE status IN ('completed', 'dead',
 FROM due WHERE due.completed_at IS NOT NULL"#
 );
 
-/// The watermark stays this far behind the clock, so that the jobs of transactions that are under way come after it.
+/// How far the watermark stays behind the clock. A transaction that is still open may complete jobs with a slightly
+/// earlier timestamp, and those jobs must not land before the watermark.
 const MARGIN: Duration = Duration::from_secs(10);
 
-/// How often the number is corrected.
+/// How often the stored count is replaced with an exact one.
 const RECOUNT_INTERVAL: Duration = Duration::from_secs(3600);
 
 /// The number of completed jobs.

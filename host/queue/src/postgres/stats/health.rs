@@ -55,7 +55,7 @@ pub(crate) async fn health(db: &Session) -> Result<Option<String>> {
     Ok(warning(&Facts { holder, rows: dead.unwrap_or_default(), offset }))
 }
 
-/// What a warning may be about.
+/// The measurements that decide whether to warn.
 #[derive(Debug)]
 struct Facts {
     holder: Option<Holder>,

@@ -30,8 +30,8 @@ const DEFAULTS: [(&str, &str); 5] = [
     ("tcp_user_timeout", "10"),
 ];
 
-/// `postgres://user:password@host:port/database?option=value`, with the options of libpq, and `pgbouncer=true` for a pooler in
-/// transaction mode. `Debug` and `Display` omit the password and the options.
+/// `postgres://user:password@host:port/database?option=value`, with the options of libpq, and `pgbouncer=true` for a
+/// pooler in transaction mode. `Debug` and `Display` omit the password and the options.
 #[derive(Clone, PartialEq, Eq)]
 pub struct PostgresUrl {
     shown: String,
@@ -49,7 +49,8 @@ pub(super) struct Server {
 }
 
 impl PostgresUrl {
-    /// Parses the URL. As with libpq, the `PG*` variables, `~/.pgpass` and the files in `~/.postgresql` supply what it omits.
+    /// Parses the URL. As with libpq, the `PG*` variables, `~/.pgpass` and the files in `~/.postgresql` supply what it
+    /// omits.
     ///
     /// # Errors
     ///
@@ -180,8 +181,8 @@ impl Settings {
         }
         let has_roots = roots.is_some();
         let roots = roots.filter(|file| file != Path::new("system"));
-        // Anyone can get a certificate from one of the system's authorities, so with those the host name is checked
-        // too.
+        // Anyone can get a certificate from a public authority. If the system's authorities are trusted, the signature
+        // alone therefore proves nothing, and the host name is checked too.
         let authority = if roots.is_some() { Verify::Authority } else { Verify::HostName };
         let if_roots = if has_roots { authority } else { Verify::Nothing };
         let (mode, verify) = match mode {

@@ -54,7 +54,7 @@ pub(super) const OPTIONS: &[(&str, Option<&str>, Support)] = &[
     ("requiressl", Some("PGREQUIRESSL"), Own),
     ("scram_client_key", None, Only(&[])),
     ("scram_server_key", None, Only(&[])),
-    // A service file can set any of the others.
+    // A service file could set any other option, so ignoring it wouldn't be safe.
     ("service", Some("PGSERVICE"), Only(&[])),
     ("ssl", None, Own),
     ("ssl_max_protocol_version", Some("PGSSLMAXPROTOCOLVERSION"), Only(&["TLSv1.3"])),

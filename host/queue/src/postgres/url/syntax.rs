@@ -11,7 +11,8 @@ use super::error::PostgresUrlError;
 pub(super) struct Parts {
     /// The URL without its password and options.
     pub(super) shown: String,
-    /// Decoded and by libpq's names, including `host`, `port`, `user`, `password` and `dbname`.
+    /// The percent-decoded options, keyed by libpq's names. They include `host`, `port`, `user`, `password` and
+    /// `dbname`.
     pub(super) options: BTreeMap<String, String>,
 }
 
@@ -26,7 +27,8 @@ impl Parts {
         let query = query.split('&').filter(|option| !option.is_empty());
         let query = query.map(|option| option.split_once('=').unwrap_or((option, "")));
         let has_password = |text: &str| decode(text).to_ascii_lowercase().contains("password=");
-        // In each of these cases, part of a password could be taken for a name, and the server's errors repeat names.
+        // Refuse a URL in which part of the password could be mistaken for a user, host or database name. Error
+        // messages quote those names, and would leak the password.
         if user.contains(['/', '?', '='])
             || password.split_once('?').is_some_and(|(_, query)| query.contains('='))
             || (password.is_empty() && user.to_ascii_uppercase().contains("%3A"))

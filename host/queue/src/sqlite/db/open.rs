@@ -20,7 +20,7 @@ use crate::sqlite::open_error::OpenError;
 use crate::sqlite::options::QueueOptions;
 use crate::{Durability, OpenMode, UnownedFile};
 
-/// A reader waits only while the log is recovered or removed.
+/// How long a reader waits for a lock. In WAL mode, it only has to wait while the log is being recovered or removed.
 const READ_BUSY_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// Opens the write connection, and creates or migrates the queue's tables.
@@ -74,9 +74,11 @@ pub(crate) fn read_only(database: &Path) -> Result<Connection> {
     Ok(connection)
 }
 
-/// Checks the path and creates a missing database with mode 0600. SQLite copies the mode to the `-wal` and `-shm` files.
+/// Checks the path and creates a missing database with mode 0600. SQLite copies the mode to the `-wal` and `-shm`
+/// files.
 fn prepare_file(database: &Path, mode: OpenMode) -> Result<(), OpenError> {
-    // Closing the new file would drop the locks of a connection that another thread opened in the meantime.
+    // Only one thread at a time may create a file. Closing the new file's descriptor releases all of this process's
+    // locks on it, including those of a connection that another thread has just opened.
     static CREATING: Mutex<()> = Mutex::new(());
     let _creating = CREATING.lock();
     check_path(database, mode)?;
@@ -115,7 +117,7 @@ fn check_path(database: &Path, mode: OpenMode) -> Result<(), OpenError> {
     }
 }
 
-/// The first directory in the path of a file that this user can't search.
+/// Returns the outermost directory in the database's path that this user can't search.
 fn closed_directory(database: &Path) -> PathBuf {
     let directories: Vec<&Path> = database.ancestors().skip(1).collect();
     let closed = directories.iter().rev().find(|directory| access(**directory, Access::EXEC_OK).is_err());

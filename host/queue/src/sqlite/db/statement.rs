@@ -7,14 +7,14 @@ use crate::sql::dialect::{Dialect, ROWS, Translated};
 use crate::sql::{self, OnRow, Params, Row, Sql, Value};
 use crate::{TableName, Timestamp};
 
-/// How many rows an `INSERT` takes at once. Each run of a statement opens every index of the table, which costs about as
-/// much as inserting a row.
+/// How many rows an `INSERT` takes at once. Each run of a statement opens every index of the table, which costs about
+/// as much as inserting a row.
 const ROWS_AT_ONCE: usize = 16;
 
 pub(super) struct Statement<'c> {
-    /// The statement for one element of its lists.
+    /// The statement that handles one element of the list parameters per run.
     single: Prepared<'c>,
-    /// The statement for [`ROWS_AT_ONCE`] elements, if it has a row to repeat.
+    /// The statement that handles [`ROWS_AT_ONCE`] elements per run, if the SQL has a `{rows: …}` fragment.
     repeated: Option<Prepared<'c>>,
 }
 
@@ -53,7 +53,7 @@ impl<'c> Statement<'c> {
 struct Prepared<'c> {
     statement: CachedStatement<'c>,
     columns: Vec<String>,
-    /// How many elements one run takes.
+    /// How many elements of the list parameters one run handles.
     rows: usize,
     /// The number of parameters for each element.
     params: usize,
@@ -109,7 +109,7 @@ impl<'c> Prepared<'c> {
 
 struct NamedRow<'a> {
     row: &'a rusqlite::Row<'a>,
-    /// Asking SQLite for the names on each lookup would be several times slower.
+    /// The column names. They are cached because asking SQLite for them on each lookup would be several times slower.
     columns: &'a [String],
 }
 

@@ -31,19 +31,20 @@ WHERE status IN ('pending', 'failed') AND deferred = 1 AND blocked = 0 AND type 
     r#"ORDER BY scheduled_at LIMIT 1"#
 );
 
-/// Reads a job before [`LEASE`] updates it. `RETURNING` would cost more, because SQLite buffers it in a temporary table.
+/// Reads a job before [`LEASE`] updates it. `RETURNING` would cost more, because SQLite buffers it in a temporary
+/// table.
 const READ: Sql = sql!(
     "SELECT max(lease + 1, $now) AS token, started_at IS NOT NULL AS has_started, ",
     claimed_columns!(),
     r#" FROM "jobs" AS job WHERE seq = $1 AND lease < 9223372036854775807"#
 );
 
-/// Leases a job, and shrinks its padding by as much as its first claim adds to the row.
+/// Leases a job, and shrinks its `padding` column by as many bytes as a first claim adds to the row.
 ///
 /// SQLite overwrites a row of unchanged size in place, whereas any other update rewrites the whole payload. A wrong
 /// estimate therefore only makes the update slower. The sizes come from
 /// <https://www.sqlite.org/fileformat2.html#record_format>: each of the three timestamps takes 6 bytes, and a string of
-/// more than 57 bytes takes an extra byte in the header. That goes for the worker's name, and for the padding itself.
+/// more than 57 bytes takes an extra byte in the row's header. Both the worker's name and the padding can be that long.
 const LEASE: Sql = sql!(
     r#"
 UPDATE "jobs"

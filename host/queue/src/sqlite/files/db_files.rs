@@ -29,7 +29,7 @@ type Identity = (u64, u64);
 
 /// The files as they were when the database was opened, and the first fatal error.
 pub(crate) struct DbFiles {
-    /// The database as it was named, which may be a link.
+    /// The database's path as the caller gave it, which may be a symbolic link.
     named: PathBuf,
     database: OpenedFile,
     log: OpenedFile,
@@ -40,7 +40,7 @@ pub(crate) struct DbFiles {
     fatal: OnceLock<StoreError>,
 }
 
-/// A file under its real name.
+/// The resolved path of a file, and the identity that the file had when the database was opened.
 struct OpenedFile {
     path: PathBuf,
     identity: Identity,
@@ -54,7 +54,7 @@ impl OpenedFile {
 }
 
 impl DbFiles {
-    /// The files of a database that a connection has open, so that its log and shared memory exist.
+    /// Records the files of a database. A connection must have it open, so that the `-wal` and `-shm` files exist.
     pub(crate) fn of(named: &Path) -> io::Result<Self> {
         let database = named.canonicalize()?;
         let beside = |suffix: &str| {
@@ -69,7 +69,7 @@ impl DbFiles {
         Ok(Self { named: named.to_owned(), database, log, log_header, index, fatal: OnceLock::new() })
     }
 
-    /// The database's real name.
+    /// The database's path, with symbolic links resolved.
     pub(crate) fn database(&self) -> &Path {
         &self.database.path
     }

@@ -1,7 +1,8 @@
 //! Detects that something other than SQLite writes to the database file. Does no I/O.
 //!
-//! In WAL mode only a checkpoint changes the file, and every checkpoint that ends leaves a trace in the log. A change without
-//! a trace comes from a checkpoint that is still running or was killed, or from a program that writes to the file itself.
+//! In WAL mode only a checkpoint changes the file, and every checkpoint that ends leaves a trace in the log. A change
+//! without a trace comes from a checkpoint that is still running or was killed, or from a program that writes to the
+//! file itself.
 
 use super::wal::LogState;
 
@@ -12,11 +13,11 @@ pub(crate) struct FileStamp {
     pub(crate) size: u64,
 }
 
-/// A snapshot of the file, and of the log before and after it.
+/// The database file's stamp, and the state of the log just before and just after the stamp was read.
 ///
-/// The log is read on both sides so that no finished checkpoint is missed. Any checkpoint that wrote to the file
-/// between two snapshots either shows between the first one's `before` and the second one's `after`, or is still
-/// running.
+/// The log is read twice so that no finished checkpoint is missed. If a checkpoint changed the file between two
+/// snapshots, then it is either still running, or has left a trace between the earlier snapshot's `before` and the
+/// later snapshot's `after`.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct FileSnapshot {
     pub(crate) before: LogState,

@@ -16,14 +16,16 @@ pub(crate) const TRUNCATE: &str = "PRAGMA wal_checkpoint(TRUNCATE)";
 /// The log size at which a checkpoint is worthwhile: 4 MB, SQLite's default.
 const CHECKPOINT_THRESHOLD: u32 = 1000;
 
-/// A log of this length hasn't been reset for a while, so even a small checkpoint is worthwhile to allow a reset.
+/// A log with this many pages hasn't been reset for a while. SQLite resets only a fully checkpointed log, so from here
+/// on even a small checkpoint is worthwhile.
 const OVERDUE: u32 = 4 * CHECKPOINT_THRESHOLD;
 
 /// A backlog of more pages than this (16 MB) goes to the checkpoint thread, because a busy disk would stall the writer
 /// for a tenth of a second.
 const LARGE: u32 = 4 * CHECKPOINT_THRESHOLD;
 
-/// How many freshly written pages (256 MiB) the writer checkpoints itself, in addition to [`LARGE`].
+/// The maximum number of newly written pages (256 MiB) that [`WalSize::advice`] doesn't count towards a [`LARGE`]
+/// backlog.
 const MAX_BURST: u32 = 65_536;
 
 /// The size of the log, in pages.
@@ -131,7 +133,8 @@ impl LogState {
         if !is_restarted_once {
             return salt != salt_before || self.size.checkpointed != before.size.checkpointed;
         }
-        // A log that was already fully checkpointed can restart without another checkpoint. An empty one can't.
+        // A restart normally implies a checkpoint. The exception is a log whose pages were all checkpointed already: it
+        // can restart without one, so only newly checkpointed pages count.
         if before.size.is_complete() && !before.size.is_empty() {
             return self.size.checkpointed != 0;
         }

@@ -11,7 +11,7 @@ use crate::sqlite::db::session::Session;
 
 const ARE_ENFORCED: Sql = sql!("PRAGMA foreign_keys");
 
-/// One row for each column of a key; the rows of a key are adjacent.
+/// Lists the foreign keys that can forbid deleting a job, with one row per column. The rows of each key are adjacent.
 const FOREIGN_KEYS: Sql = sql!(
     r#"
 SELECT child.name, fk.id, fk."from", coalesce(fk."to", 'seq')

@@ -1,5 +1,5 @@
-//! Attempts, log lines, steps and signals whose job is gone. The delete trigger removes them with the job, but SQLite does not
-//! run it for a row that another process's `INSERT OR REPLACE` replaces.
+//! Attempts, log lines, steps and signals whose job is gone. The delete trigger removes them with the job, but SQLite
+//! does not run it for a row that another process's `INSERT OR REPLACE` replaces.
 //!
 //! [`find`] scans the tables a slice at a time, on a reader; [`delete`] writes.
 
@@ -9,8 +9,8 @@ use crate::JobRef;
 use crate::sql::{Sql, sql};
 use crate::sqlite::db::session::Session;
 
-/// Generates two statements for each table. The first lists the jobs that the table mentions after `?1`, with one seek
-/// for each, and the second deletes one job's rows.
+/// Generates two statements for each table. The first lists the distinct jobs after `?1` that have rows in the table,
+/// and whether each job still exists. The second deletes the rows of one job that is gone.
 macro_rules! tables {
     ($($table:literal),+) => {
         [$((

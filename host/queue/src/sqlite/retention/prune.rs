@@ -1,7 +1,7 @@
 //! Deletes finished jobs that are older than their retention. A trigger deletes their attempts and logs.
 //!
-//! A call ends after a few milliseconds, so that other commands don't wait long behind it. The next call continues where it
-//! stopped, so that jobs kept by a foreign key of the application don't hold up the others.
+//! A call ends after a few milliseconds, so that other commands don't wait long behind it. The next call continues
+//! where it stopped, so that jobs kept by a foreign key of the application don't hold up the others.
 
 use std::time::{Duration, Instant};
 

@@ -25,7 +25,8 @@ ON CONFLICT (length, start, type) DO UPDATE SET counts = excluded.counts"#
 
 const DELETE: Sql = sql!(r#"DELETE FROM "jobs__activity" WHERE length = ?1 AND start = ?2 AND type = ?3"#);
 
-/// Counts the types that have their own counters. Each has one row of length 0, for the time before all other periods.
+/// Counts the types that have their own counters. Each such type has a row with `length = 0`, which holds its totals
+/// from before the oldest period.
 const KNOWN_TYPES: Sql = sql!(r#"SELECT count(*) FROM "jobs__activity" WHERE length = 0"#);
 
 /// Forgets the types that have been idle for a week.
@@ -45,7 +46,8 @@ const SINCE: Sql = sql!(r#"SELECT start, type, counts FROM "jobs__activity" WHER
 /// How many periods of each length one call folds. That takes a few milliseconds.
 const MAX_FOLDED: i64 = 500;
 
-/// How many uncounted jobs a read includes at most. There are more only just after a very large insert.
+/// The maximum number of jobs that a read adds because the upkeep hasn't counted them as enqueued yet. This is exceeded
+/// only just after a very large insert.
 const MAX_READ: i64 = 100_000;
 
 /// Adds the attempts that this transaction has ended.

@@ -1,9 +1,9 @@
-//! The number of completed jobs, of which there may be millions: SQLite would read an index entry for each.
+//! Counts completed jobs incrementally. There may be millions, and `count(*)` would read an index entry for each.
 //!
-//! Jobs complete in the order of the index `jobs__done`. `jobs__counted` holds the count up to a watermark, which
-//! advances once a second, so a reader counts only the jobs after it. A trigger subtracts deleted jobs. If another
-//! process moves a job out of `completed`, or into it with an old `completed_at`, the count is wrong until the next
-//! [`recount`].
+//! Jobs complete in the order of the index `jobs__done`. `jobs__counted` holds the count up to a position in that
+//! index, the watermark, so a reader counts only the jobs after it. The watermark advances once a second, and a trigger
+//! subtracts deleted jobs. If another process moves a job out of `completed`, or into it with an old `completed_at`,
+//! the count is wrong until the next [`recount`].
 
 use std::time::Duration;
 
@@ -15,7 +15,7 @@ use crate::sqlite::db::session::Session;
 
 const COUNTED: Sql = sql!(r#"SELECT completed, completed_at, completed_seq, corrections FROM "jobs__counted""#);
 
-/// A query of the completed jobs, in the order of the index.
+/// Builds a query that selects `$what` from the completed jobs in the index `jobs__done`. `$which` adds conditions.
 macro_rules! completed {
     ($what:literal, $which:literal) => {
         concat!(
@@ -50,8 +50,8 @@ const CORRECT: Sql = sql!(
 UPDATE "jobs__counted" SET completed = completed + ?1, corrections = corrections + 1 WHERE corrections = ?2"#
 );
 
-/// The watermark stays this far behind the clock, so that jobs still complete after it if the clock is set back a
-/// little.
+/// How far the watermark stays behind the clock. If the clock is set back by less than this, newly completed jobs still
+/// land after the watermark, and are counted.
 const MARGIN: Duration = Duration::from_secs(10);
 
 /// How many jobs one call counts. That takes a few milliseconds.
@@ -70,7 +70,7 @@ pub(crate) fn count(db: &Session<'_>) -> Result<bool> {
     Ok(jobs.len() as i64 == MAX_COUNTED)
 }
 
-/// Whether the watermark can advance.
+/// Returns whether there are completed jobs that [`count`] would move the watermark past.
 pub(crate) fn is_behind(db: &Session<'_>) -> Result<bool> {
     Ok(!next(db, counted(db)?.watermark, 1)?.is_empty())
 }
@@ -90,11 +90,13 @@ pub(crate) fn completed(db: &Session<'_>) -> Result<u64> {
 /// The difference between the real number of completed jobs and the stored count.
 pub(crate) struct Correction {
     difference: i64,
-    /// The number of corrections at the time of the recount, which shows whether another process got there first.
+    /// The value of the `corrections` counter at the time of the recount. If it has changed since, another process has
+    /// already corrected the stored count.
     earlier: i64,
 }
 
-/// Counts every completed job, and returns how to correct the number if it is wrong.
+/// Checks the stored count by counting the completed jobs up to the watermark one by one. Returns `None` if the two
+/// agree, and otherwise the correction to pass to [`correct`].
 pub(crate) fn recount(db: &Session<'_>) -> Result<Option<Correction>> {
     let Counted { completed, watermark, corrections } = counted(db)?;
     let difference = number(db, UP_TO, watermark)? - completed;
@@ -104,7 +106,8 @@ pub(crate) fn recount(db: &Session<'_>) -> Result<Option<Correction>> {
     Ok(Some(Correction { difference, earlier: corrections }))
 }
 
-/// Corrects the number, unless another process has done so since the [`recount`]. Other changes since then don't matter.
+/// Applies a correction to the stored count, unless another process has applied one since the [`recount`]. The
+/// correction is a difference, so it stays valid if jobs have completed or been deleted in the meantime.
 pub(crate) fn correct(db: &Session<'_>, correction: &Correction) -> Result<()> {
     db.execute(CORRECT, [correction.difference, correction.earlier]).map(drop)
 }
@@ -124,7 +127,8 @@ fn counted(db: &Session<'_>) -> Result<Counted> {
     Ok(db.first(COUNTED, [], read)?.unwrap_or_default())
 }
 
-/// Returns the positions of the jobs after a watermark, each with whether the job has been counted as enqueued.
+/// Returns the index positions of up to `limit` completed jobs after a watermark. The flag says whether [`new_jobs`]
+/// has already seen the job. If it hasn't, it will add the job to the stored count itself.
 fn next(db: &Session<'_>, (completed_at, seq): Watermark, limit: i64) -> Result<Vec<(bool, Watermark)>> {
     let until = db.now().before(MARGIN).as_millis();
     let read = |row: &Row<'_>| Ok((row.get(2)?, (row.get(0)?, row.get(1)?)));

@@ -5,7 +5,8 @@
 
 use std::time::{Duration, Instant};
 
-/// The delays before the polls that follow a write. The disk may take its time between the write and the commit.
+/// The delays between the polls that follow a write event. They grow, because a slow disk can take a while to make the
+/// commit visible.
 const DELAYS: [Duration; 11] = [
     Duration::from_micros(300),
     Duration::from_micros(500),
@@ -20,19 +21,19 @@ const DELAYS: [Duration; 11] = [
     Duration::from_millis(512),
 ];
 
-/// The part of [`DELAYS`] that follows a detected commit. The write that came with it may belong to a later commit, but
-/// rarely does, so two more polls are enough.
+/// The range of [`DELAYS`] to use after a poll has found both a commit and a write event. The event usually belongs to
+/// that commit, but might announce another, so two more polls follow.
 const AFTER_A_CHANGE: std::ops::Range<usize> = 6..8;
 
 /// The index in [`DELAYS`] that is repeated while a large transaction keeps writing.
 const LONG_TRANSACTION: usize = 6;
 
-/// The pause after a change; doubled after each change that follows at once.
+/// The pause after a poll that finds a commit. It doubles, up to [`MAX_BACKOFF`], while consecutive polls find commits.
 const INITIAL_BACKOFF: Duration = Duration::from_millis(1);
 
 const MAX_BACKOFF: Duration = Duration::from_millis(10);
 
-/// After this many changes without a write event, events are not trusted.
+/// Once this many commits have been detected without a write event, the timer stops relying on events.
 const MAX_MISSED: u32 = 3;
 
 /// The time between regular polls.
@@ -60,7 +61,7 @@ pub(crate) struct PollTimer {
     watched: bool,
     /// How many commits were detected without a write event.
     missed: u32,
-    /// Whether there has been a write event that no commit has explained yet.
+    /// Whether a write event has arrived whose commit hasn't been detected yet.
     announced: bool,
     /// The index in [`DELAYS`] of the next delay, while polls are following up on a write.
     delay_index: Option<usize>,
@@ -68,7 +69,7 @@ pub(crate) struct PollTimer {
     end: usize,
     /// Whether the last poll saw no write event, so that the next event marks the start of a transaction.
     is_idle: bool,
-    /// The pause after the last change, while it lasts.
+    /// The current backoff between polls, or `None` if the last poll found no commit.
     pause: Option<Duration>,
     polled: Option<Instant>,
     /// When the next poll is due. `None` means one regular interval after the last poll.
@@ -150,7 +151,7 @@ impl PollTimer {
         WriteEvents::Unchanged
     }
 
-    /// Schedules the next poll after one without a commit.
+    /// Schedules the next poll after a poll that found no commit.
     fn schedule(&mut self, now: Instant, written: bool) {
         let delay_index = match (self.delay_index, written) {
             (None, false) => None,

@@ -18,8 +18,8 @@ use crate::sqlite::db::session::Session;
 use crate::sqlite::stats::activity;
 use crate::store::lock_timeout;
 
-/// A batch with more commands than this is answered from a task on the runtime, because waking a task from another
-/// thread costs several times as much.
+/// The largest batch whose replies the writer thread sends itself. A task on the runtime sends those of a larger batch,
+/// because waking a caller from outside the runtime costs several times as much.
 const MAX_DIRECT_REPLIES: usize = 4;
 
 /// An operation that runs in a transaction.
@@ -34,7 +34,8 @@ pub(crate) type Precheck<R, T> = fn(&Session<'_>, &R) -> Result<Option<T>>;
 /// What a command runs.
 pub(crate) enum Operation<R, T> {
     Single(Write<R, T>),
-    /// Runs together with the adjacent commands of the same types, so only one operation may be joined for each `R`.
+    /// An operation that handles adjacent commands in one call. Commands are matched by their types `R` and `T` alone,
+    /// so two different joined operations must not use the same `R`.
     Joined(WriteJoined<R, T>),
 }
 

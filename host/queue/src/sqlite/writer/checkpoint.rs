@@ -112,7 +112,7 @@ impl Checkpointer {
         self.cooldown_until.lock().is_some_and(|until| now < until)
     }
 
-    /// Stops the thread, in the middle of a task if need be. The next process that opens the file does the rest.
+    /// Stops the thread, interrupting any running task. The next process that opens the file finishes the checkpoint.
     pub(crate) fn close(&self) {
         self.tasks.lock().take();
         if let Some(interrupt) = &*self.interrupt.lock() {
@@ -242,7 +242,7 @@ impl CheckpointLoop {
         let end = Instant::now() + pause;
         loop {
             match self.inbox.recv_timeout(end.saturating_duration_since(Instant::now())) {
-                // If the log is still large, the writer asks again.
+                // The request can be dropped, because the writer repeats it if the log is still large.
                 Ok(CheckpointTask::Checkpoint) => {}
                 Ok(task) => self.postponed.borrow_mut().push_back(task),
                 Err(RecvTimeoutError::Timeout) => return false,

@@ -20,7 +20,8 @@ use crate::sqlite::files::wal::{CHECKPOINT, CheckpointAdvice, MEASURE, WalSize};
 const HEADER: &str = "SELECT page_count, freelist_count, schema_version
 FROM pragma_page_count, pragma_freelist_count, pragma_schema_version";
 
-/// How often the log is measured at most. In this time it grows by only a few megabytes, or by one transaction.
+/// The minimum time between measurements of the log. In this time, the log grows by only a few megabytes, or by one
+/// transaction.
 const MEASURE_INTERVAL: Duration = Duration::from_millis(10);
 
 /// The state of the housekeeping, which the writer keeps between batches.
@@ -105,12 +106,12 @@ impl<'c> Maintenance<'c> {
     }
 }
 
-/// Checkpoints what no reader needs, unless the log is large, and closes the connection.
+/// Closes the connection, after checkpointing the pages that no reader needs. There is no checkpoint in these cases:
 ///
-/// It doesn't checkpoint replaced files, because that would overwrite what others have written to the new ones.
-///
-/// A connection that hasn't written doesn't checkpoint either, unless it is the last one. A daemon would attribute every change
-/// of the file to that checkpoint, and miss an overwrite.
+/// - The log is large.
+/// - The files have been replaced. A checkpoint would overwrite what others have written to the new files.
+/// - The connection hasn't written anything and isn't the last one open. A running daemon would take the checkpoint as
+///   the explanation for any change of the file, and so could miss that the file was overwritten.
 pub(crate) fn close(connection: Connection, files: &DbFiles) {
     let is_small = || connection.query_row(MEASURE, [], WalSize::read).is_ok_and(|log| !log.is_large());
     let is_writable = connection.is_readonly(MAIN_DB) == Ok(false);

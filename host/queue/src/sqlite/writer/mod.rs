@@ -1,8 +1,8 @@
 //! The writer thread: runs all waiting commands in one transaction and replies after the commit (group commit).
 //!
-//! There is one write connection, because SQLite allows one writer anyway and its lock is unfair. Commands share a commit,
-//! because a durable commit costs as much as a hundred of them. Nothing is delayed to fill a batch: the next batch gathers
-//! while one commits.
+//! There is one write connection, because SQLite allows one writer anyway and its lock is unfair. Commands share a
+//! commit, because a durable commit costs as much as a hundred of them. Nothing is delayed to fill a batch: the next
+//! batch gathers while one commits.
 
 pub(crate) mod batch;
 pub(crate) mod checkpoint;
@@ -52,7 +52,7 @@ pub(super) struct WriterThread {
     checkpointer: Arc<Checkpointer>,
 }
 
-/// What the handle and the thread share.
+/// The state that [`WriterThread`] and the thread itself share.
 #[derive(Default)]
 struct Shared {
     /// The runtime that sends the replies of large batches. It is taken from the first caller.
@@ -124,7 +124,8 @@ impl WriterThread {
 
     /// Runs `write` in the next transaction.
     ///
-    /// It may run twice: a batch in which a command fails is rolled back and repeated, with a savepoint for each command.
+    /// It may run twice: a batch in which a command fails is rolled back and repeated, with a savepoint for each
+    /// command.
     pub(super) async fn write<R, T>(&self, order: BatchOrder, request: R, write: Write<R, T>) -> Result<T, StoreError>
     where
         R: Send + 'static,
@@ -180,7 +181,7 @@ impl WriterThread {
         received.await.unwrap_or(Err(StoreError::Closed))
     }
 
-    /// Runs the commands that wait, checkpoints and ends the thread.
+    /// Finishes the queued commands, checkpoints and ends the thread.
     pub(super) async fn close(&self) {
         // Fails if the thread has already ended.
         let _ = self.inbox.send(Message::Close);
@@ -285,8 +286,8 @@ impl<'c> WriterLoop<'c> {
         Some(Box::new(Command::new(BatchOrder::Last, request, None, Operation::Single(claim::claim), reply)))
     }
 
-    /// Answers the commands that turn out to need no write, and returns the rest. Does nothing unless every command has
-    /// a precheck, because the write lock is then needed anyway.
+    /// Answers the commands that turn out to need no write, and returns the rest. If any command has no precheck, the
+    /// batch needs the write lock anyway, so it is returned unchanged.
     fn precheck(&self, batch: Batch) -> Batch {
         if batch.is_empty() || !batch.iter().all(|command| command.has_precheck()) {
             return batch;
@@ -343,7 +344,8 @@ impl<'c> WriterLoop<'c> {
         ended.map(drop)
     }
 
-    /// Returns how many rows this connection has changed so far, or `None` if the last write succeeded.
+    /// Returns the total number of rows that this connection has changed, but only while a write failure is recorded.
+    /// Comparing it before and after a transaction shows whether writes work again.
     fn changes_if_failing(&self) -> Option<u64> {
         let is_failing = self.shared.failures.lock().last.is_some();
         if is_failing { Some(self.session.connection().total_changes()) } else { None }

@@ -13,8 +13,8 @@ const MEMORY: Duration = Duration::from_secs(1);
 /// A shorter pause is not worth a sleep.
 const MIN_PAUSE: Duration = Duration::from_millis(1);
 
-/// A pause is normally 3/2 of the time that the lock was held, but no longer than this. After a long transaction, it is
-/// 2/3 of that time instead.
+/// The pause after a short transaction is 3/2 of the time that the lock was held, capped at this value. The pause after
+/// a long transaction is 2/3 of that time, once that exceeds this value.
 const SHORT_HOLD: Duration = Duration::from_millis(3);
 
 /// The longest pause. Every waiting process has polled for the lock by then.
