@@ -75,7 +75,7 @@ impl<Q> BenchPool<Q> {
     /// Waits until the pool has recorded the outcomes of `count` attempts.
     ///
     /// # Errors
-    /// Fails if no outcome is recorded for a minute longer than an attempt may take.
+    /// Fails if no outcome is recorded within an attempt's time limit plus one minute.
     pub async fn await_ends(&self, count: u64) -> anyhow::Result<()> {
         let mut seen = 0;
         let mut since = Instant::now();

@@ -56,7 +56,8 @@ pub(crate) struct ThroughputSettings {
     pub(crate) concurrency: u32,
 }
 
-/// The figures of one run, or their medians. A floor and its ratio are `None` if it wasn't measured.
+/// The figures of one run, or the medians of all runs. The fields for a baseline, or floor, are `None` if it wasn't
+/// measured.
 #[derive(Debug, Serialize)]
 pub(crate) struct Figures {
     pub(crate) jobs_per_s: f64,

@@ -128,7 +128,7 @@ pub(crate) fn run(args: Args, context: &Context) -> anyhow::Result<Code> {
     if let Some(file) = &args.bulk {
         return bulk(file, &settings, args.force, context);
     }
-    // In `--wait 30s`, clap takes the duration for the payload.
+    // clap parses `--wait 30s` as `--wait` without a timeout, followed by the payload `30s`.
     if let Some(Wait { timeout: None }) = args.wait
         && let Some(typed) = &args.payload
         && parse::duration(typed).is_ok()

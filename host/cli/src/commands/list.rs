@@ -42,7 +42,7 @@ Examples:
 /// The page size. Paging keeps snapshots short and memory use low, whatever the limit.
 const PAGE: usize = 500;
 
-/// Counting the matching jobs stops here, and the total is shown as "more than" this.
+/// The maximum number of matching jobs to count. A larger total is shown as "more than" this number.
 const MAX_COUNTED: usize = 100_000;
 
 /// Roughly the maximum number of jobs to scan for a filter, which takes a few seconds.

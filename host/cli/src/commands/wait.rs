@@ -281,7 +281,8 @@ impl Watch {
         commands
     }
 
-    /// Explains why the first unfinished job hasn't started. The answer is only current while that job is pending.
+    /// Explains why the first unfinished job hasn't started. Use it only while that job is pending, because the answer
+    /// may be out of date otherwise.
     fn obstacle(&self, first: &Job) -> Option<String> {
         match &self.wait {
             Some(wait) => Some(format!("it waits for {}", wait.describe(Timestamp::now()))),

@@ -251,7 +251,8 @@ fn check_plugins(
         written.problem(&["jobs", name, "plugin"], message, "this type cannot be served", help)
     };
 
-    // Types can share a file. It is loaded once per kind of metering, and `None` records that it failed.
+    // Several types can share a file, so each file is loaded only once per kind of metering. `None` marks a file that
+    // failed to load.
     let mut loaded: BTreeMap<_, Option<Version>> = BTreeMap::new();
     for name in types.names().filter(|name| !is_external(name, settings)) {
         let source = match types.serving(name) {

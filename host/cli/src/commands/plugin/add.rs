@@ -82,7 +82,7 @@ pub(super) fn run(args: &Args, context: &Context) -> anyhow::Result<Code> {
     Ok(Code::Ok)
 }
 
-/// Returns the file that would serve the type, unless the settings give the type to something else.
+/// Returns the path to install the plugin at. Fails if the settings assign its type to another handler.
 fn destination(name: &str, settings: &Settings) -> Result<PathBuf, Failure> {
     let file = format!("{name}.wasm");
     let is_taken = settings.worker.job_types.of(name).is_external

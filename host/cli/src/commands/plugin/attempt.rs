@@ -243,7 +243,7 @@ fn describe_wait(name: &str, condition: &WaitFor) -> String {
     }
 }
 
-/// Describes an attempt to the retry policy. Earlier outcomes aren't known here.
+/// Builds the retry policy's input for an attempt. Without a queue there is no history, so it has no earlier outcomes.
 const fn tries(attempt: u32, max_attempts: u32) -> Tries<'static> {
     Tries { attempt, max_attempts: Some(max_attempts), earlier: &[] }
 }

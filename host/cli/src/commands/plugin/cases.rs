@@ -14,7 +14,7 @@ use super::outcomes::{JobOutcome, Outcome, Outcomes};
 use crate::exit::Failure;
 use crate::print::render;
 
-/// The outcomes that a test case can expect. The remaining ones can only occur in a daemon.
+/// The outcomes that a test case can expect. All other outcomes can occur only in a daemon.
 const OUTCOMES: [&str; 7] = ["completed", "failed", "snoozed", "trapped", "timed_out", "out_of_fuel", "out_of_memory"];
 
 /// One line of the file: a payload, and how its attempt must end.

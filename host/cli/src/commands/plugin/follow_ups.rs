@@ -131,7 +131,8 @@ impl Steps for Collector {
     async fn finish(&self, name: &str, value: Vec<u8>) -> Result<(), StepError> {
         let jobs = self.uncommitted.lock().of_step(name)?;
         let ids = || jobs.iter().map(|job| job.id.clone());
-        // The children are added first, because a simulated crash can keep `finish` from returning.
+        // The steps file gets the follow-ups' ids before `finish` is called, because a simulated crash can keep
+        // `finish` from returning.
         if let Some(file) = &self.steps_file {
             file.add_children(ids());
         }

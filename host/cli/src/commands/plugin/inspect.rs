@@ -66,7 +66,7 @@ struct Producer {
     version: String,
 }
 
-/// What the stack frames of a trap show.
+/// Whether the stack trace of a trap would show function names and line numbers.
 #[derive(Debug, Serialize)]
 struct Trace {
     names: bool,

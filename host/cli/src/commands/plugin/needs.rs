@@ -78,7 +78,8 @@ pub(crate) struct Missing {
 
 /// Returns the imports that lack a grant, merging interfaces that the same setting would grant.
 pub(crate) fn missing(needs: &[Need]) -> Vec<Missing> {
-    // Interpreters import the whole contract, whichever parts of it the handler calls.
+    // A plugin that embeds an interpreter imports every interface, whether or not its handler uses them. Importing all
+    // three of these is taken as a sign of that.
     let imports = |interface: &str| needs.iter().any(|need| without_version(&need.interface) == interface);
     let imports_everything =
         imports("jobq:handler/queue") && imports("jobq:handler/steps") && imports("wasi:http/outgoing-handler");

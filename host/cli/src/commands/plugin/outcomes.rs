@@ -34,7 +34,8 @@ pub(super) struct JobOutcome {
     status: Option<FinalStatus>,
     result: Option<Box<RawValue>>,
     error: Option<String>,
-    /// The job's type, if it stands in for a parent from `--after`.
+    /// If set, the awaited job is treated as a parent of the running job, as `enqueue --after` would make it. The value
+    /// is the parent's job type.
     parent: Option<String>,
 }
 

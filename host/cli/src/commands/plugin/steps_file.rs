@@ -261,7 +261,7 @@ impl Steps for StepsFile {
         self.save(&document)
     }
 
-    /// Only returns an outcome that an earlier attempt has stored.
+    /// Returns the outcome that an earlier attempt has stored for this wait. If there is none, suspends the job.
     async fn wait(&self, name: &str, _: &WaitFor) -> Result<Waited, StepError> {
         let stored = self.document.lock().find(name).and_then(|step| step.stored());
         Ok(stored.map_or(Waited::Suspend(Duration::MAX), Waited::Done))

@@ -14,7 +14,7 @@ use super::{STATE_DIR, is_generated};
 use crate::exit::{Code, Failure};
 use crate::print::output::print_stderr;
 
-/// Every copy of every SDK has this file.
+/// The file whose presence shows that a project has a copy of the SDK. The SDKs of all languages include it.
 const MARKER: &str = "wit/handler.wit";
 
 /// Directories that the SDK shares with the user, who may add interfaces or generated code.
@@ -47,7 +47,8 @@ pub(crate) fn refresh_sdk(project: &Project) -> anyhow::Result<Option<PathBuf>> 
     }
     old.retain(|path| current.iter().all(|file| Path::new(&file.path) != path));
     let backup = if old.is_empty() { None } else { Some(back_up(&project.dir, &old)?) };
-    // The marker is written first, so that the check above doesn't refuse to repeat an interrupted refresh.
+    // The marker is written first. Otherwise, an interrupted refresh could leave SDK files without a marker, and the
+    // check above would refuse the next refresh.
     outdated.sort_by_key(|file| file.path != MARKER);
     for file in outdated {
         file.write_below(&project.dir).with_context(|| format!("cannot write `{}`", file.path))?;
@@ -55,7 +56,8 @@ pub(crate) fn refresh_sdk(project: &Project) -> anyhow::Result<Option<PathBuf>> 
     Ok(backup)
 }
 
-/// Whether the project builds with the Zig SDK of jobq 0.1. Its handler can't use the C SDK that a refresh would install.
+/// Whether the project builds with the Zig SDK of jobq 0.1. Its handler can't use the C SDK that a refresh would
+/// install.
 fn uses_old_zig_sdk(project: &Project) -> bool {
     project.language == Language::Zig
         && fs::read_to_string(project.dir.join("Makefile")).is_ok_and(|text| text.contains("jobq/component_type.o"))

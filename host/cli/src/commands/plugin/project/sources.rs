@@ -18,7 +18,8 @@ const IGNORED_DIRS: [&str; 3] = ["build", "venv", "zig-out"];
 /// Build output, editors' backups, and the files of a daemon that runs in the same directory.
 const IGNORED_SUFFIXES: [&str; 7] = [".wasm", "~", "#", ".log", ".db", ".db-wal", ".db-shm"];
 
-/// Lock files that a build may rewrite. Adding a dependency also changes its manifest.
+/// Lock files, which are ignored because a build may rewrite them. A new dependency is still noticed, because it also
+/// changes the project's manifest.
 const IGNORED_FILES: [&str; 2] = ["Cargo.lock", "package-lock.json"];
 
 /// A snapshot of the files that a build or its test cases may depend on.

@@ -173,7 +173,7 @@ mod tests {
                 let files = files(language, program, "some-plugin");
                 assert!(files.iter().any(|file| file.path == "README.md"), "{language}");
                 assert_eq!(files.iter().any(|file| file.path == "wit/handler.wit"), !program, "{language}");
-                // `__name__` is also a variable in Python.
+                // Python's SDK is skipped, because `__name__` is also a built-in variable in Python.
                 for file in files.iter().filter(|file| language != Language::Python || file.root() != "jobq") {
                     let open = [NAME, IDENTIFIER].map(|mark| String::from_utf8_lossy(&file.content).contains(mark));
                     assert_eq!(open, [false, false], "{language}: {}", file.path);

@@ -15,7 +15,7 @@ use crate::exit::{Code, Failure};
 use crate::print::output::print_stderr;
 use crate::user_cache::tools_cache;
 
-/// Compiles C where Debian's clang isn't installed.
+/// The C compiler to use if `clang-22` isn't installed and `WASM_CC` isn't set.
 const ZIG_CC: &str = "python3 -m ziglang cc -target wasm32-wasi";
 
 /// Installs any missing tools, and returns the command that builds `project`.
@@ -70,7 +70,7 @@ fn command(program: impl AsRef<Path>, args: &[&str]) -> Command {
 
 fn make() -> Result<Command, Failure> {
     require("make", "install it with your system's package manager")?;
-    // The Makefiles don't list the user's own headers and modules as prerequisites.
+    // Always rebuild, because the Makefiles don't list the user's own headers and modules as prerequisites.
     Ok(command("make", &["--silent", "--always-make"]))
 }
 
@@ -130,7 +130,8 @@ fn install_from_pypi(requirements: &[&str]) -> anyhow::Result<PathBuf> {
         file.lock().map(|()| file)
     };
     let _lock = lock().with_context(|| format!("cannot write to `{}`", cache.display()))?;
-    // The interpreter is a symbolic link, which breaks when the system's Python is upgraded.
+    // The environment is also reinstalled if its interpreter is missing. That is a symbolic link, which breaks when the
+    // system's Python is upgraded.
     if !(marker.exists() && python.exists()) {
         require("python3", &format!("install Python 3; jobq uses it to install {what} from PyPI"))?;
         print_stderr(format!("installing {what} in {}", venv.display()));
