@@ -1,4 +1,4 @@
-//! `jobq backup`: beside a busy daemon, and restored.
+//! `jobq backup`: taking a backup while a daemon is busy, and restoring it.
 
 use std::fs;
 use std::os::unix::fs::PermissionsExt;

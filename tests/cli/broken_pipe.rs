@@ -1,4 +1,4 @@
-//! A reader that goes away, such as `head -1`, is no error and no panic.
+//! A reader that closes the pipe early, such as `head -1`, causes neither an error nor a panic.
 
 use std::io::{Read, Write};
 use std::process::{Command, Stdio};
@@ -83,7 +83,7 @@ fn a_daemon_keeps_working_when_its_log_is_closed() {
     assert_eq!(child.wait().unwrap().code(), Some(0));
 }
 
-/// A pipe with room for nothing more, and the end to read from, which nobody does.
+/// Returns both ends of a full pipe. Writes to it block for as long as the read end is open and unread.
 fn full() -> (std::io::PipeReader, Stdio) {
     let (reader, writer) = std::io::pipe().unwrap();
     let flags = rustix::fs::fcntl_getfl(&writer).unwrap();

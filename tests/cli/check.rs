@@ -5,7 +5,7 @@ use rcgen::{CertificateParams, KeyPair, date_time_ymd};
 
 use crate::project::{CommandOutput, JOBQ, TestProject};
 
-/// `flaky.wasm` is the plugin of `mailer`, so that no daemon serves `flaky`.
+/// Returns a project in which `flaky.wasm` is the plugin of the type `mailer`, so that no daemon serves a type `flaky`.
 fn renamed() -> TestProject {
     let project = TestProject::new("[jobs.mailer]\nplugin = \"flaky.wasm\"\n");
     project.plugin("flaky", "echo");
@@ -23,14 +23,14 @@ fn enqueue_refuses_a_type_whose_file_serves_another_one() {
     project.enqueue("flaky", "{}", &["--force"]);
 }
 
-/// `check`, which must find problems, and what it printed.
+/// Runs `jobq check`, asserts that it finds problems, and returns its output.
 fn problems(project: &TestProject) -> String {
     let captured = project.jobq(&["check"]);
     assert_eq!((captured.code, captured.stderr.as_str()), (5, ""), "{captured:?}");
     captured.stdout
 }
 
-/// `check`, which must find no problem, and what it printed.
+/// Runs `jobq check`, asserts that it finds no problems, and returns its output.
 fn notes(project: &TestProject) -> String {
     let captured = project.jobq(&["check"]);
     assert_eq!((captured.code, captured.stderr.as_str()), (0, ""), "{captured:?}");
@@ -96,7 +96,7 @@ fn check_notes_files_that_no_type_can_have() {
     assert!(captured.ends_with("0 problems, 2 notes; types that can be served: named\n"), "{captured}");
 }
 
-/// Even root cannot create files there.
+/// A directory in which even root can't create files.
 const NOT_WRITABLE: &str = "/sys/kernel";
 
 #[test]
@@ -137,7 +137,8 @@ fn check_notes_a_cache_that_cannot_be_written() {
 
 #[test]
 fn check_notes_a_cache_that_is_mounted_noexec() {
-    // In any other user's namespace, `/` has an unknown owner, so the cache is refused for that reason first.
+    // In the user namespace of anyone but root, `/` has an unknown owner, so jobq would refuse the cache for that
+    // reason.
     if !rustix::process::geteuid().is_root() {
         skip("only root can mount a cache directory that jobq trusts");
     }
@@ -164,7 +165,7 @@ fn check_notes_slots_that_need_more_memory_than_there_is() {
 #[test]
 fn the_certificate_of_the_http_interface_is_checked() {
     let project = TestProject::new("[server]\ntls = { cert = \"cert.pem\", key = \"key.pem\" }\n");
-    // The tests switch HTTP off, and then no certificate is needed.
+    // Test projects turn the HTTP server off, and then no certificate is needed.
     assert_eq!(project.jobq(&["check"]).code, 0);
     let check = || {
         let output = project.command(&["check"]).env_remove("JOBQ_SERVER__LISTEN").output().unwrap();

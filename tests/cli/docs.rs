@@ -16,7 +16,7 @@ use jobq::config::{Environment, check};
 
 use crate::project::TestProject;
 
-/// A queue with one job, in a database that also has the application's table of the examples.
+/// Returns a queue with one job. Its database also has the application table that the examples use.
 fn queue() -> TestProject {
     let project = TestProject::new("");
     project.plugin("echo", "echo");
@@ -28,7 +28,7 @@ fn queue() -> TestProject {
 #[test]
 fn the_sql_of_the_documents_runs_on_a_fresh_queue() {
     let mut blocks = 0;
-    // The suite of the store covers PostgreSQL's SQL.
+    // The queue crate's tests cover the SQL for PostgreSQL.
     for document in users_documents().into_iter().filter(|document| document.path != "docs/guides/postgres.md") {
         let project = queue();
         for block in document.blocks("sql") {
@@ -69,7 +69,7 @@ fn the_settings_of_the_documents_are_valid() {
     assert!(blocks >= 5, "{blocks}");
 }
 
-/// Whether a block belongs into a `Cargo.toml`.
+/// Returns whether a code block is part of a `Cargo.toml`.
 fn is_manifest(block: &str) -> bool {
     ["[lib]", "[dependencies]", "[package]"].iter().any(|section| block.contains(section))
 }
@@ -96,7 +96,8 @@ fn the_test_cases_of_the_reference_are_understood() {
     let cases = Document::read("docs/guides/handlers.md").blocks("json");
     assert_eq!(cases.len(), 1);
     fs::write(project.path("cases.ndjson"), &cases[0]).unwrap();
-    // The handler of the example doubles a number; this one doesn't. A file that isn't understood would end with 2.
+    // The cases expect a handler that doubles a number, so `echo` fails them with exit code 1. A file that can't be
+    // parsed would give 2.
     let output = project.jobq(&["plugin", "run", "plugins/echo.wasm", "@cases.ndjson"]);
     assert_eq!(output.code, 1, "{output:?}");
 }
@@ -158,7 +159,8 @@ fn parse(words: &[String]) -> Result<(), String> {
     try_parse(words, |_| false)
 }
 
-/// Accepts commands that lack arguments, because prose often names a command without them, and placeholders such as `LANG`.
+/// Parses a command line from prose. Missing arguments and placeholders such as `LANG` are accepted, because prose
+/// often names a command that way.
 fn parse_incomplete(words: &[String]) -> Result<(), String> {
     let has_placeholder = words.iter().any(|word| word.chars().all(|c| c.is_ascii_uppercase() || c == '…'));
     let ends_with_flag = words.last().is_some_and(|word| word.starts_with("--"));
@@ -179,7 +181,7 @@ fn try_parse(words: &[String], is_accepted: impl Fn(ErrorKind) -> bool) -> Resul
     }
 }
 
-/// `min` guards against a search that finds nothing.
+/// Asserts that every command parsed. Requiring at least `min` commands catches a search that finds nothing.
 fn assert_all_parse(commands: &[(String, Result<(), String>)], min: usize) {
     let failed =
         commands.iter().filter_map(|(location, parsed)| Some(format!("{location}: {}", parsed.as_ref().err()?)));

@@ -21,7 +21,8 @@ fn the_id_alone_goes_to_stdout() {
     assert_eq!(output.stdout.lines().count(), 1);
 }
 
-/// A command that exited during its last checkpoint would leave the log behind, and make a daemon check the whole database.
+/// A command that exited during its last checkpoint would leave the write-ahead log behind, which makes a daemon check
+/// the whole database.
 #[test]
 fn a_command_closes_the_database_before_it_exits() {
     let project = project();

@@ -1,4 +1,4 @@
-//! Databases, tables and settings that are not what they should be.
+//! Errors about missing or invalid databases, tables and settings.
 
 use std::fs;
 use std::io::{BufRead, BufReader};

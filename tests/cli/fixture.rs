@@ -22,7 +22,8 @@ pub(super) fn now() -> i64 {
     SystemTime::now().duration_since(UNIX_EPOCH).unwrap().as_millis().try_into().unwrap()
 }
 
-/// Jobs of the types `send_email` and `report`. Ages are half-way between two hours or days, so that a slow machine prints the same.
+/// Returns a project with jobs of the types `send_email` and `report`. Their ages lie half-way between whole hours or
+/// days, so that a slow machine prints the same ages.
 pub(super) fn project() -> (TestProject, FixtureJobs) {
     let project = TestProject::new("[jobs.send_email]\nmax_attempts = 5\n[jobs.report]\ntimeout = \"10m\"\n");
     project.plugin("send_email", "echo").plugin("report", "context");

@@ -1,11 +1,12 @@
-//! `jobq cleanup` on a disk without room, where it is needed most.
+//! `jobq cleanup` on a full disk, where it is needed most.
 
 use crate::project::{CommandOutput, JOBQ, TestProject};
 
-/// Jobs that have ended, with 100 KiB of payloads in each hundred.
+/// The number of completed jobs. Each has a payload of about 1 KB.
 const JOBS: usize = 2_000;
 
-/// A project whose database is on a file system of 4 MiB at `disk`, which only `script` sees.
+/// Runs `script` with a copy of the database on a full 4 MiB file system. It is mounted at `disk`, and is visible only
+/// to the script.
 fn on_a_small_disk(project: &TestProject, script: &str) -> CommandOutput {
     let script = format!("cp jobq.db disk/; head -c 8M /dev/zero > disk/filler 2>/dev/null; {script}");
     let mut shell = project.with_tmpfs("size=4m", "sh");

@@ -23,7 +23,7 @@ fn init_creates_a_queue_that_checks_without_a_note() {
     assert_eq!(fs::read_to_string(project.path("new/queue/.gitignore")).unwrap(), "/jobq.db*\n/.jobq/\n");
 }
 
-/// Every key of the file, uncommented, must be its default, up to the example of a job type.
+/// Uncommenting the keys of the generated file must change no setting, except in the example job type at its end.
 #[test]
 fn the_commented_keys_show_the_defaults() {
     let project = empty();

@@ -7,7 +7,7 @@ use serde_json::Value;
 use super::fixture;
 use crate::project::TestProject;
 
-/// Every key with its path: `types[].pending`.
+/// Adds the path of every key in `value` to `found`, such as `types[].pending`.
 fn keys(value: &Value, path: &str, found: &mut BTreeSet<String>) {
     match value {
         Value::Object(object) => {
@@ -41,7 +41,7 @@ pub(super) fn first(project: &TestProject, args: &[&str]) -> Value {
     serde_json::from_str(line).unwrap()
 }
 
-/// The keys that a job has in `jobq show` alone.
+/// The keys of a job that only `jobq show` prints.
 const ONLY_SHOWN: [&str; 8] =
     ["attempts_log", "steps", "wait", "signals", "parents", "children", "follow_ups", "changes"];
 

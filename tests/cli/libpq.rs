@@ -1,4 +1,4 @@
-//! What connects with `psql` connects with jobq: each case is tried with both, against a real server.
+//! jobq connects wherever `psql` does. Each case is tried with both, against a real server.
 
 use std::fs;
 use std::os::unix::fs::PermissionsExt;
@@ -9,7 +9,8 @@ use jobq_harness::skip;
 
 use crate::project::{CommandOutput, TestProject};
 
-/// The recipes of "Creating Certificates" in the PostgreSQL manual. Without extensions, OpenSSL before 3.2 writes version 1.
+/// The recipes from "Creating Certificates" in the PostgreSQL manual. OpenSSL before 3.2 writes an X.509 version 1
+/// certificate if it has no extensions.
 const CERTIFICATES: &str = "set -e
 new() { name=$1 subject=$2; shift 2; openssl req -new -nodes -newkey rsa:2048 -keyout $name.key -subj /CN=$subject \"$@\"; }
 sign() { name=$1; shift; new $name $subject -out csr; openssl x509 -req -in csr -CA ca.crt -CAkey ca.key -CAcreateserial -out $name.crt \"$@\"; }
@@ -26,7 +27,7 @@ fn project(url: &str) -> TestProject {
     project
 }
 
-/// Returns whether `psql` and `jobq list` connect, and what jobq says.
+/// Returns whether `psql` and `jobq list` each connect, and what jobq printed.
 fn connect(project: &TestProject, url: &str, variables: &[(&str, &str)]) -> ((bool, bool), String) {
     let run = |mut command: Command| {
         let output = command.env("HOME", project.path("")).envs(variables.iter().copied()).output().unwrap();
@@ -46,7 +47,8 @@ fn assert_both(project: &TestProject, connects: bool, url: &str, variables: &[(&
     assert_eq!(outcomes, (connects, connects), "{said}");
 }
 
-/// A server with the certificate `name`, this `pg_hba.conf` method for TCP, and further settings. Returns its port too.
+/// Starts a server with the certificate `name`, the `pg_hba.conf` `method` for TCP, and further `settings`. Returns the
+/// server, a project and the port.
 fn tls_server(name: &str, method: &str, settings: &str) -> (Server, TestProject, u16) {
     if Command::new("openssl").arg("version").output().is_err() {
         skip("openssl is not installed");
@@ -76,7 +78,7 @@ fn client_certificates_and_the_modes_that_verify() {
     assert_both(&project, false, &url("127.0.0.1", &full), &client);
     assert_both(&project, true, &url("127.0.0.1", "sslmode=verify-ca&sslrootcert=ca.crt"), &client);
     assert_both(&project, false, &url("127.0.0.1", "sslmode=verify-ca&sslrootcert=self.crt"), &client);
-    // `psql` knows `system` only from version 16.
+    // Only jobq's result is checked, because `psql` supports `sslrootcert=system` only from version 16.
     for (trusted, connects) in [("ca.crt", true), ("self.crt", false)] {
         let variables = [client[0], client[1], ("SSL_CERT_FILE", trusted)];
         let ((_, jobq), said) = connect(&project, &url("localhost", "sslrootcert=system"), &variables);

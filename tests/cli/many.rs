@@ -1,4 +1,4 @@
-//! `retry` and `cancel` by filter: more jobs than one batch holds, keys, and a daemon that works meanwhile.
+//! `retry` and `cancel` by filter: with more jobs than fit in a batch, with unique keys, and while a daemon runs.
 
 use serde_json::Value;
 
@@ -70,7 +70,8 @@ fn a_held_key_is_reported_and_stops_no_other_job() {
     assert!(output.stderr.contains("another unfinished job holds the key"), "{output:?}");
 }
 
-/// The write-ahead log is kept by this connection, so its size tells how many pages were committed.
+/// The test's open connection keeps the write-ahead log from being deleted, so the log's size shows how many pages were
+/// committed.
 #[test]
 fn many_ids_are_committed_together() {
     let project = dead(1_200);
@@ -132,7 +133,7 @@ fn an_id_may_be_given_in_uppercase() {
 #[test]
 fn a_deletion_by_id_empties_the_write_ahead_log() {
     let project = dead(3);
-    // While it is open, no command removes the log.
+    // While this connection is open, no command deletes the write-ahead log.
     let open = project.sql();
     open.execute_batch("SELECT 1 FROM jobs").unwrap();
     let log = || std::fs::metadata(project.path("jobq.db-wal")).unwrap().len();

@@ -9,7 +9,7 @@ use jobq::config::{Environment, check, keys};
 
 use crate::project::{CommandOutput, TestProject};
 
-/// Nothing listens on port 1.
+/// Connection strings that contain a password. They use port 1, where nothing listens, so that connecting fails.
 const SPELLINGS: [&str; 17] = [
     "postgres://u:hunter2?hunter2@127.0.0.1:1/db",
     "postgres://u:hunter2@hunter2@127.0.0.1:1/db",

@@ -111,7 +111,8 @@ fn native_code_in_the_plugin_directory_is_reported_and_never_run() {
     assert!(output.stdout.contains("plugin `fake.wasm` of type `fake`: this is native code"), "{}", output.stdout);
 }
 
-/// Runs a command with executable memory forbidden as by `MemoryDenyWriteExecute`; exits with 99 if the system can't do that.
+/// Runs a command with executable memory forbidden, as systemd's `MemoryDenyWriteExecute` does. Exits with 99 if the
+/// system can't forbid it.
 const FORBID_EXECUTABLE_MEMORY: &str = "\
 import ctypes, os, sys
 if ctypes.CDLL(None).prctl(65, 1, 0, 0, 0) != 0: sys.exit(99)

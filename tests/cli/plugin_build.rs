@@ -8,7 +8,7 @@ use serde_json::Value;
 
 use crate::project::{CommandOutput, TestProject};
 
-/// Creates the project `resize`, whose build copies the guest that the file `source` names.
+/// Creates the handler project `resize`. Its build only copies a test guest, which is named in the file `source`.
 pub(super) fn project() -> TestProject {
     let project = TestProject::new("");
     assert_eq!(project.jobq(&["plugin", "new", "resize", "--lang", "rust"]).code, 0);

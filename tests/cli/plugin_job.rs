@@ -17,7 +17,7 @@ fn project(more: &str) -> TestProject {
     project
 }
 
-/// A step whose effect is a line in the file or a request to the URL `to`.
+/// Returns a step that either appends a line to the file `to`, or sends a request to the URL `to`.
 fn effect(name: &str, to: &str) -> Value {
     json!({ "op": "run", "name": name, "to": to, "ms": 0 })
 }
@@ -69,7 +69,7 @@ fn files_are_written_only_with_live() {
 
     let live = rerun(&project, &id, &["--live"]);
     assert!(live.code == 0 && !live.stderr.contains("denied"), "{live:?}");
-    // The id is the job's own, so idempotency keys are too.
+    // The rerun has the original job's id, so its steps have the same idempotency keys.
     assert_eq!(fs::read_to_string(project.path("trace/all")).unwrap(), format!("{id}:charge 1 0\n"));
 }
 

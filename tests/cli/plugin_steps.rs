@@ -1,4 +1,4 @@
-//! `jobq plugin run --steps FILE`: the attempts of one job, one run each.
+//! `jobq plugin run --steps FILE`, where each run is one more attempt of the same job.
 
 use std::fs;
 

@@ -25,7 +25,7 @@ fn run(project: &TestProject, payload: &str, flags: &[&str]) -> CommandOutput {
     project.jobq(&[&["plugin", "run", "plugins/steps.wasm", payload], flags].concat())
 }
 
-/// Returns what the last operation of a completed run gave.
+/// Asserts that a run completed, and returns the result of its last operation.
 fn last(output: &CommandOutput) -> String {
     assert_eq!(output.code, 0, "{output:?}");
     serde_json::from_str::<Vec<String>>(&output.stdout).unwrap().pop().unwrap()

@@ -1,4 +1,4 @@
-//! The shapes that scripts rely on.
+//! The output of commands that read the queue, in the formats that scripts rely on.
 
 use std::collections::BTreeSet;
 use std::fs;
@@ -133,7 +133,7 @@ fn a_list_takes_several_states_an_order_and_prints_ids_alone() {
         assert_eq!(output.code, 0, "{output:?}");
         output.stdout.lines().map(str::to_owned).collect()
     };
-    // An old job that died last.
+    // Make an old job the one that finished most recently.
     let latest = "UPDATE jobs SET completed_at = (SELECT max(completed_at) + 1 FROM jobs) WHERE id = ?1";
     project.sql().execute(latest, [&jobs.dead]).unwrap();
     let by_end = [jobs.dead.clone(), jobs.completed.clone(), jobs.cancelled.clone()];
@@ -184,7 +184,7 @@ fn a_long_list_takes_little_memory() {
         let mut lines = BufReader::new(child.stdout.take().unwrap()).lines();
         let count = lines.by_ref().take(19_000).count();
         assert_eq!(count, 19_000);
-        // It waits for its reader: the last lines do not fit into a pipe.
+        // The process is still alive, because its remaining lines don't fit into the pipe.
         let status = fs::read_to_string(format!("/proc/{}/status", child.id())).unwrap();
         let mebibytes = |name| {
             let value = status.lines().find_map(|line| line.strip_prefix(name)).unwrap();
@@ -192,7 +192,7 @@ fn a_long_list_takes_little_memory() {
         };
         lines.count();
         assert!(child.wait().unwrap().success());
-        // How much of the executable is resident depends on the page cache.
+        // Subtract mapped files, because how much of the executable is resident depends on the page cache.
         mebibytes("VmHWM:") - mebibytes("RssFile:")
     };
     let few = peak(&["list", "--limit", "19100", "-o", "ndjson"]);

@@ -39,7 +39,8 @@ fn readable() -> (TestProject, fixture::FixtureJobs) {
     (project, jobs)
 }
 
-/// The words of the text without ages such as `now` or `3s ago`, which change from second to second, and with them the widths of columns.
+/// Returns the words of `text`, without ages such as `now` or `3s ago`. Ages change from second to second, and so do
+/// the widths of their columns.
 fn without_ages(text: &str) -> Vec<String> {
     let is_age = |word: &str| {
         let number = word.trim_start_matches('(').trim_end_matches(['s', 'm', 'h', 'd']);

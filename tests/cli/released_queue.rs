@@ -35,7 +35,7 @@ fn run(project: &TestProject, args: &[&str]) -> String {
 #[test]
 fn the_jobs_of_0_1_0_finish() {
     let project = restore("0.1.0");
-    // A command that writes migrates the tables. The key is still taken, so it adds nothing.
+    // A command that writes migrates the tables. This one adds no job, because a saved job still holds the key.
     let future = project.enqueue("work", "[]", &["--key", "later"]);
     let id = |case: &str| run(&project, &["list", "-q", "--tag", &format!("case={case}")]);
     let job = |case: &str| project.show(&id(case));
@@ -49,7 +49,7 @@ fn the_jobs_of_0_1_0_finish() {
 
     run(&project, &["retry", &id("failed"), &id("cancelled")]);
     let daemon = project.daemon();
-    // Its attempt is lost, and its backoff is an hour.
+    // The job that was running loses its attempt, and then stays `failed` because its backoff is an hour.
     project.await_status(&id("running"), "failed");
     for case in ["signal", "join", "paused", "blocked"] {
         assert_eq!(job(case)["status"], "pending", "{case}");

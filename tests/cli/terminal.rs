@@ -1,4 +1,4 @@
-//! What only a terminal gets: tables of its width, colour, a line that changes in place.
+//! Output that only a terminal gets: tables that fit its width, colour, and a line that updates in place.
 
 use std::fs::File;
 use std::io::Read;
@@ -30,7 +30,7 @@ fn on_terminal(command: &mut Command, columns: u16) -> Seen {
     let open = || Stdio::from(OwnedFd::from(File::options().read(true).write(true).open(&name).unwrap()));
     command.env("TERM", "xterm").env_remove("COLUMNS").stdin(Stdio::null()).stdout(open()).stderr(open());
     let child = command.spawn().unwrap();
-    // Until nobody has the other end any more, reading waits; then it fails.
+    // Close this process's copies of the terminal. The reader below stops only when no process has the terminal open.
     command.stdout(Stdio::null()).stderr(Stdio::null());
     let text = Arc::new(Mutex::new(String::new()));
     let reader = std::thread::spawn({
@@ -134,7 +134,7 @@ fn shortened_ids_still_name_one_job_each() {
     let project = TestProject::new("");
     project.plugin("echo", "echo");
     project.enqueue("echo", "1", &[]);
-    // The second and third are alike in what is shown of most ids, and so are the third and one that is not listed.
+    // The second id must be shown with enough digits to tell it from the third, although the third isn't listed.
     let ids = [
         "0193a5c2-7f3b-7c1e-9d0a-000000000001",
         "0193a5c3-7f3b-7c1e-9d0a-000000000001",
@@ -234,7 +234,7 @@ fn no_command_or_log_passes_escape_sequences_to_a_terminal() {
     ] {
         let (_, text) = on_terminal(project.command(args).env_remove("NO_COLOR"), 400).end();
         assert!(text.contains("title"), "{args:?} doesn't show the text: {text:?}");
-        // The last two would be jobq's own colours, escaped by mistake.
+        // The last two patterns would appear if jobq escaped its own colour codes by mistake.
         for part in ["\u{1b}]", "\u{7}", "\u{1b}[8m", "\u{9b}", "\u{8}", "\rz", r"\u001b[0m", r"\u001b[3"] {
             assert!(!text.contains(part), "{args:?} prints {part:?}: {text:?}");
         }

@@ -1,7 +1,8 @@
 //! Snapshots of commands: what each prints on stdout and stderr, and its exit code.
 //!
-//! Ids are numbered in the order of their appearance, instants are all the same one; what differs by machine is replaced.
-//! `INSTA_UPDATE=always cargo test transcript` accepts what is now: read it as a user before it is committed.
+//! Ids are numbered in order of appearance, all times are replaced by the same one, and so is anything that varies
+//! between machines. `INSTA_UPDATE=always cargo test transcript` accepts the current output. Read it as a user would
+//! before you commit it.
 
 use std::fmt::Write;
 use std::fs;
@@ -11,7 +12,7 @@ use jobq_harness::guest;
 use super::fixture;
 use crate::project::{CommandOutput, TestProject};
 
-/// Commands and what they said.
+/// A record of commands and their output.
 struct Transcript<'h> {
     project: &'h TestProject,
     ids: Vec<String>,
@@ -40,7 +41,7 @@ impl<'h> Transcript<'h> {
         output
     }
 
-    /// Lines of stderr have a `!` in front of them.
+    /// Appends a line, after replacing the parts that vary. Callers mark lines from stderr with a leading `!`.
     fn write(&mut self, line: &str) {
         let mut line = line.replace(&self.project.path("").display().to_string(), "[project]/");
         for id in ids_in(&line) {
@@ -74,7 +75,7 @@ impl<'h> Transcript<'h> {
     }
 }
 
-/// UUIDs of version 7.
+/// Returns the job ids in `line`, which are version 7 UUIDs.
 fn ids_in(line: &str) -> Vec<String> {
     let is_id = |word: &&str| word.len() == 36 && word.matches('-').count() == 4 && !word.starts_with("00000000-");
     let words = line.split(|c: char| !c.is_ascii_hexdigit() && c != '-');
@@ -258,7 +259,7 @@ fn pause_and_resume() {
     transcript.run(&["pause", "send_email", "--reason", "the mail server is down"]);
     transcript.run(&["pause", "report", "--for", "36h 30m", "-o", "json"]);
     transcript.run(&["pause", "--all"]);
-    // Half-way between two hours, so that a slow machine prints the same.
+    // Make the pause 2.5 hours old, so that a slow machine prints the same age.
     project.sql().execute("UPDATE jobs__types SET paused_at = paused_at - 9000000", []).unwrap();
     transcript.run(&["status"]);
     transcript.run(&["plugin", "list"]);
@@ -414,7 +415,7 @@ fn plugin_run_cases() {
     transcript.check("plugin_run_cases");
 }
 
-/// A program that imports something of each kind, in the text of components.
+/// A program with one import of each kind, in the component text format.
 const PROGRAM: &str = r#"(component
     (import "wasi:cli/environment@0.2.0" (instance (export "get-environment" (func (result (list (tuple string string)))))))
     (import "jobq:handler/log@0.1.0" (instance))

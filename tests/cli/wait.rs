@@ -111,7 +111,7 @@ fn a_job_that_is_deleted_meanwhile_ends_the_wait() {
     assert_eq!(waiting.code, 3, "{waiting:?}");
 }
 
-/// How often a process has opened the database.
+/// Returns how many descriptors a process has open for the database file.
 #[cfg(target_os = "linux")]
 fn connections(pid: Pid) -> usize {
     let Ok(descriptors) = fs::read_dir(format!("/proc/{}/fd", pid.as_raw_pid())) else { return 0 };
@@ -119,7 +119,7 @@ fn connections(pid: Pid) -> usize {
     files.filter(|file| file.ends_with("jobq.db")).count()
 }
 
-/// The command is frozen until its time is over, so that it can notice the end of the job only then.
+/// The command is frozen until its timeout has passed, so it sees the finished job only afterwards.
 #[cfg(target_os = "linux")]
 #[test]
 fn a_job_that_ended_in_time_is_not_reported_as_unfinished() {
@@ -131,17 +131,18 @@ fn a_job_that_ended_in_time_is_not_reported_as_unfinished() {
         let mut command = project.command(&["wait", &id, "--timeout", &format!("{limit:?}")]);
         let mut waiting = command.stdin(Stdio::null()).stdout(Stdio::piped()).stderr(Stdio::piped()).spawn().unwrap();
         let pid = Pid::from_child(&waiting);
-        // The third is that of the change watcher: the job has been read.
+        // The third connection belongs to the change watcher, which starts only after the job has been read.
         eventually("it to wait", || (connections(pid) >= 3 || waiting.try_wait().unwrap().is_some()).then_some(()));
         _ = kill_process(pid, Signal::STOP);
         if started.elapsed() >= limit {
-            // This machine is too slow for this limit.
+            // The command took too long to start on this machine, so try again with a longer timeout.
             waiting.kill().unwrap();
             waiting.wait().unwrap();
             continue;
         }
         end(&project, &id, "status = 'completed', result = '[7]'");
-        // Its own time began after `started`.
+        // The command's timer started later than `started`, so sleep for the whole limit to be sure that it has
+        // expired.
         std::thread::sleep(limit);
         kill_process(pid, Signal::CONT).unwrap();
         let output = waiting.wait_with_output().unwrap();

@@ -18,7 +18,7 @@ fn spawn(name: &str, job_type: &str, payloads: &[Value]) -> Value {
     json!({ "op": "spawn", "name": name, "type": job_type, "payloads": payloads })
 }
 
-/// Waits for the jobs that the previous operation gave.
+/// Returns an operation that waits for the jobs that the previous operation returned.
 fn join() -> Value {
     json!({ "op": "join", "name": "all" })
 }

@@ -1,4 +1,4 @@
-//! Plugins are compiled in processes of their own, which may be killed and must not outlive who asked.
+//! Plugins are compiled in child processes, which may be killed and must not outlive their parent.
 
 use std::fs;
 use std::path::Path;
@@ -14,7 +14,7 @@ use crate::project::TestProject;
 /// Enough functions to keep the compiler busy until the test is done with it.
 const MANY: u32 = 100_000;
 
-/// A project in which every plugin has to be compiled: other tests and earlier runs share what they have compiled.
+/// Returns a project with an empty compilation cache. The usual cache is shared with other tests and earlier runs.
 fn project_with_own_cache() -> TestProject {
     let project = TestProject::new("");
     fs::write(project.path("jobq.toml"), "[plugins]\ncache_dir = \"own\"\n").unwrap();
@@ -55,7 +55,7 @@ fn a_daemon_that_is_stopped_does_not_wait_for_its_compiler() {
     let mut daemon = project.daemon();
     let compiler = compiling(daemon.pid());
     eventually("the compiler to ignore SIGTERM", || catches_term(compiler).then_some(()));
-    // As systemd does by default, to every process of a service.
+    // Signal both processes, because systemd by default signals every process of a service.
     send("TERM", compiler);
     daemon.signal("TERM");
     assert!(daemon.await_end().success(), "{}", daemon.log());
@@ -70,7 +70,7 @@ fn an_interrupted_command_ends_its_compiler() {
     let mut command = project.command(&["plugin", "run", "slow.wasm", "{}"]);
     let mut child = command.stdin(Stdio::null()).stdout(Stdio::null()).stderr(Stdio::null()).spawn().unwrap();
     let compiler = compiling(child.id());
-    // A test runner in the background may have passed on that SIGINT is ignored.
+    // Use SIGTERM, because a test runner in the background may ignore SIGINT, and the command would inherit that.
     send("TERM", child.id());
     child.wait().unwrap();
     await_end_of(compiler);
@@ -80,8 +80,8 @@ fn an_interrupted_command_ends_its_compiler() {
 fn a_daemon_whose_executable_was_replaced_still_compiles() {
     let project = project_with_own_cache();
     let copy = project.path("jobq");
-    // Not `fs::copy`: a process that another test forks meanwhile would inherit the descriptor until it calls `exec`,
-    // and Linux refuses to execute a file that is open for writing (`ETXTBSY`).
+    // Don't use `fs::copy`. A process that another test forks meanwhile would inherit the descriptor until it calls
+    // `exec`, and Linux refuses to execute a file that is open for writing (`ETXTBSY`).
     assert!(Command::new("cp").arg(env!("CARGO_BIN_EXE_jobq")).arg(&copy).status().unwrap().success());
     let mut daemon =
         Command::new(&copy).arg("run").current_dir(project.path("")).stderr(Stdio::null()).spawn().unwrap();
@@ -180,7 +180,7 @@ fn a_compiler_that_crashes_or_is_missing_is_reported() {
 #[test]
 fn what_a_compiler_finds_invalid_reads_as_in_the_process_itself() {
     let mut invalid = fs::read(guest("echo")).unwrap();
-    // A function whose body ends with a value that it doesn't return.
+    // The function is invalid, because it leaves a value on the stack but is declared to return nothing.
     invalid.extend(section(1, &module(&[vec![0, 0x41, 1, 0x0b]], 0x60, &[0, 0])));
     let in_process = compile(&invalid, &Compiler::in_process()).to_string();
     assert!(in_process.starts_with("this is not valid WebAssembly"), "{in_process}");
@@ -203,7 +203,7 @@ fn sandbox() -> Sandbox {
     Sandbox::new(SandboxOptions { slots: 1, max_memory: 64 << 20, ..Default::default() }).unwrap()
 }
 
-/// The process that compiles for `parent`.
+/// Waits until `parent` has a compiler process, and returns that process's id.
 fn compiling(parent: u32) -> u32 {
     eventually("a plugin to be compiled", || {
         let processes = fs::read_dir("/proc").unwrap().flatten();
@@ -213,7 +213,7 @@ fn compiling(parent: u32) -> u32 {
 }
 
 fn await_end_of(process: u32) {
-    // Without an init that collects it, it stays as a zombie.
+    // The process stays a zombie if no init process reaps it.
     eventually("the compiler to end", || stat(process).is_none_or(|(state, _)| state == "Z").then_some(()));
 }
 
@@ -224,7 +224,7 @@ fn stat(process: u32) -> Option<(String, u32)> {
     Some((fields.next()?.to_owned(), fields.next()?.parse().ok()?))
 }
 
-/// Whether SIGTERM doesn't end a process.
+/// Returns whether a process has a handler for SIGTERM.
 fn catches_term(process: u32) -> bool {
     let status = fs::read_to_string(format!("/proc/{process}/status")).unwrap_or_default();
     let caught = status.lines().find_map(|line| line.strip_prefix("SigCgt:"));
@@ -241,14 +241,14 @@ fn send(signal: &str, process: u32) {
     assert!(status.success());
 }
 
-/// A handler with a module of this many functions that nothing calls.
+/// Returns a handler that contains a module with `count` unused functions.
 fn with_functions(count: u32) -> Vec<u8> {
     let body = |number: u32| {
         let mut body = vec![0, 0x20, 0];
         for term in 0..20 {
             body.push(0x41);
             leb(number % 8192 + term, &mut body);
-            // Add and multiply in turns.
+            // Alternate between `i32.add` and `i32.mul`.
             body.extend([0x6a + 2 * u8::from(term % 2 == 0), 0x20, 0, 0x73]);
         }
         body.push(0x0b);

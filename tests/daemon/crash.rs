@@ -111,7 +111,8 @@ fn a_frozen_daemon_is_not_taken_for_dead() {
     freeze(&project, &frozen);
     let other = project.enqueue("sleep", r#"{"ms": 3000000}"#, &["--max-attempts", "9"]);
     for lost in 0..3 {
-        // A daemon that rescues this job has checked all daemons.
+        // Once this daemon has rescued `other`, it has checked every daemon for signs of life, including the frozen
+        // one.
         let daemon = project.daemon();
         await_lost(&project, &other, lost);
         project.await_status(&other, "running");
@@ -230,11 +231,12 @@ fn jobs_claimed_ahead_lose_no_attempt_with_their_daemon() {
     );
 }
 
-/// A frozen daemon whose only slot runs the returned job, and that has claimed more jobs of the type ahead.
+/// Returns a frozen daemon that has prefetched jobs, and the row number of the long job in its only slot.
 fn claimed_ahead(project: &TestProject, line: &dyn Fn(u32) -> String) -> (Daemon, i64) {
     let daemon = project.daemon();
     loop {
-        // Short jobs make the daemon claim ahead. Those behind the long job wait for a moment.
+        // Short jobs make the daemon prefetch. The jobs that it prefetches behind the long one stay claimed for a
+        // moment.
         let shorts = || (0..200).map(|_| line(0));
         bulk(project, shorts().chain([line(60_000)]).chain(shorts()));
         let long = project.count("SELECT max(seq) FROM jobs WHERE payload LIKE '%60000%'");

@@ -32,7 +32,7 @@ fn a_writer_that_holds_the_lock_for_ten_seconds_only_costs_time() {
     project.await_plugin("sleep", "serving");
     let ids: Vec<String> = (0..6).map(|_| project.enqueue("sleep", r#"{"ms": 1000}"#, &[])).collect();
     let external = project.sql();
-    // By SQL: on a slow machine, a job ends while a command starts.
+    // Poll with SQL, because on a slow machine a job could end in the time that a jobq command takes to start.
     eventually("a job to run", || {
         (project.count("SELECT count(*) FROM jobs WHERE status = 'running'") > 0).then_some(())
     });
@@ -118,7 +118,8 @@ fn deleting_the_write_ahead_log_ends_the_daemon_too() {
     assert!(daemon.log().contains("jobq.db-wal` was deleted or replaced"), "{}", daemon.log());
 }
 
-/// A process that opens the database after that creates another index, and doesn't see what the daemon does.
+/// A process that opens the database after the deletion creates a new `-shm` file, and so doesn't see the daemon's
+/// writes.
 #[test]
 fn deleting_the_shared_memory_file_loses_no_acknowledged_job() {
     let project = TestProject::new("");
@@ -149,7 +150,7 @@ fn copying_a_backup_over_the_open_file_ends_the_daemon() {
     eventually("all to complete", || {
         (project.count("SELECT count(*) FROM jobs WHERE status = 'completed'") == 3001).then_some(())
     });
-    // In another process, because closing a descriptor of the file would drop this process's locks.
+    // Copy in another process, because closing a descriptor of the file would drop this process's locks.
     let copied =
         std::process::Command::new("cp").args([project.path("backup.db"), project.path("jobq.db")]).status().unwrap();
     assert!(copied.success());
@@ -158,7 +159,7 @@ fn copying_a_backup_over_the_open_file_ends_the_daemon() {
     assert!(log.contains("is damaged") || log.contains("was deleted or replaced"), "{log}");
 }
 
-/// What commands and tools do: write, give pages back, checkpoint, close.
+/// The test does what commands and other tools do: it writes, vacuums, checkpoints and closes.
 #[test]
 fn checkpoints_by_other_programs_do_not_end_the_daemon() {
     const ROUNDS: usize = 150;

@@ -38,7 +38,7 @@ fn many_deaths_are_reported_once_in_few_messages_and_a_late_queue_too() {
         move || {
             for stream in listener.incoming() {
                 let is_first = messages.lock().unwrap().is_empty();
-                // The job of the first message dies, which is nothing to tell.
+                // Reject the first message. The job that delivers it dies, which must not trigger another message.
                 let message = receive(stream.unwrap(), if is_first { "404 Not Found" } else { "200 OK" });
                 messages.lock().unwrap().push(message);
             }

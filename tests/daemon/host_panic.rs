@@ -1,6 +1,6 @@
-//! A panic in a host function ends only its own attempt, and one in a background task ends the pool.
+//! A panic in a host function ends only its own attempt. A panic in a background task ends the pool.
 //!
-//! The pool runs in this process, so that a service can panic.
+//! The pool runs in this process, so that the test can give it a service that panics.
 
 use std::collections::BTreeMap;
 use std::path::Path;

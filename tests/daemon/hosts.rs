@@ -1,4 +1,4 @@
-//! Daemons on several hosts: each has a directory of its own, and all have one queue.
+//! Daemons on several hosts, which share one queue but each have their own directory.
 
 use std::collections::BTreeSet;
 use std::fs;

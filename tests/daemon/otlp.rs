@@ -52,7 +52,7 @@ fn an_attempt_is_a_span_between_who_enqueued_it_and_what_it_enqueues() {
     daemon.stop();
     let (path, body) = received.recv().unwrap();
     assert!(path.starts_with("post /v1/traces "), "{path}");
-    // The follow-up continues the span of the attempt, and that continues the trace.
+    // The follow-up's `traceparent` has the original trace id, but names the attempt's span as its parent.
     let continued = follow_up["traceparent"].as_str().unwrap().split('-').collect::<Vec<_>>();
     assert_eq!(continued[1], trace);
     assert_ne!(continued[2], parent);

@@ -19,8 +19,8 @@ fn await_all_completed(project: &TestProject) {
     });
 }
 
-/// A project whose `steps` jobs append to a journal. `started_at` can't order attempts, because it is derived from the time at
-/// which an attempt was recorded.
+/// A project whose `steps` jobs append to a journal. `started_at` can't order attempts, because it is derived from the
+/// time at which an attempt was recorded.
 fn with_journal(slots: u32) -> TestProject {
     let grant = r#"dirs = [{ host = "out", guest = "/out", write = true }]"#;
     let project = TestProject::new(&format!(

@@ -272,7 +272,7 @@ fn a_type_with_a_new_engine_is_served_on_the_old_one_until_the_new_one_loads() {
     project.plugin("v", "version_one");
     let mut daemon = project.daemon();
     project.await_plugin("v", "serving");
-    // Without the file, no new version can load. The old one must keep serving.
+    // While the file is invalid, no version can load on the new engine. The old version must keep serving.
     project.plugin_bytes("v", b"not a plugin");
     project.await_plugin("v", "broken");
     project.configure("[jobs.v]\ntimeout = \"20s\"\n");

@@ -9,7 +9,8 @@ use crate::project::{Daemon, TestProject};
 
 const SECONDLY: &str = "[schedules.tick]\ntype = \"echo\"\nevery = \"1s\"\n";
 
-/// The slots that have jobs, in seconds. A retry moves the time of a job, so nothing may serve them.
+/// Returns the sorted due times of the scheduled jobs, in seconds. The jobs must not run, because a retry would change
+/// a due time.
 fn slots(project: &TestProject) -> Vec<i64> {
     let listed = project.jobq(&["list", "--limit", "1000", "-o", "ndjson"]).stdout;
     let slot = |line| {
@@ -21,7 +22,7 @@ fn slots(project: &TestProject) -> Vec<i64> {
     slots
 }
 
-/// `tests/drill/schedules` does this for minutes.
+/// `tests/drill/schedules` runs the same scenario for several minutes.
 #[test]
 fn each_slot_has_exactly_one_job_however_often_daemons_are_killed() {
     let project = TestProject::new("[schedules.tick]\ntype = \"unserved\"\nevery = \"1s\"\n");

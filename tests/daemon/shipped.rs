@@ -11,7 +11,8 @@ fn repository(path: &str) -> PathBuf {
     jobq_harness::repository().join(path)
 }
 
-/// A project with the repository's settings, sample files and plugins; CI points `JOBQ_TEST_PLUGINS` to freshly built ones.
+/// A project with the repository's settings, sample files and plugins; CI points `JOBQ_TEST_PLUGINS` to freshly built
+/// ones.
 fn project() -> TestProject {
     let project = TestProject::new("");
     let settings = fs::read_to_string(repository("jobq.toml")).unwrap();

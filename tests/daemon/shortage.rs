@@ -31,7 +31,7 @@ fn a_job_that_the_host_has_no_memory_for_waits_without_losing_an_attempt() {
         Some(project.show(&id)).filter(|job| job["attempts_log"].as_array().is_some_and(|log| !log.is_empty()))
     });
     assert_eq!((&job["attempts"], &job["attempts_log"][0]["outcome"]), (&0.into(), &"snoozed".into()), "{job}");
-    // A kill during its next try would count as a lost attempt.
+    // Stop the daemon gracefully, because SIGKILL during its next try would count as a lost attempt.
     assert!(Command::new("kill").arg(daemon.id().to_string()).status().unwrap().success());
     assert!(daemon.wait().unwrap().success());
 

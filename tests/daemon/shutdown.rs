@@ -18,7 +18,8 @@ fn spinning(project: &TestProject, count: i64) {
     (0..count).for_each(|_| _ = project.enqueue("spin", "{}", &[]));
 }
 
-/// Waits until the daemon says that so many guests run; a job whose guest has not started leaves no trace when it is given back.
+/// Waits until the daemon reports `count` running guests. A job that is claimed but hasn't started isn't enough,
+/// because requeueing it records no attempt.
 fn await_running(project: &TestProject, count: i64) {
     eventually("all to run", || {
         (project.count("SELECT coalesce(sum(busy), 0) FROM jobs__daemons") == count).then_some(())
@@ -74,7 +75,7 @@ fn an_attempt_that_ends_within_the_grace_period_is_recorded() {
     assert_eq!(project.show(&id)["status"], "completed");
 }
 
-/// How long a process has computed, in hundredths of a second.
+/// Returns the CPU time that a process has used, in hundredths of a second.
 #[cfg(target_os = "linux")]
 fn computed(pid: u32) -> u64 {
     let stat = std::fs::read_to_string(format!("/proc/{pid}/stat")).unwrap();
@@ -96,7 +97,7 @@ fn a_signal_during_startup_stops_the_daemon() {
     assert!(!daemon.log().contains("ready"), "the signals came when it had started");
 }
 
-/// A loop in a file with so many lines that it takes a while to find the one it is in.
+/// Returns a program that loops forever. Its debug information has so many lines that finding the current one is slow.
 fn loop_with_lines() -> Vec<u8> {
     let lines = "\n nop".repeat(150_000);
     let text = format!(

@@ -12,7 +12,7 @@ fn project(more: &str) -> TestProject {
     project
 }
 
-/// As a guest does that was built before steps could be named.
+/// Returns an operation that enqueues a mail without naming the step that owns it, as older guests do.
 fn mail(to: &str) -> Value {
     json!({ "op": "enqueue", "type": "mail", "payload": to })
 }
@@ -29,7 +29,7 @@ fn fail() -> Value {
     json!({ "op": "fail", "attempt": 1 })
 }
 
-/// The payloads of all mails, in the order of the alphabet.
+/// Returns the payloads of all `mail` jobs, sorted.
 fn mails(project: &TestProject) -> Vec<String> {
     let listed = project.jobq(&["list", "--type", "mail", "-o", "ndjson"]).stdout;
     let payload = |line| {

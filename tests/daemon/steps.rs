@@ -9,7 +9,7 @@ use crate::project::TestProject;
 
 const DEFAULTS: &str = "[worker]\nlease = \"1h\"\n[defaults]\nbackoff = { base = \"0s\", max = \"0s\" }\n";
 
-/// With a directory for the effects, and more settings of the type.
+/// Returns a project whose type `steps` has a directory to record its effects in, and the settings in `more`.
 fn project(more: &str) -> TestProject {
     let dirs = "dirs = [{ host = \"trace\", guest = \"/trace\", write = true }]";
     let project = TestProject::new(&format!("{DEFAULTS}[jobs.steps]\n{dirs}\n{more}\n"));
@@ -151,7 +151,7 @@ fn a_changed_plugin_uses_the_steps_of_the_old_one_unless_the_settings_say_otherw
         project.await_status(&id, "dead");
         let before = project.await_plugin("steps", "serving")["digest"].clone();
         let mut wasm = fs::read(guest("steps")).unwrap();
-        // A custom section named `x`.
+        // Append a custom section named `x`, which changes the plugin's digest but not its behaviour.
         wasm.extend([0, 2, 1, b'x']);
         project.plugin_bytes("steps", &wasm);
         eventually("the new version", || (project.await_plugin("steps", "serving")["digest"] != before).then_some(()));

@@ -1,4 +1,4 @@
-//! New plugin versions on trial: one that crashes is replaced by the one before, and costs no job an attempt.
+//! Trials of new plugin versions. A version that crashes is rolled back, and the attempts that it used are refunded.
 
 use std::fs;
 
@@ -10,7 +10,7 @@ use crate::project::{Daemon, TestProject};
 /// A payload that `panic` and the guests `version_one` and `version_two` accept.
 const PAYLOAD: &str = r#"{"message": "no address"}"#;
 
-/// One attempt a job: whatever a bad version does to a job is final, unless it is given back.
+/// Each job has one attempt, so a crash on a bad version is final unless the attempt is refunded.
 const ONCE: &str = "[defaults]\nmax_attempts = 1\n";
 
 impl TestProject {
@@ -114,7 +114,7 @@ fn a_quarantine_holds_after_a_restart_until_the_version_is_released_or_replaced(
 #[test]
 fn a_type_without_a_version_before_waits_for_a_better_one() {
     let project = TestProject::new(ONCE);
-    // Its start function traps, so no instance can be made.
+    // This guest's start function traps, so it can't be instantiated.
     project.plugin("v", "trap_start");
     let mut daemon = project.daemon();
     project.enqueue_many("v", 8);
@@ -138,7 +138,7 @@ fn a_version_that_hangs_is_replaced_if_its_timeouts_count() {
     assert_eq!(project.result("v"), "version one");
     project.deploy("v", "spin");
     project.enqueue_many("v", 6);
-    // A slow machine may reach the limit with the good version too.
+    // Allow one of the six jobs to fail, because on a slow machine the good version may time out too.
     eventually("all to end", || {
         (project.count("SELECT count(*) FROM jobs WHERE status = 'completed'") >= 5).then_some(())
     });
@@ -236,7 +236,7 @@ fn bad_payloads_take_no_version_out_of_service() {
             (is_over && project.await_plugin("v", "serving")["digest"] == digest).then_some(())
         });
         let mut wasm = fs::read(project.path("plugins/v.wasm")).unwrap();
-        // A custom section named `x`.
+        // Append a custom section named `x`, which changes the plugin's digest but not its behaviour.
         wasm.extend([0, 2, 1, b'x']);
         project.plugin_bytes("v", &wasm);
         eventually("the new version", || (project.await_plugin("v", "serving")["digest"] != digest).then_some(()));

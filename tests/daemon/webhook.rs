@@ -48,7 +48,7 @@ fn a_webhook_is_retried_as_the_receiver_asks_with_the_same_key_and_a_signature()
     let payload = json!({"url": format!("{origin}/orders"), "body": {"order": 17}}).to_string();
     let id = project.enqueue("webhook", &payload, &[]);
 
-    // The backoff is an hour, so the second attempt only comes because the receiver asks for it.
+    // The backoff is an hour, so a prompt second attempt shows that the plugin obeyed `retry-after`.
     let responses = ["429 Too Many Requests\r\nretry-after: 1", "200 OK"];
     let received = responses.map(|response| {
         let (mut stream, _) = listener.accept().unwrap();

@@ -62,7 +62,7 @@ impl Usage {
 }
 
 impl Arena {
-    /// Starts a daemon with two runtime threads. `settings` continue the table `[jobs.hostile]`.
+    /// Starts a daemon with two runtime threads. `settings` are appended to the table `[jobs.hostile]`.
     pub(super) fn start(settings: &str) -> Self {
         let project = TestProject::new(&format!("{SETTINGS}{settings}"));
         project.plugin("healthy", "noop");
@@ -188,7 +188,8 @@ impl Arena {
 
     /// Waits until memory, threads and descriptors are back at their baseline.
     ///
-    /// The margins cover what the daemon keeps after first use: CPU threads, database readers and the allocator's arenas.
+    /// The margins cover what the daemon keeps after first use: CPU threads, database readers and the allocator's
+    /// arenas.
     pub(super) fn await_baseline(&self) {
         let before = self.baseline;
         let start = Instant::now();

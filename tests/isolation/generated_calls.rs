@@ -18,7 +18,8 @@ use super::{guest, seeds};
 const NUMBERS: [i64; 12] =
     [0, 1, 2, 4096, 0xffff, 0x10_0000, 0x80_0000, 0x7fff_ffff, 0x8000_0000, i64::MAX, i64::MIN, -1];
 
-/// Preview 1 has no types to go by, so most arguments are plausible as a descriptor, flags, an address or a length.
+/// Preview 1 arguments are untyped integers, so most are drawn from these values, which are plausible as a descriptor,
+/// flags, an address or a length.
 const PLAUSIBLE: [i64; 9] = [0, 0, 1, 1, 4, 8, 256, 256, 0x10_0000];
 
 /// Strings that the guests have in memory, 32 bytes apart.
@@ -77,7 +78,7 @@ fn run(imports: &[Import], grants: &str, build: impl Fn(&str) -> Vec<u8>) {
     arena.await_baseline();
 }
 
-/// Returns a table with two functions for each import: one repeats a call, the other loops.
+/// Returns a table with two functions for each import: one makes the call eight times, and the other loops forever.
 fn cases(imports: &[Import], rng: &mut Rng) -> String {
     let mut text: String =
         WORDS.iter().enumerate().map(|(n, word)| format!("(data [{}] {word:?})", WORDS_ADDRESS + 32 * n)).collect();

@@ -67,10 +67,10 @@ fn module(seed: u64, config: Config) -> Vec<u8> {
         gc_enabled: has_references && rng.bool(),
         exceptions_enabled: rng.bool(),
         memory64_enabled: rng.bool(),
-        // The engine has these turned off, and must reject them safely.
+        // The engine has these two features turned off, and must safely reject modules that use them.
         threads_enabled: has_threads,
         wide_arithmetic_enabled: has_threads,
-        // Otherwise, most modules trap within a few instructions.
+        // Unless traps are disallowed, most modules trap within a few instructions.
         disallow_traps: rng.bool(),
         ..config
     };

@@ -90,7 +90,7 @@ fn a_reload_is_checked_against_what_the_daemon_still_uses() {
     let mut daemon = project.daemon();
     for (settings, expected) in [
         (grant("a", "plugins", true) + database, "replace the plugins"),
-        // The database moves only on a restart.
+        // These settings move the database, but the daemon keeps using the old one until it restarts.
         (grant("a", "state", false), "read the database `state/jobq.db`"),
         // A running attempt could still write to `up`.
         (grant("b", "up/tpl", false) + database, "could replace with a symbolic link"),

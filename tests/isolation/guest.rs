@@ -9,8 +9,8 @@
 //! | `[a]` | the local `$a` |
 //! | `['text']` | the address and length of a string |
 //!
-//! A guest has 10 MiB of memory. Snippets use address 0 for results. The 8 MiB from 0x100000 are the letter `a`, and the
-//! last MiB is zero.
+//! A guest has 10 MiB of memory. Snippets use address 0 for results. The 8 MiB from 0x100000 are the letter `a`, and
+//! the last MiB is zero.
 
 use std::collections::BTreeSet;
 

@@ -1,4 +1,5 @@
-//! Handwritten attacks, in the notation of [`guest`](super::guest). Each runs on more slots than the daemon has threads.
+//! Handwritten attacks, in the notation of [`guest`](super::guest). Each runs on more slots than the daemon has
+//! threads.
 
 use std::fs;
 
@@ -84,7 +85,7 @@ fn forever(setup: &str, body: &str) -> String {
     format!("{setup} (loop {body} (br 0))")
 }
 
-/// A recursive function that runs `body` a number of `times` in each frame, after the inner call has returned.
+/// Returns a recursive function. Each frame runs `body` as often as `times` says, after its inner call has returned.
 fn while_returning(body: &str, times: usize) -> String {
     format!("(func $descend (param $n i32) (if [n] (then (call $descend (i32.sub [n] [1])))) {})", body.repeat(times))
 }

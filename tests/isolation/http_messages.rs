@@ -9,7 +9,7 @@ use serde_json::json;
 use super::arena::Arena;
 use super::guest::handler;
 
-/// Fields in which a name of 8,000 bytes has 150 empty values: 1.2 MB when they are sent.
+/// Builds header fields in which an 8,000-byte name has 150 empty values. They take 1.2 MB when sent.
 const REPEATED_NAME: &str = "(func $repeated (result i32) (local $a i32)
     (call $fields.set (local.tee $a (call $fields.constructor)) [0x100000] [8000] [0x900000] [150] [0])
     (if (i32.load8_u [0]) (then unreachable))

@@ -27,7 +27,7 @@ fn assert_contained(guest: &[u8]) {
         skip("the file system doesn't support leases");
     }
 
-    // More attempts than tokio's shared pool has threads.
+    // Run more attempts than tokio's shared blocking pool has threads.
     arena.enqueue(vec![("hostile".to_owned(), json!({})); 600], "20ms");
     let outcomes = arena.outcomes();
     assert!(outcomes.iter().all(|outcome| outcome.starts_with("timed_out")), "{outcomes:?}");

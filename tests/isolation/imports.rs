@@ -19,13 +19,13 @@ world everything {
 }";
 
 pub(super) struct Import {
-    /// Its identifier in the text format, such as `$fd_write` or `$descriptor.open-at`.
+    /// The import's identifier in the text format, such as `$fd_write` or `$descriptor.open-at`.
     pub(super) id: String,
     module: String,
     name: String,
     pub(super) params: Vec<&'static str>,
     pub(super) results: Vec<&'static str>,
-    /// `None` for preview 1.
+    /// The function's WIT definition, or `None` for a preview 1 import.
     pub(super) function: Option<Function>,
 }
 

@@ -28,7 +28,7 @@ fn the_daemons_own_address_is_refused_while_it_has_no_tokens() {
     let grants =
         format!("[jobs.http]\nhttp = {origins:?}\n[jobs.http_send]\nhttp = {origins:?}\n[jobs.tcp]\ntcp = {peers:?}\n");
     let token = format!("[server.tokens.app]\nsha256 = '{}'\nroles = ['read']", "0".repeat(64));
-    // The last round finds a pooled connection from the one before.
+    // In the last round, the pool still has a connection from the previous round.
     for (round, tokens) in ["", &token, ""].into_iter().enumerate() {
         project.configure(&format!("{grants}{tokens}"));
         daemon.signal("HUP");

@@ -11,10 +11,10 @@ use ureq::{Agent, Body, BodyReader, http};
 
 use crate::project::{CommandOutput, Daemon, TestProject};
 
-/// How long a response may take, including a whole stream of events. Generous: a slow machine must pass.
+/// How long a response may take, including a whole stream of events. This is generous, for slow machines.
 const TIMEOUT: Duration = Duration::from_secs(180);
 
-/// The settings of a token whose text is its name.
+/// Returns the settings for a token whose secret is the same as its name.
 pub(crate) fn token(name: &str, roles: &str) -> String {
     let sha256 = hex::encode(Sha256::digest(name));
     format!("[server.tokens.{name}]\nsha256 = \"{sha256}\"\nroles = [{roles}]\n")
@@ -52,7 +52,7 @@ impl Response {
         self.headers.get(name).map(|value| value.to_str().unwrap())
     }
 
-    /// The JSON of a problem, which must have this status and code.
+    /// Asserts that the response is an error with this status and code, and returns its JSON.
     pub(crate) fn problem(&self, status: u16, code: &str) -> Value {
         let problem = self.json();
         assert_eq!((self.status, &problem["code"]), (status, &Value::from(code)), "{self:?}");

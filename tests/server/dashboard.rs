@@ -29,7 +29,7 @@ fn only_a_browser_is_redirected_to_a_route_of_the_page() {
         let response = served.send("GET", path, &[("Accept", "text/html,*/*")], "");
         assert_eq!((response.status, response.header("location")), (307, Some(location)));
     }
-    // A client with the wrong base URL must not take the page for a success.
+    // A client with the wrong base URL must get an error, and not the dashboard's page with status 200.
     served.send("GET", "/jobq/v1/status", &[], "").problem(404, "not_found");
     served.post("/jobq/v1/jobs", "{}").problem(404, "not_found");
 }

@@ -1,4 +1,4 @@
-//! Pages of other sites can't reach the queue through a browser, and no address beyond this machine is served.
+//! Pages on other sites can't reach the queue through a browser, and a port that is in use only causes a warning.
 
 use super::client::Served;
 use crate::project::TestProject;

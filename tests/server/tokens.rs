@@ -6,7 +6,7 @@ use super::client::{Served, status, token};
 
 const CLAIM: &str = r#"{"types": ["invoice"], "worker": "web~1@bob"}"#;
 
-/// Settings with the tokens `ana`, whose secret and further keys are given, and `bob`.
+/// Returns settings with the tokens `ana` and `bob`. `secret` and the further keys in `more` apply to `ana`.
 fn settings(secret: &str, more: &str) -> String {
     let roles = "'work', 'enqueue', 'read'";
     let ana = token(secret, roles).replace(&format!("tokens.{secret}"), "tokens.ana");
@@ -63,7 +63,7 @@ fn revoking_or_narrowing_a_token_ends_its_streams_polls_and_uploads() {
     let id = served.project.enqueue("invoice", "1", &["--in", "1h"]);
     let logs = format!("/v1/jobs/{id}/logs");
     let mut other = served.follow(&logs, &[("Authorization", "Bearer bob")]);
-    // A request that only arrives after the reload gets 403 or 404.
+    // A request gets 403 or 404 instead if it reaches the daemon only after the reload.
     for (changed, expected) in [(settings("new", ""), &[401][..]), (settings("ana", "types = []"), &[503, 403, 404])] {
         served.reload(&settings("ana", ""));
         let mut requests = vec![

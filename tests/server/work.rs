@@ -14,7 +14,7 @@ use crate::project::TestProject;
 
 const SETTINGS: &str = "[jobs.invoice]\nhandler = \"external\"\n";
 
-/// A worker that does exactly what a test says.
+/// Helpers that let a test act as an external worker.
 impl Served {
     pub(super) fn external(settings: &str) -> Self {
         Self::start(TestProject::new(&format!("{settings}\n{SETTINGS}")))

@@ -67,7 +67,7 @@ fn module_path(file: &str) -> Vec<String> {
 
 /// The paths below `crate` that `code` names, by `crate::` or relative to its own module by `super::`.
 fn paths_in(code: &str, own: &[String]) -> Vec<Vec<String>> {
-    // What `pub(in path)` names isn't imported.
+    // Skip `pub(in path)`, which names a module without importing it.
     let mut parts = code.split("pub(in ");
     let first = parts.next();
     let code: String =
@@ -85,7 +85,7 @@ fn paths_in(code: &str, own: &[String]) -> Vec<Vec<String>> {
     paths
 }
 
-/// The paths into its own modules that the code of a `mod.rs` uses. Re-exports are not counted.
+/// Returns the paths that a `mod.rs` uses in its own child modules. Re-exports don't count.
 fn children_used(code: &str, own: &[String]) -> Vec<Vec<String>> {
     let statements = code.split_inclusive(';').filter(|statement| {
         let is_export = |line: &str| line.trim_start().starts_with("pub") && line.contains(" use ");
@@ -101,7 +101,7 @@ fn children_used(code: &str, own: &[String]) -> Vec<Vec<String>> {
     starts.filter(is_path_start).flat_map(|start| expand(&code[start..], own).0).collect()
 }
 
-/// The paths of a use tree such as `a::{b, c::D}` behind `base`, and the rest of the text.
+/// Expands a use tree such as `a::{b, c::D}` into paths that start with `base`. Also returns the text after the tree.
 fn expand<'t>(tree: &'t str, base: &[String]) -> (Vec<Vec<String>>, &'t str) {
     let mut rest = tree.trim_start();
     if let Some(mut group) = rest.strip_prefix('{') {
@@ -130,7 +130,7 @@ fn expand<'t>(tree: &'t str, base: &[String]) -> (Vec<Vec<String>>, &'t str) {
     }
 }
 
-/// The file that a path leads to, through what the `mod.rs` files on the way import.
+/// Returns the file that a path leads to, following the re-exports in `mod.rs` files.
 fn resolve<'f>(path: &[String], files: &BTreeMap<Vec<String>, (&'f str, &str)>) -> Option<&'f str> {
     let known = (0..=path.len()).rev().find(|len| files.contains_key(&path[..*len]))?;
     let (file, code) = files[&path[..known]];
@@ -154,7 +154,7 @@ fn find_cycle(graph: &BTreeMap<String, BTreeSet<String>>) -> Option<Vec<String>>
     })
 }
 
-/// Extends the trail until it is back at its start.
+/// Extends the trail depth first, and returns whether it leads back to `start`.
 fn closes_cycle(
     start: &str,
     graph: &BTreeMap<String, BTreeSet<String>>,

@@ -51,7 +51,7 @@ fn read(path: &str) -> String {
     fs::read_to_string(repository().join(path)).unwrap()
 }
 
-/// The file names in backticks of a text, with `{a,b}` expanded.
+/// Returns the file names that `text` has in backticks, with `{a,b}` expanded.
 fn files_named(text: &str) -> Vec<String> {
     let mut files = Vec::new();
     for name in text.split('`').skip(1).step_by(2).filter(|name| name.ends_with(".rs") || name.ends_with('/')) {
@@ -87,7 +87,7 @@ fn the_tests_of_the_invariants_and_guarantees_exist() {
     assert!(named.is_empty(), "INVARIANTS.md or GUARANTEES.md names tests that don't exist: {named:?}");
 }
 
-/// Tests outside the main suites are written as "`name`, `name` in `path`".
+/// `tests/GUARANTEES.md` lists tests outside the main suites as "`name`, `name` in `path`".
 #[test]
 fn the_files_of_the_guarantees_contain_their_tests() {
     let listed = read("tests/GUARANTEES.md");
@@ -113,7 +113,7 @@ fn every_file_opens_with_a_doc_comment() {
     assert!(silent.is_empty(), "these do not open with `//!`: {silent:#?}");
 }
 
-/// In a target with `harness = false`, the compiler drops such a function without a warning.
+/// In a target with `harness = false`, the compiler silently drops a function marked with, say, `#[tokio::test]`.
 #[test]
 fn no_test_bypasses_the_harness() {
     let files = ["tests", "host/queue/tests", "host/sandbox/tests"].into_iter().flat_map(sources);

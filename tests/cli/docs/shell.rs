@@ -1,4 +1,4 @@
-//! As much of the shell's grammar as the examples of the documents use.
+//! Parses as much of the shell's grammar as the documentation's examples use.
 
 /// The command lines in `text` that run jobq, each as its words, beginning with `jobq`.
 pub(super) fn jobq_commands(text: &str) -> Vec<Vec<String>> {
@@ -45,7 +45,7 @@ fn commands(text: &str) -> Vec<Vec<String>> {
             None => {
                 here = line.split_once("<<").map(|(_, end)| end.trim_matches('\'').to_owned());
                 let line = line.split("<<").next().unwrap_or_default();
-                // A line of a unit.
+                // In a systemd unit, the command follows the name of a setting.
                 let line = line.strip_prefix("ExecStart=").or(line.strip_prefix("ExecReload=")).unwrap_or(line);
                 script += &format!("{line}\n");
             }
@@ -83,7 +83,7 @@ fn commands(text: &str) -> Vec<Vec<String>> {
     commands
 }
 
-/// A word being read. An empty quoted word is one, too.
+/// The word that is being read, or `None` between words. An empty pair of quotes counts as a word.
 #[derive(Default)]
 struct Word(Option<String>);
 

@@ -50,7 +50,7 @@ fn every_commented_key_is_read() {
 #[test]
 fn it_documents_every_key_once() {
     let document = uncommented();
-    // The comment of `retry` has an example of the keys of each outcome.
+    // The keys under `defaults.retry` repeat for each outcome, so the comment on `retry` only shows an example.
     for key in keys().iter().filter(|key| !key.starts_with("defaults.retry.")) {
         let (section, key) = key.rsplit_once('.').unwrap();
         let section = section.replace("NAME", "invoice");
@@ -91,7 +91,7 @@ fn document() -> String {
     fs::read_to_string(jobq_harness::repository().join("jobq.toml")).unwrap()
 }
 
-/// `#:schema` is for editors, `# text` is a comment, `#[table]` a table.
+/// Returns whether a line is a commented-out key, and not prose (`# text`), a table (`#[table]`) or `#:schema`.
 fn is_commented_key(line: &str) -> bool {
     line.starts_with('#')
         && !line.starts_with("# ")

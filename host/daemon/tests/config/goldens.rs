@@ -1,6 +1,7 @@
-//! Each `accepted/*.toml` has a `.txt` with the checked settings, each `refused/*.toml` an `.err` with the exact message.
+//! Golden files. Each `accepted/*.toml` has a `.txt` with the checked settings, and each `refused/*.toml` has an `.err`
+//! with the exact message.
 //!
-//! `BLESS=1` updates them; a line `# env: NAME=value` sets a variable.
+//! `BLESS=1` updates them. In a TOML file, a line `# env: NAME=value` sets an environment variable.
 
 use std::fs;
 use std::path::{Path, PathBuf};

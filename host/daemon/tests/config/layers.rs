@@ -1,4 +1,4 @@
-//! Precedence: defaults < file < environment. Every key has an effect.
+//! The environment overrides the file, which overrides the defaults. Every key has an effect.
 
 use std::path::Path;
 
@@ -51,7 +51,7 @@ fn a_string_variable_is_taken_literally() {
     }
 }
 
-/// A value that `schema` allows and that differs from `default`, as a variable writes it.
+/// Returns a value that `schema` allows and that differs from `default`, as the text of an environment variable.
 fn another_value(schema: &Value, default: &Value) -> String {
     if let Some(example) = schema.pointer("/examples/0") {
         return toml_of(example);
@@ -106,7 +106,7 @@ fn toml_of(value: &Value) -> String {
     }
 }
 
-/// The schema of a key and its default (inside inline tables, the part of their default).
+/// Returns a key's schema and its default. A key in an inline table takes its default from the table's default.
 fn described(key: &str) -> (Value, Value) {
     let schema = schema();
     let mut parts = key.split('.');
@@ -138,7 +138,8 @@ fn every_key_changes_something_by_its_variable() {
         };
         let times = if key == "schedules.NAME.every" { "every = '1h'" } else { "cron = '@daily'" };
         let dirs = if key.ends_with("stdout") { "dirs = [{ host = 'out', guest = '/out', write = true }]" } else { "" };
-        // A burst needs a rate, `stdout` a writable directory, and a hook a URL that its plugin may reach.
+        // Some keys need others: a burst needs a rate, `stdout` needs a writable directory, and a hook needs a URL that
+        // its plugin may reach.
         let text = format!(
             "[jobs.NAME]\nrate = '7/1h'\n{dirs}\n[schedules.NAME]\ntype = 'a'\n{times}\n\
              [jobs.webhook]\nhttp = ['https://hooks.example.com']\n\

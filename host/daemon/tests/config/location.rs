@@ -41,7 +41,7 @@ fn a_named_file_must_exist() {
 #[test]
 fn only_a_regular_file_is_read() {
     let folder = tempfile::tempdir().unwrap();
-    // It never has a writer, so an ordinary open would block.
+    // The pipe never has a writer, so opening it in the ordinary way would block.
     let pipe = folder.path().join("pipe");
     assert!(std::process::Command::new("mkfifo").arg(&pipe).status().unwrap().success());
     for path in [folder.path().to_owned(), pipe, "/dev/zero".into(), "/dev/null".into()] {

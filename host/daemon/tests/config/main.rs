@@ -1,4 +1,4 @@
-//! The settings: goldens of accepted and refused files, precedence, the file that ships, and no panic on any text.
+//! Tests of the settings: accepted and refused files, precedence, the shipped `jobq.toml`, and arbitrary input.
 
 #![allow(clippy::unwrap_used, reason = "a test reports a failure by its panic")]
 

@@ -10,7 +10,7 @@ fn root(name: &str) -> PathBuf {
     jobq_harness::repository().join(name)
 }
 
-/// `BLESS=1` updates the copy.
+/// `BLESS=1` updates the schema file at the root of the repository.
 #[test]
 fn the_copy_at_the_root_is_what_check_prints() {
     let printed = serde_json::to_string_pretty(&schema()).unwrap() + "\n";

@@ -1,4 +1,4 @@
-//! Secrets: read only to run guests, never shown.
+//! Secrets are read only in order to run guests, and are never shown.
 
 use std::ffi::OsString;
 use std::fs;

@@ -5,7 +5,7 @@ use jobq_queue::{Group, NewJob};
 use crate::store::signals::{send, suspend};
 use crate::store::{HOUR, Queue, claim, due_in, job, next_in};
 
-/// More than one claim visits.
+/// This is more groups than a single claim examines.
 const GROUPS: usize = 100;
 
 fn in_own_group(job: impl Fn() -> NewJob) -> Vec<NewJob> {

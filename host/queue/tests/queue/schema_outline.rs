@@ -1,4 +1,4 @@
-//! Keeps `current.txt` beside each database's migrations up to date. The file shows a reader what they add up to.
+//! Keeps `current.txt` beside each database's migrations up to date. It shows the schema that the migrations produce.
 
 use std::fs;
 

@@ -1,4 +1,5 @@
-//! A row that an application's trigger refuses to change stops no other job, and recovers when the trigger is gone (I22).
+//! A row that an application's trigger refuses to change stops no other job, and recovers when the trigger is gone
+//! (I22).
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -18,7 +19,7 @@ type Fault = (&'static str, &'static str);
 
 const RAISE: Fault = ("SELECT RAISE(ABORT, 'not this one')", "RAISE EXCEPTION 'not this one'");
 
-/// An error that says nothing about the row.
+/// Raises an error that looks like a bug in the trigger, and not like a rejection of the row.
 const BUG: Fault = ("SELECT json('{' || new.id)", "PERFORM 1 FROM missing_table");
 
 /// Ends the whole transaction on SQLite.
@@ -71,7 +72,7 @@ impl Poisoned {
         self.wait(Duration::from_secs(300)).await;
     }
 
-    /// Lets time pass, and runs the maintenance that ends pauses. Returns how many jobs expired.
+    /// Lets time pass, and runs the maintenance that gives set-aside jobs another try. Returns how many jobs expired.
     async fn wait(&self, time: Duration) -> usize {
         self.clock.set(self.clock.now().after(time));
         self.queue.store.expire(BTreeMap::new(), 9).await.unwrap().len()

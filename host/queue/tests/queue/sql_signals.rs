@@ -1,4 +1,5 @@
-//! Signals that an application inserts with SQL. The model test compares the remaining cases with the store's own rules.
+//! Signals that an application inserts with SQL. The model test compares the remaining cases with the store's own
+//! rules.
 
 use std::time::Duration;
 

@@ -7,10 +7,10 @@ use jobq_queue::statements::{self, Dialect};
 use jobq_queue::{Event, Status, TableName};
 use rusqlite::Connection;
 
-/// A keyword, so that a statement fails if it hard-codes `jobs` or forgets to quote the name.
+/// The table's name is an SQL keyword, so that a statement fails if it hard-codes `jobs` or forgets to quote the name.
 const TABLE: &str = "Order";
 
-/// Runs after the other tests, unless the command line selects only some.
+/// Asserts that the tests have executed every statement. This runs after them, unless a filter selected only some.
 pub(crate) fn assert_all_were_executed() {
     if std::env::args().len() > 1 {
         return;
@@ -44,7 +44,7 @@ async fn postgres_accepts_every_statement_under_other_names() {
 const SMALL: [&str; 10] =
     ["daemons", "plugins", "plugin_files", "versions", "schedules", "types", "lease", "counted", "hooks", "set_aside"];
 
-/// Lists, counts and selections may read a whole index. Nothing that a worker does may (I8).
+/// Lists, counts and bulk selections may read a whole index, but a worker's statements must not (I8).
 #[test]
 fn sqlite_runs_no_operation_by_scanning_or_sorting_the_jobs() {
     let connection = sqlite();
@@ -93,7 +93,8 @@ fn every_set_of_states_in_the_sql_matches_the_state_machine() {
     assert_eq!(held, BTreeSet::from([Status::Running]), "a fence requires `running`");
 }
 
-/// Each `status IN ('a', 'b')` and `status = 'a' OR status = 'b'` with more than one state.
+/// Returns each set of several states that `sql` tests for, as `status IN ('a', 'b')` or
+/// `status = 'a' OR status = 'b'`.
 fn sets_of_states(sql: &str) -> Vec<BTreeSet<Status>> {
     let sql = sql.split_whitespace().collect::<Vec<_>>().join(" ");
     let lists = sql.split("status IN (").skip(1).filter_map(|rest| rest.split(')').next());

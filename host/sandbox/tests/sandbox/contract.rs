@@ -102,7 +102,7 @@ async fn a_request_of_0_1_1_is_still_sent() {
     }
 }
 
-/// Responds to one request, and returns it.
+/// Responds to one request, and returns the request.
 fn serve_one(listener: &TcpListener) -> String {
     let (mut stream, _) = listener.accept().expect("a connection");
     let mut reader = BufReader::new(stream.try_clone().expect("a second handle"));

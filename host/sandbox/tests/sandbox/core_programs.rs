@@ -103,7 +103,7 @@ async fn a_large_file_can_be_read_at_once() {
 
 #[test]
 async fn a_denied_path_is_logged_with_the_missing_setting() {
-    // With one directory granted, the root is the fourth descriptor after stdin. "No such file" is 44.
+    // The root directory is descriptor 3, or 4 if one directory is granted. WASI's code for "no such file" is 44.
     let open = |root: u32| {
         program(
             r#"(data (i32.const 0) "etc/passwd")"#,

@@ -34,8 +34,8 @@ async fn without_a_limit_no_fuel_is_counted() {
     assert_eq!(report.fuel, None);
 }
 
-/// A plugin can get the other engine's limits, because the settings may change between loading the file and running a
-/// job.
+/// There is one engine with fuel and one without. A plugin can be given limits that are meant for the other engine,
+/// because the settings may change between loading the file and running a job.
 #[test]
 async fn limits_of_the_other_engine_are_ignored() {
     let mut run = burning(10);

@@ -32,7 +32,7 @@ async fn completed(run: &Run) -> Value {
     serde_json::from_str(result).expect("JSON")
 }
 
-/// The error that a guest got, and the log of its attempt.
+/// Runs a guest whose request must fail. Returns the error that it got, and the log of its attempt.
 async fn refused(payload: Value, grants: &[&str]) -> (String, String) {
     let run = requesting(payload, grants);
     let response = completed(&run).await;
@@ -63,7 +63,7 @@ async fn a_granted_request_gets_its_response() {
     assert_eq!(run.handle.take_lines(), []);
 }
 
-/// The response has no body, so it has ended while the guest is still writing.
+/// The response has no body, so it is complete while the guest is still writing the request's body.
 #[test]
 async fn a_request_body_can_be_written_after_an_early_success() {
     let server = Server::doing(|mut stream, _| async move {

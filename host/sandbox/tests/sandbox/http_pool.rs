@@ -1,4 +1,4 @@
-//! Connections that are kept for later requests: whose, how many, and what happens when the server closes one.
+//! Pooled connections: who may reuse them, how many are kept, and what happens when the server closes one.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};

@@ -8,7 +8,8 @@ use serde_json::{Value, json};
 use super::http_send::{response, responses, sending};
 use super::server::{Server, header};
 
-/// Redirects everything below `/from` to `to` with this status, and records the other requests: head and body.
+/// Starts a server that redirects every path under `/from` to `to` with `status`. It records the head and body of all
+/// other requests.
 async fn redirecting(status: u16, to: &str) -> (Server, Arc<Mutex<Vec<(String, String)>>>) {
     let arrived = Arc::new(Mutex::new(Vec::new()));
     let to = to.to_owned();

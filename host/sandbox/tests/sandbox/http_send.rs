@@ -386,7 +386,7 @@ async fn an_early_response_does_not_wait_for_the_body() {
     let server = Server::doing(|mut stream, _| async move {
         head_of(&mut stream).await;
         _ = stream.write_all(b"HTTP/1.1 413 Too Large\r\ncontent-length: 2\r\n\r\nno").await;
-        // It never reads the body.
+        // The server keeps the connection open, and never reads the body.
         std::future::pending::<()>().await;
     })
     .await;

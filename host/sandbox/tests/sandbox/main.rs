@@ -1,4 +1,5 @@
-//! One hostile guest for each limit, next to a neighbour that must not be affected; and every kind of invalid file.
+//! Tests of the sandbox. Each limit has a hostile guest, which runs beside a well-behaved neighbour that must not be
+//! affected. Every kind of invalid file is tested too.
 
 #![allow(clippy::unwrap_used, reason = "a test may panic")]
 

@@ -104,7 +104,8 @@ async fn a_guest_finds_no_data_of_the_previous_one() {
     }
 }
 
-/// Only some of the written pages are reset in place, and the kernel reports them a few dozen ranges at a time.
+/// wasmtime resets only some of the written pages in place, and the kernel lists them a few dozen ranges at a time.
+/// This guest writes to many separate pages, and the next guest must see none of those writes.
 #[test]
 async fn scattered_writes_to_the_initial_data_are_undone() {
     const SIZE: usize = 12 * MIB;
@@ -141,7 +142,7 @@ async fn an_initial_memory_over_the_limit_is_out_of_memory() {
 }
 
 /// wasmtime reports a growth beyond 4 GiB as failed without asking the limiter first. Such a failure must not lower the
-/// guest's count.
+/// amount of memory that is charged to the guest.
 #[test]
 async fn absurd_growths_do_not_free_memory() {
     let grow = "(drop (memory.grow (i32.const 160))) (drop (memory.grow (i32.const 0x7fffffff)))";

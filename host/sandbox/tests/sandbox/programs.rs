@@ -62,7 +62,7 @@ async fn the_environment_has_the_job_and_the_grants() {
 
 #[test]
 async fn exit_0_completes_and_any_other_status_fails_with_the_end_of_both_streams() {
-    // The adapter in the component reduces every failure to 1.
+    // The component's adapter turns every non-zero exit status into 1.
     for (name, status) in BOTH.into_iter().zip([1, 3]) {
         assert_eq!(run(name, json!({"stdout": "r", "exit": 0})).await, GuestOutcome::Completed("r".into()));
         let outcome = run(name, json!({"stdout": "r", "stderr": "first\nthe reason\n", "exit": 3})).await;

@@ -1,5 +1,5 @@
-//! Servers that run in the process of the tests, so the tests see their connections, their bytes, and when the other side
-//! closes.
+//! Test servers. They run in the test process, so a test can see their connections, the bytes that arrive, and when the
+//! client closes.
 
 use std::net::{Ipv4Addr, SocketAddr};
 use std::sync::Arc;

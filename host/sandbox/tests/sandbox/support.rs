@@ -44,12 +44,13 @@ pub(super) fn file(name: &str) -> Vec<u8> {
     std::fs::read(&path).unwrap_or_else(|error| panic!("{}: {error}", path.display()))
 }
 
-/// A handler whose core module is this text: it exports `jobq:handler/handler@0.1.1#handle`, `cabi_realloc` and `memory`.
+/// A handler whose core module is this text: it exports `jobq:handler/handler@0.1.1#handle`, `cabi_realloc` and
+/// `memory`.
 pub(super) fn handler(module: &str) -> Vec<u8> {
     embed(wat::parse_str(module).expect("the text of a module"))
 }
 
-/// Adds the `component-type` section, with which a core module becomes a handler when it is loaded.
+/// Adds the `component-type` section, which lets a core module be loaded as a handler.
 pub(crate) fn embed(mut module: Vec<u8>) -> Vec<u8> {
     let context = file("context");
     let context = componentize(&context).expect("a component");
@@ -64,7 +65,7 @@ pub(super) fn handler_doing(fields: &str, body: &str) -> Vec<u8> {
     handler(&module_doing(fields, body))
 }
 
-/// Returns the text of the core module for such a handler.
+/// Returns the text of the core module that [`handler_doing`] builds.
 pub(crate) fn module_doing(fields: &str, body: &str) -> String {
     format!(
         r#"(module
@@ -159,7 +160,7 @@ impl Run {
         run
     }
 
-    /// A handler from the text of its core module.
+    /// Returns a run of the handler that [`handler_doing`] builds from `fields` and `body`.
     pub(super) fn handler_doing(fields: &str, body: &str) -> Self {
         Self::of(load(&handler_doing(fields, body), Metering::Time).expect("a handler"), "{}")
     }

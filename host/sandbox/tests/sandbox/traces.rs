@@ -45,7 +45,8 @@ async fn lines_are_exact_after_an_instrumented_function() {
     let import = r#"(import "wasi_snapshot_preview1" "sched_yield" (func (result i32))) (memory (export "memory") 1)"#;
     let trace = async |start: &str| {
         let long = format!("(func {start} {})", "nop ".repeat(600));
-        // Without the call, Cranelift folds the trap into the epoch check, and its line depends on whether a tick is due.
+        // Without the call, Cranelift folds the trap into the epoch check, and its line depends on whether a tick is
+        // due.
         let start = "(func (export \"_start\") call 0\ndrop\nunreachable\nnop\nnop\nnop)";
         let text = format!("(module {import} {long} {start})");
         let program = wat::Parser::new().generate_dwarf(GenerateDwarf::Lines).parse_str(Some("p.wat".as_ref()), text);
@@ -101,7 +102,8 @@ async fn a_trap_without_debug_information_shows_its_functions() {
 async fn invalid_debug_information_does_no_harm() {
     let mut wasm = handler();
     let whole = wasm.len();
-    // Fills each section of debug information in turn with bytes that cause the most work: rows, and huge numbers.
+    // Fill each section of debug information in turn with the bytes that cause the most work: those that decode as
+    // table rows or as huge numbers.
     for (name, filler) in
         [(".debug_line", 0x20_u8), (".debug_line", 0xff), (".debug_info", 0xff), (".debug_abbrev", 0x01)]
     {

@@ -9,7 +9,7 @@ use crate::cli::docs::links::anchor;
 const INTRODUCTION: &str = "A daemon serves this reference as an OpenAPI 3.1 document at `/openapi.json`. \
     [Expose the HTTP API](../guides/http.md) explains tokens and roles.";
 
-/// The sections of the page, with the first path segment after `/v1` of their endpoints.
+/// The sections of the page, each with the path segments after `/v1` that select its endpoints.
 const SECTIONS: [(&str, &[&str]); 5] = [
     ("Job endpoints", &["jobs", "signals", "dead"]),
     ("Queue endpoints", &["status", "events", "history", "types", "plugins"]),
@@ -19,7 +19,7 @@ const SECTIONS: [(&str, &[&str]); 5] = [
 ];
 
 struct Endpoint<'a> {
-    /// Such as `GET /v1/jobs`.
+    /// The method and path, such as `GET /v1/jobs`.
     name: String,
     resource: &'a str,
     operation: &'a Value,

@@ -25,7 +25,7 @@ fn scrape() -> String {
     served.send("GET", "/metrics", &[], "").body
 }
 
-/// A daemon omits metrics that have no value, so this looks for the names in its source.
+/// Asserts that `scraped` has every metric that the daemon's source names. A daemon omits metrics that have no value.
 fn assert_complete(scraped: &str) {
     let source = fs::read_to_string(repository().join("host/daemon/src/server/handlers/metrics.rs")).unwrap();
     for name in source.split('"').filter(|literal| literal.starts_with("jobq_")) {

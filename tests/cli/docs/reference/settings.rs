@@ -43,7 +43,7 @@ pub(super) fn page() -> Vec<String> {
     blocks
 }
 
-/// Every line that isn't a comment in prose, with the comment above it.
+/// Returns every line that isn't a prose comment, each with the comment above it.
 fn commented_lines(text: &str) -> Vec<(String, &str)> {
     let mut lines = Vec::new();
     let mut comment = Vec::new();

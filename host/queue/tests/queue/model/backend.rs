@@ -56,7 +56,8 @@ impl Application {
         }
     }
 
-    /// Inserts a signal, as the documentation shows. The triggers don't report the `status` of a finished job.
+    /// Inserts a signal, as the documentation shows. The triggers say that a job has finished but not how, so the
+    /// caller supplies the job's `status`.
     pub(super) async fn signal(&self, id: &Id, status: Status, signal: Signal, now: Timestamp) -> Delivery {
         if let Self::Memory(store) = self {
             return store.signal(Recipient::Id(id.clone()), signal).await.unwrap().unwrap().1;
@@ -102,7 +103,7 @@ impl Application {
         }
     }
 
-    /// Frees the server's disk, which thousands of histories would fill.
+    /// Drops the PostgreSQL schema, because thousands of histories would otherwise fill the server's disk.
     pub(super) async fn drop_queue(self) {
         if let Self::Postgres { client, schema } = self {
             client.batch_execute(&format!("DROP SCHEMA {schema} CASCADE")).await.unwrap();

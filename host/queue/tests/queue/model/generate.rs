@@ -64,7 +64,7 @@ impl Swarm {
         chosen
     }
 
-    /// An option that is either never set or often.
+    /// Returns a strategy for an optional value. In some histories the value is never set, and in the rest it often is.
     fn option<T: Clone + Debug + 'static>(
         &mut self,
         value: impl Strategy<Value = T> + 'static,

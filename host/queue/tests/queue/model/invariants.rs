@@ -14,7 +14,7 @@ use super::operation::{LEASE, START_WITHIN, Work};
 use super::stop::{Checked, ensure};
 use super::waits::Waits;
 
-/// What an operation was acknowledged to have done.
+/// What the store's reply says that an operation has done.
 pub(super) enum Fact {
     Nothing,
     Enqueued(Vec<(NewJob, Enqueued)>),
@@ -55,11 +55,11 @@ struct Known {
     has_completed: bool,
     was_retried: bool,
     is_cancelled_by_hand: bool,
-    /// Its start deadline counts from this time at the earliest.
+    /// The earliest time from which the job's start deadline may count.
     ready_at: Option<Timestamp>,
     /// The leases whose attempt has ended.
     ended: Vec<i64>,
-    /// The leases under which its handler has done something.
+    /// The leases under which the job's handler has done something.
     begun: BTreeSet<i64>,
     finished_steps: BTreeSet<String>,
     waits: Waits,
@@ -199,7 +199,8 @@ impl Oracle {
         Ok(())
     }
 
-    /// Adds to the cancelled `ids` the children that they were waiting for, and checks that those are cancelled too.
+    /// Returns the cancelled `ids` and the children that those jobs were waiting for. Checks that these children have
+    /// finished too, and that no other job has changed.
     fn with_awaited(&self, ids: &[Id], before: &[Job]) -> Checked<BTreeSet<Id>> {
         let mut all: BTreeSet<Id> = ids.iter().cloned().collect();
         let mut waiters: Vec<&Id> = ids.iter().filter(|id| find(before, id) != self.job(id)).collect();
@@ -215,7 +216,7 @@ impl Oracle {
         Ok(all)
     }
 
-    /// Works out from the rows which job each new one became, and records what that job must wait for.
+    /// Works out which row stands for each new job, which may be a duplicate, and records that row's parents.
     fn record_parents(&mut self, jobs: &[NewJob], before: &[Job]) {
         let mut became: BTreeMap<&Id, Id> = BTreeMap::new();
         let mut added: Vec<&NewJob> = Vec::new();
@@ -246,7 +247,7 @@ impl Oracle {
             };
             for after in &job.after {
                 let mut parent = became.get(&after.parent).unwrap_or(&after.parent).clone();
-                // A parent that this very call superseded has passed its dependents on.
+                // If this same call superseded the parent, the job waits for the parent's successor instead.
                 if self.is_superseded(&parent) && find(before, &parent).is_some_and(|old| !old.status.is_terminal()) {
                     let old = find(before, &parent).unwrap();
                     let is_successor = |new: &&NewJob| {
@@ -264,7 +265,7 @@ impl Oracle {
     }
 
     fn is_superseded(&self, id: &Id) -> bool {
-        // A retry keeps the error.
+        // A retried job keeps its old error, so check the status too.
         let cancelled = self.job(id).filter(|job| job.status == Status::Cancelled);
         cancelled.and_then(|job| job.error.as_deref()).is_some_and(|error| error.starts_with("superseded"))
     }
@@ -393,7 +394,7 @@ impl Oracle {
                     creator.is_none_or(|it| it.status == Status::Completed),
                     "I25: {id} was pruned before {creator:?}"
                 );
-                // No retry can revive the job once any of the parents that failed it is gone.
+                // A retry can revive the job only while every parent that caused its cancellation still exists.
                 let parents: Vec<&Id> = self.failed_parents(id, before).collect();
                 let can_be_retried = !parents.is_empty() && parents.iter().all(|parent| self.job(parent).is_some());
                 let would_return = self.follows_parent(job) && !self.known[id].was_retried && can_be_retried;
@@ -460,7 +461,7 @@ impl Oracle {
         self.known[id].parents.keys().chain(&self.known[id].waits.awaited)
     }
 
-    /// The parents that had to complete and didn't.
+    /// Returns the job's parents that had to complete, but failed to.
     fn failed_parents<'a>(&'a self, id: &Id, jobs: &'a [Job]) -> impl Iterator<Item = &'a Id> + use<'a> {
         let required = self.known[id].parents.iter().filter(|(_, any_end)| !**any_end).map(|(parent, _)| parent);
         let has_failed = move |parent: &&Id| match find(jobs, parent) {
@@ -470,7 +471,7 @@ impl Oracle {
         required.filter(has_failed)
     }
 
-    /// The waiting jobs of a type that are due and have neither a group nor a parent that holds them up.
+    /// Returns the waiting jobs of a type that are due, have no group, and have no unfinished parent.
     fn ready(&self, job_type: &str, now: Timestamp) -> impl Iterator<Item = &Job> {
         self.jobs.iter().filter(move |job| {
             let waits = matches!(job.status, Status::Pending | Status::Failed) && job.scheduled_at <= now;

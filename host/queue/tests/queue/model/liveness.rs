@@ -20,7 +20,8 @@ pub(super) async fn drain(run: &mut Run) -> Checked {
         if unfinished.is_empty() {
             return run.oracle.check_drained();
         }
-        // A job can wait in turn for its due time, its group's hold, its group's rate and its type's rate.
+        // Each job may cause four empty claims: one each for its due time, its group's hold, its group's rate limit and
+        // its type's rate limit.
         idle_claims = if claims.jobs.is_empty() { idle_claims + 1 } else { 0 };
         ensure!(idle_claims <= 4 * unfinished.len(), "I14: stuck: {:?}, {unfinished:?}", claims.exhausted);
         if claims.jobs.is_empty() {

@@ -25,10 +25,10 @@ use self::run::Run;
 /// The seeds that run by default.
 const SEEDS: Range<u64> = 0..100;
 
-/// A long run continues after a failure, but not after many: each takes a while to shrink.
+/// A long run stops after this many failures, because each one takes a while to shrink.
 const MAX_FAILURES: usize = 3;
 
-// Separate tests run in parallel.
+// The seeds are split between two tests, so that the halves run in parallel.
 #[test]
 fn even_seeds_agree_on_all_backends() {
     check_all(seeds().filter(|seed| seed % 2 == 0));

@@ -8,8 +8,8 @@ use jobq_queue::{Due, Next, Outcome, Quota, Rate, Status, Timestamp};
 pub(super) const TYPES: [&str; 2] = ["work", "mail"];
 pub(super) const MINUTE: Duration = Duration::from_secs(60);
 
-/// The clock moves in whole minutes and a few milliseconds, so no lease is ever about to expire. That matters because a
-/// rescue allows for the real time that it has waited for the database.
+/// The clock moves in whole minutes plus a few milliseconds, so a lease of 2.5 minutes is never close to expiring. A
+/// close call would make runs differ, because a rescue allows for the real time that it waited for the database.
 pub(super) const LEASE: Duration = Duration::from_secs(150);
 
 /// The start deadline of every job and type that has one.
@@ -18,9 +18,9 @@ pub(super) const START_WITHIN: Duration = Duration::from_secs(330);
 /// Selects one of several candidates.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Pick {
-    /// Counts from the newest.
+    /// The candidate at this position, counting from the newest.
     Recent(usize),
-    /// Makes many operations concern the same job.
+    /// The oldest candidate. This makes many operations act on the same job.
     Oldest,
 }
 
@@ -36,13 +36,13 @@ impl Pick {
 #[derive(Clone, Debug)]
 pub(super) enum Operation {
     Enqueue(Vec<Spec>),
-    /// With an idempotency key, and a number that stands for the request's body.
+    /// Enqueues with an idempotency key. `body` is a number that stands for the request's body.
     EnqueueOnce {
         key: u8,
         body: u8,
         specs: Vec<Spec>,
     },
-    /// Plain SQL. A job's parents may come after it, so cycles are possible.
+    /// Inserts jobs with plain SQL. A job's parents may come later in the list, so cycles are possible.
     Insert(Vec<Spec>),
     Claim {
         worker: u8,
@@ -50,7 +50,7 @@ pub(super) enum Operation {
         per_type: [usize; 2],
         ahead: usize,
     },
-    /// A write by a worker: with a lease that is still valid, or with any that was ever granted.
+    /// A write by a worker. It uses a valid lease if `is_valid` is set, and otherwise any lease that was ever granted.
     Work {
         lease: Pick,
         is_valid: bool,
@@ -79,7 +79,7 @@ pub(super) enum Operation {
         job_type: Option<usize>,
         limit: usize,
     },
-    /// A type, or all of them.
+    /// Pauses one type, or every type if `job_type` is `None`.
     Pause {
         job_type: Option<usize>,
         minutes: Option<u32>,
@@ -108,7 +108,8 @@ pub(super) enum Operation {
     Release {
         job_type: usize,
     },
-    /// The interval in minutes of each of two schedules, if it exists, and whether another daemon declares the first.
+    /// Sets the intervals of two schedules in minutes, where `None` omits the schedule. The flag says whether another
+    /// daemon declares the first schedule, which must then be kept.
     SetSchedules([Option<u32>; 2], bool),
     PauseSchedule {
         name: usize,
@@ -142,9 +143,9 @@ pub(super) enum Work {
 
 #[derive(Clone, Debug)]
 pub(super) enum Condition {
-    /// With a timeout in minutes.
+    /// Waits for a signal, with an optional timeout in minutes.
     Signal(Option<u32>),
-    /// The job's children and dependencies, and possibly any other job.
+    /// Waits for the job's children and dependencies, and for `other`, which may be any job.
     Jobs { other: Option<Pick>, may_read: bool },
 }
 
@@ -171,16 +172,16 @@ pub(super) struct Spec {
     pub(super) due: When,
     pub(super) max_attempts: Option<u32>,
     pub(super) key: Option<u8>,
-    /// Whether it replaces the holder of its key, and its `max_wait` in minutes.
+    /// If set, the job replaces the holder of its unique key. The inner value is `max_wait` in minutes.
     pub(super) replace: Option<Option<u32>>,
     pub(super) unique_for: bool,
     pub(super) group: Option<u8>,
     pub(super) start_within: bool,
-    /// Its parents, and whether any end of each will do.
+    /// The job's parents. The flag lets the job run even if that parent is dead or cancelled.
     pub(super) after: Vec<(Pick, bool)>,
 }
 
-/// Minutes from now.
+/// A due time, in minutes from now. A negative number is in the past.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct When(pub(super) i64);
 
@@ -196,7 +197,7 @@ impl When {
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Limit {
     pub(super) max_running: Option<u32>,
-    /// Starts per so many minutes.
+    /// The rate limit, as a number of starts and a period in minutes.
     pub(super) rate: Option<(u32, u32)>,
 }
 

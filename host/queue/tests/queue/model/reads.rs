@@ -27,7 +27,8 @@ pub(super) async fn everything(store: &dyn Store, oracle: &Oracle) -> Checked<Ve
     }
     let mut overview = store.overview().await?;
     if oracle.was_clock_set_back {
-        // The databases count completed jobs up to a watermark in time, and only recount once an hour.
+        // Completed jobs aren't compared. The databases keep a stored count of them, which they recount only once an
+        // hour.
         overview.counts.remove(&Status::Completed);
         counts.remove(&Status::Completed);
     }

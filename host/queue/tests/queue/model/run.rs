@@ -29,7 +29,7 @@ pub(super) struct Run {
     pub(super) clock: ManualClock,
     pub(super) oracle: Oracle,
     application: Application,
-    /// How many ids and payloads have been made.
+    /// The number of ids and payloads that have been generated.
     serial: usize,
     /// Every lease that was granted.
     leases: Vec<Claimed>,
@@ -218,7 +218,7 @@ impl Run {
         Ok(())
     }
 
-    /// Prefers a job whose status fits. A high pick takes any job.
+    /// Picks a job whose status `fits`. `Pick::Recent(9)` and above ignore the status, to test unsuitable jobs too.
     fn pick(&self, pick: Pick, fits: fn(Status) -> bool) -> Option<Id> {
         let jobs = self.oracle.jobs().iter().filter(|job| matches!(pick, Pick::Recent(9..)) || fits(job.status));
         pick.of(&jobs.map(|job| job.id.clone()).collect::<Vec<_>>())
@@ -234,7 +234,8 @@ impl Run {
         NewJob { id: Id::stored(&format!("job{}", self.serial)), ..NewJob::new(job_type, payload) }
     }
 
-    /// Parents are existing jobs or earlier ones of `specs`, or any of them if `any_order` is set.
+    /// Builds a job for each spec. Its parents are picked from the existing jobs and the earlier specs, and also from
+    /// the later specs if `any_order` is set.
     fn new_jobs(&mut self, specs: &[Spec], any_order: bool) -> Vec<NewJob> {
         let blank: Vec<NewJob> = specs.iter().map(|spec| self.new_job(named(spec.job_type))).collect();
         let with_options = |(index, spec): (usize, &Spec)| {
@@ -268,7 +269,8 @@ impl Run {
         Fact::Inserted(jobs)
     }
 
-    /// Backends differ in how far ahead they look, so only the oracle checks which types are exhausted.
+    /// Records a claim. The exhausted types stay out of the transcript, because backends differ in how far ahead they
+    /// look. Only the oracle checks them.
     fn claimed(&mut self, claims: Claims) -> Fact {
         claims.jobs.iter().for_each(|job| self.note(job));
         self.leases.extend(claims.jobs.iter().cloned());
@@ -306,7 +308,7 @@ impl Run {
                 reply => reply != WaitReply::LeaseLost,
             },
             Work::Requeue => store.requeue(end).await? == AttemptWrite::Done,
-            // A worker does these two only before the handler starts.
+            // A worker unclaims or expires a claimed job only before its handler starts.
             Work::Unclaim | Work::ExpireClaimed if self.oracle.has_begun(&job) => return Ok(Fact::Nothing),
             Work::Unclaim => store.unclaim(vec![lease]).await.map(|()| self.oracle.holds(&job))?,
             Work::ExpireClaimed if job.has_started => return Ok(Fact::Nothing),
@@ -480,7 +482,7 @@ impl Run {
         })
     }
 
-    /// How much one call deletes depends on the backend and on time, so this repeats it until nothing is left.
+    /// Prunes until nothing is left to delete, because the work done by one call depends on the backend and on timing.
     async fn prune(&mut self, minutes: [Option<u32>; 3]) -> Checked<Fact> {
         let [completed, cancelled, dead] = minutes.map(|minutes| minutes.map(|minutes| minutes * MINUTE));
         let retention = Retention { completed, cancelled, dead };

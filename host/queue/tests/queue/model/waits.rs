@@ -17,20 +17,20 @@ pub(super) struct Waits {
     deadlines: BTreeMap<String, Option<Timestamp>>,
     /// The value of each wait that has ended.
     outcomes: BTreeMap<String, Vec<u8>>,
-    /// The children that it is waiting for.
+    /// The children that the job is waiting for.
     pub(super) awaited: BTreeSet<Id>,
     suspension: Option<Suspension>,
-    /// Whether it may have signals that this oracle hasn't followed: it superseded another job, or was
+    /// Whether the job may have signals that the oracle hasn't tracked, because it superseded another job or was itself
     /// superseded.
     pub(super) is_uncertain: bool,
 }
 
-/// The latest reply that told an attempt to end.
+/// The latest reply to a wait that told the job's attempt to snooze.
 struct Suspension {
     lease: i64,
     delay: Duration,
     signal: Option<String>,
-    /// When the attempt snoozed, or if later, when its signal arrived.
+    /// When the attempt snoozed or when its signal arrived, whichever was later.
     settled_at: Option<Timestamp>,
 }
 
@@ -74,7 +74,8 @@ impl Waits {
         self.record(job, name, expected, reply, Some(name.to_owned()))
     }
 
-    /// `jobs` are the rows of the requested ids. `children` are those of them that aren't dependencies.
+    /// Checks the reply to a wait for jobs. `jobs` are the rows of the requested ids, and `children` is the subset that
+    /// aren't dependencies.
     pub(super) fn waited_for_jobs(
         &mut self,
         job: &Claimed,
@@ -135,7 +136,7 @@ impl Waits {
         suspension.into_iter().for_each(|it| it.settled_at = Some(now));
     }
 
-    /// Something other than its wait now decides when the job runs next.
+    /// Records that something other than the wait now decides when the job runs next.
     pub(super) fn rescheduled(&mut self) {
         self.suspension.iter_mut().for_each(|it| it.settled_at = None);
     }
@@ -161,7 +162,7 @@ impl Waits {
         }
         match self.delivered.contains_key(name) {
             true => ensure!(job.scheduled_at <= *settled_at, "I25: {name} didn't wake {job:?}"),
-            // It may wake early and wait again.
+            // After the clock was set back, the job may wake early and wait again.
             false if was_clock_set_back => {}
             false => {
                 let earliest = self.deadlines[name].unwrap_or(settled_at.after(Duration::from_secs(365 * 86_400)));

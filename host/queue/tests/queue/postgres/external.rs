@@ -79,7 +79,7 @@ async fn whoever_deletes_jobs_deletes_what_belongs_to_them_and_the_count_stays_r
     for claimed in store.claim(claim("work", 9)).await.unwrap().jobs {
         store.complete(receipt(&claimed), "done".into(), vec![]).await.unwrap();
     }
-    // The jobs are counted once they have completed for a while.
+    // The stored count of completed jobs only includes jobs that completed a while ago.
     let age = "UPDATE queue.jobs SET completed_at = completed_at - interval '1 hour'";
     client.batch_execute(&sql(&options, age)).await.unwrap();
     store.prune(Retention::default(), 9).await.unwrap();

@@ -1,4 +1,4 @@
-//! What can happen to a server and to the connections to it. Whatever was acknowledged is there, and nothing happens twice.
+//! Failures of the server and of connections to it. No acknowledged write is lost, and no write happens twice.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -27,7 +27,7 @@ fn durable(url: &str) -> PostgresOptions {
     PostgresOptions { durability: Durability::Full, ..options_at(url) }
 }
 
-/// Repeats a call that fails for a while, as a daemon does. Nothing was written if it fails.
+/// Repeats a call while it fails with a transient error, as a daemon does. A failed call has written nothing.
 async fn persist<T, F: Future<Output = Result<T, StoreError>>>(call: impl Fn() -> F) -> T {
     loop {
         match call().await {
@@ -85,7 +85,7 @@ impl Load {
         Self { stores, is_over, added, completed }
     }
 
-    /// Stops adding jobs, and checks that each one that was acknowledged has run once, and no other.
+    /// Stops adding jobs. Checks that every acknowledged job has run once, and that no other job has run.
     async fn check(self) {
         // The workers stop at the first empty claim after the last job was added.
         let mut added = BTreeSet::new();
@@ -153,7 +153,7 @@ async fn a_frozen_server_only_delays_calls() {
     load.check().await;
 }
 
-/// After a crash, the number of a transaction that was lost may be given to another one.
+/// When the connection is lost during a commit, the store must find out whether the transaction committed.
 #[test]
 async fn a_commit_without_a_reply_is_neither_lost_nor_repeated() {
     let proxy = Proxy::start(url());
@@ -183,7 +183,7 @@ async fn a_server_that_only_reads_is_left_as_soon_as_it_writes_again() {
     store.enqueue(vec![job("work")]).await.unwrap();
     let admin = connect(server.url(), "jobq").await;
     let set = async |value: &str| {
-        // As after a failover: new connections lead to a server that was demoted.
+        // This imitates a failover, after which new connections lead to a demoted, read-only server.
         let alter = format!("ALTER DATABASE postgres SET default_transaction_read_only = {value}");
         admin.batch_execute(&format!("SET default_transaction_read_only = off; {alter}")).await.unwrap();
         terminate(&admin, &options).await;

@@ -69,7 +69,7 @@ async fn every_job_arrives_with_all_that_belongs_to_it() {
     let store = PostgresStore::open(to, OpenMode::Existing).unwrap();
     assert_eq!(everything(&store).await, before);
     assert_eq!(format!("{:?}", store.types().await.unwrap()), format!("{types:?}"));
-    // New jobs get numbers of their own, and the parent still frees its child.
+    // A new job's row number doesn't collide with an imported one, and the child still depends on its parent.
     store.enqueue(vec![job("new")]).await.unwrap();
     store.cancel(&parent).await.unwrap();
     store.claim(claim("work", 9)).await.unwrap();

@@ -20,7 +20,7 @@ use super::{options, options_at, sharing, url};
 use crate::store::signals::wait;
 use crate::store::{DAY, Queue, claim, job, keyed, line, policies, receipt};
 
-/// A queue, and the connection of an application that finds its tables.
+/// Returns a queue, and an application's connection that has the queue's schema as its search path.
 async fn with_application() -> (Queue, Client) {
     open(options()).await
 }
@@ -77,7 +77,8 @@ fn child_of(parent: &Id) -> NewJob {
     NewJob { after: vec![Dependency { parent: parent.clone(), any_end: false }], ..job("work") }
 }
 
-/// Returns a parent that is pending again, and `child`, which it had cancelled and no claim has revived yet.
+/// Cancels a parent, which cancels `child`, and then retries the parent. The child stays cancelled until the next claim
+/// revives it. Returns the ids of the parent and the child.
 async fn retried_parent(queue: &Queue, child: NewJob) -> (Id, Id) {
     let parent = queue.add(job("parent")).await;
     let child = queue.add(NewJob { after: child_of(&parent).after, ..child }).await;
@@ -99,7 +100,7 @@ async fn an_uncommitted_key_delays_only_the_calls_that_want_it() {
     let (queue, application) = with_application().await;
     let insert = "BEGIN; INSERT INTO jobs (id, type, unique_key) VALUES ('theirs', 'work', 'k')";
     application.batch_execute(insert).await.unwrap();
-    // Make more calls than the side lane has connections.
+    // Calls that must wait for a lock move to the store's side lane. Make more of them than that has connections.
     let enqueue = |store: Arc<dyn Store>| tokio::spawn(async move { store.enqueue(vec![keyed("k")]).await });
     let waiting: Vec<_> = (0..8).map(|_| enqueue(queue.store.clone())).collect();
     until_it_blocks(&application).await;
@@ -240,7 +241,7 @@ async fn a_locked_parent_delays_only_its_children() {
 async fn a_holder_that_completes_during_an_enqueue_keeps_its_key() {
     let (queue, application) = with_application().await;
     let holder = queue.add(NewJob { unique_for: Some(DAY), ..keyed("k") }).await;
-    // The trigger completes the holder between two statements of the enqueue, as another daemon could.
+    // The trigger completes the key's holder between two statements of the enqueue, as another daemon could.
     let complete = "CREATE FUNCTION complete() RETURNS trigger LANGUAGE plpgsql SET search_path FROM CURRENT
             AS $$ BEGIN UPDATE jobs SET status = 'completed', completed_at = now(); RETURN new; END $$;
         CREATE TRIGGER complete BEFORE INSERT ON jobs FOR EACH ROW EXECUTE FUNCTION complete()";

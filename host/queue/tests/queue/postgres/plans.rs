@@ -1,5 +1,5 @@
-//! What the operations read with many rows that can't run (I8). The server logs the plan of each statement with the
-//! pages it has read.
+//! Operations read few pages, even if the table has many rows that can't run (I8). The server logs the plan of each
+//! statement, with the number of pages that it read.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -16,11 +16,11 @@ use super::external::connect;
 use super::options_at;
 use crate::store::{DAY, HOUR, claim, failure, job, job_type, keyed, policies, receipt};
 
-/// Explains every statement in the log.
+/// Server options that log the plan of every statement.
 const EXPLAIN: &str = "-c session_preload_libraries=auto_explain -c auto_explain.log_min_duration=0 \
                        -c auto_explain.log_analyze=on -c auto_explain.log_timing=off -c auto_explain.log_buffers=on";
 
-/// Rows of each kind that a claim of the type `work` must not read.
+/// The number of rows of each kind that a claim of the type `work` must not read.
 const ROWS: usize = 20_000;
 
 const FILL: &str = "
@@ -31,7 +31,7 @@ INSERT INTO queue.jobs (type, status, completed_at) SELECT 'work', 'completed', 
 INSERT INTO queue.jobs (type, status, completed_at) SELECT 'work', 'dead', now() - n * interval '1 s' FROM generate_series(1, ROWS / 2) n;
 INSERT INTO queue.jobs (type, status, completed_at) SELECT 'work', 'cancelled', now() - n * interval '1 s' FROM generate_series(1, ROWS / 2) n";
 
-/// Pages that a statement may read. A scan of the table reads thousands.
+/// The number of pages that a statement may read. A scan of the table reads thousands.
 const MAX_PAGES: u64 = 150;
 
 /// The limit for a statement that may read a whole index, or the catalog.
@@ -48,7 +48,7 @@ async fn no_statement_reads_the_rows_that_cannot_run() {
     let url = format!("{}?options={}", server.url(), encode(EXPLAIN));
     options.url = PostgresUrl::parse(&url).unwrap();
     let store = PostgresStore::open(options.clone(), OpenMode::Create).unwrap();
-    // Statements are planned on an empty table, and keep their plans.
+    // Run the statements on an empty table first, because they keep those plans after the table has grown.
     run_every_operation(&store).await;
     let fill = FILL.replace("queue.", &format!("{}.", options.schema)).replace("ROWS", &ROWS.to_string());
     admin.batch_execute(&fill).await.unwrap();
@@ -71,7 +71,7 @@ fn assert_few(read: impl Iterator<Item = (String, u64)>, limit: u64) {
     assert!(too_many.is_empty(), "{too_many:#?}");
 }
 
-/// Whether a statement counts jobs, or looks for some that are not among the newest.
+/// Returns whether a statement may read a whole index, because it counts jobs or lists them in insertion order.
 fn may_read_index(text: &str) -> bool {
     ["count(*)", "sum(", "NULL AS at"].iter().any(|part| text.contains(part))
 }
@@ -136,14 +136,14 @@ async fn wait_for_a_child_and_a_signal(store: &PostgresStore, parent: &Claimed) 
     }
 }
 
-/// The pages that each statement has read at most.
+/// Returns, for each statement in the log, the most pages that one execution read.
 fn pages_read(log: &str) -> BTreeMap<String, u64> {
     let mut read = BTreeMap::new();
     for plan in log.split("LOG:  duration: ").skip(1).filter(|plan| plan.contains("Query Text:")) {
         let plan = plan.split("\n20").next().unwrap_or(plan);
         let (_, plan) = plan.split_once("Query Text: ").unwrap_or_default();
         let (text, rest) = plan.split_once("(cost=").unwrap_or((plan, ""));
-        // The first line is about the whole statement.
+        // The first `Buffers:` line has the totals for the whole statement.
         let buffers = rest.lines().find(|line| line.trim_start().starts_with("Buffers:")).unwrap_or_default();
         let pages = ["hit=", "read="].into_iter().filter_map(|word| {
             let number = buffers.split(word).nth(1)?;

@@ -1,4 +1,4 @@
-//! The trigger functions run as the owner of the queue, so no other role may borrow them.
+//! The trigger functions run with the privileges of the queue's owner, so no other role may use them for its own ends.
 
 use jobq_queue::OpenMode;
 use jobq_queue::postgres::{OpenError, PostgresOptions, PostgresStore, PostgresUrl, schema};
@@ -8,7 +8,7 @@ use tokio_postgres::error::SqlState;
 use super::external::connect;
 use super::{options, url};
 
-/// A session of a new role that may only look into the schema.
+/// Returns a session of a new role whose only privilege is `USAGE` on the schema.
 async fn reader(owner: &Client, PostgresOptions { schema, .. }: &PostgresOptions) -> Client {
     let create = format!("CREATE ROLE reader_{schema} LOGIN; GRANT USAGE ON SCHEMA {schema} TO reader_{schema}");
     owner.batch_execute(&create).await.unwrap();

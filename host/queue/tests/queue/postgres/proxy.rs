@@ -1,4 +1,4 @@
-//! A connection to the server that can be cut at the worst moment.
+//! A proxy that can cut a connection to the server during a commit.
 
 use std::io::{Read, Write};
 use std::net::Shutdown;
@@ -12,23 +12,23 @@ use jobq_harness::postgres;
 /// The message that asks for a commit.
 const COMMIT: &[u8] = b"Q\0\0\0\x0bCOMMIT\0";
 
-/// What happens to a commit.
+/// Where a commit is interrupted.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Cut {
-    /// The connection is lost before it reaches the server.
+    /// The connection is lost before the commit reaches the server.
     Request,
     /// The server commits, and the connection is lost before its response arrives.
     Reply,
 }
 
-/// Listens beside the server until this process ends.
+/// Forwards connections from its own Unix socket to the server's, until this process ends.
 pub(super) struct Proxy {
     directory: tempfile::TempDir,
     cut: Arc<Mutex<Option<Cut>>>,
 }
 
 impl Proxy {
-    /// `url` has the directory of the server's socket as its host.
+    /// Starts a proxy for the server at `url`, whose host must be the directory of the server's socket.
     pub(super) fn start(url: &str) -> Self {
         let server = postgres::socket_directory(url).unwrap().join(".s.PGSQL.5432");
         let directory = tempfile::tempdir().unwrap();

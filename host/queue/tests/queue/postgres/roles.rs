@@ -21,7 +21,8 @@ struct Role {
 }
 
 impl Role {
-    /// Runs the page's SQL block that contains `marker`, after creating the role and the queue unless the block is the owner's.
+    /// Runs the page's SQL block that contains `marker`. The role and the queue are created first, unless the block has
+    /// its own `CREATE ROLE`.
     async fn documented(marker: &str) -> Self {
         let options = options();
         let admin = connect(url(), "jobq").await;
@@ -43,14 +44,15 @@ impl Role {
         PostgresStore::open(self.options.clone(), OpenMode::Create).unwrap()
     }
 
-    /// Panics if the statement fails for any reason but a missing privilege.
+    /// Returns whether the role may run `sql`. Panics if the statement fails for any reason but a missing privilege.
     async fn may(&self, sql: &str) -> bool {
         let Err(error) = self.session.batch_execute(sql).await else { return true };
         assert_eq!(error.code(), Some(&SqlState::INSUFFICIENT_PRIVILEGE), "{sql}: {error:?}");
         false
     }
 
-    /// Tries a statement with `$table` and `$column` on the whole schema, and returns the columns for which it is allowed.
+    /// Runs `statement` for every column in the schema, substituting `$table` and `$column`. Returns the columns for
+    /// which it is allowed.
     async fn columns(&self, statement: &str) -> Vec<String> {
         let query = "SELECT table_name::text, column_name::text FROM information_schema.columns
                      WHERE table_schema::text = $1 ORDER BY table_name, column_name";
@@ -148,7 +150,7 @@ async fn an_application_enqueues_but_neither_reads_payloads_nor_forges_state() {
     app.assert_cannot_change_the_schema().await;
 }
 
-/// An application that owns its database can create such functions in `public`.
+/// An application that owns its database can plant functions in the schema `public`.
 #[test]
 async fn jobq_never_calls_a_function_that_was_planted_on_its_search_path() {
     let daemon = Role::documented("ON SCHEMA jobq TO jobq").await;

@@ -17,7 +17,7 @@ use super::{options, url};
 use crate::store::limits::max_running;
 use crate::store::{DAY, HOUR, claim, job, job_type, keyed, policies, receipt, schedules};
 
-/// Stores of one queue that open it at the same time.
+/// Opens the same queue `count` times concurrently.
 pub(super) fn open(options: &PostgresOptions, count: usize) -> Vec<Arc<dyn Store>> {
     let open = |_| {
         let options = options.clone();
@@ -167,7 +167,8 @@ async fn changes_are_reported_until_an_application_has_committed_its_insert() {
     let insert = format!("BEGIN; INSERT INTO {}.jobs (type) VALUES ('work')", options.schema);
     application.batch_execute(&insert).await.unwrap();
     let mut seen = ChangeCursor::default();
-    // Wait for more changes than the advance of the sequence alone would cause.
+    // The uncommitted insert advances the sequence, which counts as a change. Wait for more changes than that alone
+    // would cause.
     for _ in 0..10 {
         seen = change_after(seen).await;
     }
@@ -184,7 +185,7 @@ async fn a_lease_that_expires_while_a_rescue_waits_for_the_server_may_still_be_r
 
     let mut rescue = stores[1].rescue(policies(), Some(DAY), 9);
     assert!(poll_fn(|context| Poll::Ready(rescue.as_mut().poll(context).is_pending())).await);
-    // Times are rounded to milliseconds.
+    // The sleeps are needed because times are rounded to milliseconds.
     let expire = "SELECT pg_sleep(0.01); UPDATE queue.jobs SET lease_until = clock_timestamp(); SELECT pg_sleep(0.01)";
     let admin = connect(url(), "jobq").await;
     admin.batch_execute(&expire.replace("queue.", &format!("{}.", options.schema))).await.unwrap();

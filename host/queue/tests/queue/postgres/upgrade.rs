@@ -61,8 +61,8 @@ CREATE TABLE queue.jobs__later (seq bigint PRIMARY KEY);
 CREATE INDEX jobs_later ON queue.jobs (later) WHERE later IS NOT NULL;
 UPDATE queue.jobq_queues SET version = version + 1, compatible_with = version - OLDER";
 
-/// Migrates the queue as the next schema version might. With `older` at 0 this version of jobq still works on the
-/// result, and with -1 it doesn't.
+/// Migrates the queue as the next schema version might. This version of jobq still works on the result if `older` is 0,
+/// but not if it is -1.
 async fn migrate(admin: &Client, options: &PostgresOptions, older: i64) {
     let sql = LATER.replace("queue.", &format!("{}.", options.schema)).replace("OLDER", &older.to_string());
     admin.batch_execute(&sql).await.unwrap();
@@ -197,7 +197,7 @@ async fn attempts_that_were_given_back_become_requeued() {
     assert_eq!(store.attempts(&id).await.unwrap()[0].outcome, Outcome::Requeued);
     assert_eq!(number(&admin, "SELECT seq FROM jobs__attempts WHERE outcome = 'requeued'").await, 3);
 
-    // A daemon of 0.1.0 that the upgrade didn't notice can still write the old word.
+    // A 0.1.0 daemon that the upgrade didn't notice can still write the outcome's old name.
     admin.batch_execute(give_back).await.unwrap();
     assert_eq!(store.attempts(&id).await.unwrap()[0].outcome, Outcome::Requeued);
 }

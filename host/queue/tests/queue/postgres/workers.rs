@@ -1,4 +1,5 @@
-//! Worker files: daemons of one host notice at once that another was killed, and which of its jobs had started.
+//! Worker files let a daemon notice at once that another on its host was killed, and tell which of its jobs had
+//! started.
 //!
 //! A dropped store releases its locks like a killed process.
 
@@ -25,7 +26,7 @@ async fn rescue(store: &dyn Store, limit: usize) -> Vec<Rescued> {
     store.rescue(policies(), Some(DAY), limit).await.unwrap()
 }
 
-/// The worker files of the queue.
+/// Returns the number of worker files that the queue has.
 fn files(options: &PostgresOptions) -> usize {
     let prefix = format!("{}-jobs-", options.schema);
     let names = fs::read_dir(options.worker_files.as_ref().unwrap()).unwrap().map(|entry| entry.unwrap().file_name());

@@ -1,4 +1,4 @@
-//! Counts of what other programs insert, after a crash, and of very many types.
+//! Activity counts include rows that other programs insert, survive a crash, and cope with very many types.
 
 use std::time::Duration;
 
@@ -32,7 +32,7 @@ async fn every_committed_attempt_counts_although_the_process_was_killed() {
     for claimed in store.claim(claim("work", 2)).await.unwrap().jobs {
         store.complete(receipt(&claimed), String::new(), vec![]).await.unwrap();
     }
-    // A copy of the files is what a crash leaves.
+    // Copying the files of an open store gives the state that a crash would leave.
     let copy = File::new();
     for suffix in ["", "-wal"] {
         let name = |file: &File| format!("{}{suffix}", file.path().display());

@@ -1,4 +1,4 @@
-//! Cleanup beside tables of the application, and of rows whose job was replaced by another process.
+//! Cleanup in a database that also has an application's tables, and of rows whose job another process has replaced.
 
 use std::time::Duration;
 
@@ -150,7 +150,7 @@ async fn the_orphan_scan_takes_one_slice_at_a_time_and_starts_over() {
     assert_eq!(count(&file, "jobs__attempts WHERE seq IN (SELECT seq FROM jobs)"), 5000);
 }
 
-/// How often a text is in the database and in its write-ahead log.
+/// Returns how often `text` occurs in the database file and its write-ahead log.
 fn hits(file: &File, text: &str) -> usize {
     let count = |suffix: &str| {
         let bytes = std::fs::read(file.path().with_extension(format!("db{suffix}"))).unwrap_or_default();

@@ -1,4 +1,4 @@
-//! The number of completed jobs, whoever inserts and deletes them.
+//! The number of completed jobs stays correct, whichever program inserts or deletes them.
 
 use std::time::Duration;
 
@@ -21,7 +21,7 @@ async fn run_upkeep(store: &SqliteStore) {
     while store.prune(Retention::default(), 1).await.unwrap().more {}
 }
 
-/// Inserts jobs that completed at 1, 2, 3 ... `count` milliseconds after an instant.
+/// Inserts `count` jobs that completed 1, 2, 3 ... milliseconds after the time `after`.
 fn insert(external: &Connection, count: u32, after: i64) {
     let insert = "INSERT INTO jobs (type, status, completed_at)
                   WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n WHERE i < ?1)

@@ -15,7 +15,7 @@ use crate::store::job;
 
 const NEVER: Duration = Duration::from_secs(3600);
 
-/// Checks that nothing is acknowledged any more and that every call returns the error.
+/// Checks that the store no longer acknowledges writes, and that its calls fail with an error about `file`.
 async fn is_over(store: &SqliteStore, file: &Path) {
     let refused = store.enqueue(vec![job("work")]).await;
     let name = file.display().to_string();

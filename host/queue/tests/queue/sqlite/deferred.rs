@@ -1,4 +1,4 @@
-//! Deferred jobs: those that are not due have an index of their own.
+//! Deferred jobs, which aren't due yet and are kept in a separate index.
 
 use std::sync::Arc;
 use std::time::Duration;

@@ -6,7 +6,7 @@ use jobq_queue::prelude::*;
 use super::File;
 use crate::store::{claim, receipt};
 
-/// Makes the job with the second id wait for the one with the first.
+/// Makes the job with the id `?2` wait for the job with the id `?1`.
 const WAIT: &str = "INSERT INTO jobs__after (seq, parent)
                     SELECT child.seq, parent.seq FROM jobs AS parent, jobs AS child WHERE parent.id = ?1 AND child.id = ?2";
 
@@ -40,7 +40,7 @@ async fn a_parent_that_completes_together_with_other_jobs_releases_its_child() {
         external.execute(WAIT, [parent, "child"]).unwrap();
         let claimed = store.claim(claim("work", 9)).await.unwrap().jobs;
         let complete = |number: usize| store.complete(receipt(&claimed[number]), "1".into(), vec![]);
-        // The writer waits for the lock until all three calls are made, and so they share a transaction.
+        // Hold the write lock until all three calls have been made, so that the store commits them in one transaction.
         external.execute_batch("BEGIN IMMEDIATE").unwrap();
         let unlock = async { external.execute_batch("COMMIT").unwrap() };
         let (a, b, c, ()) = tokio::join!(complete(0), complete(1), complete(2), unlock);

@@ -1,4 +1,4 @@
-//! Limits and groups in a file: rows written by other processes, and rows that nobody needs any more.
+//! Limits and groups on SQLite: rows that other processes write, and rows that are no longer needed.
 
 use std::time::Duration;
 

@@ -23,7 +23,7 @@ use jobq_queue::sqlite::{Durability, OpenMode, QueueOptions, SqliteStore};
 use rusqlite::Connection;
 use tempfile::TempDir;
 
-/// A directory for a database that stores and other processes open.
+/// A temporary database file, which several stores and other processes can open.
 pub(crate) struct File {
     directory: TempDir,
 }

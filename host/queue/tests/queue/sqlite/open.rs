@@ -198,7 +198,7 @@ async fn a_closed_store_has_written_everything_and_refuses_calls() {
     store.close().await;
 }
 
-/// A checkpoint would hide from a daemon that something else has written to the file.
+/// If a reader checkpointed the log, a daemon could no longer tell that another program has written to the file.
 #[test]
 async fn a_store_that_has_only_read_leaves_the_log_to_others() {
     let file = File::new();

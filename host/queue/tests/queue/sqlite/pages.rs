@@ -22,7 +22,8 @@ fn log_length(db: &Connection) -> u32 {
 
 #[test]
 async fn the_first_attempt_does_not_write_the_payload_again() {
-    // The sizes straddle 57 bytes, above which a string, including the padding, needs a longer header in the row.
+    // SQLite needs an extra header byte for a string of more than 57 bytes, which includes the padding column. These
+    // sizes lie on both sides of that limit.
     for (worker, result) in [(20, 0), (20, 57), (20, 58), (20, 80), (57, 30), (58, 30)] {
         let file = File::new();
         let store = file.store();

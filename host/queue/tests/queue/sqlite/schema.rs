@@ -101,7 +101,7 @@ fn invalid_values_are_refused() {
     }
 }
 
-/// Values that make no sense, and a part of the message that says so.
+/// Invalid values, each as the column, the value, and part of the expected error message.
 const NONSENSE: [(&str, &str, &str); 35] = [
     ("type", "''", "type must have 1 to 64"),
     ("type", "'a b'", "type must have 1 to 64"),

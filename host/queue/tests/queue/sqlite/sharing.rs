@@ -164,8 +164,8 @@ async fn the_log_is_checkpointed_after_a_long_read_transaction() {
     store.close().await;
 }
 
-/// On a slow disk, writing back a large log takes longer than a lease lasts. So the thread that renews leases must not do it,
-/// however fast the disk is here.
+/// On a slow disk, checkpointing a large log takes longer than a lease lasts, so the thread that renews leases must not
+/// do it. The test counts written bytes, so it doesn't depend on the speed of this disk.
 #[test]
 #[cfg(target_os = "linux")]
 async fn a_large_log_is_not_written_back_by_the_thread_that_renews_leases() {
@@ -176,7 +176,7 @@ async fn a_large_log_is_not_written_back_by_the_thread_that_renews_leases() {
     let reader = reader(&file);
     let other = file.external();
     enqueue_megabytes(&store, 100).await;
-    // Other tests have writers too, but none that has written as much.
+    // Other tests have writer threads too, but this store's has written the most.
     let (writer, before) = writers().into_iter().max_by_key(|(_, written)| *written).unwrap();
     reader.execute_batch("COMMIT").unwrap();
     let renewals = async {

@@ -141,7 +141,7 @@ async fn attempts_that_were_given_back_become_requeued() {
     assert_eq!(store.attempts(&id).await.unwrap()[0].outcome, Outcome::Requeued);
     assert_eq!(texts(&file, "SELECT outcome FROM jobs__attempts WHERE seq = 3"), ["requeued"]);
 
-    // A daemon of 0.1.0 that the upgrade didn't notice can still write the old word.
+    // A 0.1.0 daemon that the upgrade didn't notice can still write the outcome's old name.
     execute(&file, give_back);
     assert_eq!(store.attempts(&id).await.unwrap()[0].outcome, Outcome::Requeued);
 }

@@ -1,6 +1,6 @@
-//! Worker files: a death is proved at once, and attempts that did not start don't count.
+//! Worker files prove at once that a worker has died, and show which of its attempts never started and so don't count.
 //!
-//! A dropped store releases its locks like a killed process. The tests of the daemon kill real ones.
+//! A dropped store releases its locks like a killed process. The daemon's tests kill real processes.
 
 use std::fs;
 use std::sync::Arc;

@@ -9,14 +9,14 @@ use super::{DAY, Queue, failure, job, keyed, policies, receipt};
 const MINUTE: Duration = Duration::from_secs(60);
 
 impl Queue {
-    /// What happened to a type since `last` before now.
+    /// Returns the activity of a type during the period `last`, which ends now.
     pub(crate) async fn activity(&self, job_type: &str, last: Duration) -> Activity {
         let activities = self.store.activity(last).await.unwrap();
         activities.by_type().remove(job_type).unwrap_or_default()
     }
 }
 
-/// Whether a percentile of a histogram is what it should be.
+/// Returns whether a percentile from a histogram is within 10% of `expected`.
 fn is_about(found: Option<Duration>, expected: Duration) -> bool {
     found.is_some_and(|found| found.abs_diff(expected) < expected / 10)
 }
@@ -84,7 +84,7 @@ async fn lost_and_cancelled_attempts_count_once() {
     queue.store.complete(receipt(&cancelled), String::new(), vec![]).await.unwrap();
     let lost = queue.running().await;
     queue.store.started(&lost.lease);
-    // No daemon grants a lease of an hour if the longest is a minute.
+    // The lease lasts an hour, which is longer than the maximum given here, so the rescue treats it as abandoned.
     assert_eq!(queue.store.rescue(policies(), Some(MINUTE), 9).await.unwrap().len(), 1);
     queue.store.complete(receipt(&lost), String::new(), vec![]).await.unwrap();
     let activity = queue.activity("work", MINUTE).await;

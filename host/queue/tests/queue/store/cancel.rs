@@ -53,7 +53,7 @@ async fn the_attempt_of_a_cancelled_job_gets_what_its_guest_still_does() {
     let update = Progress { lines: vec![line("so long")], ..progress(&claimed, 9, "no") };
     queue.store.save_progress(vec![update]).await.unwrap();
     let other = Lease { worker: WorkerName::new("another"), ..claimed.lease.clone() };
-    // The second call stands for one whose response was lost.
+    // The last call repeats the previous one, as a worker does after a lost response.
     for lease in [other, claimed.lease.clone(), claimed.lease.clone()] {
         let end = Receipt { lease, duration: HOUR, ..receipt(&claimed) };
         assert_eq!(queue.store.requeue(end).await.unwrap(), AttemptWrite::LeaseLost);

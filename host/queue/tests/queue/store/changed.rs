@@ -7,7 +7,7 @@ use tokio::time::timeout;
 
 use super::{Queue, job};
 
-/// The timeout of a test.
+/// How long a test waits for a change before it fails.
 const TIMEOUT: Duration = Duration::from_secs(60);
 
 const PACE: Duration = Duration::from_millis(1);
@@ -58,7 +58,7 @@ async fn a_dropped_call_misses_nothing() {
     for _ in 0..50 {
         queue.add(job("work")).await;
         for _ in 0..3 {
-            // A notification could be lost between the poll and the reply.
+            // Drop the call at a random moment, such as after it has polled but before it has replied.
             let micros = fastrand::u64(0..300);
             if let Ok(change) =
                 timeout(Duration::from_micros(micros), queue.store.wait_for_change(seen, NEVER, NEVER)).await

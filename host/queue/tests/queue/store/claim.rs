@@ -11,12 +11,12 @@ fn ids(jobs: &[Claimed]) -> Vec<Id> {
     jobs.iter().map(|job| job.id.clone()).collect()
 }
 
-/// This many minutes before a fixed time in the past.
+/// Returns a due time that lies `minutes` before a fixed time in the past.
 fn before(minutes: i64) -> Due {
     Due::At(Timestamp::from_millis(1_700_000_000_000 - minutes * 60_000))
 }
 
-/// Keep this in step with "An example" in `docs/design/queue.md`.
+/// This test must match "An example" in `docs/design/queue.md`.
 #[test]
 async fn the_example_in_the_design_notes_leases_what_it_says() {
     let (queue, clock) = Queue::with_clock();
@@ -142,7 +142,7 @@ async fn the_limit_holds_over_all_types() {
     assert!(nothing.jobs.is_empty());
 }
 
-/// Jobs named by type and number.
+/// Names each job by its type and its position in `added`, such as `s2`.
 fn names(jobs: &[Claimed], added: &[(&str, Id)]) -> Vec<String> {
     let name = |id: &Id| added.iter().position(|(_, known)| known == id).map(|at| format!("{}{at}", added[at].0));
     jobs.iter().map(|job| name(&job.id).unwrap()).collect()
@@ -151,7 +151,8 @@ fn names(jobs: &[Claimed], added: &[(&str, Id)]) -> Vec<String> {
 #[test]
 async fn free_slots_are_shared_and_only_types_that_may_are_claimed_ahead() {
     for (slots, short, long, expected) in [
-        // (own slots, ahead) of each type; the long jobs `l` come first, except for the last short one.
+        // The columns are the free slots, `(slots, ahead)` for the short type `s` and for the long type `l`, and the
+        // jobs to be claimed. The jobs are due in the order l0, l1, s2, s3, s4.
         (0, (9, 2), (9, 0), vec!["s2", "s3"]),
         (1, (9, 2), (9, 0), vec!["l0", "s2", "s3"]),
         (2, (9, 2), (9, 0), vec!["l0", "l1", "s2", "s3"]),

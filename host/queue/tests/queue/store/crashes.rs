@@ -16,13 +16,13 @@ const VERSION: Digest = Digest([3; 32]);
 #[derive(Clone, Copy, PartialEq)]
 enum Death {
     Killed,
-    /// It crashes while running all the jobs that it has claimed.
+    /// The worker crashes while running all the jobs that it has claimed.
     Crash,
-    /// It crashes having started only the first.
+    /// The worker crashes after starting only the first of its jobs.
     CrashAlone,
 }
 
-/// A new worker claims all due jobs and dies. Then they are rescued.
+/// Lets a new worker claim all due jobs and die, and then rescues the jobs.
 async fn die_under(queue: &Queue, death: Death, policies: RetryPolicies) {
     let worker = WorkerName::new(Id::generate().as_str());
     queue.store.register(&worker).await.unwrap();
@@ -34,7 +34,7 @@ async fn die_under(queue: &Queue, death: Death, policies: RetryPolicies) {
         let first = Suspect { job: jobs[0].lease.job, token: jobs[0].lease.token, digest: Some(VERSION) };
         record(Crash { signal: 6, alone: is_alone.then_some(first) });
     }
-    // One job per call: the verdict must not depend on which jobs are still running.
+    // Rescue one job per call, because the verdict must not depend on which jobs are still marked as running.
     let policies = Arc::new(policies);
     let mut rescued = 0;
     while rescued < jobs.len() {

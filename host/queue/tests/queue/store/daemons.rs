@@ -1,4 +1,4 @@
-//! Reports of daemons.
+//! The status reports that daemons publish.
 
 use jobq_queue::{Daemon, ExternalWorker, PluginReport, Timestamp, WorkerName};
 

@@ -1,4 +1,4 @@
-//! New jobs that replace the holder of their key, and keys that outlast their job.
+//! New jobs that replace the holder of their unique key, and keys that stay held after their job has completed.
 
 use std::time::Duration;
 

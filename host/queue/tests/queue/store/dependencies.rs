@@ -15,12 +15,12 @@ fn after(parents: &[&Id]) -> NewJob {
     NewJob { after, ..job("child") }
 }
 
-/// A job of type `child` that waits for any end of `parent`.
+/// Returns a job of type `child` that waits for `parent` to finish, whether or not it completes.
 fn after_settled(parent: &Id) -> NewJob {
     NewJob { after: vec![Dependency { parent: parent.clone(), any_end: true }], ..job("child") }
 }
 
-/// Claims what is due of type `child`. A claim also updates the children of parents that have changed.
+/// Returns the due jobs of type `child`. It uses a claim, which also updates the children of parents that have changed.
 async fn due_children(queue: &Queue) -> Vec<Id> {
     let claims = queue.store.claim(claim("child", 9)).await.unwrap();
     let leases = claims.jobs.iter().map(|job| job.lease.clone()).collect();
@@ -151,7 +151,7 @@ async fn a_bulk_enqueue_may_refer_to_its_earlier_jobs() {
     let queue = Queue::fresh();
     let key = Some(Key::parse("k").unwrap());
     let holder = queue.add(NewJob { key: key.clone(), ..job("work") }).await;
-    // A diamond, whose top is not added because its key is held.
+    // The four jobs form a diamond. The top one is a duplicate, so it isn't added.
     let top = NewJob { key, ..job("work") };
     let left = after(&[&top.id]);
     let right = after(&[&top.id]);

@@ -1,4 +1,4 @@
-//! Jobs whose first attempt had to start by now.
+//! Jobs that expire because their first attempt didn't start in time.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -67,7 +67,7 @@ async fn the_rule_of_a_type_holds_for_jobs_without_their_own() {
     queue.add(NewJob { start_within: Some(DAY), ..job("work") }).await;
     queue.add(job("mail")).await;
     clock.set(clock.now().after(HOUR));
-    // It could not have started before it was enqueued.
+    // This job was due an hour ago, but doesn't expire, because its deadline counts from when it was enqueued.
     queue.add(overdue("work", None)).await;
     assert_eq!(expired(&queue, rule("work", 2 * HOUR)).await, []);
     assert_eq!(queue.store.expire(rule("work", HOUR / 2), 3).await.unwrap().len(), 3, "the limit");

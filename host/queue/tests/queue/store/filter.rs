@@ -20,7 +20,7 @@ fn tagged(pairs: &[(&str, &str)]) -> NewJob {
     NewJob { tags: tags(pairs), ..job("work") }
 }
 
-/// What a list finds, page by page, after checking that a selection and the count agree.
+/// Returns the jobs that a paged list finds, after checking that a bulk selection and the count agree with it.
 async fn found(queue: &Queue, filter: Filter) -> BTreeSet<Id> {
     let mut listed = Vec::new();
     let mut page = Filter { limit: 2, ..filter.clone() };

@@ -1,4 +1,4 @@
-//! Groups: they take turns, and the limits per group count each of them.
+//! Groups take turns, and per-group limits apply to each group separately.
 
 use std::time::Duration;
 

@@ -1,4 +1,4 @@
-//! What hooks tell: each incident is noted when it happens, and told once.
+//! Incidents for hooks: each is recorded when it happens, and reported once.
 
 use std::time::Duration;
 
@@ -11,7 +11,7 @@ impl Queue {
         self.store.pending_hook_events("oncall").await.unwrap()
     }
 
-    /// Moves the hook on from a state, with a job that carries a message.
+    /// Changes the hook's state from `before` to `after`, and enqueues a job that delivers its message.
     async fn advance_hook(&self, before: Option<HookState>, after: HookState) -> bool {
         let mut tags = Tags::default();
         tags.set(HookState::TAG, "oncall").unwrap();
@@ -39,7 +39,7 @@ async fn deaths_are_noted_once_there_is_a_hook() {
     queue.end("work", Next::Retry(Duration::ZERO)).await;
     assert!(queue.pending_events().await.incidents.is_empty(), "it failed and will run again");
     queue.end("work", Next::Dead).await;
-    // The job of a hook dies too.
+    // The hook's own job dies too, which must not count as an incident.
     queue.end("webhook", Next::Dead).await;
     let pending = queue.pending_events().await;
     let [incident] = &pending.incidents[..] else { panic!("{pending:?}") };

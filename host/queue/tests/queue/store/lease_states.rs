@@ -1,4 +1,4 @@
-//! What became of leases.
+//! Looking up whether a lease is still held, or how it ended.
 
 use jobq_queue::{HeldJob, JobType, Lease, LeaseState, NewJob, Outcome, Progress, Status};
 

@@ -83,7 +83,7 @@ impl Queue {
     }
 
     fn open(clock: Option<ManualClock>) -> Self {
-        // Not the default name, so that a statement which hard-codes `jobs` or forgets to quote the name fails.
+        // Avoid the default name, so that a statement which hard-codes `jobs` or forgets to quote the name fails.
         let table = TableName::parse("Order").unwrap();
         match (Backend::current(), clock) {
             (Backend::Sqlite, clock) => Self::sqlite(table, clock),
@@ -96,7 +96,7 @@ impl Queue {
         }
     }
 
-    /// A queue that needs nothing to be kept.
+    /// Wraps a store that has no temporary files or other resources to keep alive.
     pub(crate) fn of(store: Arc<dyn Store>) -> Self {
         Self { store, _kept: Box::new(()) }
     }
@@ -178,7 +178,7 @@ impl Queue {
         claimed
     }
 
-    /// Jobs of other types, one in each state, that the test must not change.
+    /// Adds jobs of other types, one in each state, so that the test can check that they don't change.
     pub(crate) async fn other_jobs(&self) -> OtherJobs {
         self.other_jobs_in(&Status::ALL).await
     }
@@ -240,7 +240,8 @@ pub(crate) fn claim(name: &str, slots: usize) -> Claim {
     Claim { wants: vec![want(name, slots)], slots, lease: HOUR, worker: tester() }
 }
 
-/// When a type that a claim has exhausted will have another job; `Err` if it may have one now.
+/// Returns how long until the type `name` has another job, according to `claims`. Returns `Err` if the claim didn't
+/// exhaust the type, so that it may have more jobs now.
 pub(crate) fn next_in(claims: &Claims, name: &str) -> Result<Option<Duration>, MayHaveMore> {
     let found = claims.exhausted.iter().find(|exhausted| exhausted.job_type.as_str() == name);
     found.map(|exhausted| exhausted.next_in).ok_or(MayHaveMore)
@@ -305,7 +306,7 @@ pub(crate) fn failure(next: Next) -> AttemptFailure {
     AttemptFailure { outcome: Outcome::Failed, error: "no luck".into(), next }
 }
 
-/// Three attempts without a pause.
+/// Returns retry policies that allow three attempts, with no backoff between them.
 pub(crate) fn policies() -> Arc<RetryPolicies> {
     let backoff = Backoff { base: Duration::ZERO, max: Duration::ZERO, jitter: 0.0 };
     Arc::new(RetryPolicies { default: RetryPolicy { backoff, ..RetryPolicy::default() }, ..RetryPolicies::default() })

@@ -10,7 +10,7 @@ fn work() -> PauseScope {
     PauseScope::Type(job_type("work"))
 }
 
-/// The types of the jobs that a claim takes, and what it says about the type `work`.
+/// Claims jobs, and returns their types and the claim's [`next_in`] for the type `work`.
 async fn claimed(queue: &Queue) -> (Vec<String>, Result<Option<Duration>, MayHaveMore>) {
     let wants = vec![want("work", 9), want("mail", 9)];
     let claims = queue.store.claim(Claim { wants, ..claim("work", 9) }).await.unwrap();

@@ -7,7 +7,7 @@ use jobq_queue::{Id, NewJob, Pruned, Retention, Status};
 use super::{HOUR, Queue, job, receipt};
 
 impl Queue {
-    /// Prunes until the given number is deleted or nothing is left.
+    /// Prunes until `limit` jobs have been deleted or none is left to delete.
     pub(crate) async fn prune(&self, retention: Retention, limit: usize) -> Pruned {
         let mut all = Pruned { more: true, ..Pruned::default() };
         while all.more && all.deleted < limit {

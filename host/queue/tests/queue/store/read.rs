@@ -173,7 +173,7 @@ async fn a_summary_has_only_the_beginning_of_an_error() {
     assert_eq!(summary.payload_prefix, "");
 }
 
-/// A claim ahead of a free slot is not a start.
+/// A prefetched job has been claimed, but hasn't started.
 #[test]
 async fn a_claimed_job_is_shown_as_pending_until_its_guest_starts() {
     let queue = Queue::fresh();
@@ -262,7 +262,7 @@ async fn holder_can_exclude_a_lease() {
     assert_eq!(queue.store.holder(&job_type("work"), "k", Some(other.lease)).await.unwrap(), Some(id));
 }
 
-/// With two snapshots, an attempt that has ended would sometimes appear beside a job that is still running.
+/// If they were read from separate snapshots, an ended attempt could appear beside a job that is still running.
 #[test(flavor = "multi_thread")]
 async fn a_job_and_its_attempts_come_from_one_snapshot() {
     let queue = Queue::fresh();

@@ -60,7 +60,7 @@ async fn a_lease_is_stale_once_another_worker_runs_the_job() {
 }
 
 impl Queue {
-    /// A running job of a type without other jobs.
+    /// Enqueues and claims a job of a separate type, so that the claim can't take one of the test's other jobs.
     async fn running_again(&self) -> Lease {
         self.add(job("again")).await;
         self.store.claim(claim("again", 1)).await.unwrap().jobs.remove(0).lease

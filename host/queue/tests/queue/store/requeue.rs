@@ -1,4 +1,4 @@
-//! Give back: jobs whose guest had started when the worker shut down.
+//! Requeueing jobs whose guest had started when the worker shut down.
 
 use jobq_queue::{AttemptWrite, Outcome, Status};
 

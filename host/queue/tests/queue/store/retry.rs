@@ -41,7 +41,8 @@ async fn other_states_cannot_be_retried() {
 
 #[test]
 async fn a_retry_allows_at_least_one_more_attempt() {
-    // own limit, limit of the type, own limit afterwards; one attempt is used
+    // Each case has the job's own attempt limit, its type's limit, and its own limit after the retry. The job has used
+    // one attempt.
     for (own, of_type, after) in [(Some(1), 9, Some(2)), (Some(5), 1, Some(5)), (None, 1, Some(2)), (None, 3, None)] {
         let queue = Queue::fresh();
         queue.add(NewJob { max_attempts: own, ..job("work") }).await;

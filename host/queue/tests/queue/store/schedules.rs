@@ -1,4 +1,4 @@
-//! Schedules: written by the settings, moved on by daemons.
+//! Schedules, which the settings define and daemons advance.
 
 use jobq_queue::{
     Enqueued, LongPoll, NewJob, Schedule, ScheduleChanges, ScheduleSpec, Status, StoreError, Tick, Ticked, Timestamp,
@@ -29,12 +29,12 @@ pub(crate) fn slot(number: i64) -> Timestamp {
     Timestamp::from_millis(1_700_000_000_000 + number * 1_000)
 }
 
-/// The step from the position of `schedule` to `next`, with these jobs.
+/// Returns a tick that advances `schedule` to `next` and enqueues `jobs`.
 fn tick(schedule: &Schedule, next: Timestamp, jobs: Vec<NewJob>) -> Tick {
     Tick { schedule: schedule.clone(), next_at: Some(next), last_at: schedule.next_at, jobs }
 }
 
-/// A queue with the schedules `a` and `b`, both at slot 1.
+/// Returns a queue with the schedules `a` and `b`, both next due at `slot(1)`.
 async fn two() -> Queue {
     let queue = Queue::fresh();
     queue.store.set_schedules(vec![spec("a"), spec("b")], vec![]).await.unwrap();

@@ -41,7 +41,7 @@ async fn bulk_operations_and_rescue_follow_the_state_machine() {
                 Event::Requeue => store.unclaim(vec![claimed.lease]).await.unwrap(),
                 Event::Cancel => drop(store.cancel_many(one, any).await.unwrap()),
                 Event::Retry => drop(store.retry_many(one, any, policies(), DropSteps::None).await.unwrap()),
-                // Its lease is longer than any that a daemon grants.
+                // With a maximum lease of zero, the rescue treats the job's lease as abandoned.
                 _ => drop(store.rescue(policies(), Some(Duration::ZERO), 9).await.unwrap()),
             }
             let after = queue.job(&claimed.id).await;

@@ -1,4 +1,4 @@
-//! Release: jobs whose guests never started.
+//! Unclaiming jobs whose guests never started.
 
 use std::time::Duration;
 

@@ -1,4 +1,4 @@
-//! Versions of plugins: counted while they are on trial; a quarantined one gives back the attempts it has spent.
+//! Plugin versions. Attempts are counted during a version's trial, and refunded if the version is quarantined.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -37,13 +37,13 @@ impl Queue {
         versions.into_iter().find(|version| version.digest == BAD).unwrap()
     }
 
-    /// Ends an attempt on the version as `outcome`.
+    /// Fails an attempt on the version that is on trial, with `outcome`.
     async fn crash(&self, claimed: &Claimed, outcome: Outcome, next: Next) {
         let failure = AttemptFailure { outcome, error: format!("crash of {}", claimed.id), next };
         self.store.fail(counted(claimed, rules()), failure).await.unwrap();
     }
 
-    /// A version before, which has passed its trial.
+    /// Activates the version `OLD`, and lets it pass its trial.
     async fn proven_version_before(&self) {
         self.store.activate_version(job_type("work"), OLD).await.unwrap();
         for _ in 0..2 {
@@ -60,7 +60,8 @@ impl Queue {
         self.store.refund_attempts(job_type("work"), BAD).await.unwrap()
     }
 
-    /// Three jobs that have crashed on the version, which is quarantined now. The last attempt was followed by `next`.
+    /// Activates the version `BAD`, and crashes three jobs on it, which quarantines it. `next` is what happens to each
+    /// job after its crash.
     async fn quarantined(&self, next: Next) -> Vec<Claimed> {
         self.store.activate_version(job_type("work"), BAD).await.unwrap();
         self.store.enqueue(vec![job("work"), job("work"), job("work")]).await.unwrap();
@@ -193,7 +194,7 @@ async fn the_attempts_of_a_running_job_are_refunded_when_it_has_ended() {
     let again = queue.claim(1).await.remove(0);
     assert_eq!((&again.id, again.attempt), (&first.id, 2));
     assert_eq!(queue.refund_attempts().await.attempts, 2, "of the two others");
-    // On another version.
+    // This attempt fails on a different version.
     let failure = AttemptFailure { outcome: Outcome::Failed, error: "no".into(), next: RETRY };
     queue.store.fail(receipt(&again), failure).await.unwrap();
     assert!(queue.version().await.has_pending_refund);
@@ -329,7 +330,7 @@ async fn jobs_that_wait_for_a_revived_job_are_revived_too() {
 }
 
 impl Queue {
-    /// Ends an attempt on `digest` as a worker does that compares versions.
+    /// Ends an attempt on the version `digest`, with a receipt that counts towards that version's trial.
     async fn end_on(&self, digest: Digest, claimed: &Claimed, outcome: Outcome) {
         let mut receipt = Receipt { digest: Some(digest), ..counted(claimed, TrialRules { attempts: 3, ..rules() }) };
         receipt.trial.as_mut().unwrap().digest = digest;
@@ -350,7 +351,8 @@ impl Queue {
         }
     }
 
-    /// Lets all waiting jobs end on `digest`. Returns the states of the old and the new version.
+    /// Runs all waiting jobs on the version `digest`, with `outcome`. Returns the states of the old and the new
+    /// version.
     async fn run_all_on(&self, digest: Digest, outcome: Outcome) -> Vec<VersionState> {
         for claimed in self.claim(9).await {
             self.end_on(digest, &claimed, outcome).await;
