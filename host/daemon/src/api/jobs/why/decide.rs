@@ -1,0 +1,199 @@
+//! Picks the reason to report when several keep a job from running.
+
+use super::facts::Facts;
+use super::reason::Reason;
+use super::{fleet_checks, job_checks};
+use crate::api::format::when;
+
+/// The checks, in the order in which they are tried. Each check may assume that the earlier ones found nothing.
+const CHECKS: [fn(&Facts) -> Option<Reason>; 11] = [
+    job_checks::state,
+    job_checks::set_aside,
+    job_checks::wait,
+    job_checks::parents,
+    job_checks::due,
+    fleet_checks::service,
+    job_checks::pause_or_limit,
+    fleet_checks::failing,
+    fleet_checks::external,
+    fleet_checks::isolation,
+    fleet_checks::slots,
+];
+
+/// Returns the first reason that keeps the job from running.
+pub(super) fn decide(facts: &Facts) -> Reason {
+    for check in CHECKS {
+        if let Some(reason) = check(facts) {
+            return reason;
+        }
+    }
+    next(facts)
+}
+
+/// Nothing keeps the job from running, so it is waiting for its turn.
+fn next(Facts { now, job, .. }: &Facts) -> Reason {
+    let message = format!(
+        "it has been due for {}, and will start after jobs that have a higher priority or were due earlier",
+        when::coarse(now.since(job.scheduled_at))
+    );
+    Reason::new("next", message)
+}
+
+#[cfg(test)]
+mod tests {
+    use std::num::NonZeroU32;
+    use std::time::Duration;
+
+    use jobq_memory::Table;
+    use jobq_queue::{
+        CancelledBy, Daemon, DependencyState, Id, Job, JobLink, JobType, NewJob, Obstacle, Pause, Payload,
+        PluginReport, Quota, Relative, Status, Timestamp, WaitTarget,
+    };
+
+    use super::*;
+    use crate::api::jobs::waits::Wait;
+
+    fn plugin(state: &str, digest: Option<&str>) -> PluginReport {
+        PluginReport {
+            job_type: "mail".into(),
+            file: "mail.wasm".into(),
+            state: state.into(),
+            digest: digest.map(str::to_owned),
+            reason: None,
+            since: Timestamp::now(),
+            attempts: 0,
+        }
+    }
+
+    /// A due job that a daemon with a free slot serves.
+    fn facts() -> Facts {
+        let now = Timestamp::from_millis(1_800_000_000_000);
+        let new = NewJob::new(JobType::parse("mail").unwrap(), Payload::parse("{}".to_owned(), 9).unwrap());
+        let mut table = Table::new();
+        table.enqueue(vec![new], now).unwrap();
+        let daemon = Daemon {
+            worker: "web-1".into(),
+            pid: 1,
+            started_at: now,
+            seen_at: now,
+            slots: 2,
+            busy: 1,
+            paused_at: None,
+            failure: None,
+            external_workers: Vec::new(),
+            schedules: Vec::new(),
+            plugins: vec![plugin("serving", Some("1"))],
+        };
+        let job = table.jobs().next().unwrap().clone();
+        Facts {
+            now,
+            job,
+            parents: Vec::new(),
+            wait: None,
+            obstacle: None,
+            daemons: vec![daemon],
+            concurrency: None,
+            running: 0,
+            latest: Vec::new(),
+        }
+    }
+
+    fn waiting_for(target: WaitTarget) -> Option<Wait> {
+        Some(jobq_queue::Wait { name: "go".into(), since: Timestamp::now(), target }.into())
+    }
+
+    type Change = fn(&mut Facts);
+
+    #[test]
+    fn the_first_obstacle_is_named() {
+        let changes: [(&str, Change); 30] = [
+            ("next", |_| ()),
+            ("completed", |facts| facts.job.status = Status::Completed),
+            ("dead", |facts| facts.job.status = Status::Dead),
+            ("cancelled", |facts| facts.job.status = Status::Cancelled),
+            ("running", |facts| (facts.job.status, facts.job.worker) = (Status::Running, Some("web-1".into()))),
+            ("daemon_gone", |facts| (facts.job.status, facts.job.worker) = (Status::Running, Some("web-2".into()))),
+            ("starting", |facts| facts.job.lease_until = Some(facts.now)),
+            ("suspect", |facts| (facts.job.lease_until, facts.job.crashes.0) = (Some(facts.now), 2)),
+            ("isolation", |facts| {
+                facts.latest =
+                    vec![Job { worker: Some("web-1".into()), started_at: Some(facts.now), ..facts.job.clone() }];
+                facts.latest[0].crashes.0 = 2;
+            }),
+            ("parents", |facts| {
+                let dependency = DependencyState::Waiting;
+                facts.parents = vec![Relative { id: Id::stored("p"), status: Status::Failed, dependency }];
+                facts.job.blocked = true;
+            }),
+            ("signal", |facts| {
+                facts.wait = waiting_for(WaitTarget::Signal { deadline: None });
+                facts.job.scheduled_at = facts.now.after(Duration::from_secs(9));
+            }),
+            ("jobs", |facts| {
+                let listed = vec![JobLink { id: Id::stored("c"), job_type: "mail".into(), status: Status::Running }];
+                facts.wait = waiting_for(WaitTarget::Jobs { total: 2, unfinished: 1, listed });
+                facts.job.blocked = true;
+            }),
+            ("not_due", |facts| {
+                facts.daemons.clear();
+                facts.job.scheduled_at = facts.now.after(Duration::from_millis(1));
+            }),
+            ("retry", |facts| {
+                (facts.job.status, facts.job.error) = (Status::Failed, Some("no answer".into()));
+                facts.job.scheduled_at = facts.now.after(Duration::from_secs(9));
+            }),
+            ("paused", |facts| {
+                let pause = Pause { since: facts.now, until: None, reason: None };
+                facts.obstacle = Some(Obstacle::Paused(pause));
+            }),
+            ("type_limit", |facts| facts.obstacle = Some(Obstacle::TypeLimit(Quota::default(), None))),
+            ("group_held", |facts| facts.obstacle = Some(Obstacle::GroupHeld(facts.now))),
+            ("group_limit", |facts| facts.obstacle = Some(Obstacle::GroupLimit(Quota::default(), Some(facts.now)))),
+            ("no_daemon", |facts| facts.daemons.clear()),
+            ("no_daemon", |facts| {
+                facts.job.status = Status::Running;
+                facts.daemons.clear();
+            }),
+            ("no_plugin", |facts| facts.job.job_type = "male".into()),
+            ("broken_plugin", |facts| facts.daemons[0].plugins = vec![plugin("broken", None)]),
+            ("refused_plugin", |facts| facts.daemons[0].plugins = vec![plugin("refused", None)]),
+            ("compiling", |facts| facts.daemons[0].plugins = vec![plugin("compiling", None)]),
+            ("external_worker", |facts| facts.daemons[0].plugins = vec![plugin(PluginReport::EXTERNAL, None)]),
+            ("set_aside", |facts| {
+                facts.obstacle = Some(Obstacle::SetAside { error: "no".into(), retry_at: facts.now })
+            }),
+            ("failing", |facts| facts.daemons[0].failure = Some("cannot claim".into())),
+            ("slots_full", |facts| facts.daemons[0].busy = 2),
+            ("type_full", |facts| (facts.concurrency, facts.running) = (NonZeroU32::new(3), 3)),
+            ("next", |facts| (facts.concurrency, facts.running) = (NonZeroU32::new(3), 2)),
+        ];
+        for (word, change) in changes {
+            let mut facts = facts();
+            change(&mut facts);
+            assert_eq!(decide(&facts).word, word, "{facts:?}");
+        }
+    }
+
+    #[test]
+    fn the_remedy_for_a_cancelled_job_depends_on_who_cancelled_it() {
+        let message = |by| {
+            let mut facts = facts();
+            (facts.job.status, facts.job.cancelled_by) = (Status::Cancelled, Some(by));
+            decide(&facts).message
+        };
+        assert!(message(CancelledBy::Operator).ends_with("runs it again"));
+        assert!(message(CancelledBy::Parent).contains("retry that parent"));
+        assert!(!message(CancelledBy::Replacement).contains("retry"));
+    }
+
+    #[test]
+    fn only_daemons_that_serve_the_type_have_slots_for_it() {
+        let mut facts = facts();
+        let idle = Daemon { busy: 0, plugins: Vec::new(), ..facts.daemons[0].clone() };
+        facts.daemons[0].busy = 2;
+        facts.daemons.push(idle);
+        assert!(decide(&facts).message.starts_with("all 2 slots for `mail` are busy"));
+        facts.daemons[1].plugins = vec![plugin("serving", Some("1"))];
+        assert_eq!(decide(&facts).word, "next");
+    }
+}

@@ -1,0 +1,55 @@
+//! Reads a job and everything that could keep it from running.
+
+use std::num::NonZeroU32;
+
+use jobq_queue::{Daemon, Filter, Id, Job, Obstacle, Relative, Status, Store, Timestamp};
+
+use crate::api::RequestError;
+use crate::api::fleet::daemons;
+use crate::api::jobs::lookup::no_such_job;
+use crate::api::jobs::waits::Wait;
+use crate::config::Settings;
+
+/// The maximum number of running jobs to count.
+const COUNTED: usize = 100_000;
+
+/// The number of running jobs to scan for suspects. A few are enough, because a daemon that is isolating a suspect runs
+/// nothing else.
+const SAMPLED: usize = 16;
+
+/// A job, and what could keep it from running.
+#[derive(Debug)]
+pub(super) struct Facts {
+    pub(super) now: Timestamp,
+    pub(super) job: Job,
+    /// The jobs that this job depends on.
+    pub(super) parents: Vec<Relative>,
+    /// The signal or jobs that the job's handler is waiting for.
+    pub(super) wait: Option<Wait>,
+    /// What keeps claims from taking the job, such as a pause or a limit.
+    pub(super) obstacle: Option<Obstacle>,
+    pub(super) daemons: Vec<Daemon>,
+    /// How many jobs of the type a daemon runs at once, or `None` if the type gets the default share of the slots.
+    pub(super) concurrency: Option<NonZeroU32>,
+    /// The number of running jobs of the same type.
+    pub(super) running: usize,
+    /// The most recently started running jobs of any type.
+    pub(super) latest: Vec<Job>,
+}
+
+impl Facts {
+    pub(super) async fn read(store: &dyn Store, id: &Id, settings: &Settings) -> Result<Self, RequestError> {
+        let job = store.find(id).await?.ok_or_else(|| no_such_job(id))?;
+        let parents = store.relatives(id).await?.parents;
+        let obstacle = store.obstacle(id).await?;
+        let wait = Wait::read(store, id).await?;
+        let concurrency = settings.worker.job_types.of(&job.job_type).concurrency;
+        let of_type =
+            Filter { states: vec![Status::Running], job_type: Some(job.job_type.clone()), ..Filter::default() };
+        let running = store.matching(of_type, COUNTED).await?;
+        let latest = Filter { states: vec![Status::Running], limit: SAMPLED, ..Filter::default() };
+        let latest = store.list(latest).await?.jobs;
+        let daemons = daemons::running(store).await?;
+        Ok(Self { now: Timestamp::now(), job, parents, wait, obstacle, daemons, concurrency, running, latest })
+    }
+}

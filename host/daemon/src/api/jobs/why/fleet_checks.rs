@@ -1,0 +1,111 @@
+//! Checks for reasons in the daemons and external workers: nothing serves the job's type, or nothing has room for it.
+//!
+//! Each check returns `None` if its reason doesn't apply.
+
+use jobq_queue::{Daemon, Job, PluginReport};
+use jobq_worker::{default_share, reserved_slots};
+
+use super::facts::Facts;
+use super::reason::{MAX_ERROR, Reason};
+use crate::api::fleet::daemons::{self, Service};
+use crate::api::fleet::external::{last_polled, no_worker_warning, was_polled};
+use crate::api::format::cell::{cell, first_line};
+use crate::api::format::when;
+
+/// No daemon can run the job's type.
+pub(super) fn service(Facts { job, daemons, .. }: &Facts) -> Option<Reason> {
+    let service = Service::of(&job.job_type, daemons);
+    let word = match service {
+        Service::NoDaemon => "no_daemon",
+        Service::Broken => "broken_plugin",
+        Service::Refused => "refused_plugin",
+        Service::Unserved { .. } => "no_plugin",
+        Service::Served => {
+            let plugins: Vec<&PluginReport> =
+                daemons.iter().flat_map(|daemon| &daemon.plugins).filter(|it| it.job_type == job.job_type).collect();
+            let is_compiling =
+                plugins.iter().all(|plugin| plugin.digest.is_none() && plugin.state != PluginReport::EXTERNAL);
+            if !is_compiling {
+                return None;
+            }
+            let message = format!("the plugin of `{}` is being compiled", cell(&job.job_type, 64));
+            return Some(Reason::new("compiling", message));
+        }
+    };
+    Some(Reason::new(word, service.advice(&job.job_type)?))
+}
+
+/// Every daemon that serves the job's type is failing to claim or to write.
+pub(super) fn failing(Facts { job, daemons, .. }: &Facts) -> Option<Reason> {
+    let failures: Option<Vec<_>> = daemons::serving(&job.job_type, daemons)
+        .map(|daemon| Some((&daemon.worker, daemon.failure.as_ref()?)))
+        .collect();
+    let (worker, failure) = failures?.into_iter().next()?;
+    let worker = cell(worker, 80);
+    let failure = first_line(failure, MAX_ERROR);
+    Some(Reason::new("failing", format!("the claims or writes of {worker} are failing ({failure}): see its log")))
+}
+
+/// The job is waiting for an external worker.
+pub(super) fn external(Facts { now, job, daemons, .. }: &Facts) -> Option<Reason> {
+    let asked = last_polled(&job.job_type, daemons)?;
+    let message = no_worker_warning(&job.job_type, daemons, *now).unwrap_or_else(|| {
+        let waits = format!("it is waiting for an external worker for `{}`", cell(&job.job_type, 64));
+        if was_polled(&job.job_type, daemons) {
+            format!("{waits} with free capacity: the last poll for jobs was {}", when::relative(asked, *now))
+        } else {
+            format!("{waits}, and none has polled for jobs yet: start one")
+        }
+    });
+    Some(Reason::new("external_worker", message))
+}
+
+/// Every daemon that serves the job's type is running a suspect alone, to see whether it causes a crash.
+pub(super) fn isolation(Facts { now, job, daemons, latest, .. }: &Facts) -> Option<Reason> {
+    let is_isolating = |daemon: &Daemon| {
+        let running: Vec<&Job> = latest.iter().filter(|job| job.worker.as_ref() == Some(&daemon.worker)).collect();
+        // `started_at` is the time of the claim, after which the suspect may first have waited up to one head start for
+        // other attempts to end. So the isolation can last twice the head start.
+        let is_early = |job: &Job| job.started_at.is_some_and(|at| now.since(at) < 2 * job.crashes.head_start());
+        matches!(running[..], [only] if only.crashes.is_suspect() && is_early(only))
+    };
+    let serving: Vec<&Daemon> = daemons::serving(&job.job_type, daemons).collect();
+    if serving.is_empty() || !serving.into_iter().all(is_isolating) {
+        return None;
+    }
+    let message =
+        "a job suspected of crashing the daemon is running in isolation: `jobq list --status running` shows it";
+    Some(Reason::new("isolation", message.to_owned()))
+}
+
+/// All slots that the job's type may use are busy.
+pub(super) fn slots(Facts { job, daemons, concurrency, running, .. }: &Facts) -> Option<Reason> {
+    let serving: Vec<&Daemon> = daemons::serving(&job.job_type, daemons).collect();
+    let job_type = cell(&job.job_type, 64);
+    if serving.iter().all(|daemon| daemon.busy >= daemon.slots) {
+        let slots: u32 = serving.iter().map(|daemon| daemon.slots).sum();
+        let message = format!(
+            "all {slots} slots for `{job_type}` are busy: raise `worker.concurrency`, start another daemon, or wait \
+             until one is free"
+        );
+        return Some(Reason::new("slots_full", message));
+    }
+    let share = |daemon: &&Daemon| match concurrency {
+        Some(limit) => limit.get() as usize,
+        None => default_share(daemon.slots as usize, daemon.plugins.len()),
+    };
+    let limit: usize = serving.iter().map(share).sum();
+    let has_only_reserved = |daemon: &&Daemon| {
+        let idle_types = daemon.plugins.len().saturating_sub(1);
+        daemon.slots.saturating_sub(daemon.busy) as usize <= reserved_slots(daemon.slots as usize, idle_types)
+    };
+    let leaves_reserve = concurrency.is_none() && *running > 0 && serving.iter().all(has_only_reserved);
+    if *running < limit && !leaves_reserve {
+        return None;
+    }
+    let message = format!(
+        "{running} jobs of `{job_type}` are running, which is the most that this type may run: raise \
+         `jobs.{job_type}.concurrency`, or wait until one finishes"
+    );
+    Some(Reason::new("type_full", message))
+}

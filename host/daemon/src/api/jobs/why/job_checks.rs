@@ -1,0 +1,178 @@
+//! Checks for reasons in the queue itself: the job's state, what it waits for, and the pauses and limits on it.
+//!
+//! Each check returns `None` if its reason doesn't apply.
+
+use jobq_queue::{CancelledBy, DependencyState, Obstacle, Quota, Relative, Status, Timestamp};
+
+use super::facts::Facts;
+use super::reason::{MAX_ERROR, Reason};
+use crate::api::fleet::external::last_polled;
+use crate::api::fleet::pauses;
+use crate::api::format::cell::{cell, first_line};
+use crate::api::format::when;
+use crate::api::jobs::waits::WaitKind;
+
+/// The job has finished, is running, or is about to start.
+pub(super) fn state(Facts { now, job, daemons, .. }: &Facts) -> Option<Reason> {
+    let ended = job.completed_at.map_or(String::new(), |at| format!(" {}", when::relative(at, *now)));
+    let error = job.error.as_deref().map_or(String::new(), |error| format!(" ({})", first_line(error, MAX_ERROR)));
+    let worker = cell(job.worker.as_deref().unwrap_or("a daemon"), 80);
+    let id = cell(job.id.as_str(), 255);
+    Some(match job.status {
+        Status::Completed => Reason::new("completed", format!("it completed{ended}")),
+        Status::Dead => Reason::new("dead", format!("it died{ended}{error}: `jobq retry {id}` runs it again")),
+        Status::Cancelled => {
+            let remedy = match job.cancelled_by {
+                Some(CancelledBy::Parent) => {
+                    format!(": retry that parent, or run this job without it: `jobq retry {id}`")
+                }
+                Some(CancelledBy::Replacement | CancelledBy::Queue) => String::new(),
+                _ => format!(": `jobq retry {id}` runs it again"),
+            };
+            Reason::new("cancelled", format!("it was cancelled{ended}{error}{remedy}"))
+        }
+        Status::Running if daemons.is_empty() => {
+            let message = "the daemon that ran it has stopped: start one with `jobq run`, and the job runs again";
+            Reason::new("no_daemon", message.to_owned())
+        }
+        // An external worker is never in the list of daemons, so its absence there means nothing.
+        Status::Running
+            if !daemons.iter().any(|it| Some(&it.worker) == job.worker.as_ref())
+                && last_polled(&job.job_type, daemons).is_none() =>
+        {
+            let until = job.lease_until.filter(|until| until > now);
+            let when = until.map_or("within seconds".to_owned(), |until| {
+                format!("when its lease expires, {}", when::both(until, *now))
+            });
+            let message = format!("{worker}, which ran it, is gone: another daemon will take over the job {when}");
+            Reason { until, ..Reason::new("daemon_gone", message) }
+        }
+        Status::Running => {
+            let time = when::coarse(now.since(job.started_at.unwrap_or(*now)));
+            Reason::new(
+                "running",
+                format!("it has been running for {time} on {worker}: `jobq logs {id} -f` follows it"),
+            )
+        }
+        Status::Pending if job.lease_until.is_some() && job.crashes.is_suspect() => {
+            let message = format!(
+                "it was running during {} crashes of the daemon, so it is waiting until {worker} can run it in \
+                 isolation from other suspects",
+                job.crashes.0
+            );
+            Reason::new("suspect", message)
+        }
+        Status::Pending if job.lease_until.is_some() => {
+            Reason::new("starting", format!("{worker} has claimed it and is about to start it"))
+        }
+        Status::Pending | Status::Failed => return None,
+    })
+}
+
+/// The database refuses to change the job's row.
+pub(super) fn set_aside(Facts { now, obstacle, .. }: &Facts) -> Option<Reason> {
+    let Some(Obstacle::SetAside { error, retry_at }) = obstacle else { return None };
+    let error = first_line(error, MAX_ERROR);
+    let at = when::both(*retry_at, *now);
+    let message = format!(
+        "it is set aside ({error}) and will be tried again {at}: fix the trigger or constraint that rejects it, or \
+         delete the job"
+    );
+    Some(Reason { until: Some(*retry_at), ..Reason::new("set_aside", message) })
+}
+
+/// The job's handler is waiting for a signal or for the results of other jobs.
+pub(super) fn wait(Facts { now, job, wait, .. }: &Facts) -> Option<Reason> {
+    let wait = wait.as_ref()?;
+    let waits = format!("it is waiting for {}", wait.describe(*now));
+    Some(match wait.kind {
+        WaitKind::Signal => {
+            // A handler chooses the name, and the command may be pasted into a shell.
+            let is_word = !wait.name.starts_with('-')
+                && wait.name.chars().all(|c| c.is_ascii_alphanumeric() || "-_.:".contains(c));
+            let id = cell(job.id.as_str(), 255);
+            let name = if is_word { &wait.name } else { "NAME" };
+            let message = format!("{waits}: `jobq signal {id} {name}` sends it");
+            Reason { until: wait.until.map(|until| until.0), ..Reason::new("signal", message) }
+        }
+        WaitKind::Jobs => {
+            let first = wait.jobs.first()?;
+            let id = cell(&first.id, 255);
+            let status = first.status.0;
+            Reason::new("jobs", format!("{waits}, including {id}, which is {status}: `jobq why {id}` shows why"))
+        }
+    })
+}
+
+/// The job is blocked until its parents finish.
+pub(super) fn parents(Facts { job, parents, .. }: &Facts) -> Option<Reason> {
+    let waiting: Vec<&Relative> =
+        parents.iter().filter(|parent| parent.dependency == DependencyState::Waiting).collect();
+    if !job.waits_for_parents() {
+        return None;
+    }
+    let Some(first) = waiting.first() else {
+        let message = "the jobs that it was waiting for have finished: a running daemon will release it within seconds";
+        return Some(Reason::new("parents", message.to_owned()));
+    };
+    let id = cell(first.id.as_str(), 255);
+    let status = first.status;
+    let count = if waiting.len() > 1 { format!("{} jobs, including", waiting.len()) } else { "job".to_owned() };
+    Some(Reason::new(
+        "parents",
+        format!("it is waiting for {count} {id}, which is {status}: `jobq why {id}` shows why"),
+    ))
+}
+
+/// The job isn't due yet.
+pub(super) fn due(Facts { now, job, .. }: &Facts) -> Option<Reason> {
+    if job.scheduled_at <= *now {
+        return None;
+    }
+    let at = when::both(job.scheduled_at, *now);
+    let reason = match (job.status, &job.error) {
+        (Status::Failed, Some(error)) => {
+            let error = first_line(error, MAX_ERROR);
+            let id = cell(job.id.as_str(), 255);
+            Reason::new(
+                "retry",
+                format!("it failed ({error}) and will be retried {at}: `jobq retry {id}` retries it now"),
+            )
+        }
+        _ => Reason::new("not_due", format!("it is due {at}")),
+    };
+    Some(Reason { until: Some(job.scheduled_at), ..reason })
+}
+
+/// The job's type is paused, or its type or group is throttled by a limit or a group hold.
+pub(super) fn pause_or_limit(Facts { now, job, obstacle, .. }: &Facts) -> Option<Reason> {
+    let job_type = cell(&job.job_type, 64);
+    let used_up = |word, whose: String, quota: &Quota, until: Option<Timestamp>| {
+        let end = match until {
+            Some(until) => format!("until {}", when::both(until, *now)),
+            None => "until one of its jobs finishes".to_owned(),
+        };
+        Reason { until, ..Reason::new(word, format!("{whose} is at its limit ({quota}) {end}")) }
+    };
+    Some(match obstacle.as_ref()? {
+        Obstacle::Paused(pause) => {
+            let paused = pauses::describe(&format!("`{job_type}`"), pause, *now);
+            let message = format!("{paused}; `jobq resume {job_type}` ends the pause");
+            Reason { until: pause.until, ..Reason::new("paused", message) }
+        }
+        Obstacle::TypeLimit(quota, until) => used_up("type_limit", format!("`{job_type}`"), quota, *until),
+        Obstacle::GroupLimit(quota, until) => {
+            let group = cell(job.group.as_deref().unwrap_or_default(), 64);
+            used_up("group_limit", format!("the group `{group}`"), quota, *until)
+        }
+        Obstacle::GroupHeld(until) => {
+            let group = cell(job.group.as_deref().unwrap_or_default(), 64);
+            let end = when::both(*until, *now);
+            let message = format!(
+                "a job in the group `{group}` was asked to retry later, so the whole group is waiting until {end}"
+            );
+            Reason { until: Some(*until), ..Reason::new("group_held", message) }
+        }
+        Obstacle::SetAside { .. } => return None,
+    })
+}

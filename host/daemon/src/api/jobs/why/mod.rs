@@ -1,0 +1,70 @@
+//! Explains why a job isn't running, and what to do about it.
+//!
+//! `facts` reads everything that matters from the store. `decide` then runs a list of checks on those facts, without
+//! further I/O, and the first check that finds a reason gives the answer.
+
+mod decide;
+mod facts;
+mod fleet_checks;
+mod job_checks;
+mod reason;
+
+use jobq_queue::{Id, Store};
+use schemars::JsonSchema;
+use serde::Serialize;
+
+use self::decide::decide;
+use self::facts::Facts;
+use self::reason::Reason;
+use crate::api::RequestError;
+use crate::api::format::enums::JobStatus;
+use crate::api::format::instant::Instant;
+use crate::config::Settings;
+
+/// An explanation of why a job isn't running.
+#[derive(Clone, Debug, Serialize, JsonSchema)]
+pub struct Why {
+    /// The job's id.
+    id: String,
+    /// The job type.
+    r#type: String,
+    /// The job's current state.
+    status: JobStatus,
+    /// A machine-readable code for the reason.
+    reason: &'static str,
+    /// A human-readable explanation, including what to do about it.
+    pub message: String,
+    /// When the reason will stop applying, if that is known.
+    until: Option<Instant>,
+}
+
+impl Why {
+    /// Finds the first thing that keeps a job from running.
+    ///
+    /// # Errors
+    ///
+    /// Fails if there is no such job, or the store fails.
+    pub async fn find(store: &dyn Store, id: &Id, settings: &Settings) -> Result<Self, RequestError> {
+        let facts = Facts::read(store, id, settings).await?;
+        let Reason { word, message, until } = decide(&facts);
+        Ok(Self {
+            id: facts.job.id.as_str().to_owned(),
+            r#type: facts.job.job_type,
+            status: JobStatus(facts.job.status),
+            reason: word,
+            message,
+            until: until.map(Instant),
+        })
+    }
+
+    /// Replaces the messages that can name other job types or their jobs.
+    pub(crate) fn without_other_types(self) -> Self {
+        let message = match self.reason {
+            "parents" | "jobs" => "it is waiting for other jobs to finish",
+            "failing" => "the daemons that serve its type can't write to the database",
+            "no_plugin" => "no running daemon serves its type",
+            _ => return self,
+        };
+        Self { message: message.to_owned(), ..self }
+    }
+}

@@ -1,0 +1,23 @@
+//! The result of a check that has found why a job isn't running.
+
+use jobq_queue::Timestamp;
+
+/// The maximum number of characters of an error in a message.
+pub(super) const MAX_ERROR: usize = 200;
+
+/// Why a job isn't running.
+#[derive(Debug)]
+pub(super) struct Reason {
+    /// A machine-readable code.
+    pub(super) word: &'static str,
+    /// A human-readable explanation, including the remedy.
+    pub(super) message: String,
+    /// When the reason will stop applying, if that is known.
+    pub(super) until: Option<Timestamp>,
+}
+
+impl Reason {
+    pub(super) fn new(word: &'static str, message: String) -> Self {
+        Self { word, message, until: None }
+    }
+}
