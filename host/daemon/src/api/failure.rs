@@ -76,8 +76,10 @@ impl Failure {
 
     /// Returns the message followed by the hint.
     pub(crate) fn in_one_line(&self) -> String {
-        let hint = self.hint.as_ref().map_or(String::new(), |hint| format!("; {hint}"));
-        format!("{}{hint}", self.message)
+        match &self.hint {
+            Some(hint) => format!("{}; {hint}", self.message),
+            None => self.message.clone(),
+        }
     }
 }
 

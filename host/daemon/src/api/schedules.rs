@@ -62,7 +62,10 @@ impl ScheduleObject {
         let plan = Plan::of(&spec);
         let error = error.or_else(|| plan.as_ref().err().map(ToString::to_string));
         let plan = if paused_at.is_some() { None } else { plan.ok() };
-        let upcoming = plan.as_ref().map_or(Vec::new(), |plan| upcoming(plan, next_at, now));
+        let upcoming = match &plan {
+            Some(plan) => upcoming(plan, next_at, now),
+            None => Vec::new(),
+        };
         Self {
             name: spec.name,
             source: if is_from_settings { "toml" } else { "sql" },
@@ -86,8 +89,12 @@ impl ScheduleObject {
 
 /// Returns the next five occurrences of a schedule that isn't paused.
 pub fn upcoming(plan: &Plan, next_at: Option<Timestamp>, now: Timestamp) -> Vec<Timestamp> {
-    let first = next_at.filter(|next_at| *next_at > now);
-    first.into_iter().chain(plan.recurrence().after(first.unwrap_or(now))).take(SHOWN).collect()
+    match next_at {
+        Some(first) if first > now => {
+            std::iter::once(first).chain(plan.recurrence().after(first)).take(SHOWN).collect()
+        }
+        _ => plan.recurrence().after(now).take(SHOWN).collect(),
+    }
 }
 
 /// Looks up a schedule by name.
@@ -103,12 +110,14 @@ pub async fn find(store: &dyn Scheduler, name: &str, settings: &Settings) -> Res
     let failure = Failure::new(Code::NotFound, format!("there is no schedule `{}` in the queue", cell(name, 64)));
     let is_written = settings.worker.schedules.iter().flatten().any(|spec| spec.name == name);
     let names = all.iter().map(|schedule| schedule.spec.name.as_str());
-    Err(match suggest::closest(name, names) {
-        _ if is_written => failure.hint("a daemon loads it from the settings when it starts or receives SIGHUP"),
-        Some(near) => failure.hint(format!("did you mean `{near}`?")),
-        None => failure.hint("`jobq schedule list` lists the schedules"),
-    }
-    .into())
+    let failure = if is_written {
+        failure.hint("a daemon loads it from the settings when it starts or receives SIGHUP")
+    } else if let Some(near) = suggest::closest(name, names) {
+        failure.hint(format!("did you mean `{near}`?"))
+    } else {
+        failure.hint("`jobq schedule list` lists the schedules")
+    };
+    Err(failure.into())
 }
 
 /// Enqueues a schedule's job now, without affecting its next occurrence.

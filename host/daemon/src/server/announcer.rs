@@ -115,6 +115,8 @@ impl Seen {
 
     async fn announce_jobs(&mut self, app: &App) -> Result<(), StoreError> {
         let now = Timestamp::now();
+
+        // Consecutive polls overlap in time, so drop the jobs that the previous poll has already seen.
         let filter = Filter {
             states: vec![Status::Completed, Status::Dead, Status::Cancelled],
             order: Order::Ended,
@@ -148,10 +150,12 @@ impl Seen {
     async fn announce_plugins(&mut self, app: &App) -> Result<(), StoreError> {
         let mut plugins = BTreeMap::new();
         for daemon in running(&*app.reads).await? {
-            let worker = daemon.worker;
-            let key = |plugin: PluginReport| ((worker.clone(), plugin.job_type.clone()), plugin);
-            plugins.extend(daemon.plugins.into_iter().map(key));
+            for plugin in daemon.plugins {
+                let key = (daemon.worker.clone(), plugin.job_type.clone());
+                plugins.insert(key, plugin);
+            }
         }
+
         let state = |plugin: &PluginReport| (plugin.state.clone(), plugin.digest.clone(), plugin.reason.clone());
         if let Some(before) = &self.plugins {
             for (key, plugin) in &plugins {

@@ -94,9 +94,12 @@ impl App {
     /// Like [`jobq_queue::Monitor::overview`], but doesn't count all completed jobs each time.
     pub(super) async fn overview(&self) -> Result<Overview, StoreError> {
         let types = self.reads.backlog().await?;
-        let ended = self.counts().await?;
-        let ended = [Status::Completed, Status::Cancelled].map(|status| (status, count(&ended, status)));
-        let mut counts = Counts::from(ended);
+        let cached = self.counts().await?;
+
+        let mut counts = Counts::new();
+        for status in [Status::Completed, Status::Cancelled] {
+            counts.insert(status, count(&cached, status));
+        }
         for status in [Status::Pending, Status::Running, Status::Failed, Status::Dead] {
             counts.insert(status, types.iter().map(|found| count(&found.counts, status)).sum());
         }

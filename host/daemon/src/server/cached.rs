@@ -10,7 +10,7 @@ use parking_lot::Mutex;
 const COOLDOWN_FACTOR: u32 = 20;
 
 /// A value that takes longer to read than this is refreshed in the background.
-const TIMEOUT: Duration = Duration::from_millis(20);
+const SLOW_READ: Duration = Duration::from_millis(20);
 
 /// A stale value that is older than this isn't served while it is being refreshed.
 const MAX_AGE: Duration = Duration::from_secs(60);
@@ -44,21 +44,29 @@ impl<T: Clone + Send + 'static> Cached<T> {
         if let Some(value) = self.latest(Latest::is_valid) {
             return Ok(value);
         }
-        let Some(old) = self.latest(|latest| latest.took > TIMEOUT && latest.read_at.elapsed() < MAX_AGE) else {
-            let _reading = self.reading.lock().await;
-            return match self.latest(Latest::is_valid) {
-                Some(value) => Ok(value),
-                None => store(&self.latest, read).await,
-            };
-        };
-        if let Ok(reading) = self.reading.clone().try_lock_owned() {
-            let latest = self.latest.clone();
-            tokio::spawn(async move {
-                _ = store(&latest, read).await;
-                drop(reading);
-            });
+
+        let may_be_stale = |latest: &Latest<T>| latest.took > SLOW_READ && latest.read_at.elapsed() < MAX_AGE;
+        if let Some(stale) = self.latest(may_be_stale) {
+            self.refresh_in_background(read);
+            return Ok(stale);
         }
-        Ok(old)
+
+        let _reading = self.reading.lock().await;
+        // Another caller may have refreshed the value while this call waited for the lock.
+        if let Some(value) = self.latest(Latest::is_valid) {
+            return Ok(value);
+        }
+        refresh(&self.latest, read).await
+    }
+
+    /// Starts a task that refreshes the value, unless a refresh is already running.
+    fn refresh_in_background(&self, read: impl Future<Output = Result<T, StoreError>> + Send + 'static) {
+        let Ok(reading) = self.reading.clone().try_lock_owned() else { return };
+        let latest = self.latest.clone();
+        tokio::spawn(async move {
+            _ = refresh(&latest, read).await;
+            drop(reading);
+        });
     }
 
     /// Invalidates the value. Call this after changing the underlying data.
@@ -78,7 +86,8 @@ impl<T> Latest<T> {
     }
 }
 
-async fn store<T: Clone>(
+/// Runs `read`, and caches its value together with the time that it took.
+async fn refresh<T: Clone>(
     latest: &Mutex<Option<Latest<T>>>,
     read: impl Future<Output = Result<T, StoreError>>,
 ) -> Result<T, StoreError> {
@@ -107,17 +116,18 @@ mod tests {
         let took = |took: Duration, age: Duration| {
             let mut latest = cached.latest.lock();
             let latest = latest.as_mut().unwrap();
-            (latest.took, latest.read_at) = (took, Instant::now().checked_sub(age).unwrap());
+            latest.took = took;
+            latest.read_at = Instant::now().checked_sub(age).unwrap();
         };
         assert_eq!(cached.get(read()).await.unwrap(), 0);
         took(MAX_AGE, Duration::ZERO);
         assert_eq!(cached.get(read()).await.unwrap(), 0, "it is still valid");
-        took(TIMEOUT * 2, TIMEOUT * 2 * COOLDOWN_FACTOR);
+        took(SLOW_READ * 2, SLOW_READ * 2 * COOLDOWN_FACTOR);
         assert_eq!(cached.get(read()).await.unwrap(), 0, "the old one, while a new one is read");
         while reads.load(Ordering::SeqCst) < 2 {
             tokio::task::yield_now().await;
         }
-        took(Duration::ZERO, TIMEOUT);
+        took(Duration::ZERO, SLOW_READ);
         assert_eq!(cached.get(read()).await.unwrap(), 2, "a fast value is never old");
         took(MAX_AGE, Duration::ZERO);
         cached.forget();

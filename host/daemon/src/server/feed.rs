@@ -67,16 +67,16 @@ impl Feed {
     /// Returns a reader that starts after the event with the id `last`, or with the next new event.
     pub(super) fn read(self: &Arc<Self>, last: Option<&str>) -> FeedReader {
         let end = self.latest.lock().end;
-        let mut after = None;
+        let mut position = end;
         if let Some(last) = last
             && let Some((epoch, number)) = last.split_once('-')
             && epoch == self.epoch.to_string()
             && let Ok(number) = number.parse::<u64>()
         {
-            after = Some(number.saturating_add(1));
+            position = number.saturating_add(1).min(end);
         }
-        let reader =
-            FeedReader { feed: self.clone(), end: self.end.subscribe(), position: after.unwrap_or(end).min(end) };
+
+        let reader = FeedReader { feed: self.clone(), end: self.end.subscribe(), position };
         self.joined.notify_one();
         reader
     }
@@ -137,7 +137,9 @@ mod tests {
         let again = feed.read(Some(&format!("{epoch}-0"))).next().await;
         assert!(again.starts_with(b"event: b\n"));
         assert_eq!(feed.read(Some("1-0")).position, 2, "another daemon's event");
-        (0..=KEPT).for_each(|number| feed.add("c", &number));
+        for number in 0..=KEPT {
+            feed.add("c", &number);
+        }
         let text = reader.next().await;
         assert!(text.starts_with(b"event: skipped\ndata: {\"count\":1}\n\nevent: c\ndata: 1\n"));
     }

@@ -83,9 +83,12 @@ fn describe_one(daemon: &Daemon) -> String {
     if types.is_empty() {
         return format!("{worker} serves no type");
     }
-    let more = types.len().saturating_sub(LISTED_TYPES);
-    let more = if more > 0 { format!(" and {more} more") } else { String::new() };
-    format!("{worker} serves {}{more}", types[..types.len().min(LISTED_TYPES)].join(", "))
+
+    let listed = types[..types.len().min(LISTED_TYPES)].join(", ");
+    match types.len().saturating_sub(LISTED_TYPES) {
+        0 => format!("{worker} serves {listed}"),
+        more => format!("{worker} serves {listed} and {more} more"),
+    }
 }
 
 /// The plugins that serve their type, or will once they are compiled.
@@ -103,14 +106,19 @@ const SWAP: Duration = Duration::from_secs(60);
 
 /// Returns a message for each type whose daemons serve different versions.
 pub fn mixed_versions(daemons: &[Daemon], now: Timestamp) -> Vec<String> {
+    // The names of the daemons, by job type and then by the digest that they serve.
     let mut types: BTreeMap<&str, BTreeMap<&str, Vec<&str>>> = BTreeMap::new();
     for daemon in daemons {
-        for plugin in daemon.plugins.iter().filter(|plugin| now.since(plugin.since) >= SWAP) {
-            if let Some(digest) = &plugin.digest {
-                types.entry(&plugin.job_type).or_default().entry(digest).or_default().push(&daemon.worker);
+        for plugin in &daemon.plugins {
+            if now.since(plugin.since) >= SWAP
+                && let Some(digest) = &plugin.digest
+            {
+                let versions = types.entry(&plugin.job_type).or_default();
+                versions.entry(digest).or_default().push(&daemon.worker);
             }
         }
     }
+
     let mut messages = Vec::new();
     for (job_type, versions) in types {
         if versions.len() < 2 {

@@ -29,8 +29,12 @@ fn reports<'a>(job_type: &'a str, daemons: &'a [Daemon]) -> impl Iterator<Item =
 
 /// Returns a warning if no worker has polled for jobs of this type recently.
 pub(crate) fn no_worker_warning(job_type: &str, daemons: &[Daemon], now: Timestamp) -> Option<String> {
-    let since = last_polled(job_type, daemons).filter(|since| now.since(*since) >= ExternalWorker::SILENT)?;
+    let silence = now.since(last_polled(job_type, daemons)?);
+    if silence < ExternalWorker::SILENT {
+        return None;
+    }
+
     let job_type = cell(job_type, 64);
-    let time = when::coarse(now.since(since));
+    let time = when::coarse(silence);
     Some(format!("`{job_type}` is served by external workers, and none has polled for jobs for {time}"))
 }

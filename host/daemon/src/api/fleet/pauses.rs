@@ -48,22 +48,35 @@ impl PauseObject {
 
     /// Returns all pauses, starting with the pause of all types.
     pub(crate) fn all(states: &TypeStates) -> Vec<Self> {
-        let all = states.all.iter().map(|pause| Self::new(None, pause));
-        let paused = states.by_type.iter().filter_map(|(name, state)| Some((name, state.pause.as_ref()?)));
-        all.chain(paused.map(|(name, pause)| Self::new(Some(name), pause))).collect()
+        let mut pauses = Vec::new();
+        if let Some(pause) = &states.all {
+            pauses.push(Self::new(None, pause));
+        }
+        for (job_type, state) in &states.by_type {
+            if let Some(pause) = &state.pause {
+                pauses.push(Self::new(Some(job_type), pause));
+            }
+        }
+        pauses
     }
 }
 
 /// Describes a pause: what is paused, since when, until when and why.
 pub fn describe(what: &str, pause: &Pause, now: Timestamp) -> String {
-    let is_one = what != PauseScope::AllTypes.to_string();
-    let paused = match when::relative(pause.since, now).as_str() {
-        "now" => format!("{} paused", if is_one { "is" } else { "are" }),
-        since => format!("{} paused {since}", if is_one { "was" } else { "were" }),
+    let is_plural = what == PauseScope::AllTypes.to_string();
+    let mut text = match when::relative(pause.since, now).as_str() {
+        "now" if is_plural => format!("{what} are paused"),
+        "now" => format!("{what} is paused"),
+        since if is_plural => format!("{what} were paused {since}"),
+        since => format!("{what} was paused {since}"),
     };
-    let until = pause.until.map_or(String::new(), |until| format!(", resumes {}", when::relative(until, now)));
-    let reason = pause.reason.as_ref().map_or(String::new(), |reason| format!(": {}", cell(reason, MAX_REASON)));
-    format!("{what} {paused}{until}{reason}")
+    if let Some(until) = pause.until {
+        text += &format!(", resumes {}", when::relative(until, now));
+    }
+    if let Some(reason) = &pause.reason {
+        text += &format!(": {}", cell(reason, MAX_REASON));
+    }
+    text
 }
 
 /// Rejects a type that no setting, daemon or job has, because a typo would otherwise pause nothing.
@@ -79,14 +92,13 @@ pub async fn require_known_to_pause(
     if known.iter().any(|name| name == job_type.as_str()) {
         return Ok(());
     }
-    let failure =
-        Failure::new(Code::NotFound, format!("unknown job type `{job_type}`: nothing serves it and no job has it"));
-    let near = suggest::closest(job_type.as_str(), known.iter().map(String::as_str));
-    Err(match near {
-        Some(near) => failure.hint(format!("did you mean `{near}`?")),
-        None => failure.hint("`jobq plugin list` shows the known types"),
-    }
-    .into())
+
+    let message = format!("unknown job type `{job_type}`: nothing serves it and no job has it");
+    let hint = match suggest::closest(job_type.as_str(), known.iter().map(String::as_str)) {
+        Some(near) => format!("did you mean `{near}`?"),
+        None => "`jobq plugin list` shows the known types".to_owned(),
+    };
+    Err(Failure::new(Code::NotFound, message).hint(hint).into())
 }
 
 /// Checks that the reason for a pause has at most 500 characters and no NUL.

@@ -67,10 +67,13 @@ impl PluginFacts {
     }
 
     fn trial_of(&self, plugin: &PluginReport) -> Option<OnTrial> {
-        let is_it = |version: &&VersionRecord| {
-            version.job_type == plugin.job_type && Some(version.digest.to_string()) == plugin.digest
-        };
-        let version = self.versions.iter().find(is_it).filter(|version| version.state == VersionState::Trial)?;
+        let digest = plugin.digest.as_ref()?;
+        let is_active =
+            |version: &&VersionRecord| version.job_type == plugin.job_type && version.digest.to_string() == *digest;
+        let version = self.versions.iter().find(is_active)?;
+        if version.state != VersionState::Trial {
+            return None;
+        }
         Some(OnTrial { good: version.trial.good, bad_in_a_row: version.trial.bad_in_a_row })
     }
 }
@@ -104,8 +107,10 @@ impl PluginObject {
 
     /// Describes the plugin that a daemon with these settings would use for the type `name`.
     pub fn without_daemon(name: String, states: &TypeStates, settings: &Settings) -> Self {
-        let named = settings.plugins.types.get(&name);
-        let file = named.map_or_else(|| format!("{name}.wasm"), |source| source.file.clone());
+        let file = match settings.plugins.types.get(&name) {
+            Some(source) => source.file.clone(),
+            None => format!("{name}.wasm"),
+        };
         let (file, state) = if is_external(&name, settings) {
             (PluginReport::NO_FILE.to_owned(), PluginReport::EXTERNAL)
         } else {

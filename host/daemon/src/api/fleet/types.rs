@@ -82,19 +82,22 @@ impl TypeFacts {
 
 impl TypeObject {
     /// Returns the types that have jobs or are served, sorted by name.
-    pub fn all(found: &TypeFacts, settings: &Settings) -> Vec<Self> {
-        let served = found.daemons.iter().flat_map(|daemon| &daemon.plugins);
-        let served = served.map(|plugin| (plugin.job_type.clone(), TypeOverview::default()));
-        let mut types: BTreeMap<String, TypeOverview> = served.collect();
-        types.extend(found.types.iter().map(|found| (found.job_type.clone(), found.clone())));
-        types.into_iter().map(|(name, overview)| Self::new(name, &overview, found, settings)).collect()
+    pub fn all(facts: &TypeFacts, settings: &Settings) -> Vec<Self> {
+        let mut types: BTreeMap<String, TypeOverview> = BTreeMap::new();
+        for plugin in facts.daemons.iter().flat_map(|daemon| &daemon.plugins) {
+            types.insert(plugin.job_type.clone(), TypeOverview::default());
+        }
+        for overview in &facts.types {
+            types.insert(overview.job_type.clone(), overview.clone());
+        }
+        types.into_iter().map(|(name, overview)| Self::new(name, &overview, facts, settings)).collect()
     }
 
-    fn new(name: String, overview: &TypeOverview, found: &TypeFacts, settings: &Settings) -> Self {
+    fn new(name: String, overview: &TypeOverview, facts: &TypeFacts, settings: &Settings) -> Self {
         let count = |status| count(&overview.counts, status);
-        let state = found.states.by_type.get(&name);
+        let state = facts.states.by_type.get(&name);
         let limit = state.map(|state| state.limits.total).unwrap_or_default();
-        let versions = found.versions.iter().filter(|version| version.job_type == name);
+        let versions = facts.versions.iter().filter(|version| version.job_type == name);
         let newest = versions.max_by_key(|version| version.activated_at);
         Self {
             pending: count(Status::Pending),
@@ -107,9 +110,9 @@ impl TypeObject {
             oldest_due: overview.oldest_due.map(Instant),
             digest: newest.map(|version| version.digest.to_string()),
             version: newest.map(|version| PluginVersionState(version.state)),
-            paused_at: found.states.pause_of(&name).map(|pause| Instant(pause.since)),
+            paused_at: facts.states.pause_of(&name).map(|pause| Instant(pause.since)),
             external: is_external(&name, settings),
-            unserved: if overview.oldest_due.is_some() { unserved(&name, &found.daemons, settings) } else { None },
+            unserved: if overview.oldest_due.is_some() { unserved(&name, &facts.daemons, settings) } else { None },
             r#type: name,
         }
     }

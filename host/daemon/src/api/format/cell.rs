@@ -37,10 +37,13 @@ fn is_direction(c: char) -> bool {
 /// message of a Rust panic, is joined with the next.
 pub fn first_line(text: &str, limit: usize) -> String {
     let mut lines = text.lines().map(str::trim).filter(|line| !line.is_empty());
-    match lines.next().unwrap_or_default() {
-        line if line.ends_with(':') => cell(format!("{line} {}", lines.next().unwrap_or_default()).trim_end(), limit),
-        line => cell(line, limit),
+    let first = lines.next().unwrap_or_default();
+    if first.ends_with(':')
+        && let Some(second) = lines.next()
+    {
+        return cell(&format!("{first} {second}"), limit);
     }
+    cell(first, limit)
 }
 
 #[cfg(test)]

@@ -22,18 +22,17 @@ pub fn duration(text: &str) -> Result<Duration, Failure> {
 pub(crate) fn instant(text: &str) -> Result<Timestamp, Failure> {
     let refused = |reason: String| Failure::usage(format!("`{text}` is not a timestamp: {reason}"));
     let instant = if text.contains('[') {
-        text.parse::<ZonedDateTime>().map(|zoned| zoned.timestamp()).map_err(|error| refused(error.to_string()))?
+        let zoned = text.parse::<ZonedDateTime>().map_err(|error| refused(error.to_string()))?;
+        zoned.timestamp()
     } else if let Ok(instant) = text.parse::<jiff::Timestamp>() {
         instant
     } else {
-        let civil: DateTime = text.parse().map_err(|_| {
-            refused(
-                "expected RFC 3339 such as 2026-12-01T03:00:00Z, or a local time such as \"2026-12-01 03:00\""
-                    .to_owned(),
-            )
-        })?;
-        civil.to_zoned_datetime(local_zone(text)?).map_err(|error| refused(error.to_string()))?.timestamp()
+        let expected = "expected RFC 3339 such as 2026-12-01T03:00:00Z, or a local time such as \"2026-12-01 03:00\"";
+        let civil: DateTime = text.parse().map_err(|_| refused(expected.to_owned()))?;
+        let zoned = civil.to_zoned_datetime(local_zone(text)?).map_err(|error| refused(error.to_string()))?;
+        zoned.timestamp()
     };
+
     let instant = Timestamp::from_millis(instant.as_millisecond());
     if instant < Timestamp::EARLIEST_DUE {
         return Err(Failure::usage(format!("`{text}` is too far in the past: expected a time after 2001-09-09")));
@@ -75,16 +74,17 @@ pub fn tags(given: &[(String, String)]) -> Result<Tags, Failure> {
 
 /// Returns the system time zone, or UTC if there is none. An unknown zone in `TZ` is an error.
 fn local_zone(text: &str) -> Result<TimeZone, Failure> {
-    let named = std::env::var("TZ").ok().filter(|name| !name.is_empty());
-    match (TimeZone::try_system(), named) {
-        (Ok(zone), _) => Ok(zone),
-        (Err(_), Some(name)) => Err(Failure::usage(format!("TZ is set to an unknown time zone, `{name}`"))
-            .hint(format!("`{text}` is a local time: install tzdata, correct TZ, or add a UTC offset"))),
-        (Err(_), None) => {
-            tracing::warn!("cannot determine the system time zone, so `{text}` is interpreted as UTC");
-            Ok(TimeZone::UTC)
-        }
+    if let Ok(zone) = TimeZone::try_system() {
+        return Ok(zone);
     }
+    if let Ok(name) = std::env::var("TZ")
+        && !name.is_empty()
+    {
+        let failure = Failure::usage(format!("TZ is set to an unknown time zone, `{name}`"));
+        return Err(failure.hint(format!("`{text}` is a local time: install tzdata, correct TZ, or add a UTC offset")));
+    }
+    tracing::warn!("cannot determine the system time zone, so `{text}` is interpreted as UTC");
+    Ok(TimeZone::UTC)
 }
 
 #[cfg(test)]

@@ -86,19 +86,18 @@ pub fn parse(body: &[u8], format: Format, max_jobs: usize, mut many: ManyJobs<'_
 /// Returns the first `count` items, without copying them.
 fn split(body: &[u8], format: Format, count: usize) -> Result<Vec<&[u8]>, BulkError> {
     if format == Format::Lines {
-        return Ok(body
-            .split(|byte| *byte == b'\n')
-            .filter(|line| !line.trim_ascii().is_empty())
-            .take(count)
-            .collect());
+        let lines = body.split(|byte| *byte == b'\n').filter(|line| !line.trim_ascii().is_empty());
+        return Ok(lines.take(count).collect());
     }
     // Check the first byte here, because serde's error for a JSON string would quote the whole string.
     if !body.trim_ascii_start().starts_with(b"[") {
         return Err(BulkError::Syntax("it does not start with `[`".to_owned()));
     }
     let mut json = serde_json::Deserializer::from_slice(body);
-    let items = json.deserialize_seq(FirstItems(count)).and_then(|items| json.end().map(|()| items));
-    items.map_err(|error| BulkError::Syntax(error.to_string()))
+    let syntax_error = |error: serde_json::Error| BulkError::Syntax(error.to_string());
+    let items = json.deserialize_seq(FirstItems(count)).map_err(syntax_error)?;
+    json.end().map_err(syntax_error)?;
+    Ok(items)
 }
 
 /// A visitor that borrows up to the given number of an array's items, and skips the rest.
@@ -117,6 +116,7 @@ impl<'de> Visitor<'de> for FirstItems {
             let Some(item) = array.next_element::<&RawValue>()? else { return Ok(items) };
             items.push(item.get().as_bytes());
         }
-        de::IgnoredAny.visit_seq(array).map(|_| items)
+        de::IgnoredAny.visit_seq(array)?;
+        Ok(items)
     }
 }

@@ -99,6 +99,17 @@ pub struct Batch {
     pub obstacles: BTreeSet<String>,
 }
 
+impl Batch {
+    fn add(&mut self, other: Self) {
+        self.changed += other.changed;
+        self.gone += other.gone;
+        self.key_taken += other.key_taken;
+        self.no_step += other.no_step;
+        self.kept += other.kept;
+        self.obstacles.extend(other.obstacles);
+    }
+}
+
 impl From<BulkResult> for Batch {
     fn from(result: BulkResult) -> Self {
         let BulkResult { moved, gone, key_taken, no_step } = result;
@@ -157,6 +168,7 @@ impl Change {
             // that is in a later batch.
             jobs.sort_unstable();
         }
+
         let mut left = jobs.as_slice();
         let mut size = BATCH;
         while !left.is_empty() {
@@ -178,14 +190,10 @@ impl Change {
                 Ok(batch) => batch,
             };
             left = later;
-            sum.changed += batch.changed;
-            sum.gone += batch.gone;
-            sum.key_taken += batch.key_taken;
-            sum.no_step += batch.no_step;
-            sum.kept += batch.kept;
-            sum.obstacles.extend(batch.obstacles);
+            sum.add(batch);
             progress(sum.changed);
         }
+
         if matches!(self, Self::Delete) {
             // Erasing waits for the database's readers, so it is done once at the end instead of after each batch.
             queue.store.erase_deleted().await;
@@ -268,10 +276,22 @@ pub async fn retry_together(
     for typed in typed {
         ids.push(job_id(&*queue.store, typed).await);
     }
+
+    // The store returns one result for each id that was found, in the same order.
     let found = ids.iter().flatten().cloned().collect();
     let mut results = queue.store.retry_each(found, queue.policies.clone(), steps.clone()).await?.into_iter();
-    let mut status = |id: Id| previous_status(results.next().unwrap_or(Retried::NotFound), &id, steps, true);
-    Ok(ids.into_iter().map(|id| status(id?)).collect())
+
+    let mut statuses = Vec::with_capacity(ids.len());
+    for id in ids {
+        match id {
+            Ok(id) => {
+                let retried = results.next().unwrap_or(Retried::NotFound);
+                statuses.push(previous_status(retried, &id, steps, true));
+            }
+            Err(error) => statuses.push(Err(error)),
+        }
+    }
+    Ok(statuses)
 }
 
 /// Returns the state that a job was retried from, or explains why it wasn't retried.
@@ -302,16 +322,16 @@ fn previous_status(retried: Retried, id: &Id, steps: &DropSteps, may_read: bool)
 fn no_such_step(id: &Id, steps: &DropSteps, names: &[String]) -> Failure {
     let wanted = if let DropSteps::From(name) = steps { name.as_str() } else { "" };
     let failure = Failure::new(Code::NotFound, format!("job {id} has no step `{}`", cell(wanted, 128)));
-    match names {
-        [] => failure.hint("it has no stored steps: retry it without `--from`"),
-        names => {
-            let listed: Vec<String> =
-                names.iter().take(LISTED_STEPS).map(|name| format!("`{}`", cell(name, 128))).collect();
-            let more = names.len().saturating_sub(LISTED_STEPS);
-            let more = if more > 0 { format!(" and {more} more") } else { String::new() };
-            failure.hint(format!("its steps are {}{more}", listed.join(", ")))
-        }
+    if names.is_empty() {
+        return failure.hint("it has no stored steps: retry it without `--from`");
     }
+
+    let listed: Vec<String> = names.iter().take(LISTED_STEPS).map(|name| format!("`{}`", cell(name, 128))).collect();
+    let mut hint = format!("its steps are {}", listed.join(", "));
+    if names.len() > LISTED_STEPS {
+        hint += &format!(" and {} more", names.len() - LISTED_STEPS);
+    }
+    failure.hint(hint)
 }
 
 async fn cancel(queue: &Queue, id: &Id) -> Result<Status, RequestError> {
@@ -337,8 +357,11 @@ async fn delete(queue: &Queue, id: &Id) -> Result<Status, RequestError> {
     if let Some(obstacle) = deleted.obstacles.into_iter().next() {
         return Err(Failure::new(Code::Conflict, format!("job {id} cannot be deleted: {obstacle}")).into());
     }
-    // It was running, or another process deleted it meanwhile.
-    queue.store.find(id).await?.ok_or_else(|| no_such_job(id))?;
+
+    // Nothing was deleted, so either another process deleted the job first, or the job is running.
+    if queue.store.find(id).await?.is_none() {
+        return Err(no_such_job(id).into());
+    }
     let failure = Failure::new(Code::Conflict, format!("job {id} is running and cannot be deleted"));
     Err(failure.hint(format!("cancel it first: `jobq cancel {id}`")).into())
 }

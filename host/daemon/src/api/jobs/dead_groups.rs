@@ -99,15 +99,18 @@ fn group(jobs: Vec<JobSummary>) -> Vec<DeadGroup> {
                 jobs: Vec::new(),
             });
         }
-        groups[index].count += 1;
-        groups[index].first_at = Instant(at);
-        groups[index].jobs.push(job.reference);
+
+        let group = &mut groups[index];
+        group.count += 1;
+        group.first_at = Instant(at);
+        group.jobs.push(job.reference);
     }
     groups
 }
 
 fn fingerprint(job_type: &str, error: &str) -> String {
-    let mut digest = hex::encode(Sha256::new().chain_update(job_type).chain_update([0]).chain_update(error).finalize());
+    let hash = Sha256::new().chain_update(job_type).chain_update([0]).chain_update(error).finalize();
+    let mut digest = hex::encode(hash);
     digest.truncate(FINGERPRINT);
     digest
 }

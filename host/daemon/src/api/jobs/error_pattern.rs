@@ -26,16 +26,26 @@ pub(super) fn error_pattern(error: &str) -> String {
     while let Some(start) = rest.find(is_in_token) {
         pattern += &rest[..start];
         rest = &rest[start..];
-        let mut length = rest.find(|c| !is_in_token(c)).unwrap_or(rest.len());
-        if rest[length..].starts_with("://") {
-            length = rest.find(|c: char| c.is_whitespace() || "\"'`)>".contains(c)).unwrap_or(rest.len());
+        let (token, after) = rest.split_at(token_len(rest));
+        if is_status(token, &pattern, after) {
+            pattern += token;
+        } else {
+            let masked = mask(token, &pattern);
+            pattern += &masked;
         }
-        // A token has at least one character, so the loop advances.
-        let (token, after) = rest.split_at(rest[..length].trim_end_matches(['.', ':', ',']).len().max(1));
-        pattern += &if is_status(token, &pattern, after) { token.to_owned() } else { mask(token, &pattern) };
         rest = after;
     }
     pattern + rest
+}
+
+/// Returns the length in bytes of the word, number, path or URL at the start of `text`, without trailing punctuation.
+/// The length is at least 1, so that the caller's loop always advances.
+fn token_len(text: &str) -> usize {
+    let mut len = text.find(|c| !is_in_token(c)).unwrap_or(text.len());
+    if text[len..].starts_with("://") {
+        len = text.find(|c: char| c.is_whitespace() || "\"'`)>".contains(c)).unwrap_or(text.len());
+    }
+    text[..len].trim_end_matches(['.', ':', ',']).len().max(1)
 }
 
 fn is_in_token(c: char) -> bool {
@@ -60,7 +70,11 @@ fn mask_quoted(text: &str) -> String {
         masked.push(c);
         rest = &rest[c.len_utf8()..];
         if opens && let Some((quoted, after)) = rest.split_once(c) {
-            masked += &if is_value(quoted, &masked) { PLACEHOLDER.to_owned() } else { mask_quoted(quoted) };
+            if is_value(quoted, &masked) {
+                masked += PLACEHOLDER;
+            } else {
+                masked += &mask_quoted(quoted);
+            }
             masked.push(c);
             rest = after;
         }
@@ -78,6 +92,7 @@ fn is_value(quoted: &str, before: &str) -> bool {
 
 /// Distinguishes `HTTP 404`, `404 Not Found` and `550 5.1.1` from `no order 404`.
 fn is_status(token: &str, before: &str, after: &str) -> bool {
+    // An enhanced SMTP status code, such as `5.1.1`, follows the three-digit code.
     let is_enhanced = |text: &str| matches!(text.as_bytes(), [b'4' | b'5', b'.', b'0'..=b'9', b'.', ..]);
     let code = |text: &str| text.parse::<StatusCode>().ok().filter(|code| (300..600).contains(&code.as_u16()));
     let Some(status) = code(token) else {
@@ -116,7 +131,7 @@ fn is_id(token: &str) -> bool {
     let is_prefixed = token
         .rsplit_once('_')
         .is_some_and(|(_, id)| id.len() >= 12 && id.contains(char::is_uppercase) && id.contains(char::is_lowercase));
-    is_hex || is_prefixed || !is_name && token.contains(|c: char| c.is_ascii_digit())
+    is_hex || is_prefixed || (!is_name && token.contains(|c: char| c.is_ascii_digit()))
 }
 
 #[cfg(test)]

@@ -163,8 +163,9 @@ impl JobFields {
 /// Fails if a parent has finished in a way that would keep its child from ever starting.
 pub async fn check_parents(jobs: &[NewJob], store: &dyn Inspector) -> Result<(), RequestError> {
     let mut checked: HashSet<&Id> = jobs.iter().map(|job| &job.id).collect();
-    for after in jobs.iter().flat_map(|job| &job.after).filter(|after| !after.any_end) {
-        if checked.insert(&after.parent)
+    for after in jobs.iter().flat_map(|job| &job.after) {
+        if !after.any_end
+            && checked.insert(&after.parent)
             && let Some(job) = store.find(&after.parent).await?
         {
             require_completable(after, job.status).map_err(refused)?;
@@ -239,9 +240,14 @@ impl<'s> ManyJobs<'s> {
 
 /// Only accepts UUIDs, so that a worker can't take or probe the ids that an application assigns.
 fn chosen_id(text: &str) -> Result<Id, Failure> {
-    let is_canonical = |id: &Id| id.is_uuid() && text.len() == 36 && text == text.to_ascii_lowercase();
-    let id = Id::parse(text).ok().filter(is_canonical);
-    id.ok_or_else(|| Failure::usage("`id` is not a UUID: expected 36 lowercase characters, including hyphens"))
+    if let Ok(id) = Id::parse(text)
+        && id.is_uuid()
+        && text.len() == 36
+        && text == text.to_ascii_lowercase()
+    {
+        return Ok(id);
+    }
+    Err(Failure::usage("`id` is not a UUID: expected 36 lowercase characters, including hyphens"))
 }
 
 /// Parses `at` or `delay` into a due time. Returns `None` if neither is given.
@@ -249,10 +255,13 @@ pub(crate) fn due(at: Option<&str>, delay: Option<&str>) -> Result<Option<Due>, 
     match (at, delay) {
         (Some(_), Some(_)) => Err(Failure::usage("`at` and `in` cannot be used together")),
         (Some(text), None) => parse::instant(text).map(|instant| Some(Due::At(instant))),
-        (None, Some(text)) => match parse::duration(text)? {
-            delay if delay <= parse::MAX_DELAY => Ok(Some(Due::In(delay))),
-            _ => Err(Failure::usage(format!("`{text}` is too far in the future: expected at most 1000 years"))),
-        },
+        (None, Some(text)) => {
+            let delay = parse::duration(text)?;
+            if delay > parse::MAX_DELAY {
+                return Err(Failure::usage(format!("`{text}` is too far in the future: expected at most 1000 years")));
+            }
+            Ok(Some(Due::In(delay)))
+        }
         (None, None) => Ok(None),
     }
 }

@@ -28,12 +28,13 @@ impl Selection {
         for (name, text) in [("error", &filter.error), ("id", &filter.id)] {
             if text.as_deref() == Some("") {
                 let hint = format!("give the text to search for, or omit `{name}`");
-                return Err(
-                    Failure::usage(format!("the filter `{name}` is empty, so it would match any {name}")).hint(hint)
-                );
+                let message = format!("the filter `{name}` is empty, so it would match any {name}");
+                return Err(Failure::usage(message).hint(hint));
             }
         }
-        if !all && filter.states.is_empty() && filter.job_type.is_none() && !filter.compares_each() {
+
+        let has_condition = !filter.states.is_empty() || filter.job_type.is_some() || filter.compares_each();
+        if !all && !has_condition {
             return Err(Failure::usage(format!("no jobs were selected to {}", operation.name)).hint(hint));
         }
         if let Some(wrong) = filter.states.iter().find(|status| !operation.from.contains(status)) {

@@ -47,32 +47,31 @@ pub async fn send(
 }
 
 fn explain(id: &Id, name: String, delivery: Delivery) -> Result<SentSignal, Refusal> {
-    let (code, message, hint) = match delivery {
+    let conflict = |message: String| Failure::new(Code::Conflict, message);
+    match delivery {
         Delivery::Delivered | Delivery::Duplicate => {
-            return Ok(SentSignal { id: id.to_string(), name, duplicate: delivery == Delivery::Duplicate });
+            Ok(SentSignal { id: id.to_string(), name, duplicate: delivery == Delivery::Duplicate })
         }
         Delivery::Finished(status) => {
+            let message = format!("job {id} is {status} and cannot receive signals");
             let hint = match status {
                 Status::Completed => "only pending, running and failed jobs can receive signals",
                 _ => "retry the job, with `--from STEP` if its wait has timed out, and then send the signal again",
             };
-            ("job_finished", format!("job {id} is {status} and cannot receive signals"), hint.to_owned())
+            Err(Refusal { code: "job_finished", failure: conflict(message).hint(hint) })
         }
-        Delivery::TimedOut => (
-            "signal_timed_out",
-            format!(
-                "job {id} was waiting for the signal `{}`, but the wait has timed out",
-                cell(&name, Signal::MAX_NAME)
-            ),
-            "the handler gets the timeout instead of this signal".to_owned(),
-        ),
-        Delivery::TooMany => (
-            "too_many_signals",
-            format!("job {id} has too many signals: the maximum is {}", Signal::MAX_PER_JOB),
-            "send only signals that its handler waits for".to_owned(),
-        ),
-    };
-    Err(Refusal { code, failure: Failure::new(Code::Conflict, message).hint(hint) })
+        Delivery::TimedOut => {
+            let name = cell(&name, Signal::MAX_NAME);
+            let message = format!("job {id} was waiting for the signal `{name}`, but the wait has timed out");
+            let hint = "the handler gets the timeout instead of this signal";
+            Err(Refusal { code: "signal_timed_out", failure: conflict(message).hint(hint) })
+        }
+        Delivery::TooMany => {
+            let message = format!("job {id} has too many signals: the maximum is {}", Signal::MAX_PER_JOB);
+            let hint = "send only signals that its handler waits for";
+            Err(Refusal { code: "too_many_signals", failure: conflict(message).hint(hint) })
+        }
+    }
 }
 
 fn not_found(recipient: &Recipient) -> Failure {

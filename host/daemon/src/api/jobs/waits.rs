@@ -41,13 +41,27 @@ pub enum WaitKind {
 
 impl From<jobq_queue::Wait> for Wait {
     fn from(jobq_queue::Wait { name, since, target }: jobq_queue::Wait) -> Self {
-        let (kind, until, total, unfinished, jobs) = match target {
-            WaitTarget::Signal { deadline } => (WaitKind::Signal, deadline.map(Instant), None, None, Vec::new()),
-            WaitTarget::Jobs { total, unfinished, listed } => {
-                (WaitKind::Jobs, None, Some(total), Some(unfinished), listed.into_iter().map(JobLink::from).collect())
-            }
-        };
-        Self { kind, name, since: Instant(since), until, total, unfinished, jobs }
+        let since = Instant(since);
+        match target {
+            WaitTarget::Signal { deadline } => Self {
+                kind: WaitKind::Signal,
+                name,
+                since,
+                until: deadline.map(Instant),
+                total: None,
+                unfinished: None,
+                jobs: Vec::new(),
+            },
+            WaitTarget::Jobs { total, unfinished, listed } => Self {
+                kind: WaitKind::Jobs,
+                name,
+                since,
+                until: None,
+                total: Some(total),
+                unfinished: Some(unfinished),
+                jobs: listed.into_iter().map(JobLink::from).collect(),
+            },
+        }
     }
 }
 

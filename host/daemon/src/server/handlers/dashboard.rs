@@ -30,14 +30,9 @@ pub(crate) fn file(uri: &Uri, client: &HeaderMap) -> Response {
     let path = uri.path();
     let wanted = if path == "/" { "index.html" } else { path.strip_prefix('/').unwrap_or(path) };
     let Some((name, content)) = FILES.iter().find(|(name, _)| *name == wanted) else {
-        let is_browser =
-            client.get(ACCEPT).and_then(|value| value.to_str().ok()).is_some_and(|it| it.contains("text/html"));
-        return match path {
-            "/" => ([(CONTENT_TYPE, "text/html; charset=utf-8")], NO_DASHBOARD).into_response(),
-            _ if is_browser && !path.starts_with(ASSETS) => Redirect::temporary(&route_of(uri)).into_response(),
-            _ => Problem::not_found(format!("there is nothing at `{path}`")).into_response(),
-        };
+        return missing_file(uri, client);
     };
+
     let is_compressed = takes_gzip(client);
     let body = if is_compressed { Ok(Body::from(*content)) } else { unpacked(content).map(Body::from) };
     let Ok(body) = body else { return StatusCode::INTERNAL_SERVER_ERROR.into_response() };
@@ -53,6 +48,21 @@ pub(crate) fn file(uri: &Uri, client: &HeaderMap) -> Response {
     response
 }
 
+/// Responds to a path that isn't one of the dashboard's files. A browser is redirected to the dashboard's page for it.
+fn missing_file(uri: &Uri, client: &HeaderMap) -> Response {
+    let path = uri.path();
+    if path == "/" {
+        return ([(CONTENT_TYPE, "text/html; charset=utf-8")], NO_DASHBOARD).into_response();
+    }
+
+    let accept = client.get(ACCEPT).and_then(|value| value.to_str().ok());
+    let is_browser = accept.is_some_and(|accept| accept.contains("text/html"));
+    if is_browser && !path.starts_with(ASSETS) {
+        return Redirect::temporary(&route_of(uri)).into_response();
+    }
+    Problem::not_found(format!("there is nothing at `{path}`")).into_response()
+}
+
 /// Turns a link such as `/jobs/ID` into the page's own route. The result is relative, because a reverse proxy may serve
 /// the daemon under a prefix that it knows nothing about.
 fn route_of(uri: &Uri) -> String {
@@ -62,17 +72,23 @@ fn route_of(uri: &Uri) -> String {
 
 /// Whether `Accept-Encoding` lists gzip with a non-zero weight.
 fn takes_gzip(client: &HeaderMap) -> bool {
-    let codings = client.get_all(ACCEPT_ENCODING).iter().filter_map(|value| value.to_str().ok());
-    codings.flat_map(|value| value.split(',')).any(|coding| {
-        let (name, weight) = coding.split_once(';').unwrap_or((coding, "q=1"));
-        let weight = weight.trim().strip_prefix("q=").and_then(|weight| weight.trim().parse::<f32>().ok());
-        name.trim().eq_ignore_ascii_case("gzip") && weight != Some(0.0)
-    })
+    for value in client.get_all(ACCEPT_ENCODING) {
+        let Ok(codings) = value.to_str() else { continue };
+        for coding in codings.split(',') {
+            let (name, weight) = coding.split_once(';').unwrap_or((coding, "q=1"));
+            let weight = weight.trim().strip_prefix("q=").and_then(|weight| weight.trim().parse::<f32>().ok());
+            if name.trim().eq_ignore_ascii_case("gzip") && weight != Some(0.0) {
+                return true;
+            }
+        }
+    }
+    false
 }
 
 fn unpacked(content: &[u8]) -> io::Result<Vec<u8>> {
     let mut unpacked = Vec::new();
-    GzDecoder::new(content).read_to_end(&mut unpacked).map(|_| unpacked)
+    GzDecoder::new(content).read_to_end(&mut unpacked)?;
+    Ok(unpacked)
 }
 
 fn content_type(name: &str) -> &'static str {

@@ -90,40 +90,45 @@ impl EventStream {
     /// Returns the next chunk, and the stream unless it has ended. Returns `None` when the daemon stops.
     async fn next(mut self) -> Option<(Bytes, Option<Self>)> {
         let stopping = self.app.stopping.clone();
-        let piece = async {
+        let next_chunk = async {
             match &mut self.source {
-                Source::Feed(reader) => (reader.next().await, true),
-                Source::Log(id, reader) => log_piece(&self.app, id, reader).await,
+                Source::Feed(reader) => Chunk { text: reader.next().await, is_last: false },
+                Source::Log(id, reader) => next_log_chunk(&self.app, id, reader).await,
             }
         };
-        let (text, continues) = tokio::select! {
-            piece = piece => piece,
-            () = tokio::time::sleep(ALIVE) => (COMMENT, true),
+        let chunk = tokio::select! {
+            chunk = next_chunk => chunk,
+            () = tokio::time::sleep(ALIVE) => Chunk { text: COMMENT, is_last: false },
             () = stopping.cancelled() => return None,
         };
-        let rest = if continues { Some(self) } else { None };
-        Some((text, rest))
+        let rest = if chunk.is_last { None } else { Some(self) };
+        Some((chunk.text, rest))
     }
 }
 
-/// Waits until the job logs new lines or finishes.
-async fn log_piece(app: &App, id: &Id, reader: &mut LogReader) -> (Bytes, bool) {
+/// Encoded events that are sent to the client together.
+struct Chunk {
+    text: Bytes,
+    /// Whether the stream ends after this chunk.
+    is_last: bool,
+}
+
+/// Waits until the job logs new lines or finishes. If the store fails, the stream ends without an `end` event.
+async fn next_log_chunk(app: &App, id: &Id, reader: &mut LogReader) -> Chunk {
     let mut notifier = app.notifier.listen();
     loop {
-        let (text, continues) = match new_lines(app, id, reader).await {
-            Ok(piece) => piece,
-            Err(_) => return (Bytes::new(), false),
-        };
-        if !text.is_empty() || !continues {
-            return (text.into(), continues);
+        let Ok(chunk) = new_lines(app, id, reader).await else { break };
+        if !chunk.text.is_empty() || chunk.is_last {
+            return chunk;
         }
         if notifier.changed().await.is_err() {
-            return (Bytes::new(), false);
+            break;
         }
     }
+    Chunk { text: Bytes::new(), is_last: true }
 }
 
-async fn new_lines(app: &App, id: &Id, reader: &mut LogReader) -> Result<(String, bool), StoreError> {
+async fn new_lines(app: &App, id: &Id, reader: &mut LogReader) -> Result<Chunk, StoreError> {
     // Read the job first: if it has finished, all of its log lines are already stored.
     let status = app.reads.find(id).await?.map(|job| job.status);
     let lines = reader.next(&*app.reads, id).await?;
@@ -132,5 +137,5 @@ async fn new_lines(app: &App, id: &Id, reader: &mut LogReader) -> Result<(String
     if has_ended {
         text += &event("end", &End { status: status.map(JobStatus) }, None);
     }
-    Ok((text, !has_ended))
+    Ok(Chunk { text: text.into(), is_last: has_ended })
 }

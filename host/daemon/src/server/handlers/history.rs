@@ -128,7 +128,11 @@ pub(crate) async fn history(
     let mut activities = app.reads.activity(range.length()).await?;
     activities.periods.retain(|period| client.covers(&period.job_type));
     let mut versions = app.reads.versions().await?;
-    versions.retain(|it| client.covers(&it.job_type) && job_type.as_ref().is_none_or(|wanted| *wanted == it.job_type));
+    versions.retain(|version| client.covers(&version.job_type));
+    if let Some(job_type) = &job_type {
+        versions.retain(|version| version.job_type == *job_type);
+    }
+
     let history = History::new(&activities, range, job_type.as_deref());
     Ok(Json(History { deployments: deployments(&versions, history.from), ..history }))
 }

@@ -95,7 +95,8 @@ pub(crate) async fn list(
     parameters.end()?;
     let view = View::new(&app, &client);
     let filter = in_order(&view, &which, sort).await?;
-    Ok(Json(page(&view, Filter { after, limit: limit.unwrap_or(DEFAULT_PAGE_SIZE), previews: true, ..filter }).await?))
+    let filter = Filter { after, limit: limit.unwrap_or(DEFAULT_PAGE_SIZE), previews: true, ..filter };
+    Ok(Json(page(&view, filter).await?))
 }
 
 /// Returns the filter with its sort order. By default, finished jobs are sorted by when they finished.
@@ -146,6 +147,8 @@ pub(crate) async fn count(
         let count = view.matching(&filter, COUNTED + 1).await?;
         return Ok(Json(Count { count: count.min(COUNTED), more: count > COUNTED }));
     }
+
+    // No index can count these matches, so scan page by page until the count or the time reaches its limit.
     let started = time::Instant::now();
     let mut rest = Filter { limit: COUNTED, ..filter };
     let mut count = 0;
@@ -173,6 +176,7 @@ pub(crate) async fn one(
     if let Some(wait) = wait {
         _ = tokio::time::timeout(wait.min(MAX_WAIT), ended(&app, &id)).await;
     }
+
     let (_, mut details) = JobDetails::read(&*app.reads, &id).await?;
     details.parents = view.relatives(details.parents).await?;
     details.children = view.relatives(details.children).await?;

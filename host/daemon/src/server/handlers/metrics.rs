@@ -88,6 +88,7 @@ impl Facts {
         let idle = known.difference(&with_jobs);
         let idle = idle.map(|name| TypeOverview { job_type: (*name).to_owned(), ..TypeOverview::default() });
         let types = bounded(self.overview.types.iter().cloned().chain(idle), &self.activities);
+
         let mut jobs = Vec::new();
         let mut ages = Vec::new();
         for (job_type, found) in &types {
@@ -157,11 +158,17 @@ impl Facts {
         for plugin in self.daemons.iter().flat_map(|daemon| &daemon.plugins) {
             *plugins.entry((&plugin.job_type, &plugin.state)).or_default() += 1.0;
         }
-        let all_states = |job_type| VersionState::ALL.map(|state| ((job_type, state.as_str()), 0.0));
-        let mut versions: BTreeMap<(&str, &str), f64> = self.types_with_plugins().flat_map(all_states).collect();
+
+        let mut versions: BTreeMap<(&str, &str), f64> = BTreeMap::new();
+        for job_type in self.types_with_plugins() {
+            for state in VersionState::ALL {
+                versions.insert((job_type, state.as_str()), 0.0);
+            }
+        }
         for version in &self.versions {
             *versions.entry((&version.job_type, version.state.as_str())).or_default() += 1.0;
         }
+
         let by_state = |counts: BTreeMap<(&str, &str), f64>| {
             let each = |((job_type, state), count): (&(&str, &str), &f64)| {
                 gauge(&[("type", job_type), ("state", state)], *count)
@@ -227,11 +234,12 @@ fn of_activity(activities: &Activities) -> [MetricFamily; 6] {
         runs.push(histogram(&labels, &activity.runs));
         fuel.push(counter(&labels, activity.fuel));
         // Each series starts at 0, so that the first failure shows as an increase.
-        attempts.extend(Outcome::ALL.map(|outcome| {
+        for outcome in Outcome::ALL {
             let count = activity.ended.get(&outcome).copied().unwrap_or_default();
-            counter(&[("type", job_type), ("outcome", outcome.as_str())], count)
-        }));
+            attempts.push(counter(&[("type", job_type), ("outcome", outcome.as_str())], count));
+        }
     }
+
     let recent =
         activities.periods.iter().filter(|period| period.start > activities.now.before(PEAK)).cloned().collect();
     let recent = Activities { now: activities.now, periods: recent };
@@ -318,13 +326,12 @@ fn of_pauses_and_limits(states: &TypeStates) -> [MetricFamily; 4] {
 }
 
 fn of_storage(storage: &Storage) -> [MetricFamily; 5] {
+    let mut free = Vec::new();
+    if let Some(bytes) = storage.free {
+        free.push(gauge(&[], bytes as f64));
+    }
     [
-        family(
-            MetricType::GAUGE,
-            "jobq_disk_free_bytes",
-            "Free space on the database's disk.",
-            storage.free.map(|free| gauge(&[], free as f64)),
-        ),
+        family(MetricType::GAUGE, "jobq_disk_free_bytes", "Free space on the database's disk.", free),
         family(
             MetricType::COUNTER,
             "jobq_failed_writes_total",
@@ -367,7 +374,11 @@ fn bounded(types: impl Iterator<Item = TypeOverview>, activities: &Activities) -
         for (status, count) in &found.counts {
             *sum.counts.entry(*status).or_default() += count;
         }
-        sum.oldest_due = sum.oldest_due.into_iter().chain(found.oldest_due).min();
+        if let Some(due) = found.oldest_due
+            && sum.oldest_due.is_none_or(|oldest| due < oldest)
+        {
+            sum.oldest_due = Some(due);
+        }
     }
     bounded
 }

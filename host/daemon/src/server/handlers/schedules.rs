@@ -40,7 +40,10 @@ struct ScheduleRow {
 pub(crate) async fn schedules(State(app): State<Arc<App>>, client: Client) -> Result<Json<Schedules>, Problem> {
     let jobq_queue::Schedules { now, all } = app.reads.schedules().await?;
     let mut schedules = Vec::new();
-    for schedule in all.into_iter().filter(|schedule| client.covers(&schedule.spec.job_type)) {
+    for schedule in all {
+        if !client.covers(&schedule.spec.job_type) {
+            continue;
+        }
         let recent = app.reads.scheduled_by(&schedule.spec, RECENT).await?.into_iter().map(JobLink::from).collect();
         schedules.push(ScheduleRow { object: ScheduleObject::new(schedule, now), recent });
     }
@@ -94,8 +97,8 @@ async fn one(app: &App, client: &Client, name: &str) -> Result<IfReadable<Schedu
 
 /// Treats a schedule of a type that the client doesn't cover as missing, and suggests no other names.
 async fn require_visible(app: &App, client: &Client, name: &str) -> Result<(), Problem> {
-    let is_it = |schedule: &Schedule| schedule.spec.name == name && client.covers(&schedule.spec.job_type);
-    if client.may_read_all() || app.reads.schedules().await?.all.iter().any(is_it) {
+    let is_visible = |schedule: &Schedule| schedule.spec.name == name && client.covers(&schedule.spec.job_type);
+    if client.may_read_all() || app.reads.schedules().await?.all.iter().any(is_visible) {
         return Ok(());
     }
     Err(Problem::not_found(format!("there is no schedule `{name}` for the job types of this token")))

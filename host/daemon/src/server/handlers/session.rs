@@ -28,9 +28,16 @@ pub(crate) async fn session(client: Client) -> Result<Json<Session>, Problem> {
     if client == Client::Anonymous {
         client.check(Role::Read)?;
     }
+
+    let mut roles = Vec::new();
+    for &(word, role) in Role::WORDS.iter() {
+        if client.check(role).is_ok() {
+            roles.push(word);
+        }
+    }
     Ok(Json(Session {
         token: client.name().map(str::to_owned),
-        roles: Role::WORDS.iter().filter(|(_, role)| client.check(*role).is_ok()).map(|(word, _)| *word).collect(),
+        roles,
         types: client.types().map(|types| types.iter().map(JobType::to_string).collect()),
         now: Instant(Timestamp::now()),
     }))

@@ -36,9 +36,10 @@ struct StepValue {
 
 impl From<StoredStep> for StepValue {
     fn from(StoredStep { name, value, .. }: StoredStep) -> Self {
-        let text = value.as_deref().map(String::from_utf8_lossy);
-        let truncated = text.as_ref().is_some_and(|text| text.len() > MAX_VALUE);
-        Self { name, value: text.map(|text| text[..text.floor_char_boundary(MAX_VALUE)].to_owned()), truncated }
+        let Some(bytes) = value else { return Self { name, value: None, truncated: false } };
+        let text = String::from_utf8_lossy(&bytes);
+        let shown = &text[..text.floor_char_boundary(MAX_VALUE)];
+        Self { name, value: Some(shown.to_owned()), truncated: text.len() > MAX_VALUE }
     }
 }
 

@@ -41,16 +41,17 @@ struct TypeRow {
 pub(crate) async fn types(State(app): State<Arc<App>>, client: Client) -> Result<Json<Types>, Problem> {
     let facts = TypeFacts::read(&*app.reads).await?;
     let mut recent = Recent::by_type(&app.reads.activity(Recent::READ).await?);
-    let row = |object: TypeObject| TypeRow {
-        pause: facts.states.pause_of(&object.r#type).map(|pause| PauseObject::new(Some(&object.r#type), pause)),
-        recent: recent.remove(&object.r#type).unwrap_or_default(),
-        object,
-    };
-    let types = TypeObject::all(&facts, &app.settings())
-        .into_iter()
-        .filter(|object| client.covers(&object.r#type))
-        .map(row)
-        .collect();
+
+    let mut types = Vec::new();
+    for object in TypeObject::all(&facts, &app.settings()) {
+        let job_type = object.r#type.as_str();
+        if !client.covers(job_type) {
+            continue;
+        }
+        let pause = facts.states.pause_of(job_type).map(|pause| PauseObject::new(Some(job_type), pause));
+        let recent = recent.remove(job_type).unwrap_or_default();
+        types.push(TypeRow { object, recent, pause });
+    }
     Ok(Json(Types { types }))
 }
 
@@ -104,7 +105,8 @@ pub(crate) async fn resume(
 
 fn scope(client: &Client, job_type: &str) -> Result<PauseScope, Problem> {
     if job_type == "*" {
-        return client.check_all_types().map(|()| PauseScope::AllTypes);
+        client.check_all_types()?;
+        return Ok(PauseScope::AllTypes);
     }
     client.check_type(job_type)?;
     JobType::parse(job_type).map(PauseScope::Type).map_err(|error| Problem::bad_request(error.to_string()))

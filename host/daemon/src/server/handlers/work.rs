@@ -277,10 +277,16 @@ pub(crate) async fn renew(
     let mut held: Vec<_> = leases.iter().flatten().cloned().collect();
     let over = app.external.renew(held.clone()).await?;
     held.retain(|lease| !over.iter().any(|(ended, _)| ended == lease));
-    let over = over.into_iter().map(|(lease, reason)| EndedLease { lease: lease.into(), reason: reason.into() });
+
+    let mut ended = Vec::new();
+    for (lease, reason) in over {
+        ended.push(EndedLease { lease: lease.into(), reason: reason.into() });
+    }
     // A lease that the client may not use is reported as lost, so that the worker's other leases are still renewed.
-    let refused = leases.into_iter().filter_map(Result::err).map(|lease| EndedLease { lease, reason: EndReason::Lost });
-    Ok(Json(Renewed { held: held.into_iter().map(WorkLease::from).collect(), ended: over.chain(refused).collect() }))
+    for lease in leases.into_iter().filter_map(Result::err) {
+        ended.push(EndedLease { lease, reason: EndReason::Lost });
+    }
+    Ok(Json(Renewed { held: held.into_iter().map(WorkLease::from).collect(), ended }))
 }
 
 /// Lines to append to an attempt's log.
@@ -429,16 +435,21 @@ pub(super) async fn follow_ups(
     let known = known(false, "add it to jobq.toml", client, &settings);
     let many = ManyJobs::new(&settings, &known).accepting_ids();
     let jobs = bulk::parse(array.as_bytes(), Format::Array, MAX_FOLLOW_UPS, many)?;
-    let checked: Result<(), Problem> = async {
-        View::new(app, client).check_new(&jobs).await?;
-        Ok(check_parents(&jobs, &*app.reads).await?)
+
+    let Err(problem) = check_follow_ups(&jobs, app, client).await else { return Ok(jobs) };
+    // If the attempt or step has already ended, this request is a repeat. A repeat must get the original response,
+    // even if a parent of a follow-up has died or been deleted since.
+    if app.external.has_ended(lease, step).await? {
+        return Ok(Vec::new());
     }
-    .await;
-    match checked {
-        // A repeated request gets the original response, whatever has become of the parents since.
-        Err(_) if app.external.has_ended(lease, step).await? => Ok(Vec::new()),
-        checked => checked.map(|()| jobs),
-    }
+    Err(problem)
+}
+
+/// Checks that the client may enqueue `jobs`, and that their parents exist and still allow them to start.
+async fn check_follow_ups(jobs: &[NewJob], app: &App, client: &Client) -> Result<(), Problem> {
+    View::new(app, client).check_new(jobs).await?;
+    check_parents(jobs, &*app.reads).await?;
+    Ok(())
 }
 
 /// A report that an attempt has failed.

@@ -22,7 +22,11 @@ pub(crate) struct WorkLease(#[schemars(with = "String")] Lease);
 impl WorkLease {
     /// Returns the lease if `client` may use it.
     pub(crate) async fn authorize(self, app: &App, client: &Client) -> Result<Lease, Problem> {
-        Self::authorize_each(vec![self], app, client).await?.pop().and_then(Result::ok).ok_or_else(Self::not_allowed)
+        let mut results = Self::authorize_each(vec![self], app, client).await?;
+        match results.pop() {
+            Some(Ok(lease)) => Ok(lease),
+            _ => Err(Self::not_allowed()),
+        }
     }
 
     /// The response to a report about a lease that the client may not use.
@@ -43,18 +47,28 @@ impl WorkLease {
         } else {
             Vec::new()
         };
-        let authorize = |(index, lease): (usize, Self)| match states.get(index) {
-            Some(LeaseState::Held(job)) if !client.covers(job.job_type.as_str()) => Err(lease),
-            _ if !lease.belongs_to(client) => Err(lease),
-            _ => Ok(lease.0),
-        };
-        Ok(leases.into_iter().enumerate().map(authorize).collect())
+
+        let mut results = Vec::with_capacity(leases.len());
+        for (index, lease) in leases.into_iter().enumerate() {
+            let is_covered = match states.get(index) {
+                Some(LeaseState::Held(job)) => client.covers(job.job_type.as_str()),
+                _ => true,
+            };
+            if is_covered && lease.belongs_to(client) {
+                results.push(Ok(lease.0));
+            } else {
+                results.push(Err(lease));
+            }
+        }
+        Ok(results)
     }
 
     /// Returns whether `client` has the token that claimed the lease. The check passes if the claim or this request was
     /// made without a token.
     fn belongs_to(&self, client: &Client) -> bool {
-        lease_owner(&self.0).zip(client.name()).is_none_or(|(owner, name)| owner == name)
+        let Some(owner) = lease_owner(&self.0) else { return true };
+        let Some(name) = client.name() else { return true };
+        owner == name
     }
 }
 
@@ -82,10 +96,13 @@ impl FromStr for WorkLease {
             Some(Lease { job: JobRef::from_seq(job), token, worker: WorkerName::new(parts.next()?) })
         };
         // Only external leases are accepted, so a worker can't use a daemon's lease.
-        parse().filter(is_external).map(Self).ok_or_else(|| {
-            let shown: String = text.chars().take(40).collect();
-            format!("`{shown}` is not a lease: expected the `lease` of a job from /v1/work/claim")
-        })
+        if let Some(lease) = parse()
+            && is_external(&lease)
+        {
+            return Ok(Self(lease));
+        }
+        let shown: String = text.chars().take(40).collect();
+        Err(format!("`{shown}` is not a lease: expected the `lease` of a job from /v1/work/claim"))
     }
 }
 

@@ -88,7 +88,8 @@ pub(crate) async fn finish(
     let lease = lease.authorize(&app, &client).await?;
     let value = json_text(value);
     let follow_ups = follow_ups(enqueue.as_deref(), &lease, Some(&name), &app, &client).await?;
-    to_response(app.external.finish_step(&lease, &name, value, follow_ups).await?).map(|()| NoContent)
+    to_response(app.external.finish_step(&lease, &name, value, follow_ups).await?)?;
+    Ok(NoContent)
 }
 
 pub(super) fn to_response<T>(response: StepResponse<T>) -> Result<T, Problem> {

@@ -139,5 +139,6 @@ pub(crate) async fn jobs(
     let lease = lease.authorize(&app, &client).await?;
     let outcome = to_response(app.external.wait_for_jobs(&lease, &name, &ids).await?)?;
     let suspended = outcome.is_none();
-    Ok(Json(WorkJobsOutcome { suspended, jobs: outcome.into_iter().flatten().map(FinishedJob::from).collect() }))
+    let jobs = outcome.unwrap_or_default().into_iter().map(FinishedJob::from).collect();
+    Ok(Json(WorkJobsOutcome { suspended, jobs }))
 }

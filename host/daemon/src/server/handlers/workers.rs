@@ -37,21 +37,44 @@ struct Worker {
 
 /// Lists the external workers of all daemons.
 pub(crate) async fn workers(State(app): State<Arc<App>>) -> Result<Json<Workers>, Problem> {
-    let others = running(&*app.reads).await?.into_iter().filter(|daemon| daemon.worker != app.worker);
-    let polling = others.flat_map(|daemon| daemon.external_workers).chain(app.external.recent());
-    let jobs = app.reads.summaries(Filter { states: vec![Status::Running], ..Filter::default() }).await?.jobs;
-    let holder = |job: JobSummary| {
-        let seen_at = job.lease_until?.before(app.external.lease()).min(Timestamp::now());
-        Some(ExternalWorker { name: external_name(&job.worker?)?.to_owned(), types: vec![job.job_type], seen_at })
-    };
-    let sightings = polling.map(|seen| (seen, 0)).chain(jobs.into_iter().filter_map(holder).map(|seen| (seen, 1)));
+    // Other daemons list their workers in their reports. This daemon has newer information in memory.
     let mut workers = BTreeMap::new();
-    for (ExternalWorker { name, types, seen_at }, running) in sightings {
-        let new = Worker { name: name.clone(), types: BTreeSet::new(), running: 0, last_seen: Instant(seen_at) };
-        let worker = workers.entry(name).or_insert(new);
-        worker.types.extend(types);
-        worker.running += running;
-        worker.last_seen = worker.last_seen.max(Instant(seen_at));
+    for daemon in running(&*app.reads).await? {
+        if daemon.worker != app.worker {
+            for seen in daemon.external_workers {
+                record(&mut workers, seen);
+            }
+        }
+    }
+    for seen in app.external.recent() {
+        record(&mut workers, seen);
+    }
+
+    // A busy worker may not be polling, so also find workers through the jobs that they are running.
+    let jobs = app.reads.summaries(Filter { states: vec![Status::Running], ..Filter::default() }).await?.jobs;
+    for job in jobs {
+        if let Some(seen) = lease_holder(job, &app) {
+            record(&mut workers, seen).running += 1;
+        }
     }
     Ok(Json(Workers { workers: workers.into_values().collect() }))
+}
+
+/// Returns the external worker that is running `job`, or `None` if a daemon is running it.
+fn lease_holder(job: JobSummary, app: &App) -> Option<ExternalWorker> {
+    let worker = job.worker?;
+    let name = external_name(&worker)?.to_owned();
+    // The worker last claimed or renewed the job one lease duration before the lease expires.
+    let seen_at = job.lease_until?.before(app.external.lease()).min(Timestamp::now());
+    Some(ExternalWorker { name, types: vec![job.job_type], seen_at })
+}
+
+/// Merges `seen` into the entry of the worker with the same name, and returns that entry.
+fn record(workers: &mut BTreeMap<String, Worker>, seen: ExternalWorker) -> &mut Worker {
+    let ExternalWorker { name, types, seen_at } = seen;
+    let new = Worker { name: name.clone(), types: BTreeSet::new(), running: 0, last_seen: Instant(seen_at) };
+    let worker = workers.entry(name).or_insert(new);
+    worker.types.extend(types);
+    worker.last_seen = worker.last_seen.max(Instant(seen_at));
+    worker
 }

@@ -53,8 +53,9 @@ impl Quota {
 
     /// The token's own semaphore comes first, so that its excess requests don't queue ahead of other tokens.
     fn semaphores(&self, token: Option<&str>) -> Vec<Arc<Semaphore>> {
-        let share = || Arc::new(Semaphore::new(self.share as usize));
-        let own = token.map(|name| self.by_token.lock().entry(name.to_owned()).or_insert_with(share).clone());
-        own.into_iter().chain([self.all.clone()]).collect()
+        let Some(name) = token else { return vec![self.all.clone()] };
+        let new_share = || Arc::new(Semaphore::new(self.share as usize));
+        let own = self.by_token.lock().entry(name.to_owned()).or_insert_with(new_share).clone();
+        vec![own, self.all.clone()]
     }
 }

@@ -47,6 +47,7 @@ pub(super) struct Operation {
 impl Operation {
     /// Describes the route for `method` and `path`, with the default role and limits.
     pub(super) fn new(method: Method, path: &'static str, summary: &'static str) -> Self {
+        // Splitting at braces puts the names of the path parameters at the odd positions.
         let named = path.split(['{', '}']).skip(1).step_by(2);
         let parameter = |name| json!({ "name": name, "in": "path", "required": true, "schema": { "type": "string" } });
         let role = if method.is_safe() { Role::Read } else { Role::Operate };

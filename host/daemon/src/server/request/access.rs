@@ -36,11 +36,14 @@ impl Client {
             let is_local = peer.is_some_and(|Peer(address)| address.to_canonical().is_loopback());
             return if is_local { Self::Anyone } else { Self::Anonymous };
         }
-        let bearer = headers.get(AUTHORIZATION).and_then(|value| value.to_str().ok()?.split_once(' '));
-        let Some((_, token)) = bearer.filter(|(scheme, _)| scheme.eq_ignore_ascii_case("bearer")) else {
-            return Self::Anonymous;
-        };
-        Self::holding(&Sha256::digest(token.trim()), tokens)
+        if let Some(value) = headers.get(AUTHORIZATION)
+            && let Ok(value) = value.to_str()
+            && let Some((scheme, token)) = value.split_once(' ')
+            && scheme.eq_ignore_ascii_case("bearer")
+        {
+            return Self::holding(&Sha256::digest(token.trim()), tokens);
+        }
+        Self::Anonymous
     }
 
     /// Identifies the client whose token has this SHA-256. Digests are compared in constant time.

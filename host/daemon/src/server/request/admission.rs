@@ -62,7 +62,9 @@ pub(crate) async fn admit(
         Lane::Claim | Lane::LongPoll => unless_revoked(revoked, response).await,
         Lane::Stream => {
             let response = unless_revoked(&mut revoked, response).await?;
-            Ok(response.map(|body| Body::from_stream(body.into_data_stream().take_until(holding(held, revoked)))))
+            // The body outlives this function, so it takes over the permits. It ends early if the token is revoked.
+            let end = holding(held, revoked);
+            Ok(response.map(|body| Body::from_stream(body.into_data_stream().take_until(end))))
         }
         // The store finishes its work even if the client disconnects, so the permits must outlive the connection.
         Lane::Probe | Lane::Renewal | Lane::Ordinary => Ok(tokio::spawn(holding(held, response)).await?),
@@ -94,8 +96,10 @@ async fn revoked(app: Arc<App>, policy: Policy, client: Client) -> Problem {
     loop {
         let current = client.after_reload(&settings.borrow_and_update().server.tokens);
         if policy.role.is_some() && current != client {
-            let changed = || Problem::unavailable("the token's permissions have changed", 1).hint("repeat the request");
-            return policy.authorize(&current).err().unwrap_or_else(changed);
+            return match policy.authorize(&current) {
+                Ok(()) => Problem::unavailable("the token's permissions have changed", 1).hint("repeat the request"),
+                Err(problem) => problem,
+            };
         }
         // `app` owns the sender, so the channel stays open.
         _ = settings.changed().await;

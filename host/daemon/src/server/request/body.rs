@@ -75,10 +75,11 @@ pub(crate) async fn read(
     if declared.is_some_and(|len| len > limit) {
         return Err(too_large(limit));
     }
+
     let mut bytes = Vec::new();
     let mut permit = None;
     fill(&mut bytes, &mut body, UNMETERED.min(limit)).await?;
-    if (UNMETERED + 1..=limit).contains(&bytes.len()) {
+    if bytes.len() > UNMETERED && bytes.len() <= limit {
         let expected = declared.unwrap_or(limit);
         permit = Some(capacity.buffer(token, expected).await);
         bytes.reserve_exact(expected.saturating_sub(bytes.len()));
@@ -99,14 +100,19 @@ async fn fill(bytes: &mut Vec<u8>, body: &mut Body, len: usize) -> Result<(), Pr
         while bytes.len() <= len
             && let Some(frame) = body.frame().await
         {
-            bytes.extend_from_slice(&frame.map_err(unreadable)?.into_data().unwrap_or_default());
+            if let Ok(data) = frame.map_err(unreadable)?.into_data() {
+                bytes.extend_from_slice(&data);
+            }
         }
         Ok(())
     };
-    tokio::time::timeout(TIMEOUT, copy).await.unwrap_or_else(|_| {
-        let detail = format!("the request body did not arrive within {} s", TIMEOUT.as_secs());
-        Err(Problem::new(StatusCode::REQUEST_TIMEOUT, "timeout", detail))
-    })
+    match tokio::time::timeout(TIMEOUT, copy).await {
+        Ok(result) => result,
+        Err(_) => {
+            let detail = format!("the request body did not arrive within {} s", TIMEOUT.as_secs());
+            Err(Problem::new(StatusCode::REQUEST_TIMEOUT, "timeout", detail))
+        }
+    }
 }
 
 fn unreadable(error: axum::Error) -> Problem {
@@ -117,10 +123,13 @@ fn unreadable(error: axum::Error) -> Problem {
 pub(crate) fn require_type<'t>(headers: &HeaderMap, types: &[&'t str]) -> Result<&'t str, Problem> {
     let given = headers.get(CONTENT_TYPE).and_then(|value| value.to_str().ok()).unwrap_or("none");
     let plain = given.split(';').next().unwrap_or_default().trim().to_ascii_lowercase();
-    let found = types.iter().find(|known| **known == plain);
-    found.copied().ok_or_else(|| {
-        let detail =
-            format!("the request's content type is {given}: expected the header Content-Type: {}", types.join(" or "));
-        Problem::new(StatusCode::UNSUPPORTED_MEDIA_TYPE, "unsupported_media_type", detail)
-    })
+    for &known in types {
+        if known == plain {
+            return Ok(known);
+        }
+    }
+
+    let expected = types.join(" or ");
+    let detail = format!("the request's content type is {given}: expected the header Content-Type: {expected}");
+    Err(Problem::new(StatusCode::UNSUPPORTED_MEDIA_TYPE, "unsupported_media_type", detail))
 }

@@ -44,10 +44,16 @@ pub(crate) async fn guard(State(app): State<Arc<App>>, mut request: Request, nex
         Ok(()) => next.run(request).await,
         Err(problem) => problem.into_response(),
     };
+
+    // A `Problem` that a store error caused leaves that error in the response's extensions.
     if let Some(error) = response.extensions_mut().remove() {
         app.health.request_failed(&error);
     }
-    let headers = response.headers_mut();
+    add_security_headers(response.headers_mut());
+    response
+}
+
+fn add_security_headers(headers: &mut HeaderMap) {
     for (name, value) in [
         (CONTENT_SECURITY_POLICY, CONTENT_POLICY),
         (X_CONTENT_TYPE_OPTIONS, "nosniff"),
@@ -58,7 +64,6 @@ pub(crate) async fn guard(State(app): State<Arc<App>>, mut request: Request, nex
         headers.insert(name, HeaderValue::from_static(value));
     }
     headers.entry(CACHE_CONTROL).or_insert(HeaderValue::from_static("no-store"));
-    response
 }
 
 fn check(method: &Method, uri: &Uri, headers: &HeaderMap, hosts: &[String]) -> Result<(), Problem> {

@@ -37,17 +37,17 @@ pub(crate) async fn enqueue(
     jobs: Result<Vec<NewJob>, Problem>,
     lock_timeout: Option<Duration>,
 ) -> Result<(Vec<Enqueued>, bool), Problem> {
-    let response = match (admit(app, jobs).await, key) {
+    let response = match admit(app, jobs).await {
         // `_room` keeps the jobs' reservation until they have been written.
-        (Ok((jobs, _room)), key) => match lock_timeout {
+        Ok((jobs, _room)) => match lock_timeout {
             None => write(app, key, jobs).await?,
             Some(timeout) => match with_lock_timeout(timeout, write(app, key, jobs)).await {
                 Err(StoreError::Busy) => replay(app, key).await?.ok_or_else(Problem::database_locked)?,
                 written => written?,
             },
         },
-        (Err(problem), key) if !problem.is_forbidden() => replay(app, key).await?.ok_or(problem)?,
-        (Err(problem), _) => return Err(problem),
+        Err(problem) if problem.is_forbidden() => return Err(problem),
+        Err(problem) => replay(app, key).await?.ok_or(problem)?,
     };
     match response {
         KeyedResponse::First(results) => Ok((results, false)),

@@ -114,10 +114,11 @@ impl JobFilter {
 }
 
 fn status(word: &str) -> Result<Status, Problem> {
-    let expected = || Status::ALL.map(Status::as_str).join(", ");
-    Status::parse(word).ok_or_else(|| {
-        Problem::bad_request(format!("`{word}` is not a state")).hint(format!("expected {}", expected()))
-    })
+    if let Some(status) = Status::parse(word) {
+        return Ok(status);
+    }
+    let expected = Status::ALL.map(Status::as_str).join(", ");
+    Err(Problem::bad_request(format!("`{word}` is not a state")).hint(format!("expected {expected}")))
 }
 
 fn waiting(word: &str) -> Result<Waiting, Problem> {

@@ -54,7 +54,11 @@ impl From<JobSet> for String {
         for run in set.0.chunk_by(|row, next| row.abs_diff(*next) == 1) {
             let gap = run[0].wrapping_sub(end);
             let more = run.len() - 1;
-            _ = if more == 0 { write!(text, "{gap}.") } else { write!(text, "{gap}+{more}.") };
+            if more == 0 {
+                _ = write!(text, "{gap}.");
+            } else {
+                _ = write!(text, "{gap}+{more}.");
+            }
             end = run[more];
         }
         text

@@ -41,10 +41,10 @@ impl Parameters {
     /// The value of a parameter; an empty one counts as absent.
     pub(crate) fn one(&mut self, name: &'static str) -> Result<Option<String>, Problem> {
         let mut values = self.all(name);
-        match values.len() {
-            0 | 1 => Ok(values.pop().filter(|value| !value.is_empty())),
-            _ => Err(Problem::bad_request(format!("the parameter `{name}` is given more than once"))),
+        if values.len() > 1 {
+            return Err(Problem::bad_request(format!("the parameter `{name}` is given more than once")));
         }
+        Ok(values.pop().filter(|value| !value.is_empty()))
     }
 
     /// Like [`one`](Self::one), but parses the value.
@@ -70,11 +70,12 @@ impl Parameters {
     pub(crate) fn end(self) -> Result<(), Problem> {
         let Some((name, _)) = self.given.first() else { return Ok(()) };
         let problem = Problem::bad_request(format!("unknown parameter `{name}`"));
-        Err(match (suggest::closest(name, self.known.iter().copied()), &self.known[..]) {
-            (Some(near), _) => problem.hint(format!("did you mean `{near}`?")),
-            (None, []) => problem.hint("this endpoint takes no parameters"),
-            (None, known) => problem.hint(format!("expected {}", known.join(", "))),
-        })
+        let hint = match suggest::closest(name, self.known.iter().copied()) {
+            Some(near) => format!("did you mean `{near}`?"),
+            None if self.known.is_empty() => "this endpoint takes no parameters".to_owned(),
+            None => format!("expected {}", self.known.join(", ")),
+        };
+        Err(problem.hint(hint))
     }
 }
 

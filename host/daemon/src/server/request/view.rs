@@ -115,7 +115,11 @@ impl<'a> View<'a> {
             all.jobs.extend(jobs);
             all.first.extend(first);
         }
-        all.first.truncate(if self.client.may_read() { Selected::FIRST } else { 0 });
+        if self.client.may_read() {
+            all.first.truncate(Selected::FIRST);
+        } else {
+            all.first.clear();
+        }
         Ok(all)
     }
 
@@ -127,13 +131,13 @@ impl<'a> View<'a> {
                 .check(Role::Read)
                 .map_err(|problem| problem.hint("filtering by `id`, `error` or `search` requires this role"))?;
         }
-        match (&filter.job_type, self.client.types()) {
-            (Some(job_type), _) => self.client.check_type(job_type).map(|()| vec![filter.clone()]),
-            (None, Some(types)) => {
-                Ok(types.iter().map(|name| Filter { job_type: Some(name.to_string()), ..filter.clone() }).collect())
-            }
-            (None, None) => Ok(vec![filter.clone()]),
+
+        if let Some(job_type) = &filter.job_type {
+            self.client.check_type(job_type)?;
+            return Ok(vec![filter.clone()]);
         }
+        let Some(types) = self.client.types() else { return Ok(vec![filter.clone()]) };
+        Ok(types.iter().map(|name| Filter { job_type: Some(name.to_string()), ..filter.clone() }).collect())
     }
 }
 
@@ -149,7 +153,9 @@ fn merge(one: Page<JobSummary>, other: Page<JobSummary>, filter: &Filter) -> Pag
     };
     let mut next = one.next.into_iter().chain(other.next).min_by(|a, b| a.cmp_in(b, filter.order));
     let mut jobs: Vec<JobSummary> = one.jobs.into_iter().chain(other.jobs).collect();
-    jobs.retain(|job| next.is_none_or(|end| position(job).cmp_in(&end, filter.order).is_le()));
+    if let Some(end) = next {
+        jobs.retain(|job| position(job).cmp_in(&end, filter.order).is_le());
+    }
     jobs.sort_by(|a, b| position(a).cmp_in(&position(b), filter.order));
     if jobs.len() > filter.limit {
         jobs.truncate(filter.limit);

@@ -80,11 +80,17 @@ impl Slots {
             let client = (slot.peer, slot.token.lock().clone());
             by_client.entry(client).or_default().push((since, slot));
         }
-        let idle = by_client.values().flat_map(|own| {
-            let greed = if own.len() >= GREEDY { own.len() } else { 0 };
-            own.iter().map(move |(since, slot)| ((Reverse(greed), since), slot))
-        });
-        idle.min_by_key(|(rank, _)| *rank).map(|(_, slot)| slot.clone())
+
+        // The lowest rank is evicted: first by the number of connections of a greedy client, then by idle time.
+        let mut ranked = Vec::new();
+        for idle in by_client.into_values() {
+            let greed = if idle.len() >= GREEDY { idle.len() } else { 0 };
+            for (since, slot) in idle {
+                let rank = (Reverse(greed), since);
+                ranked.push((rank, slot));
+            }
+        }
+        ranked.into_iter().min_by_key(|(rank, _)| *rank).map(|(_, slot)| slot)
     }
 }
 

@@ -64,8 +64,10 @@ impl Certificate {
     pub fn load(files: &TlsFiles) -> Result<Self, TlsError> {
         let chain = CertificateDer::pem_file_iter(&files.cert).and_then(Iterator::collect::<Result<Vec<_>, _>>);
         let chain = chain.map_err(|error| unreadable(error, &files.cert, "certificate"))?;
-        let lacks = || TlsError::Missing { path: files.cert.clone(), what: "certificate" };
-        let first = chain.first().ok_or_else(lacks)?;
+        let Some(first) = chain.first() else {
+            return Err(TlsError::Missing { path: files.cert.clone(), what: "certificate" });
+        };
+
         let unusable = |why: String| TlsError::Unusable { path: files.cert.clone(), why };
         let parsed = x509_cert::Certificate::from_der(first).map_err(|error| unusable(error.to_string()))?;
         let at = |time: x509_cert::time::Time| {
@@ -74,6 +76,7 @@ impl Certificate {
         let validity = parsed.tbs_certificate().validity();
         let valid_from = at(validity.not_before);
         let valid_until = at(validity.not_after);
+
         let key = PrivateKeyDer::from_pem_file(&files.key);
         let key = key.map_err(|error| unreadable(error, &files.key, "private key"))?;
         let config = ServerConfig::builder_with_provider(Arc::new(ring::default_provider()))

@@ -111,10 +111,19 @@ mod tests {
             ("completed", |facts| facts.job.status = Status::Completed),
             ("dead", |facts| facts.job.status = Status::Dead),
             ("cancelled", |facts| facts.job.status = Status::Cancelled),
-            ("running", |facts| (facts.job.status, facts.job.worker) = (Status::Running, Some("web-1".into()))),
-            ("daemon_gone", |facts| (facts.job.status, facts.job.worker) = (Status::Running, Some("web-2".into()))),
+            ("running", |facts| {
+                facts.job.status = Status::Running;
+                facts.job.worker = Some("web-1".into());
+            }),
+            ("daemon_gone", |facts| {
+                facts.job.status = Status::Running;
+                facts.job.worker = Some("web-2".into());
+            }),
             ("starting", |facts| facts.job.lease_until = Some(facts.now)),
-            ("suspect", |facts| (facts.job.lease_until, facts.job.crashes.0) = (Some(facts.now), 2)),
+            ("suspect", |facts| {
+                facts.job.lease_until = Some(facts.now);
+                facts.job.crashes.0 = 2;
+            }),
             ("isolation", |facts| {
                 facts.latest =
                     vec![Job { worker: Some("web-1".into()), started_at: Some(facts.now), ..facts.job.clone() }];
@@ -139,7 +148,8 @@ mod tests {
                 facts.job.scheduled_at = facts.now.after(Duration::from_millis(1));
             }),
             ("retry", |facts| {
-                (facts.job.status, facts.job.error) = (Status::Failed, Some("no answer".into()));
+                facts.job.status = Status::Failed;
+                facts.job.error = Some("no answer".into());
                 facts.job.scheduled_at = facts.now.after(Duration::from_secs(9));
             }),
             ("paused", |facts| {
@@ -164,13 +174,19 @@ mod tests {
             }),
             ("failing", |facts| facts.daemons[0].failure = Some("cannot claim".into())),
             ("slots_full", |facts| facts.daemons[0].busy = 2),
-            ("type_full", |facts| (facts.concurrency, facts.running) = (NonZeroU32::new(3), 3)),
-            ("next", |facts| (facts.concurrency, facts.running) = (NonZeroU32::new(3), 2)),
+            ("type_full", |facts| {
+                facts.concurrency = NonZeroU32::new(3);
+                facts.running = 3;
+            }),
+            ("next", |facts| {
+                facts.concurrency = NonZeroU32::new(3);
+                facts.running = 2;
+            }),
         ];
-        for (word, change) in changes {
+        for (code, change) in changes {
             let mut facts = facts();
             change(&mut facts);
-            assert_eq!(decide(&facts).word, word, "{facts:?}");
+            assert_eq!(decide(&facts).code, code, "{facts:?}");
         }
     }
 
@@ -178,7 +194,8 @@ mod tests {
     fn the_remedy_for_a_cancelled_job_depends_on_who_cancelled_it() {
         let message = |by| {
             let mut facts = facts();
-            (facts.job.status, facts.job.cancelled_by) = (Status::Cancelled, Some(by));
+            facts.job.status = Status::Cancelled;
+            facts.job.cancelled_by = Some(by);
             decide(&facts).message
         };
         assert!(message(CancelledBy::Operator).ends_with("runs it again"));
@@ -194,6 +211,6 @@ mod tests {
         facts.daemons.push(idle);
         assert!(decide(&facts).message.starts_with("all 2 slots for `mail` are busy"));
         facts.daemons[1].plugins = vec![plugin("serving", Some("1"))];
-        assert_eq!(decide(&facts).word, "next");
+        assert_eq!(decide(&facts).code, "next");
     }
 }

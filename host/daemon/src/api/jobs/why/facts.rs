@@ -44,11 +44,12 @@ impl Facts {
         let obstacle = store.obstacle(id).await?;
         let wait = Wait::read(store, id).await?;
         let concurrency = settings.worker.job_types.of(&job.job_type).concurrency;
-        let of_type =
-            Filter { states: vec![Status::Running], job_type: Some(job.job_type.clone()), ..Filter::default() };
+
+        let all_running = Filter { states: vec![Status::Running], ..Filter::default() };
+        let of_type = Filter { job_type: Some(job.job_type.clone()), ..all_running.clone() };
         let running = store.matching(of_type, COUNTED).await?;
-        let latest = Filter { states: vec![Status::Running], limit: SAMPLED, ..Filter::default() };
-        let latest = store.list(latest).await?.jobs;
+        let latest = store.list(Filter { limit: SAMPLED, ..all_running }).await?.jobs;
+
         let daemons = daemons::running(store).await?;
         Ok(Self { now: Timestamp::now(), job, parents, wait, obstacle, daemons, concurrency, running, latest })
     }

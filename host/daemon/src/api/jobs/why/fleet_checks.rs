@@ -15,48 +15,53 @@ use crate::api::format::when;
 /// No daemon can run the job's type.
 pub(super) fn service(Facts { job, daemons, .. }: &Facts) -> Option<Reason> {
     let service = Service::of(&job.job_type, daemons);
-    let word = match service {
+    let code = match service {
         Service::NoDaemon => "no_daemon",
         Service::Broken => "broken_plugin",
         Service::Refused => "refused_plugin",
         Service::Unserved { .. } => "no_plugin",
-        Service::Served => {
-            let plugins: Vec<&PluginReport> =
-                daemons.iter().flat_map(|daemon| &daemon.plugins).filter(|it| it.job_type == job.job_type).collect();
-            let is_compiling =
-                plugins.iter().all(|plugin| plugin.digest.is_none() && plugin.state != PluginReport::EXTERNAL);
-            if !is_compiling {
-                return None;
-            }
-            let message = format!("the plugin of `{}` is being compiled", cell(&job.job_type, 64));
-            return Some(Reason::new("compiling", message));
-        }
+        Service::Served => return compiling(&job.job_type, daemons),
     };
-    Some(Reason::new(word, service.advice(&job.job_type)?))
+    let advice = service.advice(&job.job_type)?;
+    Some(Reason::new(code, advice))
+}
+
+/// Daemons will serve the type, but none has finished compiling its plugin.
+fn compiling(job_type: &str, daemons: &[Daemon]) -> Option<Reason> {
+    for plugin in daemons.iter().flat_map(|daemon| &daemon.plugins) {
+        let is_ready = plugin.digest.is_some() || plugin.state == PluginReport::EXTERNAL;
+        if plugin.job_type == job_type && is_ready {
+            return None;
+        }
+    }
+    let message = format!("the plugin of `{}` is being compiled", cell(job_type, 64));
+    Some(Reason::new("compiling", message))
 }
 
 /// Every daemon that serves the job's type is failing to claim or to write.
 pub(super) fn failing(Facts { job, daemons, .. }: &Facts) -> Option<Reason> {
-    let failures: Option<Vec<_>> = daemons::serving(&job.job_type, daemons)
-        .map(|daemon| Some((&daemon.worker, daemon.failure.as_ref()?)))
-        .collect();
-    let (worker, failure) = failures?.into_iter().next()?;
-    let worker = cell(worker, 80);
-    let failure = first_line(failure, MAX_ERROR);
+    let serving: Vec<&Daemon> = daemons::serving(&job.job_type, daemons).collect();
+    if serving.iter().any(|daemon| daemon.failure.is_none()) {
+        return None;
+    }
+
+    let first = serving.first()?;
+    let worker = cell(&first.worker, 80);
+    let failure = first_line(first.failure.as_ref()?, MAX_ERROR);
     Some(Reason::new("failing", format!("the claims or writes of {worker} are failing ({failure}): see its log")))
 }
 
 /// The job is waiting for an external worker.
 pub(super) fn external(Facts { now, job, daemons, .. }: &Facts) -> Option<Reason> {
-    let asked = last_polled(&job.job_type, daemons)?;
-    let message = no_worker_warning(&job.job_type, daemons, *now).unwrap_or_else(|| {
-        let waits = format!("it is waiting for an external worker for `{}`", cell(&job.job_type, 64));
-        if was_polled(&job.job_type, daemons) {
-            format!("{waits} with free capacity: the last poll for jobs was {}", when::relative(asked, *now))
-        } else {
-            format!("{waits}, and none has polled for jobs yet: start one")
-        }
-    });
+    let polled_at = last_polled(&job.job_type, daemons)?;
+    let waits = format!("it is waiting for an external worker for `{}`", cell(&job.job_type, 64));
+    let message = if let Some(warning) = no_worker_warning(&job.job_type, daemons, *now) {
+        warning
+    } else if was_polled(&job.job_type, daemons) {
+        format!("{waits} with free capacity: the last poll for jobs was {}", when::relative(polled_at, *now))
+    } else {
+        format!("{waits}, and none has polled for jobs yet: start one")
+    };
     Some(Reason::new("external_worker", message))
 }
 
@@ -90,11 +95,14 @@ pub(super) fn slots(Facts { job, daemons, concurrency, running, .. }: &Facts) ->
         );
         return Some(Reason::new("slots_full", message));
     }
+
     let share = |daemon: &&Daemon| match concurrency {
         Some(limit) => limit.get() as usize,
         None => default_share(daemon.slots as usize, daemon.plugins.len()),
     };
     let limit: usize = serving.iter().map(share).sum();
+
+    // A type without a `concurrency` of its own can't take the last free slots, which are reserved for idle types.
     let has_only_reserved = |daemon: &&Daemon| {
         let idle_types = daemon.plugins.len().saturating_sub(1);
         daemon.slots.saturating_sub(daemon.busy) as usize <= reserved_slots(daemon.slots as usize, idle_types)

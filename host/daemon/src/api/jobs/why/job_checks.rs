@@ -13,11 +13,13 @@ use crate::api::format::when;
 use crate::api::jobs::waits::WaitKind;
 
 /// The job has finished, is running, or is about to start.
-pub(super) fn state(Facts { now, job, daemons, .. }: &Facts) -> Option<Reason> {
+pub(super) fn state(facts: &Facts) -> Option<Reason> {
+    let Facts { now, job, .. } = facts;
     let ended = job.completed_at.map_or(String::new(), |at| format!(" {}", when::relative(at, *now)));
     let error = job.error.as_deref().map_or(String::new(), |error| format!(" ({})", first_line(error, MAX_ERROR)));
     let worker = cell(job.worker.as_deref().unwrap_or("a daemon"), 80);
     let id = cell(job.id.as_str(), 255);
+
     Some(match job.status {
         Status::Completed => Reason::new("completed", format!("it completed{ended}")),
         Status::Dead => Reason::new("dead", format!("it died{ended}{error}: `jobq retry {id}` runs it again")),
@@ -31,29 +33,7 @@ pub(super) fn state(Facts { now, job, daemons, .. }: &Facts) -> Option<Reason> {
             };
             Reason::new("cancelled", format!("it was cancelled{ended}{error}{remedy}"))
         }
-        Status::Running if daemons.is_empty() => {
-            let message = "the daemon that ran it has stopped: start one with `jobq run`, and the job runs again";
-            Reason::new("no_daemon", message.to_owned())
-        }
-        // An external worker is never in the list of daemons, so its absence there means nothing.
-        Status::Running
-            if !daemons.iter().any(|it| Some(&it.worker) == job.worker.as_ref())
-                && last_polled(&job.job_type, daemons).is_none() =>
-        {
-            let until = job.lease_until.filter(|until| until > now);
-            let when = until.map_or("within seconds".to_owned(), |until| {
-                format!("when its lease expires, {}", when::both(until, *now))
-            });
-            let message = format!("{worker}, which ran it, is gone: another daemon will take over the job {when}");
-            Reason { until, ..Reason::new("daemon_gone", message) }
-        }
-        Status::Running => {
-            let time = when::coarse(now.since(job.started_at.unwrap_or(*now)));
-            Reason::new(
-                "running",
-                format!("it has been running for {time} on {worker}: `jobq logs {id} -f` follows it"),
-            )
-        }
+        Status::Running => running(facts, &id, &worker),
         Status::Pending if job.lease_until.is_some() && job.crashes.is_suspect() => {
             let message = format!(
                 "it was running during {} crashes of the daemon, so it is waiting until {worker} can run it in \
@@ -67,6 +47,31 @@ pub(super) fn state(Facts { now, job, daemons, .. }: &Facts) -> Option<Reason> {
         }
         Status::Pending | Status::Failed => return None,
     })
+}
+
+/// Explains a job in the state `running`, whose daemon may be gone. `id` and `worker` are already safe to print.
+fn running(Facts { now, job, daemons, .. }: &Facts, id: &str, worker: &str) -> Reason {
+    if daemons.is_empty() {
+        let message = "the daemon that ran it has stopped: start one with `jobq run`, and the job runs again";
+        return Reason::new("no_daemon", message.to_owned());
+    }
+
+    let is_on_live_daemon = daemons.iter().any(|daemon| Some(&daemon.worker) == job.worker.as_ref());
+    // An external worker is never in the list of daemons, so its absence there means nothing.
+    let is_external = last_polled(&job.job_type, daemons).is_some();
+    if is_on_live_daemon || is_external {
+        let time = when::coarse(now.since(job.started_at.unwrap_or(*now)));
+        let message = format!("it has been running for {time} on {worker}: `jobq logs {id} -f` follows it");
+        return Reason::new("running", message);
+    }
+
+    let until = job.lease_until.filter(|until| until > now);
+    let takeover = match until {
+        Some(until) => format!("when its lease expires, {}", when::both(until, *now)),
+        None => "within seconds".to_owned(),
+    };
+    let message = format!("{worker}, which ran it, is gone: another daemon will take over the job {takeover}");
+    Reason { until, ..Reason::new("daemon_gone", message) }
 }
 
 /// The database refuses to change the job's row.
@@ -106,11 +111,12 @@ pub(super) fn wait(Facts { now, job, wait, .. }: &Facts) -> Option<Reason> {
 
 /// The job is blocked until its parents finish.
 pub(super) fn parents(Facts { job, parents, .. }: &Facts) -> Option<Reason> {
-    let waiting: Vec<&Relative> =
-        parents.iter().filter(|parent| parent.dependency == DependencyState::Waiting).collect();
     if !job.waits_for_parents() {
         return None;
     }
+
+    let waiting: Vec<&Relative> =
+        parents.iter().filter(|parent| parent.dependency == DependencyState::Waiting).collect();
     let Some(first) = waiting.first() else {
         let message = "the jobs that it was waiting for have finished: a running daemon will release it within seconds";
         return Some(Reason::new("parents", message.to_owned()));
@@ -147,12 +153,12 @@ pub(super) fn due(Facts { now, job, .. }: &Facts) -> Option<Reason> {
 /// The job's type is paused, or its type or group is throttled by a limit or a group hold.
 pub(super) fn pause_or_limit(Facts { now, job, obstacle, .. }: &Facts) -> Option<Reason> {
     let job_type = cell(&job.job_type, 64);
-    let used_up = |word, whose: String, quota: &Quota, until: Option<Timestamp>| {
+    let used_up = |code, whose: String, quota: &Quota, until: Option<Timestamp>| {
         let end = match until {
             Some(until) => format!("until {}", when::both(until, *now)),
             None => "until one of its jobs finishes".to_owned(),
         };
-        Reason { until, ..Reason::new(word, format!("{whose} is at its limit ({quota}) {end}")) }
+        Reason { until, ..Reason::new(code, format!("{whose} is at its limit ({quota}) {end}")) }
     };
     Some(match obstacle.as_ref()? {
         Obstacle::Paused(pause) => {

@@ -46,12 +46,12 @@ impl Why {
     /// Fails if there is no such job, or the store fails.
     pub async fn find(store: &dyn Store, id: &Id, settings: &Settings) -> Result<Self, RequestError> {
         let facts = Facts::read(store, id, settings).await?;
-        let Reason { word, message, until } = decide(&facts);
+        let Reason { code, message, until } = decide(&facts);
         Ok(Self {
             id: facts.job.id.as_str().to_owned(),
             r#type: facts.job.job_type,
             status: JobStatus(facts.job.status),
-            reason: word,
+            reason: code,
             message,
             until: until.map(Instant),
         })

@@ -9,7 +9,7 @@ pub(super) const MAX_ERROR: usize = 200;
 #[derive(Debug)]
 pub(super) struct Reason {
     /// A machine-readable code.
-    pub(super) word: &'static str,
+    pub(super) code: &'static str,
     /// A human-readable explanation, including the remedy.
     pub(super) message: String,
     /// When the reason will stop applying, if that is known.
@@ -17,7 +17,7 @@ pub(super) struct Reason {
 }
 
 impl Reason {
-    pub(super) fn new(word: &'static str, message: String) -> Self {
-        Self { word, message, until: None }
+    pub(super) fn new(code: &'static str, message: String) -> Self {
+        Self { code, message, until: None }
     }
 }
