@@ -16,31 +16,32 @@ use crate::api::format::enums::{AttemptOutcome, JobStatus};
 use crate::api::format::instant::Instant;
 use crate::api::status::StateCounts;
 
-/// The minimum poll interval.
+/// The minimum time between two polls of the queue, however often it changes.
 const PAUSE: Duration = Duration::from_millis(250);
 
 /// How often to check whether the feed still has readers.
 const CHECK: Duration = Duration::from_secs(5);
 
-/// The maximum number of jobs announced per poll. The rest are only counted.
+/// The maximum number of `job` events per poll. Further jobs are only counted, in a `skipped` event.
 const MAX_ANNOUNCED: usize = 5;
 
 /// The maximum number of finished jobs read per poll.
 const COUNTED: usize = 100;
 
-/// A commit may become visible this long after the timestamp that it wrote.
+/// How far each poll looks back before the previous poll. A job's finish time is set before its transaction commits, so
+/// without the overlap a poll could miss the job.
 const OVERLAP: Duration = Duration::from_secs(2);
 
-/// The maximum number of characters in an error.
+/// The maximum number of characters of a job's error in an event.
 const MAX_ERROR: usize = 300;
 
-/// How many jobs there are in each state.
+/// The data of a `changed` event: the number of jobs in each state.
 #[derive(Serialize)]
 struct Changed {
     status: StateCounts,
 }
 
-/// A job that has ended, or whose attempt has failed.
+/// The data of a `job` event: a job that has finished, or whose attempt has failed.
 #[derive(Serialize)]
 struct JobEvent {
     id: String,
@@ -51,13 +52,13 @@ struct JobEvent {
     at: Instant,
 }
 
-/// The number of jobs that weren't announced.
+/// The data of a `skipped` event: the number of `job` events that were left out.
 #[derive(Serialize)]
 struct Skipped {
     count: usize,
 }
 
-/// A plugin whose state has changed.
+/// The data of a `plugin` event: a plugin whose state has changed.
 #[derive(Serialize)]
 struct PluginEvent<'p> {
     r#type: &'p str,
@@ -88,7 +89,8 @@ pub(super) async fn run(app: Arc<App>) {
 /// The state of the queue at the previous poll, so that only changes are announced.
 struct Seen {
     status: Option<StateCounts>,
-    /// The ids and fencing tokens of the most recently finished jobs.
+    /// The jobs that the previous poll found finished, by id and fencing token. The token tells a job that was retried
+    /// and has finished again from one that was already announced.
     ended: BTreeSet<(String, i64)>,
     /// Jobs that finished before this time aren't announced.
     since: Timestamp,

@@ -20,21 +20,20 @@ use crate::config::Settings;
 
 /// What [`Server::start`](super::Server::start) needs.
 pub(crate) struct Setup {
-    /// The daemon's own store. Jobs enqueued through it start immediately.
+    /// The store that the daemon's worker pool uses. Enqueueing through it wakes the pool immediately.
     pub(crate) store: Arc<dyn Store>,
-    /// The same queue with its own threads, so that long lists don't delay the daemon.
+    /// A second store for the same queue. It has its own threads, so that slow reads don't delay the worker pool.
     pub(crate) reads: Arc<dyn Store>,
     /// The settings in effect.
     pub(crate) settings: Settings,
     /// The daemon's name in the `worker` column.
     pub(crate) worker: String,
-    /// The daemon's failed attempts.
+    /// Broadcasts the attempts that fail in this daemon, for the event feed.
     pub(crate) failures: Failures,
-    /// Whether the daemon's calls to the store succeed.
+    /// Tracks whether the daemon's calls to the store succeed.
     pub(crate) health: Health,
-    /// The external workers.
+    /// Handles the claims and reports of external workers.
     pub(crate) external: ExternalWorkers,
-    /// The plugins of the daemon.
     pub(crate) plugins: Arc<Registry>,
 }
 
@@ -49,9 +48,9 @@ pub(super) struct App {
     pub(super) worker: String,
     /// Cancelled when the daemon begins to stop.
     pub(super) stopping: CancellationToken,
-    /// Reports changes to the queue.
+    /// Wakes long polls and streams when the queue changes.
     pub(super) notifier: ChangeNotifier,
-    /// The number of jobs in each state. Counting millions of completed jobs takes a while.
+    /// The number of jobs in each state. It is cached because counting millions of completed jobs is slow.
     counts: Cached<Counts>,
     /// The dead jobs, grouped by type and error.
     pub(super) dead: Cached<DeadGroups>,
@@ -63,9 +62,8 @@ pub(super) struct App {
     pub(super) feed: Arc<Feed>,
     pub(super) failures: Failures,
     pub(super) health: Health,
-    /// The external workers.
+    /// Handles the claims and reports of external workers.
     pub(super) external: ExternalWorkers,
-    /// The plugins of the daemon.
     pub(super) plugins: Arc<Registry>,
 }
 
@@ -91,7 +89,7 @@ impl App {
         }
     }
 
-    /// Like [`jobq_queue::Monitor::overview`], but doesn't count all completed jobs each time.
+    /// Like [`jobq_queue::Monitor::overview`], but takes the numbers of completed and cancelled jobs from a cache.
     pub(super) async fn overview(&self) -> Result<Overview, StoreError> {
         let types = self.reads.backlog().await?;
         let cached = self.counts().await?;
@@ -122,7 +120,7 @@ impl App {
         self.settings.borrow().clone()
     }
 
-    /// Follows the settings across reloads.
+    /// Returns a receiver that is notified when a reload changes the settings.
     pub(super) fn watch_settings(&self) -> watch::Receiver<Arc<Settings>> {
         self.settings.subscribe()
     }

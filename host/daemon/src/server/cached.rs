@@ -6,19 +6,19 @@ use std::time::{Duration, Instant};
 use jobq_queue::StoreError;
 use parking_lot::Mutex;
 
-/// A value stays valid for this many times as long as it took to read.
+/// A cached value stays valid for the duration of its query multiplied by this factor.
 const COOLDOWN_FACTOR: u32 = 20;
 
-/// A value that takes longer to read than this is refreshed in the background.
+/// If a query takes longer than this, callers get the stale value while it is refreshed in the background.
 const SLOW_READ: Duration = Duration::from_millis(20);
 
-/// A stale value that is older than this isn't served while it is being refreshed.
+/// Callers never get a stale value that is older than this. They wait for a new one instead.
 const MAX_AGE: Duration = Duration::from_secs(60);
 
 /// A value that is refreshed when it becomes stale.
 pub(super) struct Cached<T> {
     latest: Arc<Mutex<Option<Latest<T>>>>,
-    /// Held while the value is read.
+    /// Locked while the query runs, so that concurrent callers don't repeat it.
     reading: Arc<tokio::sync::Mutex<()>>,
 }
 
@@ -35,8 +35,9 @@ impl<T> Default for Cached<T> {
 }
 
 impl<T: Clone + Send + 'static> Cached<T> {
-    /// Returns the value. If reading it is slow, only the first caller waits; later callers get the previous value
-    /// while it is refreshed.
+    /// Returns the cached value, and runs the query `read` if that value is missing or stale.
+    ///
+    /// If the query was slow last time, it runs in the background, and the caller gets the stale value without waiting.
     pub(super) async fn get(
         &self,
         read: impl Future<Output = Result<T, StoreError>> + Send + 'static,

@@ -17,7 +17,7 @@ const POLL: Duration = Duration::from_millis(100);
 /// How often to poll for writes despite change notifications, in case a notification was lost.
 const MAX_POLL: Duration = Duration::from_secs(1);
 
-/// The pause after an error.
+/// How long to wait before watching the store again after an error.
 const RETRY: Duration = Duration::from_secs(1);
 
 /// Notifies listeners when the queue has changed, at most every 25 ms.

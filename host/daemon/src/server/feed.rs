@@ -1,4 +1,4 @@
-//! Broadcasts recent events. A slow subscriber misses events instead of delaying the others.
+//! Broadcasts recent events. A slow reader misses events instead of delaying other readers.
 
 use std::collections::VecDeque;
 use std::fmt::Write as _;
@@ -20,7 +20,8 @@ pub(super) struct Feed {
     end: watch::Sender<u64>,
     /// Notified when a reader subscribes.
     joined: Notify,
-    /// Distinguishes this daemon's event ids from those of an earlier daemon.
+    /// When the feed was created, in Unix milliseconds. Event ids start with it, so that an id from before a restart
+    /// isn't mistaken for a position in this feed.
     epoch: i64,
 }
 
@@ -38,7 +39,7 @@ pub(super) struct FeedReader {
     position: u64,
 }
 
-/// How many events a reader has missed.
+/// The data of a `skipped` event: the number of events that a slow reader has missed.
 #[derive(Serialize)]
 struct Skipped {
     count: u64,
@@ -64,7 +65,8 @@ impl Feed {
         self.end.send_replace(latest.end);
     }
 
-    /// Returns a reader that starts after the event with the id `last`, or with the next new event.
+    /// Returns a reader that resumes after the event with the id `last`. If `last` is missing or isn't from this feed,
+    /// the reader gets only future events.
     pub(super) fn read(self: &Arc<Self>, last: Option<&str>) -> FeedReader {
         let end = self.latest.lock().end;
         let mut position = end;
@@ -94,7 +96,7 @@ impl Feed {
 }
 
 impl FeedReader {
-    /// Waits for events and returns all of them.
+    /// Waits until there are unread events, and returns them as one chunk of the response.
     pub(super) async fn next(&mut self) -> Bytes {
         // The feed lives as long as this reader, so the channel is open.
         _ = self.end.wait_for(|end| *end > self.position).await;

@@ -38,7 +38,7 @@ use crate::config::Settings;
 pub(crate) struct Server {
     app: Arc<App>,
     address: SocketAddr,
-    /// `None` means plain HTTP.
+    /// The certificate for new connections, or `None` for plain HTTP. A reload can replace it.
     tls: Arc<ArcSwapOption<Certificate>>,
     stop: CancellationToken,
     accepting: JoinHandle<()>,

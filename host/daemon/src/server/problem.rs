@@ -14,7 +14,7 @@ use crate::api::jobs::change::Interrupted;
 use crate::api::jobs::signal::Refusal;
 use crate::api::{Code, Failure, RequestError};
 
-/// The maximum size of `detail` in bytes. It may quote the request.
+/// `detail` is truncated to this many bytes, because it may quote arbitrarily long input.
 const MAX_DETAIL: usize = 4 << 10;
 
 /// An error response in the format of RFC 9457.
@@ -101,7 +101,7 @@ impl Problem {
         Self { retry_after: Some(seconds), ..problem }
     }
 
-    /// The queue is full.
+    /// The request would exceed `max_pending`. The client may retry after `seconds`.
     pub(super) fn too_many_requests(detail: impl Into<String>, seconds: u32) -> Self {
         let problem = Self::new(StatusCode::TOO_MANY_REQUESTS, "too_many_requests", detail);
         Self { retry_after: Some(seconds), ..problem }

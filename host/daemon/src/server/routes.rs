@@ -76,7 +76,8 @@ impl Routes {
     }
 }
 
-/// Adds what the handler's signature doesn't say: the role, scope, limits, query parameters and headers.
+/// A function that completes a route's description with what the handler's signature can't express: the role, scope,
+/// limits, query parameters and headers.
 type Describe = fn(Operation) -> Operation;
 
 /// Returns the router with all routes and their middleware.

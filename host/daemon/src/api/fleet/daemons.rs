@@ -10,10 +10,10 @@ use serde::Serialize;
 use crate::api::format::cell::cell;
 use crate::api::format::instant::Instant;
 
-/// The maximum number of types listed for a daemon.
+/// The maximum number of job types that [`describe`] lists for one daemon.
 const LISTED_TYPES: usize = 8;
 
-/// The maximum number of daemons described individually.
+/// The maximum number of daemons that [`describe`] names. Further daemons are only counted.
 const LISTED_DAEMONS: usize = 3;
 
 /// A running daemon.
@@ -50,7 +50,8 @@ impl From<&Daemon> for DaemonObject {
     }
 }
 
-/// Returns the daemons that have reported recently. This omits frozen daemons; the store already omits dead ones.
+/// Returns the daemons that have reported recently. The store omits daemons that have died, and this function also
+/// omits those that are alive but have stopped reporting.
 pub async fn running(store: &dyn Fleet) -> Result<Vec<Daemon>, StoreError> {
     let now = Timestamp::now();
     let mut daemons = store.daemons().await?;
@@ -91,7 +92,7 @@ fn describe_one(daemon: &Daemon) -> String {
     }
 }
 
-/// The plugins that serve their type, or will once they are compiled.
+/// Returns the daemon's plugins that serve their type, or will once they are compiled. A paused daemon has none.
 fn served(daemon: &Daemon) -> impl Iterator<Item = &PluginReport> {
     let plugins: &[PluginReport] = if daemon.paused_at.is_some() { &[] } else { &daemon.plugins };
     plugins.iter().filter(|plugin| {
@@ -100,8 +101,8 @@ fn served(daemon: &Daemon) -> impl Iterator<Item = &PluginReport> {
     })
 }
 
-/// How long daemons may serve different versions of a type without a warning, since a rollout reaches each at a
-/// different time.
+/// How long a plugin must have been in its state before [`mixed_versions`] counts it. A rollout reaches each daemon at
+/// a different time, so a brief difference deserves no warning.
 const SWAP: Duration = Duration::from_secs(60);
 
 /// Returns a message for each type whose daemons serve different versions.
@@ -152,7 +153,7 @@ pub enum Service {
     Served,
     /// Daemons have the type's plugin, but none can load it.
     Broken,
-    /// Daemons have the type's plugin, but this version may not serve.
+    /// Daemons have the type's plugin, but its version is refused, and there is no earlier version to serve instead.
     Refused,
     /// Daemons are running, but none serves the type.
     Unserved {

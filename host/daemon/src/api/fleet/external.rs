@@ -11,13 +11,14 @@ pub fn is_external(job_type: &str, settings: &Settings) -> bool {
     settings.worker.job_types.of(job_type).is_external
 }
 
-/// When a worker last asked for jobs of an external type, or else when the daemons started. `None` if the type isn't
-/// external.
+/// Returns when a worker last polled for jobs of an external type. If no worker has polled yet, returns when the newest
+/// daemon started. Returns `None` if no daemon reports the type as external.
 pub(crate) fn last_polled(job_type: &str, daemons: &[Daemon]) -> Option<Timestamp> {
     reports(job_type, daemons).map(|report| report.since).max()
 }
 
-/// Whether any worker has asked for jobs of an external type since the daemons started.
+/// Returns whether any worker has polled for jobs of an external type since the daemons started. A daemon's report has
+/// a `reason` only until the first poll.
 pub(crate) fn was_polled(job_type: &str, daemons: &[Daemon]) -> bool {
     reports(job_type, daemons).any(|report| report.reason.is_none())
 }

@@ -1,4 +1,4 @@
-//! The job types that are known, and those that nothing serves.
+//! Decides which job types may be enqueued, and explains why a type is unknown or isn't served.
 
 use std::collections::BTreeSet;
 
@@ -99,8 +99,8 @@ pub fn unserved(job_type: &str, running: &[Daemon], settings: &Settings) -> Opti
     }
 }
 
-/// Returns a "did you mean" suffix for a message. It never suggests `typed` itself, which a daemon may know but not
-/// serve.
+/// Returns a "did you mean" suffix for a message, or an empty string. `typed` itself is never suggested, although
+/// `known` contains it if a daemon has its plugin but can't serve it.
 fn suggestion(typed: &str, known: &[String]) -> String {
     let near = suggest::closest(typed, known.iter().map(String::as_str).filter(|name| *name != typed));
     near.map_or(String::new(), |near| format!("; did you mean `{near}`?"))

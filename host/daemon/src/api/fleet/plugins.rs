@@ -48,12 +48,12 @@ pub struct OnTrial {
     bad_in_a_row: u32,
 }
 
-/// What the queue knows about plugins.
+/// The data from the store that [`PluginObject`]s are built from.
 #[derive(Default)]
 pub struct PluginFacts {
     /// The running daemons.
     pub daemons: Vec<Daemon>,
-    /// The versions that have been active.
+    /// The plugin versions that have been active at some time, for all job types.
     pub(crate) versions: Vec<VersionRecord>,
     /// The pauses and limits of each job type.
     pub states: TypeStates,

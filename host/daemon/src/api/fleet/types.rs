@@ -59,14 +59,14 @@ pub struct TypeObject {
     pub unserved: Option<String>,
 }
 
-/// What the queue knows about the types.
+/// The data from the store that [`TypeObject`]s are built from.
 pub struct TypeFacts {
     /// The types with unfinished or dead jobs.
     types: Vec<TypeOverview>,
     /// The running daemons.
     pub daemons: Vec<Daemon>,
     versions: Vec<VersionRecord>,
-    /// Pauses and limits.
+    /// The pauses and limits of each job type.
     pub states: TypeStates,
 }
 

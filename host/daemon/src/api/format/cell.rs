@@ -14,8 +14,8 @@ pub fn cell(text: &str, limit: usize) -> String {
     line
 }
 
-/// Writes control characters and direction marks as `\u001b`, except for line ends and tabs. JSON strings keep their
-/// meaning.
+/// Escapes control characters and direction marks in the style of `\u001b`, but keeps line ends and tabs. The escapes
+/// are valid in JSON, so escaping a JSON string doesn't change its value.
 pub fn escape(text: &str) -> String {
     let mut escaped = String::with_capacity(text.len());
     for c in text.replace("\r\n", "\n").chars() {

@@ -19,7 +19,7 @@ const MAX_ENTRIES: usize = 500_000;
 /// Parsing stops after this many invalid jobs.
 const MAX_ERRORS: usize = 20;
 
-/// The maximum number of characters in an error, which may quote its input.
+/// The maximum number of characters in the error message for one job. A message may quote the job's JSON.
 const MAX_ERROR: usize = 1_000;
 
 /// How the jobs are separated.
@@ -83,7 +83,7 @@ pub fn parse(body: &[u8], format: Format, max_jobs: usize, mut many: ManyJobs<'_
     if errors.is_empty() { Ok(jobs) } else { Err(BulkError::Invalid(errors)) }
 }
 
-/// Returns the first `count` items, without copying them.
+/// Returns the JSON text of the first `count` jobs in `body`, without copying it.
 fn split(body: &[u8], format: Format, count: usize) -> Result<Vec<&[u8]>, BulkError> {
     if format == Format::Lines {
         let lines = body.split(|byte| *byte == b'\n').filter(|line| !line.trim_ascii().is_empty());

@@ -45,7 +45,7 @@ pub struct OperationWords {
     pub now: &'static str,
     /// The states in which a job can be changed.
     pub from: &'static [Status],
-    /// The states that a filter without states selects.
+    /// The states to select if the user's filter doesn't name any.
     pub default: &'static [Status],
 }
 
@@ -148,8 +148,8 @@ impl Change {
         }
     }
 
-    /// Changes those of `jobs` that are still in one of the states `from`. Calls `progress` after each batch with the
-    /// number of jobs that were changed.
+    /// Changes each job in `jobs` that is still in one of the states in `from`. After each batch, `progress` is called
+    /// with the number of jobs changed so far.
     ///
     /// # Errors
     ///
@@ -164,8 +164,8 @@ impl Change {
         let mut sum = Batch::default();
         let mut jobs = jobs.to_vec();
         if matches!(self, Self::Retry(_)) {
-            // Retry parents first; they are older than their children. Otherwise, a child would start without a parent
-            // that is in a later batch.
+            // Parents are older than their children, so sorting retries them first. Otherwise, a child could start
+            // before a later batch has retried its parent.
             jobs.sort_unstable();
         }
 
@@ -174,7 +174,7 @@ impl Change {
         while !left.is_empty() {
             let (now, later) = left.split_at(size.min(left.len()));
             let batch = match self.batch(queue, now.to_vec(), from.to_vec()).await {
-                // A smaller batch needs less write-ahead log.
+                // The disk is full. A smaller batch may still fit, because it needs less space in the write-ahead log.
                 Err(StoreError::Full(_)) if size > 1 => {
                     size = (size / SHRINK).max(1);
                     continue;
@@ -228,7 +228,7 @@ impl Change {
     }
 }
 
-/// The store failed after some batches.
+/// A bulk change stopped because the store failed. The batches before the failure stay committed.
 #[derive(Debug, thiserror::Error)]
 #[error("{changed} of {all} jobs were {done} before the error")]
 pub struct Interrupted {
@@ -242,8 +242,8 @@ pub struct Interrupted {
 ///
 /// # Errors
 ///
-/// Fails if there is no such job, or its state or its key forbid it. The error names other jobs and stored steps only
-/// if the caller `may_read` them.
+/// Fails if there is no such job, if its state doesn't allow a retry, or if another job holds its unique key. The error
+/// names other jobs and stored steps only if `may_read` is true.
 pub(crate) async fn retry(
     queue: &Queue,
     id: &Id,

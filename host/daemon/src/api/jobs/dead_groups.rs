@@ -14,7 +14,7 @@ use crate::api::format::instant::Instant;
 /// The maximum number of dead jobs to group, newest first.
 const GROUPED: usize = 10_000;
 
-/// The maximum number of characters in an error.
+/// An error's first line is cut to this many characters before it is shown or compared.
 const MAX_ERROR: usize = 300;
 
 /// The number of hex digits in a fingerprint.
@@ -77,7 +77,8 @@ impl From<Page<JobSummary>> for DeadGroups {
     }
 }
 
-/// Groups jobs, which must be sorted with the most recently finished first.
+/// Groups `jobs` by type and error pattern. `jobs` must start with the job that died last, because the first job of
+/// each group becomes its example.
 fn group(jobs: Vec<JobSummary>) -> Vec<DeadGroup> {
     let mut groups = Vec::<DeadGroup>::new();
     let mut indexes = HashMap::new();

@@ -1,6 +1,7 @@
 //! Reduces an error message to a pattern, so that errors that differ only in a value can be grouped.
 //!
-//! These are heuristics. When in doubt they keep text, because a group that mixes two causes is worse than two groups.
+//! The rules are heuristics. When in doubt they leave text unchanged, because splitting one cause into two groups does
+//! less harm than mixing two causes in one group.
 
 use hyper::StatusCode;
 
@@ -9,7 +10,7 @@ const PLACEHOLDER: &str = "…";
 /// The most words that a quoted value can have. Longer quotations are usually messages, such as an HTTP response.
 const MAX_QUOTED_WORDS: usize = 2;
 
-/// Words after which a quotation is a name in the program, not a value.
+/// After one of these words, quoted text is an identifier, as in "missing field `to`", and stays in the pattern.
 const NAME_WORDS: [&str; 10] =
     ["at", "field", "attribute", "property", "reading", "column", "table", "named", "variable", "KeyError"];
 
@@ -65,7 +66,7 @@ fn mask_quoted(text: &str) -> String {
     let mut masked = String::new();
     let mut rest = text;
     while let Some(c) = rest.chars().next() {
-        // An apostrophe inside a word opens no quotation.
+        // The apostrophe in a word such as "can't" doesn't start a quotation.
         let opens = matches!(c, '"' | '\'' | '`') && !masked.ends_with(char::is_alphanumeric);
         masked.push(c);
         rest = &rest[c.len_utf8()..];
@@ -82,7 +83,8 @@ fn mask_quoted(text: &str) -> String {
     masked
 }
 
-/// Whether a quotation that follows `before` is a value. In a JSON object, short strings are keys and error codes.
+/// Returns whether `quoted` is a variable value that should be masked. `before` is the text that precedes it. Strings
+/// inside a JSON object are kept, because short ones are usually keys or error codes.
 fn is_value(quoted: &str, before: &str) -> bool {
     let is_in_object = before.matches('{').count() > before.matches('}').count();
     let is_name = last_words(before).next().is_some_and(|word| is_one_of(word, &NAME_WORDS));
@@ -90,7 +92,8 @@ fn is_value(quoted: &str, before: &str) -> bool {
     is_short && !is_in_object && !is_name && !quoted.contains("://")
 }
 
-/// Distinguishes `HTTP 404`, `404 Not Found` and `550 5.1.1` from `no order 404`.
+/// Returns whether `token` is a status code, judging by the text around it. The numbers in `HTTP 404`, `404 Not Found`
+/// and `550 5.1.1` are status codes, but the number in `no order 404` isn't.
 fn is_status(token: &str, before: &str, after: &str) -> bool {
     // An enhanced SMTP status code, such as `5.1.1`, follows the three-digit code.
     let is_enhanced = |text: &str| matches!(text.as_bytes(), [b'4' | b'5', b'.', b'0'..=b'9', b'.', ..]);
@@ -121,7 +124,8 @@ fn mask(token: &str, before: &str) -> String {
     }
 }
 
-/// Whether `token` is a number or an id, unlike `S3UploadError` or `psycopg2.errors`.
+/// Returns whether `token` is a number or an id. Names that merely contain a digit, such as `S3UploadError` or
+/// `psycopg2.errors`, don't count.
 fn is_id(token: &str) -> bool {
     let is_name = token.starts_with(|c: char| c.is_ascii_alphabetic())
         && token.ends_with(|c: char| c.is_ascii_alphabetic())

@@ -126,7 +126,7 @@ impl JobSummary {
 }
 
 impl From<jobq_queue::JobSummary> for ListedJob {
-    /// Keeps only the first line of the error.
+    /// Shortens the error to its first line, and the payload to a preview.
     fn from(job: jobq_queue::JobSummary) -> Self {
         let error = job.error.as_ref().map(|error| first_line(error, MAX_ERROR));
         let payload_preview = cell(&job.payload_prefix, MAX_PREVIEW);

@@ -2,8 +2,10 @@
 
 use jobq_queue::{Id, Inspector, LogLine, StoreError};
 
-/// A cursor into a job's log. If a job has many attempts, the store deletes the oldest, so a line count isn't enough to
-/// find the position again.
+/// A cursor into a job's log.
+///
+/// If a job has many attempts, the store deletes the oldest attempts with their lines. That shifts the remaining lines,
+/// so the cursor remembers the last line that it read as well as its position.
 #[derive(Debug, Default)]
 pub struct LogReader {
     /// The number of lines that have been read and that the store still has.
@@ -16,7 +18,8 @@ pub struct LogReader {
 impl LogReader {
     /// Returns the lines written since the last call.
     pub async fn next(&mut self, store: &dyn Inspector, id: &Id) -> Result<Vec<LogLine>, StoreError> {
-        // Read the last known line again. If another line is in its place, the store has deleted older attempts.
+        // Start at the last line that was already returned. If a different line is now at that position, the store has
+        // deleted older attempts, and the position must be found again.
         let mut lines = store.logs(id, self.seen.saturating_sub(1)).await?;
         if lines.first() == self.last.as_ref() || self.last.is_none() {
             lines.drain(..self.seen.min(1));
@@ -28,7 +31,8 @@ impl LogReader {
         Ok(lines)
     }
 
-    /// Drops the lines that were read before and returns their number.
+    /// Removes the lines that were already returned from `lines`, which is the whole log, and returns how many it
+    /// removed.
     fn drop_seen(&self, lines: &mut Vec<LogLine>) -> usize {
         let lease = self.last.as_ref().map_or(i64::MIN, |line| line.lease);
         let older = lines.iter().take_while(|line| line.lease < lease).count();

@@ -69,7 +69,7 @@ pub struct JobFields {
     pub id: Option<String>,
 }
 
-/// Distinguishes `null` from an absent value.
+/// Deserializes any JSON value as `Some`, even `null`. With `#[serde(default)]`, only a missing field becomes `None`.
 pub(crate) fn deserialize_some<'de, D: Deserializer<'de>>(value: D) -> Result<Option<Box<RawValue>>, D::Error> {
     Box::<RawValue>::deserialize(value).map(Some)
 }
@@ -131,7 +131,8 @@ impl JobFields {
         }
     }
 
-    /// The parents as they were written, each with whether any outcome satisfies the dependency.
+    /// Returns each parent as the user wrote it, with `true` if it comes from `after_settled` and `false` if it comes
+    /// from `after`.
     pub(crate) fn parents(&self) -> impl Iterator<Item = (&String, bool)> {
         let settled = self.after_settled.iter().map(|parent| (parent, true));
         self.after.iter().map(|parent| (parent, false)).chain(settled)
@@ -178,7 +179,7 @@ pub async fn check_parents(jobs: &[NewJob], store: &dyn Inspector) -> Result<(),
 pub struct ManyJobs<'s> {
     settings: &'s Settings,
     known: &'s KnownTypes,
-    /// The ids of earlier jobs by their `ref`.
+    /// Maps the `ref` of each earlier job in the batch to that job's id.
     refs: HashMap<String, Id>,
     accepts_ids: bool,
 }
@@ -189,7 +190,8 @@ impl<'s> ManyJobs<'s> {
         Self { settings, known, refs: HashMap::new(), accepts_ids: false }
     }
 
-    /// Lets jobs have an `id`. An external worker has to know the ids before it stores them as the value of a step.
+    /// Allows the caller to choose each job's `id`. An external worker needs this to store the ids of its follow-up
+    /// jobs in the same request that enqueues them.
     pub(crate) fn accepting_ids(self) -> Self {
         Self { accepts_ids: true, ..self }
     }
@@ -238,7 +240,8 @@ impl<'s> ManyJobs<'s> {
     }
 }
 
-/// Only accepts UUIDs, so that a worker can't take or probe the ids that an application assigns.
+/// Parses a job id that an external worker has chosen. Only UUIDs are accepted, so that a worker can't take the ids
+/// that an application assigns, or test whether they exist.
 fn chosen_id(text: &str) -> Result<Id, Failure> {
     if let Ok(id) = Id::parse(text)
         && id.is_uuid()

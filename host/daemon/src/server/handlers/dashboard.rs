@@ -13,8 +13,7 @@ use flate2::read::GzDecoder;
 
 use crate::server::problem::Problem;
 
-/// The files that are built from `dashboard/`: their paths in the site, and their content, compressed by gzip.
-/// `build.rs` generates the list.
+/// The path and gzip-compressed content of each file of the dashboard. `build.rs` generates the list.
 static FILES: &[(&str, &[u8])] = include!(concat!(env!("OUT_DIR"), "/dashboard.rs"));
 
 /// The page served by a binary that was built without the dashboard.
@@ -22,10 +21,10 @@ const NO_DASHBOARD: &str = "<!doctype html><html lang=\"en\"><title>jobq</title>
      <p>This binary was built without the dashboard. The API is at <a href=\"v1/status\">/v1</a>, \
      and <a href=\"openapi.json\">/openapi.json</a> describes it.</p></html>";
 
-/// Paths in this directory contain a hash of their content.
+/// The names of files in this directory contain a hash of their content, so browsers may cache them indefinitely.
 const ASSETS: &str = "/assets/";
 
-/// Returns the file at `uri`, for a client with these headers.
+/// Responds with the dashboard's file at `uri`. The file is compressed if the request headers in `client` accept gzip.
 pub(crate) fn file(uri: &Uri, client: &HeaderMap) -> Response {
     let path = uri.path();
     let wanted = if path == "/" { "index.html" } else { path.strip_prefix('/').unwrap_or(path) };
@@ -63,8 +62,8 @@ fn missing_file(uri: &Uri, client: &HeaderMap) -> Response {
     Problem::not_found(format!("there is nothing at `{path}`")).into_response()
 }
 
-/// Turns a link such as `/jobs/ID` into the page's own route. The result is relative, because a reverse proxy may serve
-/// the daemon under a prefix that it knows nothing about.
+/// Converts a path such as `/jobs/ID` to the dashboard's URL for that page, `./../#/jobs/ID`. The URL is relative,
+/// because a reverse proxy may add a path prefix that the daemon doesn't know.
 fn route_of(uri: &Uri) -> String {
     let up = "../".repeat(uri.path().matches('/').count().saturating_sub(1));
     format!("./{up}#{}", uri.path_and_query().map_or("/", PathAndQuery::as_str))

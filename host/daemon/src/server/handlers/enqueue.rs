@@ -148,8 +148,9 @@ fn force(parameters: &mut Parameters) -> Result<bool, Problem> {
     Ok(parameters.word("force", &[("true", true), ("false", false)])?.unwrap_or(false))
 }
 
-/// Returns the types that may be enqueued. A limited token skips this check, because the error could suggest other
-/// types; its own list of types restricts it instead.
+/// Returns the types that may be enqueued. For a token that is limited to some types, every type counts as known,
+/// because the error for an unknown type could suggest a name that the token may not see. The token's own list of types
+/// is checked separately.
 pub(super) fn known(force: bool, remedy: &'static str, client: &Client, settings: &Settings) -> KnownTypes {
     if force || client.is_limited() { KnownTypes::All } else { KnownTypes::of(settings, remedy) }
 }

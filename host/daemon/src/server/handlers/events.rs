@@ -63,7 +63,7 @@ fn respond(stream: EventStream) -> Events {
     let next = |stream: Option<EventStream>| async {
         stream?.next().await.map(|(text, rest)| (Ok::<_, Infallible>(text), rest))
     };
-    // The first bytes tell the client that the stream is open.
+    // Send a comment immediately, so that the client sees the stream open before the first event.
     let start = futures_util::stream::iter([Ok(COMMENT)]);
     let body = futures_util::StreamExt::chain(start, unfold(Some(stream), next));
     Events(([(CONTENT_TYPE, EVENT_STREAM), (PROXY_BUFFERING, "no")], Body::from_stream(body)).into_response())
@@ -79,15 +79,16 @@ enum Source {
     Log(Id, LogReader),
 }
 
-/// The end of the log of a job.
+/// The data of the `end` event, which closes the stream of a job's log.
 #[derive(Serialize)]
 struct End {
-    /// `null` if the job was deleted.
+    /// The job's final state, or `null` if the job was deleted.
     status: Option<JobStatus>,
 }
 
 impl EventStream {
-    /// Returns the next chunk, and the stream unless it has ended. Returns `None` when the daemon stops.
+    /// Waits for the next chunk of the response. Also returns `self` if more chunks can follow. Returns `None` when the
+    /// daemon stops.
     async fn next(mut self) -> Option<(Bytes, Option<Self>)> {
         let stopping = self.app.stopping.clone();
         let next_chunk = async {

@@ -1,6 +1,6 @@
 //! `/livez` and `/readyz`, for health probes.
 //!
-//! They need no token, so every response is a constant: no path, host or plugin name can get into it.
+//! These routes need no token, so their responses are fixed strings that can't leak a path, host or plugin name.
 
 use std::sync::Arc;
 

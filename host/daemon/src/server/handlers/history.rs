@@ -16,7 +16,7 @@ use crate::server::problem::Problem;
 use crate::server::request::access::Client;
 use crate::server::request::parameters::Parameters;
 
-/// How far back charts go.
+/// The value of the `range` parameter: how far back the time series goes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Range {
     QuarterHour,

@@ -124,7 +124,7 @@ async fn page(view: &View<'_>, filter: Filter) -> Result<Jobs, Problem> {
     }
 }
 
-/// Returns the time at which the search with this filter will continue.
+/// Returns how far a search has got: the timestamp, in the sort order, at which its next page starts.
 async fn time_reached(view: &View<'_>, filter: &Filter) -> Result<Option<Timestamp>, Problem> {
     if let Some(at) = filter.after.and_then(|position| position.at) {
         return Ok(Some(at));
@@ -187,7 +187,7 @@ pub(crate) async fn one(
     Ok(Json(details))
 }
 
-/// A request for [`one`] job is a long poll if it has the parameter `wait`.
+/// Chooses the concurrency limit for a request to [`one`], which is a long poll if it has the parameter `wait`.
 pub(crate) fn lane_of_one(request: &Parts) -> Lane {
     let waits = Parameters::of(request).is_ok_and(|mut parameters| !parameters.all("wait").is_empty());
     if waits { Lane::LongPoll } else { Lane::Ordinary }
@@ -228,7 +228,7 @@ pub(crate) async fn logs(
     Ok(JsonOrEvents::Json(Logs { next: after + lines.len(), lines }))
 }
 
-/// A request for [`logs`] is a stream if it accepts events.
+/// Chooses the concurrency limit for a request to [`logs`], which is a stream if the client accepts server-sent events.
 pub(crate) fn lane_of_logs(request: &Parts) -> Lane {
     if wants_events(&request.headers) { Lane::Stream } else { Lane::Ordinary }
 }

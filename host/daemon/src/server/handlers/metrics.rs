@@ -81,7 +81,7 @@ impl Facts {
     }
 
     fn of_jobs(&self) -> [MetricFamily; 3] {
-        // Types without jobs get a series too. It starts at 0, so that the first dead job shows as an increase.
+        // Known types without jobs are reported as 0, so that Prometheus sees their first dead job as an increase.
         let with_jobs: BTreeSet<&str> = self.overview.types.iter().map(|found| found.job_type.as_str()).collect();
         let active = self.activities.periods.iter().map(|period| period.job_type.as_str());
         let known: BTreeSet<&str> = active.chain(self.types_with_plugins()).collect();
@@ -233,7 +233,7 @@ fn of_activity(activities: &Activities) -> [MetricFamily; 6] {
         waits.push(histogram(&labels, &activity.waits));
         runs.push(histogram(&labels, &activity.runs));
         fuel.push(counter(&labels, activity.fuel));
-        // Each series starts at 0, so that the first failure shows as an increase.
+        // Outcomes that haven't occurred are reported as 0, so that Prometheus sees the first failure as an increase.
         for outcome in Outcome::ALL {
             let count = activity.ended.get(&outcome).copied().unwrap_or_default();
             attempts.push(counter(&[("type", job_type), ("outcome", outcome.as_str())], count));
@@ -431,7 +431,7 @@ fn write_times(times: &WriteTimes) -> Metric {
     with_buckets(labelled(&[]), buckets, times.counts.iter().sum(), times.sum)
 }
 
-/// `buckets` yields upper bounds with their cumulative counts.
+/// Makes `metric` a histogram. `buckets` yields each bucket's upper bound and cumulative count.
 fn with_buckets(
     mut metric: Metric,
     buckets: impl Iterator<Item = (Duration, u64)>,

@@ -22,7 +22,7 @@ impl Rates {
     const MINUTE: Duration = Duration::from_secs(60);
     const MINUTES: u32 = 5;
 
-    /// How much activity history to read.
+    /// How much activity history [`new`](Self::new) needs: five full minutes, plus the current one.
     pub(crate) const READ: Duration = Duration::from_secs(60 * 6);
 
     pub(crate) fn new(activities: &Activities) -> Self {
@@ -62,7 +62,7 @@ pub(crate) struct Durations {
 }
 
 impl Recent {
-    /// How much activity history to read.
+    /// How much activity history to pass to [`by_type`](Self::by_type).
     pub(crate) const READ: Duration = Duration::from_secs(3600);
 
     /// Returns the statistics of each type.

@@ -95,7 +95,8 @@ async fn one(app: &App, client: &Client, name: &str) -> Result<IfReadable<Schedu
     Ok(IfReadable::new(client, ScheduleObject::new(schedule, Timestamp::now())))
 }
 
-/// Treats a schedule of a type that the client doesn't cover as missing, and suggests no other names.
+/// Fails with 404 if the client's token doesn't cover the schedule's job type. Unlike [`find`], this suggests no
+/// similar names, which would reveal other schedules.
 async fn require_visible(app: &App, client: &Client, name: &str) -> Result<(), Problem> {
     let is_visible = |schedule: &Schedule| schedule.spec.name == name && client.covers(&schedule.spec.job_type);
     if client.may_read_all() || app.reads.schedules().await?.all.iter().any(is_visible) {

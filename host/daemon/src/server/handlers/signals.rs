@@ -37,7 +37,8 @@ pub(crate) struct NewSignal {
     value: Option<Box<RawValue>>,
 }
 
-/// Sends a signal. The write goes through the daemon's own store, which wakes its pool.
+/// Sends a signal to a job. Writing through the worker pool's own store wakes the pool, so a job that was waiting for
+/// the signal resumes without delay.
 pub(crate) async fn send(
     State(app): State<Arc<App>>,
     client: Client,

@@ -1,4 +1,4 @@
-//! `GET /v1/status`.
+//! `GET /v1/status`: a summary of the whole queue.
 
 use std::sync::Arc;
 
@@ -30,7 +30,7 @@ pub(crate) struct QueueStatus {
 
 /// Returns the job counts, pauses and running daemons.
 ///
-/// `completed` and `cancelled` may be a few seconds old if there are millions.
+/// The numbers of completed and cancelled jobs are cached, so in a large queue they may be a few seconds old.
 pub(crate) async fn status(State(app): State<Arc<App>>) -> Result<Json<QueueStatus>, Problem> {
     let overview = app.overview().await?;
     let running = daemons::running(&*app.reads).await?;

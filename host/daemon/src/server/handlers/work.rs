@@ -30,7 +30,7 @@ use crate::server::request::body::JsonBody;
 use crate::server::request::parameters::Parameters;
 use crate::server::request::view::View;
 
-/// The maximum time to wait for a job.
+/// The maximum duration of a long poll. A longer `wait` is reduced to this.
 const MAX_WAIT: Duration = Duration::from_secs(60);
 
 /// The maximum number of jobs in a claim.
@@ -174,7 +174,8 @@ fn wanted(body: ClaimBody, wait: Duration, client: &Client, settings: &Settings)
     Ok(Wanted { types: types.into_iter().collect(), limit, worker, owner: client.name().map(str::to_owned), wait })
 }
 
-/// Checks the types of a claim. The problem describes the first type that is refused, and lists all refused types.
+/// Checks that the client may claim each of the types in `names`. The error explains the first type that is refused,
+/// and lists every refused type.
 fn claimable_types(names: &[String], client: &Client, settings: &Settings) -> Result<BTreeSet<JobType>, Problem> {
     let mut types = BTreeSet::new();
     let mut refused = Vec::new();
@@ -412,12 +413,13 @@ pub(crate) async fn complete(
     to_response(app.external.report(&lease, Report::Completed(result, follow_ups)).await?)
 }
 
-/// Returns a result or a step's value byte for byte. A missing one is `null`.
+/// Returns the JSON text of `value` exactly as the client sent it, or `null` if the field was missing.
 pub(super) fn json_text(value: Option<Box<RawValue>>) -> String {
     value.map_or_else(|| "null".to_owned(), |value| value.get().to_owned())
 }
 
-/// Validates the follow-ups of a step or an attempt. An invalid one would otherwise fail the whole transaction.
+/// Parses and validates the follow-up jobs of a step or an attempt. They are checked before the write, because one
+/// invalid job would fail the whole transaction.
 pub(super) async fn follow_ups(
     array: Option<&RawValue>,
     lease: &jobq_queue::Lease,

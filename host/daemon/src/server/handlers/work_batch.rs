@@ -76,7 +76,7 @@ pub(crate) async fn complete(
     if let Some(error) = reported.iter().find_map(|reported| reported.as_ref().err()) {
         app.health.request_failed(error);
     }
-    // `reported` has one entry for each authorised lease, and those are the completions without an error so far.
+    // Only the completions that have no error yet were reported, so pair each of them with its result.
     for (error, reported) in errors.iter_mut().filter(|error| error.is_none()).zip(reported) {
         *error = reported.map_err(Problem::from).and_then(to_response).err();
     }

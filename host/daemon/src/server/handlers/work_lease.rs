@@ -35,7 +35,8 @@ impl WorkLease {
         Problem::forbidden(detail).hint("report with the token that claimed the job")
     }
 
-    /// Returns, in input order, `Ok` for each lease that `client` may use and `Err` for the others.
+    /// Checks which of `leases` the client may use. Returns one result per lease, in the same order, with a refused
+    /// lease as `Err`.
     pub(crate) async fn authorize_each(
         leases: Vec<Self>,
         app: &App,

@@ -1,7 +1,7 @@
 //! Enforces `max_pending` without counting the waiting jobs for every request.
 //!
-//! The backlog is estimated as a cached count plus the jobs that this server has admitted and the count may have
-//! missed.
+//! The number of waiting jobs is estimated. The estimate is a cached count from the database, plus the jobs that this
+//! server has admitted but that hadn't been written when the count began.
 
 use std::sync::Arc;
 use std::sync::atomic::AtomicU64;

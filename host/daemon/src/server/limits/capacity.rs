@@ -4,30 +4,34 @@ use super::quota::{Permit, Quota};
 use crate::server::problem::Problem;
 use crate::server::transport::slots::MAX_CONNECTIONS;
 
-/// The maximum number of open claims, other long polls and streams together.
+/// The maximum number of requests that may stay open waiting: claims, other long polls and streams together.
 const WAITING: u32 = 288;
-/// How many of the [`WAITING`] requests may be other than claims, so that clients that wait for results can't starve
-/// workers.
+/// The maximum number of long polls and streams, not counting claims. The rest of [`WAITING`] is kept for claims, so
+/// that clients that watch jobs can't lock out workers.
 const WATCHING: u32 = 128;
+/// The maximum number of concurrent requests in [`Lane::Ordinary`].
 const ORDINARY: u32 = 112;
+/// The maximum number of concurrent requests in [`Lane::Renewal`].
 const RENEWALS: u32 = 32;
+/// The maximum number of concurrent requests in [`Lane::Probe`].
 const PROBES: u32 = 16;
 
-// Only a connection with an admitted request is safe from eviction. The limits add up to less than the number of
-// connections, so a new connection always finds room.
+// A connection can't be evicted while its request holds one of these permits. The limits must add up to less than
+// `MAX_CONNECTIONS`, so that some connection can always be evicted to make room for a new one.
 const _: () = assert!((WAITING + ORDINARY + RENEWALS + PROBES) as usize + 64 <= MAX_CONNECTIONS);
 
 /// Bodies larger than this many bytes have their own quota, so they can't delay smaller ones.
 const LARGE_BODY: usize = 4 << 20;
 
-/// The total size of the large bodies in memory, in bytes.
+/// The maximum total size in bytes of the buffered bodies that are larger than [`LARGE_BODY`].
 const LARGE_BODIES: u32 = 128 << 20;
 
-/// The total size of the other bodies in memory, in bytes. Bodies of up to 128 KiB aren't counted.
+/// The maximum total size in bytes of the buffered bodies between 128 KiB and [`LARGE_BODY`]. Smaller bodies aren't
+/// counted.
 const SMALL_BODIES: u32 = 32 << 20;
 
-/// The total size of the bodies that handlers are working on, in bytes. It is low because parsing can multiply their
-/// size.
+/// The maximum total size in bytes of the bodies that handlers are processing. The limit is low because parsed JSON can
+/// take many times the memory of its text.
 const PARSED: u32 = 4 << 20;
 
 /// Bodies up to this many bytes don't count against [`PARSED`].
@@ -38,11 +42,16 @@ const TINY_BODY: usize = 16 << 10;
 pub(crate) enum Lane {
     /// A request that does no I/O, and so needs no limit.
     Immediate,
+    /// A readiness check.
     Probe,
+    /// A lease renewal. Renewals have their own limit, so that a busy API doesn't make leases expire.
     Renewal,
     Ordinary,
+    /// An external worker's claim, which may wait for jobs.
     Claim,
+    /// A request that waits for a job to finish.
     LongPoll,
+    /// A stream of server-sent events.
     Stream,
 }
 
@@ -67,7 +76,7 @@ impl Default for Capacity {
             renewals: Quota::new(RENEWALS),
             probes: Quota::new(PROBES),
             parsed: Quota::new(PARSED),
-            // Uploads can stall, so one token must leave room for the largest body of another.
+            // Each token gets only half, so that its stalled uploads leave room for another token's largest body.
             large_bodies: Quota::with_share(LARGE_BODIES, LARGE_BODIES / 2),
             small_bodies: Quota::new(SMALL_BODIES),
         }

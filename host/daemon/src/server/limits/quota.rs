@@ -1,4 +1,4 @@
-//! A semaphore that no single token can exhaust.
+//! A semaphore that the clients of one access token can't exhaust.
 
 use std::collections::HashMap;
 use std::sync::Arc;
@@ -6,8 +6,8 @@ use std::sync::Arc;
 use parking_lot::Mutex;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 
-/// A limited number of units of a resource. Each token may use at most `share` of them. Clients without a token may use
-/// all.
+/// A limited number of units of a resource, such as requests or bytes. Each access token may use at most `share` units.
+/// Clients without a token are limited only by the total.
 pub(crate) struct Quota {
     share: u32,
     all: Arc<Semaphore>,
@@ -29,7 +29,8 @@ impl Quota {
         Self { share, all: Arc::new(Semaphore::new(total as usize)), by_token: Mutex::default() }
     }
 
-    /// Waits for `units`, or for a token's whole share if that is less.
+    /// Waits until `units` are available, and takes them. A request for more than `share` takes only `share`, because
+    /// it could otherwise never succeed.
     pub(crate) async fn acquire(&self, token: Option<&str>, units: usize) -> Permit {
         let units = u32::try_from(units).unwrap_or(u32::MAX).min(self.share);
         let mut held = Vec::new();
@@ -51,7 +52,8 @@ impl Quota {
         Some(Permit { _held: held })
     }
 
-    /// The token's own semaphore comes first, so that its excess requests don't queue ahead of other tokens.
+    /// Returns the semaphores that a request must acquire, in order. The token's own semaphore comes first, so that
+    /// requests beyond its share wait there, and not in the line that all tokens share.
     fn semaphores(&self, token: Option<&str>) -> Vec<Arc<Semaphore>> {
         let Some(name) = token else { return vec![self.all.clone()] };
         let new_share = || Arc::new(Semaphore::new(self.share as usize));

@@ -1,6 +1,6 @@
 //! The longer descriptions in `/openapi.json`, in Markdown. The manual's HTTP reference is generated from them.
 
-/// What applies to every route.
+/// The introduction to the API: the conventions, error codes and limits that all routes share.
 pub(super) const OVERVIEW: &str = "\
 ## Conventions
 

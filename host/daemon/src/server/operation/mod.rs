@@ -17,13 +17,14 @@ use super::request::job_filter::JobFilter;
 use crate::api::jobs::new_job::JobFields;
 use crate::config::{Role, Settings};
 
-/// Where the schemas are in the document.
+/// The JSON pointer to the schema definitions in the OpenAPI document.
 const SCHEMAS: &str = "/components/schemas";
 
-/// The lower bound on a route's default body limit, in bytes. A low `max_payload` mustn't limit logs, errors or steps.
+/// The default body limit follows `max_payload`, but is never less than this many bytes. Otherwise, a low `max_payload`
+/// would also restrict logs, error messages and step values.
 const MIN_BODY_LIMIT: usize = 1 << 20;
 
-/// Makes the schema of a type.
+/// A function that generates the JSON Schema of a request or response body.
 type MakeSchema = fn(&mut SchemaGenerator) -> Schema;
 
 /// The description of a route.
@@ -113,7 +114,7 @@ impl Operation {
         self
     }
 
-    /// Adds the parameters that select jobs.
+    /// Adds the fields of [`JobFilter`] as query parameters.
     pub(super) fn filter(self) -> Self {
         Self { has_filter: true, ..self }
     }
@@ -134,7 +135,7 @@ impl Operation {
         Self { text: Some(text), ..self }
     }
 
-    /// Whether the URL can have parameters.
+    /// Returns whether the route accepts any query parameters.
     pub(super) fn takes_parameters(&self) -> bool {
         self.has_filter || self.parameters.iter().any(|parameter| parameter["in"] == "query")
     }

@@ -1,8 +1,10 @@
 //! Derives an operation's body, response and status from the signature of its handler.
 //!
-//! `Request`, `Response` and `StatusCode` deliberately implement none of these traits: a route whose handler hides its
-//! types doesn't compile. `aide` works the same way, but has a single schema generator, whereas requests and responses
-//! differ in which fields are required. `utoipa` needs responses declared manually.
+//! axum's untyped `Request`, `Response` and `StatusCode` deliberately don't implement these traits, so a route that
+//! can't be documented doesn't compile.
+//!
+//! The `aide` crate uses the same technique, but has a single schema generator. jobq needs two, because requests and
+//! responses differ in which fields are required. `utoipa` would need each response declared by hand.
 
 use axum::Json;
 use axum::extract::{Path, State};
@@ -18,7 +20,7 @@ use crate::server::request::body::{JsonBody, RawBody};
 use crate::server::request::parameters::Parameters;
 use crate::server::response::{Created, Events, IfReadable, JsonOrEvents};
 
-/// A handler whose arguments and result describe themselves.
+/// A request handler whose argument and return types determine its entry in the OpenAPI document.
 pub(in crate::server) trait Signature<Arguments> {
     fn describe(operation: Operation) -> Operation;
 }
@@ -45,7 +47,7 @@ impl_signature!(A, B, C);
 impl_signature!(A, B, C, D);
 impl_signature!(A, B, C, D, E);
 
-/// An argument of a handler.
+/// A type that a request handler can take. Types that read the body add its schema to the operation.
 trait Input {
     fn describe(operation: Operation) -> Operation {
         operation
@@ -71,7 +73,7 @@ impl<T: JsonSchema> Input for RawBody<T> {
     }
 }
 
-/// The result of a handler.
+/// A type that a request handler can return. It adds the response's schema and status to the operation.
 trait Output {
     fn describe(operation: Operation) -> Operation;
 }

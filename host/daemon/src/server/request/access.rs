@@ -73,8 +73,8 @@ impl Client {
         }
     }
 
-    /// Returns the name of the client's token. Leases and idempotency keys belong to the name, so they survive a change
-    /// of the secret.
+    /// Returns the name of the client's token. Leases and idempotency keys are tied to this name, so they stay valid
+    /// when the token's secret is rotated.
     pub(crate) fn name(&self) -> Option<&str> {
         if let Self::Known { name, .. } = self { Some(name) } else { None }
     }
@@ -125,7 +125,7 @@ impl Client {
         Err(Problem::forbidden(detail).hint("use a token without `types`"))
     }
 
-    /// Returns the client that the same credentials identify after a reload has set these `tokens`.
+    /// Identifies the client again after a reload has replaced the configured tokens with `tokens`.
     pub(crate) fn after_reload(&self, tokens: &BTreeMap<String, AccessToken>) -> Self {
         match self {
             Self::Anyone if tokens.is_empty() => Self::Anyone,

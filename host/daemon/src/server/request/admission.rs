@@ -1,4 +1,5 @@
-//! The steps that run before every request handler: authorisation, reading the body, and concurrency limits.
+//! The middleware that runs before every request handler. It authorises the client, reads the body, and applies
+//! concurrency limits.
 
 use std::sync::Arc;
 
@@ -25,8 +26,9 @@ pub(crate) struct Policy {
     pub(crate) role: Option<Role>,
     /// Whether the handler restricts itself to the client's job types. Otherwise, limited tokens are refused.
     pub(crate) is_scoped: bool,
+    /// Chooses which concurrency limit applies to a request.
     pub(crate) lane: fn(&Parts) -> Lane,
-    /// The maximum size of the body in bytes. `None`: the body is ignored.
+    /// Returns the maximum size of the body in bytes. If this is `None`, the body isn't read.
     pub(crate) max_body: Option<fn(&Settings) -> usize>,
 }
 
@@ -66,7 +68,8 @@ pub(crate) async fn admit(
             let end = holding(held, revoked);
             Ok(response.map(|body| Body::from_stream(body.into_data_stream().take_until(end))))
         }
-        // The store finishes its work even if the client disconnects, so the permits must outlive the connection.
+        // The store finishes an operation even if the client disconnects. Running the handler in its own task keeps the
+        // permits until then, so that disconnecting doesn't bypass the limits.
         Lane::Probe | Lane::Renewal | Lane::Ordinary => Ok(tokio::spawn(holding(held, response)).await?),
     }
 }

@@ -18,7 +18,7 @@ use crate::server::problem::Problem;
 /// How long a client may take to send a body.
 const TIMEOUT: Duration = Duration::from_secs(30);
 
-/// Bytes of a body that every connection may buffer without waiting for memory.
+/// The number of bytes of a body that are read without reserving memory from [`Capacity`].
 const UNMETERED: usize = 128 << 10;
 
 /// A body that is one JSON object. An empty body is treated as `{}`.
@@ -119,7 +119,8 @@ fn unreadable(error: axum::Error) -> Problem {
     Problem::bad_request(format!("cannot read the request body: {error}"))
 }
 
-/// Returns the content type, which must be one of `types`. Cross-site forms can't send these types.
+/// Returns the request's content type, or fails if it isn't one of `types`. This also stops cross-site request forgery,
+/// because an HTML form can't send a JSON content type.
 pub(crate) fn require_type<'t>(headers: &HeaderMap, types: &[&'t str]) -> Result<&'t str, Problem> {
     let given = headers.get(CONTENT_TYPE).and_then(|value| value.to_str().ok()).unwrap_or("none");
     let plain = given.split(';').next().unwrap_or_default().trim().to_ascii_lowercase();

@@ -27,7 +27,7 @@ const CONTENT_POLICY: &str = "default-src 'none'; script-src 'self'; style-src '
 /// The `Retry-After` of a stopping daemon, in seconds. By then, a new daemon may have taken its place.
 const STOPPED: u32 = 5;
 
-/// The relation between a browser request's origin and its target. Scripts can't set this header.
+/// The header in which a browser says whether a request is same-origin or cross-site. Scripts can't forge it.
 pub(crate) const FETCH_SITE: HeaderName = HeaderName::from_static("sec-fetch-site");
 
 const RESOURCE_POLICY: HeaderName = HeaderName::from_static("cross-origin-resource-policy");
@@ -81,15 +81,16 @@ fn check(method: &Method, uri: &Uri, headers: &HeaderMap, hosts: &[String]) -> R
     Err(Problem::forbidden(detail).hint("use the dashboard, or a non-browser client"))
 }
 
-/// IP addresses and `localhost` are always allowed, because DNS rebinding can't affect them.
+/// Returns whether clients may address the daemon as `host`. Besides the configured `hosts`, IP addresses and
+/// `localhost` are always allowed, because DNS rebinding can't affect them.
 fn is_own_name(host: &str, hosts: &[String]) -> bool {
     let address = host.trim_start_matches('[').trim_end_matches(']');
     let name = host.trim_end_matches('.').to_ascii_lowercase();
     address.parse::<IpAddr>().is_ok() || name == "localhost" || name.ends_with(".localhost") || hosts.contains(&name)
 }
 
-/// Returns whether a request is same-origin or not from a browser. Other clients send neither `Sec-Fetch-Site` nor
-/// `Origin`.
+/// Returns whether a request comes from the daemon's own pages or from a client that isn't a browser. A request with
+/// neither `Sec-Fetch-Site` nor `Origin` is assumed not to come from a browser.
 fn is_from_own_page(headers: &HeaderMap, host: &Authority) -> bool {
     match (headers.get(FETCH_SITE), headers.get(ORIGIN)) {
         (Some(site), _) => site == "same-origin",

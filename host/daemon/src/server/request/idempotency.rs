@@ -71,7 +71,7 @@ async fn replay(app: &App, key: Option<RequestKey>) -> Result<Option<KeyedRespon
     app.reads.replay(key).await
 }
 
-/// Reserves room for the jobs under `max_pending`, until the second value is dropped.
+/// Checks the jobs against `max_pending`. Returns them with a guard that reserves their room until it is dropped.
 async fn admit(app: &App, jobs: Result<Vec<NewJob>, Problem>) -> Result<(Vec<NewJob>, impl Sized), Problem> {
     let jobs = jobs?;
     let room = match app.settings().server.max_pending {

@@ -1,7 +1,7 @@
-//! The jobs that a dry run has counted, in a form that a client can send back to confirm exactly those.
+//! Encodes the jobs that a dry run has matched, so that a client can apply the change to exactly the same jobs.
 //!
-//! The daemon keeps no state, so any daemon accepts the confirmation. A set only ever narrows a filter, so a forged one
-//! gives no access.
+//! The string contains the whole set, so the client can send it to any daemon. Forging a set gives no access, because a
+//! set only narrows the request's filter.
 
 use std::fmt::Write as _;
 use std::ops::RangeInclusive;
@@ -12,7 +12,8 @@ use serde::{Deserialize, Deserializer, Serialize, de};
 
 /// An opaque string that identifies a set of jobs.
 // The string lists runs of consecutive row numbers as `GAP` or `GAP+MORE`, each followed by a dot. `GAP` is the
-// distance from the end of the previous run, so rows 3, 4, 5 and 9 are written as `3+2.4.`.
+// distance from the end of the previous run, and `MORE` is the number of rows after the run's first. For example, rows
+// 3, 4, 5 and 9 are written as `3+2.4.`.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(into = "String", try_from = "String")]
 pub(crate) struct JobSet(Vec<i64>);
@@ -21,7 +22,7 @@ impl JobSet {
     /// The maximum number of jobs, which keeps the text well below the size limit of a request.
     pub(crate) const MAX_JOBS: usize = 100_000;
 
-    /// Returns `None` if there are too many jobs.
+    /// Creates the set of `jobs`, or returns `None` if there are more than [`MAX_JOBS`](Self::MAX_JOBS).
     pub(crate) fn of(jobs: &[JobRef]) -> Option<Self> {
         if jobs.len() > Self::MAX_JOBS {
             return None;
@@ -31,14 +32,14 @@ impl JobSet {
         Some(Self(rows))
     }
 
-    /// Deserializes an optional field, but refuses `null`: passing on a dry run's missing set must not select every
-    /// job.
+    /// Deserializes a field that may be missing but not `null`. A dry run returns `null` if too many jobs match, and a
+    /// client that passes that value on must not change every job by accident.
     pub(crate) fn not_null<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Option<Self>, D::Error> {
         let set = Option::deserialize(deserializer)?;
         set.map(Some).ok_or_else(|| de::Error::custom("`only` is null: repeat the dry run with a `limit` of 100000"))
     }
 
-    /// Returns the jobs of the set that are also in `jobs`, or all of them if that is `None`.
+    /// Returns the intersection of the set and `jobs`, or the whole set if `jobs` is `None`.
     pub(crate) fn narrow(&self, jobs: Option<Vec<JobRef>>) -> Vec<JobRef> {
         match jobs {
             Some(jobs) => jobs.into_iter().filter(|job| self.0.binary_search(&job.seq()).is_ok()).collect(),
@@ -78,7 +79,8 @@ impl TryFrom<String> for JobSet {
     }
 }
 
-/// Parses the run that follows `rows`. Returns `None` if it is malformed, out of order, or makes the set too large.
+/// Parses one `GAP` or `GAP+MORE` item into a range of row numbers. `rows` are the rows parsed so far. Returns `None`
+/// if the item is malformed, is out of order, or makes the set too large.
 fn parse_run(run: &str, rows: &[i64]) -> Option<RangeInclusive<i64>> {
     let (gap, more) = run.split_once('+').unwrap_or((run, "0"));
     let start = rows.last().unwrap_or(&0).wrapping_add(gap.parse().ok()?);

@@ -32,13 +32,13 @@ impl Parameters {
         Ok(Self { given, known: Vec::new() })
     }
 
-    /// All values of a parameter that can be repeated.
+    /// Takes all values of a parameter that may be repeated.
     pub(crate) fn all(&mut self, name: &'static str) -> Vec<String> {
         self.known.push(name);
         self.given.extract_if(.., |(given, _)| given == name).map(|(_, value)| value).collect()
     }
 
-    /// The value of a parameter; an empty one counts as absent.
+    /// Takes the value of a parameter, and fails if it is repeated. An empty value counts as absent.
     pub(crate) fn one(&mut self, name: &'static str) -> Result<Option<String>, Problem> {
         let mut values = self.all(name);
         if values.len() > 1 {

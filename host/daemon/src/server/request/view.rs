@@ -25,7 +25,8 @@ impl<'a> View<'a> {
         Self { store: &*app.reads, client }
     }
 
-    /// Finds a job by its id. Prefixes would reveal other ids, so they need permission to read everything.
+    /// Finds a job by its id. Only a client that may read all jobs can abbreviate the id, because completing a prefix
+    /// could reveal the ids of other jobs.
     pub(crate) async fn resolve(&self, typed: &str) -> Result<Id, Problem> {
         let id = Id::parse(typed).map_err(|error| Problem::bad_request(error.to_string()))?;
         if self.client.may_read_all() {
@@ -83,7 +84,7 @@ impl<'a> View<'a> {
         Ok(filter)
     }
 
-    /// Like [`Inspector::summaries`].
+    /// Like [`Inspector::summaries`], but only returns jobs that the client can see.
     pub(crate) async fn summaries(&self, filter: &Filter) -> Result<Page<JobSummary>, Problem> {
         let mut merged = None;
         for part in self.split(filter)? {
@@ -96,7 +97,7 @@ impl<'a> View<'a> {
         Ok(merged.unwrap_or(Page { jobs: Vec::new(), next: None, compared: 0 }))
     }
 
-    /// Like [`Inspector::matching`].
+    /// Like [`Inspector::matching`], but only counts jobs that the client can see.
     pub(crate) async fn matching(&self, filter: &Filter, limit: usize) -> Result<usize, Problem> {
         let mut count = 0;
         for part in self.split(filter)? {
@@ -123,9 +124,11 @@ impl<'a> View<'a> {
         Ok(all)
     }
 
-    /// Returns disjoint filters that together match the visible jobs of `filter`.
+    /// Restricts `filter` to the jobs that the client can see. A filter names at most one job type, so a token that is
+    /// limited to several types needs one filter for each.
     fn split(&self, filter: &Filter) -> Result<Vec<Filter>, Problem> {
-        // These filters match substrings, so match counts would reveal the text character by character.
+        // These filters match parts of a text. A client that may not read jobs could otherwise guess the text character
+        // by character, from the number of matches.
         if filter.id.is_some() || filter.error.is_some() || filter.search.is_some() {
             self.client
                 .check(Role::Read)
@@ -141,7 +144,8 @@ impl<'a> View<'a> {
     }
 }
 
-/// Merges two pages that start at the same position. The result stops at the earlier page end, so no job is skipped.
+/// Merges two pages of different job types that were read from the same cursor. The result stops at whichever page's
+/// `next` cursor comes earlier. Going further could skip jobs that belong on that type's next page.
 fn merge(one: Page<JobSummary>, other: Page<JobSummary>, filter: &Filter) -> Page<JobSummary> {
     let position = |job: &JobSummary| {
         let at = match filter.order {

@@ -23,13 +23,13 @@ use super::peer::Peer;
 use super::slots::{Slot, Slots};
 use super::tls::Certificate;
 
-/// The timeout for a request's head, and for an idle connection.
+/// How long a client may take to send the request line and headers. This also limits how long a connection can be idle.
 const HEAD_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// A client that reads none of its response for this long is considered disconnected.
 const WRITE_TIMEOUT: Duration = Duration::from_secs(30);
 
-/// The maximum size of a request's head, in bytes.
+/// The maximum size of the request line and headers, in bytes.
 const MAX_HEAD: usize = 32 << 10;
 
 /// The size of a connection's read buffer, in bytes.
@@ -74,11 +74,11 @@ pub(crate) async fn accept(
     }
     drop(listener);
     let all = async { while tasks.join_next().await.is_some() {} };
-    // Tasks that are still running after that are aborted when the set is dropped.
+    // Connections that are still open after the timeout are aborted when `tasks` is dropped.
     _ = tokio::time::timeout(SHUTDOWN_TIMEOUT, all).await;
 }
 
-/// A client, and what is needed to serve it.
+/// An accepted connection, with the state needed to serve its requests.
 struct Connection {
     peer: Peer,
     router: Router,
@@ -119,7 +119,8 @@ impl Connection {
         }
     }
 
-    /// Returns whether the connection ended in an orderly way while the daemon keeps running.
+    /// Serves requests until the connection ends. Returns `false` if it failed, was evicted, or was closed because the
+    /// daemon is stopping.
     async fn respond(&self, stream: impl AsyncRead + AsyncWrite + Unpin) -> bool {
         let service = service_fn(|mut request: Request<Incoming>| {
             request.extensions_mut().insert(self.peer);

@@ -2,6 +2,6 @@
 
 use std::net::IpAddr;
 
-/// The address of the client, as an extension of each request.
+/// The client's IP address. The server stores it in the extensions of each request.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Peer(pub(crate) IpAddr);

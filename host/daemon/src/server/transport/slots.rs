@@ -1,4 +1,5 @@
-//! Caps the number of connections. At the cap, a new connection evicts one that has no admitted request.
+//! Limits the number of connections. At the limit, a new connection evicts an idle one. A connection counts as idle
+//! until its request has been authorised, read and admitted.
 
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
@@ -13,20 +14,23 @@ use tokio_util::sync::CancellationToken;
 /// The maximum number of open connections. This leaves file descriptors for the rest of the daemon.
 pub(crate) const MAX_CONNECTIONS: usize = 512;
 
-/// A new connection has at least this long to send its request, however fast others connect.
+/// A connection can't be evicted until it is this old, so that it has time to send its request during a flood of new
+/// connections.
 const GRACE: Duration = Duration::from_millis(50);
 
 /// A client with at least this many idle connections is greedy, and its connections are evicted first.
 ///
-/// The server stops accepting while the connection to evict is within its [`GRACE`] period. With a low threshold, it
-/// would accept only a few connections per grace period.
+/// The threshold must not be low. While the connection chosen for eviction is younger than [`GRACE`], the server
+/// accepts no others. If a client with a few new connections counted as greedy, the server would keep waiting for those
+/// connections, although older ones could be evicted at once.
 const GREEDY: usize = 64;
 
 /// The open connections.
 #[derive(Default)]
 pub(super) struct Slots(Vec<Weak<Slot>>);
 
-/// An open connection, as an extension of each of its requests. Dropping it makes room for another.
+/// The record of one open connection, which is stored in the extensions of its requests. Dropping the record makes room
+/// for another connection.
 pub(crate) struct Slot {
     peer: IpAddr,
     /// The name of the token that authorised the connection's latest request.
@@ -38,8 +42,8 @@ pub(crate) struct Slot {
 }
 
 impl Slot {
-    /// Attributes this connection to `token`, so that it isn't evicted when another token at the same address is
-    /// greedy.
+    /// Records which token uses this connection. Idle connections are counted per address and token, so a greedy client
+    /// doesn't cause the eviction of other clients behind the same proxy.
     pub(crate) fn assign(&self, token: Option<&str>) {
         *self.token.lock() = token.map(str::to_owned);
     }
@@ -72,7 +76,8 @@ impl Slots {
         self.0.len() >= MAX_CONNECTIONS
     }
 
-    /// Returns the longest-idle connection of the greediest client (address and token), or overall if none is greedy.
+    /// Chooses the connection to evict. If any client is [`GREEDY`], this is the longest-idle connection of the client
+    /// with the most idle connections. Otherwise, it is the longest-idle connection overall.
     fn victim(&self) -> Option<Arc<Slot>> {
         let mut by_client = BTreeMap::<_, Vec<_>>::new();
         for slot in self.0.iter().filter_map(Weak::upgrade) {
@@ -81,7 +86,6 @@ impl Slots {
             by_client.entry(client).or_default().push((since, slot));
         }
 
-        // The lowest rank is evicted: first by the number of connections of a greedy client, then by idle time.
         let mut ranked = Vec::new();
         for idle in by_client.into_values() {
             let greed = if idle.len() >= GREEDY { idle.len() } else { 0 };
@@ -94,7 +98,7 @@ impl Slots {
     }
 }
 
-/// Protects a connection from eviction until it is dropped.
+/// A guard that protects a connection from eviction while its request is being handled.
 pub(crate) struct Busy(Arc<Slot>);
 
 impl Busy {

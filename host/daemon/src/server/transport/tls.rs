@@ -90,7 +90,7 @@ impl Certificate {
         Ok(Self { config: Arc::new(config), chain, file: files.cert.clone(), valid_from, valid_until })
     }
 
-    /// Whether both are the same certificate.
+    /// Returns whether `other` has the same certificate chain.
     pub(crate) fn is(&self, other: &Self) -> bool {
         self.chain == other.chain
     }

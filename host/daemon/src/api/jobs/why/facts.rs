@@ -10,7 +10,7 @@ use crate::api::jobs::lookup::no_such_job;
 use crate::api::jobs::waits::Wait;
 use crate::config::Settings;
 
-/// The maximum number of running jobs to count.
+/// Counting the running jobs of a type stops at this number, to bound the cost of the query.
 const COUNTED: usize = 100_000;
 
 /// The number of running jobs to scan for suspects. A few are enough, because a daemon that is isolating a suspect runs
@@ -26,7 +26,7 @@ pub(super) struct Facts {
     pub(super) parents: Vec<Relative>,
     /// The signal or jobs that the job's handler is waiting for.
     pub(super) wait: Option<Wait>,
-    /// What keeps claims from taking the job, such as a pause or a limit.
+    /// The pause, limit or other obstacle that makes claims skip the job, if there is one.
     pub(super) obstacle: Option<Obstacle>,
     pub(super) daemons: Vec<Daemon>,
     /// How many jobs of the type a daemon runs at once, or `None` if the type gets the default share of the slots.

@@ -69,8 +69,8 @@ pub(super) fn external(Facts { now, job, daemons, .. }: &Facts) -> Option<Reason
 pub(super) fn isolation(Facts { now, job, daemons, latest, .. }: &Facts) -> Option<Reason> {
     let is_isolating = |daemon: &Daemon| {
         let running: Vec<&Job> = latest.iter().filter(|job| job.worker.as_ref() == Some(&daemon.worker)).collect();
-        // `started_at` is the time of the claim, after which the suspect may first have waited up to one head start for
-        // other attempts to end. So the isolation can last twice the head start.
+        // A suspect runs alone for the duration `head_start`. Before that, it may wait just as long for other attempts
+        // to end. `started_at` is the time of the claim, so it can precede both periods.
         let is_early = |job: &Job| job.started_at.is_some_and(|at| now.since(at) < 2 * job.crashes.head_start());
         matches!(running[..], [only] if only.crashes.is_suspect() && is_early(only))
     };

@@ -92,7 +92,8 @@ pub(super) fn wait(Facts { now, job, wait, .. }: &Facts) -> Option<Reason> {
     let waits = format!("it is waiting for {}", wait.describe(*now));
     Some(match wait.kind {
         WaitKind::Signal => {
-            // A handler chooses the name, and the command may be pasted into a shell.
+            // The user may paste the suggested command into a shell, and the handler chose the signal's name. So the
+            // command includes the name only if it is safe without quoting.
             let is_word = !wait.name.starts_with('-')
                 && wait.name.chars().all(|c| c.is_ascii_alphanumeric() || "-_.:".contains(c));
             let id = cell(job.id.as_str(), 255);

@@ -57,7 +57,8 @@ impl Why {
         })
     }
 
-    /// Replaces the messages that can name other job types or their jobs.
+    /// Replaces a message that could name other job types or their jobs with a generic one, for a token that is limited
+    /// to some types.
     pub(crate) fn without_other_types(self) -> Self {
         let message = match self.reason {
             "parents" | "jobs" => "it is waiting for other jobs to finish",
