@@ -1,7 +1,8 @@
 //! Exports each attempt as a span to an OpenTelemetry collector, by OTLP over HTTP.
 //!
-//! The SDK reads the `OTEL_*` variables (opentelemetry.io, "Environment Variable Specification"): endpoint, headers,
-//! timeout, sampler, batches, resource attributes. Attributes and names follow its conventions for messaging.
+//! The OpenTelemetry SDK configures itself from the standard `OTEL_*` variables, which set the endpoint, headers,
+//! timeout, sampler, batching and resource attributes. Span names and attributes follow OpenTelemetry's semantic
+//! conventions for messaging.
 
 use std::env;
 use std::error::Error;
@@ -128,7 +129,7 @@ impl OnRuntime {
 #[async_trait]
 impl HttpClient for OnRuntime {
     async fn send_bytes(&self, mut request: Request<Bytes>) -> Result<Response<Bytes>, HttpError> {
-        // The client never sends the user and password of a URL, but it would log them.
+        // Remove any user and password from the URL. The HTTP client doesn't send them, but they would appear in logs.
         if let Some((login, _)) = request.uri().authority().and_then(|authority| authority.as_str().rsplit_once('@')) {
             *request.uri_mut() = request.uri().to_string().replacen(&format!("{login}@"), "", 1).parse()?;
         }

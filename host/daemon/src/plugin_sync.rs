@@ -111,7 +111,8 @@ impl Fetched {
         put(&self.dir.join(".fetched"), self.plugins.iter().map(line).collect::<String>().as_bytes())
     }
 
-    /// Whether this push has been applied. Later manual changes to the file are left alone.
+    /// Returns whether this pushed version has been installed and its file still exists. The content isn't compared, so
+    /// that a later manual change to the file isn't overwritten.
     fn has(&self, plugin: &PushedPlugin) -> bool {
         self.plugins.get(&plugin.name) == Some(&(plugin.digest, plugin.pushed_at)) && self.file(&plugin.name).exists()
     }

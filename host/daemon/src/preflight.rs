@@ -82,7 +82,7 @@ pub fn log_warnings(settings: &Settings) {
     for note in &settings.notes {
         tracing::warn!("{note}");
     }
-    // A plugin that is missing now may yet be fetched.
+    // If plugins are fetched from the database, a missing file is no cause for a warning: it may arrive later.
     if !settings.plugins.fetches {
         for Unserved { message, help, .. } in unserved(settings, &PluginTypes::read(&settings.plugins)) {
             tracing::warn!("{message}; {help}");

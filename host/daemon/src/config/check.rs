@@ -84,7 +84,8 @@ impl DeclaredTable {
     }
 }
 
-/// Returns every table with its keys, found by reading an example document.
+/// Returns every table with the keys that it may have. Keys are declared by the code that reads them, so this function
+/// reads a minimal document and collects the declarations.
 pub(super) fn declared() -> Vec<DeclaredTable> {
     let example = "[jobs.NAME]\n[schedules.NAME]\n[hooks.NAME]".to_owned();
     let root = tree::parse(&Source::new(Origin::File, "", example)).unwrap_or_default();

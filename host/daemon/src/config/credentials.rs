@@ -2,7 +2,7 @@
 //!
 //! Rejected input can't be parsed reliably, so everything from the first place where a password could start is hidden.
 
-/// Replaces the hidden text.
+/// The text that is shown in place of a possible password.
 pub(super) const MASK: &str = "***";
 
 /// Returns `text` up to where a password could start, followed by `***` if anything was cut.

@@ -1,4 +1,5 @@
-//! The kinds of values. A kind reads a value and describes it as JSON Schema, so that a key is declared in one place.
+//! The types that a setting can have, such as a duration or a size. A [`Kind`] both parses a value and describes it as
+//! JSON Schema, so each key needs only one declaration.
 
 use std::num::NonZeroU32;
 use std::ops::RangeInclusive;
@@ -25,12 +26,13 @@ pub(super) struct Kind<'k, T> {
 type Reader<'k, T> = Box<dyn Fn(&Setting<'_>, &mut Findings) -> Option<T> + 'k>;
 
 impl<'k, T: 'k> Kind<'k, T> {
-    /// Creates a kind whose values have at most one problem.
+    /// Creates a kind from a parser that stops at the first problem.
     pub(super) fn new(schema: Json, read: impl Fn(&Setting<'_>) -> Result<T, Problem> + 'k) -> Self {
         Self::with_findings(schema, move |setting, findings| findings.take(read(setting)))
     }
 
-    /// Creates a kind whose values can have several problems. `read` returns `None` if no part of the value is usable.
+    /// Creates a kind from a parser that can report several problems, as for a list or a table. `read` returns `None`
+    /// if no part of the value is usable.
     pub(super) fn with_findings(schema: Json, read: impl Fn(&Setting<'_>, &mut Findings) -> Option<T> + 'k) -> Self {
         Self { schema, read: Box::new(read) }
     }

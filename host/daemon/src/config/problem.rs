@@ -77,8 +77,8 @@ pub(super) fn shown(text: &str) -> String {
     redact(text).chars().take(60).map(|c| if c.is_control() { char::REPLACEMENT_CHARACTER } else { c }).collect()
 }
 
-/// Replaces control characters, which a name from a plugin could contain. This can't wait until after rendering, which
-/// adds escape codes for colour.
+/// Replaces control characters, which could reach a message through a name in a plugin. This must happen before
+/// rendering, because the renderer adds its own escape codes for colour.
 fn printable(text: &str) -> String {
     text.replace(|c: char| c.is_control() && c != '\n', "\u{fffd}")
 }
@@ -149,19 +149,19 @@ pub fn render(problems: &[Problem], style: RenderStyle) -> String {
     problems.iter().map(draw).collect::<Vec<_>>().join("\n")
 }
 
-/// What a check has found so far.
+/// The errors and warnings collected while the settings are read.
 #[derive(Debug, Default)]
 pub(crate) struct Findings {
     /// Errors, any of which makes the settings invalid.
     pub(super) problems: Vec<Problem>,
-    /// Unknown keys with no close match in their table. They are reported once it is known whether another table has
-    /// them.
+    /// Unknown keys that resemble no key of their table. They become problems after all tables have been read, so that
+    /// the hint can name the table in which the key belongs.
     pub(super) unknown_keys: Vec<UnknownKey>,
     /// Warnings that don't make the settings invalid.
     pub(super) notes: Vec<String>,
 }
 
-/// A key that its table does not have.
+/// A key in the settings that isn't valid in the table where it is written.
 #[derive(Debug)]
 pub(super) struct UnknownKey {
     pub(super) key: String,

@@ -139,7 +139,8 @@ impl Document {
                 if self.find(key, |section| section == "defaults").is_some() {
                     return None;
                 }
-                // `handler` excludes most of the other keys, so it has an example of its own.
+                // Search the other examples of `[jobs.NAME]`. `handler` is documented in a separate example, because
+                // `handler = "external"` can't be combined with most keys of the main one.
                 self.find(key, |section| section.starts_with("jobs."))
             }
             "schedules" | "hooks" => self.find(key, |section| section.split('.').next() == Some(table)),

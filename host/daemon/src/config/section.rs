@@ -118,7 +118,7 @@ impl<'a, 'f> Section<'a, 'f> {
     fn unknown(&self, entry: &Entry) -> Unknown {
         let what = format!("unknown key `{}` in [{}]", shown(&entry.key), self.path);
         if suggest::closest(&entry.key, ["secrets"]).is_some() && secrets::holds_a_value(&entry.value) {
-            // The line may show a secret, so it is not printed.
+            // This looks like a misspelt `secrets` that contains a secret's value, so don't quote the line.
             let (line, _) = entry.key_span.line_and_column();
             let what = format!("{}:{line}: {what}", entry.key_span.source.text.name());
             let help = "`secrets` belongs under [jobs.NAME], and says where to find each secret";

@@ -28,7 +28,7 @@ impl<'a> Setting<'a> {
         self.value.span.origin() == Origin::Variable
     }
 
-    /// Returns the value as a string. An environment variable always has one, even if its text looks like a number.
+    /// Returns the value as a string. The text of an environment variable is accepted even if it looks like a number.
     ///
     /// # Errors
     ///
@@ -36,7 +36,8 @@ impl<'a> Setting<'a> {
     pub(super) fn text(&self, expected: &str) -> Result<&'a str, Problem> {
         match &self.value.shape {
             Shape::Text(text) => Ok(text),
-            // `JOBQ_QUEUE__DATABASE__PASSWORD` makes `database` a table. Don't use the variable's text as its value.
+            // A variable such as `JOBQ_QUEUE__DATABASE__PASSWORD` implicitly makes `database` a table. The variable's
+            // text belongs to the inner key, so it must not be used as the value of `database`.
             Shape::Table(_) if !self.value.span.text().starts_with('{') => Err(self.mismatch(expected)),
             _ if self.is_variable() => Ok(self.value.span.text()),
             _ => Err(self.mismatch(expected)),

@@ -1,4 +1,4 @@
-//! The validated settings, as the options of each module.
+//! The validated settings, in the form of the options that the queue, the worker pool and the sandbox take.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ffi::OsString;
@@ -78,7 +78,8 @@ impl Settings {
             max_memory: self.max_memory(),
             max_table_elements: self.max_table_elements(),
             wasm_extensions: self.wasm_extensions,
-            // Guests' `/tmp` directories go in the cache. No grant may contain it, so no guest can see another's.
+            // Guests' `/tmp` directories are created in the cache directory. No grant may include the cache, so a guest
+            // can't reach another guest's temporary files.
             tmp_dir: Some(self.plugins.cache_dir.clone()),
         })?;
         let sandbox = sandbox.with_network(NetworkOptions::through(self.proxy.clone()));
@@ -132,7 +133,8 @@ impl Settings {
     /// Returns the tables and job types that differ in `new`, including types that only inherit a change to
     /// `[defaults]`.
     pub fn changes(&self, new: &Self) -> Vec<String> {
-        // These options also hold settings from other tables, which are compared separately below.
+        // The worker and plugin options include settings from other tables, such as `[jobs]` and `[retention]`. Clear
+        // those settings here, so that a change is reported only for the table in which it was made.
         let without_types = |settings: &Self| {
             let mut worker = settings.worker.clone();
             let mut plugins = settings.plugins.clone();

@@ -26,7 +26,7 @@ const BACKLOG: u32 = 4096;
 
 /// The daemon's HTTP server, which may be disabled or may not have started yet.
 pub(crate) struct Http {
-    /// `None` if the server is disabled.
+    /// The address to listen on, or `None` if the server is disabled.
     address: Option<SocketAddr>,
     plugins: Arc<Registry>,
     sandbox: Arc<Sandbox>,
@@ -82,8 +82,8 @@ impl Http {
 
     /// Applies new settings. Returns a description of the certificate if it has been renewed.
     pub(crate) fn reconfigure(&self, settings: &Settings) -> Option<String> {
-        // Guests must never reach an API that needs no token. So deny them the address before the last token is
-        // removed, and allow it only after the first token has taken effect.
+        // Guests must never reach an API that needs no token, not even during a reload. So block their access before
+        // the server drops its last token, and unblock it only after the server has begun to require one.
         let is_open = settings.server.tokens.is_empty();
         if is_open {
             self.hide_from_guests(true, settings);

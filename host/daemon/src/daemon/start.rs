@@ -1,4 +1,4 @@
-//! The steps of startup that can fail: opening the queue and setting up the sandbox.
+//! The parts of startup that can fail: opening the queue and setting up the sandbox.
 
 use std::sync::Arc;
 use std::time::Duration;

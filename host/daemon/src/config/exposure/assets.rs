@@ -17,19 +17,20 @@ pub(super) enum Access {
     Read,
 }
 
-/// A file or directory that guests must not change, and perhaps not even read.
+/// A file or directory that guests must not change. `access` says whether they may read it.
 #[derive(Clone, Debug)]
 pub(super) struct Asset {
-    /// A description such as "the database".
+    /// What the file is, for messages, such as "the database".
     pub(super) what: &'static str,
     pub(super) path: PathBuf,
     pub(super) route: Route,
     pub(super) access: Access,
-    /// The setting that chooses this path, if there is one. Hints name it.
+    /// The setting that determines this path, if there is one, so that a hint can suggest changing it.
     pub(super) setting: Option<&'static str>,
 }
 
-/// Returns the assets of a daemon with these settings, the most important first.
+/// Returns the files and directories that a daemon with these settings must protect. The most important come first,
+/// because only the first conflict of a grant is reported.
 pub(super) fn of(settings: &Settings, shared_cache: Option<&Path>) -> Vec<Asset> {
     let mut assets = Vec::new();
     let mut add = |what, path: &Path, access, setting| {

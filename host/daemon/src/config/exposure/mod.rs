@@ -19,7 +19,8 @@ const OWN_DIRECTORY: &str = "move the handler's files to a separate directory, s
 #[derive(Clone, Debug)]
 pub struct Exposure {
     shared_cache: Option<PathBuf>,
-    /// The assets at startup. A reload doesn't move the database, cache or plugins.
+    /// The files that were protected at startup. The daemon keeps using its original database, cache and plugin
+    /// directory even if a reload names other paths.
     initial_assets: Vec<Asset>,
     /// Every grant that has been in effect since startup. A running attempt may still use such a grant, and a finished
     /// one may have left symbolic links in its directory.
@@ -108,7 +109,8 @@ impl Grant {
             return grants.iter().find_map(|outer| self.redirection_by(outer));
         };
         if conflicts.next().is_some() {
-            // With several files exposed, advice to move the first would only lead to the next error.
+            // The grant exposes several files, so don't suggest moving the first: the user would only get the same
+            // error for the next file.
             return Some(Conflict { help: OWN_DIRECTORY.to_owned(), ..first });
         }
         Some(first)

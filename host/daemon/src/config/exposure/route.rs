@@ -10,9 +10,9 @@ const MAX_LINKS: u32 = 40;
 /// The target of a path, and the directories on the way to it. The target doesn't have to exist.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(super) struct Route {
-    /// The target first, then each directory above it.
+    /// The resolved target, followed by each of its parent directories up to the root.
     ancestors: Vec<Place>,
-    /// Every directory in which a component was looked up.
+    /// Every directory that was searched while resolving the path, including those reached through symbolic links.
     traversed: Vec<Place>,
 }
 

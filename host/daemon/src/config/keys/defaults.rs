@@ -1,4 +1,5 @@
-//! The keys of `[defaults]` and of each `[jobs.NAME]`: what an attempt may use, and what follows a failure.
+//! The keys that `[defaults]` and `[jobs.NAME]` share: the resource limits of an attempt, and the rules for retries and
+//! trials.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::RangeInclusive;
@@ -190,7 +191,8 @@ fn count<'k>(min: i64, expected: &'static str) -> Kind<'k, u32> {
     integer(min..=1_000_000, expected).map(|number| u32::try_from(number).unwrap_or(u32::MAX))
 }
 
-/// A non-empty list of outcomes that can indicate a faulty version, because the handler was stopped.
+/// The value of `trial.on`: a non-empty list of the outcomes that count against a new plugin version. `failed` and
+/// `lost` aren't allowed, because they often have causes outside the plugin.
 fn bad_outcomes<'k>() -> Kind<'k, BTreeSet<Outcome>> {
     let is_bad = |outcome: Outcome| outcome.is_failure() && !matches!(outcome, Outcome::Failed | Outcome::Lost);
     let outcomes =

@@ -1,5 +1,5 @@
-//! What one job type is granted: environment, directories, requests, connections, follow-up types. Everything else is
-//! denied.
+//! The keys that grant a job type access to environment variables, directories, HTTP origins, TCP peers and follow-up
+//! types. Anything that isn't granted is denied.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
@@ -16,7 +16,7 @@ use crate::config::section::Section;
 use crate::config::setting::Setting;
 use crate::config::{kind, section};
 
-/// Reads the grants of a `[jobs.NAME]`, and where to find its secret headers.
+/// Reads the grants of a `[jobs.NAME]` table. Also returns where to find the values of its secret HTTP headers.
 pub(crate) fn read(section: &mut Section<'_, '_>, name: &JobType, base: &Path) -> (Grants, Vec<SecretSource>) {
     let mut grants = Grants::default();
     section.key("env", env(), &mut grants.env);

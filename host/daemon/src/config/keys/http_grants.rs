@@ -20,12 +20,12 @@ struct Item {
     headers: Vec<SecretSource>,
 }
 
-/// Reads the origins, and where to find the values of their headers.
+/// The value of `http`: the granted origins, and where to find the values of their secret headers.
 pub(super) fn kind<'k>(job_type: &'k JobType, base: &'k Path) -> Kind<'k, (Vec<HttpGrant>, Vec<SecretSource>)> {
     let items = list("a list such as [\"https://api.example.com\"]", item(job_type, base));
     Kind::with_findings(items.schema().clone(), move |setting, findings| {
-        // A secret that is written out must be the only problem reported, because any other message would quote its
-        // line.
+        // If the settings contain a secret's value, report nothing else. Other messages quote the line that they refer
+        // to, and could reveal the secret.
         if let Some(value) = literal_header(setting.value) {
             findings.problems.push(secrets::written_out(&format!("{}.headers", setting.path), &value.span));
             return None;

@@ -20,10 +20,10 @@ use crate::config::section::{DeclaredKey, Section, subtable_path};
 use crate::config::setting::Setting;
 use crate::config::source::tree::{Entry, Value};
 
-/// The values of `handler`, each with whether it leaves the jobs to external workers.
+/// The values of `handler`, each paired with whether external workers run the jobs.
 const HANDLERS: &[(&str, bool)] = &[("plugin", false), ("external", true)];
 
-/// The keys that only concern plugins.
+/// The keys that only apply to plugins, and are therefore refused with `handler = "external"`.
 const FOR_PLUGINS: &[&str] = &[
     "plugin",
     "digest",

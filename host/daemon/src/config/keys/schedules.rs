@@ -141,7 +141,8 @@ fn zone<'k>() -> Kind<'k, String> {
 /// Suggests a time zone for a misspelt name, or for a city without its continent.
 fn similar_zone(name: &str) -> Option<String> {
     let zones: Vec<String> = jiff::tz::db().available().map(|zone| zone.as_str().to_owned()).collect();
-    // Names without a continent are mostly abbreviations, which resemble each other too much.
+    // Only suggest names of the form `Region/City`. Most other names are short abbreviations, which are so alike that a
+    // suggestion would often be wrong.
     let zones = zones.iter().filter_map(|zone| Some((zone, zone.rsplit_once('/')?.1)));
     if name.contains('/') {
         return suggest::closest(name, zones.map(|(zone, _)| zone.as_str())).map(str::to_owned);

@@ -1,7 +1,7 @@
 //! `secrets` and `headers`: variables and HTTP headers whose values come from the daemon's environment or a file.
 //!
-//! The settings only say where each value is. Only commands that run guests read the values, so every other command
-//! works without permission to. No message shows a value, or a line that may contain one.
+//! The settings only say where each value is stored. The values are read only by commands that run guests, so other
+//! commands don't need access to them. No message shows a value, or a line that may contain one.
 
 use std::collections::BTreeMap;
 use std::ffi::OsString;
@@ -159,7 +159,8 @@ fn read(
         findings.problems.push(written_out(&setting.path, &setting.value.span));
         return Vec::new();
     };
-    // Other messages quote their line, which could show a secret. So if a secret is written out, report only that.
+    // If the settings contain a secret's value, report nothing else. Other messages quote the line that they refer to,
+    // and could reveal the secret.
     let written: Vec<_> = table.entries.iter().filter(|entry| !is_source(&entry.value)).collect();
     if !written.is_empty() {
         let problem = |entry: &&Entry| written_out(&format!("{}.{}", setting.path, shown(&entry.key)), &entry.key_span);
@@ -181,7 +182,8 @@ fn read(
     sources
 }
 
-/// Whether the value of `secrets`, or of a misspelt `secrets`, may contain a secret instead of where to find it.
+/// Returns whether `value` may contain a secret itself, instead of only `{ env = … }` and `{ file = … }` references.
+/// Messages must not quote such a value.
 pub(crate) fn holds_a_value(value: &Value) -> bool {
     match &value.shape {
         Shape::Table(table) => table.entries.iter().any(|entry| !is_source(&entry.value)),
@@ -247,7 +249,7 @@ fn is_variable(name: &str) -> bool {
 }
 
 impl SecretSource {
-    /// Reads the value. `variable` looks up a variable of the daemon.
+    /// Reads the secret's value. `variable` looks up one of the daemon's environment variables.
     ///
     /// # Errors
     ///

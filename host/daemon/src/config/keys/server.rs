@@ -238,7 +238,7 @@ fn digest<'k>() -> Kind<'k, [u8; 32]> {
         let mut digest = [0; 32];
         match hex::decode_to_slice(setting.text(expected)?, &mut digest) {
             Ok(()) => Ok(digest),
-            // The line may hold the token itself, so it is not printed.
+            // The user may have pasted the token instead of its hash, so the message doesn't quote the line.
             Err(_) => {
                 let span = &setting.value.span;
                 let path = &setting.path;

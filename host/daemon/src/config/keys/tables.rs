@@ -24,7 +24,7 @@ const GRACE: RangeInclusive<Duration> = Duration::ZERO..=DAY;
 const INTERVAL: RangeInclusive<Duration> = Duration::from_millis(1)..=Duration::from_secs(3600);
 const AGE: RangeInclusive<Duration> = Duration::from_secs(1)..=Duration::from_secs(36_525 * 86_400);
 
-/// SQLite rejects values of 1 GB or more.
+/// The highest allowed `max_payload`, in bytes. It stays well below 1 GB, the size at which SQLite rejects a value.
 const MAX_PAYLOAD: u64 = 512 << 20;
 
 /// Reads `[queue]`: where the jobs are kept.

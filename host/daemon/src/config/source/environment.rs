@@ -68,7 +68,7 @@ impl FromIterator<(String, String)> for Environment {
     }
 }
 
-/// A section whose tables have names of their own, such as `[jobs.NAME]`.
+/// A section that consists of subtables with user-chosen names, such as `[jobs.NAME]`.
 #[derive(Clone, Copy)]
 struct NamedTables {
     section: &'static str,
@@ -113,7 +113,8 @@ fn inner_path(key: &str) -> Vec<String> {
     }
 }
 
-/// Splits `SEND_EMAIL__TIMEOUT` into the name of the table, as the file writes it, and the key.
+/// Splits the end of a variable's name, such as `SEND_EMAIL__TIMEOUT`, into a table and a key. The table's name is
+/// returned as the settings file spells it, such as `send-email`.
 fn named_table<'a>(kind: NamedTables, root: &Table, text: &'a str, name: &Span) -> Result<(String, &'a str), Problem> {
     let tables: Vec<&str> = match root.get(kind.section).map(|section| &section.value.shape) {
         Some(Shape::Table(tables)) => tables.entries.iter().map(|entry| entry.key.as_str()).collect(),

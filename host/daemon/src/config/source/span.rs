@@ -91,7 +91,8 @@ impl Span {
         before.char_indices().next_back().map_or(start..end, |(last, _)| last..before.len())
     }
 
-    /// Returns this span in a copy of the source that is cut off where a password could start in the span's lines.
+    /// Returns a span that is safe to print. If its lines may contain a password, the result refers to a copy of the
+    /// source that ends with `***` where the password would start.
     pub(crate) fn redacted(&self) -> Self {
         let text = self.source.text.inner();
         let lines = lines_around(text, self.underlined());

@@ -142,8 +142,8 @@ fn value(written: &Spanned<DeValue<'_>>, source: &Arc<Source>) -> Value {
 
 /// Parses an environment variable, and returns the span of its name and its value.
 ///
-/// A text that is a single TOML value, such as `8` or `["a", "b"]`, is that value; any other text is a string without
-/// quotes.
+/// If `text` is a single TOML value, such as `8` or `["a", "b"]`, it is parsed as TOML. Any other text is taken as a
+/// string, so strings need no quotes.
 pub(crate) fn from_variable(name: &str, text: &str) -> (Span, Value) {
     let source = Source::new(Origin::Variable, "environment", format!("{name}={text}"));
     let name_span = Span::new(&source, 0..name.len());

@@ -41,8 +41,8 @@ impl Written {
     }
 
     fn nearest(&self, path: &[&str]) -> Option<&Span> {
-        // If the file has no table for this type, the nearest key is `jobs` in another type's header, which would
-        // mislead.
+        // If the file has no table for this job type, give no location. The search below would stop at `jobs`, and
+        // point at the header of a different type.
         if let ["jobs", job_type, ..] = path
             && !self.names(job_type)
         {
