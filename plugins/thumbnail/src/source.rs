@@ -1,6 +1,7 @@
 //! Decodes the source image, and refuses one that is damaged.
 
 use std::fs::File;
+use std::hash::{BuildHasher, BuildHasherDefault, DefaultHasher};
 use std::io::{Cursor, Read};
 
 use image::codecs::png::PngDecoder;
@@ -13,7 +14,7 @@ use zune_jpeg::zune_core::colorspace::ColorSpace;
 use zune_jpeg::zune_core::options::DecoderOptions;
 
 use crate::format::Format;
-use crate::truncation::{INVALID_DATA, end_of_scans};
+use crate::truncation::{end_of_scans, probe};
 
 /// The limit on decoded pixels, in bytes. A file of a few kilobytes can claim any size.
 const MAX_DECODED: u64 = 160 << 20;
@@ -51,8 +52,8 @@ impl Source {
         if size > MAX_FILE {
             return Err(fatal(format!("{name}: is {size} bytes, over the limit of {MAX_FILE}")));
         }
-        // The spare capacity lets `decode_jpeg` insert its bytes without copying the file.
-        let mut bytes = Vec::with_capacity(size as usize + size_of_val(&INVALID_DATA));
+        // The spare capacity lets `decode_jpeg` insert the probe without copying the file.
+        let mut bytes = Vec::with_capacity(size as usize + probe().len());
         file.read_to_end(&mut bytes).map_err(|error| retry(format!("{name}: failed to read it: {error}")))?;
         decode(bytes).map_err(|error| fatal(format!("{name}: {error}")))
     }
@@ -84,12 +85,20 @@ fn decode_jpeg(mut file: Vec<u8>) -> Result<Source, Unreadable> {
     check_size((width, height), u64::from(width) * u64::from(height) * channels)?;
 
     let end = end_of_scans(&file, &info).ok_or_else(|| damaged("its image data ends early"))?;
+    let options = options.jpeg_set_out_colorspace(colors);
+    let mut without_probe = None;
     if info.sof.is_progressive() {
-        file.splice(end..end, INVALID_DATA.into_iter().flatten());
+        let samples = JpegDecoder::new_with_options(ZCursor::new(&file), options).decode().map_err(damaged)?;
+        // Keeping only the checksum leaves enough memory for the second pass.
+        without_probe = Some(checksum(&samples));
+        file.splice(end..end, probe());
     }
 
-    let mut decoder = JpegDecoder::new_with_options(ZCursor::new(&file), options.jpeg_set_out_colorspace(colors));
+    let mut decoder = JpegDecoder::new_with_options(ZCursor::new(&file), options);
     let samples = decoder.decode().map_err(damaged)?;
+    if without_probe.is_some_and(|expected| expected != checksum(&samples)) {
+        return Err(damaged("its last scan ends early"));
+    }
     let pixels = if is_grey {
         GrayImage::from_raw(width, height, samples).map(DynamicImage::from)
     } else {
@@ -121,6 +130,10 @@ fn decode_png(file: &[u8]) -> Result<Source, Unreadable> {
         profile: decoder.icc_profile().map_err(damaged)?,
         pixels: DynamicImage::from_decoder(decoder).map_err(damaged)?,
     })
+}
+
+fn checksum(samples: &[u8]) -> u64 {
+    BuildHasherDefault::<DefaultHasher>::new().hash_one(samples)
 }
 
 fn check_size((width, height): (u32, u32), bytes: u64) -> Result<(), Unreadable> {

@@ -3,22 +3,27 @@
 //! In strict mode, zune-jpeg 0.5.19 refuses other truncated files. But it accepts a file that lacks whole scans (passes
 //! over the image), and completes a progressive scan that ends early with zeros. No upstream report is known. This module
 //! can go when the tests in `source.rs` pass without it.
-//!
-//! A cut in the last progressive scan still goes unnoticed if the decoder expects no Huffman code next, such as at a
-//! restart marker. The image then lacks only a part of its last refinement.
 
 use zune_jpeg::ImageInfo;
 
+const FIRST_RESTART: u8 = 0xd0;
+const LAST_RESTART: u8 = 0xd7;
 const START_OF_SCAN: u8 = 0xda;
 const END_OF_IMAGE: u8 = 0xd9;
 
 /// The number of coefficients that describe a block of 8 × 8 samples.
 const BLOCK: usize = 64;
 
-/// Scan data whose bits are all ones, which no Huffman code may be. A zero byte escapes each 0xff.
+/// Returns bytes that reveal whether the scan before them is complete.
 ///
-/// After a complete scan, the decoder skips these bytes. After a truncated scan, it reads them and fails.
-pub(crate) const INVALID_DATA: [[u8; 2]; 32] = [[0xff, 0]; 32];
+/// After a complete scan, the decoder skips them. After a truncated scan it reads them, and then either fails or returns
+/// other pixels than it does without them.
+pub(crate) fn probe() -> Vec<u8> {
+    // No Huffman code consists only of ones. A zero byte escapes each 0xff.
+    let ones = [0xff, 0].repeat(32);
+    // If the scan was cut just before a restart marker, the decoder skips to the next one.
+    [&ones[..], &[0xff, FIRST_RESTART], &ones[..]].concat()
+}
 
 /// Returns the offset at which the data of the last scan ends, or `None` if a scan or the end marker is missing.
 pub(crate) fn end_of_scans(jpeg: &[u8], info: &ImageInfo) -> Option<usize> {
@@ -59,6 +64,6 @@ fn coefficients_finished_by(scan_header: &[u8], info: &ImageInfo) -> Option<usiz
 
 /// Finds the next marker, passing over scan data with its escaped bytes and restart markers.
 fn next_marker(jpeg: &[u8], start: usize) -> Option<usize> {
-    let is_marker = |pair: &[u8]| pair[0] == 0xff && !matches!(pair[1], 0 | 0xd0..=0xd7 | 0xff);
+    let is_marker = |pair: &[u8]| pair[0] == 0xff && !matches!(pair[1], 0 | FIRST_RESTART..=LAST_RESTART | 0xff);
     Some(start + jpeg.get(start..)?.windows(2).position(is_marker)?)
 }
