@@ -394,13 +394,16 @@ fn a_type_for_workers_is_served_by_no_daemon_and_reports_it() {
     let check = served.project.jobq(&["check"]);
     assert!(check.stdout.contains("types that can be served: echo; by external workers: invoice"), "{check:?}");
 
-    // Pretend that no worker has polled for an hour.
+    // Pretend that no worker has polled for an hour. The daemon's next report undoes this, and can come at any moment.
     let hour = if served.project.server.is_some() { "interval '1 hour'" } else { "3600000" };
-    served.project.execute(&format!("UPDATE jobs__plugins SET since = since - {hour}"));
-    let types = served.get("/v1/types")["types"].clone();
-    let invoice = types.as_array().unwrap().iter().find(|found| found["type"] == "invoice").unwrap().clone();
-    let expected = "`invoice` is served by external workers, and none has polled for jobs for 1h";
-    assert_eq!(invoice["unserved"], expected);
+    let unserved = eventually("the type to be reported as unserved", || {
+        served.project.execute(&format!("UPDATE jobs__plugins SET since = since - {hour}"));
+        let response = served.get("/v1/types");
+        let types = response["types"].as_array().unwrap();
+        let invoice = types.iter().find(|found| found["type"] == "invoice").unwrap();
+        invoice["unserved"].as_str().map(str::to_owned)
+    });
+    assert_eq!(unserved, "`invoice` is served by external workers, and none has polled for jobs for 1h");
 }
 
 #[test]
