@@ -2,6 +2,7 @@
 
 use std::path::Path;
 use std::sync::Arc;
+use std::sync::LazyLock;
 
 use jobq_sandbox::plugins::PluginOptions;
 use jobq_worker::{JobTypeOptions, JobTypes, WorkerOptions};
@@ -43,17 +44,17 @@ pub(super) fn check_valid_parts(
 ) -> Result<(Settings, Vec<Problem>), ConfigError> {
     let source = Source::new(Origin::File, name, text.strip_prefix('\u{feff}').unwrap_or(text).to_owned());
     let mut root = tree::parse(&source).map_err(ConfigError::new)?;
-    let declared = declared();
+    let declared = DECLARED.as_slice();
     let mut findings = Findings::default();
-    environment.overlay(&mut root, &names(&declared), &mut findings);
+    environment.overlay(&mut root, &names(declared), &mut findings);
     let mut settings = Reader { root: &root, findings: &mut findings, declared: &mut Vec::new() }.read(base);
 
     // An unknown key is often a known key in the wrong table, so the hints name the table that has it.
-    for entry in root.entries.iter().filter(|entry| !names(&declared).contains(&entry.key.as_str())) {
-        findings.problems.push(unknown_section(entry, &declared));
+    for entry in root.entries.iter().filter(|entry| !names(declared).contains(&entry.key.as_str())) {
+        findings.problems.push(unknown_section(entry, declared));
     }
     for UnknownKey { key, problem, help } in std::mem::take(&mut findings.unknown_keys) {
-        let help = match tables_with(&declared, &key)[..] {
+        let help = match tables_with(declared, &key)[..] {
             [] => help,
             ref others => format!("`{key}` belongs in {}", others.join(" or ")),
         };
@@ -84,9 +85,11 @@ impl DeclaredTable {
     }
 }
 
-/// Returns every table with the keys that it may have. Keys are declared by the code that reads them, so this function
-/// reads a minimal document and collects the declarations.
-pub(super) fn declared() -> Vec<DeclaredTable> {
+/// Every table with the keys that it may have.
+pub(super) static DECLARED: LazyLock<Vec<DeclaredTable>> = LazyLock::new(collect_declarations);
+
+/// Keys are declared by the code that reads them, so this function reads a minimal document.
+fn collect_declarations() -> Vec<DeclaredTable> {
     let example = "[jobs.NAME]\n[schedules.NAME]\n[hooks.NAME]".to_owned();
     let root = tree::parse(&Source::new(Origin::File, "", example)).unwrap_or_default();
     let mut declared = Vec::new();

@@ -6,7 +6,7 @@
 use jobq_queue::JobType;
 use serde_json::{Map, Value, json};
 
-use super::check::{DeclaredTable, declared};
+use super::check::{DECLARED, DeclaredTable};
 use super::section::{DeclaredKey, table_schema};
 
 /// The settings file that documents every key.
@@ -16,16 +16,16 @@ const DOCUMENT: &str = include_str!("../../embedded/jobq.toml");
 pub fn schema() -> Value {
     let document = Document::read();
     let mut properties = Map::new();
-    for DeclaredTable { name, keys } in declared() {
-        let described = |key: DeclaredKey| DeclaredKey { schema: document.described(name, &key), ..key };
-        let table = table_schema(&keys.into_iter().map(described).collect::<Vec<_>>());
-        let schema = match name {
+    for DeclaredTable { name, keys } in DECLARED.iter() {
+        let described = |key: &DeclaredKey| DeclaredKey { name: key.name, schema: document.described(name, key) };
+        let table = table_schema(&keys.iter().map(described).collect::<Vec<_>>());
+        let schema = match *name {
             "jobs" => by_name("Job types by name, each with its settings and grants.", &table),
             "schedules" => by_name("Schedules by name: what each enqueues, and when.", &table),
             "hooks" => by_name("Hooks by name: URLs to notify when something goes wrong.", &table),
             _ => table,
         };
-        properties.insert(name.to_owned(), schema);
+        properties.insert((*name).to_owned(), schema);
     }
     json!({
         "$schema": "https://json-schema.org/draft/2020-12/schema",
@@ -49,10 +49,9 @@ fn by_name(description: &str, table: &Value) -> Value {
 /// Returns every key, such as `queue.database`, `defaults.backoff.base` or `jobs.NAME.plugin`. A `[jobs.NAME]` can have
 /// those of `[defaults]` too.
 pub fn keys() -> Vec<String> {
-    let declared = declared();
-    let defaults = declared.iter().find(|table| table.name == "defaults").map_or(&[][..], |table| &table.keys);
+    let defaults = DECLARED.iter().find(|table| table.name == "defaults").map_or(&[][..], |table| &table.keys);
     let mut keys = Vec::new();
-    for table in &declared {
+    for table in DECLARED.iter() {
         let is_inherited =
             |key: &DeclaredKey| table.name == "jobs" && defaults.iter().any(|other| other.name == key.name);
         for key in table.keys.iter().filter(|key| !is_inherited(key)) {
