@@ -11,7 +11,7 @@ pub struct Id(Arc<str>);
 
 /// The error for an invalid [`Id`].
 #[derive(Clone, Debug, Error, PartialEq, Eq)]
-#[error("`{0}` is not a job id: expected 1 to 255 characters without NUL")]
+#[error("`{0}` is not a job id: expected 1 to 255 bytes without NUL")]
 pub struct ParseIdError(String);
 
 impl Id {
