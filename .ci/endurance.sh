@@ -11,7 +11,7 @@ run_model() {
 run_fuzzers() {
   PATH=$PATH:$JOBQ_CI_CACHE/cargo-fuzz/bin
   # cargo-fuzz does little work itself, so an optimised build wouldn't pay off.
-  command -v cargo-fuzz >/dev/null || CARGO_TARGET_DIR=$JOBQ_CI_CACHE/tools-target CARGO_PROFILE_DEV_DEBUG=0 \
+  command -v cargo-fuzz >/dev/null || CARGO_TARGET_DIR=$JOBQ_CI_CACHE/tools-target \
     cargo install --debug --quiet --locked --root "$JOBQ_CI_CACHE/cargo-fuzz" cargo-fuzz
   command -v c++ >/dev/null || apt_install g++
   CARGO_TARGET_DIR=$JOBQ_CI_CACHE/fuzz tests/fuzz/run "${JOBQ_FUZZ_SECONDS:-$1}"

@@ -21,6 +21,12 @@ step_clippy() {
   cargo clippy --locked --workspace --all-targets -- -D warnings
 }
 
+step fuzz-check "type-check the fuzz targets, which are outside the workspace"
+step_fuzz_check() {
+  command -v c++ >/dev/null || apt_install g++
+  tests/fuzz/run --check
+}
+
 step demo "run the README's first command"
 step_demo() {
   cargo run --locked -- demo

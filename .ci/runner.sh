@@ -6,6 +6,10 @@ JOBQ_CI_CACHE=$(realpath -m "${JOBQ_CI_CACHE:-${XDG_CACHE_HOME:-$HOME/.cache}/jo
 CARGO_TARGET_DIR=$(realpath -m "${CARGO_TARGET_DIR:-$JOBQ_CI_CACHE/target}")
 export JOBQ_CI_CACHE CARGO_TARGET_DIR
 
+# A fresh checkout rebuilds all of our crates, which is faster without incremental state and debug information.
+export CARGO_INCREMENTAL=${CARGO_INCREMENTAL:-0}
+export CARGO_PROFILE_DEV_DEBUG=${CARGO_PROFILE_DEV_DEBUG:-false}
+
 steps=()
 declare -A descriptions
 
