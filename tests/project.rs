@@ -16,6 +16,12 @@ use tempfile::TempDir;
 /// The path of the binary under test.
 pub(crate) const JOBQ: &str = env!("CARGO_BIN_EXE_jobq");
 
+/// Returns a `[plugins]` table that shares compiled guests between all tests.
+pub(crate) fn plugins_table() -> String {
+    let cache = Path::new(env!("CARGO_TARGET_TMPDIR")).join("compiled");
+    format!("\n[plugins]\ncache_dir = {:?}\n", cache.display().to_string())
+}
+
 /// A directory with `jobq.toml` and `plugins/`.
 pub(crate) struct TestProject {
     dir: TempDir,
@@ -41,7 +47,7 @@ impl Server {
     /// The result of a query that returns one number.
     fn count(&self, query: &str) -> i64 {
         let path = format!("SET search_path TO {}", self.schema);
-        let output = Command::new("psql").args([&self.url, "-qAt", "-c", &path, "-c", query]).output().unwrap();
+        let output = postgres::psql().args([&self.url, "-qAt", "-c", &path, "-c", query]).output().unwrap();
         let captured = CommandOutput::from(output);
         captured.stdout.trim_end().parse().unwrap_or_else(|_| panic!("{query}: {captured:?}"))
     }
@@ -86,9 +92,7 @@ impl TestProject {
 
     /// Writes the settings anew.
     pub(crate) fn configure(&self, settings: &str) {
-        let cache = Path::new(env!("CARGO_TARGET_TMPDIR")).join("compiled");
-        let plugins = format!("\n[plugins]\ncache_dir = {:?}\n", cache.display().to_string());
-        fs::write(self.path("jobq.toml"), settings.to_owned() + &plugins).unwrap();
+        fs::write(self.path("jobq.toml"), settings.to_owned() + &plugins_table()).unwrap();
     }
 
     /// Installs a guest as `plugins/NAME.wasm`, by rename.
@@ -161,6 +165,14 @@ impl TestProject {
         captured.stdout.trim_end().to_owned()
     }
 
+    /// Enqueues `count` identical jobs with one command.
+    pub(crate) fn enqueue_copies(&self, job_type: &str, payload: &str, count: usize) {
+        let line = format!("{{\"type\": \"{job_type}\", \"payload\": {payload}}}\n");
+        fs::write(self.path("copies.ndjson"), line.repeat(count)).unwrap();
+        let output = self.jobq(&["enqueue", "--bulk", "copies.ndjson"]);
+        assert_eq!(output.code, 0, "{output:?}");
+    }
+
     /// `show ID -o json`.
     pub(crate) fn show(&self, id: &str) -> Value {
         let captured = self.jobq(&["show", id, "-o", "json"]);
@@ -203,7 +215,7 @@ impl TestProject {
     pub(crate) fn execute(&self, sql: &str) {
         let Some(Server { url, schema }) = &self.server else { return self.sql().execute_batch(sql).unwrap() };
         let sql = format!("CREATE SCHEMA IF NOT EXISTS {schema}; SET search_path TO {schema}; {sql}");
-        let output = Command::new("psql").args([url, "-qc", &sql]).output().unwrap();
+        let output = postgres::psql().args([url, "-qc", &sql]).output().unwrap();
         assert!(output.status.success(), "{output:?}");
     }
 

@@ -6,6 +6,7 @@ mod reference;
 mod shell;
 mod summary;
 
+use std::cell::LazyCell;
 use std::collections::BTreeSet;
 use std::fs;
 use std::path::Path;
@@ -30,7 +31,7 @@ fn the_sql_of_the_documents_runs_on_a_fresh_queue() {
     let mut blocks = 0;
     // The queue crate's tests cover the SQL for PostgreSQL.
     for document in users_documents().into_iter().filter(|document| document.path != "docs/guides/postgres.md") {
-        let project = queue();
+        let project = LazyCell::new(queue);
         for block in document.blocks("sql") {
             project.sql().execute_batch(&block).unwrap_or_else(|error| panic!("{}: {error}:\n{block}", document.path));
             blocks += 1;
@@ -43,10 +44,14 @@ fn the_sql_of_the_documents_runs_on_a_fresh_queue() {
 fn the_sql_of_the_shell_commands_runs_on_a_fresh_queue() {
     let mut statements = 0;
     for document in users_documents() {
+        let commands: Vec<_> = document.blocks("sh").iter().flat_map(|block| shell::sql(block)).collect();
+        if commands.is_empty() {
+            continue;
+        }
         let project = queue();
         let newer = project.path("newer.db").display().to_string();
         project.sql().execute("VACUUM INTO ?1", [&newer]).unwrap();
-        for sql in document.blocks("sh").iter().flat_map(|block| shell::sql(block)) {
+        for sql in commands {
             let sql = sql.replace("newer.db", &newer);
             project.sql().execute_batch(&sql).unwrap_or_else(|error| panic!("{}: {error}:\n{sql}", document.path));
             statements += 1;

@@ -4,7 +4,7 @@ use std::fs;
 use std::os::unix::fs::PermissionsExt;
 use std::process::Command;
 
-use jobq_harness::postgres::{Server, encode};
+use jobq_harness::postgres::{self, Server, encode};
 use jobq_harness::skip;
 
 use crate::project::{CommandOutput, TestProject};
@@ -33,7 +33,7 @@ fn connect(project: &TestProject, url: &str, variables: &[(&str, &str)]) -> ((bo
         let output = command.env("HOME", project.path("")).envs(variables.iter().copied()).output().unwrap();
         CommandOutput::from(output)
     };
-    let mut psql = project.prepare(Command::new("psql"));
+    let mut psql = project.prepare(postgres::psql());
     let mut jobq = project.command(&["list"]);
     psql.args([url, "--no-password", "-c", "SELECT 1"]);
     jobq.env("JOBQ_QUEUE__DATABASE", url);
@@ -57,7 +57,7 @@ fn tls_server(name: &str, method: &str, settings: &str) -> (Server, TestProject,
     let project = project(server.url());
     let made = project.prepare(Command::new("sh")).args(["-c", CERTIFICATES]).output().unwrap();
     assert!(made.status.success(), "{made:?}");
-    let password = Command::new("psql").args([server.url(), "-c", "ALTER ROLE jobq PASSWORD 'se:cret'"]).output();
+    let password = postgres::psql().args([server.url(), "-c", "ALTER ROLE jobq PASSWORD 'se:cret'"]).output();
     assert!(password.unwrap().status.success());
     let read = |file: &str| fs::read_to_string(project.path(file)).unwrap();
     fs::write(server.data_file("pg_hba.conf"), format!("local all all trust\nhostssl all all all {method}\n")).unwrap();

@@ -1,7 +1,6 @@
 //! Queues saved from earlier releases by `tests/upgrade/capture` can be upgraded, and their jobs finish.
 
 use std::fs;
-use std::process::Command;
 
 use jobq_harness::{Backend, postgres, repository};
 
@@ -16,7 +15,7 @@ fn restore(release: &str) -> TestProject {
     fs::create_dir(project.path("effects")).unwrap();
     if let Some(Server { url, schema }) = &project.server {
         project.execute(&format!("DROP SCHEMA {schema} CASCADE"));
-        let mut psql = Command::new("psql");
+        let mut psql = postgres::psql();
         psql.args([url, "--set=ON_ERROR_STOP=1", "--file"]).arg(fixtures.join(release).join("postgres.sql"));
         let output = psql.output().unwrap();
         assert!(output.status.success(), "{output:?}");

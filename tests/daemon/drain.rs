@@ -28,13 +28,13 @@ fn an_empty_queue_is_drained_at_once() {
 fn it_runs_what_is_due_and_leaves_the_rest() {
     let project = TestProject::new("[defaults]\nbackoff = { base = \"1h\" }\n");
     project.plugin("answers", "answers").plugin("echo", "echo");
-    let due: Vec<String> = (0..50).map(|_| project.enqueue("echo", "1", &[])).collect();
+    project.enqueue_copies("echo", "1", 50);
     let later = project.enqueue("echo", "2", &["--in", "1h"]);
     let failing = project.enqueue("answers", r#"{"do": "retry", "message": "m"}"#, &[]);
     let unserved = project.enqueue("nobody", "{}", &["--force"]);
     let log = drain(&project);
     assert!(log.contains("drained; left: 2 due later, 1 due but unable to start"), "{log}");
-    assert!(due.iter().all(|id| project.show(id)["status"] == "completed"));
+    assert_eq!(project.count("SELECT count(*) FROM jobs WHERE type = 'echo' AND status = 'completed'"), 50);
     let status = |id: &str| project.show(id)["status"].as_str().unwrap().to_owned();
     assert_eq!([&later, &failing, &unserved].map(|id| status(id)), ["pending", "failed", "pending"]);
     assert_eq!(project.count("SELECT count(*) FROM jobs__daemons"), 0);

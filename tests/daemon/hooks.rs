@@ -55,9 +55,7 @@ fn many_deaths_are_reported_once_in_few_messages_and_a_late_queue_too() {
     eventually("the hook to be known", || (project.count("SELECT count(*) FROM jobs__hooks") == 1).then_some(()));
     project.jobq(&["pause", "echo"]);
     project.enqueue("echo", "1", &[]);
-    let lines = "{\"type\": \"answers\", \"payload\": {\"do\": \"fatal\", \"message\": \"no\"}}\n".repeat(500);
-    std::fs::write(project.path("many.ndjson"), lines).unwrap();
-    assert_eq!(project.jobq(&["enqueue", "--bulk", "many.ndjson"]).code, 0);
+    project.enqueue_copies("answers", r#"{"do": "fatal", "message": "no"}"#, 500);
 
     let reported = || {
         let messages = messages.lock().unwrap();

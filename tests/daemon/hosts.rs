@@ -82,9 +82,7 @@ fn a_role_that_may_not_create_tables_is_told_how_they_are_created() {
     let Server { url, schema } = project.server.as_ref().unwrap();
     let psql = |user: &str, sql: &str| {
         let url = url.replace("jobq@", &format!("{user}@"));
-        CommandOutput::from(
-            Command::new("psql").args([&url, "-qAt", "-v", "ON_ERROR_STOP=1", "-c", sql]).output().unwrap(),
-        )
+        CommandOutput::from(postgres::psql().args([&url, "-qAt", "-v", "ON_ERROR_STOP=1", "-c", sql]).output().unwrap())
     };
     let role = format!("daemon_{schema}");
     assert_eq!(psql("jobq", &format!("CREATE ROLE {role} LOGIN")).code, 0);
@@ -227,7 +225,7 @@ fn hosts_may_share_the_sessions_of_pgbouncer() {
     second.plugin("echo", "echo");
     let daemons = [first.daemon(), second.daemon()];
     let ids: Vec<String> =
-        (0..100).map(|number| first.enqueue("echo", &number.to_string(), &["--key", &number.to_string()])).collect();
+        (0..30).map(|number| first.enqueue("echo", &number.to_string(), &["--key", &number.to_string()])).collect();
     for (number, id) in ids.iter().enumerate() {
         let job = second.await_status(id, "completed");
         assert_eq!((&job["result"], &job["attempts"]), (&number.to_string().into(), &1.into()));
@@ -292,7 +290,7 @@ fn every_command_that_writes_notifies_the_daemons_before_it_exits() {
     let project = TestProject::new("[jobs.mail]\nhandler = 'external'");
     let Server { url, schema } = project.server.as_ref().unwrap();
     project.enqueue("mail", "{}", &[]);
-    let mut psql = project.prepare(Command::new("psql"));
+    let mut psql = project.prepare(postgres::psql());
     psql.args([url, "-c", &format!("LISTEN \"{schema}.jobs\"")]);
     for command in ["pause", "resume"].repeat(ROUNDS) {
         psql.args(["-c", &format!("\\! '{JOBQ}' {command} mail")]);

@@ -180,7 +180,7 @@ fn jobs_claimed_ahead_of_a_long_job_are_unclaimed_without_a_trace() {
     let done = "SELECT count(*) FROM jobs WHERE status = 'completed'";
     eventually("the long job to be reached", || (project.count(done) == 200).then_some(()));
     let running = "SELECT count(*) FROM jobs WHERE status = 'running'";
-    eventually("all others to be given back", || (project.count(running) == 1).then_some(()));
+    eventually("all others to be requeued", || (project.count(running) == 1).then_some(()));
     assert_eq!(project.count("SELECT count(*) FROM jobs WHERE status = 'pending' AND attempts = 0"), 99);
     assert_eq!(project.count("SELECT count(*) FROM jobs__attempts"), 200, "no attempt was recorded for them");
     daemon.kill();

@@ -115,7 +115,7 @@ fn many_guests_with_debug_information_are_requeued_in_time() {
     let project =
         TestProject::new("[worker]\nconcurrency = 16\nshutdown_grace = \"1s\"\n[defaults]\ntimeout = \"1h\"\n");
     project.plugin_bytes("spin", &loop_with_lines());
-    (0..16).for_each(|_| _ = project.enqueue("spin", "{}", &[]));
+    project.enqueue_copies("spin", "{}", 16);
     let mut daemon = project.daemon();
     await_running(&project, 16);
     daemon.stop_within(grace);

@@ -25,8 +25,8 @@ fn a_job_is_enqueued_with_every_field_and_runs() {
     let job = served.get(&format!("/v1/jobs/{}", other.json()["id"].as_str().unwrap()));
     assert_eq!((&job["payload"], &job["priority"], &job["timeout_ms"]), (&json!("null"), &json!(7), &json!(10_000)));
     assert_eq!((&job["group_key"], &job["parents"][0]["id"]), (&json!("g"), &json!(id)));
-    let held = served.post("/v1/jobs", r#"{"type": "echo", "key": "k"}"#);
-    assert_eq!((held.status, held.json()["added"].clone()), (200, json!(false)));
+    let duplicate = served.post("/v1/jobs", r#"{"type": "echo", "key": "k"}"#);
+    assert_eq!((duplicate.status, duplicate.json()["added"].clone()), (200, json!(false)));
     let replaced = served.post("/v1/jobs", r#"{"type": "echo", "key": "k", "replace": true, "in": "1h"}"#);
     assert_eq!((replaced.status, replaced.json()["replaced"].clone()), (200, json!(true)));
 }

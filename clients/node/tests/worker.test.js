@@ -256,7 +256,7 @@ test('a signal lets running jobs finish', async (t) => {
   await client.cancel(waiting.id)
 })
 
-test('jobs that outlast the grace are given back', async (t) => {
+test('jobs that outlast the grace are requeued', async (t) => {
   const program = new Program(daemon, { grace: 0 })
   t.after(() => program.kill('SIGKILL'))
   const { id } = await client.enqueue('work')

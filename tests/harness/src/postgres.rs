@@ -37,6 +37,13 @@ pub fn encode(text: &str) -> String {
     utf8_percent_encode(text, NON_ALPHANUMERIC).to_string()
 }
 
+/// Returns a command that runs `psql`.
+pub fn psql() -> Command {
+    // On Debian, the `psql` in the `PATH` is a Perl script that takes longer to start than most queries take to run.
+    let beside_server = programs().map(|directory| directory.join("psql")).filter(|path| path.is_file());
+    Command::new(beside_server.unwrap_or_else(|| "psql".into()))
+}
+
 /// A server in a temporary directory.
 pub struct Server {
     url: String,

@@ -12,6 +12,9 @@ use crate::skip::Skipped;
 /// If this variable is set, a skipped test fails. CI sets it.
 const NO_SKIP: &str = "JOBQ_TEST_NO_SKIP";
 
+/// How many tests run at the same time, unless `--test-threads` is given. Many spend their time waiting for a timer.
+const TESTS_PER_CORE: usize = 2;
+
 /// Where a test keeps its queue.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Backend {
@@ -62,7 +65,10 @@ macro_rules! register {
 /// # Panics
 /// If one of `modules` has no tests.
 pub fn run(modules: &[(&str, &[Backend])]) -> ExitCode {
-    libtest_mimic::run(&Arguments::from_args(), trials(inventory::iter::<Test>, modules)).exit_code()
+    let mut arguments = Arguments::from_args();
+    let cores = thread::available_parallelism().map_or(1, usize::from);
+    arguments.test_threads.get_or_insert(TESTS_PER_CORE * cores);
+    libtest_mimic::run(&arguments, trials(inventory::iter::<Test>, modules)).exit_code()
 }
 
 fn trials<'a>(tests: impl IntoIterator<Item = &'a Test>, modules: &[(&str, &[Backend])]) -> Vec<Trial> {

@@ -1,6 +1,6 @@
 //! The operations for incidents and hooks.
 
-use jobq_queue::{HookAdvance, HookState, PendingHookEvents, StoreError, Timestamp};
+use jobq_queue::{HookAdvance, PendingHookEvents, StoreError, Timestamp};
 
 use crate::incident_rows::Incidents;
 use crate::table::Table;

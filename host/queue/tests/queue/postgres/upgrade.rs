@@ -1,9 +1,8 @@
 //! Upgrades of the queue that jobq 0.1.0 saved, and daemons of different versions on one queue.
 
 use std::fs;
-use std::process::Command;
 
-use jobq_harness::repository;
+use jobq_harness::{postgres, repository};
 use jobq_queue::postgres::{OpenError, PostgresOptions, PostgresStore, schema};
 use jobq_queue::prelude::*;
 use jobq_queue::{Id, OpenMode, Outcome, Store};
@@ -76,7 +75,7 @@ pub(super) fn restore_0_1_0(options: &PostgresOptions) {
     let script = format!("{} UPDATE {name}.jobs__daemons SET seen_at = 'epoch'", dump.replace("release_0_1_0", name));
     let file = tempfile::NamedTempFile::new().unwrap();
     fs::write(&file, script).unwrap();
-    let output = Command::new("psql").args([url(), "--set=ON_ERROR_STOP=1", "--file"]).arg(file.path()).output();
+    let output = postgres::psql().args([url(), "--set=ON_ERROR_STOP=1", "--file"]).arg(file.path()).output();
     let output = output.unwrap();
     assert!(output.status.success(), "{output:?}");
 }

@@ -137,10 +137,10 @@ fn concurrent_opens_all_succeed() {
 
 #[test]
 fn a_queue_being_created_is_not_taken_for_an_unrelated_table() {
-    let file = File::new();
-    let _kept = file.store();
-    for round in 0..60 {
-        let options = named(&file, &format!("queue_{round}"));
+    for _ in 0..60 {
+        let file = File::new();
+        let _kept = file.store();
+        let options = named(&file, "second");
         let barrier = Barrier::new(4);
         thread::scope(|scope| {
             for _ in 0..4 {

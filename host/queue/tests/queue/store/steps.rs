@@ -195,7 +195,7 @@ async fn a_completion_deletes_the_steps_if_the_receipt_says_so() {
 
 #[test]
 async fn steps_outlive_every_end_but_a_completion() {
-    for end in ["fail", "snooze", "give back", "rescue", "release"] {
+    for end in ["fail", "snooze", "requeue", "rescue", "release"] {
         let queue = Queue::fresh();
         let claimed = queue.running().await;
         begin(&queue, &claimed, "s", 0).await;
@@ -203,7 +203,7 @@ async fn steps_outlive_every_end_but_a_completion() {
         match end {
             "fail" => drop(store.fail(receipt(&claimed), failure(Next::Retry(Duration::ZERO))).await.unwrap()),
             "snooze" => drop(store.snooze(receipt(&claimed), Duration::ZERO).await.unwrap()),
-            "give back" => drop(store.requeue(receipt(&claimed)).await.unwrap()),
+            "requeue" => drop(store.requeue(receipt(&claimed)).await.unwrap()),
             "rescue" => drop(store.rescue(policies(), Some(Duration::ZERO), 9).await.unwrap()),
             _ => store.unclaim(vec![claimed.lease.clone()]).await.unwrap(),
         }
