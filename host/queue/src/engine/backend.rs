@@ -16,14 +16,17 @@ use crate::{
 /// The position of a write within a batch of writes that share a transaction. Writes run in the order of the variants.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub(crate) enum BatchOrder {
-    /// The write inserts jobs. If a long poll is waiting, it runs later in the same transaction.
+    /// The write inserts jobs, and runs before all others. If a long poll is waiting, its claim runs at the end of the
+    /// same transaction.
     Enqueue,
-    /// The write may touch any row. Most operations use this position.
+    /// The write may touch any row. It runs after the `Enqueue` writes, and before the writes to single jobs and the
+    /// claims. Most operations use this position.
     First,
     /// The write completes a job. The completions in a batch are combined into one statement.
     #[cfg(feature = "postgres")]
     Complete,
-    /// The write touches only the given job. SQLite sorts such writes by row, and PostgreSQL pipelines them.
+    /// The write touches only the given job. SQLite runs such writes in the order of their rows. PostgreSQL runs those
+    /// for different jobs concurrently, on one connection.
     Row(JobRef),
     /// The write runs at the end of the batch. A claim does this so that it sees the jobs that the batch has added.
     Last,
@@ -32,11 +35,10 @@ pub(crate) enum BatchOrder {
 }
 
 impl BatchOrder {
-    /// The maximum number of jobs with unique keys or parents that an enqueue may have and still share a transaction.
-    /// Each such job takes several statements, so a larger call would delay the rest of the batch.
+    /// A job with a unique key or parents takes several statements to insert. An enqueue with more than this many such
+    /// jobs would delay the rest of the batch, so it runs `Alone`.
     const MAX_BATCHED_JOBS: usize = 500;
 
-    /// Returns the position for a write that enqueues `jobs`.
     pub(crate) fn to_enqueue(jobs: &[NewJob]) -> Self {
         let slow_jobs = jobs.iter().filter(|job| !enqueue::is_plain(job)).count();
         if slow_jobs > Self::MAX_BATCHED_JOBS { Self::Alone } else { Self::Enqueue }
@@ -86,14 +88,15 @@ pub(crate) trait Engine: Send + Sync + 'static {
         self.write(BatchOrder::First, operation).await
     }
 
-    /// Returns the worker files, which show which workers on this host are alive.
+    /// Returns the lock files that show which workers on this host are alive.
     fn workers(&self) -> &Arc<Workers>;
 
-    /// Returns the key of the PostgreSQL advisory lock that shows other hosts that this process is alive, if there is
-    /// one.
+    /// On PostgreSQL, a process holds an advisory lock to show other hosts that it is alive. Returns the key of that
+    /// lock, or `None` on SQLite and behind a connection pooler.
     fn session_key(&self) -> Option<i64>;
 
-    /// Implements [`Producer::enqueue`](crate::Producer::enqueue).
+    /// Adds the jobs in one transaction, and returns a result for each. Implements
+    /// [`Producer::enqueue`](crate::Producer::enqueue).
     async fn insert_jobs(&self, jobs: Vec<NewJob>) -> Result<Vec<Enqueued>, StoreError>;
 
     /// Implements [`Executor::claim`](crate::Executor::claim).

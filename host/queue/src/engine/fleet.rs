@@ -41,8 +41,8 @@ impl<E: Engine> Fleet for E {
         });
         let holds_jobs = write.await?;
 
-        // A worker that still holds leases keeps its file. When this process exits, the file is unlocked, and another
-        // daemon can rescue the jobs at once.
+        // A worker that still holds leases keeps its lock file. When this process exits, the file is unlocked. Another
+        // daemon then sees that the worker is dead, and rescues its jobs without waiting for the leases to expire.
         if !holds_jobs {
             self.workers().retire(worker.as_str());
         }

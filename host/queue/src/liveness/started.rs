@@ -7,7 +7,8 @@ use super::worker_file::{Attempt, Notes};
 use super::workers::Workers;
 use crate::{Job, Status};
 
-/// A cache of the workers' start notes for one query, so that each worker file is read at most once.
+/// Tells which leased jobs have really started, from the note that a worker writes to its file when it starts an
+/// attempt. A value serves one query, and reads each worker's file at most once.
 ///
 /// A worker on another host has no file here, so all of its attempts count as started.
 ///
@@ -16,7 +17,8 @@ use crate::{Job, Status};
 /// may have been overwritten.
 pub(crate) struct StartNotes<'w> {
     workers: &'w Workers,
-    /// The value is `None` for a worker that has no trustworthy file.
+    /// The notes that have been read so far. The value is `None` if the worker's file is missing, unreadable, a copy or
+    /// from another boot.
     by_worker: RefCell<HashMap<String, Option<Notes>>>,
 }
 
@@ -25,7 +27,8 @@ impl<'w> StartNotes<'w> {
         Self { workers, by_worker: RefCell::default() }
     }
 
-    /// Returns `true` if `worker` has a trustworthy file, and that file has no start note for `attempt`.
+    /// Returns `true` if the file of `worker` shows that it hasn't started `attempt`. Without a usable file, there is
+    /// no proof, so this returns `false`.
     pub(crate) fn prove_not_started(&self, worker: Option<&str>, attempt: Attempt) -> bool {
         let Some(worker) = worker else { return false };
         let mut by_worker = self.by_worker.borrow_mut();

@@ -33,11 +33,12 @@ const FIRST_LINE: &str = "jobq worker file, version 2";
 /// The size of the header in bytes, including the crash record. Zeros fill the space after the text.
 const HEADER: usize = 1024;
 
-/// The size of a start note in bytes. The page size is a multiple of this, so no note spans two pages.
+/// The size in bytes of a start note, which records that one attempt has started. The page size is a multiple of this,
+/// so no note spans two pages.
 const NOTE: usize = 32;
 
 /// The size of the crash record in bytes. The record starts with the signal number. If a suspect job was running alone,
-/// its start note and its plugin's digest follow.
+/// its attempt (encoded as a note) and its plugin's digest follow.
 const CRASH: usize = 4 + NOTE + 32;
 
 /// The position of the crash record in the file, which is at the end of the header.
@@ -156,7 +157,7 @@ impl WorkerFile {
         file.write_all_at(&bytes, 0)
     }
 
-    /// Writes a start note for `attempt`.
+    /// Writes a note to the file that `attempt` has started.
     ///
     /// # Errors
     ///
@@ -247,10 +248,10 @@ impl Drop for FoundFile {
     }
 }
 
-/// The start notes and the crash record that were read from a worker file.
+/// What a worker file says about its worker: which attempts it started, and whether it crashed.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(crate) struct Notes {
-    /// The attempts that have a start note. This includes attempts that have ended, until their slots are reused.
+    /// The attempts that the worker has started. Those that have ended are included until their slots are reused.
     started: HashSet<Attempt>,
     /// The crash record, or `None` if the worker is alive or ended without crashing.
     pub(crate) crash: Option<Crash>,
@@ -304,7 +305,7 @@ impl FoundFile {
         }
     }
 
-    /// Reads the start notes and the crash record. Empty slots and partly written notes are skipped.
+    /// Reads which attempts the worker has started, and whether it crashed. Skips empty and partly written slots.
     pub(crate) fn notes(&self) -> io::Result<Notes> {
         let size = usize::try_from(self.file.metadata()?.len()).unwrap_or(usize::MAX);
         let mut bytes = vec![0; size.saturating_sub(HEADER)];
@@ -323,7 +324,7 @@ impl FoundFile {
 }
 
 impl Notes {
-    /// Returns whether there is a start note for `attempt`.
+    /// Returns whether the worker noted that `attempt` has started.
     pub(crate) fn has(&self, attempt: Attempt) -> bool {
         self.started.contains(&attempt)
     }
@@ -334,8 +335,8 @@ const fn offset(slot: u64) -> u64 {
     HEADER as u64 + slot * NOTE as u64
 }
 
-/// Encodes a start note as the row number and the token, followed by the bitwise complement of each. The complements
-/// act as a checksum, so that an empty slot or a partial write is never mistaken for a note.
+/// Encodes an attempt as the row number and the token, followed by the bitwise complement of each. The complements act
+/// as a checksum, so that an empty slot or a partial write is never mistaken for a note.
 fn encode_note((job, token): Attempt) -> [u8; NOTE] {
     let mut bytes = [0; NOTE];
     for (part, number) in bytes.chunks_exact_mut(8).zip([job, token, !job, !token]) {

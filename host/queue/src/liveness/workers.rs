@@ -63,7 +63,7 @@ impl StoppedWorker {
         &self.file.header.worker
     }
 
-    /// Reads the worker's start notes and crash record.
+    /// Reads which attempts the worker had started, and whether it crashed.
     pub(crate) fn notes(&self) -> io::Result<Notes> {
         self.file.notes()
     }
@@ -116,7 +116,8 @@ impl Workers {
         Ok(())
     }
 
-    /// Writes a start note for `attempt`. Does nothing if `worker` isn't registered in this process.
+    /// Notes in the file of `worker` that `attempt` has started. Does nothing if `worker` isn't registered in this
+    /// process.
     pub(crate) fn started(&self, worker: &str, attempt: Attempt) {
         let Some(file) = self.own().get(worker).cloned() else { return };
         if let Err(error) = file.started(attempt) {
@@ -127,7 +128,7 @@ impl Workers {
         }
     }
 
-    /// Allows the start note of `attempt` to be overwritten. Call this once the attempt's outcome is in the database.
+    /// Allows the note that `attempt` has started to be overwritten. Call this once its outcome is in the database.
     pub(crate) fn ended(&self, worker: &str, attempt: Attempt) {
         if let Some(file) = self.own().get(worker) {
             file.ended(attempt);
@@ -187,7 +188,8 @@ impl Workers {
         self.is_alive(worker) == Some(false)
     }
 
-    /// Returns whether the process of `worker` is running, or `None` if the worker has no trustworthy file.
+    /// Returns whether the process of `worker` is running. Returns `None` if that is unknown, because its file is
+    /// missing, unreadable, a copy or from another boot.
     pub(crate) fn is_alive(&self, worker: &str) -> Option<bool> {
         if self.own().contains_key(worker) {
             return Some(true);
@@ -197,12 +199,13 @@ impl Workers {
         Some(!is_unlocked)
     }
 
-    /// Reads the start notes of a worker, which may be alive or dead. Returns `None` if it has no trustworthy file.
+    /// Reads which attempts a worker has started, whether it is alive or dead. Returns `None` if its file is missing,
+    /// unreadable, a copy or from another boot.
     pub(crate) fn notes_of(&self, worker: &str) -> Option<Notes> {
         self.open_trusted(worker)?.notes().ok()
     }
 
-    /// Opens the file of `worker`. Returns `None` if the file is missing, unreadable or from another boot.
+    /// Opens the file of `worker`. Returns `None` if the file is missing, unreadable, a copy or from another boot.
     fn open_trusted(&self, worker: &str) -> Option<FoundFile> {
         let file = FoundFile::open(self.path_of(worker)).ok().flatten()?;
         // Two workers can map to the same file name, so the header decides whose file this is.
@@ -254,8 +257,8 @@ impl Workers {
 
     /// Returns whether `file` was written since this machine last booted.
     ///
-    /// Other files can't be trusted. A reboot may have lost some of their start notes. On a network file system, their
-    /// worker may also be alive on another machine, whose lock this kernel doesn't see.
+    /// Other files can't be trusted. A reboot may have lost some of their notes of started attempts. On a network file
+    /// system, their worker may also be alive on another machine, whose lock this kernel doesn't see.
     fn is_of_this_boot(&self, file: &FoundFile) -> bool {
         !self.boot.is_empty() && file.header.boot == self.boot
     }

@@ -44,8 +44,8 @@ macro_rules! from_index {
 }
 pub(crate) use from_index;
 
-/// Builds an array with the same query on the `claim`, `grouped` and `deferred` indexes, followed by any `$more`
-/// statements.
+/// Builds an array of three queries, one each for the `claim`, `grouped` and `deferred` indexes. Each query is
+/// `$select`, then the index's `FROM … WHERE …`, then `$rest`. Any `$more` statements are appended to the array.
 macro_rules! of_unblocked {
     ($select:expr, $rest:expr $(, $more:expr)*) => {
         [
@@ -66,7 +66,8 @@ pub(crate) struct ByStatus {
     pub(crate) finished: Sql,
 }
 
-/// Builds a [`ByStatus`]. Finished jobs can have a query of their own.
+/// Builds a [`ByStatus`] whose queries are `$select`, then an index's `FROM … WHERE …`, then `$rest`. For finished
+/// jobs, `finished:` gives a different `$select` and `$rest`, and `finished =` gives the whole query.
 macro_rules! by_status {
     ($select:literal, $rest:literal) => {
         by_status!($select, $rest, finished: $select, $rest)
@@ -100,7 +101,7 @@ macro_rules! by_status {
 pub(crate) use by_status;
 
 impl ByStatus {
-    /// Returns the queries that find the jobs in `states`, each with its `$1`.
+    /// Returns the queries that find the jobs in `states`, each with the status to pass as its `$1`.
     pub(crate) fn of(&self, states: &[Status]) -> Vec<(Sql, Option<Status>)> {
         let has_both = states.contains(&Status::Pending) && states.contains(&Status::Failed);
         let mut queries = Vec::new();

@@ -8,12 +8,13 @@ use crate::sql::{Result, Sql, Tx, sql};
 pub(crate) const DEPENDENCIES_ARE_TAKEN: Sql =
     sql!("{postgres: SELECT 1 WHERE NOT pg_try_advisory_xact_lock(1785684594, hashtext('{schema}.{jobs}'))}");
 
-/// Serializes claims that count against limits or serve groups.
+/// Makes claims run one at a time if they involve limits or groups, so that together they can't exceed a limit.
+/// Changing the limits takes this lock too.
 pub(crate) const LIMITS: Sql =
     sql!("{postgres: SELECT pg_advisory_xact_lock(1785684596, hashtext('{schema}.{jobs}'))}");
 
-/// Makes incidents commit in the order of their numbers. Otherwise, a hook's watermark could pass an uncommitted
-/// incident, which would never be reported.
+/// Makes incidents commit in the order of their numbers. A hook remembers only the number of the last incident that it
+/// has handled, so it would never report a lower number that commits later. The lock is taken only if a hook exists.
 pub(crate) const INCIDENTS: Sql = sql!(
     r#"
     {postgres: SELECT pg_advisory_xact_lock(1785684597, hashtext('{schema}.{jobs}')) FROM "jobs__hooks" LIMIT 1}"#

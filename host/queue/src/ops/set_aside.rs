@@ -3,8 +3,8 @@
 //! The row itself stays as it is, since the cause is usually an application's trigger or constraint. Operations skip
 //! the job for a while and then try again, so it recovers when the cause is fixed.
 //!
-//! Savepoints are expensive. A transaction first runs without any, and the writer repeats it in isolating mode if it
-//! fails.
+//! Finding the refused row takes savepoints, which are expensive. A transaction therefore first runs without any. If it
+//! fails, it is repeated with savepoints, and `Tx::is_isolating` then returns `true`.
 
 use std::time::Duration;
 
@@ -33,15 +33,18 @@ pub(crate) use not_set_aside;
 const MIN_DELAY: Duration = Duration::from_secs(5);
 const MAX_DELAY: Duration = Duration::from_secs(300);
 
+/// Reads the id of the job `$1`, and when it was first set aside. `since` is NULL if it hasn't been.
 const FIND: Sql =
     sql!(r#"SELECT id, (SELECT since FROM "jobs__set_aside" WHERE seq = $1) AS since FROM "jobs" WHERE seq = $1"#);
 
+/// Skips the job `$1` until `$2`, because of the error `$3`. A job that was set aside before keeps its `since`.
 const ADD: Sql = sql!(
     r#"
     INSERT INTO "jobs__set_aside" (seq, since, retry_at, is_skipped, error) VALUES ($1, $now, $2, true, $3)
     ON CONFLICT (seq) DO UPDATE SET retry_at = $2, is_skipped = true, error = $3"#
 );
 
+/// Finds a job that this transaction has set aside for the first time.
 const NEW: Sql = sql!(
     r#"
     SELECT id, aside.error FROM "jobs__set_aside" AS aside CROSS JOIN "jobs" AS job
@@ -52,12 +55,16 @@ const OF_JOB: Sql = sql!(r#"SELECT error, retry_at FROM "jobs__set_aside" WHERE 
 
 const COUNT: Sql = sql!(r#"SELECT count(*) AS jobs FROM "jobs__set_aside" WHERE is_skipped"#);
 
-/// Returns a row if [`RELEASE`] or [`FORGET`] would change anything. `$1` is [`MAX_DELAY`] ago, and `$2` is
-/// [`MAX_DELAY`] from now. A `retry_at` after `$2` means that the clock was set back.
+/// Returns a row if it is time to try a skipped job again, or to forget a job that is no longer refused.
+///
+/// `$1` is [`MAX_DELAY`] ago, and a job whose `retry_at` is before that can be forgotten. `$2` is [`MAX_DELAY`] from
+/// now. No delay is that long, so a `retry_at` after `$2` means that the clock was set back, and that job is due too.
 const IS_DUE: Sql = sql!(
     r#"SELECT 1 FROM "jobs__set_aside" WHERE is_skipped AND retry_at <= $now OR retry_at < $1 OR retry_at > $2 LIMIT 1"#
 );
 
+/// Stops skipping the jobs whose `retry_at` has come. This includes any `retry_at` after `$1`, the end of the longest
+/// possible delay, because that means that the clock was set back.
 const RELEASE: Sql = sql!(
     r#"
     UPDATE "jobs__set_aside" SET is_skipped = false, retry_at = $now WHERE is_skipped AND retry_at <= $now OR retry_at > $1
@@ -68,7 +75,8 @@ const FORGET: Sql = sql!(r#"DELETE FROM "jobs__set_aside" WHERE retry_at < $1"#)
 
 const PARENTS: Sql = sql!(r#"SELECT parent FROM "jobs__after" WHERE seq = ANY ($1)"#);
 
-/// Runs `work` on one job. Returns `None` if the job was set aside. `action` completes "cannot …" in the error.
+/// Runs `work`, which changes `job`. If the database refuses the change, sets the job aside and returns `None`. The
+/// stored error then reads "cannot {action}: {reason}".
 pub(crate) async fn one<T>(
     tx: &dyn Tx,
     action: &str,

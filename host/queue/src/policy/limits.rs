@@ -141,7 +141,8 @@ impl Rate {
         micros(now).saturating_add(self.tolerance()).saturating_add(self.interval())
     }
 
-    /// Returns GCRA's theoretical arrival time: when the next job would start if starts were evenly spaced.
+    /// Returns when the next job would start if starts were evenly spaced. The generic cell rate algorithm (GCRA) calls
+    /// this the theoretical arrival time.
     ///
     /// A stored time in the past is raised to `now`, so that an idle period saves up at most one burst. A time too far
     /// in the future is lowered, so that an invalid value costs at most one burst.

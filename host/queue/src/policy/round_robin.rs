@@ -92,7 +92,8 @@ pub struct RoundRobin {
     /// The jobs that the search has skipped because they aren't due yet. The claim may defer them, so that later
     /// searches don't read them again.
     pub(crate) not_due: Vec<Head>,
-    /// The earliest time at which a group's rate limit or group hold allows another start.
+    /// The earliest time at which a waiting group may start a job again. A group waits for its rate limit, or because
+    /// one of its handlers was told to try again later.
     opens: Option<Timestamp>,
     /// Whether any visited group is waiting for its rate limit.
     is_rate_limited: bool,

@@ -48,7 +48,8 @@ impl TrialAttempt {
                 own.trial.count(&self.rules, ended.job, ended.outcome, ended.error, now);
                 own.state = own.trial.verdict(&self.rules, VersionRecord::trial_before(own.digest, versions));
             }
-            // A completed job shows that the version can work, which `keep_one_in_service` needs to know.
+            // A completed job shows that the version can work, so it may go back on trial if every version is
+            // quarantined.
             VersionState::Quarantined if ended.outcome == Outcome::Completed => own.trial.good += 1,
             VersionState::Trial | VersionState::Good | VersionState::Quarantined => {}
         }

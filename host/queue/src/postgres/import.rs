@@ -21,7 +21,7 @@ use crate::sqlite::QueueOptions;
 use crate::sqlite::files::export::Export;
 use crate::{OpenMode, sqlite};
 
-/// The tables to move: all except daemon status and the counts that are recomputed.
+/// The tables to move. The status of daemons isn't moved, nor are the counts that can be recomputed from the jobs.
 const TABLES: [&str; 20] = [
     "jobs",
     "jobs__attempts",
@@ -56,8 +56,8 @@ const COMMIT: &str = r#"
 ALTER TABLE "jobs" ENABLE TRIGGER USER; ALTER TABLE "jobs__after" ENABLE TRIGGER USER;
 ALTER TABLE "jobs__signals" ENABLE TRIGGER USER; COMMIT; ANALYZE "jobs""#;
 
-/// Checks whether the queue has ever had a job. The sequence alone doesn't tell, because an application can set `seq`
-/// itself.
+/// Checks whether the queue has ever had a job: its sequence has been used, or it has a row now. The sequence alone
+/// doesn't tell, because an application can set `seq` itself.
 const IS_USED: &str = r#"
 SELECT pg_sequence_last_value(pg_get_serial_sequence('"jobs"', 'seq')::regclass) IS NOT NULL OR EXISTS (SELECT 1 FROM "jobs")"#;
 
@@ -67,7 +67,7 @@ SELECT setval(pg_get_serial_sequence('"jobs"', 'seq'), greatest((SELECT max(seq)
 SELECT setval(pg_get_serial_sequence('"jobs__changes"', 'number'), (SELECT coalesce(max(number), 0) + 1 FROM "jobs__changes"));
 SELECT setval(pg_get_serial_sequence('"jobs__incidents"', 'number'), (SELECT coalesce(max(number), 0) + 1 FROM "jobs__incidents"))"#;
 
-/// How many bytes are buffered before they are sent.
+/// How many bytes of rows are collected before they are sent to the server.
 const CHUNK: usize = 1 << 20;
 
 /// Why a queue was not moved. Nothing has changed then, unless the connection was lost during the commit.

@@ -10,8 +10,8 @@ use crate::{JobRef, Pruned};
 
 const DELETE: Sql = sql!(r#"DELETE FROM "jobs" WHERE seq = ANY($1)"#);
 
-/// Deletes up to `limit` old jobs, and returns where the next call continues. Without the cursor, every call would
-/// start with the same jobs that can't be deleted.
+/// Deletes up to `limit` old jobs, starting at `cursor`, and returns the cursor for the next call. Some old jobs can't
+/// be deleted, and without a cursor every call would begin by trying them again.
 pub(super) async fn prune(db: &Session, limit: usize, mut cursor: PruneCursor) -> Result<(Pruned, PruneCursor)> {
     let mut deletion = Deletion::default();
     let more = loop {
@@ -31,7 +31,8 @@ pub(super) async fn prune(db: &Session, limit: usize, mut cursor: PruneCursor) -
     Ok((pruned, if more { cursor } else { PruneCursor::default() }))
 }
 
-/// Deletes jobs, except those that the application's tables or triggers protect. Finds those by bisection.
+/// Deletes jobs, except those that the application's foreign keys or triggers protect. One such job makes the whole
+/// statement fail, so a list that fails is halved and tried again until the job is found.
 pub(super) async fn delete(db: &Session, jobs: &[JobRef], deletion: &mut Deletion) -> Result<()> {
     let mut parts = vec![jobs];
     while let Some(part) = parts.pop()

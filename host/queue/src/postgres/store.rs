@@ -35,10 +35,11 @@ pub struct PostgresStore {
     readers: Readers,
     watch: ChangeWatcher,
     thread: Thread,
-    /// The key of the lock that shows that this process is alive. `None` behind a pooler, where sessions are shared.
+    /// The key of the advisory lock that shows that this process is alive. It is `None` behind a connection pooler,
+    /// because the lock belongs to a session, and a pooler shares its sessions between clients.
     session_key: Option<SessionKey>,
     workers: Arc<Workers>,
-    /// How far the deletion of old jobs has come.
+    /// Where the next call of `delete_old_jobs` continues.
     prune: Mutex<PruneCursor>,
 }
 

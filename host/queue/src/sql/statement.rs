@@ -4,7 +4,7 @@
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Sql(pub(crate) &'static str);
 
-/// Concatenates literals into a [`Sql`], and registers it.
+/// Concatenates literals into a [`Sql`]. Debug builds also add it to the list of statements that the tests check.
 macro_rules! sql {
     ($($text:expr),+ $(,)?) => {{
         const TEXT: &str = concat!($($text),+);
@@ -16,7 +16,8 @@ macro_rules! sql {
 pub(crate) use sql;
 
 impl Sql {
-    /// Returns the statement's cache key. The address of the text is cheaper to hash than its contents.
+    /// Returns the statement's cache key: the address and length of its text, which are cheaper to compare than the
+    /// text.
     pub(crate) fn key(self) -> (usize, usize) {
         (self.0.as_ptr().addr(), self.0.len())
     }

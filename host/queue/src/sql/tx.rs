@@ -63,7 +63,6 @@ impl dyn Tx + '_ {
         if self.run(sql, params, None).await? < rows { Err(Error::skipped_by_trigger()) } else { Ok(()) }
     }
 
-    /// Returns whether the query has any rows.
     pub(crate) async fn exists(&self, sql: Sql, params: Params<'_>) -> Result<bool> {
         Ok(self.run(sql, params, Some(&mut |_| Ok(()))).await? > 0)
     }
@@ -84,7 +83,6 @@ impl dyn Tx + '_ {
         Ok(first)
     }
 
-    /// Reads all rows of a query.
     pub(crate) async fn all<T>(
         &self,
         sql: Sql,

@@ -42,9 +42,9 @@ impl Readers {
             let alive = alive.clone();
             let reader = ReaderThread { files: files.clone(), options: options.clone(), connection: None };
             thread::Builder::new().name("jobq-reader".to_owned()).spawn(move || {
-                // `_alive` is declared first, so that it is dropped after the reader's connection. `close` waits for
-                // it, because the writer's connection must close last: only the last connection removes the log, and a
-                // read-only connection can't.
+                // The writer's connection must close last, because only the last connection removes the log, and a
+                // read-only one can't. `close` therefore waits until `_alive` is dropped. It is declared first, so that
+                // it outlives the reader's connection.
                 let _alive = alive;
                 let mut reader = reader;
                 while let Some(call) = next(&waiting) {

@@ -62,7 +62,7 @@ impl SqliteStore {
         })
     }
 
-    /// Scans one slice of the tables for rows whose job is gone, and deletes those rows.
+    /// Scans the next part of the attempts, logs, steps and signals for rows whose job is gone, and deletes those rows.
     async fn delete_orphans(&self) -> Result<(), StoreError> {
         let cursor = self.cleaner.orphans();
         let (orphans, cursor) = self.readers.read(move |db| orphans::find(db, cursor)).await?;
@@ -74,7 +74,8 @@ impl SqliteStore {
         Ok(())
     }
 
-    /// Returns a slice of free pages to the file system. Returns whether there are more.
+    /// Gives some free pages back to the file system, if there are too many. Returns `true` if it did, in which case
+    /// there may be more.
     async fn return_free_pages(&self) -> Result<bool, StoreError> {
         let is_needed = self.readers.read(vacuum::is_needed).await?;
         if is_needed {
@@ -83,8 +84,8 @@ impl SqliteStore {
         Ok(is_needed)
     }
 
-    /// Runs one slice of the upkeep of the counts, and returns whether there is more to do. The writer runs the upkeep
-    /// only as part of other writes, so an idle queue depends on this call.
+    /// Updates the statistics tables for a few milliseconds, and returns whether there is more to do. The writer
+    /// updates them only as part of other writes, so an idle queue depends on this call.
     async fn keep_counts(&self) -> Result<bool, StoreError> {
         if self.cleaner.is_recount_due()
             && let Some(correction) = self.readers.read(completed::recount).await?

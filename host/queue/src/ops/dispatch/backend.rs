@@ -18,11 +18,10 @@ pub(crate) trait ClaimBackend {
     /// Whether jobs without a group are leased together, by [`Self::lease_batch`], after all of them have been picked.
     const BATCHES_LEASES: bool;
 
-    /// The claim's transaction.
     fn tx(&self) -> &dyn Tx;
 
-    /// Checks for the conditions that give a claim extra work (see [`Survey`]). The planner calls this again whenever
-    /// it has made more jobs claimable.
+    /// Checks for pauses, limits, changed parents and the other rare conditions in a [`Survey`]. The planner calls this
+    /// again whenever it has made more jobs claimable.
     ///
     /// If a wanted type has limits or groups, this must also exclude other claims for such types until the transaction
     /// ends, so that concurrent claims can't exceed a limit together (I16).
@@ -54,8 +53,9 @@ pub(crate) trait ClaimBackend {
     /// [cancelled](super::claimed::cancel_unleasable).
     async fn lease_one(&self, claim: &Claim, job_type: &JobType, job: JobRef) -> Result<Option<Claimed>>;
 
-    /// Leases up to as many jobs of each type and priority as were picked, and returns them in claim order. If a picked
-    /// job is locked, a later one may take its place. It is called only if [`Self::BATCHES_LEASES`] is set.
+    /// Leases the picked jobs, and returns them in claim order. If a picked job is locked, a later job of the same type
+    /// and priority may take its place, or fewer jobs may be returned. It is called only if [`Self::BATCHES_LEASES`] is
+    /// set.
     async fn lease_batch(&self, _claim: &Claim, _picks: &[Pick]) -> Result<Vec<Claimed>> {
         Ok(Vec::new())
     }
@@ -75,7 +75,8 @@ pub(crate) struct Survey {
     pub(crate) has_type_states: bool,
     /// Whether any parent has changed and its children haven't been updated yet.
     pub(crate) has_changed_parents: bool,
-    /// Whether any group hold is in effect.
+    /// Whether any group is barred from starting jobs for a while, because one of its handlers was told to try again
+    /// later. Such groups are listed in `jobs__holds`.
     pub(crate) has_group_holds: bool,
     /// Whether the clock has been set back since a rate limit was last used.
     pub(crate) is_clock_set_back: bool,

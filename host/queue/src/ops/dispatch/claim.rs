@@ -47,7 +47,8 @@ pub(crate) async fn claim(mut db: impl ClaimBackend, claim: &Claim) -> Result<Cl
     // 6. Report which types have nothing more to claim, and until when.
     let mut claims = plan.report(&db, jobs, survey).await?;
     if has_more_children {
-        // Any type may have children that the next claim releases.
+        // Some children remain to be updated, and they may be of any type. No type is reported as exhausted, so that
+        // the worker claims again.
         claims.exhausted.clear();
     }
     Ok(claims)
@@ -83,13 +84,14 @@ async fn take_survey(db: &mut impl ClaimBackend, claim: &Claim) -> Result<Survey
     Ok(survey)
 }
 
-/// The wanted types during a claim.
+/// The state of the types that a claim asks for.
 struct Plan<B: ClaimBackend> {
     /// The admitted types, which may lease jobs.
     types: Vec<TypeClaim<B>>,
     /// The types that are paused or throttled.
     exhausted: Vec<Exhausted>,
-    /// See [`Claims::limited`].
+    /// The types that have limits and aren't paused. The worker is told about them, because their jobs are never
+    /// prefetched.
     limited: Vec<JobType>,
 }
 
@@ -122,7 +124,7 @@ impl<B: ClaimBackend> Plan<B> {
         Ok(has_promoted)
     }
 
-    /// Updates the types whose earliest deferred job has just been promoted.
+    /// Looks up the earliest deferred job again, for each type whose due jobs have just been promoted.
     async fn reread_next_deferred(&mut self, db: &B) -> Result<()> {
         for of_type in &mut self.types {
             if of_type.has_job_to_promote(db.tx().now()) {

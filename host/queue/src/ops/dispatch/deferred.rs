@@ -1,7 +1,8 @@
 //! Keeps jobs that aren't due out of the way of claims.
 //!
-//! Such jobs are marked as `deferred`, which moves them to an index that is ordered by time. The mark is only a hint: a
-//! claim first promotes the deferred jobs that are due, and defers unmarked future jobs if it meets many.
+//! Such jobs are marked as `deferred`, which moves them to an index that is ordered by time. The mark is only a hint. A
+//! claim first *promotes* the deferred jobs that have become due, by clearing their mark. If it then meets many
+//! unmarked jobs that aren't due, it defers them.
 //!
 //! PostgreSQL ignores the mark on jobs without a group, because their scan stops at the first future job anyway.
 
@@ -11,11 +12,13 @@ use crate::ops::set_aside::{self, not_set_aside};
 use crate::sql::{Result, Sql, Tx, sql};
 use crate::{JobRef, JobType};
 
-/// The maximum number of jobs that one claim promotes or defers, which takes a few milliseconds. If more become due at
-/// the same time, claim order applies only among the earliest.
+/// The maximum number of jobs that a claim promotes or defers at once, which takes a few milliseconds. Jobs are
+/// promoted by due time. If more than this become due together, a job with a high priority may have to wait for a later
+/// claim.
 pub(crate) const MAX_MOVED: usize = 1000;
 
-/// A claim steps over this many future jobs of a type without deferring them, because a write would cost more.
+/// A claim defers a type's future jobs only if it meets more than this many. Stepping over a few is cheaper than
+/// writing to their rows.
 pub(crate) const TOLERATED: usize = 16;
 
 const DUE: Sql = sql!(

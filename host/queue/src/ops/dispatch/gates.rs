@@ -13,10 +13,11 @@ use crate::{Claim, Exhausted, JobType, Quota, Timestamp, TypeLimits, TypeStates,
 const RUNNING: Sql =
     sql!("SELECT type, {sqlite: 1} {postgres: count(*)} AS running", from_index!(running), "{postgres: GROUP BY type}");
 
-/// The wanted types of a claim, sorted by whether they may take a job.
+/// The types that a claim asks for, divided into those that may take a job and those that may not.
 #[derive(Default)]
 pub(crate) struct Admission {
-    /// The types that may take a job. Each want has been reduced to what the type's limits allow.
+    /// The types that may take a job, with their limits if they have any. Each `Want` has been reduced to the number of
+    /// jobs that those limits allow.
     pub(crate) open: Vec<(Want, Option<Limited>)>,
     pub(crate) paused: Vec<Exhausted>,
     /// The types that have reached their limits. The time is when the rate allows another start, or `None` if a running
@@ -27,7 +28,8 @@ pub(crate) struct Admission {
 }
 
 impl Admission {
-    /// Sorts the claim's types. Usually no type has a pause or limits, and then this runs no query.
+    /// Checks each of the claim's types against its pause and limits. Usually no type has either, and then this runs no
+    /// query.
     pub(crate) async fn read(tx: &dyn Tx, claim: &Claim, survey: Survey) -> Result<Self> {
         let states = if survey.has_type_states { types::states(tx).await? } else { TypeStates::default() };
         let mut admission = Self::default();
@@ -83,9 +85,8 @@ impl Running {
 pub(crate) struct Limited {
     pub(crate) limits: TypeLimits,
     usage: Usage,
-    /// The value of [`Usage::arrival`] in the database, kept so that an unchanged value isn't written again. It is the
-    /// rate limit's only state: when the next job would start if starts were evenly spaced (GCRA's theoretical arrival
-    /// time).
+    /// The value of [`Usage::arrival`] in the database, kept so that an unchanged value isn't written again. The
+    /// arrival time is all that a rate limit stores: when the next job would start if starts were evenly spaced.
     stored_arrival: Option<i64>,
 }
 
@@ -105,7 +106,7 @@ impl Limited {
         self.limits.total.gate(self.usage, now)
     }
 
-    /// Counts a job that was leased.
+    /// Counts a newly leased job against the type's limits, in memory only.
     pub(crate) fn start(&mut self, now: Timestamp) {
         self.limits.total.start(&mut self.usage, now);
     }

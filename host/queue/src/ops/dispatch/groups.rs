@@ -15,6 +15,7 @@ use crate::policy::round_robin::{Cursor, Head, Lookup, RoundRobin};
 use crate::sql::{Params, Result, Row, Sql, Tx, sql};
 use crate::{JobRef, JobType, Quota, Timestamp};
 
+/// Finds the highest priority below `$2` among the jobs in the `grouped` index that have the type `$1`.
 const NEXT_PRIORITY: Sql = sql!(
     "SELECT priority",
     from_index!(grouped),
@@ -22,8 +23,12 @@ const NEXT_PRIORITY: Sql = sql!(
     "AND type = $1 AND priority < $2 ORDER BY priority DESC LIMIT 1"
 );
 
-/// Finds the next group in the round-robin, and its usage. `$1`, `$2` and `$3` say whether to read its running jobs,
-/// its rate and its hold, so that a limit that isn't set costs nothing.
+/// Finds the next group in the round-robin, and returns its earliest job with the type `$4` and the priority `$5`.
+/// Groups are ordered by name. The search begins after the group of the job `$6`, or at the start if `$6` is NULL.
+///
+/// The row also shows whether the group may start a job. `running` counts its running jobs, `arrival` is the state of
+/// its rate limit (see `rates`), and `held_until` is a time before which none of its jobs may start. These three are
+/// read only if `$1`, `$2` and `$3` respectively are true, so that a limit that isn't set costs nothing.
 const NEXT_GROUP: Sql = sql!(
     r#"
     SELECT priority, scheduled_at, seq,
@@ -40,6 +45,7 @@ const NEXT_GROUP: Sql = sql!(
        ORDER BY group_key, scheduled_at, seq LIMIT 1"#
 );
 
+/// Lists the earliest `$4` jobs with the type `$1` and the priority `$2` that are in the same group as the job `$3`.
 const FIRST_OF_GROUP: Sql = sql!(
     "SELECT priority, scheduled_at, seq",
     from_index!(grouped),
@@ -48,7 +54,10 @@ const FIRST_OF_GROUP: Sql = sql!(
        ORDER BY scheduled_at, seq LIMIT $4"#
 );
 
-/// Reads the same usage as [`NEXT_GROUP`], for the group of the job `$4`.
+/// Reads how much of its limits the group of the job `$4` uses. Returns no row if the job has no group.
+///
+/// `running` counts the group's running jobs, `arrival` is the state of its rate limit (see `rates`), and `held_until`
+/// is a time before which none of its jobs may start. These are read only if `$1`, `$2` and `$3` respectively are true.
 const USAGE: Sql = sql!(
     r#"
     SELECT
@@ -62,6 +71,8 @@ const USAGE: Sql = sql!(
     FROM "jobs" AS job WHERE seq = $4 AND group_key IS NOT NULL"#
 );
 
+/// Keeps all jobs with the same type and group as the job `$1` from starting before `$2`. If the group is already held
+/// for longer, that time stays.
 const HOLD: Sql = sql!(
     r#"
     INSERT INTO "jobs__holds" AS hold (type, group_key, held_until)
@@ -69,7 +80,7 @@ const HOLD: Sql = sql!(
     ON CONFLICT (type, group_key) DO UPDATE SET held_until = greatest(hold.held_until, excluded.held_until)"#
 );
 
-/// Deletes expired group holds. It runs whenever a hold is added, so that no maintenance task is needed.
+/// Deletes a few expired rows of `jobs__holds`. It runs whenever a row is added, so that no maintenance task is needed.
 const PRUNE_HOLDS: Sql = sql!(
     r#"
     DELETE FROM "jobs__holds" WHERE (type, group_key) IN (
@@ -77,7 +88,7 @@ const PRUNE_HOLDS: Sql = sql!(
         WHERE held_until <= $now ORDER BY held_until LIMIT 16 {postgres: FOR UPDATE SKIP LOCKED})"#
 );
 
-/// Serves one type's jobs that have a group, during one claim.
+/// Takes one type's jobs from each of its groups in turn, during one claim.
 pub(super) struct GroupScan {
     job_type: JobType,
     /// The limits of each group.
@@ -144,7 +155,7 @@ pub(super) async fn usage_of(tx: &dyn Tx, job: JobRef) -> Result<Option<Usage>> 
     tx.first(USAGE, &[&true, &true, &true, &job], usage).await
 }
 
-/// Starts a group hold: no job of the same type and group as `job` starts for `length`.
+/// Keeps all jobs with the same type and group as `job` from starting for `length`. Does nothing if `job` has no group.
 pub(crate) async fn hold(tx: &dyn Tx, job: JobRef, length: Duration) -> Result<()> {
     tx.execute(HOLD, &[&job, &tx.now().after(length.min(MAX_DELAY))]).await?;
     tx.execute(PRUNE_HOLDS, &[]).await.map(drop)

@@ -1,4 +1,4 @@
-//! Stores the usage of each rate limit. A type's own rate is stored under the empty group.
+//! Stores the usage of each rate limit. A type's own rate is stored with an empty `group_key`.
 //!
 //! The usage is one timestamp, the *arrival time*: when the next job would start if starts were evenly spaced. This is
 //! GCRA's theoretical arrival time, which [`crate::policy::limits`] explains.
@@ -9,7 +9,8 @@ use crate::{JobRef, JobType, TypeLimits};
 
 const OF_TYPE: Sql = sql!(r#"SELECT arrival FROM "jobs__rates" WHERE type = $1 AND group_key = ''"#);
 
-/// `$2` is any job of the group, or NULL for the type's own rate.
+/// Stores `$3` as the arrival time of one of the rates of the type `$1`. For a group's rate, `$2` is any job of that
+/// group. For the type's own rate, it is NULL.
 const SET: Sql = sql!(
     r#"
     INSERT INTO "jobs__rates" (type, group_key, arrival, updated_at)
@@ -17,7 +18,8 @@ const SET: Sql = sql!(
     ON CONFLICT (type, group_key) DO UPDATE SET arrival = $3, updated_at = $now"#
 );
 
-/// A row whose arrival time has passed means the same as no row, so a few such rows are deleted whenever one is added.
+/// Deletes a few rows whose arrival time is before `$1`, the current time in microseconds. Such a row means the same as
+/// no row. This runs whenever a row is added.
 const PRUNE: Sql = sql!(
     r#"
     DELETE FROM "jobs__rates" WHERE (type, group_key) IN (
@@ -25,6 +27,8 @@ const PRUNE: Sql = sql!(
         WHERE arrival < $1 ORDER BY arrival LIMIT 16)"#
 );
 
+/// Corrects the rows whose `updated_at` is in the future, which means that the clock was set back. Each arrival time
+/// moves back by as much as its `updated_at` is ahead. Arrival times are in microseconds.
 const FOLLOW_CLOCK: Sql = sql!(
     r#"
     UPDATE "jobs__rates" SET updated_at = $now,
@@ -32,8 +36,11 @@ const FOLLOW_CLOCK: Sql = sql!(
     WHERE updated_at > $now"#
 );
 
-/// Caps arrival times at `$3`. Every row gets a new `updated_at`, capped or not. Otherwise, [`FOLLOW_CLOCK`] could
-/// leave an arrival time above the cap after the clock is set back.
+/// Caps arrival times of the type `$1` at `$3`: those of its groups if `$2` is true, and otherwise its own.
+///
+/// Rows that are already below the cap get a new `updated_at` too. If the clock is later set back, [`FOLLOW_CLOCK`]
+/// moves an arrival time back only as far as its `updated_at` is ahead. With an older `updated_at`, that might not be
+/// far enough to keep it within the cap.
 const LOWER: Sql = sql!(
     r#"
     UPDATE "jobs__rates" SET arrival = CASE WHEN arrival > $3 THEN $3 ELSE arrival END, updated_at = $now
@@ -45,8 +52,8 @@ pub(crate) async fn follow_clock(tx: &dyn Tx) -> Result<()> {
     tx.execute(FOLLOW_CLOCK, &[]).await.map(drop)
 }
 
-/// Caps the stored usage when a type's limits change, so that a previous, slower rate costs at most one burst of the
-/// new rate.
+/// Caps the stored usage when a type's limits change. Starts under an earlier, slower rate can leave the arrival time
+/// far in the future. After the cap, they count for at most one full burst of the new rate.
 pub(super) async fn follow_limits(tx: &dyn Tx, job_type: &JobType, limits: &TypeLimits) -> Result<()> {
     for (is_per_group, rate) in [(false, limits.total.rate), (true, limits.per_group.rate)] {
         if let Some(rate) = rate {

@@ -1,4 +1,4 @@
-//! One job type during a [claim](super::claim).
+//! The state of one job type during a [claim](super::claim).
 //!
 //! A type's due jobs come from two sources. A [`Scan`] reads those without a group in claim order, and a [`GroupScan`]
 //! serves those with a group round-robin. The type's next job is whichever of the two candidates comes first.
@@ -84,7 +84,8 @@ impl<B: ClaimBackend> TypeClaim<B> {
         ungrouped.into_iter().chain(grouped.map(ClaimPosition::of)).min()
     }
 
-    /// Reserves room for the first job without a group, which the caller leases later in a batch.
+    /// Takes the first job without a group off the scan, and counts it against `want` and `free_slots`. The caller
+    /// leases it later, in a batch.
     pub(super) fn pick_ungrouped(&mut self, free_slots: &mut usize) {
         self.scan.due.pop_front();
         self.want.take_one(free_slots);
@@ -130,7 +131,7 @@ impl<B: ClaimBackend> TypeClaim<B> {
         Ok(leased)
     }
 
-    /// Returns the future jobs that the scans had to step over.
+    /// Returns the jobs that the scans had to step over because they aren't due yet.
     pub(super) fn jobs_to_defer(&self) -> impl Iterator<Item = JobRef> {
         let grouped = self.groups.iter().flat_map(|groups| &groups.round_robin.not_due);
         self.scan.to_defer.iter().copied().chain(grouped.map(|head| head.job))

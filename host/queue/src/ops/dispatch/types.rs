@@ -70,7 +70,6 @@ pub(crate) async fn resume(tx: &dyn Tx, scope: &PauseScope) -> Result<Option<Pau
     Ok(pause)
 }
 
-/// Replaces the limits of these types.
 pub(crate) async fn set_limits(tx: &dyn Tx, limits: &[(JobType, TypeLimits)]) -> Result<()> {
     // Sorting by type makes all daemons lock the rows in the same order, which prevents deadlocks.
     let limits: BTreeMap<&JobType, &TypeLimits> = limits.iter().map(|(job_type, limits)| (job_type, limits)).collect();

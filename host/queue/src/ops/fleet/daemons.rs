@@ -38,8 +38,9 @@ const SET_PAUSED: Sql = sql!(
 const IS_PAUSED: Sql = sql!(r#"SELECT 1 FROM "jobs__daemons" WHERE worker = $1 AND paused_at IS NOT NULL"#);
 
 /// Lists the daemons' reports. On PostgreSQL it omits the daemons that have lost their session, because they have died
-/// or are still reconnecting. A live session holds an advisory lock, whose `classid` is the `LOCK_CLASS` in
-/// `postgres/db/session_key.rs`.
+/// or are still reconnecting. A live session holds an advisory lock, whose `objid` is the daemon's `session_key` and
+/// whose `classid` is the `LOCK_CLASS` in `postgres/db/session_key.rs`. A daemon without a `session_key` is always
+/// listed.
 const DAEMONS: Sql = sql!(
     r#"SELECT worker, pid, started_at, seen_at, slots, busy, paused_at, failure, schedules, external_workers FROM "jobs__daemons"
        {postgres: WHERE session_key IS NULL OR session_key IN (
@@ -86,7 +87,7 @@ pub(crate) async fn retire(tx: &dyn Tx, worker: &str) -> Result<()> {
     tx.execute(REMOVE_PLUGINS, &[&worker]).await.map(drop)
 }
 
-/// Pauses or resumes a daemon. Returns `false` if no daemon of that name has announced itself.
+/// Pauses or resumes a daemon. Returns `false` if no daemon of that name has stored a report.
 pub(crate) async fn set_daemon_paused(tx: &dyn Tx, worker: &WorkerName, paused: bool) -> Result<bool> {
     Ok(tx.execute(SET_PAUSED, &[worker, &paused]).await? > 0)
 }
@@ -95,7 +96,7 @@ pub(crate) async fn is_daemon_paused(tx: &dyn Tx, worker: &WorkerName) -> Result
     tx.exists(IS_PAUSED, &[worker]).await
 }
 
-/// Returns when a daemon last announced itself, unless it has retired.
+/// Returns when a daemon last stored its report, or `None` if it has no report.
 pub(crate) async fn seen_at(tx: &dyn Tx, worker: &str) -> Result<Option<Timestamp>> {
     tx.first(SEEN_AT, &[&worker], |row| row.get("seen_at")).await
 }

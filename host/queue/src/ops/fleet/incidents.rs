@@ -8,8 +8,8 @@ use crate::ops::locks;
 use crate::sql::{AnyText, Params, Result, Row, Sql, Tx, sql};
 use crate::{HookAdvance, HookState, Incident, JobRef, PendingHookEvents, TrialAttempt};
 
-/// Records that a job has died, if any hooks exist. Jobs that deliver a hook's message are left out, so that a failing
-/// hook doesn't trigger itself.
+/// Records that the job `$1` has died, with the first `$2` characters of its error, if any hooks exist. Jobs that
+/// deliver a hook's message are left out, so that a failing hook doesn't trigger itself.
 const JOB_DIED: Sql = sql!(
     r#"
     INSERT INTO "jobs__incidents" (kind, at, type, subject, error)
@@ -18,12 +18,15 @@ const JOB_DIED: Sql = sql!(
       AND tags ->> {sqlite: '$."jobq.hook"'} {postgres: 'jobq.hook'} IS NULL"#
 );
 
+/// Records that the version with the digest `$2` of the type `$1` was quarantined, if any hooks exist. The error `$3`
+/// is cut to `$4` characters.
 const VERSION_QUARANTINED: Sql = sql!(
     r#"
     INSERT INTO "jobs__incidents" (kind, at, type, subject, error)
     SELECT 'quarantined', $now, $1, $2, substr($3::text, 1, $4) WHERE EXISTS (SELECT 1 FROM "jobs__hooks")"#
 );
 
+/// Deletes the incidents whose number is `$1` or more behind the newest.
 const PRUNE: Sql =
     sql!(r#"DELETE FROM "jobs__incidents" WHERE number <= (SELECT max(number) FROM "jobs__incidents") - $1"#);
 
@@ -39,8 +42,9 @@ const ADD_HOOK: Sql = sql!(
     INSERT INTO "jobs__hooks" (name, told, last_at, late_types) VALUES ($1, $2, $3, $4) ON CONFLICT (name) DO NOTHING"#
 );
 
-/// Advances a hook's watermark. It changes no row if another daemon has already done so, which keeps a message from
-/// being enqueued twice.
+/// Moves the hook `$1` to the state `$2` to `$4`, if it is still in the state `$5` to `$7`. The `told` column is the
+/// watermark. No row changes if another daemon has advanced the hook first, which keeps a message from being enqueued
+/// twice.
 const ADVANCE: Sql = sql!(
     r#"
     UPDATE "jobs__hooks" SET told = $2, last_at = $3, late_types = $4

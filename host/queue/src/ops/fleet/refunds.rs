@@ -6,6 +6,8 @@ use crate::policy::trial::{Restore, SpentAttempts};
 use crate::sql::{Result, Row, Sql, Tx, sql};
 use crate::{Digest, JobType, Lease, Refund, Status, TrialAttempt};
 
+/// Notes that the job `$3` has spent one more attempt on the version with the type `$1` and the digest `$2`. `$4` is
+/// that attempt's fencing token. `$5` is when the job was due, and is stored only for the first such attempt.
 const SPEND: Sql = sql!(
     r#"
     INSERT INTO "jobs__spent" AS spent (type, digest, seq, lease, attempts, scheduled_at) VALUES ($1, $2, $3, $4, 1, $5)
@@ -14,6 +16,7 @@ const SPEND: Sql = sql!(
 
 const FORGET: Sql = sql!(r#"DELETE FROM "jobs__spent" WHERE type = $1 AND digest = $2"#);
 
+/// Returns a row if a job is owed a refund for the version `($1, $2)`, and is neither running nor set aside.
 const IS_DUE: Sql = sql!(
     r#"
     SELECT 1 FROM "jobs__spent" AS job
@@ -22,8 +25,11 @@ const IS_DUE: Sql = sql!(
     "LIMIT 1"
 );
 
-/// Locks and lists the jobs that have spent attempts on a version. Rows that another transaction has locked are left
-/// for a later call.
+/// Locks and lists the jobs that have spent attempts on the version with the type `$1` and the digest `$2`. Rows that
+/// another transaction has locked are left for a later call.
+///
+/// Each row has two fencing tokens. `lease` is that of the latest attempt to refund, and `token` is the job's current
+/// one.
 const SPENT: Sql = sql!(
     r#"
     SELECT spent.seq, spent.lease, spent.attempts, spent.scheduled_at, job.status, job.lease AS token
@@ -34,6 +40,7 @@ const SPENT: Sql = sql!(
 
 const LOWER_COUNT: Sql = sql!(r#"UPDATE "jobs" SET attempts = greatest(attempts - $2, 0) WHERE seq = $1"#);
 
+/// Makes the job `$1` pending again, with `$2` fewer attempts and its earlier due time `$3`.
 const RESTORE: Sql = sql!(
     r#"
     UPDATE "jobs" SET status = 'pending', attempts = greatest(attempts - $2, 0), scheduled_at = $3, completed_at = NULL
@@ -58,7 +65,7 @@ pub(super) async fn forget(tx: &dyn Tx, job_type: &JobType, digest: Digest) -> R
     tx.execute(FORGET, &[job_type, &digest]).await.map(drop)
 }
 
-/// Returns whether [`refund`] has anything to do.
+/// Returns whether any job is owed attempts that it spent on this version, and is neither running nor set aside.
 pub(crate) async fn is_due(tx: &dyn Tx, job_type: &JobType, digest: Digest) -> Result<bool> {
     tx.exists(IS_DUE, &[job_type, &digest]).await
 }
@@ -80,7 +87,8 @@ pub(crate) async fn refund(tx: &dyn Tx, job_type: &JobType, digest: Digest) -> R
     Ok(refund)
 }
 
-/// Refunds the attempts of one job. Returns `None` if the refund has to wait because the job is running.
+/// Refunds the attempts of one job, whose current status and fencing token are `status` and `token`. Returns `None` if
+/// the refund has to wait because the job is running.
 async fn restore(tx: &dyn Tx, spent: &SpentAttempts, status: Status, token: i64) -> Result<Option<Refund>> {
     let SpentAttempts { job, attempts, scheduled_at, .. } = spent;
     let is_dead = status == Status::Dead;
@@ -105,7 +113,10 @@ async fn restore(tx: &dyn Tx, spent: &SpentAttempts, status: Status, token: i64)
     }))
 }
 
-/// Reads a row of [`SPENT`]: the attempts that a job has spent, its current status and its fencing token.
+/// Reads the attempts that a job has spent, followed by the job's current status and current fencing token.
+///
+/// The column `lease` is the token of the latest attempt to refund, and the column `token` is the job's current one.
+/// They differ if the job has been claimed again since.
 fn read(row: &dyn Row) -> Result<(SpentAttempts, Status, i64)> {
     let spent = SpentAttempts {
         job: row.get("seq")?,

@@ -25,8 +25,9 @@ const SET: Sql = sql!(
 
 const REMOVE: Sql = sql!(r#"DELETE FROM "jobs__schedules" WHERE name = ANY ($1)"#);
 
-/// Advances a schedule to its next occurrence. It changes no row if another daemon has already done so, which keeps an
-/// occurrence from being enqueued twice.
+/// Advances the schedule `$1` to its next occurrence, `$6`. `$2` to `$5` are the timing and the `next_at` that the
+/// caller has read. No row changes if the schedule has since been paused, retimed or advanced by another daemon, which
+/// keeps an occurrence from being enqueued twice.
 const TICK: Sql = sql!(
     r#"
     UPDATE "jobs__schedules" SET next_at = $6, last_at = $7, error = NULL

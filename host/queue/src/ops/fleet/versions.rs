@@ -33,6 +33,7 @@ const ACTIVATE: Sql = sql!(
     ON CONFLICT (type, digest) DO UPDATE SET activated_at = $now"#
 );
 
+/// Stores a version's state and the counts of its trial.
 const COUNT: Sql = sql!(
     r#"
     UPDATE "jobs__versions" SET state = $3, since = $4, good = $5, bad_in_a_row = $6, bad_jobs = $7, first_bad_at = $8,
@@ -42,6 +43,7 @@ const COUNT: Sql = sql!(
 
 const OUTCOMES: Sql = sql!(r#"SELECT digest, outcome FROM "jobs__attempts" WHERE seq = $1 AND digest IS NOT NULL"#);
 
+/// Puts a quarantined version on trial again, and resets its counts.
 const RELEASE: Sql = sql!(
     r#"
     UPDATE "jobs__versions" SET state = 'trial', since = $now, good = 0, bad_in_a_row = 0, bad_jobs = '', returned = 0,
@@ -78,7 +80,8 @@ pub(crate) async fn release(tx: &dyn Tx, job_type: &JobType) -> Result<Option<Di
     Ok(Some(newest.digest))
 }
 
-/// Counts an attempt that a worker has just ended towards the trials of its type.
+/// Counts an attempt that a worker has just ended towards the trials of its type's plugin versions. As a result, a
+/// version may pass its trial or be quarantined.
 pub(crate) async fn count(
     tx: &dyn Tx,
     lease: &Lease,

@@ -18,6 +18,8 @@ const INSERT: Sql = sql!(
 
 const WORKER: Sql = sql!(r#"SELECT worker FROM "jobs" WHERE seq = $1"#);
 
+/// Fills in the timing and resource usage of an attempt that was recorded without them when its job was cancelled. `$1`
+/// to `$3` are the job, token and worker of the attempt's lease.
 const COMPLETE_CANCELLED: Sql = sql!(
     r#"
     UPDATE "jobs__attempts" SET started_at = $4, duration_ms = $5, fuel = $6, peak_memory_bytes = $7, digest = $8
@@ -25,6 +27,7 @@ const COMPLETE_CANCELLED: Sql = sql!(
       AND EXISTS (SELECT 1 FROM "jobs" WHERE seq = $1 AND lease = $2 AND worker = $3 AND status = 'cancelled')"#
 );
 
+/// Deletes all but the latest `$2` attempts of the job `$1`.
 const TRIM: Sql = sql!(
     r#"
     DELETE FROM "jobs__attempts"
@@ -60,7 +63,8 @@ pub(crate) async fn finish(tx: &dyn Tx, receipt: &Receipt, outcome: Outcome) -> 
     if outcome == Outcome::Completed { Ok(()) } else { trim(tx, receipt.lease.job).await }
 }
 
-/// A running attempt that ends without a receipt, because its worker was lost or its job was cancelled.
+/// A running attempt that ends without a `Receipt` from its worker, because the worker was lost or the job was
+/// cancelled.
 pub(crate) struct Interrupted<'a> {
     pub(crate) job: JobRef,
     pub(crate) job_type: &'a str,

@@ -10,7 +10,8 @@ use crate::policy::wait::{self, BLOCKED, Candidate};
 use crate::sql::{Result, Row, Sql, Tx, sql};
 use crate::{FinishedJob, Id, JobRef, JobType, Relatives, Status, WaitOutcome, WaitReply, WaitTarget};
 
-/// Reads the jobs `$2` that the job `$1` wants to wait for.
+/// Reads the jobs with the ids `$2`, which the job `$1` wants to wait for. `is_dependency` says that `$1` already has
+/// the job as an ordinary parent, rather than one that a wait has added.
 ///
 /// `is_child` says that `$1` enqueued the job. Ids can be reused after a deletion, so `enqueued_by` alone doesn't prove
 /// that: the child must also have been inserted after `$1`.
@@ -23,8 +24,11 @@ const CANDIDATES: Sql = sql!(
     FROM "jobs" AS job WHERE job.id = ANY ($2)"#
 );
 
-/// Finds the job and up to 10,000 jobs that wait for it, directly or indirectly. Waiting for any of these would form a
-/// cycle. A longer cycle is found and cancelled by a later claim.
+/// Finds the job `$1` and the jobs that wait for it, directly or indirectly. If `$1` waited for any of these, the jobs
+/// would form a cycle.
+///
+/// The search stops at 10,000 jobs, including `$1`, so it can miss a cycle. A later claim checks for cycles again, but
+/// with the same limit: it catches only a cycle within the job's nearest 10,000 ancestors.
 const DEPENDENTS: Sql = sql!(
     r#"
     WITH RECURSIVE dependents (seq) AS (
@@ -38,6 +42,8 @@ const DEPENDENTS: Sql = sql!(
 
 const RESULTS: Sql = sql!(r#"SELECT id, status, result, error FROM "jobs" WHERE id = ANY ($1)"#);
 
+/// Makes the jobs with the ids `$2` parents of the job `$1`, unless they already are. Each new dependency is met
+/// however its parent ends.
 const ADD: Sql = sql!(
     r#"
     INSERT INTO "jobs__after" (seq, parent, any_end, awaited) SELECT $1, job.seq, true, true FROM "jobs" AS job
@@ -50,8 +56,9 @@ const UPDATE_BLOCKED: Sql = sql!(
     r#"UPDATE "jobs" SET blocked = EXISTS (SELECT 1 FROM "jobs__after" WHERE seq = $1 AND state = 'waiting') WHERE seq = $1"#
 );
 
-/// Locks and lists the awaited jobs that are cancelled along with the job `$1`. These include jobs that a parent has
-/// already cancelled, because retrying that parent would otherwise revive them.
+/// Locks and lists the jobs that the job `$1` awaits and that have to be cancelled along with it. These are the
+/// unfinished jobs, and those that one of their own parents has cancelled. Retrying that parent would otherwise revive
+/// the latter.
 const CANCELLABLE: Sql = sql!(
     r#"
     SELECT job.seq, job.id, job.status, EXISTS (SELECT 1 FROM "jobs__after" WHERE seq = job.seq AND awaited) AS is_waiter

@@ -29,7 +29,7 @@ pub(crate) async fn many(tx: &dyn Tx, jobs: &[JobRef], from: &[Status]) -> Resul
     Ok(result)
 }
 
-/// Cancels a job and, recursively, the children that it is waiting for.
+/// Cancels a job and, recursively, the jobs that its handler is waiting for.
 async fn cancel(tx: &dyn Tx, target: Option<Target>) -> Result<Cancelled> {
     let Some(target) = target else { return Ok(Cancelled::NotFound) };
     let cancelled = cancel_alone(tx, &target).await?;

@@ -10,6 +10,7 @@ const ADD: Sql = sql!(
     {sqlite: VALUES ($1, $now, $2, $3, $4, (SELECT coalesce(max(number), 0) + 1 FROM "jobs__changes" WHERE seq = $1))}"#
 );
 
+/// Deletes all but the latest `$2` changes of the job `$1`.
 const TRIM: Sql = sql!(
     r#"
     DELETE FROM "jobs__changes"

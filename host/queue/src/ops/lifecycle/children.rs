@@ -17,22 +17,29 @@ const BUDGET: usize = 500;
 
 const NEXT_CHANGED: Sql = sql!(r#"SELECT min(parent) AS parent FROM "jobs__changed_parents" WHERE parent > $1"#);
 
-/// Reads a parent and locks it against changes. Any transaction that changes the parent has then either committed
-/// already, so that the claim sees the change, or commits later and sees every dependency that the claim saw.
+/// Reads the parent `$1` and locks it against changes. Returns no row if it is deleted or another transaction has
+/// locked it.
+///
+/// The lock keeps a change of the parent from being missed. A change that has already committed is seen by this claim.
+/// Any other change has to wait for this claim, and then sees every dependency that the claim saw.
 const LOCK_PARENT: Sql =
     sql!(r#"SELECT id, status, blocked FROM "jobs" WHERE seq = $1 {postgres: FOR SHARE SKIP LOCKED}"#);
 
-/// Runs when [`LOCK_PARENT`] has returned no row, to tell a locked parent from a deleted parent.
+/// Returns a row if the job `$1` exists. A parent that exists but couldn't be read is locked by another transaction.
 const IS_LOCKED: Sql = sql!(r#"{postgres: SELECT 1 FROM "jobs" WHERE seq = $1}"#);
 
 const CHANGE_DONE: Sql = sql!(r#"DELETE FROM "jobs__changed_parents" WHERE parent = $1"#);
 
+/// Lists up to `$3` children of the parent `$1` whose dependency on it has the state `$2`. The caller passes a state
+/// that no longer fits the parent's status.
 const OUTDATED: Sql = sql!(
     r#"SELECT seq FROM "jobs__after" AS job WHERE parent = $1 AND state = $2"#,
     not_set_aside!(),
     "ORDER BY seq LIMIT $3"
 );
 
+/// Updates the dependencies of the children `$1` on the parent `$2`, if they still have the state `$3`. The new state
+/// is `$4` for a child that runs however its parent ends, and `$5` for a child that needs it to complete.
 const UPDATE_STATES: Sql = sql!(
     r#"
     UPDATE "jobs__after" SET state = CASE WHEN any_end THEN $4 ELSE $5 END WHERE seq = ANY ($1) AND parent = $2 AND state = $3"#
@@ -59,6 +66,8 @@ const REVIVE: Sql = sql!(
 
 const WAIVE: Sql = sql!(r#"UPDATE "jobs__after" SET state = 'waived' WHERE seq = $1 AND state = 'broken'"#);
 
+/// Sets whether each of the jobs `$1` is blocked, when it is due, and its start deadline. The four parameters are lists
+/// with one element per job.
 const SET_BLOCKED: Sql = sql!(
     r#"
     {sqlite: UPDATE "jobs" SET blocked = $2, scheduled_at = $3, start_by = $4, deferred = $3 > $now WHERE seq = $1}
@@ -88,8 +97,8 @@ pub(crate) async fn update(tx: &dyn Tx) -> Result<bool> {
             continue;
         }
 
-        // `progress` keeps this initial value if the update below is abandoned because it would have to wait for a
-        // lock.
+        // If the update below is abandoned to avoid waiting for a lock, `progress` keeps this initial value, and the
+        // parent is skipped.
         let mut progress = Progress { updated: 0, has_locked: true };
         let update = async {
             progress = update_children(tx, job, parent.as_ref(), left).await?;
@@ -136,8 +145,8 @@ struct Progress {
 /// Updates up to `limit` children of a parent. `parent` is `None` if it has been deleted. If children remain, the
 /// parent stays recorded as changed.
 async fn update_children(tx: &dyn Tx, job: JobRef, parent: Option<&Parent>, limit: usize) -> Result<Progress> {
-    // The parent is removed from the changed parents before the update, not after it. The update may cancel the parent
-    // itself, and that new change must stay recorded.
+    // The parent is removed from `jobs__changed_parents` before the update, not after it. The update may cancel the
+    // parent itself, and that new change must stay recorded.
     tx.execute(CHANGE_DONE, &[&job]).await?;
     let status = parent.map(|parent| parent.status);
     let if_any_end = DependencyState::of(status, true);
@@ -148,8 +157,9 @@ async fn update_children(tx: &dyn Tx, job: JobRef, parent: Option<&Parent>, limi
     for state in DependencyState::outdated(status) {
         let outdated: Vec<JobRef> =
             tx.all(OUTDATED, &[&job, state, &(limit - children.len())], |row| row.get("seq")).await?;
-        // The children are locked first. Every transaction that changes a job's dependencies locks the job too, so
-        // `reconcile` then sees all earlier changes. `locked` lists the children that another transaction holds.
+        // Every transaction that changes a job's dependencies also locks the job. Locking the children first therefore
+        // ensures that `reconcile` sees all earlier changes. `locked` lists the children that couldn't be locked,
+        // because another transaction holds them.
         let locked = locks::try_lock_jobs(tx, &outdated).await?;
         children.extend(outdated.into_iter().filter(|child| !locked.contains(child)).map(|child| (child, state)));
         has_locked |= !locked.is_empty();

@@ -8,8 +8,10 @@ use crate::ops::query::origins;
 use crate::sql::{Result, Row, Sql, Tx, sql};
 use crate::{DependencyState, Id, JobRef, Relative, Relatives};
 
-/// Inserting a dependency fires a trigger that blocks the child. A later claim releases it if the parent has already
-/// finished.
+/// Makes the job with the id `$1` wait for the job with the id `$2`, unless it already does. If `$3` is true, a dead or
+/// cancelled parent also meets the dependency.
+///
+/// The insert fires a trigger that blocks the child. A later claim releases it if the parent has already finished.
 const ADD: Sql = sql!(
     r#"
     INSERT INTO "jobs__after" (seq, parent, any_end)
@@ -23,11 +25,12 @@ const REMOVE: Sql = sql!(
     RETURNING any_end"#
 );
 
-/// Returns a row if no job between `$1` and `$2` has children, which saves SQLite one statement per job. PostgreSQL
-/// doesn't need this, because it checks a whole list in one statement.
+/// Returns a row if no job with a `seq` from `$1` to `$2` has children. SQLite runs a statement once for each job in a
+/// list, so this one check can save many statements. PostgreSQL handles a whole list at once, and doesn't need it.
 const CHILDLESS: Sql =
     sql!(r#"{sqlite: SELECT 1 WHERE NOT EXISTS (SELECT 1 FROM "jobs__after" WHERE parent BETWEEN $1 AND $2)}"#);
 
+/// Adds those of the jobs `$1` that have children to `jobs__changed_parents`.
 const RECORD_CHANGES: Sql = sql!(
     r#"
     {sqlite: INSERT OR IGNORE INTO "jobs__changed_parents" (parent) SELECT parent FROM "jobs__after" WHERE parent = $1 LIMIT 1}
@@ -49,17 +52,22 @@ const OF_CHILD: Sql = sql!(
 
 const SET_STATE: Sql = sql!(r#"UPDATE "jobs__after" SET state = $3 WHERE seq = $1 AND parent = $2"#);
 
-/// Returns a row if the job `$1` might be part of a cycle, which is much cheaper to check than [`IS_OWN_ANCESTOR`]. A
-/// cycle has to come back to where it started, so one of its dependencies must span the job's `seq`:
-/// `child <= $1 <= parent`.
+/// Returns a row if the job `$1` might be part of a cycle. This is much cheaper than searching the job's ancestors.
+///
+/// A parent is normally inserted before its child, so going from child to parent leads to ever lower values of `seq`.
+/// To come back to `$1`, a cycle needs a dependency that goes the other way, with `child <= $1 <= parent`. Such
+/// dependencies are rare, and have an index of their own.
 const MAY_BE_IN_CYCLE: Sql = sql!(
     r#"
     SELECT 1 FROM "jobs__after" {sqlite: INDEXED BY "jobs__backward"}
     WHERE seq <= parent AND state = 'waiting' AND parent >= $1 AND seq + 0 <= $1 LIMIT 1"#
 );
 
-/// Returns a row if a job waits for itself, directly or indirectly. It checks each child's status as well as the
-/// dependency's state, because a cancelled child keeps its `waiting` dependencies in case it is retried.
+/// Returns a row if the job `$1` waits for itself, directly or indirectly. Only its nearest 10,000 ancestors are
+/// searched.
+///
+/// The search follows only the dependencies of unfinished jobs, because a cancelled job keeps its `waiting`
+/// dependencies in case it is retried.
 const IS_OWN_ANCESTOR: Sql = sql!(
     r#"
     WITH RECURSIVE ancestors (seq) AS (

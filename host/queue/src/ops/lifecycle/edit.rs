@@ -9,6 +9,7 @@ use crate::policy::expiry::Timing;
 use crate::sql::{Result, Tx, sql};
 use crate::{Edit, Edited, Event, Id};
 
+/// Changes the job `$1`. For each of `$2` to `$6`, NULL leaves the column as it is.
 const EDIT: Assignment = Assignment {
     update: sql!(
         r#"

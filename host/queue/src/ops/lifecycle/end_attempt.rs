@@ -1,6 +1,7 @@
 //! The operations that end an attempt: complete, fail, snooze, requeue and unclaim.
 //!
-//! Each is one `UPDATE` that is fenced by the lease. All but unclaim also record the attempt.
+//! Each is one `UPDATE` that takes effect only if the lease is still held. Its `$1`, `$2` and `$3` are the lease's job,
+//! fencing token and worker. All but unclaim also record the attempt.
 
 use std::time::Duration;
 
@@ -14,8 +15,9 @@ use crate::{AttemptFailure, AttemptWrite, JobRef, Lease, NewJob, Next, Outcome, 
 /// Marks a job as completed.
 ///
 /// On SQLite, the `padding` column shrinks by as much as the row grows, so that the row can be updated in place (see
-/// `LEASE` in `sqlite/dispatch/claim.rs`). The row grows by the result, and by 2 bytes because `completed` is longer
-/// than `running`. Setting `completed_at` and clearing `lease_until` cancel out.
+/// `LEASE` in `sqlite/dispatch/claim.rs`). The row grows by the result, `$6`, and by 2 bytes because `completed` is
+/// longer than `running`. Setting `completed_at` and clearing `lease_until` cancel out. A result or padding of more
+/// than 57 bytes takes an extra byte in the row's header.
 const COMPLETE: Sql = sql!(
     r#"
     UPDATE "jobs" SET status = 'completed', completed_at = $now, started_at = $4, attempts = $5, result = $6, error = NULL,
@@ -72,7 +74,7 @@ pub(crate) async fn complete(
     Ok(written)
 }
 
-/// Like [`complete`], for the attempts of many callers, without follow-ups.
+/// Completes the attempts of many callers, none of which has follow-ups. Each call is a receipt and the job's result.
 pub(crate) async fn complete_calls(tx: &dyn Tx, calls: &[&(Receipt, String)]) -> Result<Vec<AttemptWrite>> {
     let mut written = Vec::with_capacity(calls.len());
     let mut done = Vec::with_capacity(calls.len());
@@ -95,7 +97,8 @@ async fn mark_completed(tx: &dyn Tx, receipt: &Receipt, result: &str) -> Result<
     record(tx, is_held, receipt, Outcome::Completed, None).await
 }
 
-/// Cleans up after jobs whose rows and attempts have just been marked as completed.
+/// Does the remaining work for jobs that have just been marked as completed. Deletes their steps if the receipt asks
+/// for that, and records the change so that a claim updates their children.
 pub(crate) async fn completed(tx: &dyn Tx, receipts: &[&Receipt]) -> Result<()> {
     for receipt in receipts.iter().filter(|receipt| receipt.drops_steps) {
         steps::delete_all(tx, receipt.lease.job).await?;
@@ -158,7 +161,8 @@ pub(crate) async fn unclaim(tx: &dyn Tx, Lease { job, token, worker }: &Lease) -
     fence::update(tx, UNCLAIM, &[job, token, worker]).await.map(drop)
 }
 
-/// Records the attempt and counts it towards its version's trial, if its lease was still held.
+/// Records the attempt, and counts it towards its plugin version's trial. `is_held` says whether the attempt still had
+/// its lease. If it didn't, this only adds the usage and logs to an attempt whose job was cancelled.
 async fn record(
     tx: &dyn Tx,
     is_held: bool,

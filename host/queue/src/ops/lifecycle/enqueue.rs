@@ -8,6 +8,8 @@ use crate::policy::replace::{Replacement, cycle_refusal};
 use crate::sql::{Error, Result, Sql, Tx, sql};
 use crate::{Enqueued, Id, JobRef, Key, NewJob, OnDuplicate};
 
+/// Deletes a job that has turned out to be a duplicate just after it was inserted. That takes a concurrent writer, so
+/// it can't happen on SQLite.
 const UNDO_INSERT: Sql = sql!(r#"{postgres: DELETE FROM "jobs" WHERE id = $1}"#);
 
 const ID: Sql = sql!(r#"SELECT id FROM "jobs" WHERE seq = $1"#);
@@ -15,7 +17,6 @@ const ID: Sql = sql!(r#"SELECT id FROM "jobs" WHERE seq = $1"#);
 /// The maximum number of tries to enqueue a job with a key. A try fails if the key's holder finishes concurrently.
 const MAX_ROUNDS: usize = 10;
 
-/// Adds the jobs of one caller.
 pub(crate) async fn enqueue(tx: &dyn Tx, jobs: &[NewJob]) -> Result<Vec<Enqueued>> {
     let mut plain = Vec::new();
     let results = add_all(tx, jobs, &mut plain).await?;
@@ -23,7 +24,7 @@ pub(crate) async fn enqueue(tx: &dyn Tx, jobs: &[NewJob]) -> Result<Vec<Enqueued
     Ok(results)
 }
 
-/// Adds `follow_ups` on behalf of `job`.
+/// Enqueues `follow_ups`, with the id of `job` as their `enqueued_by`.
 pub(super) async fn follow_ups(tx: &dyn Tx, job: JobRef, mut follow_ups: Vec<NewJob>) -> Result<()> {
     if follow_ups.is_empty() {
         return Ok(());
@@ -55,8 +56,8 @@ pub(crate) fn is_plain(job: &NewJob) -> bool {
     job.key.is_none() && job.exclusive_schedule.is_none() && job.after.is_empty()
 }
 
-/// Adds `jobs` in order. [Plain](is_plain) jobs are collected in `plain` and inserted together, and the caller must
-/// insert those that remain there.
+/// Adds `jobs` in order. Consecutive [plain](is_plain) jobs are collected in `plain`, so that one statement can insert
+/// them all. The caller must insert any that are still in `plain` when this returns.
 async fn add_all<'a>(tx: &dyn Tx, jobs: &'a [NewJob], plain: &mut Vec<&'a NewJob>) -> Result<Vec<Enqueued>> {
     let mut aliases = Aliases::default();
     let mut results = Vec::with_capacity(jobs.len());

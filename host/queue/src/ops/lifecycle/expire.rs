@@ -14,6 +14,8 @@ use crate::{AttemptWrite, CancelledBy, Expired, JobRef, JobType, Lease, Priority
 const BY_OWN_DEADLINE: Sql =
     sql!("SELECT seq", from_index!(start_by), "AND start_by < $now", not_set_aside!(), "ORDER BY start_by LIMIT $1");
 
+/// Finds up to `$3` jobs in one index that have missed the start deadline of their type, `$1`. Such a job has never
+/// started, has no deadline of its own, and was both created and due before `$2`.
 macro_rules! by_type {
     ($index:ident, $rest:literal) => {
         concat!(
@@ -33,7 +35,7 @@ const NEXT_PRIORITY: Sql =
 
 const OF_PRIORITY: Sql = sql!(by_type!(claim, "AND priority = $4"));
 
-/// Finds a type's overdue jobs that have a group. It reads all of the type's index entries, because the index is
+/// Finds a type's overdue jobs that have a group. This may read all of the type's index entries, because the index is
 /// ordered by group before due time.
 const GROUPED: Sql = sql!(by_type!(grouped, ""));
 
@@ -54,7 +56,8 @@ const EXPIRE_CLAIMED: Sql = sql!(
     WHERE seq = $1 AND lease = $2 AND worker = $3 AND status = 'running'"#
 );
 
-/// Returns up to `limit` jobs that have missed their deadline. `start_within` has the deadlines of types.
+/// Returns up to `limit` jobs that have missed their deadline. `start_within` says how long each type's jobs may wait
+/// to start, unless they have a deadline of their own.
 pub(crate) async fn overdue(
     tx: &dyn Tx,
     start_within: &BTreeMap<JobType, Duration>,
@@ -93,7 +96,7 @@ pub(crate) async fn expire(
     set_aside::each(tx, "expire it", &overdue, |job| *job, expire).await
 }
 
-/// running → cancelled, for a guest that has not started.
+/// running → cancelled, for a job that was claimed but missed its deadline before its guest started.
 pub(crate) async fn claimed(tx: &dyn Tx, Lease { job, token, worker }: &Lease) -> Result<AttemptWrite> {
     if !fence::update(tx, EXPIRE_CLAIMED, &[job, token, worker, &Expired::ERROR]).await? {
         return Ok(AttemptWrite::LeaseLost);

@@ -16,8 +16,8 @@ pub(super) async fn update(tx: &dyn Tx, sql: Sql, params: Params<'_>) -> Result<
     Ok(false)
 }
 
-/// Checks why a fenced update changed no rows. Fails if the lease is still held, which means that a trigger skipped the
-/// row.
+/// Checks why an update under `lease` (a job, token and worker) changed no rows. Fails if the lease is still held,
+/// which means that a trigger skipped the row.
 pub(crate) async fn ensure_lost(tx: &dyn Tx, lease: Params<'_>) -> Result<()> {
     if tx.exists(IS_HELD, lease).await? { Err(Error::skipped_by_trigger()) } else { Ok(()) }
 }

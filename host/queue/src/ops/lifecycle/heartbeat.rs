@@ -8,7 +8,8 @@ use crate::ops::set_aside;
 use crate::sql::{AnyText, Error, Params, Result, Row, Sql, Tx, column, sql};
 use crate::{JobRef, Lease, Progress, StaleLease, Status};
 
-/// Renews a lease even after it has expired, as long as no daemon has rescued the job.
+/// Extends leases until `$4`. `$1`, `$2` and `$3` list their jobs, fencing tokens and workers. A lease is renewed even
+/// after it has expired, as long as no daemon has rescued the job.
 const RENEW: Sql = sql!(
     r#"
     UPDATE "jobs" SET lease_until = $4
@@ -16,7 +17,8 @@ const RENEW: Sql = sql!(
     WHERE (seq, lease, worker) = {postgres: (job, token, name)} {sqlite: ($1, $2, $3)} AND status = 'running'"#
 );
 
-/// Finds a valid lease that [`RENEW`] has left unchanged, which means that a trigger skipped its row.
+/// Returns a row if one of the leases (`$1` to `$3`) is still held but doesn't end at `$4`. Just after a renewal until
+/// `$4`, that means that a trigger skipped its row.
 const NOT_RENEWED: Sql = sql!(
     r#"
     SELECT 1 FROM "jobs"

@@ -16,6 +16,8 @@ const COMPLETED: Sql = sql!(
     ORDER BY unique_until DESC, seq DESC LIMIT 1"#
 );
 
+/// Returns a row if the lease (`$1` to `$3`) is held on the job with the id `$4`, and completing that job now would
+/// free its unique key.
 const FREES_KEY: Sql = sql!(
     r#"
     SELECT 1 FROM "jobs" WHERE seq = $1 AND lease = $2 AND worker = $3 AND status = 'running' AND id = $4

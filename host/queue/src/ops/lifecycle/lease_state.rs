@@ -4,6 +4,8 @@ use crate::ops::query::job_row::{tags, trace_parent};
 use crate::sql::{Result, Row, Sql, Tx, sql};
 use crate::{HeldJob, JobType, Lease, LeaseState, Timestamp};
 
+/// Reads a job if the lease (`$1` to `$3`) on it is still held. `logged` is the size of the attempt's log in bytes,
+/// with each line counted as at least `$4`.
 const HELD: Sql = sql!(
     r#"
     SELECT id, type, attempts, max_attempts, timeout_ms, scheduled_at, started_at, has_steps, group_key, tags, traceparent,

@@ -13,8 +13,8 @@ const APPEND: Sql = sql!(
                WITH ORDINALITY AS new (time, source, level, message, number)}"#
 );
 
-/// Deletes every line before the first line of the oldest remaining attempt. That works because lines are numbered in
-/// the order of their attempts.
+/// Deletes the lines of the job `$1` that come before the first line of its remaining attempts. That works because
+/// lines are numbered in the order of their attempts. If those attempts have no lines, every line is deleted.
 const TRIM: Sql = sql!(
     r#"
     DELETE FROM "jobs__logs" WHERE seq = $1 AND line < coalesce(
@@ -23,6 +23,7 @@ const TRIM: Sql = sql!(
         9223372036854775807)"#
 );
 
+/// Lists the stored lines of the job with the id `$1`, skipping the first `$2`.
 const OF_JOB: Sql = sql!(
     r#"
     SELECT attempt, lease, time, source, level, message FROM "jobs__logs"

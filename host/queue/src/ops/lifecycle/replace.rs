@@ -42,10 +42,11 @@ const FREE_KEY: Sql = sql!(r#"UPDATE "jobs" SET unique_key = NULL WHERE seq = $1
 
 const SEQ: Sql = sql!(r#"SELECT seq FROM "jobs" WHERE id = $1"#);
 
-/// Moves the old job's children to its successor. A handler that awaits the old job isn't moved, because it might not
-/// be allowed to read the successor's result.
+/// Moves the children of the old job `$1` to its successor `$2`. A job whose handler awaits the old job isn't moved,
+/// because it might not be allowed to read the successor's result.
 const INHERIT_CHILDREN: Sql = sql!(r#"UPDATE "jobs__after" SET parent = $2 WHERE parent = $1 AND NOT awaited"#);
 
+/// Makes the successor `$2` wait for the unfinished parents of the old job `$1`.
 const INHERIT_PARENTS: Sql = sql!(
     r#"
     INSERT INTO "jobs__after" (seq, parent, any_end) SELECT $2, parent, any_end FROM "jobs__after" AS after

@@ -58,8 +58,8 @@ pub(crate) async fn delete_old(tx: &dyn Tx, limit: usize) -> Result<bool> {
     Ok(tx.execute(DELETE_OLD, &[&tx.now().before(RequestKey::RETENTION), &limit]).await? == limit)
 }
 
-/// Returns JSON such as `[["added", "ID"], ["held", "ID"]]`. The stored word for a duplicate is `held`, which existing
-/// databases contain.
+/// Returns JSON such as `[["added", "ID"], ["held", "ID"]]`. `held` stands for a duplicate. The word can't be changed,
+/// because existing databases contain it.
 fn encode(results: &[Enqueued]) -> String {
     let pair = |result: &Enqueued| {
         let word = match result {

@@ -18,8 +18,8 @@ use crate::policy::retry::LossCause;
 use crate::sql::{Result, Row, Sql, Tx, sql};
 use crate::{AttemptWrite, Daemon, Lease, Outcome, Rescued, RetryPolicies, Status, Timestamp, Tries, WorkerName};
 
-/// Finds the leases that ended by `$1`, and those that end after `$2`. No daemon grants a lease that long, so the
-/// latter must date from before the clock was set back.
+/// Finds up to `$3` running jobs whose lease counts as expired: it has no end, ended by `$1`, or ends after `$2`. No
+/// daemon grants a lease that lasts beyond `$2`, so such a lease must date from before the clock was set back.
 ///
 /// This reads all running jobs, which is cheap because the daemons' slots and prefetching bound their number.
 const EXPIRED: Sql = sql!(
@@ -30,7 +30,8 @@ const EXPIRED: Sql = sql!(
      ORDER BY {sqlite: ifnull(lease_until, 0)} {postgres: lease_until NULLS FIRST}, seq LIMIT $3"
 );
 
-/// Locks the rows of [`EXPIRED`]. Rows that another transaction has locked are left for the next rescue.
+/// Locks and lists up to `$3` running jobs whose lease has no end, ended by `$1`, or ends after `$2`. Rows that another
+/// transaction has locked are left for the next rescue.
 const LOCK_EXPIRED: Sql = sql!(
     "SELECT seq, lease, id, type, worker, attempts, max_attempts, started_at, scheduled_at, crashes",
     from_index!(running),
@@ -65,8 +66,8 @@ pub(crate) struct Expiry {
 #[derive(Debug)]
 pub(crate) struct Evidence {
     expiry: Option<Expiry>,
-    /// The stopped workers that still have jobs or a report in the database. The value is `true` if the worker is known
-    /// to be dead.
+    /// The stopped workers that still have running jobs or a row in the daemons table. The value is `true` if the
+    /// worker is known to be dead.
     stopped: BTreeMap<String, bool>,
     /// What each worker has recorded in its lock file, such as the attempts that it has started.
     notes: HashMap<String, Notes>,
@@ -127,7 +128,6 @@ impl Evidence {
     }
 }
 
-/// What a rescue did.
 #[derive(Debug, Default)]
 pub(crate) struct Rescue {
     pub(crate) rescued: Vec<Rescued>,

@@ -63,8 +63,8 @@ async fn retry(tx: &dyn Tx, target: Option<Target>, policies: &RetryPolicies, st
 
     let max_attempts = policies.of(&job_type).limit_for_retry(attempts, max_attempts);
     set_aside::naming(tx, job, tx.execute_on(1, RETRY, &[&job, &max_attempts])).await?;
-    // The job stops waiting for other jobs, because its next attempt may never make that wait call. If the attempt does
-    // make it, the wait begins again.
+    // If the job's handler was waiting for other jobs, that wait ends here, because the next attempt may never ask for
+    // it. If the attempt does ask, the wait begins again.
     awaited::release(tx, job).await?;
     if status.is_terminal() {
         dependencies::rejoin(tx, job).await?;

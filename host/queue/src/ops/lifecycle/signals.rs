@@ -9,6 +9,8 @@ use crate::policy::wait::Inbox;
 use crate::sql::{AnyText, Result, Row, Sql, Tx, sql};
 use crate::{Delivery, Id, JobRef, Recipient, Signal, SignalRecord};
 
+/// Reads what decides whether the job `$1` accepts the signal named `$2`. `count` is how many signals the job has, and
+/// `has_name` says that this one is among them. `is_closed` says that the wait for it has finished or timed out.
 const INBOX: Sql = sql!(
     r#"
     SELECT (SELECT count(*) FROM "jobs__signals" WHERE seq = $1) AS count,
@@ -24,6 +26,7 @@ const VALUE: Sql = sql!(r#"SELECT value FROM "jobs__signals" WHERE seq = $1 AND 
 
 const INHERIT: Sql = sql!(r#"UPDATE "jobs__signals" SET seq = $2 WHERE seq = $1"#);
 
+/// Lists the signals of the job with the id `$1`, with the first `$2` characters of each value.
 const OF_JOB: Sql = sql!(
     r#"
     SELECT name, substr(CAST(value AS text), 1, CAST($2::bigint AS integer)) AS preview,

@@ -5,9 +5,11 @@ use crate::policy::replace;
 use crate::sql::{AnyText, Blob, Result, Row, Sql, Tx, column, sql};
 use crate::{DropSteps, Id, JobRef, Lease, StepBegin, StepFinish, StepRecord, StepWrite, StoredStep};
 
+/// Returns a row if the lease with the job `$1`, the fencing token `$2` and the worker `$3` is still held.
 const FENCE: Sql = sql!(r#"SELECT 1 FROM "jobs" WHERE seq = $1 AND lease = $2 AND worker = $3 AND status = 'running'"#);
 
-/// Like [`FENCE`], but also locks the job, so that the lease can't end before a write to its steps has committed.
+/// Locks a job if the lease (`$1` to `$3`) is still held, so that the lease can't end before a write to the job's steps
+/// has committed.
 const LOCKED_FENCE: Sql = sql!(
     r#"
     SELECT has_steps FROM "jobs" WHERE seq = $1 AND lease = $2 AND worker = $3 AND status = 'running'
@@ -16,8 +18,9 @@ const LOCKED_FENCE: Sql = sql!(
 
 const MARK: Sql = sql!(r#"UPDATE "jobs" SET has_steps = $2 WHERE seq = $1 AND has_steps <> $2"#);
 
-/// Records that an unfinished step has begun, and counts that in `begun`. A second call under the same lease isn't
-/// counted, because a worker repeats the call if it doesn't know whether the first one committed.
+/// Records that the job `$1` has begun the step named `$2`, unless that step has finished. `begun` counts the attempts
+/// that have begun the step. A second call with the same fencing token (`$5`) isn't counted, because a worker repeats
+/// the call if it doesn't know whether the first one committed.
 const BEGIN: Sql = sql!(
     r#"
     INSERT INTO "jobs__steps" AS step (seq, name, position, begun, attempt, lease, begun_at, digest)
@@ -54,8 +57,8 @@ const NAMES: Sql = sql!(r#"SELECT position, name FROM "jobs__steps" WHERE seq = 
 
 const LOAD: Sql = sql!(r#"SELECT position, name, begun, digest, value FROM "jobs__steps" WHERE seq = $1"#);
 
-/// Finds a job by id, if its `has_steps` is `$2`. Steps that are stored for a job without that flag are leftovers of an
-/// earlier job, whose row another program has overwritten.
+/// Finds the job with the id `$1`, if it is marked as having steps (`$2` is always true). Any steps that are stored for
+/// an unmarked job belong to an earlier job, whose row another program has overwritten.
 const WITH_STEPS: Sql = sql!(r#"SELECT seq FROM "jobs" WHERE id = $1 AND has_steps = $2"#);
 
 const OF_JOB: Sql = sql!(

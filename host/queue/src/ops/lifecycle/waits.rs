@@ -25,6 +25,8 @@ const CURRENT: Sql = sql!(
       AND step.seq = job.seq AND step.lease = job.lease AND step.waits_for IS NOT NULL AND step.finished_at IS NULL"#
 );
 
+/// Makes the job `$1` due now, if the attempt with the fencing token `$2` has left a wait that needs no delay. That is
+/// a wait for a signal that has already arrived, or a wait for other jobs.
 const SKIP_SNOOZE: Sql = sql!(
     r#"
     UPDATE "jobs" SET scheduled_at = $now, deferred = false WHERE seq = $1 AND (
@@ -53,7 +55,7 @@ impl Stored {
     }
 }
 
-/// A row of [`CURRENT`].
+/// The unfinished wait that suspended a job's latest attempt.
 struct Current {
     job: JobRef,
     name: String,

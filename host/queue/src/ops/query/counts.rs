@@ -8,8 +8,10 @@ use crate::ops::indexes::{from_index, of_unblocked};
 use crate::sql::{Result, Row, Sql, Tx, sql};
 use crate::{Counts, Outlook, Overview, Status, Timestamp, TypeOverview};
 
+/// Counts the unblocked jobs that aren't due yet, but will be by `$1`. The three counts have to be added up.
 const DUE: [Sql; 3] = of_unblocked!("SELECT count(*) AS count", "AND scheduled_at > $now AND scheduled_at <= $1");
 
+/// Checks whether any job is running, and whether any job has its own start deadline still to meet or is set aside.
 const OUTLOOK: Sql = sql!(
     "SELECT EXISTS (SELECT 1",
     from_index!(running),
@@ -18,6 +20,7 @@ const OUTLOOK: Sql = sql!(
     r#") OR EXISTS (SELECT 1 FROM "jobs__set_aside" WHERE is_skipped) AS has_deadlines"#
 );
 
+/// Counts the waiting jobs of each type, with one query per index. Blocked jobs never count as due.
 const WAITING: [Sql; 4] = of_unblocked!(
     "SELECT type, count(*) FILTER (WHERE status = 'pending') AS pending, count(*) FILTER (WHERE status = 'failed') AS failed,
          count(*) FILTER (WHERE scheduled_at <= $now) AS due, min(scheduled_at) FILTER (WHERE scheduled_at <= $now) AS oldest_due",
@@ -57,7 +60,8 @@ pub(crate) async fn outlook(tx: &dyn Tx) -> Result<Outlook> {
     Ok(tx.first(OUTLOOK, &[], read).await?.unwrap_or(Outlook::Idle))
 }
 
-/// Counts the jobs in each status. If `notes` show that a leased job hasn't started, it counts as pending.
+/// Counts the jobs in each status. A leased job counts as pending if `notes`, which reads the workers' lock files,
+/// shows that it hasn't started.
 pub(crate) async fn overview(tx: &dyn Tx, notes: Option<&StartNotes<'_>>, completed: u64) -> Result<Overview> {
     let types = backlog(tx, notes).await?;
     let sum = |status| types.iter().filter_map(|found| found.counts.get(&status)).sum();

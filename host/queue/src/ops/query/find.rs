@@ -6,6 +6,7 @@ use crate::{Id, Job, Resolved};
 
 const BY_ID: Sql = sql!(select_job!(whole), "WHERE id = $1");
 
+/// Lists up to `$3` ids that begin with `$1`. `$2` is that prefix followed by the highest character.
 const BY_PREFIX: Sql = sql!(r#"SELECT id FROM "jobs" WHERE id >= $1 AND id < $2 ORDER BY id LIMIT $3"#);
 
 pub(crate) async fn find(tx: &dyn Tx, id: &Id) -> Result<Option<Job>> {

@@ -4,7 +4,8 @@ use crate::policy::expiry::Timing;
 use crate::sql::{Result, Row};
 use crate::{Job, Tags, TraceParent};
 
-/// Selects the columns that [`read`] needs. A summary leaves out the text that may be large.
+/// Selects the columns that [`read`] needs. `whole` reads them in full. `summary` leaves out the payload and the
+/// result, and shortens the error. `preview` is a summary with the first 300 characters of the payload.
 macro_rules! select_job {
     (whole) => {
         select_job!("payload, result, error")

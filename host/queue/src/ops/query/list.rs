@@ -1,4 +1,4 @@
-//! Lists jobs a page at a time, reading first the positions of the page's rows and then their columns.
+//! Lists jobs a page at a time. It first finds which rows are on the page, and then reads their columns.
 //!
 //! If a filter has conditions other than state and type, jobs are checked against it in order, in chunks, unless an
 //! index narrows them down to a few candidates.
@@ -17,7 +17,8 @@ use crate::{Filter, Job, JobRef, JobSummary, Order, Page, Position, Status};
 /// How many rows one statement reads or compares with a filter.
 const CHUNK_SIZE: usize = 1_000;
 
-/// A call returns after comparing this many rows with a filter, so that it doesn't keep a snapshot open for long.
+/// A partial page is returned once this many rows have been compared with a filter, so that the read transaction
+/// doesn't stay open for long.
 const MAX_COMPARED: usize = 20_000;
 
 /// How many payloads one statement searches. This is small because each payload may be megabytes long.

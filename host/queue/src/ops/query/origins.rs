@@ -9,7 +9,8 @@ const FOLLOW_UPS: Sql = sql!(
     WHERE enqueued_by = $1 ORDER BY seq DESC LIMIT $2"#
 );
 
-/// Any producer can set the `jobq.schedule` tag, so the job's type has to match the schedule as well.
+/// Lists the latest `$3` jobs of the schedule named `$1`. Any producer can set the `jobq.schedule` tag, so a job must
+/// also have the schedule's type, `$2`.
 const OF_SCHEDULE: Sql = sql!(
     r#"
     SELECT id, type, status FROM "jobs" {sqlite: INDEXED BY "jobs__scheduled_by"}

@@ -1,8 +1,11 @@
 //! Finds the next rows of a list, filtering only by status and type.
 //!
-//! In insertion order, the newest rows fill most pages, so they are scanned first. If that isn't enough, the index for
-//! each status is used. Only a rare type with no status filter scans the whole table. Ordering by finish time reads an
-//! index directly, and ordering by due time sorts the indexes of waiting jobs.
+//! A list in insertion order can usually fill its page from the newest rows of the table, so those are scanned first.
+//! If they aren't enough, the index for each wanted status is read. Without a status filter, the scan continues
+//! instead, and for a rare type it may cover the whole table.
+//!
+//! A list by finish time reads an index in order. A list by due time has to sort the entries of the waiting jobs'
+//! indexes.
 
 use std::time::Duration;
 
@@ -12,11 +15,12 @@ use crate::{Filter, JobTime, Order, Position, Status, Timestamp};
 
 const END: Sql = sql!(r#"SELECT coalesce(max(seq), 0) + 1 AS seq FROM "jobs""#);
 
-/// This many of the newest rows are scanned before an index is used, which takes a few milliseconds.
+/// How many of the newest rows are scanned before an index is used. Scanning this many takes a few milliseconds.
 const NEWEST: i64 = 10_000;
 
-/// Scans a range of rows, newest first. `$3` is a string that lists the wanted states. A substring search in it is
-/// enough, because no status's name contains another's.
+/// Lists up to `$5` jobs whose `seq` is in `$1..$2`, newest first, without using an index. `$4` is a type, or NULL for
+/// all types. `$3` is a string that lists the wanted states. A substring search in it is enough, because no status's
+/// name contains another's.
 const INSERTED: Sql = sql!(
     r#"
     SELECT seq, NULL AS at FROM "jobs" {sqlite: NOT INDEXED}
@@ -24,23 +28,27 @@ const INSERTED: Sql = sql!(
     ORDER BY seq DESC LIMIT $5"#
 );
 
-/// Writing `seq + 0` keeps PostgreSQL from using the primary key, which would read the rows of all other states too.
+/// Lists up to `$5` jobs with the status `$1` and the type `$2` whose `seq` is in `$3..$4`, newest first. Writing
+/// `seq + 0` keeps PostgreSQL from using the primary key, which would read the rows of all other states too.
 static INSERTED_BY_STATUS: ByStatus =
     by_status!("SELECT seq, NULL AS at", "AND seq + 0 >= $3 AND seq + 0 < $4 ORDER BY seq + 0 DESC LIMIT $5");
 
-/// How far the order of `seq` may deviate from the order of `created_at`, as it does after a clock change or a long
-/// transaction. A search by creation time widens its period by this much at each end.
+/// A search by creation time assumes that `created_at` grows with `seq`. A clock change or a long transaction can upset
+/// that order, so the search widens its period by this much at each end.
 const DISORDER: Duration = Duration::from_secs(3600);
 
 const CREATED_FROM: Sql = sql!(r#"SELECT seq, created_at FROM "jobs" WHERE seq >= $1 ORDER BY seq LIMIT 1"#);
 
-/// Lists jobs by due time. Only waiting jobs are listed in this order, so the query for finished jobs is empty.
+/// Lists up to `$5` jobs by due time, continuing after the job whose `scheduled_at` and `seq` are `$3` and `$4`. Only
+/// waiting jobs are listed in this order, so the query for finished jobs is empty.
 static SCHEDULED: ByStatus = by_status!(
     "SELECT seq, scheduled_at AS at",
     "AND (scheduled_at, seq) > ($3, $4) ORDER BY scheduled_at, seq LIMIT $5",
     finished = sql!("")
 );
 
+/// Lists up to `$6` jobs with the status `$1` that finished at or after `$5`, latest first. `$2` is a type, or NULL for
+/// all types. The list continues after the job whose `completed_at` and `seq` are `$3` and `$4`.
 const ENDED: Sql = sql!(
     "SELECT seq, completed_at AS at",
     from_index!(done),
@@ -50,8 +58,8 @@ const ENDED: Sql = sql!(
 
 const EARLIEST: Timestamp = Timestamp::from_millis(i64::MIN);
 
-/// Returns the next `filter.limit` rows, selected by their stored status. A running job that hasn't started yet may be
-/// shown as pending later.
+/// Returns the next `filter.limit` rows, selected by the status in the database. The caller may still show a `running`
+/// row as pending, if the job is leased but hasn't started.
 pub(super) async fn next(tx: &dyn Tx, filter: &Filter) -> Result<Vec<Position>> {
     let states: Vec<Status> = filter.stored_states().collect();
     let mut found = match filter.order {
@@ -84,7 +92,8 @@ async fn by_insertion(tx: &dyn Tx, filter: &Filter, states: &[Status]) -> Result
     Ok(found)
 }
 
-/// Returns the half-open range of row numbers that may have been created in the filter's period.
+/// Returns a half-open range of `seq` that covers the jobs created in the filter's period. If the filter doesn't limit
+/// the creation time, the range covers all jobs.
 async fn rows_created(tx: &dyn Tx, filter: &Filter) -> Result<(i64, i64)> {
     let end = tx.first(END, &[], |row| row.get("seq")).await?.unwrap_or(1);
     if filter.by != JobTime::Created || filter.since.or(filter.until).is_none() {
@@ -96,7 +105,7 @@ async fn rows_created(tx: &dyn Tx, filter: &Filter) -> Result<(i64, i64)> {
     Ok((first, end))
 }
 
-/// Finds the number of the first row that was created at or after `time`, by binary search over `0..end`.
+/// Finds the `seq` of the first job that was created at or after `time`, by binary search over `0..end`.
 async fn first_created_from(tx: &dyn Tx, time: Timestamp, end: i64) -> Result<i64> {
     let read = |row: &dyn Row| Ok((row.get::<i64>("seq")?, row.get::<Timestamp>("created_at")?));
     let mut low = 0;

@@ -5,9 +5,16 @@ use std::collections::HashSet;
 use crate::sql::{AnyText, Params, Result, Row, Sql, Tx, column, sql};
 use crate::{DigestPrefix, Filter, JobRef, JobTime, Position, Search, Status, Timestamp, Waiting};
 
-/// The maximum number of candidates that are looked up one by one. With more, jobs are read in the requested order.
+/// An index is used to narrow a filter down only if it finds at most this many jobs. Otherwise, jobs are read in the
+/// list's order and each is compared with the filter.
 const MAX_CANDIDATES: usize = 10_000;
 
+/// Finds those of the jobs `$1` that meet a filter's conditions. A condition whose parameter is NULL is left out.
+///
+/// `$2` is the unique key, `$3` a lowercase part of the error, and `$4` the tags. `$5` is a prefix of the digest of a
+/// plugin that has run the job. `$6` says which of the job's times must be between `$7` and `$8`. `$9` is the group,
+/// `$10` a prefix of the id, and `$11` the job that enqueued it. `$12` is `blocked`, `scheduled` or `due`.
+///
 /// Error messages are compared ignoring ASCII case only. `COLLATE "C"` makes PostgreSQL's `lower` behave like SQLite's.
 const MATCHING: Sql = sql!(
     r#"
@@ -33,6 +40,7 @@ const IN_PAYLOAD: Sql = sql!(
       AND {sqlite: instr(lower(payload), $2)} {postgres: strpos(lower(payload::text COLLATE "C"), $2)} > 0"#
 );
 
+/// Finds those of the jobs `$1` that have the lowercase text `$2` in their payload, id, key, group, error or tags.
 const IN_ANY_FIELD: Sql = sql!(
     r#"
     SELECT seq FROM "jobs" AS job WHERE seq = ANY ($1) AND (
@@ -49,6 +57,7 @@ const IN_ANY_FIELD: Sql = sql!(
 const BY_ORIGIN: Sql =
     sql!(r#"SELECT seq FROM "jobs" {sqlite: INDEXED BY "jobs__enqueued_by"} WHERE enqueued_by = $1 LIMIT $2"#);
 
+/// Lists up to `$3` jobs whose id begins with `$1`. `$2` is that prefix followed by the highest character.
 const BY_ID: Sql = sql!(r#"SELECT seq FROM "jobs" WHERE id >= $1 AND id < $2 LIMIT $3"#);
 
 const BY_KEY: Sql = sql!(
@@ -62,7 +71,7 @@ const CANDIDATES: Sql = sql!(
     SELECT seq, status, completed_at, scheduled_at FROM "jobs" WHERE seq = ANY ($1) AND ($2::text IS NULL OR type = $2)"#
 );
 
-/// Keeps those of `positions` whose jobs match the filter.
+/// Keeps those of `positions` whose jobs meet the filter's conditions other than status and type.
 pub(super) async fn retain_matching(tx: &dyn Tx, filter: &Filter, positions: &mut Vec<Position>) -> Result<()> {
     if !filter.compares_each() {
         return Ok(());
@@ -115,8 +124,9 @@ pub(super) struct Candidate {
     pub(super) scheduled_at: Timestamp,
 }
 
-/// Narrows a filter down to a few jobs of its type: the jobs that it lists, or that an index finds for its id, key,
-/// origin or tags. Returns `None` if no index applies, or if each finds too many jobs.
+/// Returns a short list of jobs that includes every match of the filter. These are the jobs in `filter.among`, or those
+/// that an index finds for the filter's id, key, `enqueued_by` or tags. Jobs of the wrong type are left out. Returns
+/// `None` if no index applies, or if each finds too many jobs.
 pub(super) async fn candidates(tx: &dyn Tx, filter: &Filter) -> Result<Option<Vec<Candidate>>> {
     let Some(jobs) = from_index(tx, filter).await? else { return Ok(None) };
     let read = |row: &dyn Row| {

@@ -5,8 +5,11 @@ use crate::ops::indexes::{ByStatus, by_status};
 use crate::sql::{Result, Row, Sql, Tx, sql};
 use crate::{Filter, Id, JobRef, JobTime, Position, Selected, Status};
 
-/// Lists jobs, earliest first, optionally within the period from `$3` to `$4`. The period is the last condition, so
-/// that SQLite can answer from the index alone if there is no period.
+/// Lists up to `$5` jobs with the status `$1` and the type `$2`. Finished jobs are ordered by when they finished, and
+/// other jobs by when they are due.
+///
+/// Unless `$3` is NULL, a job must have finished between `$3` and `$4` or, if it is unfinished, have been created then.
+/// This condition comes last, so that SQLite can answer from the index alone when `$3` is NULL.
 static EARLIEST: ByStatus = by_status!(
     "SELECT seq, scheduled_at AS at",
     "AND ($3::timestamptz IS NULL OR created_at BETWEEN $3 AND $4) ORDER BY scheduled_at, seq LIMIT $5",
@@ -24,8 +27,8 @@ const CHUNK_SIZE: usize = 10_000;
 pub(crate) async fn select(tx: &dyn Tx, filter: &Filter) -> Result<Selected> {
     let candidates = search::candidates(tx, filter).await?;
 
-    // If the filter's period is by `JobTime::Latest`, the `EARLIEST` query checks it. `rest` has the conditions that
-    // remain to be checked afterwards.
+    // The `EARLIEST` query can check a period itself, but only one that refers to `JobTime::Latest`. `rest` is the
+    // filter without the conditions that have been handed to the query.
     let mut rest = filter.clone();
     let mut period = None;
     if candidates.is_none() && filter.by == JobTime::Latest && filter.since.or(filter.until).is_some() {
@@ -62,7 +65,7 @@ pub(crate) async fn select(tx: &dyn Tx, filter: &Filter) -> Result<Selected> {
     with_first_ids(tx, jobs).await
 }
 
-/// Looks up the ids of the first few jobs.
+/// Builds a `Selected` from `jobs`, looking up the ids of the first `Selected::FIRST` of them.
 pub(crate) async fn with_first_ids(tx: &dyn Tx, jobs: Vec<JobRef>) -> Result<Selected> {
     let first = &jobs[..jobs.len().min(Selected::FIRST)];
     let read = |row: &dyn Row| Ok((row.get::<JobRef>("seq")?, row.get::<Id>("id")?));

@@ -7,8 +7,9 @@ use crate::policy::dependency::{CHILDREN_WAIT, PARENT_REMAINS};
 use crate::policy::wait::CREATOR_REMAINS;
 use crate::sql::{Error, Result, Sql, Tx, sql};
 
-/// Finds the parents that a child still needs. An unfinished child needs all its parents. A child that was cancelled by
-/// a parent may yet be revived, so it needs the parents that it still waits for or that have completed.
+/// Finds those of the jobs `$1` that a child still needs as its parent. An unfinished child needs all its parents. A
+/// child that was cancelled by a parent may yet be revived, so it needs the parents that it still waits for or that
+/// have completed.
 const AWAITED: Sql = sql!(
     r#"
     SELECT seq FROM "jobs" AS job WHERE seq = ANY ($1) AND EXISTS (
@@ -17,6 +18,8 @@ const AWAITED: Sql = sql!(
             OR child.cancelled_by = 'parent' AND (after.state = 'waiting' OR job.status = 'completed')))"#
 );
 
+/// Finds those of the jobs `$1` that were cancelled because of a parent that still exists. Retrying that parent would
+/// revive them.
 const REVIVABLE: Sql = sql!(
     r#"
     SELECT seq FROM "jobs" AS job WHERE seq = ANY ($1) AND cancelled_by = 'parent' AND EXISTS (
@@ -24,8 +27,9 @@ const REVIVABLE: Sql = sql!(
         WHERE after.seq = job.seq AND after.state = 'broken' AND parent.seq = after.parent)"#
 );
 
-/// Finds the jobs whose result may still be read by the job that enqueued them. That job can wait for its follow-ups
-/// until it completes, even if it is dead or cancelled now, because it may be retried.
+/// Finds those of the jobs `$1` whose result may still be read by their creator, the job that enqueued them. A creator
+/// can wait for its follow-ups until it has completed. A dead or cancelled creator counts too, because it may be
+/// retried.
 const READABLE: Sql = sql!(
     r#"
     SELECT job.seq FROM "jobs" AS job CROSS JOIN "jobs" AS creator
@@ -47,15 +51,16 @@ impl Deletion {
         self.keep(tx, jobs, AWAITED, CHILDREN_WAIT).await
     }
 
-    /// Like [`Self::unneeded`], with the stricter rules for retention. A job is also kept while retrying its parent
-    /// would revive it, or while the job that enqueued it could wait for it.
+    /// Returns those of `jobs` that retention may delete. A job is kept while a child needs it, while the job that
+    /// enqueued it could wait for it, or while retrying its parent would revive it.
     pub(crate) async fn prunable(&mut self, tx: &dyn Tx, jobs: &[JobRef]) -> Result<Vec<JobRef>> {
         let unneeded = self.unneeded(tx, jobs).await?;
         let unneeded = self.keep(tx, &unneeded, READABLE, CREATOR_REMAINS).await?;
         self.keep(tx, &unneeded, REVIVABLE, PARENT_REMAINS).await
     }
 
-    /// Records the outcome of a `DELETE` of `jobs` that has removed `rows` rows.
+    /// Records which of `jobs` a `DELETE` has removed, given its row count `rows`. Any job that still exists was
+    /// skipped by a trigger.
     pub(crate) async fn record(&mut self, tx: &dyn Tx, jobs: &[JobRef], rows: usize) -> Result<()> {
         if rows == jobs.len() {
             self.deleted.extend(jobs);

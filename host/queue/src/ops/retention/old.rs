@@ -7,13 +7,16 @@ use crate::ops::query::select;
 use crate::sql::{Result, Row, Sql, Tx, column, sql};
 use crate::{JobRef, Retention, Selected, Timestamp};
 
+/// Lists up to `$5` jobs with the status `$1` that had finished by `$2`, oldest first. The list continues after the job
+/// whose `completed_at` and `seq` are `$3` and `$4`.
 const OLD: Sql = sql!(
     "SELECT completed_at, seq",
     from_index!(done),
     "AND status = $1 AND completed_at <= $2 AND (completed_at, seq) > ($3, $4) ORDER BY completed_at, seq LIMIT $5"
 );
 
-/// Locks the rows of [`OLD`]. Several daemons may prune at once, so each skips the rows that another has locked.
+/// Locks and lists up to `$5` jobs with the status `$1` that had finished by `$2`, continuing after the position
+/// `($3, $4)`. Several daemons may prune at once, so each skips the rows that another has locked.
 const LOCK_OLD: Sql = sql!(
     "SELECT completed_at, seq",
     from_index!(done),

@@ -9,7 +9,7 @@ use crate::Timestamp;
 use crate::ops::dispatch::backend::ClaimPosition;
 
 impl ClaimPosition {
-    /// Before every job.
+    /// A position that comes before every job.
     pub(crate) const START: Self =
         Self { inverse_priority: i64::MIN + 1, scheduled_at: Timestamp::from_millis(0), seq: 0 };
 
@@ -32,10 +32,12 @@ pub(crate) fn columns(positions: &[ClaimPosition]) -> (Vec<i64>, Vec<Timestamp>,
 
 /// Remembers where in the claim index the search for a type's first job can resume.
 ///
-/// Claiming a job leaves a dead index entry. Vacuum can't remove it while an older transaction, such as that of
-/// `pg_dump`, is open, so a search from the start of the index has to read all dead entries. Once such searches become
-/// slow, most searches resume where the previous one found a job. A job that is inserted before that position waits for
-/// the next search from the start. Searches from the start then take at most a twentieth of the time.
+/// Claiming a job leaves an obsolete ("dead") index entry. Vacuum can't remove it while an older transaction, such as
+/// that of `pg_dump`, is open, so a search from the start of the index has to read all dead entries. Once such searches
+/// become slow, most searches resume where the previous one found a job.
+///
+/// A job that is inserted before that position waits for the next search from the start. Those searches are spaced out
+/// so that they take up at most a twentieth of the time.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct SearchStart {
     found: ClaimPosition,
@@ -55,7 +57,8 @@ impl SearchStart {
     /// slow search only means that the machine is busy.
     const MANY_JOBS: usize = 10_000;
 
-    /// The next search from the start is due after this many times the duration of the last slow one.
+    /// After a slow search from the start, searches resume midway for this many times as long as it took. For example,
+    /// a search that took 100 ms is repeated after 2 seconds.
     const SHARE: u32 = 20;
 
     /// Creates the state for a type that hasn't been searched yet.
@@ -63,7 +66,7 @@ impl SearchStart {
         Self { found: ClaimPosition::START, searched: now, took: Duration::ZERO, jobs: 0 }
     }
 
-    /// Where the next search begins; `None` if it must begin at the start.
+    /// Returns where the next search resumes, or `None` if it must begin at the start of the index.
     pub(crate) fn position(self, now: Instant) -> Option<ClaimPosition> {
         let is_recent = now.saturating_duration_since(self.searched) < self.took * Self::SHARE;
         let is_slow = self.took >= Self::SLOW && self.jobs >= Self::MANY_JOBS;

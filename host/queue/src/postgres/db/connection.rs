@@ -22,7 +22,7 @@ use crate::postgres::options::PostgresOptions;
 use crate::sql::dialect::{Dialect, Translated};
 use crate::{Durability, ManualClock, TableName};
 
-/// The values of parameters, in order.
+/// The values of a statement's `$1`, `$2` and so on.
 pub(crate) type Params<'a> = &'a [&'a (dyn ToSql + Sync)];
 
 /// The settings of every session.
@@ -53,11 +53,11 @@ const LISTEN: &str = r#"LISTEN "{schema}.{jobs}""#;
 
 /// The extra duties of the connection that listens for other daemons' notifications.
 pub(crate) struct Listener {
-    /// Gets the payload of each notification.
+    /// Called with the text of each notification, which is the session key of the store that sent it.
     pub(crate) on_notification: Box<dyn Fn(&str)>,
     /// Notified when the connection ends, whether or not it was lost.
     pub(crate) ended: Arc<Notify>,
-    /// The session holds this lock to show that the process is alive.
+    /// The key of the advisory lock that the connection holds to show that this process is alive.
     pub(crate) session_key: SessionKey,
 }
 
@@ -82,7 +82,7 @@ impl Names {
 pub(super) struct Prepared {
     /// `None` for a statement that only SQLite runs.
     statement: Option<Statement>,
-    /// See [`Translated`].
+    /// How many of the caller's parameters the statement uses. Any further ones are only for SQLite.
     pub(super) params: usize,
     pub(super) uses_now: bool,
 }
@@ -98,12 +98,13 @@ pub(crate) struct Connection {
     prelude: Option<String>,
     clock: Option<ManualClock>,
     response_timeout: Duration,
-    /// Closes the socket, even if a response is outstanding.
+    /// Notifying this closes the socket, even if a response is outstanding.
     close: Rc<Notify>,
 }
 
 impl Connection {
-    /// Connects. Listens to other daemons if there is a `listener` and no pooler. Must be called in a `LocalSet`.
+    /// Connects to the server. With a `listener`, the connection also receives other daemons' notifications, unless it
+    /// goes through a connection pooler. Must be called in a `LocalSet`.
     pub(crate) async fn open(options: &PostgresOptions, listener: Option<Rc<Listener>>) -> Result<Self> {
         let server = options.url.server();
         let connector = server.tls.connector().map_err(|error| Error::Refused(error.to_string()))?;
@@ -201,14 +202,16 @@ impl Connection {
         self.response(self.client.batch_execute(&self.names.put_into(sql))).await
     }
 
-    /// Like [`batch`](Self::batch), for statements whose duration depends on the size of the queue.
+    /// Runs statements without parameters, and waits for as long as they take. This is for work that grows with the
+    /// size of the queue, such as a migration.
     pub(crate) async fn batch_without_timeout(&self, sql: &str) -> Result<()> {
         Ok(self.client.batch_execute(&self.names.put_into(sql)).await?)
     }
 
-    /// Runs a query outside a transaction, and returns the first value of its first row as text.
+    /// Runs a query, inside or outside a transaction, and returns the first value of its first row as text.
     pub(crate) async fn text(&self, sql: &str) -> Result<Option<String>> {
-        // The statements of one message share an implicit transaction, so the prelude applies to the query.
+        // `prelude` uses `SET LOCAL`, which lasts for one transaction. It applies to the query even outside a `BEGIN`,
+        // because statements that are sent together share an implicit transaction.
         self.first_value(&format!("{}; {sql}", self.prelude.as_deref().unwrap_or_default())).await
     }
 
@@ -225,7 +228,7 @@ impl Connection {
         self.query_prepared(&*self.prepare(sql).await?, params).await
     }
 
-    /// Like [`query`](Self::query), for a statement that returns no rows. Returns how many rows it changed.
+    /// Runs a statement that is prepared on first use, and returns how many rows it changed.
     pub(crate) async fn execute(&self, sql: &'static str, params: Params<'_>) -> Result<usize> {
         self.execute_prepared(&*self.prepare(sql).await?, params).await
     }
@@ -253,7 +256,6 @@ impl Connection {
         Ok(columns.map(|column| (column.name().to_owned(), ColumnKind::of(column.name(), column.type_()))).collect())
     }
 
-    /// The number of rows of a table.
     pub(crate) async fn count(&self, table: &str) -> Result<i64> {
         let count = self.names.put_into(&format!(r#"SELECT count(*) FROM "{table}""#));
         Ok(self.client.query_one(&count, &[]).await?.try_get(0)?)

@@ -18,7 +18,8 @@ pub(crate) enum ColumnKind {
     AnyText,
 }
 
-/// The columns that are written as [`AnyText`](crate::sql::AnyText).
+/// The names of the text columns, in any table, that may contain NUL. PostgreSQL refuses NUL, so their values are
+/// stored escaped.
 const ANY_TEXT: [&str; 8] =
     ["detail", "error", "first_error", "message", "name", "progress_message", "reason", "result"];
 

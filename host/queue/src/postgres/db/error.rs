@@ -16,7 +16,7 @@ pub(crate) enum Error {
     /// The server reported an error, or the connection failed.
     #[error("{}", text(.0))]
     Database(#[from] tokio_postgres::Error),
-    /// The queue can't do what was asked for.
+    /// jobq itself refused the operation, for the given reason.
     #[error("{0}")]
     Refused(String),
     /// The server is connected but silent.
@@ -38,15 +38,17 @@ impl Error {
         }
     }
 
-    /// Whether the other commands of the transaction may still succeed.
+    /// Returns whether the error is specific to one command, so that the others in its batch can succeed without it.
     pub(crate) fn concerns_one_command(&self) -> bool {
         self.is_about_the_rows() || self.is_from_trigger()
     }
 
-    /// Whether a trigger has failed for a reason of its own, such as a missing table or privilege.
+    /// Returns whether the error arose inside a trigger, for example because the trigger lacks a table or a privilege.
+    /// Conflicts, lost connections and failures of the server itself don't count.
     fn is_from_trigger(&self) -> bool {
         let Self::Database(error) = self else { return false };
-        // Only an error inside a function has a context. The excluded classes are failures of the server itself.
+        // The server fills in the `where` field for an error inside a function, such as a trigger. The excluded
+        // SQLSTATE classes are failures of the server itself.
         let in_function = error.as_db_error().filter(|error| error.where_().is_some());
         in_function.is_some_and(|error| !matches!(error.code().code().get(..2), Some("53" | "57" | "58" | "XX")))
             && !self.is_conflict()
@@ -97,13 +99,12 @@ impl Error {
         matches!(reason, Some(rustls::Error::InvalidCertificate(_)))
     }
 
-    /// The server's advice, if it has any.
     pub(crate) fn hint(&self) -> Option<&str> {
         let Self::Database(error) = self else { return None };
         error.as_db_error()?.hint()
     }
 
-    /// The table with a foreign key that forbids the change.
+    /// If a foreign key has prevented the change, returns the table that has that key.
     pub(crate) fn referring_table(&self) -> Option<&str> {
         let Self::Database(error) = self else { return None };
         let error = error.as_db_error()?;
@@ -122,7 +123,7 @@ fn is_lost(error: &tokio_postgres::Error) -> bool {
     error.is_closed() || is_io
 }
 
-/// What the server says, without the prefix that the client adds.
+/// Returns the server's message without the prefix that `tokio_postgres` adds. For other errors, includes the cause.
 fn text(error: &tokio_postgres::Error) -> String {
     match error.as_db_error() {
         Some(error) => error.message().to_owned(),

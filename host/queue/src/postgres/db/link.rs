@@ -24,8 +24,10 @@ pub(crate) struct Outage {
 }
 
 impl Outage {
-    /// Records the failure of a connection that was opened at `opened`, and logs it if it begins a new outage. A
-    /// connection that was opened before the previous outage ended was broken by that outage, so it doesn't begin one.
+    /// Records that a connection, opened at `opened`, has failed. Logs a warning if this begins a new outage.
+    ///
+    /// A broken connection may go unnoticed until its next use. If it was opened before the previous outage ended, its
+    /// failure is therefore put down to that outage.
     fn begin(&self, opened: Instant, reason: impl std::fmt::Display) {
         let is_known = self.begun.get().is_some() || self.ended.get().is_some_and(|ended| opened < ended);
         if !is_known {
@@ -59,7 +61,6 @@ impl Link {
         Self { options, outage, listener: None, connection, opened: Instant::now(), lost: None }
     }
 
-    /// Creates a link that listens for the notifications of other daemons.
     pub(crate) fn listening(options: PostgresOptions, outage: Rc<Outage>, listener: Rc<Listener>) -> Self {
         Self { options, outage, listener: Some(listener), connection: None, opened: Instant::now(), lost: None }
     }
@@ -103,7 +104,8 @@ impl Link {
         self.connection = None;
     }
 
-    /// Whether a call should go on waiting for the server.
+    /// Returns whether a call should go on waiting for the server. The time limit runs from the first call of this
+    /// method since the link last connected.
     pub(crate) fn may_retry(&mut self) -> bool {
         self.lost.get_or_insert_with(Instant::now).elapsed() < TIMEOUT
     }

@@ -19,7 +19,8 @@ use crate::{JobType, ManualClock, Timestamp};
 /// Reads the server's clock, which all daemons share, in milliseconds since 1970.
 const NOW: &str = "SELECT floor(extract(epoch FROM clock_timestamp()) * 1000)";
 
-/// Runs SQL that is written for a queue named `jobs`.
+/// An open transaction. Statements are written as if the queue were named `jobs`, and the connection substitutes its
+/// real name.
 pub(crate) struct Session {
     connection: Rc<Connection>,
     now: Cell<Timestamp>,
@@ -27,16 +28,17 @@ pub(crate) struct Session {
     shared: Rc<Shared>,
 }
 
-/// State that the sessions of one connection share.
+/// State that all `Session`s of a transaction share. The writer also keeps it from one transaction to the next.
 #[derive(Default)]
 pub(crate) struct Shared {
     /// Attempts that ended in this transaction and are not written to the activity table yet.
     tally: RefCell<Tally>,
-    /// Where the round-robin over each type's groups continues. It is only a hint, and is lost with the process.
+    /// A type's groups take turns to have a job claimed, and this records whose turn is next. It is only a hint, and is
+    /// lost with the process.
     round_robin_positions: RefCell<HashMap<JobType, Cursor>>,
     /// Where the search for each type's first job begins.
     search_starts: RefCell<HashMap<JobType, SearchStart>>,
-    /// See [`Tx::is_isolating`](crate::sql::Tx::is_isolating).
+    /// Whether this transaction repeats a failed one with savepoints, to find the rows that caused the failure.
     is_isolating: Cell<bool>,
 }
 
@@ -47,7 +49,7 @@ impl Shared {
 }
 
 impl Session {
-    /// Begins a transaction with `begin`, and reads the clock.
+    /// Begins a transaction by running the SQL in `begin`, and reads the server's clock in the same round trip.
     pub(crate) async fn begin(
         connection: Rc<Connection>,
         begin: &str,
@@ -65,7 +67,7 @@ impl Session {
         Self { connection: self.connection.clone(), now: self.now.clone(), author, shared: self.shared.clone() }
     }
 
-    /// The timestamp of this transaction.
+    /// Returns the time at which the transaction began, or at which `tick` was last called on this session.
     pub(crate) fn now(&self) -> Timestamp {
         self.now.get()
     }
@@ -90,7 +92,7 @@ impl Session {
         self.author.clone()
     }
 
-    /// Counts attempts that end in this transaction. Must not be held across an `await`.
+    /// Returns the in-memory counts of the attempts that end in this transaction. Must not be held across an `await`.
     pub(crate) fn tally(&self) -> RefMut<'_, Tally> {
         self.shared.tally.borrow_mut()
     }
@@ -122,7 +124,6 @@ impl Session {
         self.connection.execute(sql.0, params).await
     }
 
-    /// The first row, if there is one.
     pub(crate) async fn first<T>(
         &self,
         sql: Sql,
@@ -132,7 +133,6 @@ impl Session {
         self.connection.query(sql.0, params).await?.first().map(read).transpose()
     }
 
-    /// Every row.
     pub(crate) async fn all<T>(
         &self,
         sql: Sql,
@@ -143,7 +143,8 @@ impl Session {
     }
 }
 
-/// Returns the time that [`NOW`] has read, unless a test controls the clock.
+/// Parses the server's time, in milliseconds since 1970, and falls back to this host's clock. A test's manual clock
+/// overrides both.
 fn time_of(connection: &Connection, server_time: Option<String>) -> Timestamp {
     let server_time = || Some(Timestamp::from_millis(server_time?.parse().ok()?));
     connection.manual_clock().map(ManualClock::now).or_else(server_time).unwrap_or_else(Timestamp::now)

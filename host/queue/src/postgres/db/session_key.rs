@@ -3,7 +3,8 @@
 //! A lost session doesn't prove that the daemon is dead: the network may have failed, and its leases remain valid. It
 //! therefore affects only what commands such as `jobq status` show.
 
-/// The first of the two keys of the advisory lock. `DAEMONS` in `ops/fleet/daemons.rs` must use the same number.
+/// A daemon's session holds an advisory lock to show that it is alive. This is the first of the lock's two keys, and is
+/// the same for all daemons. `DAEMONS` in `ops/fleet/daemons.rs` looks for it, and must use the same number.
 const LOCK_CLASS: i32 = 1_785_684_598;
 
 /// The second key of the advisory lock that a daemon's session holds. It is chosen at random for each store, and

@@ -47,7 +47,8 @@ pub(crate) struct ClientCertificate {
 }
 
 impl Tls {
-    /// Reads the files, so that a new connection gets renewed certificates.
+    /// Builds the TLS connector. The certificate files are read on every call, so that a new connection picks up
+    /// renewed certificates.
     pub(crate) fn connector(&self) -> io::Result<MakeRustlsConnect> {
         let provider = Arc::new(ring::default_provider());
         let trusted = match (&self.roots, self.verify) {
@@ -94,7 +95,8 @@ fn read(file: &Path, option: &str) -> io::Result<Vec<CertificateDer<'static>>> {
     certificates.map_err(|error| io::Error::other(format!("cannot read `{}` for `{option}`: {error}", file.display())))
 }
 
-/// Checks as much as `sslmode` asks for. The handshake's signature is always checked, which channel binding relies on.
+/// Checks the server's certificate as far as `sslmode` requires. In every mode, it checks that the handshake was signed
+/// with the certificate's key, because channel binding relies on that.
 #[derive(Debug)]
 struct Verifier {
     verify: Verify,

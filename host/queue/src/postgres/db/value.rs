@@ -11,15 +11,15 @@ use crate::sql::{self, Row, Value};
 
 type Result<T> = std::result::Result<T, Box<dyn Error + Sync + Send>>;
 
-/// Milliseconds from 1970 to 2000, where PostgreSQL begins to count.
+/// PostgreSQL counts time from the start of 2000. This is that moment in milliseconds since 1970.
 const EPOCH: i64 = 946_684_800_000;
 
-/// The byte in front of a `jsonb` value.
+/// In PostgreSQL's binary format, a `jsonb` value is this byte followed by the JSON text.
 const JSONB_VERSION: u8 = 1;
 
 impl ToSql for Timestamp {
     fn to_sql(&self, ty: &Type, out: &mut BytesMut) -> Result<IsNull> {
-        // PostgreSQL reads a saturated value as infinity.
+        // A time that is out of range saturates to `i64::MIN` or `i64::MAX`, which PostgreSQL reads as infinity.
         self.as_millis().saturating_sub(EPOCH).saturating_mul(1_000).to_sql(ty, out)
     }
 
@@ -99,8 +99,8 @@ pub(crate) fn count_in(row: &tokio_postgres::Row, column: usize) -> super::error
     Ok(u64::try_from(row.try_get::<_, i64>(column)?).unwrap_or(0))
 }
 
-/// The escape character. PostgreSQL refuses NUL in text, so NUL is stored as this noncharacter followed by `0`. The
-/// character itself is stored followed by `1`.
+/// PostgreSQL refuses NUL in text, so it is escaped with this Unicode noncharacter. NUL is stored as `MARK` followed by
+/// `0`, and `MARK` itself as `MARK` followed by `1`.
 const MARK: char = '\u{fdd0}';
 
 pub(super) fn escape(text: &str) -> Cow<'_, str> {

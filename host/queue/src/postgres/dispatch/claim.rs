@@ -17,7 +17,16 @@ use crate::postgres::db::session::Session;
 use crate::sql::{Result, Sql, Tx, sql};
 use crate::{Claim, Claimed, Claims, JobRef, JobType, Timestamp, Want};
 
-/// Besides the [`Survey`], this returns the facts about each wanted type (`$2`), which saves a round trip per type.
+/// Checks for everything that gives a claim extra work, in one round trip. `$1` is the current time, and `$2` lists the
+/// job types that the claim wants. The columns are:
+///
+/// 0. Whether any type has a row in `jobs__types`, which stores pauses and limits.
+/// 1. The wanted types that have a waiting job with a group, not counting deferred and blocked jobs.
+/// 2. Whether any parent has changed and its children haven't been updated yet.
+/// 3. Whether any group is barred from starting jobs for a while (`jobs__holds`).
+/// 4. Whether a rate limit was last used after `$1`, as happens when the clock has been set back.
+/// 5. Whether any wanted type has a concurrency or rate limit.
+/// 6. For each wanted type, when its earliest deferred job is due, in milliseconds since 1970.
 const SURVEY: Sql = sql!(
     r#"
     SELECT EXISTS (SELECT 1 FROM "jobs__types"),
@@ -36,7 +45,7 @@ const SURVEY: Sql = sql!(
     r#"AND type = wanted.type COLLATE "C" ORDER BY scheduled_at LIMIT 1) FROM unnest($2::text[]) AS wanted (type))"#
 );
 
-/// See [`planner::claim`].
+/// Leases the due jobs that `claim` asks for, by running [`planner::claim`] with PostgreSQL's statements.
 pub(crate) async fn claim(db: &Session, claim: &Claim) -> error::Result<Claims> {
     let backend = PostgresClaim { db, is_locked: false, wanted: WantedTypes::default() };
     Ok(planner::claim(backend, claim).await?)
@@ -49,7 +58,7 @@ struct PostgresClaim<'a> {
     wanted: WantedTypes,
 }
 
-/// What the latest survey found out about the wanted types.
+/// What the latest run of `SURVEY` found out about the job types that the claim wants.
 #[derive(Default)]
 struct WantedTypes {
     /// Whether any wanted type has limits.

@@ -6,6 +6,10 @@ use crate::ops::lifecycle::{attempts, end_attempt, fence};
 use crate::sql::{AnyText, Params, Result, Sql, Tx, column, sql};
 use crate::{AttemptWrite, Lease, Outcome, Receipt};
 
+/// Completes each job whose lease is still held, and records its attempt.
+///
+/// The parameters are arrays with one element for each attempt, in the order of the columns of `new`. `lease` is the
+/// fencing token. Returns the position in the arrays, counted from 1, of each attempt whose job was completed.
 const COMPLETE_MANY: Sql = sql!(
     r#"
     WITH ended AS (
@@ -27,7 +31,8 @@ const COMPLETE_MANY: Sql = sql!(
     SELECT call FROM ended"#
 );
 
-/// Does what [`end_attempt::complete`] does, for attempts that have no follow-ups and aren't part of a trial.
+/// Completes a job for each receipt and result in `calls`, and returns whether each lease was still held. The attempts
+/// must have no follow-up jobs and not count towards a trial. [`end_attempt::complete`] handles those that do.
 pub(crate) async fn many(tx: &dyn Tx, calls: &[(Receipt, String)]) -> Result<Vec<AttemptWrite>> {
     // Sorting by job makes all daemons lock the rows in the same order, which prevents deadlocks.
     let mut sorted: Vec<(usize, &Receipt, &str)> =
@@ -47,7 +52,8 @@ pub(crate) async fn many(tx: &dyn Tx, calls: &[(Receipt, String)]) -> Result<Vec
         &column(&receipts, |receipt| receipt.digest),
     ];
 
-    // A job can be in the batch twice, with a stale lease and a valid one, so results are matched by call.
+    // A job can be in the batch twice, with a stale lease and a valid one. The statement therefore identifies what it
+    // has completed by position in `sorted`, and not by job.
     let done = tx.all(COMPLETE_MANY, rows, |row| Ok(sorted[row.get::<usize>("call")? - 1].0)).await?;
     let done: HashSet<usize> = done.into_iter().collect();
 

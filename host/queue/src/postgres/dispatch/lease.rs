@@ -10,10 +10,15 @@ use crate::postgres::db::session::Session;
 use crate::sql::{Error, Params, Result, Row, Sql, Tx, column, sql};
 use crate::{Claim, Claimed, JobRef, Timestamp};
 
-/// Leases the first unlocked jobs of each [`Lane`]. The search begins at the lane's first picked job, because many dead
-/// index entries may precede that job.
+/// Leases the first due, unlocked jobs of each [`Lane`], which is the jobs of one type with one priority.
 ///
-/// The result has at least one row, so that `locked` always reports how many jobs should have been updated.
+/// `$1` is when the leases expire, `$2` the worker and `$3` the current time. The other parameters are arrays with one
+/// element for each lane: its type (`$4`) and priority (`$5`), the due time (`$6`) and `seq` (`$7`) of its first picked
+/// job, and how many jobs to lease (`$8`). The search begins at that job, to skip the index entries that earlier claims
+/// have left for vacuum.
+///
+/// Returns a row for each leased job, or one placeholder row if there is none. The column `locked` counts the rows that
+/// were locked for the update, so the caller can tell if a trigger has skipped any.
 const LEASE_LANES: Sql = sql!(
     r#"
     WITH taken AS MATERIALIZED (
@@ -39,7 +44,10 @@ const LEASE_LANES: Sql = sql!(
     SELECT * FROM (SELECT count(*) AS locked FROM taken) AS counted LEFT JOIN leased ON true"
 );
 
-/// Leases the job `$4` unless it is locked. The update and the result must stay the same as in [`LEASE_LANES`].
+/// Leases the job `$4` to the worker `$2` until `$1`, unless its row is locked or it can no longer be claimed. `$3` is
+/// the current time. Returns the leased job or a placeholder row, with the number of rows that it locked in `locked`.
+///
+/// The `UPDATE` and the columns of the result must stay the same as in [`LEASE_LANES`].
 const LEASE_ONE: Sql = sql!(
     r#"
     WITH taken AS MATERIALIZED (
@@ -62,22 +70,24 @@ struct Leased {
     job: Claimed,
 }
 
-/// The picked jobs that have the same type and priority.
+/// The jobs of one type and priority that a claim has picked: the position of the first, and how many there are.
 struct Lane {
     first: ClaimPosition,
     jobs: i64,
 }
 
-/// See [`ClaimBackend::lease_one`](crate::ops::dispatch::backend::ClaimBackend::lease_one).
+/// Leases `job`. Returns `None` if its row is locked or it can no longer be claimed.
 pub(super) async fn one(db: &Session, claim: &Claim, job: JobRef) -> Result<Option<Claimed>> {
     Ok(lease_row(db, claim, job).await?.pop().map(|leased| leased.job))
 }
 
-/// See [`ClaimBackend::lease_batch`](crate::ops::dispatch::backend::ClaimBackend::lease_batch).
+/// Leases up to as many jobs of each type and priority as were picked, and returns them in claim order. If a picked job
+/// is locked, a later one may take its place.
 pub(super) async fn batch(db: &Session, claim: &Claim, picks: &[Pick]) -> Result<Vec<Claimed>> {
     let lease = async |picks: &[Pick]| match picks {
-        // While looking for a refused row, lease exactly the picked job. `lease_lanes` might take another job in its
-        // place, and a refusal of that job would then be blamed on the picked one.
+        // After the database has refused a write, the transaction is repeated to find the job that caused it. Lease
+        // exactly the picked job in that case. `lease_lanes` might take another job in its place, and a refusal of that
+        // job would then be blamed on the picked one.
         [only] if db.is_isolating() => lease_row(db, claim, only.position.job()).await,
         _ => lease_lanes(db, claim, picks).await,
     };

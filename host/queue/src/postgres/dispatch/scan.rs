@@ -11,13 +11,17 @@ use crate::postgres::db::error::Result;
 use crate::postgres::db::session::Session;
 use crate::sql::{Sql, sql};
 
-/// Returns up to `most` due jobs and the first future job of each lane. A lane is the jobs of one type with one
-/// priority. The statement takes no locks, so concurrent claims may see the same jobs.
+/// Returns the first due jobs and the first future job of each lane. A lane is the jobs of one type with one priority.
+/// The statement takes no locks, so concurrent claims may see the same jobs.
 ///
-/// `lanes` finds the first job of each lane, from the highest priority down. A search may resume at a given position,
-/// so there are three places to look for a type's first lane: at a higher priority than that position, at the same
-/// priority from the position onwards, and at a lower priority. The final `SELECT` continues from each lane's first
-/// job, so that the dead index entries before it are read only once.
+/// `$3` is the current time. The other parameters are arrays with one element for each type: its name (`$1`), the
+/// maximum number of due jobs per lane (`$2`), and the position at which its search resumes, given as a priority
+/// (`$4`), a due time (`$5`) and a `seq` (`$6`).
+///
+/// `lanes` finds the first job of each lane, from the highest priority down. There are three places to look for a
+/// type's first lane: at a higher priority than the given position, at the same priority from the position onwards, and
+/// at a lower priority. The final `SELECT` continues from each lane's first job, so that the obsolete index entries
+/// before that job are read only once.
 const FIRST_JOBS: Sql = sql!(
     r#"
 WITH RECURSIVE lanes AS (
@@ -65,7 +69,8 @@ struct Search<'a> {
     start: Option<ClaimPosition>,
 }
 
-/// Fills each scan with all the jobs that its type can take.
+/// Reads the due jobs of each wanted type into its `Scan`. It reads enough for the whole claim, so that no scan has to
+/// be continued.
 pub(super) async fn fill<'a>(
     db: &Session,
     scans: impl Iterator<Item = (&'a Want, &'a mut Scan<()>)>,

@@ -17,13 +17,15 @@ const BASELINE: i64 = 11;
 
 const LATEST: i64 = BASELINE + MIGRATIONS.len() as i64 - 1;
 
-/// The oldest schema version whose jobq still works on the migrated tables. Leaving it alone allows a rolling upgrade.
-/// A migration that breaks the previous release must raise it, and must begin with `refuse_older_daemons.sql`.
+/// A jobq can use the migrated tables if it knows at least this schema version. While the number stays the same, old
+/// daemons can keep running during an upgrade. A migration that breaks the previous release must raise it, and must
+/// begin with `refuse_older_daemons.sql`.
 const COMPATIBLE_WITH: i64 = 12;
 
-/// Creates the schema, and the registry with the version of each queue in it.
+/// Creates the PostgreSQL schema and its table `jobq_queues`, which lists the queues in it with their versions.
 ///
-/// `IF NOT EXISTS` would demand privileges and lock the table even when there is nothing to do.
+/// The script checks the catalogue itself, because `CREATE ... IF NOT EXISTS` would demand privileges and lock the
+/// table even when there is nothing to do.
 const PREPARE: &str = r#"
 DO $prepare$ BEGIN
 IF NOT EXISTS (SELECT 1 FROM pg_namespace WHERE nspname = '{schema}') THEN
@@ -35,23 +37,26 @@ IF NOT EXISTS (SELECT 1 FROM pg_class JOIN pg_namespace ON pg_namespace.oid = re
 END IF; END $prepare$;
 "#;
 
-/// Checks whether the registry and the queue's table exist. `to_regclass` wouldn't see a table that another process
-/// created while this one waited for the lock.
+/// Returns whether `jobq_queues` exists, and whether the queue's jobs table does. It reads `pg_class`, because
+/// `to_regclass` wouldn't see a table that another process created while this one waited for the migration lock.
 const OBJECTS: &str = r#"
 SELECT bool_or(relname = 'jobq_queues'), bool_or(relname = '{jobs}') FROM pg_class
 WHERE relname IN ('jobq_queues', '{jobs}') AND relnamespace = (SELECT oid FROM pg_namespace WHERE nspname = '{schema}')"#;
 
-/// Reads the queue's version, and the oldest version that still works on it. A registry from before 0.1.0 may lack the
-/// second column. `to_jsonb` tolerates that, so that such a queue gets a helpful error.
+/// Reads the queue's schema version, and the lowest version that a jobq must know in order to use the queue.
+///
+/// A `jobq_queues` table from before 0.1.0 may lack the column `compatible_with`. Reading it through `to_jsonb`
+/// tolerates that, so that such a queue is reported as too old instead of causing an SQL error.
 const VERSIONS: &str = r#"
 SELECT version, coalesce((to_jsonb(queue) ->> 'compatible_with')::bigint, version) FROM "{schema}".jobq_queues AS queue
 WHERE table_name = '{jobs}'"#;
 
+/// Records the queue's schema version (`$1`), and the lowest version that a jobq must know in order to use it (`$2`).
 const REGISTER: &str = r#"
 INSERT INTO "{schema}".jobq_queues (table_name, version, compatible_with) VALUES ('{jobs}', $1, $2)
 ON CONFLICT (table_name) DO UPDATE SET version = excluded.version, compatible_with = excluded.compatible_with"#;
 
-/// Runs a migration unless the queue has its version already.
+/// Runs the SQL in `{migration}`, unless the queue's schema version is already `{version}` or higher.
 const MIGRATE_ONCE: &str = r#"
 DO $migration$ BEGIN
 IF NOT EXISTS (SELECT 1 FROM "{schema}".jobq_queues WHERE table_name = '{jobs}' AND version >= {version}) THEN
@@ -59,8 +64,7 @@ IF NOT EXISTS (SELECT 1 FROM "{schema}".jobq_queues WHERE table_name = '{jobs}' 
 END IF; END $migration$;
 "#;
 
-/// Aborts the script from [`schema`] if the queue is too old to upgrade. It is the script's equivalent of
-/// [`OpenError::TooOld`].
+/// Aborts the script from [`schema`] if the queue's schema version is below `{version}`, and so too old to upgrade.
 const REFUSE_TOO_OLD: &str = r#"
 DO $too_old$ BEGIN
 IF EXISTS (SELECT 1 FROM "{schema}".jobq_queues WHERE table_name = '{jobs}' AND version < {version}) THEN
@@ -69,15 +73,18 @@ IF EXISTS (SELECT 1 FROM "{schema}".jobq_queues WHERE table_name = '{jobs}' AND 
 END IF; END $too_old$;
 "#;
 
-/// Begins the script. The tables' owner runs it, so its search path must not include functions of other roles.
+/// Begins the script that `schema` returns. The script runs with the privileges of the tables' owner, so it restricts
+/// the search path. Otherwise it could call a function that another role has defined.
 const BEGIN_SCRIPT: &str = "BEGIN ISOLATION LEVEL READ COMMITTED;\nSET LOCAL search_path = pg_catalog, pg_temp;";
 
 /// Returns the database's encoding if it can't store all of Unicode. `SQL_ASCII` can, because it stores bytes as they
 /// are.
 const LOSSY_ENCODING: &str = "SELECT getdatabaseencoding() WHERE getdatabaseencoding() NOT IN ('UTF8', 'SQL_ASCII')";
 
-/// Keeps other processes from migrating until the transaction ends. The first key is jobq's number for migrations. The
-/// second is for the whole schema, because its queues share the registry.
+/// Takes an advisory lock that keeps other processes from migrating until the transaction ends.
+///
+/// The lock has two keys. The first is an arbitrary constant that tells it apart from other advisory locks. The second
+/// is a hash of the schema's name: all queues in a schema share the table `jobq_queues`, so they share the lock too.
 const LOCK: &str = "SELECT pg_advisory_xact_lock(1785684593, hashtext('{schema}'))";
 
 /// Returns the SQL that creates a queue, or brings an older one up to date.

@@ -30,13 +30,13 @@ pub(crate) trait AnyCommand: Any + Send {
         Some(other)
     }
 
-    /// Undoes every [`join`](Self::join).
+    /// Separates the commands that were [joined](Self::join), so that each can fail on its own.
     fn split(self: Box<Self>) -> Batch;
 }
 
 pub(crate) type Batch = Vec<Box<dyn AnyCommand>>;
 
-/// An operation with its arguments.
+/// One call of the operation `write`. Its result is kept until the transaction has ended, and then sent to the caller.
 pub(crate) struct Command<R, T, W> {
     order: BatchOrder,
     request: R,
@@ -47,7 +47,7 @@ pub(crate) struct Command<R, T, W> {
 }
 
 impl<R, T, W: AsyncFn(&Session, &R) -> Result<T>> Command<R, T, W> {
-    /// Creates a command, with the author of the current task.
+    /// Creates a command. Its changes are attributed to the user for whom the current task is acting.
     pub(crate) fn new(order: BatchOrder, request: R, write: W, reply: Reply<T>) -> Self {
         Self { order, request, write, author: author(), result: None, reply }
     }
@@ -94,7 +94,7 @@ where
     }
 }
 
-/// Calls of an operation that takes the requests of many callers at once.
+/// Several calls of the same operation, combined so that `write` handles all their requests at once.
 pub(crate) struct JoinedCommand<R, T, W> {
     order: BatchOrder,
     write: W,

@@ -1,8 +1,8 @@
 //! Commits a transaction, and determines its outcome if the connection is lost during the commit.
 //!
 //! The server can look up an outcome by transaction id, but the id of a transaction that is lost in a crash or failover
-//! gets reused. Each transaction therefore inserts a mark into `jobs__commits`, which exists if and only if it
-//! committed.
+//! gets reused. Each transaction therefore inserts a number of its own, its *mark*, into `jobs__commits`. That row
+//! exists if and only if the transaction committed.
 
 use std::time::{Duration, Instant};
 
@@ -16,8 +16,8 @@ use crate::postgres::db::link::Link;
 use crate::postgres::db::session::Session;
 use crate::sql::{Sql, sql};
 
-/// Inserts the mark, and returns the transaction's id. A transaction that has written nothing has no id, and gets no
-/// mark.
+/// Inserts `$1` as this transaction's mark, and returns the server's id for the transaction. A transaction that has
+/// written nothing has no id, so it inserts nothing and gets no row back.
 const LEAVE: Sql = sql!(
     r#"
 INSERT INTO "jobs__commits" (mark) SELECT $1 WHERE pg_current_xact_id_if_assigned() IS NOT NULL
@@ -26,7 +26,8 @@ RETURNING pg_current_xact_id()::text"#
 
 const PRUNE: Sql = sql!(r#"DELETE FROM "jobs__commits" WHERE mark < $1"#);
 
-/// How long marks are kept. This must be longer than [`TIMEOUT`], for which a daemon may still be looking for its mark.
+/// How long the rows of `jobs__commits` are kept. A daemon that lost its connection may look for its row until
+/// [`TIMEOUT`] has passed, so this must be longer than that.
 const KEPT: Duration = Duration::from_secs(3600);
 
 /// How long a call waits for a server that was lost during a commit. Failing sooner would leave the outcome unknown.
@@ -40,7 +41,8 @@ struct Mark {
     mark: i64,
 }
 
-/// Commits. Returns whether anything was written.
+/// Commits the transaction, and returns whether it wrote anything. If the connection is lost during the commit,
+/// reconnects to find out whether the commit succeeded.
 pub(crate) async fn commit(db: &Session, link: &mut Link) -> Result<bool> {
     let mark = mark_at(db.now()) + fastrand::i64(0..mark_at(Timestamp::from_millis(1)));
     let number = db.first(LEAVE, &[&mark], |found| Ok(found.try_get(0)?)).await?;
@@ -55,13 +57,13 @@ pub(crate) async fn commit(db: &Session, link: &mut Link) -> Result<bool> {
     }
 }
 
-/// Returns the lowest mark for `time`. Marks grow with time, so that old ones are easy to delete, and their low 20 bits
-/// are random.
+/// Returns the lowest mark that a transaction can have at `time`. A mark is the time in milliseconds followed by 20
+/// random bits, so old marks can be deleted by range.
 fn mark_at(time: Timestamp) -> i64 {
     time.as_millis().saturating_mul(1 << 20)
 }
 
-/// Whether the transaction was committed.
+/// Reconnects, waits until the transaction has ended on the server, and returns whether it committed.
 async fn was_committed(link: &mut Link, mark: &Mark) -> Result<bool> {
     let lost = Instant::now();
     loop {
@@ -79,7 +81,7 @@ async fn was_committed(link: &mut Link, mark: &Mark) -> Result<bool> {
     }
 }
 
-/// Returns `None` if the transaction is still in progress.
+/// Returns whether the transaction has committed, or `None` if it is still in progress.
 async fn check_mark(connection: &Connection, Mark { number, mark }: &Mark) -> Result<Option<bool>> {
     let is_under_way = match connection.text(&format!("SELECT pg_xact_status('{number}') = 'in progress'")).await {
         Ok(reply) => is_true(reply),
@@ -98,7 +100,7 @@ fn is_true(reply: Option<String>) -> bool {
     reply.as_deref() == Some("t")
 }
 
-/// Deletes old marks.
+/// Deletes the rows of `jobs__commits` that no daemon can still be looking for.
 pub(crate) async fn prune(db: &Session) -> Result<()> {
     db.execute(PRUNE, &[&mark_at(db.now().before(KEPT))]).await.map(drop)
 }

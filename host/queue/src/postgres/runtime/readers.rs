@@ -15,7 +15,7 @@ use crate::postgres::db::session::{Session, Shared};
 use crate::postgres::stats::upkeep;
 use crate::sql::LocalFuture;
 
-/// How often a reader runs the upkeep of the queue's counts.
+/// How often a reader runs `upkeep::run`, which updates the stored job counts and merges activity rows.
 const UPKEEP_INTERVAL: Duration = Duration::from_secs(5);
 
 /// How a transaction begins and ends.
@@ -56,8 +56,8 @@ impl Readers {
         self.run(READ, read).await
     }
 
-    /// Runs `write` in its own transaction, for upkeep that shouldn't delay the writer. It must be idempotent, because
-    /// it may run again even after it has committed.
+    /// Runs `write` in its own transaction on a reader's connection, so that maintenance work doesn't delay the writer.
+    /// It must be idempotent, because it may run again even after it has committed.
     pub(crate) async fn write<T, F>(&self, write: F) -> Result<T, StoreError>
     where
         F: AsyncFn(&Session) -> Result<T> + Send + 'static,
@@ -93,7 +93,7 @@ impl Readers {
     }
 }
 
-/// A task and its connection, which is opened on first use.
+/// A task that runs calls one at a time on its own connection, which is opened on first use.
 pub(crate) struct Reader {
     link: Link,
     changes: Rc<Changes>,
@@ -118,7 +118,8 @@ impl Reader {
         }
     }
 
-    /// Runs the upkeep if this store has written since the last one. Other daemons take care of their own writes.
+    /// Updates the stored statistics if this store has written anything since this was last done. Other daemons do the
+    /// same after their own writes.
     async fn run_upkeep(&mut self) {
         self.next_upkeep = Instant::now() + UPKEEP_INTERVAL;
         if self.changes.take_dirty()

@@ -10,7 +10,7 @@ use crate::postgres::db::link::Link;
 /// The maximum number of retries after a conflict or a lost connection.
 const MAX_RETRIES: u32 = 20;
 
-/// How often one transaction was repeated.
+/// Counts the retries of one transaction, by cause.
 #[derive(Debug, Default)]
 pub(crate) struct Retries {
     conflicts: u32,

@@ -38,12 +38,12 @@ const MAX_PAUSE: Duration = Duration::from_millis(20);
 const MAX_BLOCKED: usize = 32;
 
 pub(crate) struct SideLane {
-    /// One permit for each idle link.
+    /// One permit for each connection in `idle`.
     permits: Semaphore,
     idle: RefCell<Vec<Link>>,
     /// Limits the blocked commands that are being retried to [`MAX_BLOCKED`].
     blocked: Semaphore,
-    /// How many commands wait for a link.
+    /// How many commands are waiting for a free connection.
     queued: Cell<usize>,
     changes: Rc<Changes>,
     is_read_only: bool,

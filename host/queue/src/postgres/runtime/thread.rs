@@ -26,14 +26,14 @@ use crate::postgres::options::PostgresOptions;
 /// How many reads can run at the same time.
 const READERS: usize = 2;
 
-/// How long closing waits for the notification of the last write to be sent.
+/// How long closing the store waits for other daemons to be notified of its last write.
 const LAST_NOTIFICATION_TIMEOUT: Duration = Duration::from_secs(1);
 
-/// The longest name of a queue, in bytes. It leaves room for the suffixes of indexes and constraints within
-/// PostgreSQL's limit of 63.
+/// The maximum length of a queue's name, in bytes. PostgreSQL limits names to 63 bytes, and the names of a queue's
+/// indexes and constraints add a suffix to the queue's.
 const MAX_TABLE_NAME_LEN: usize = 40;
 
-/// A handle to the thread.
+/// A handle to the store's thread. It holds `None` once `join` has been called.
 pub(crate) struct Thread(Mutex<Option<JoinHandle<()>>>);
 
 impl Thread {

@@ -47,7 +47,10 @@ impl Transaction<'_> {
     }
 }
 
-/// Fails if any command fails. Commands for different jobs are pipelined.
+/// Runs the commands without savepoints, and fails if any of them fails.
+///
+/// Commands that touch only one job run concurrently, so that their statements share round trips to the server. Those
+/// for the same job still run in order.
 pub(super) async fn run_together(db: &Session, batch: &mut Batch) -> Result<()> {
     let mut commands = batch.iter_mut().peekable();
     while let Some(command) = commands.next() {

@@ -21,13 +21,14 @@ use crate::postgres::db::session_key::SessionKey;
 use crate::postgres::options::PostgresOptions;
 use crate::{ChangeCursor, StoreError};
 
-/// The minimum interval between notifications. The first write is announced immediately.
+/// The minimum interval between notifications to other daemons. A write after a longer pause is announced immediately.
 const PACE: Duration = Duration::from_millis(100);
 
-/// After the sequence has advanced, the watcher reports a change again after each of these delays. An insert takes its
-/// number before it commits, so the new job may not have been visible at first.
+/// An insert takes a number from the jobs table's sequence before it commits, so a poll can see the sequence advance
+/// before the job is visible. The watcher therefore reports the change again after each of these delays.
 const REPOLL_DELAYS: [Duration; 3] = [Duration::from_millis(5), Duration::from_millis(20), Duration::from_millis(50)];
 
+/// Returns a number that grows whenever an insert takes a `seq` from the jobs table's sequence.
 const LAST: &str = r#"SELECT last_value + is_called::int FROM "jobs_seq_seq""#;
 
 /// Returns a row while a transaction that has inserted a job is still open. Such a transaction holds a lock on the
@@ -36,13 +37,13 @@ const OPEN_INSERT: &str = r#"
 SELECT 1 FROM pg_locks WHERE relation = '"jobs_seq_seq"'::regclass AND mode = 'RowExclusiveLock'
   AND database = (SELECT oid FROM pg_database WHERE datname = current_database()) LIMIT 1"#;
 
-/// Waits for changes.
+/// Lets callers wait until the queue may have changed. It learns of changes from `Changes`, on the store's thread.
 pub(crate) struct ChangeWatcher {
     cursor: watch::Receiver<ChangeCursor>,
-    /// Asks for a poll.
+    /// Asks the store's thread to check the jobs table's sequence for inserts by other processes.
     poll_requested: Arc<Notify>,
-    /// When a poll was last requested. This is shared, because a caller may stop waiting long before the next poll is
-    /// due.
+    /// When a poll was last requested. It is kept between calls, because each call may end before a poll is due, and
+    /// there would then never be one.
     polled_at: parking_lot::Mutex<Instant>,
 }
 
@@ -92,7 +93,7 @@ impl ChangeWatcher {
     }
 }
 
-/// Reports changes to the watcher.
+/// Reports this store's writes, and those that it detects in the database, to the `ChangeWatcher`.
 pub(crate) struct Changes {
     sender: watch::Sender<ChangeCursor>,
     poll_requested: Arc<Notify>,
@@ -100,7 +101,7 @@ pub(crate) struct Changes {
     own: Arc<Notify>,
     /// Whether this store has made its last write.
     closed: watch::Sender<bool>,
-    /// Whether this store has written since the last upkeep.
+    /// Whether this store has written since `take_dirty` was last called, so that the statistics need updating.
     is_dirty: Cell<bool>,
 }
 
@@ -151,8 +152,8 @@ impl Changes {
         };
         // Behind a pooler or on a standby, no notifications arrive.
         let is_deaf = options.url.is_pooled() || is_standby;
-        // When the session is lost, the listener requests a poll in order to reconnect. Other processes rely on the
-        // session to tell that this daemon is alive.
+        // Other processes can tell that this daemon is alive only while the listening connection is open. When that
+        // connection ends, it therefore requests a poll, which reconnects.
         let listener =
             Listener { on_notification: Box::new(on_notification), ended: self.poll_requested.clone(), session_key };
         let mut link = if is_standby {

@@ -57,12 +57,12 @@ impl Writer {
         (Self { commands: Mutex::new(Some(commands)), shared: shared.clone() }, Inbox { waiting, shared })
     }
 
-    /// How long the transactions took.
+    /// Returns how long the writer's transactions have taken, including those that were rolled back.
     pub(crate) fn times(&self) -> WriteTimes {
         self.shared.times.lock().clone()
     }
 
-    /// How many transactions have failed as a whole.
+    /// Returns how many batches have failed as a whole. A command that fails on its own doesn't count.
     pub(crate) fn failed_writes(&self) -> u64 {
         self.shared.failed_writes.load(Ordering::Relaxed)
     }
@@ -84,7 +84,7 @@ impl Writer {
         received.await.unwrap_or(Err(StoreError::Closed))
     }
 
-    /// Runs `write` in a transaction of its own, and waits for it in the background. A failure is only logged.
+    /// Runs `write` in a transaction of its own, and returns without waiting for it. A failure is only logged.
     pub(crate) fn write_in_background<R, W>(&self, request: R, write: W)
     where
         R: Send + 'static,
@@ -100,8 +100,8 @@ impl Writer {
         });
     }
 
-    /// Like [`write`](Self::write), for an operation that takes the requests of many callers at once, and returns a
-    /// result for each.
+    /// Runs `write` in the next transaction. Calls of the same operation in that batch are combined, so `write`
+    /// receives the requests of several callers, and must return one result for each.
     pub(crate) async fn write_joined<R, T, W>(&self, order: BatchOrder, request: R, write: W) -> Result<T, StoreError>
     where
         R: Send + 'static,
@@ -147,7 +147,7 @@ pub(crate) struct WriterTask {
 enum Mode {
     /// If one fails, they all fail.
     Together,
-    /// Each command runs in a savepoint, to find those that are refused or wait for a lock.
+    /// Each command runs in a savepoint, to find those that the database refuses or that have to wait for a lock.
     Isolated,
 }
 
@@ -167,7 +167,8 @@ impl WriterTask {
         self.side_lane.close().await;
     }
 
-    /// Collects `first` and the other waiting commands into a batch, sorted and joined in the order in which they run.
+    /// Collects `first` and the other waiting commands into a batch, in the order in which they will run. Neighbouring
+    /// calls of the same operation are combined where possible.
     fn gather(&mut self, first: Box<dyn AnyCommand>) -> Batch {
         let mut batch = Batch::new();
         let mut next = Some(first);

@@ -19,12 +19,15 @@ use crate::postgres::db::value::count_in;
 use crate::sql::{Sql, sql};
 use crate::{Activities, Activity, ActivityPeriod, Timestamp};
 
+/// Inserts a row for each element of the arrays: the period's length in milliseconds (`$1`), its start (`$2`), the job
+/// type (`$3`) and the encoded counts (`$4`).
 const ADD: Sql = sql!(
     r#"
 INSERT INTO "jobs__activity" (length, start, type, counts)
 SELECT * FROM unnest($1::bigint[], $2::timestamptz[], $3::text[], $4::bytea[])"#
 );
 
+/// For each period length in `$1`, reads the periods that start at or after the corresponding time in `$2`.
 const SINCE: Sql = sql!(
     r#"
 SELECT length, start, type, enqueued, counts
@@ -32,24 +35,26 @@ FROM unnest($1::bigint[], $2::timestamptz[]) AS level (length, since) JOIN "jobs
 WHERE start >= since"#
 );
 
+/// Deletes and returns the periods that are `$1` milliseconds long and start before `$2`.
 const OLD: Sql = sql!(
     r#"
 DELETE FROM "jobs__activity" WHERE length = $1 AND start < $2 RETURNING length, start, type, enqueued, counts"#
 );
 
-/// Lists the types that have their own counters. Each such type has a row with `length = 0`, which holds its totals
-/// from before the oldest period.
+/// Lists the job types that are counted under their own name, rather than under `Activity::OTHER_TYPES`. Each has a row
+/// with `length = 0`, which holds its totals from before the oldest period.
 const KNOWN_TYPES: Sql = sql!(r#"SELECT DISTINCT type FROM "jobs__activity" WHERE length = 0"#);
 
-/// Forgets the types that have been idle for a week.
+/// Deletes the totals (`length = 0`) of the types that have no other rows. Periods are kept for a week, so these types
+/// have been idle for that long.
 const PRUNE_TYPES: Sql = sql!(
     r#"
 DELETE FROM "jobs__activity"
 WHERE length = 0 AND type NOT IN (SELECT type FROM "jobs__activity" WHERE length > 0)"#
 );
 
-/// Deletes and returns the rows that need merging: those that share a period and type, and those whose type isn't in
-/// `$1`.
+/// Deletes and returns the rows that need merging: those that share their period and type with another row, and those
+/// whose type isn't among the known types in `$1`.
 const SCATTERED: Sql = sql!(
     r#"
 DELETE FROM "jobs__activity" AS part
@@ -59,7 +64,7 @@ WHERE part.length = whole.length AND part.start = whole.start AND part.type = wh
 RETURNING part.length, part.start, part.type, part.enqueued, part.counts"#
 );
 
-/// Adds the attempts that this transaction has ended.
+/// Inserts the counts that this transaction has gathered in memory, such as those of the attempts that it has ended.
 pub(crate) async fn write(db: &Session) -> Result<()> {
     let [(length, _), ..] = LEVELS;
     let periods: Vec<_> = db.take_tally().into_periods().map(|period| (length, period)).collect();

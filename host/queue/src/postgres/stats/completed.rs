@@ -1,7 +1,7 @@
 //! Counts completed jobs incrementally. There may be millions, and `count(*)` would read an index entry for each.
 //!
 //! Jobs complete in the order of the index `jobs__done`. `jobs__counted` holds the count up to a position in that
-//! index, the watermark, so a reader counts only the jobs after it. The upkeep advances the watermark. A trigger
+//! index, the watermark, so a reader counts only the jobs after it. `upkeep::run` advances the watermark. A trigger
 //! records deletions in separate rows, to avoid lock contention. If another process moves a job out of `completed`, or
 //! a transaction stays open for long, the count is wrong until the next recount, at most an hour later.
 
@@ -12,7 +12,8 @@ use crate::postgres::db::session::Session;
 use crate::postgres::db::value::count_in;
 use crate::sql::{Sql, sql};
 
-/// Adds the completed jobs after the watermark to the stored count.
+/// Returns the number of completed jobs: the count in `jobs__counted`, plus the jobs that completed after the position
+/// up to which it counts (the watermark).
 const COMPLETED: Sql = sql!(
     r#"
 SELECT (SELECT coalesce(sum(completed), 0)::bigint FROM "jobs__counted") + (
@@ -38,6 +39,7 @@ FROM old WHERE old.completed_at IS NOT NULL"#
 );
 
 /// Replaces the stored count with an exact count of the jobs up to the watermark, if the last recount was before `$1`.
+/// `$2` is the current time, which is stored as the time of this recount.
 const RECOUNT: Sql = sql!(
     r#"
 WITH due AS (
@@ -57,12 +59,12 @@ const MARGIN: Duration = Duration::from_secs(10);
 /// How often the stored count is replaced with an exact one.
 const RECOUNT_INTERVAL: Duration = Duration::from_secs(3600);
 
-/// The number of completed jobs.
 pub(crate) async fn completed(db: &Session) -> Result<u64> {
     Ok(db.first(COMPLETED, &[], |found| count_in(found, 0)).await?.unwrap_or_default())
 }
 
-/// Advances the watermark. Only one daemon may do so at a time.
+/// Adds recently completed jobs to the stored count, and recounts all jobs if that is due. Only one daemon may call
+/// this at a time.
 pub(crate) async fn count(db: &Session) -> Result<()> {
     db.execute(ADVANCE_WATERMARK, &[&db.now().before(MARGIN)]).await?;
     db.execute(RECOUNT, &[&db.now().before(RECOUNT_INTERVAL), &db.now()]).await.map(drop)

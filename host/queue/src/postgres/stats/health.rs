@@ -27,7 +27,8 @@ SELECT * FROM (
 ) AS holder (who, since) ORDER BY since LIMIT 1"#
 );
 
-/// Reads the numbers of dead and live rows in the jobs table.
+/// Reads PostgreSQL's estimates for the jobs table: the obsolete ("dead") rows that vacuum has yet to remove, and the
+/// live rows.
 const ROWS: Sql = sql!(r#"SELECT n_dead_tup, n_live_tup FROM pg_stat_user_tables WHERE relid = '"jobs"'::regclass"#);
 
 const SIZE: Sql = sql!(
@@ -40,13 +41,16 @@ WHERE relnamespace = '"{schema}"'::regnamespace AND relkind = 'r'
 /// A transaction that stays open for longer than this slows the queue down.
 const LONG: Duration = Duration::from_secs(300);
 
-/// More dead rows than this slow down claims and lists, if they also outnumber the live rows.
+/// Rows that vacuum has yet to remove slow down claims and lists. The operator is warned if there are more than this
+/// many, and they outnumber the live rows.
 const MANY_DEAD: u64 = 500_000;
 
-/// A larger difference between the clocks confuses people who compare the daemon's log with the times of jobs.
+/// The operator is warned if this host's clock and the server's differ by at least this much. Such a difference
+/// confuses people who compare the daemon's log with the times of jobs.
 const LARGE_OFFSET: Duration = Duration::from_secs(10);
 
-/// A warning for the operator, if there is one.
+/// Returns a warning about the first problem found: a transaction that has been open for long, too many rows waiting
+/// for vacuum, or a large difference between the clocks.
 pub(crate) async fn health(db: &Session) -> Result<Option<String>> {
     let offset = offset(Timestamp::now(), db.now());
     let holder = db.first(HOLDER, &[], |found| Ok((found.try_get(0)?, found.try_get(1)?))).await?;
@@ -59,13 +63,13 @@ pub(crate) async fn health(db: &Session) -> Result<Option<String>> {
 #[derive(Debug)]
 struct Facts {
     holder: Option<Holder>,
-    /// Dead and live rows of the table.
+    /// The jobs table's rows that vacuum has yet to remove, and its live rows.
     rows: (u64, u64),
     /// How much the clock of this host differs from the server's.
     offset: Duration,
 }
 
-/// The oldest transaction.
+/// The oldest open transaction in the database, which keeps vacuum from removing deleted rows.
 #[derive(Debug)]
 struct Holder {
     who: String,

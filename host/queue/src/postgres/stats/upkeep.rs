@@ -6,7 +6,8 @@ use crate::postgres::db::session::Session;
 use crate::postgres::runtime::commit;
 use crate::sql::{Sql, sql};
 
-/// Takes a lock until the transaction ends, so that only one daemon at a time runs the upkeep.
+/// Tries to take the advisory lock that lets only one daemon at a time do this work, and returns whether it succeeded.
+/// The lock is held until the transaction ends.
 const TRY_LOCK: Sql = sql!("SELECT pg_try_advisory_xact_lock(1785684595, hashtext('{schema}.{jobs}'))");
 
 pub(crate) async fn run(db: &Session) -> Result<()> {

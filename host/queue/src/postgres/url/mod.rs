@@ -18,10 +18,11 @@ use self::options::{OPTIONS, Support};
 use self::syntax::Parts;
 use super::db::tls::{ClientCertificate, Tls, Verify};
 
-/// Where distributions put the server's socket. Otherwise it is in `/tmp`.
+/// Where Linux distributions put the server's Unix socket. If this directory doesn't exist, `/tmp` is used.
 const SOCKET_DIRECTORY: &str = "/var/run/postgresql";
 
-/// The defaults of options. The timeouts give up on an unreachable server after a few seconds.
+/// The values of options that neither the URL nor the environment sets. The timeouts, in seconds, are short so that an
+/// unreachable server is noticed quickly.
 const DEFAULTS: [(&str, &str); 5] = [
     ("application_name", "jobq"),
     ("connect_timeout", "5"),
@@ -38,7 +39,7 @@ pub struct PostgresUrl {
     server: Arc<Server>,
 }
 
-/// How to connect.
+/// The connection settings that result from a URL, the environment and the password file.
 #[derive(PartialEq, Eq)]
 pub(super) struct Server {
     pub(super) config: Config,
@@ -92,7 +93,8 @@ impl PostgresUrl {
         self.server.password_file.as_deref().into_iter().chain(key)
     }
 
-    /// Whether the URL points to a pooler in transaction mode.
+    /// Returns whether the URL points to a connection pooler, such as PgBouncer, that may give each transaction a
+    /// different session.
     pub(super) fn is_pooled(&self) -> bool {
         self.server.is_pooled
     }
@@ -102,7 +104,7 @@ impl PostgresUrl {
     }
 }
 
-/// The values of [`OPTIONS`].
+/// The value of each connection option that is set, keyed by its name in [`OPTIONS`].
 struct Settings(BTreeMap<&'static str, String>);
 
 impl Settings {
@@ -153,13 +155,14 @@ impl Settings {
         self.get(option).unwrap_or_default().split(',')
     }
 
-    /// Hands the driver its options as a keyword string.
+    /// Builds the driver's configuration from the options that it implements, by having it parse them as `name='value'`
+    /// pairs.
     fn config(&self) -> Result<Config, PostgresUrlError> {
         let options = OPTIONS.iter().filter(|(.., support)| *support == Support::Driver);
         let quoted = |value: &str| value.replace('\\', "\\\\").replace('\'', "\\'");
         let text: String =
             options.filter_map(|(name, ..)| Some(format!("{name}='{}' ", quoted(self.get(name)?)))).collect();
-        // The driver's reason names the option, and never its value.
+        // The driver's error is safe to show: it names the option, but never its value, which could be a password.
         text.parse().map_err(|error: tokio_postgres::Error| {
             PostgresUrlError::Syntax(
                 std::error::Error::source(&error).map_or_else(|| error.to_string(), ToString::to_string),

@@ -2,7 +2,6 @@
 //!
 //! The names and variables are from "Parameter Key Words" and "Environment Variables" in the PostgreSQL 18 manual.
 
-/// How an option is handled.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Support {
     /// The driver implements it.

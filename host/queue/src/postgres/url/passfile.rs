@@ -35,7 +35,8 @@ fn password(mut line: &str, login: &Login<'_>) -> Option<String> {
     Some(field(line).0)
 }
 
-/// Returns the first field without its escapes, and what follows its colon.
+/// Splits a line at its first unescaped colon. Returns the field before it, with the escapes removed, and the rest of
+/// the line, or `None` if there is no such colon.
 fn field(line: &str) -> (String, Option<&str>) {
     let mut value = String::new();
     let mut rest = line.chars();

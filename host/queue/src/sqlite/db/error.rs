@@ -14,12 +14,13 @@ pub(crate) fn is_about_the_rows(error: &rusqlite::Error) -> bool {
     }
 }
 
-/// Whether the other commands of a transaction may still succeed. That includes an error in an application's trigger.
+/// Returns whether the error affects only the command that caused it, so that the others in its transaction may still
+/// succeed. This is true of errors about the command's rows, and of SQL errors in an application's trigger.
 pub(crate) fn concerns_one_command(error: &rusqlite::Error) -> bool {
     is_about_the_rows(error) || error.sqlite_error_code() == Some(ErrorCode::Unknown) && missing_table(error).is_none()
 }
 
-/// Whether another connection holds the lock.
+/// Returns whether the statement failed because another connection holds a lock that it needs.
 pub(crate) fn is_busy(error: &rusqlite::Error) -> bool {
     matches!(error.sqlite_error_code(), Some(ErrorCode::DatabaseBusy | ErrorCode::DatabaseLocked))
 }

@@ -7,10 +7,11 @@ use rusqlite::{Connection, Result};
 
 use super::error;
 
-/// How long SQLite waits by itself before it returns, so that the wait can be logged.
+/// How long SQLite retries a lock by itself before it returns "busy". It has to return now and then, so that the wait
+/// can be logged.
 const SQLITE_WAIT: Duration = Duration::from_secs(1);
 
-/// The time between two log lines.
+/// How often the warning about waiting for the lock is repeated.
 const LOG_INTERVAL: Duration = Duration::from_secs(5);
 
 /// Retries while another process holds the lock.
@@ -21,11 +22,10 @@ pub(crate) struct LockWait {
     pub(crate) first_notice: Duration,
 }
 
-/// Why the wait ended without success.
 pub(crate) enum LockWaitError {
-    /// The limit was reached.
+    /// The lock was still held when `LockWait::limit` ran out.
     Busy,
-    /// Another error.
+    /// The statement failed for a reason other than the lock.
     Sqlite(rusqlite::Error),
 }
 

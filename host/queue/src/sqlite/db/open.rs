@@ -53,7 +53,7 @@ fn reader(options: &QueueOptions) -> Result<Connection, OpenError> {
     Ok(connection)
 }
 
-/// A connection for checkpoints only.
+/// Opens a connection for the checkpoint thread, which also uses it for integrity checks.
 pub(crate) fn checkpointer(database: &Path) -> Result<Connection> {
     let flags = OpenFlags::SQLITE_OPEN_READ_WRITE | OpenFlags::SQLITE_OPEN_NO_MUTEX;
     let connection = Connection::open_with_flags(database, flags)?;
@@ -65,7 +65,6 @@ pub(crate) fn checkpointer(database: &Path) -> Result<Connection> {
     Ok(connection)
 }
 
-/// A connection that only reads.
 pub(crate) fn read_only(database: &Path) -> Result<Connection> {
     let connection =
         Connection::open_with_flags(database, OpenFlags::SQLITE_OPEN_READ_ONLY | OpenFlags::SQLITE_OPEN_NO_MUTEX)?;
@@ -147,7 +146,7 @@ fn connect(options: &QueueOptions) -> Result<Connection, OpenError> {
     // The writer and the checkpoint thread decide when to checkpoint.
     set(&connection, "wal_autocheckpoint", 0)?;
     set(&connection, "journal_size_limit", 64 << 20)?;
-    // The cache has 8 MiB. Most commits scan all of it, so a larger cache is slower.
+    // A negative size is in KiB, so this is 8 MiB. Most commits scan the whole cache, so a larger one is slower.
     set(&connection, "cache_size", -(8 << 10))?;
     set(&connection, "temp_store", 2)?;
     // Deleted jobs may hold personal data: overwrite them.
@@ -195,7 +194,8 @@ fn explain(error: rusqlite::Error, database: &Path) -> OpenError {
     }
 }
 
-/// Like [`explain`], for a read-only connection.
+/// Translates an error from opening a read-only connection into one that names the file. If access was refused although
+/// the database is readable, the cause is a `-shm` file that this user can't create.
 fn explain_reading(error: rusqlite::Error, database: &Path) -> OpenError {
     let refused = matches!(
         error.sqlite_error_code(),

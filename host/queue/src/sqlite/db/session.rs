@@ -23,9 +23,11 @@ pub(crate) struct Session<'c> {
     table: &'c TableName,
     clock: Option<ManualClock>,
     now: Cell<Timestamp>,
-    /// SQLite's own statements, keyed by the address of their SQL, which is cheaper to compare than the text.
+    /// The prepared statements that are written for SQLite only. They are keyed by the address and length of their SQL,
+    /// which are cheaper to compare than the text.
     statements: RefCell<BTreeMap<(usize, usize), Prepared<'c>>>,
-    /// The statements that both databases share, keyed in the same way. `None` marks one that only PostgreSQL runs.
+    /// The prepared statements that are written for both databases, also keyed by address and length. `None` marks one
+    /// that only PostgreSQL runs.
     shared: RefCell<BTreeMap<(usize, usize), Option<Statement<'c>>>>,
     /// The user who sent the current command.
     author: RefCell<Arc<str>>,
@@ -33,9 +35,9 @@ pub(crate) struct Session<'c> {
     round_robin_positions: RefCell<HashMap<JobType, Cursor>>,
     /// Attempts that ended in this transaction and are not written to the activity table yet.
     tally: RefCell<Tally>,
-    /// When to bring the activity table up to date again.
+    /// When the statistics in `jobs__activity` and `jobs__counted` are next brought up to date (the upkeep).
     next_upkeep: Cell<Timestamp>,
-    /// See [`Tx::is_isolating`](sql::Tx::is_isolating).
+    /// Whether this transaction repeats a failed one with savepoints, to find the rows that caused the failure.
     pub(crate) is_isolating: Cell<bool>,
     /// The error message of each write in this batch that hit a `RAISE(ROLLBACK)`, keyed by the write's jobs.
     /// That aborts the whole transaction despite savepoints, so the next run of the batch skips these writes.
@@ -45,7 +47,8 @@ pub(crate) struct Session<'c> {
 type Prepared<'c> = Rc<RefCell<CachedStatement<'c>>>;
 
 impl<'c> Session<'c> {
-    /// The time between upkeeps. The first one is delayed as well, so that a short-lived command does none.
+    /// The time between updates of the statistics tables. The first update also waits this long, so that a short-lived
+    /// CLI command never runs one.
     const UPKEEP_INTERVAL: Duration = Duration::from_secs(1);
 
     pub(crate) fn new(connection: &'c Connection, table: &'c TableName) -> Self {
@@ -82,7 +85,7 @@ impl<'c> Session<'c> {
         self.take_tally();
     }
 
-    /// Counts attempts that end in this transaction.
+    /// Returns the statistics of the attempts that have ended in this transaction, for the caller to add to.
     pub(crate) fn tally(&self) -> RefMut<'_, Tally> {
         self.tally.borrow_mut()
     }
@@ -91,7 +94,7 @@ impl<'c> Session<'c> {
         self.tally.take()
     }
 
-    /// Returns whether an upkeep is due, and if so schedules the next one.
+    /// Returns whether the statistics tables are due to be updated, and if so schedules the next update.
     pub(crate) fn is_upkeep_due(&self) -> bool {
         let is_due = self.now() >= self.next_upkeep.get();
         if is_due {
@@ -100,7 +103,7 @@ impl<'c> Session<'c> {
         is_due
     }
 
-    /// Makes the next transaction continue an unfinished upkeep.
+    /// Makes the next transaction update the statistics tables again, because this one didn't finish the work.
     pub(crate) fn continue_upkeep(&self) {
         self.next_upkeep.set(self.now());
     }
@@ -156,7 +159,6 @@ impl<'c> Session<'c> {
         self.rollbacks.borrow().get(jobs).cloned()
     }
 
-    /// The first row, if there is one.
     pub(crate) fn first<T>(
         &self,
         sql: Sql,
@@ -166,7 +168,6 @@ impl<'c> Session<'c> {
         self.prepare(sql)?.borrow_mut().query_row(params, read).optional()
     }
 
-    /// Every row.
     pub(crate) fn all<T>(
         &self,
         sql: Sql,
@@ -176,7 +177,8 @@ impl<'c> Session<'c> {
         self.prepare(sql)?.borrow_mut().query_map(params, read)?.collect()
     }
 
-    /// See [`Tx::run`](sql::Tx::run).
+    /// Runs a statement that is written for both databases, and returns how many rows it changed or returned. A
+    /// statement that is only for PostgreSQL does nothing.
     pub(super) fn run_shared(
         &self,
         sql: Sql,

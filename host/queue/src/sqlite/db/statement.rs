@@ -55,7 +55,7 @@ struct Prepared<'c> {
     columns: Vec<String>,
     /// How many elements of the list parameters one run handles.
     rows: usize,
-    /// The number of parameters for each element.
+    /// How many parameters the statement takes for each list element, not counting `$now`.
     params: usize,
     uses_now: bool,
 }

@@ -20,7 +20,7 @@ fn sql(db: &Session<'_>, template: &str, tag: &str) -> String {
     db.table().put_into(&template.replace("{tag}", tag))
 }
 
-/// The tags that have an index.
+/// Returns the names of the tags that have an index.
 fn indexed(db: &Session<'_>) -> Result<Vec<String>> {
     let prefix = prefix(db);
     let names = db.all(NAMES, [&prefix], |row| row.get::<_, String>(0))?;

@@ -13,6 +13,14 @@ use crate::sqlite::db::session::Session;
 use crate::sqlite::db::tx::block_on;
 use crate::{Claim, Claimed, Claims, JobRef, JobType, Timestamp, Want};
 
+/// Checks five conditions at the start of a claim, so that it can skip work that isn't needed. `?1` is the current
+/// time. The columns say whether:
+///
+/// 1. any type is paused or has limits;
+/// 2. any waiting job that isn't deferred or blocked has a group;
+/// 3. any parent has changed its status since its children were last updated;
+/// 4. any group is held back because a handler was told to try again later;
+/// 5. a rate limit was last used in the future, which means that the clock was set back.
 const SURVEY: Sql = sql!(
     r#"
 SELECT EXISTS (SELECT 1 FROM "jobs__types"),
@@ -23,6 +31,7 @@ SELECT EXISTS (SELECT 1 FROM "jobs__types"),
     EXISTS (SELECT 1 FROM "jobs__rates" WHERE updated_at > ?1)"#
 );
 
+/// Finds the earliest due time among the deferred jobs of type `?1` that aren't blocked or set aside.
 const NEXT_DEFERRED: Sql = sql!(
     r#"
 SELECT scheduled_at FROM "jobs" AS job INDEXED BY "jobs__deferred"
@@ -31,20 +40,26 @@ WHERE status IN ('pending', 'failed') AND deferred = 1 AND blocked = 0 AND type 
     r#"ORDER BY scheduled_at LIMIT 1"#
 );
 
-/// Reads a job before [`LEASE`] updates it. `RETURNING` would cost more, because SQLite buffers it in a temporary
-/// table.
+/// Reads the job whose `seq` is `$1` just before it is leased, and computes the new lease's fencing token. Returns no
+/// row if the token can't be raised any further.
+///
+/// A `RETURNING` clause on the update would cost more, because SQLite buffers its rows in a temporary table.
 const READ: Sql = sql!(
     "SELECT max(lease + 1, $now) AS token, started_at IS NOT NULL AS has_started, ",
     claimed_columns!(),
     r#" FROM "jobs" AS job WHERE seq = $1 AND lease < 9223372036854775807"#
 );
 
-/// Leases a job, and shrinks its `padding` column by as many bytes as a first claim adds to the row.
+/// Leases the job whose `seq` is `?1` to the worker `?4`, with the fencing token `?2`, until `?3`. `?5` is the current
+/// time.
 ///
-/// SQLite overwrites a row of unchanged size in place, whereas any other update rewrites the whole payload. A wrong
-/// estimate therefore only makes the update slower. The sizes come from
-/// <https://www.sqlite.org/fileformat2.html#record_format>: each of the three timestamps takes 6 bytes, and a string of
-/// more than 57 bytes takes an extra byte in the row's header. Both the worker's name and the padding can be that long.
+/// SQLite overwrites a row of unchanged size in place, whereas any other update rewrites the whole payload. The
+/// statement therefore shrinks the `padding` column by as many bytes as a first claim adds to the row. A wrong estimate
+/// only makes the update slower.
+///
+/// The sizes come from <https://www.sqlite.org/fileformat2.html#record_format>. The token and the two times take 6
+/// bytes each. A string of more than 57 bytes takes an extra byte in the row's header, and both the worker's name and
+/// the padding can be that long.
 const LEASE: Sql = sql!(
     r#"
 UPDATE "jobs"
@@ -55,19 +70,19 @@ SET status = 'running', lease = ?2, lease_until = ?3, worker = ?4, started_at = 
 WHERE seq = ?1 AND status IN ('pending', 'failed')"#
 );
 
-/// See [`planner::claim`].
+/// Leases the due jobs that `claim` asks for, as far as pauses and limits allow.
 pub(crate) fn claim(db: &Session<'_>, claim: &Claim) -> rusqlite::Result<Claims> {
     block_on(planner::claim(SqliteClaim { db, has_groups: false }, claim))
 }
 
-/// See [`planner::precheck`].
+/// Returns the result of the claim if it would write nothing, so that the write lock isn't needed.
 pub(crate) fn precheck(db: &Session<'_>, claim: &Claim) -> rusqlite::Result<Option<Claims>> {
     block_on(planner::precheck(SqliteClaim { db, has_groups: false }, claim))
 }
 
 struct SqliteClaim<'a, 'c> {
     db: &'a Session<'c>,
-    /// Whether the latest survey found a claimable job with a group, of any type.
+    /// Whether any waiting job, of any type, had a group when `survey` last ran. Deferred and blocked jobs don't count.
     has_groups: bool,
 }
 

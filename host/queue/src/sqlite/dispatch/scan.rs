@@ -13,7 +13,8 @@ use crate::sql::{Sql, sql};
 use crate::sqlite::db::session::Session;
 use crate::{Priority, Timestamp, Want};
 
-/// Finds the first job of the highest priority below `?2`.
+/// Finds the next job in claim order among the jobs of type `?1` that have no group and a priority below `?2`. The job
+/// may not be due yet.
 const NEXT_PRIORITY: Sql = sql!(
     r#"
 SELECT priority, scheduled_at, seq FROM "jobs" AS job INDEXED BY "jobs__claim"
@@ -22,7 +23,8 @@ WHERE status IN ('pending', 'failed') AND deferred = 0 AND blocked = 0 AND group
     r#"ORDER BY priority DESC, scheduled_at, seq LIMIT 1"#
 );
 
-/// Finds the first `?3` jobs of priority `?2`. It needs no offset, because leased jobs have left the index.
+/// Finds the first `?3` jobs in claim order that have type `?1`, priority `?2` and no group. A repeated read needs no
+/// offset, because the jobs of the previous read have been leased and so have left the index.
 const OF_PRIORITY: Sql = sql!(
     r#"
 SELECT priority, scheduled_at, seq FROM "jobs" AS job INDEXED BY "jobs__claim"
@@ -37,7 +39,8 @@ pub(super) struct ScanState {
     priority: i64,
     /// Whether `priority` may have more due jobs.
     has_more: bool,
-    /// The `LIMIT` of the latest read. It starts at 1 and doubles, because other types may take most of the slots.
+    /// The `LIMIT` of the latest read. Jobs of other types may take most of the claim's slots, so it starts at 1 and
+    /// doubles with each read to avoid reading jobs in vain.
     batch_size: usize,
 }
 

@@ -21,10 +21,11 @@ use crate::{Storage, StoreError};
 /// A log with more bytes than this means that checkpoints can't keep up.
 const LARGE_LOG: u64 = 256 << 20;
 
-/// Where the first salt is in the header of the log (fileformat2.html, "WAL Header Format").
+/// The offset of the first salt in the log's header. The salt is a number that changes whenever the log restarts. See
+/// <https://www.sqlite.org/fileformat2.html#wal_file_format>.
 const SALT: u64 = 16;
 
-/// Device and inode.
+/// A file's device and inode numbers, which change if another file takes its place.
 type Identity = (u64, u64);
 
 /// The files as they were when the database was opened, and the first fatal error.
@@ -108,7 +109,7 @@ impl DbFiles {
         Some(FileStamp { modified: (file.mtime(), file.mtime_nsec()), size: file.len() })
     }
 
-    /// The size of the log and its salt, as `connection` sees them.
+    /// Returns the size of the log, and the salt in its header, which changes whenever the log restarts.
     pub(crate) fn log_state(&self, connection: &Connection) -> rusqlite::Result<LogState> {
         let size = connection.prepare_cached(MEASURE)?.query_row([], WalSize::read)?;
         let mut salt = [0; 4];
@@ -116,7 +117,8 @@ impl DbFiles {
         Ok(LogState { size, salt })
     }
 
-    /// Reads the database file's stamp between two readings of the log's state. Returns `None` if the file is missing.
+    /// Reads the database file's modification time and size, and the state of the log just before and just after that.
+    /// Returns `None` if the file is missing.
     pub(crate) fn inspect(&self, connection: &Connection) -> rusqlite::Result<Option<FileSnapshot>> {
         let before = self.log_state(connection)?;
         let Some(file) = self.stamp() else { return Ok(None) };
@@ -142,7 +144,7 @@ impl DbFiles {
         Storage { database: size(&self.database), log: size(&self.log), free, capacity, ..Storage::default() }
     }
 
-    /// A warning for the operator, if there is one.
+    /// Returns a warning for the operator if the log is very large or the database has several hard links.
     pub(crate) fn warning(&self) -> Option<String> {
         let size = self.log.path.metadata().map_or(0, |log| log.len());
         if size > LARGE_LOG {

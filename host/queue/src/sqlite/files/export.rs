@@ -11,7 +11,6 @@ use crate::sqlite::options::QueueOptions;
 
 type Result<T> = std::result::Result<T, OpenError>;
 
-/// A value of a column.
 #[derive(Clone, Debug, PartialEq)]
 pub(crate) enum Value {
     Null,

@@ -13,11 +13,11 @@ pub(crate) struct FileStamp {
     pub(crate) size: u64,
 }
 
-/// The database file's stamp, and the state of the log just before and just after the stamp was read.
+/// The database file's modification time and size, and the state of the log just before and just after they were read.
 ///
 /// The log is read twice so that no finished checkpoint is missed. If a checkpoint changed the file between two
-/// snapshots, then it is either still running, or has left a trace between the earlier snapshot's `before` and the
-/// later snapshot's `after`.
+/// snapshots, then it is either still running, or has changed the log's state between the earlier snapshot's `before`
+/// and the later snapshot's `after`.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct FileSnapshot {
     pub(crate) before: LogState,

@@ -14,6 +14,8 @@ const KEEP_REFERENCES: &str = "PRAGMA foreign_keys = off; PRAGMA legacy_alter_ta
 
 const RENAME: &str = r#"ALTER TABLE "jobs" RENAME TO "jobs_before_import""#;
 
+/// Lists the `rowid` and id of each row in the old table. The third column is the name of a column that holds an
+/// invalid time, or NULL if all of the row's times are valid.
 const ROWS: &str = r#"
 SELECT rowid, CAST(id AS TEXT), (
     SELECT name FROM (SELECT 'scheduled_at' AS name, old.scheduled_at AS time UNION ALL SELECT 'started_at', old.started_at
@@ -21,8 +23,8 @@ SELECT rowid, CAST(id AS TEXT), (
     WHERE time <> '' AND (time NOT LIKE '____-__-__%' OR unixepoch(time) IS NULL)) AS invalid_time
 FROM "jobs_before_import" AS old ORDER BY rowid"#;
 
-/// Copies one job. A running job becomes pending, and a job that failed its last attempt becomes dead. A due time
-/// before 2001, such as Go's zero time, makes the job due at once.
+/// Copies the row of the old table whose `rowid` is `?1` into the queue. A running job becomes pending, and a job that
+/// failed its last attempt becomes dead. A due time before 2001, such as Go's zero time, makes the job due at once.
 const COPY: &str = r#"
 INSERT INTO "jobs" (id, type, payload, status, priority, attempts, max_attempts, scheduled_at, started_at, completed_at,
     result, error, created_at, cancelled_by)

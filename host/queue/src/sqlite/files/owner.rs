@@ -48,7 +48,7 @@ impl fmt::Display for UnownedFile {
     }
 }
 
-/// The name of a user in `/etc/passwd`, or the number.
+/// Looks up a user's name in `users`, the contents of `/etc/passwd`. Returns `uid` as text if it isn't listed.
 fn name(uid: u32, users: &str) -> String {
     for line in users.lines() {
         let mut fields = line.split(':');

@@ -13,19 +13,19 @@ pub(crate) const CHECKPOINT: &str = "PRAGMA wal_checkpoint(PASSIVE)";
 /// Checkpoints everything and empties the log. Returns without doing so if a reader or a writer uses it.
 pub(crate) const TRUNCATE: &str = "PRAGMA wal_checkpoint(TRUNCATE)";
 
-/// The log size at which a checkpoint is worthwhile: 4 MB, SQLite's default.
+/// A checkpoint is worthwhile once this many pages (4 MB) are waiting for one. This is SQLite's default.
 const CHECKPOINT_THRESHOLD: u32 = 1000;
 
 /// A log with this many pages hasn't been reset for a while. SQLite resets only a fully checkpointed log, so from here
 /// on even a small checkpoint is worthwhile.
 const OVERDUE: u32 = 4 * CHECKPOINT_THRESHOLD;
 
-/// A backlog of more pages than this (16 MB) goes to the checkpoint thread, because a busy disk would stall the writer
-/// for a tenth of a second.
+/// If more pages than this (16 MB) are waiting for a checkpoint, the checkpoint thread runs it. On a busy disk, it
+/// would stall the writer for a tenth of a second.
 const LARGE: u32 = 4 * CHECKPOINT_THRESHOLD;
 
-/// The maximum number of newly written pages (256 MiB) that [`WalSize::advice`] doesn't count towards a [`LARGE`]
-/// backlog.
+/// Pages that have just been written don't count when deciding whether a checkpoint is too large for the writer. This
+/// is the most pages (256 MiB) that are exempt in this way.
 const MAX_BURST: u32 = 65_536;
 
 /// The size of the log, in pages.
@@ -87,11 +87,11 @@ impl WalSize {
         self.left() > LARGE
     }
 
-    /// Decides what to do after a commit. `before` is the size of the log after the previous commit.
+    /// Decides what to do after a commit. `before` is the size of the log when it was last measured.
     ///
     /// Pages written since `before` don't count towards a large backlog, because checkpointing them takes only about as
-    /// long as writing them did. If the writer left them to the thread and kept writing, the log would never be fully
-    /// checkpointed, and so never be reset.
+    /// long as writing them did. If the writer left them to the checkpoint thread and kept writing, the log would never
+    /// be fully checkpointed, and so never be reset.
     pub(crate) fn advice(self, before: Option<Self>) -> CheckpointAdvice {
         let new = before.map_or(0, |before| self.pages_since(before)).min(MAX_BURST);
         let worth_it = if self.length >= OVERDUE { CHECKPOINT_THRESHOLD / 10 } else { CHECKPOINT_THRESHOLD };
@@ -109,7 +109,7 @@ impl fmt::Display for WalSize {
     }
 }
 
-/// The traces that a finished checkpoint leaves in the log.
+/// The properties of the log that a finished checkpoint changes. Comparing two states shows whether one has run.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct LogState {
     pub(crate) size: WalSize,

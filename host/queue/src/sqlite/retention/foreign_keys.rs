@@ -11,7 +11,9 @@ use crate::sqlite::db::session::Session;
 
 const ARE_ENFORCED: Sql = sql!("PRAGMA foreign_keys");
 
-/// Lists the foreign keys that can forbid deleting a job, with one row per column. The rows of each key are adjacent.
+/// Lists the foreign keys that can forbid deleting a row of the table named `?1`, with one row per column of a key. A
+/// row holds the referring table, the key's number, the referring column and the column that it refers to. The rows of
+/// each key are adjacent.
 const FOREIGN_KEYS: Sql = sql!(
     r#"
 SELECT child.name, fk.id, fk."from", coalesce(fk."to", 'seq')
@@ -46,7 +48,7 @@ impl Referrers {
         Ok(Self(found))
     }
 
-    /// The first table with a row that refers to this job.
+    /// Returns the name of the first table that has a row which refers to `job`.
     pub(crate) fn refer_to(&self, db: &Session<'_>, job: JobRef) -> Result<Option<&str>> {
         for referrer in &self.0 {
             let mut query = db.connection().prepare_cached(&referrer.query(db.table().as_str()))?;

@@ -9,8 +9,10 @@ use crate::JobRef;
 use crate::sql::{Sql, sql};
 use crate::sqlite::db::session::Session;
 
-/// Generates two statements for each table. The first lists the distinct jobs after `?1` that have rows in the table,
-/// and whether each job still exists. The second deletes the rows of one job that is gone.
+/// Generates two statements for each table:
+///
+/// - The first lists up to `?2` distinct values of `seq` above `?1` in the table, and whether each job still exists.
+/// - The second deletes the table's rows whose `seq` is `?1`, provided that the job is gone.
 macro_rules! tables {
     ($($table:literal),+) => {
         [$((
@@ -42,7 +44,7 @@ impl Default for OrphanCursor {
     }
 }
 
-/// Scans one slice. Returns the jobs that are gone, and where the next slice starts.
+/// Checks the next `SLICE` jobs in each table. Returns the jobs that are gone, and where the next call continues.
 pub(crate) fn find(db: &Session<'_>, mut cursor: OrphanCursor) -> Result<(Vec<JobRef>, OrphanCursor)> {
     let mut orphans = Vec::new();
     for ((scan, _), after) in TABLES.into_iter().zip(&mut cursor.0) {

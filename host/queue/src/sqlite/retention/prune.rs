@@ -21,16 +21,16 @@ use crate::{JobRef, Pruned};
 
 const DELETE: Sql = sql!(r#"DELETE FROM "jobs" WHERE seq = ?1"#);
 
-/// The time limit of one call.
+/// How long one call of `prune` may keep deleting jobs.
 const SLICE: Duration = Duration::from_millis(5);
 
 /// How often the completed jobs are recounted, in case another program has changed them.
 const RECOUNT_INTERVAL: Duration = Duration::from_secs(3600);
 
-/// How many candidates one query reads.
+/// How many expired jobs `prune` reads with one query.
 const STRIDE: usize = 100;
 
-/// What to delete.
+/// The arguments of one call of `prune`.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Prune {
     pub(crate) limit: usize,
@@ -38,7 +38,7 @@ pub(crate) struct Prune {
     pub(crate) from: PruneCursor,
 }
 
-/// Deletes old jobs, and returns where the next call continues. If none are left, it starts over.
+/// Deletes old jobs, and returns where the next call continues. If no old jobs are left, the next call starts over.
 pub(crate) fn prune(db: &Session<'_>, prune: &Prune) -> Result<(Pruned, PruneCursor)> {
     let started = Instant::now();
     let referrers = Referrers::find(db)?;
@@ -62,7 +62,7 @@ pub(crate) fn prune(db: &Session<'_>, prune: &Prune) -> Result<(Pruned, PruneCur
     Ok((pruned, if more { cursor } else { PruneCursor::default() }))
 }
 
-/// Returns the result of [`prune`] if no job is old enough, so that the write lock isn't needed.
+/// Returns an empty result if no job is old enough to delete, so that the write lock isn't needed.
 pub(crate) fn precheck(db: &Session<'_>, prune: &Prune) -> Result<Option<(Pruned, PruneCursor)>> {
     let mut cursor = prune.from;
     let nothing = block_on(old::next(db, &mut cursor, 1))?.is_empty();
@@ -90,7 +90,7 @@ pub(crate) fn delete(db: &Session<'_>, referrers: &Referrers, jobs: &[JobRef], d
     Ok(())
 }
 
-/// What the cleaner keeps between calls.
+/// What the store remembers from one call of `delete_old_jobs` to the next.
 #[derive(Default)]
 pub(crate) struct CleanerState(Mutex<State>);
 

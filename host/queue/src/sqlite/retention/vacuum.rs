@@ -19,7 +19,7 @@ const KEPT: i64 = 1000;
 /// The value of `PRAGMA auto_vacuum` that means incremental.
 const INCREMENTAL: i64 = 2;
 
-/// Whether more pages are free than should be kept: 4 MB, or a tenth of the file.
+/// Returns whether the file can shrink, and more of it is free than both 4 MB and a tenth of its size.
 pub(crate) fn is_needed(db: &Session<'_>) -> Result<bool> {
     let is_needed = db.first(PAGES, [], |row| {
         let mode: i64 = row.get(0)?;
@@ -30,7 +30,7 @@ pub(crate) fn is_needed(db: &Session<'_>) -> Result<bool> {
     Ok(is_needed == Some(true))
 }
 
-/// Returns one slice of free pages to the file system.
+/// Gives up to 200 free pages back to the file system.
 pub(crate) fn vacuum(db: &Session<'_>) -> Result<()> {
     // The pragma frees one page for each row that is read from it.
     db.all(VACUUM, [], |_| Ok(())).map(drop)

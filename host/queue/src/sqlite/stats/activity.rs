@@ -29,28 +29,31 @@ const DELETE: Sql = sql!(r#"DELETE FROM "jobs__activity" WHERE length = ?1 AND s
 /// from before the oldest period.
 const KNOWN_TYPES: Sql = sql!(r#"SELECT count(*) FROM "jobs__activity" WHERE length = 0"#);
 
-/// Forgets the types that have been idle for a week.
+/// Deletes the totals of the types that have been idle for a week, which makes room for other types to have their own
+/// counters. Such a type has no rows left but the one with `length = 0`.
 const PRUNE_TYPES: Sql = sql!(
     r#"
 DELETE FROM "jobs__activity"
 WHERE length = 0 AND type NOT IN (SELECT type FROM "jobs__activity" WHERE length > 0)"#
 );
 
+/// Reads the oldest `?3` rows whose period is `?1` milliseconds long and starts before `?2`.
 const OLD: Sql = sql!(
     r#"
 SELECT start, type, counts FROM "jobs__activity" WHERE length = ?1 AND start < ?2 ORDER BY start LIMIT ?3"#
 );
 
+/// Reads the rows whose period is `?1` milliseconds long and starts at or after `?2`.
 const SINCE: Sql = sql!(r#"SELECT start, type, counts FROM "jobs__activity" WHERE length = ?1 AND start >= ?2"#);
 
-/// How many periods of each length one call folds. That takes a few milliseconds.
+/// How many rows of each period length one call of `fold` merges into longer periods. That takes a few milliseconds.
 const MAX_FOLDED: i64 = 500;
 
-/// The maximum number of jobs that a read adds because the upkeep hasn't counted them as enqueued yet. This is exceeded
-/// only just after a very large insert.
+/// New jobs reach the activity table only after a delay, so `read` counts them from their own rows. It counts at most
+/// this many, which is too few only just after a very large insert.
 const MAX_READ: i64 = 100_000;
 
-/// Adds the attempts that this transaction has ended.
+/// Adds the attempts that have ended in this transaction to the activity table.
 pub(crate) fn write(db: &Session<'_>) -> Result<()> {
     add(db, db.take_tally())
 }

@@ -28,23 +28,29 @@ macro_rules! completed {
     };
 }
 
+/// Lists up to `?4` completed jobs that come after the index position `(?1, ?2)` and had completed by the time `?3`.
+/// The last column says whether the job has already been counted as enqueued.
 const NEXT: Sql = sql!(completed!(
     r#"completed_at, seq, seq <= (SELECT seq FROM "jobs__counted")"#,
     "AND (completed_at, seq) > (?1, ?2) AND completed_at <= ?3 ORDER BY completed_at, seq LIMIT ?4"
 ));
 
+/// Counts the completed jobs after the index position `(?1, ?2)`.
 const AFTER: Sql = sql!(completed!("count(*)", "AND (completed_at, seq) > (?1, ?2)"));
 
 const ALL: Sql = sql!(completed!("count(*)", ""));
 
+/// Counts the completed jobs up to the index position `(?1, ?2)`, except those not yet counted as enqueued.
 const UP_TO: Sql =
     sql!(completed!("count(*)", r#"AND (completed_at, seq) <= (?1, ?2) AND seq <= (SELECT seq FROM "jobs__counted")"#));
 
+/// Adds `?1` jobs to the stored count, and moves the watermark to the index position `(?2, ?3)`.
 const ADVANCE_WATERMARK: Sql = sql!(
     r#"
 UPDATE "jobs__counted" SET completed = completed + ?1, completed_at = ?2, completed_seq = ?3"#
 );
 
+/// Adds `?1` to the stored count, provided that the number of earlier corrections is still `?2`.
 const CORRECT: Sql = sql!(
     r#"
 UPDATE "jobs__counted" SET completed = completed + ?1, corrections = corrections + 1 WHERE corrections = ?2"#
@@ -60,7 +66,7 @@ const MAX_COUNTED: i64 = 20_000;
 /// A position in the index: `completed_at` and `seq`.
 type Watermark = (i64, i64);
 
-/// Advances the watermark. Returns whether there is more to count.
+/// Adds newly completed jobs to the stored count, and moves the watermark past them. Returns whether there may be more.
 pub(crate) fn count(db: &Session<'_>) -> Result<bool> {
     let jobs = next(db, counted(db)?.watermark, MAX_COUNTED)?;
     if let Some((_, (completed_at, seq))) = jobs.last() {
@@ -75,7 +81,7 @@ pub(crate) fn is_behind(db: &Session<'_>) -> Result<bool> {
     Ok(!next(db, counted(db)?.watermark, 1)?.is_empty())
 }
 
-/// The number of completed jobs.
+/// Returns the number of completed jobs: the stored count plus the jobs that it doesn't include yet.
 pub(crate) fn completed(db: &Session<'_>) -> Result<u64> {
     let new = new_jobs::read(db, MAX_COUNTED)?;
     let completed = if new.count == MAX_COUNTED {
@@ -127,8 +133,9 @@ fn counted(db: &Session<'_>) -> Result<Counted> {
     Ok(db.first(COUNTED, [], read)?.unwrap_or_default())
 }
 
-/// Returns the index positions of up to `limit` completed jobs after a watermark. The flag says whether [`new_jobs`]
-/// has already seen the job. If it hasn't, it will add the job to the stored count itself.
+/// Returns the index positions of up to `limit` completed jobs after a watermark. Each comes with a flag that says
+/// whether the job has already been counted as enqueued. If it hasn't, the caller must leave it out of the stored
+/// count, because the `new_jobs` module will add it.
 fn next(db: &Session<'_>, (completed_at, seq): Watermark, limit: i64) -> Result<Vec<(bool, Watermark)>> {
     let until = db.now().before(MARGIN).as_millis();
     let read = |row: &Row<'_>| Ok((row.get(2)?, (row.get(0)?, row.get(1)?)));

@@ -7,8 +7,10 @@ use crate::sql::{Sql, sql};
 use crate::sqlite::db::session::Session;
 use crate::{Activities, Timestamp};
 
-/// Selects the uncounted jobs in the order of insertion. The last column says whether the job lies before the watermark
-/// of completed jobs, which happens if another program inserts a job that completed long ago.
+/// Selects up to `?1` jobs that haven't been counted as enqueued, in the order of insertion.
+///
+/// `jobs__counted` also stores how many jobs had completed by a certain point, the watermark. The last column says
+/// whether the job completed by that point, which happens if another program inserts a job that completed long ago.
 const NEW: Sql = sql!(
     r#"
 SELECT seq, type, created_at,
@@ -16,18 +18,19 @@ SELECT seq, type, created_at,
 FROM "jobs" WHERE seq > (SELECT seq FROM "jobs__counted") ORDER BY seq LIMIT ?1"#
 );
 
+/// Records that all jobs up to the `seq` `?1` are counted as enqueued, and adds `?2` to the count of completed jobs.
 const SET_COUNTED: Sql = sql!(r#"UPDATE "jobs__counted" SET seq = ?1, completed = completed + ?2"#);
 
 /// Jobs that haven't been counted as enqueued yet.
 pub(crate) struct NewJobs {
     pub(crate) tally: Tally,
     pub(crate) count: i64,
-    /// How many of the jobs lie before the watermark of completed jobs, and so must be added to that count.
+    /// How many of the jobs completed so long ago that the count of completed jobs has already moved past them. They
+    /// must be added to that count separately.
     pub(crate) completed: i64,
     last: Option<i64>,
 }
 
-/// Reads at most `limit` new jobs.
 pub(crate) fn read(db: &Session<'_>, limit: i64) -> Result<NewJobs> {
     let mut tally = Tally::default();
     let mut completed = 0;

@@ -9,7 +9,7 @@ use crate::sqlite::db::session::Session;
 /// How many new jobs one call counts. That takes a few milliseconds.
 const MAX_COUNTED: i64 = 10_000;
 
-/// Runs a slice of the upkeep if one is due.
+/// Updates the counts if that is due. If work is left over, the next transaction continues it.
 pub(crate) fn run_if_due(db: &Session<'_>) -> Result<()> {
     if db.is_upkeep_due() && run(db)? {
         db.continue_upkeep();
@@ -17,7 +17,8 @@ pub(crate) fn run_if_due(db: &Session<'_>) -> Result<()> {
     Ok(())
 }
 
-/// Runs a slice of the upkeep. Returns whether there is more to do.
+/// Counts new and newly completed jobs, and merges old activity periods, for a few milliseconds. Returns whether there
+/// are more jobs to count.
 pub(crate) fn run(db: &Session<'_>) -> Result<bool> {
     let new = new_jobs::read(db, MAX_COUNTED)?;
     new.set_counted(db)?;
@@ -27,7 +28,7 @@ pub(crate) fn run(db: &Session<'_>) -> Result<bool> {
     Ok(completed::count(db)? || is_behind)
 }
 
-/// Returns the result of [`run`] if there is nothing to count, so that the write lock isn't needed.
+/// Returns `Some(false)`, meaning no more to do, if there are no jobs to count. The write lock isn't needed then.
 pub(crate) fn precheck(db: &Session<'_>) -> Result<Option<bool>> {
     let is_behind = new_jobs::read(db, 1)?.count > 0 || completed::is_behind(db)?;
     if is_behind { Ok(None) } else { Ok(Some(false)) }

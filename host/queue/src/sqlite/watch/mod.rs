@@ -27,7 +27,7 @@ use crate::{ChangeCursor, StoreError};
 /// Changes whenever another connection commits. Read from shared memory in about 3 µs.
 const DATA_VERSION: &str = "PRAGMA data_version";
 
-/// The pause after a failed poll; doubled after each further one.
+/// The pause after a failed poll. It doubles each time that the same error recurs.
 const INITIAL_BACKOFF: Duration = Duration::from_millis(50);
 const MAX_BACKOFF: Duration = Duration::from_secs(5);
 
@@ -35,7 +35,7 @@ const MAX_BACKOFF: Duration = Duration::from_secs(5);
 pub(super) struct ChangeWatcher {
     /// `None` after [`close`](Self::close).
     requests: Mutex<Option<Sender<WaitRequest>>>,
-    /// Wakes the thread when a request is sent or the handle is closed.
+    /// Wakes the thread when a request is sent or the watcher is closed.
     wake: UnixStream,
     thread: Mutex<Option<JoinHandle<()>>>,
 }
@@ -150,7 +150,7 @@ impl PersistentError {
 }
 
 impl WatchLoop {
-    /// Polls on schedule, until the handle is closed. Sleeps while there are no requests.
+    /// Polls on schedule, until the `ChangeWatcher` is closed. Sleeps while there are no requests.
     fn run(mut self) {
         while self.take_requests() {
             let Some(intervals) = self.intervals() else {
@@ -167,7 +167,8 @@ impl WatchLoop {
         }
     }
 
-    /// Takes new requests; `false` when the handle is closed.
+    /// Accepts new requests, and answers those whose change has already been seen. Returns `false` once the
+    /// `ChangeWatcher` is closed.
     fn take_requests(&mut self) -> bool {
         loop {
             match self.inbox.try_recv() {
@@ -184,7 +185,7 @@ impl WatchLoop {
         true
     }
 
-    /// The shortest intervals requested; `None` without requests.
+    /// Returns the shortest poll intervals that any waiting request asks for, or `None` if no request is waiting.
     fn intervals(&self) -> Option<PollIntervals> {
         let all = self.waiting.iter().map(|request| request.intervals);
         all.reduce(|one, other| PollIntervals {

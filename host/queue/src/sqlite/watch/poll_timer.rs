@@ -25,7 +25,8 @@ const DELAYS: [Duration; 11] = [
 /// that commit, but might announce another, so two more polls follow.
 const AFTER_A_CHANGE: std::ops::Range<usize> = 6..8;
 
-/// The index in [`DELAYS`] that is repeated while a large transaction keeps writing.
+/// While a large transaction keeps writing to the log, the delay between polls stops growing at this index in
+/// [`DELAYS`].
 const LONG_TRANSACTION: usize = 6;
 
 /// The pause after a poll that finds a commit. It doubles, up to [`MAX_BACKOFF`], while consecutive polls find commits.
@@ -103,8 +104,8 @@ impl PollTimer {
         self.watched && self.is_idle && self.pause.is_none()
     }
 
-    /// Records a new request. It may concern a commit that has already happened, so a poll is due at once, unless the
-    /// timer is backing off.
+    /// Records that a caller has begun to wait for a commit. That commit may already have happened, so a poll is due at
+    /// once, unless the timer is backing off.
     pub(crate) fn requested(&mut self, now: Instant) {
         if self.pause.is_none() {
             self.due = Some(now);

@@ -31,7 +31,6 @@ pub(crate) type WriteJoined<R, T> = fn(&Session<'_>, &[&R]) -> Result<Vec<T>>;
 /// Returns the result of an operation if it has nothing to write, `None` otherwise.
 pub(crate) type Precheck<R, T> = fn(&Session<'_>, &R) -> Result<Option<T>>;
 
-/// What a command runs.
 pub(crate) enum Operation<R, T> {
     Single(Write<R, T>),
     /// An operation that handles adjacent commands in one call. Commands are matched by their types `R` and `T` alone,
@@ -39,7 +38,7 @@ pub(crate) enum Operation<R, T> {
     Joined(WriteJoined<R, T>),
 }
 
-/// An operation with its arguments.
+/// One caller's request to the writer thread: an operation, its arguments, and the channel for the reply.
 pub(crate) struct Command<R, T> {
     order: BatchOrder,
     request: R,
@@ -83,8 +82,8 @@ pub(crate) trait AnyCommand: Any + Send {
     fn has_precheck(&self) -> bool;
     /// Runs the command's read-only check. Returns `true` if that produced the result, so that no write is needed.
     fn precheck(&mut self, session: &Session<'_>) -> bool;
-    /// Runs the command together with as many of the `following` commands as it can join, and returns how many it
-    /// joined.
+    /// Runs the command. If its operation handles several requests at once, the commands of the same kind at the start
+    /// of `following` run with it. Returns how many of those there were.
     fn write(&mut self, session: &Session<'_>, following: &mut [Box<dyn AnyCommand>]) -> Result<usize>;
     /// Makes the command reply with `error`, even if the batch commits.
     fn refuse(&mut self, error: rusqlite::Error);

@@ -34,7 +34,7 @@ const COOLDOWN_FACTOR: u32 = 100;
 /// The pause between checkpoints while a read transaction keeps them from making progress.
 const PAUSE: Duration = Duration::from_secs(1);
 
-/// How often to try emptying the log. Together with the delay, this outlasts short read transactions.
+/// How many times to try emptying the log. The tries span about a second, which outlasts short read transactions.
 const TRUNCATE_TRIES: u32 = 20;
 const TRUNCATE_RETRY_DELAY: Duration = Duration::from_millis(50);
 
@@ -107,7 +107,7 @@ impl Checkpointer {
         let _ = done.await;
     }
 
-    /// Whether an integrity check would be too early after the last one.
+    /// Returns whether the last integrity check was so recent that another must wait. Each check reads the whole file.
     pub(crate) fn is_cooling_down(&self, now: Instant) -> bool {
         self.cooldown_until.lock().is_some_and(|until| now < until)
     }
@@ -137,7 +137,7 @@ struct CheckpointLoop {
 }
 
 impl CheckpointLoop {
-    /// Runs tasks until the handle is closed.
+    /// Runs tasks until the `Checkpointer` is closed.
     fn run(self) {
         while let Some(task) = self.next() {
             let what = task.what();
@@ -151,7 +151,7 @@ impl CheckpointLoop {
         }
     }
 
-    /// The next task; `None` when the handle is closed and nothing is left in the inbox.
+    /// Waits for the next task. Returns `None` once the `Checkpointer` is closed and the inbox is empty.
     fn next(&self) -> Option<CheckpointTask> {
         match self.inbox.try_recv() {
             Ok(task) => self.postponed.borrow_mut().push_back(task),
@@ -237,7 +237,7 @@ impl CheckpointLoop {
         }
     }
 
-    /// Sleeps for `pause`. Returns early, with `true`, when the handle is closed.
+    /// Sleeps for `pause`. Returns early, with `true`, if the `Checkpointer` is closed.
     fn is_closed_within(&self, pause: Duration) -> bool {
         let end = Instant::now() + pause;
         loop {
@@ -252,7 +252,7 @@ impl CheckpointLoop {
     }
 }
 
-/// Returns `false` if another connection was in the way.
+/// Runs the checkpoint pragma `sql`. Returns `false` if another connection's lock kept it from finishing.
 fn try_checkpoint(connection: &Connection, sql: &str) -> Result<bool> {
     connection.query_row(sql, [], |row| row.get(0).map(|is_busy: bool| !is_busy))
 }

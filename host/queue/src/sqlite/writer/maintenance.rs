@@ -16,7 +16,7 @@ use crate::sqlite::files::db_files::DbFiles;
 use crate::sqlite::files::file_change::FileChangeDetector;
 use crate::sqlite::files::wal::{CHECKPOINT, CheckpointAdvice, MEASURE, WalSize};
 
-/// Reads the fields of the database header that tell one state of the file from another.
+/// Reads three fields of the database header, which are likely to differ if the file is replaced by another database.
 const HEADER: &str = "SELECT page_count, freelist_count, schema_version
 FROM pragma_page_count, pragma_freelist_count, pragma_schema_version";
 

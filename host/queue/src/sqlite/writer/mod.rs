@@ -102,12 +102,12 @@ impl WriterThread {
         self.checkpointer.erase_deleted().await;
     }
 
-    /// How long the transactions took.
+    /// Returns a histogram of how long the write transactions held the lock.
     pub(super) fn times(&self) -> WriteTimes {
         self.shared.times.lock().clone()
     }
 
-    /// Returns the error of the last transaction that had something to write.
+    /// Fails if a transaction has failed because of the disk or the file, and none has written successfully since.
     pub(super) fn check(&self) -> Result<(), StoreError> {
         self.shared.failures.lock().last.clone().map_or(Ok(()), Err)
     }
@@ -124,8 +124,8 @@ impl WriterThread {
 
     /// Runs `write` in the next transaction.
     ///
-    /// It may run twice: a batch in which a command fails is rolled back and repeated, with a savepoint for each
-    /// command.
+    /// It may run more than once: a batch in which a command fails is rolled back and repeated, with a savepoint for
+    /// each command.
     pub(super) async fn write<R, T>(&self, order: BatchOrder, request: R, write: Write<R, T>) -> Result<T, StoreError>
     where
         R: Send + 'static,
@@ -134,7 +134,8 @@ impl WriterThread {
         self.send(order, request, None, Operation::Single(write)).await
     }
 
-    /// Like [`write`](Self::write), for an operation that takes the requests of many callers at once.
+    /// Runs `write` in the next transaction, where one call of it handles this request and adjacent ones of the same
+    /// type. It may run more than once, because a batch in which a command fails is repeated.
     pub(super) async fn write_joined<R, T>(
         &self,
         order: BatchOrder,
@@ -148,7 +149,8 @@ impl WriterThread {
         self.send(order, request, None, Operation::Joined(write)).await
     }
 
-    /// Runs `write` in the next transaction, unless nothing else is to be written and `precheck` returns the result.
+    /// Runs `write` in the next transaction, unless the read-only `precheck` can supply the result. The precheck is
+    /// tried only if every command in the batch has one, because the write lock is needed otherwise.
     pub(super) async fn precheck_then_write<R, T>(
         &self,
         order: BatchOrder,

@@ -10,11 +10,11 @@ use std::time::{Duration, Instant};
 /// How long the writer keeps pausing after another process has committed.
 const MEMORY: Duration = Duration::from_secs(1);
 
-/// A shorter pause is not worth a sleep.
+/// The shortest pause. A computed pause below this is rounded up.
 const MIN_PAUSE: Duration = Duration::from_millis(1);
 
-/// The pause after a short transaction is 3/2 of the time that the lock was held, capped at this value. The pause after
-/// a long transaction is 2/3 of that time, once that exceeds this value.
+/// The longest pause after a short transaction. The writer pauses for 3/2 of the time that it held the lock, up to this
+/// limit. If 2/3 of that time is more than this limit, it pauses for that long instead.
 const SHORT_HOLD: Duration = Duration::from_millis(3);
 
 /// The longest pause. Every waiting process has polled for the lock by then.
