@@ -7,7 +7,7 @@ use std::time::{Duration, Instant, SystemTime};
 use parking_lot::{Mutex, MutexGuard};
 use tokio_util::sync::CancellationToken;
 
-/// A guest counts as CPU-bound once this many ticks have found it computing.
+/// The epoch ticks every 5 ms. A guest counts as CPU-bound once it has been computing at this many ticks.
 const CPU_BOUND_TICKS: u32 = 2;
 
 /// Where a line came from.
@@ -41,7 +41,7 @@ pub struct AttemptHandle {
     /// The time at which the guest will be stopped. It is set when the job is cancelled.
     cancelled: OnceLock<Instant>,
     stop: CancellationToken,
-    /// The number of ticks at which the guest was computing.
+    /// The number of epoch ticks at which the guest was computing rather than waiting.
     ticks: AtomicU32,
 }
 

@@ -31,7 +31,8 @@ impl JobTypes {
         Ok(())
     }
 
-    /// Checks that `parent` may enqueue another job of a type that already has `pending` waiting.
+    /// Checks that a job of the type `parent` may enqueue another job of `job_type`, of which `pending` jobs are
+    /// already waiting.
     pub(crate) fn check_backlog(&self, parent: &str, job_type: &str, pending: u64) -> Result<(), FollowUpError> {
         let max = self.of(parent).follow_ups.max_pending;
         if pending >= max {

@@ -263,8 +263,8 @@ impl JobTypeOptions {
         asked.map(|delay| delay.min(self.max_retry_after))
     }
 
-    /// Returns the length of the group hold after a failed attempt that `asked` for a delay, if the type uses group
-    /// holds.
+    /// Returns how long no job of a group may start after one of them failed and `asked` for a delay. Returns `None`
+    /// unless the type sets `hold_group_on_retry_after`.
     pub(crate) fn group_hold(&self, asked: Option<Duration>) -> Option<Duration> {
         if self.hold_group_on_retry_after { self.retry_after(asked) } else { None }
     }
@@ -279,8 +279,8 @@ pub struct FollowUpLimits {
     pub max_attempts: u32,
     /// Follow-ups are denied while about this many jobs of their type are waiting. Default 100,000.
     ///
-    /// This applies only in or downstream of a cycle of `enqueue` grants. A job may always enqueue one successor of its
-    /// own type.
+    /// This applies to every follow-up that a step may commit. Other follow-ups are limited only in or downstream of a
+    /// cycle of `enqueue` grants, and even there a job may enqueue one successor of its own type.
     pub max_pending: u64,
 }
 

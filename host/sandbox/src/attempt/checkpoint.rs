@@ -18,8 +18,9 @@ use wasmtime::{CallHook, CallHookHandler, Store, StoreContextMut, UpdateDeadline
 use super::halt::{Halt, Interrupt};
 use super::state::Host;
 
-/// Host memory is measured at every epoch tick, and also after this many host calls. Measuring visits every handle, so
-/// the interval is extended by one call per handle, which keeps the average cost of a call constant.
+/// The host memory behind a guest's handles is measured at every epoch tick, and also after this many host calls.
+/// Measuring visits every handle, so the interval is extended by one call per handle. That keeps the average cost of a
+/// call constant.
 const CALLS_PER_MEASUREMENT: usize = 32;
 
 pub(super) fn install(store: &mut Store<Host>) {
@@ -41,7 +42,8 @@ enum Next {
     Yield,
 }
 
-/// Returns an error if the attempt must end.
+/// Enforces the limits on time and host memory, and any request to stop. It runs at every epoch tick and before every
+/// host call. Once it has failed, it fails every time with the same error.
 fn checkpoint(host: &mut Host) -> wasmtime::Result<Next> {
     if let Some(halt) = host.halt {
         return Err(halt.error());

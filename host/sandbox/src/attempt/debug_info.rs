@@ -26,7 +26,8 @@ const MAX_NAME: usize = 4 << 10;
 
 type Bytes<'a> = EndianSlice<'a, LittleEndian>;
 
-/// The debug information of the first module of a component that has any.
+/// The line tables of a plugin. A component can contain several core modules, and only the first one with line tables
+/// is used.
 pub(crate) struct DebugInfo {
     /// The name of the module, as frames refer to it.
     module: Option<String>,
@@ -123,7 +124,8 @@ impl DebugInfo {
         addresses.iter().map(location_of).collect()
     }
 
-    /// Fills in the location of each address in `found`. An address whose row has no line number gets an empty string.
+    /// Reads all line tables, and fills in the source location of each DWARF address in `found`. An address gets an
+    /// empty string if its row in the table has no usable file name or line number.
     fn scan(&self, found: &mut BTreeMap<u64, Option<String>>) -> gimli::Result<()> {
         let section = |id: SectionId| Bytes::new(self.sections.get(id.name()).map_or(&[], Vec::as_slice), LittleEndian);
         let dwarf = Dwarf::load(|id| gimli::Result::Ok(section(id)))?;

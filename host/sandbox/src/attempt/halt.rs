@@ -4,7 +4,7 @@ use thiserror::Error;
 
 use crate::limits::memory::HostMemoryExceeded;
 
-/// Why the host interrupted a guest.
+/// An error that ends an attempt from outside the guest: its time ran out, or its `AttemptHandle` was told to stop it.
 #[derive(Clone, Copy, Debug, Error)]
 pub(crate) enum Interrupt {
     #[error("the time limit was reached")]
@@ -13,7 +13,8 @@ pub(crate) enum Interrupt {
     Stopped,
 }
 
-/// The reason that a checkpoint failed.
+/// Why a running guest must end, as found by a checkpoint: the check of its limits at every epoch tick and before every
+/// host call.
 #[derive(Clone, Copy)]
 pub(super) enum Halt {
     Interrupt(Interrupt),

@@ -29,7 +29,7 @@ const TOO_MUCH_DATA: &str = "too much data is being copied";
 
 const USE_STDOUT: &str = "set `stdout` in jobq.toml to write the output to a file";
 
-/// The maximum number of response body bytes in an error.
+/// When an HTTP handler responds with an error status, the job's error quotes at most this many bytes of the body.
 const SHOWN_BODY: usize = 4 << 10;
 
 /// The report on one attempt.
@@ -123,8 +123,8 @@ impl From<EarlyReturn> for GuestReturn {
 }
 
 impl Interrupt {
-    /// Returns the outcome of interrupting the host's file I/O before or after the guest ran. `doing` describes the
-    /// I/O.
+    /// Returns the outcome of an attempt that was interrupted while the host, rather than the guest, was waiting for
+    /// the file system. `doing` starts the error message, as in "writing the `stdout` file".
     pub(crate) fn while_waiting_for_files(self, doing: &str) -> GuestOutcome {
         match self {
             Self::Stopped => GuestOutcome::Stopped,
@@ -147,7 +147,7 @@ pub(crate) struct EndedAttempt<'a> {
     pub(crate) job_type: &'a str,
     pub(crate) command: &'a Command,
     pub(crate) limits: &'a Limits,
-    /// The number of handles that the guest could hold.
+    /// The limit on open handles that applied: `max_handles`, or less if the process has too few file descriptors.
     pub(crate) handles: usize,
     /// The maximum number of bytes that one call could copy into the host.
     pub(crate) max_copy: usize,
@@ -158,7 +158,6 @@ pub(crate) struct EndedAttempt<'a> {
 }
 
 impl EndedAttempt<'_> {
-    /// Turns what wasmtime returned into an outcome.
     pub(crate) fn outcome(&self, result: wasmtime::Result<GuestReturn>) -> GuestOutcome {
         match result {
             Ok(GuestReturn::Handler(Ok(result))) => self.handler_returned(result),
@@ -274,12 +273,12 @@ impl EndedAttempt<'_> {
         }
     }
 
-    /// Returns why a limit refused memory, if one did.
+    /// Describes the first allocation that was refused because of `memory` or `max_table_elements`, if there was one.
     fn refusal(&self) -> Option<String> {
         self.memory.refusal(&table_of(self.job_type))
     }
 
-    /// Returns the outcome if the system refused memory within the limit.
+    /// Returns a `HostShortage` if the operating system refused an allocation that the guest's limits allowed.
     fn host_refusal(&self) -> Option<GuestOutcome> {
         let refusal = self.memory.host_refusal()?;
         Some(GuestOutcome::HostShortage(format!("the host had no memory left for the handler: {refusal}")))
@@ -340,7 +339,8 @@ impl EndedAttempt<'_> {
         ))
     }
 
-    /// Returns the outcome if the guest reached a limit on host resources.
+    /// Returns the outcome if `error` concerns something that the host provides to the guest: memory, file writes,
+    /// `/tmp`, handles, or the data copied in one call.
     fn host_limit(&self, error: &wasmtime::Error) -> Option<GuestOutcome> {
         let cause = error.root_cause();
         let frames = self.frames;

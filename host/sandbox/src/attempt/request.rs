@@ -19,7 +19,6 @@ use wasmtime_wasi_http::p2::body::HyperOutgoingBody;
 use super::call::Call;
 use super::state::Host;
 
-/// The component's response.
 pub(crate) struct Response {
     pub(super) status: StatusCode,
     pub(super) retry_after: Option<Duration>,
@@ -31,7 +30,6 @@ pub(crate) struct Response {
     pub(super) is_complete: bool,
 }
 
-/// Why a component returned without a response.
 #[derive(Debug, Error)]
 pub(crate) enum NoResponse {
     #[error("the handler returned without a response")]

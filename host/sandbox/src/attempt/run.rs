@@ -42,7 +42,8 @@ const TMP_REMOVAL: Duration = Duration::from_millis(500);
 /// The longest time limit. Longer ones are clamped, so that computing the deadline can't overflow.
 const MAX_TIMEOUT: Duration = Duration::from_secs(100 * 365 * 86_400);
 
-/// The bytes that a host call may copy on top of its largest allowed value, to leave room for its other arguments.
+/// The bytes that one host call may copy out of the guest are limited to the largest allowed value, such as a request
+/// body, plus this many for the call's other arguments.
 const EXTRA_COPY: usize = 64 << 10;
 
 /// A guest whose memory limit is above this counts as CPU-bound from its start, because a single `memory.fill` or
@@ -194,7 +195,7 @@ impl Sandbox {
     }
 }
 
-/// Syncs and publishes a program's `stdout` file, and returns the job's result.
+/// Flushes a program's `stdout` file to disk, gives it its final name, and returns the job's result.
 async fn publish(stdout: StdoutFile, deadline: Instant, output: &Output) -> Result<String, GuestOutcome> {
     let interrupted = |interrupt: Interrupt| interrupt.while_waiting_for_files("writing the `stdout` file");
     until(deadline, output.handle(), stdout.sync()).await.map_err(interrupted)??;

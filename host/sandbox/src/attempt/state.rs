@@ -38,7 +38,7 @@ pub(crate) struct Host {
     pub(crate) sockets: SocketGate,
     pub(crate) files: FileGate,
     dirs: Vec<DirGrant>,
-    /// The handle of a component's `/tmp`, once it has been used.
+    /// wasmtime-wasi's handle for a component's `/tmp`, or `None` until the guest first uses that directory.
     tmp: Option<u32>,
     pub(crate) builtin_dirs: BuiltinDirs,
     /// The values of `wasi:config`. Empty unless the guest imports it.
@@ -53,7 +53,8 @@ pub(crate) struct Host {
     /// When the attempt reaches its time limit.
     pub(crate) deadline: Instant,
     pub(super) ticks: Ticks,
-    /// The reason that a checkpoint failed, once one has. Every later checkpoint fails for the same reason.
+    /// Why the guest must end, once a check of its limits in `checkpoint.rs` has failed. Every later check fails for
+    /// the same reason.
     pub(super) halt: Option<Halt>,
     /// The number of host calls since memory was last measured.
     pub(super) unmeasured_calls: usize,

@@ -19,7 +19,7 @@ const MAX_NAME: usize = 200;
 /// Mangled names with more bytes than this aren't demangled.
 const MAX_MANGLED: usize = 4 << 10;
 
-/// The maximum number of frames shown.
+/// The maximum number of frames shown. A run of equal frames counts as one.
 const MAX_FRAMES: usize = 40;
 
 /// How the line of a frame starts if its function has no name.
@@ -147,7 +147,7 @@ fn readable(name: &str) -> String {
     }
 }
 
-/// Truncates a text and replaces its control characters.
+/// Truncates `text` to `MAX_NAME` bytes, and replaces its control characters with spaces.
 fn on_one_line(text: &str) -> String {
     let text = &text[..text.floor_char_boundary(MAX_NAME)];
     text.chars().map(|c| if c.is_control() { ' ' } else { c }).collect()

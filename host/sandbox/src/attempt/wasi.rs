@@ -18,7 +18,7 @@ use crate::output::sink::Sink;
 /// The environment variables that describe the job to a program.
 const JOB_VARIABLES: [&str; 4] = ["JOBQ_JOB_ID", "JOBQ_JOB_TYPE", "JOBQ_ATTEMPT", "JOBQ_MAX_ATTEMPTS"];
 
-/// The environment variable by which programs pass on a trace.
+/// The environment variable that gives a guest the W3C trace context of its job.
 const TRACE_VARIABLE: &str = "TRACEPARENT";
 
 /// Returns a context with the granted environment, no network, and stdout and stderr going to `output`.

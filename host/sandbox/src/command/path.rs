@@ -92,15 +92,16 @@ pub(super) fn check_values(expanded: &Expanded<'_>, dirs: &[DirGrant]) -> Result
     let has_parent = |path: &str| path.split('/').any(|name| name == "..");
 
     for (field, value) in expanded.values.iter().filter(|(_, value)| value.start > first_slash) {
-        // A value can also form `..` together with the surrounding text.
+        // A value can also form `..` together with the surrounding text, as the value `.` does after `/data/.`.
         let from = directory(&text[..value.start]).len();
         let to = text[value.end..].find('/').map_or(text.len(), |len| value.end + len);
         if has_parent(&text[value.clone()]) || has_parent(&text[from..to]) {
             return Err(FieldError::new(field, "would put `..` into a path"));
         }
 
-        // An argument can contain more than a path, so take the text between the template's nearest separators as the
-        // path. The value must not move that path out of the grant that the text before the value points into.
+        // An argument can contain more than a path, as in `--out=/data/{payload.name}`. The path is taken to run
+        // between the nearest separators in the template's own text. If the part of the path before the value is inside
+        // a grant or `/tmp`, the whole path must belong to that same directory.
         let start = literal(SEPARATORS).rfind(|at| *at < value.start).map_or(0, |at| at + 1);
         let end = literal(SEPARATORS).find(|at| *at >= value.end).unwrap_or(text.len());
         let named = mount_of(&text[start..value.start], dirs);

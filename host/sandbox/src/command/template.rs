@@ -6,7 +6,7 @@ use std::ops::Range;
 use serde_json::value::RawValue;
 use thiserror::Error;
 
-/// Errors truncate a malformed placeholder to this many characters.
+/// An error message quotes at most this many characters of a malformed placeholder.
 const SHOWN: usize = 40;
 
 /// Text with placeholders, such as `--loader={payload.loader}`.

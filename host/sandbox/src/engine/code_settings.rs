@@ -16,7 +16,6 @@ const COMPONENTIZE: u32 = 8;
 /// The engine settings that compiled code depends on.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct CodeSettings {
-    /// Whether the code counts fuel.
     pub(crate) counts_fuel: bool,
     /// Whether the code may use exceptions, GC and 64-bit memories.
     pub(crate) has_extensions: bool,

@@ -85,7 +85,8 @@ pub enum EngineError {
 pub struct Sandbox {
     options: SandboxOptions,
     pub(crate) ticker: Ticker,
-    /// The number of handles that one guest's share of file descriptors allows.
+    /// The most handles (files, streams, timers) that one guest may have open. It is derived from the process's limit
+    /// on file descriptors, divided among the slots.
     pub(crate) handles: usize,
     pub(crate) network: Arc<Network>,
     pub(crate) files: Arc<SharedFiles>,
@@ -96,7 +97,7 @@ pub struct Sandbox {
     creating: Mutex<()>,
 }
 
-/// An engine, with its linkers and its slots.
+/// One of the sandbox's two engines, with or without fuel, and everything that the plugins compiled for it share.
 pub(crate) struct EnginePool {
     pub(crate) engine: Engine,
     /// The settings that code must be compiled with to run on this engine.
@@ -277,8 +278,9 @@ fn pooling(options: &SandboxOptions) -> PoolingAllocationConfig {
     let scan = PoolingAllocationConfig::is_pagemap_scan_available();
     let instance_size = options.max_table_elements.saturating_mul(FUNCTION_REFERENCE).saturating_add(INSTANCE_SIZE);
     let mut pool = PoolingAllocationConfig::new();
-    // Component instances take no pooled resources, so their number needn't be limited. A limit per slot would be too
-    // low, because loading a program that is a core module briefly creates an instance without holding a slot.
+    // Component instances take no pooled resources, so their number needn't be limited. Limiting it to the number of
+    // slots would fail, because loading a program that is a core module briefly creates an instance without holding a
+    // slot.
     pool.total_component_instances(u32::MAX)
         .total_stacks(slots)
         // Each guest's GC heap takes one more memory from the pool.

@@ -35,7 +35,7 @@ struct Shared {
 /// A guard that keeps the ticker running while a guest runs.
 pub(crate) struct Ticking<'a>(&'a Shared);
 
-/// Tells one guest whether its time slice is over, without reading a clock.
+/// Tells one guest whether the ticker has ticked since the guest last asked, without reading a clock.
 pub(crate) struct Ticks {
     shared: Arc<Shared>,
     seen: u64,

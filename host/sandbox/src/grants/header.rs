@@ -61,8 +61,8 @@ impl SecretHeader {
             return Err(SecretHeaderError::Reserved);
         }
         let mut value = HeaderValue::from_str(value.trim_matches([' ', '\t'])).map_err(|_| SecretHeaderError::Value)?;
-        // A sensitive value is hidden from `Debug`. It also stays out of the HPACK table, where the size of a
-        // compressed request could confirm a guess at the secret.
+        // A sensitive value is hidden from `Debug`. HTTP/2 also leaves it out of header compression (HPACK), where the
+        // size of a compressed request could confirm a guess at the secret.
         value.set_sensitive(true);
         Ok(Self { origin, name, value })
     }

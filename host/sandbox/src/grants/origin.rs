@@ -103,7 +103,7 @@ impl Host {
         self.is_localhost() || matches!(self, Self::Address(address) if address.is_loopback())
     }
 
-    /// Whether this is `localhost`, which always means this machine.
+    /// Whether this host is the name `localhost`. A loopback address doesn't count.
     pub(crate) fn is_localhost(&self) -> bool {
         matches!(self, Self::Name(name) if name == "localhost")
     }
@@ -257,7 +257,6 @@ impl HttpGrant {
         if let Hosts::One(host) = &self.hosts { Some((host, self.port)) } else { None }
     }
 
-    /// Whether a request may go to `origin`.
     pub(crate) fn allows(&self, origin: &Origin) -> bool {
         if self.scheme != origin.scheme || self.port != origin.port {
             return false;
@@ -266,7 +265,8 @@ impl HttpGrant {
             (Hosts::One(granted), host) => granted == host,
             (Hosts::Below(domain), Host::Name(name)) => name.strip_suffix(domain).is_some_and(|sub| !sub.is_empty()),
             (Hosts::Below(_), Host::Address(_)) => false,
-            // Any name outside `localhost` passes here. Its addresses are checked when the name is resolved.
+            // Every name is allowed here except `localhost` and its subdomains. Whether the name's addresses are public
+            // is checked later, when it is resolved.
             (Hosts::Public, Host::Name(name)) => name.rsplit('.').next() != Some("localhost"),
             (Hosts::Public, Host::Address(address)) => reserved(*address).is_none(),
         }

@@ -76,7 +76,6 @@ impl Secrets {
         self.values().map(|(name, _)| name)
     }
 
-    /// Returns the name and value of each secret.
     pub(crate) fn values(&self) -> impl Iterator<Item = (&str, &Secret)> {
         self.0.iter().flat_map(|known| known.values.iter().map(|(name, value)| (name.as_str(), value)))
     }
@@ -87,7 +86,8 @@ impl Secrets {
         known.spellings.iter().find(|spelling| text.contains(&spelling.text)).map(|spelling| spelling.name.as_str())
     }
 
-    /// Like [`found_in`](Self::found_in), but yields between slices of a long text, so that the timeout applies.
+    /// Returns the name of a secret that occurs in `text`, if any does. A long text is searched in slices, yielding
+    /// after each, so that the attempt's timeout can interrupt the search.
     pub(crate) async fn found_in_long(&self, mut text: &str) -> Option<&str> {
         let window = SLICE + self.longest();
         while !self.is_empty() && text.len() > window {
@@ -109,8 +109,9 @@ impl Secrets {
         text.truncate(text.len() - unsearched);
         let mut text = self.redact(text);
 
-        // The truncation above may have cut a secret in half, which redaction doesn't recognize. Drop that half,
-        // because redacting can shorten the text enough to bring it within `max_len`.
+        // The truncation above may have cut through a secret, leaving a prefix that redaction doesn't recognise. That
+        // prefix started beyond `max_len`, but redaction can shorten the text before it. Drop the prefix, so that it
+        // can't end up in the result.
         let partial = if unsearched > 0 { self.partial_at_end_of(text.as_bytes()) } else { 0 };
         let kept = text.floor_char_boundary(max_len.min(text.len() - partial));
         let cut = unsearched + text.len() - kept;
@@ -145,7 +146,7 @@ impl Secrets {
         spellings.map(|spelling| longest_prefix_at_end(spelling.text.as_bytes(), text)).max().unwrap_or(0)
     }
 
-    /// Returns the length in bytes of the longest spelling of any secret, or 0 if there are no secrets.
+    /// Returns the length in bytes of the longest secret in any of its escaped forms, or 0 if there are no secrets.
     pub(crate) fn longest(&self) -> usize {
         self.0.iter().flat_map(|known| &known.spellings).map(|spelling| spelling.text.len()).max().unwrap_or(0)
     }

@@ -22,7 +22,7 @@ enum Error {
     Io(String),
 }
 
-/// Returns the values that a guest can read.
+/// Returns the job type's `env` and `secrets` as one map, which is all that a guest can read through `wasi:config`.
 pub(crate) fn values(grants: &Grants) -> BTreeMap<String, String> {
     grants.variables().map(|(name, value)| (name.to_owned(), value.to_owned())).collect()
 }

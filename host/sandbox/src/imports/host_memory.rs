@@ -26,7 +26,8 @@ const BODY: usize = 4 * CHUNK;
 /// The estimated bytes of one slot in a header map.
 const HEADER: usize = 128;
 
-/// The estimated bytes of an HTTP request in flight: its head, its buffers and its HTTP/2 window.
+/// The estimated bytes of an HTTP request in flight: its headers, its buffers, and the response data that an HTTP/2
+/// server may send before the guest reads it.
 const OPEN_REQUEST: usize = 512 << 10;
 
 /// Returns the bytes of host memory that the handles in `table` and the `open_requests` use. Buffers are assumed to be

@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use parking_lot::Mutex;
 
-/// The targets of the open connections.
+/// The HTTP origin or TCP peer of each open connection, as the log would name it.
 #[derive(Default)]
 pub(super) struct OpenConnections(Mutex<Vec<String>>);
 
@@ -31,8 +31,8 @@ impl OpenConnections {
         self.0.lock().len()
     }
 
-    /// Returns the targets of the open connections and `waiting` as a comma-separated list without repeats, or `None`
-    /// if the list is empty.
+    /// Returns the targets of the open connections as a comma-separated list without repeats, or `None` if the list is
+    /// empty. `waiting` is one more target to include.
     pub(super) fn names(&self, waiting: Option<String>) -> Option<String> {
         let mut names: Vec<String> = self.0.lock().iter().cloned().chain(waiting).collect();
         names.sort();

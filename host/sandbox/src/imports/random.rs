@@ -6,7 +6,7 @@
 use wasmtime::StoreContextMut;
 use wasmtime::component::Linker;
 
-/// The maximum number of bytes per call.
+/// A guest that asks for more bytes than this in one call traps.
 const MAX_BYTES: u64 = 8 << 20;
 
 /// Replaces wasmtime-wasi's functions. `linker` must allow shadowing.

@@ -84,7 +84,8 @@ struct Estimate {
     full_at: u64,
 }
 
-/// Disk space that has been allotted to a write. Drop it when the write has finished.
+/// Disk space that has been allotted to a write in progress. Drop it when the write has finished, so that later
+/// measurements of the free space are known to include the write.
 pub(crate) struct DiskSpace {
     disk: Arc<Disk>,
     bytes: u64,

@@ -23,7 +23,8 @@ const KEEP_ALIVE: Duration = Duration::from_secs(1);
 
 /// The thread pools of all job types.
 ///
-/// wasmtime-wasi calls `spawn_blocking` on the current runtime, so each pool is a runtime without workers or drivers.
+/// wasmtime-wasi calls `spawn_blocking` on the current tokio runtime. Each pool is therefore a runtime of its own, of
+/// which only the blocking threads are used.
 #[derive(Default)]
 pub(crate) struct FilePools(Mutex<HashMap<String, (Runtime, FileThreads)>>);
 
@@ -54,7 +55,8 @@ impl Drop for FilePools {
     }
 }
 
-/// A handle to one type's threads. The default, for a type without directories, uses the caller's runtime.
+/// A handle to one job type's threads. The default uses the blocking threads of the caller's runtime instead, and
+/// serves an attempt until it has a granted directory or a `/tmp`.
 #[derive(Clone, Default)]
 pub(crate) struct FileThreads(Option<Arc<Pool>>);
 
@@ -70,7 +72,7 @@ impl FileThreads {
     }
 
     /// Sends the `spawn_blocking` calls of `future` to these threads. `future` must not use timers or sockets, because
-    /// the runtime of these threads has no drivers.
+    /// the runtime that owns these threads supports neither.
     pub(crate) async fn scope<T>(&self, future: impl Future<Output = T>) -> T {
         let mut future = pin!(future);
         poll_fn(|context| {
@@ -88,8 +90,8 @@ impl FileThreads {
 
     /// Runs `work` on one of the threads and returns its result.
     ///
-    /// The call waits for a permit first, so that cancelled calls don't pile up in tokio's queue while every thread is
-    /// stuck.
+    /// There is one permit per thread, and the call waits for one first. Otherwise, cancelled calls would pile up in
+    /// tokio's queue while every thread is stuck.
     pub(crate) async fn run<T: Send + 'static>(&self, work: impl FnOnce() -> T + Send + 'static) -> io::Result<T> {
         let Some(pool) = &self.0 else { return Ok(tokio::task::spawn_blocking(work).await?) };
         let permit = Arc::clone(&pool.permits).acquire_owned().await.map_err(io::Error::other)?;

@@ -80,7 +80,8 @@ impl Memory {
         self.peak as u64
     }
 
-    /// Returns why a limit refused an allocation, if one did. `table` is the job type's TOML table.
+    /// Returns why a limit refused an allocation, if one did. `table` is the header of the job type's section in
+    /// jobq.toml, such as `[jobs.resize]`, and has nothing to do with WebAssembly tables.
     pub(crate) fn refusal(&self, table: &str) -> Option<String> {
         Some(match self.refused? {
             Refused::Bytes { used, wanted } => {
@@ -127,8 +128,8 @@ impl ResourceLimiter for Memory {
     }
 
     fn table_growing(&mut self, current: usize, desired: usize, maximum: Option<usize>) -> wasmtime::Result<bool> {
-        // `maximum` is the smaller of the guest's declared maximum and the pool's. Record `max_table_elements` as the
-        // reason for the refusal only if the guest's own maximum isn't lower, because raising it wouldn't help then.
+        // `maximum` is the smaller of the maximum that the guest declared and that of wasmtime's pooling allocator.
+        // Blame `max_table_elements` only if `maximum` isn't lower, because raising the setting wouldn't help then.
         if desired > self.max_table_elements && fits(self.max_table_elements, maximum) {
             self.refused.get_or_insert(Refused::Table { elements: desired });
             return Ok(false);
@@ -159,7 +160,8 @@ impl ResourceLimiter for Memory {
     }
 }
 
-/// Returns a hint on how to allow a table of size `elements`. `place` is where the setting belongs.
+/// Returns advice on how to allow a WebAssembly table with this many `elements`. `place` says where in the
+/// configuration the setting belongs.
 pub(crate) fn table_remedy(elements: u64, place: &str) -> String {
     let max = Limits::MAX_TABLE_ELEMENTS;
     if elements > max {
@@ -169,7 +171,7 @@ pub(crate) fn table_remedy(elements: u64, place: &str) -> String {
     }
 }
 
-/// Whether the size `desired` is within the maximum that the guest declared for a memory or table.
+/// Whether the size `desired` is within the `maximum` that wasmtime reports for a memory or table, if it has one.
 fn fits(desired: usize, maximum: Option<usize>) -> bool {
     maximum.is_none_or(|maximum| desired <= maximum)
 }

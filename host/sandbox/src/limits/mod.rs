@@ -16,8 +16,9 @@ use crate::imports::files::path::MAX_LOOKUP_DESCRIPTORS;
 /// The default of [`Limits::max_handles`].
 const DEFAULT_HANDLES: usize = 1_000;
 
-/// The limit on a component's own handle table, as a multiple of [`Limits::max_handles`]. That table needs more room,
-/// because it also holds the component's own resources and borrows, such as the items of a poll list.
+/// Besides the host's table of resources, wasmtime keeps a table of handles for the component. That table may have this
+/// many times [`Limits::max_handles`] entries. It needs more room because it also holds the component's own resources
+/// and borrows, such as the items of a poll list.
 pub(crate) const COMPONENT_HANDLES_FACTOR: usize = 4;
 
 /// The soft limit on file descriptors isn't raised beyond this, which is Linux's default for `fs.nr_open`.
@@ -114,8 +115,8 @@ pub(crate) fn handles_per_guest(guests: u32) -> usize {
     };
 
     let share = usize::try_from(available.saturating_sub(RESERVED_FDS) / u64::from(guests)).unwrap_or(usize::MAX);
-    // Path lookups briefly use descriptors too. Reserve part of the share for them, but only as far as that leaves the
-    // guest the default number of handles.
+    // Resolving a path briefly uses descriptors too, so part of each guest's share is kept back for that. Keep back
+    // less if the guest would otherwise get fewer than `DEFAULT_HANDLES`.
     let without_lookups = share.saturating_sub(MAX_LOOKUP_DESCRIPTORS);
     without_lookups.max(share.clamp(MIN_HANDLES, DEFAULT_HANDLES))
 }

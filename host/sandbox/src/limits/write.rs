@@ -41,7 +41,8 @@ pub(crate) struct WriteBudget {
     threads: FileThreads,
 }
 
-/// The cost of one file operation. Keep the charge alive until the operation has finished.
+/// What one file operation has taken from `max_write` and from the free disk space. Keep the charge alive until the
+/// operation has finished, because dropping it marks the bytes as written to disk.
 pub(crate) struct Charge {
     budget: Arc<WriteBudget>,
     bytes: u64,
@@ -61,7 +62,7 @@ impl WriteBudget {
         }
     }
 
-    /// Charges for a new directory entry.
+    /// Charges one block for a new file, directory or link.
     pub(crate) fn create(self: &Arc<Self>) -> Result<Charge, WriteRefused> {
         self.charge(BLOCK, BLOCK)
     }

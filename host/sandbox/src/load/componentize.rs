@@ -36,7 +36,8 @@ pub fn componentize(wasm: &[u8]) -> Result<Cow<'_, [u8]>, LoadError> {
     convert(wasm, |adapter| adapt(wasm, adapter).map(Cow::Owned))
 }
 
-/// Like [`componentize`], but leaves a module that needs an adapter as it is.
+/// Converts a `.wasm` file to a component, unless it is a core module that needs the WASI adapter. Such a module is
+/// returned unchanged.
 ///
 /// Adapting is left to the compiler process, because it decodes the module's WIT world, which can overflow the stack or
 /// exhaust memory.
@@ -68,14 +69,12 @@ fn convert<'a>(
     }
 }
 
-/// The kind and the imports of a file, found by parsing it.
 struct Outline<'a> {
     kind: FileKind,
-    /// The imports of a core module.
+    /// The imports of the file if it is a core module. Empty for a component.
     imports: Vec<Import<'a>>,
 }
 
-/// The kinds of WebAssembly files.
 enum FileKind {
     Component,
     /// A core module with the `component-type` section of wit-bindgen, and the adapter it needs.

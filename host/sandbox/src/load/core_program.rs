@@ -98,8 +98,8 @@ pub(crate) fn functions(module: &Module) -> Vec<String> {
     once.map(|import| import.name().to_owned()).collect()
 }
 
-/// Whether the component `wasm` was made by [`carry`]. Only a carrier may be instantiated while loading, because
-/// instantiating any other component could run guest code.
+/// Whether the component `wasm` is a carrier, which does nothing but export a core module. Only a carrier may be
+/// instantiated while loading, because instantiating any other component could run guest code.
 fn carries_module(wasm: &[u8]) -> bool {
     let Some(Ok(Payload::ModuleSection { unchecked_range, .. })) = Parser::new(0).parse_all(wasm).nth(1) else {
         return false;
@@ -120,7 +120,8 @@ pub(crate) fn carried(component: &Component, wasm: &[u8]) -> Result<Option<Modul
     Ok(instance.get_module(&mut store, NAME))
 }
 
-/// Checks the imports and exports of a program and links it.
+/// Checks the imports and exports of a program and links it. A repeated import, which `carry` renamed with capital
+/// letters, is linked to the function with the original name.
 pub(crate) fn link(linker: &Linker<Host>, module: &Module) -> Result<InstancePre<Host>, LoadError> {
     match module.get_export(START) {
         Some(ExternType::Func(start)) if takes_and_returns_nothing(&start) => {}

@@ -215,7 +215,8 @@ impl LoadError {
     }
 }
 
-/// Parses both numbers of "… minimum byte size of 268435456 which exceeds the limit of 0x8000000 bytes".
+/// Extracts the required size and the limit from a wasmtime error such as "… minimum byte size of 268435456 which
+/// exceeds the limit of 0x8000000 bytes". `before_minimum` is the phrase in front of the first number.
 fn over_limit(text: &str, before_minimum: &str) -> Option<(u64, u64)> {
     let number = |before: &str| {
         let digits = text.split_once(before)?.1.split_whitespace().next()?;

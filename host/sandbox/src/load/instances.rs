@@ -10,7 +10,8 @@ use wasmtime::Result;
 /// The maximum number of component instances. A plugin usually has two, plus two for each composed component.
 const MAX_INSTANCES: usize = 64;
 
-/// The stack of definitions being parsed, outermost first.
+/// Counts component instances while a file is parsed. It holds the components and modules that the parser is currently
+/// inside, outermost first.
 #[derive(Default)]
 pub(super) struct Instances(Vec<Definition>);
 
@@ -26,7 +27,7 @@ struct Definition {
 }
 
 impl Instances {
-    /// Counts the instances in `payload`. Fails if there are too many, or if their number is unknown.
+    /// Counts the instances that one parsed section creates. Fails if the total is too high, or can't be determined.
     pub(super) fn count(&mut self, payload: &Payload<'_>) -> Result<()> {
         match payload {
             Payload::Version { encoding, .. } => {

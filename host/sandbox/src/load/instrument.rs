@@ -60,7 +60,8 @@ pub fn instrument(wasm: &[u8]) -> Result<Vec<u8>> {
             }
             (_, Some((id, range))) => {
                 output.current.push(id);
-                // The range is out of bounds only in a truncated file, and the next payload reports that error.
+                // The range is out of bounds only in a truncated file, and the parser reports that error in the next
+                // iteration.
                 wasm.get(range).unwrap_or_default().encode(&mut output.current);
             }
             (_, None) => {}
@@ -79,7 +80,8 @@ pub(crate) fn precompile(engine: &Engine, component: &[u8]) -> Result<Vec<u8>> {
     engine.precompile_component(&component)
 }
 
-/// A buffer for sections whose length isn't known until they end.
+/// A buffer for writing nested sections. A section starts with its length, so its content is collected in `current`
+/// until the section is closed, and is then appended to its parent.
 #[derive(Default)]
 struct Nested {
     current: Vec<u8>,
@@ -99,7 +101,8 @@ impl Nested {
     }
 }
 
-/// Returns the code of a function, with an empty loop inserted wherever a path after a call gets too long.
+/// Returns the code of a function, with an empty loop inserted wherever more than `MAX_UNCHECKED` instructions could
+/// otherwise run after a call without an epoch check.
 fn with_checks(body: &FunctionBody<'_>) -> Result<Vec<u8>> {
     let bytes = body.as_bytes();
     let mut reader = body.get_operators_reader()?;
@@ -131,7 +134,10 @@ fn with_checks(body: &FunctionBody<'_>) -> Result<Vec<u8>> {
 /// path to this point has passed a check since its last call.
 type Unchecked = Option<usize>;
 
-/// Follows a function's control flow. One pass is enough, because every backward branch leads to a loop header.
+/// Follows a function's control flow, counting the instructions that run after a call without an epoch check.
+///
+/// One pass is enough. Every backward branch leads to a loop header, where wasmtime checks the epoch, so no count has
+/// to be carried backwards.
 #[derive(Default)]
 struct Flow {
     unchecked: Unchecked,

@@ -59,8 +59,8 @@ impl Sandbox {
 
         let (entry, imports) = match program {
             Some(program) => {
-                // Create the placeholder directories now, on the loader's thread, so that no attempt blocks on creating
-                // them.
+                // A core module starts with an empty directory in place of its root and `/tmp`. Create it now, on the
+                // loader's thread, so that no attempt blocks on creating it.
                 self.placeholders();
                 let mut imports = Vec::new();
                 if program.imports().len() > 0 {

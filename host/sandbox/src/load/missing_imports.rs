@@ -34,7 +34,7 @@ struct OtherHost {
     cause: &'static str,
 }
 
-/// The known hosts, of which the first match is reported. Threads come late in the list, because files for several
+/// The known hosts, of which the first match is reported. The entry for threads comes late, because files for several
 /// other hosts also use threads, and disabling threads wouldn't make those files load.
 const OTHER_HOSTS: &[OtherHost] = &[
     OtherHost {
@@ -100,7 +100,8 @@ impl MissingImports {
         Some(Self { names, cause })
     }
 
-    /// Returns the functions and resources that a component imports and [`bounds`] doesn't list.
+    /// Returns the functions and resources that a component imports and this host doesn't provide. A function counts as
+    /// provided only if the allowlist in `bounds.txt` has it.
     pub(super) fn of_component(component: &Component) -> Option<Self> {
         let engine = component.engine();
         let mut names = BTreeMap::new();

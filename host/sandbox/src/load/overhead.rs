@@ -6,7 +6,8 @@ use wasmparser::{CustomSectionReader, ElementItems, ElementKind, KnownCustom, Na
 /// The maximum number of items in passive element segments. Each takes 16 bytes.
 const MAX_PASSIVE: usize = 100_000;
 
-/// The maximum length of a function or module name, in bytes. A trap copies both for each frame.
+/// The maximum length of a function or module name, in bytes. When a guest traps, wasmtime copies both names for each
+/// stack frame.
 const MAX_NAME: usize = 64 << 10;
 
 /// Counts the items of passive element segments, which each instance gets a copy of.
@@ -14,7 +15,7 @@ const MAX_NAME: usize = 64 << 10;
 pub(super) struct PassiveElements(usize);
 
 impl PassiveElements {
-    /// Counts the items in `payload`. Fails once there are too many.
+    /// Adds the passive items of one parsed section to the count. Fails once there are too many.
     pub(super) fn count(&mut self, payload: &Payload<'_>) -> wasmtime::Result<()> {
         let Payload::ElementSection(segments) = payload else { return Ok(()) };
         for segment in segments.clone() {

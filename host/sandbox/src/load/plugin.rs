@@ -45,7 +45,7 @@ pub(crate) struct Linked {
     pub(crate) debug_info: Option<Arc<DebugInfo>>,
 }
 
-/// The entry point of the guest.
+/// A linked guest that is ready to be instantiated. The variant decides which of its exports is called.
 pub(crate) enum Entry {
     Handler(JobHandlerPre<Host>),
     Http(ProxyPre<Host>),

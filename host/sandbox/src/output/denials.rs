@@ -7,14 +7,15 @@ use crate::grants::DirGrant;
 use crate::grants::secrets::Secrets;
 use crate::imports::files::path::{MAX_DEPTH, MAX_LINK_DEPTH};
 
-/// The maximum number of denials logged per kind. The first ones are kept, because later ones often come from a runtime
-/// that looks for source files to print a traceback.
+/// The maximum number of entries in each list of denials in `Denials`. The first ones are kept, because later ones
+/// often come from a language runtime that looks for source files to print a traceback.
 const MAX_DENIALS: usize = 3;
 
 /// A path in the log is truncated to this many bytes.
 const MAX_PATH: usize = 200;
 
-/// The denials of one attempt, except those of the network, which are logged as they occur.
+/// The file operations and follow-up jobs that one attempt was denied, which are logged when it ends. Denied network
+/// requests aren't kept here, because they are logged as they occur.
 #[derive(Default)]
 pub(crate) struct Denials {
     /// The secrets to redact from a path before it is truncated, so that truncation can't leave half of one.
@@ -80,7 +81,6 @@ impl Denials {
         self.has_long_path = true;
     }
 
-    /// Records why a follow-up job was denied.
     pub(crate) fn deny_follow_up(&mut self, reason: &str) {
         remember(&mut self.follow_ups, reason.to_owned());
     }

@@ -20,7 +20,7 @@ use crate::attempt_handle::{AttemptHandle, Line, Source};
 use crate::grants::secrets::Secrets;
 use crate::limits::Limits;
 
-/// Every line counts as at least this many bytes, so that empty lines can't fill the host's memory.
+/// Every line counts as at least this many bytes against `max_log`, so that empty lines can't fill the host's memory.
 const MIN_LINE: usize = 16;
 
 /// A line of stdout or stderr with more bytes than this is split.
@@ -54,22 +54,22 @@ struct Kept {
     result: Option<CollectedStdout>,
 }
 
-/// A program's stdout up to its limit.
+/// The first `max` bytes of a program's stdout. `total` also counts the bytes that didn't fit.
 struct CollectedStdout {
     bytes: Vec<u8>,
     max: usize,
     total: u64,
 }
 
-/// The complete stdout of a program.
+/// The complete stdout of a program, or only its size in bytes if it exceeds `max_result`.
 pub(crate) enum Stdout {
     Whole(Vec<u8>),
     TooLarge(u64),
 }
 
 impl Output {
-    /// Creates an empty output. A handler's stdout is logged. A program's stdout is its result, which may exceed the
-    /// limit by a trailing newline.
+    /// Creates an empty output. A handler's stdout is logged. A program's stdout is its result, and may exceed
+    /// `max_result` by a trailing newline.
     pub(crate) fn new(kind: Kind, limits: &Limits, secrets: Secrets, handle: Arc<AttemptHandle>) -> Self {
         let result = match kind {
             Kind::Handler | Kind::Http => None,
@@ -89,7 +89,7 @@ impl Output {
         &self.secrets
     }
 
-    /// Adds a message of the `log` import.
+    /// Adds a message that the guest logged through jobq's `log` interface or `wasi:logging`.
     pub(crate) fn log(&self, level: &'static str, message: String) {
         let mut kept = self.kept();
         let (message, cut) = self.secrets.redact_truncated(message, kept.left);
@@ -103,13 +103,13 @@ impl Output {
         self.handle.push(Line { time: SystemTime::now(), source: Source::Log, level: Some("warn"), message });
     }
 
-    /// Sets the progress of the guest.
+    /// Reports the guest's progress, with `percent` capped at 100 and `message` redacted and truncated.
     pub(crate) fn progress(&self, percent: u8, message: String) {
         let (message, _) = self.secrets.redact_truncated(message, MAX_PROGRESS);
         self.handle.report(percent.min(100), message);
     }
 
-    /// Adds bytes of stdout or stderr.
+    /// Adds bytes of stdout or stderr to the log. A program's stdout goes to its result instead.
     pub(crate) fn write(&self, source: Source, bytes: &[u8]) {
         let mut kept = self.kept();
         if source == Source::Stderr {
@@ -145,18 +145,18 @@ impl Output {
         }
     }
 
-    /// Returns the end of stderr.
+    /// Returns the last few KiB of stderr, with secrets redacted.
     pub(crate) fn stderr_tail(&self) -> String {
         self.kept().stderr_tail.text(&self.secrets)
     }
 
-    /// Returns the end of a program's stdout.
+    /// Returns the last few KiB of a program's stdout with secrets redacted, or a placeholder if they are binary.
     pub(crate) fn stdout_tail(&self) -> String {
         let tail = &self.kept().stdout_tail;
         if tail.is_binary() { "(binary data)".to_owned() } else { tail.text(&self.secrets) }
     }
 
-    /// Takes a program's stdout.
+    /// Takes a program's stdout for use as its result, with one trailing newline removed and secrets redacted.
     pub(crate) fn take_stdout(&self) -> Stdout {
         let Some(CollectedStdout { mut bytes, max, total }) = self.kept().result.take() else {
             return Stdout::Whole(Vec::new());

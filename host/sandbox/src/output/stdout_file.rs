@@ -67,7 +67,7 @@ impl StdoutFile {
         let guest_path = destination.guest_path();
         let staged = threads.run(move || StagedFile::create(&destination)).await?.map_err(at(&guest_path))?;
 
-        // Charge for the file itself and for each directory that publishing will create.
+        // Charge for the file itself, and for each missing parent directory that `publish` will create.
         for _ in 0..=staged.missing.len() {
             files.create()?;
         }
@@ -103,7 +103,7 @@ impl StdoutFile {
     }
 }
 
-/// Adds the path to an error.
+/// Returns a function that puts `path` in front of an error's message.
 fn at(path: &str) -> impl FnOnce(io::Error) -> io::Error {
     move |error| io::Error::new(error.kind(), format!("{path:?}: {error}"))
 }

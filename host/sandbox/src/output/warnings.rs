@@ -7,7 +7,8 @@ use parking_lot::Mutex;
 
 use super::Output;
 
-/// The maximum number of warnings of one kind per attempt. A guest may retry in a loop.
+/// The maximum number of warnings that one `Warnings` logs, because a guest may retry in a loop. An attempt has one for
+/// HTTP and one for TCP.
 const MAX_LINES: usize = 20;
 
 /// Writes warnings to the attempt's log as they occur, leaving out repeats.

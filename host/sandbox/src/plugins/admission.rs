@@ -1,5 +1,5 @@
-//! Decides which versions of a plugin may serve a type: any version, a pinned one, or those that the registry's owner
-//! admits.
+//! Decides which versions of a plugin may serve a type: any version, a pinned one, or those that are passed to
+//! `Registry::admit`.
 
 /// SHA-256 of a `.wasm`.
 pub(super) type Digest = [u8; 32];
@@ -40,7 +40,6 @@ impl Admitted {
 pub(super) struct Choice {
     /// The versions that may serve, the preferred one first.
     pub(super) versions: Vec<Digest>,
-    /// Whether the newest version has been admitted.
     pub(super) newest: Newest,
 }
 
@@ -48,7 +47,7 @@ pub(super) struct Choice {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) enum Newest {
     Admitted,
-    /// The registry's owner hasn't decided about this version yet.
+    /// `Registry::admit` hasn't been called with a decision about this version yet.
     Undecided,
     /// The version may not serve, for this reason.
     Refused(String),

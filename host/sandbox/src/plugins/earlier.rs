@@ -7,7 +7,7 @@ use super::admission::Digest;
 use super::version::Version;
 use crate::Metering;
 
-/// Earlier versions by SHA-256 and engine.
+/// Earlier plugin versions, by SHA-256 and by whether their code counts fuel.
 #[derive(Default)]
 pub(super) struct EarlierVersions {
     versions: BTreeMap<(Digest, Metering), Earlier>,
@@ -22,7 +22,7 @@ enum Earlier {
 }
 
 impl EarlierVersions {
-    /// Adds a version that has been replaced.
+    /// Keeps a version that has just been replaced, so that a rollback needn't load it again.
     pub(super) fn add(&mut self, version: Arc<Version>) {
         let key = (version.digest(), version.plugin().metering());
         self.versions.insert(key, Earlier::Loaded(version));
@@ -34,8 +34,8 @@ impl EarlierVersions {
         self.versions.insert((digest, metering), version);
     }
 
-    /// Returns the loaded version with this digest. It prefers the engine for `metering`, and falls back to the other
-    /// engine.
+    /// Returns the loaded version with this digest. Code that was compiled for `metering` is preferred. Otherwise, code
+    /// for the other engine (with or without fuel) is returned.
     pub(super) fn get(&self, digest: Digest, metering: Metering) -> Option<&Arc<Version>> {
         let others = [Metering::Fuel, Metering::Time].into_iter().filter(|other| *other != metering);
         for metering in std::iter::once(metering).chain(others) {
@@ -59,12 +59,11 @@ impl EarlierVersions {
         new
     }
 
-    /// Whether any earlier version is still being loaded.
     pub(super) fn is_loading(&self) -> bool {
         self.versions.values().any(|version| matches!(version, Earlier::Loading))
     }
 
-    /// Returns the earlier versions that are loaded.
+    /// Returns the loaded versions, leaving out those that are still loading or missing.
     pub(super) fn all(&self) -> impl Iterator<Item = &Arc<Version>> {
         self.versions.values().filter_map(|version| match version {
             Earlier::Loaded(version) => Some(version),

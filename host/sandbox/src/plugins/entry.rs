@@ -62,7 +62,8 @@ fn short(digest: Digest) -> String {
 /// Whether any entry was added, removed or changed, ignoring [`Entry::since`].
 pub(super) fn differs(old: &Table, new: &Table) -> bool {
     let same = |a: &Entry, b: &Entry| {
-        // Compare versions by pointer, because two versions with the same digest may run on different engines.
+        // Compare versions by pointer rather than by digest, because the same file may have been compiled again with or
+        // without fuel counting.
         let version = |entry: &Entry| entry.version.as_ref().map(Arc::as_ptr);
         a.state == b.state && a.file == b.file && a.newest == b.newest && version(a) == version(b)
     };

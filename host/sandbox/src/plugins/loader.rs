@@ -31,7 +31,7 @@ const MAX_FILE: u64 = 256 << 20;
 /// The size in bytes up to which a file counts as small. Such a file compiles in a second or two on a free core.
 const SMALL: u64 = 1 << 20;
 
-/// The files that each loader thread compiles. Big files take up to a minute, so they have their own threads and small
+/// One entry for each loader thread. Big files take up to a minute to compile, so they have their own threads and small
 /// files don't wait for them.
 const THREADS: [CompileLane; 4] = [CompileLane::SMALL, CompileLane::SMALL, CompileLane::BIG, CompileLane::BIG];
 
@@ -108,7 +108,6 @@ pub fn load_file(
     load_bytes(&read(path)?, metering, sandbox, cache, compiler)
 }
 
-/// Loads the content of a file.
 fn load_bytes(
     bytes: &[u8],
     metering: Metering,
@@ -139,7 +138,8 @@ pub fn is_compiled(digest: [u8; 32], metering: Metering, sandbox: &Sandbox, cach
     Ok(cache.has(&key(digest, metering, sandbox)?))
 }
 
-/// The cache key of compiled code.
+/// Returns the cache key of compiled code: the SHA-256 of the plugin file, a hyphen, and the hash of the engine's
+/// settings.
 fn key(digest: [u8; 32], metering: Metering, sandbox: &Sandbox) -> Result<String, LoadError> {
     Ok(format!("{}-{}", hex::encode(digest), sandbox.settings_hash(metering)?))
 }
@@ -164,7 +164,7 @@ pub fn read(path: &Path) -> Result<Vec<u8>, LoadFileError> {
     }
 }
 
-/// A request to load a version for one engine.
+/// A request to load a plugin version for either the engine that counts fuel or the one that doesn't.
 #[derive(Debug)]
 pub(super) struct LoadRequest {
     pub(super) from: LoadFrom,
@@ -181,7 +181,7 @@ pub(super) enum LoadFrom {
         /// Whether to keep a copy in the cache, so that this version can still be loaded after the file is replaced.
         keeps_copy: bool,
     },
-    /// The copy of the version with this SHA-256.
+    /// The cache's copy of the plugin file with this SHA-256.
     Copy(Digest),
 }
 
@@ -196,8 +196,8 @@ impl LoadRequest {
         is_same && self.metering == other.metering
     }
 
-    /// Returns the size of the file in bytes, which decides its lane. A copy counts as 0, because its compiled code is
-    /// most likely in the cache.
+    /// Returns the size of the file in bytes, which decides which threads may load it. An earlier version that is
+    /// loaded from the cache's copy counts as 0, because its compiled code is most likely cached too.
     fn len(&self) -> u64 {
         match &self.from {
             LoadFrom::File { fingerprint, .. } => fingerprint.len,
@@ -206,13 +206,11 @@ impl LoadRequest {
     }
 }
 
-/// The result of a request.
 pub(super) struct Loaded {
     pub(super) request: LoadRequest,
     pub(super) result: Result<Version, LoadFileError>,
 }
 
-/// The function that serves a request.
 type Load = dyn Fn(&LoadRequest) -> Result<Version, LoadFileError> + Send + Sync;
 
 /// Background threads that load files.

@@ -34,8 +34,8 @@ impl LoadResult {
         }
     }
 
-    /// Classifies a change in a type's entry, or returns `None` if the change isn't counted. `old` and the new entry
-    /// are each given as the file's state and the digest of the serving version.
+    /// Classifies a change in what serves a type, or returns `None` if the change isn't counted. The arguments describe
+    /// the type before and after the change, each as the state of its file and the digest of the serving version.
     fn of(old: Option<(&State, Option<Digest>)>, (state, serving): (&State, Option<Digest>)) -> Option<Self> {
         let before = old.and_then(|(_, serving)| serving);
         let is_replaced = serving.is_some() && serving != before;

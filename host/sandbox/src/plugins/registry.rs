@@ -193,13 +193,14 @@ impl UnitState {
     }
 }
 
-/// The file that should serve a job type, and the versions that may serve the type instead.
+/// The plugin file that should serve a job type, and what decides which version serves it for now.
 struct TypeSource {
     source: Source,
     /// The version that was serving when the settings switched the type to `source`. It keeps serving until `source` is
     /// loaded or its file is removed.
     previous: Option<Arc<Version>>,
-    /// The latest decision of [`Registry::admit`].
+    /// The versions that may serve the type, as last set by [`Registry::admit`]. Before the first call, it is the
+    /// version that was already serving, if any.
     admitted: Option<Admitted>,
 }
 
@@ -256,7 +257,8 @@ impl RegistryThread {
         }
     }
 
-    /// Whether every version has finished loading and none is waiting for an admission decision.
+    /// Whether every version has finished loading, and none is waiting for `Registry::admit` to say whether it may
+    /// serve.
     fn is_loaded(&self) -> bool {
         !self.earlier.is_loading() && !self.table.load().values().any(|entry| entry.state == State::Compiling)
     }
@@ -298,8 +300,10 @@ impl RegistryThread {
         is_settled
     }
 
-    /// Updates the source of each type. If a source changes, the current version serves until the new one is loaded. If
-    /// the file was removed, nothing serves.
+    /// Updates which file should serve each type. `known` holds the files of the previous scan.
+    ///
+    /// If a type switches to another file or engine, its current version serves until the new one is loaded. If its
+    /// file was removed, nothing serves the type.
     fn update_types(&mut self, known: &BTreeMap<FileName, Result<Fingerprint, String>>) {
         let mut types = BTreeMap::new();
         for (name, source) in self.sources() {
@@ -313,7 +317,8 @@ impl RegistryThread {
                 Some(_) => serving.clone(),
                 None => None,
             };
-            // If the settings start requiring admission, the active version keeps serving until there is a decision.
+            // A reload can make the type's versions need approval through `Registry::admit`. Treat the active version
+            // as approved until the first such call, so that it keeps serving.
             let admitted = admitted.or_else(|| serving.map(|version| Admitted::only(version.digest())));
             types.insert(name, TypeSource { source, previous, admitted });
         }
@@ -324,21 +329,22 @@ impl RegistryThread {
         }
     }
 
-    /// Returns the newest loaded version of a type. While its source isn't loaded, that is the version of the previous
-    /// source.
+    /// Returns the newest loaded version of a type. If the settings have switched the type to a file that isn't loaded
+    /// yet, that is the version that served before the switch.
     fn newest_of<'a>(&'a self, wanted: &'a TypeSource) -> Option<&'a Arc<Version>> {
         let unit = self.units.get(&unit_of(&wanted.source));
         unit.and_then(|unit| unit.version.as_ref()).or(wanted.previous.as_ref())
     }
 
-    /// Whether every type that uses `unit` still has a version of its previous source to fall back on.
+    /// Whether every type that should be served by `unit` can fall back on the version that served it before the
+    /// settings switched it to `unit`.
     fn has_previous(&self, unit: &Unit) -> bool {
         let mut types = self.types.values().filter(|wanted| unit_of(&wanted.source) == *unit);
         types.all(|wanted| wanted.previous.is_some())
     }
 
-    /// Asks the loader to load the file of `unit` if the file has changed. Returns false while the file is being
-    /// written.
+    /// Asks the loader to load the file of `unit` if the file has changed. `known` holds the files of the previous
+    /// scan. Returns false while the file is being written.
     fn check_file(&mut self, unit: Unit, known: &BTreeMap<FileName, Result<Fingerprint, String>>) -> bool {
         let has_previous = self.has_previous(&unit);
         let mut types = self.types.values().filter(|wanted| unit_of(&wanted.source) == unit);
@@ -426,13 +432,13 @@ impl RegistryThread {
         true
     }
 
-    /// Returns the source of every type: the types in the settings, and one type for each file that the settings don't
-    /// name.
+    /// Returns the file that should serve each type. The types are those in the settings, plus one named after each
+    /// file that the settings don't mention.
     fn sources(&self) -> BTreeMap<String, Source> {
         types::sources(&self.options, self.files.keys().map(String::as_str))
     }
 
-    /// Publishes what serves each type, and prepares the versions that may have to serve next.
+    /// Publishes which version serves each type, and starts loading the earlier versions that a rollback would need.
     fn publish(&mut self) {
         for wanted in self.types.values_mut() {
             let is_loaded = self.units.get(&unit_of(&wanted.source)).is_some_and(|unit| unit.version.is_some());

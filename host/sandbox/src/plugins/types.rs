@@ -12,8 +12,8 @@ pub fn is_type(text: &str) -> bool {
     (1..=64).contains(&text.len()) && text.bytes().all(|b| b.is_ascii_alphanumeric() || matches!(b, b'_' | b'.' | b'-'))
 }
 
-/// Returns the source of every type. These are the types in `options`, plus a type named after each of `files` that
-/// `options` doesn't mention.
+/// Returns the file that should serve each type. The types are those in `options`, plus one named after each of `files`
+/// that `options` doesn't mention.
 pub(super) fn sources<'a>(
     options: &PluginOptions,
     files: impl IntoIterator<Item = &'a str>,

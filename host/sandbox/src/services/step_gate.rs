@@ -51,7 +51,8 @@ impl StepGate {
         self.steps.finish(name, value).await
     }
 
-    /// Runs the step `name`, whose value is the wake-up time, and returns how much of the sleep is left at `now`.
+    /// Returns how much of the sleep `name` is left at `now`. The first attempt to reach the sleep stores its wake-up
+    /// time as the value of a step, and later attempts read that time.
     pub(crate) async fn sleep(&mut self, name: &str, duration_ms: u64, now: SystemTime) -> Result<Duration, StepError> {
         let now_ms = now.duration_since(UNIX_EPOCH).map_or(0, |now| u64::try_from(now.as_millis()).unwrap_or(u64::MAX));
         let wake_up_ms: u64 = match self.begin(name.to_owned()).await?.value {

@@ -31,7 +31,7 @@ pub enum FinalStatus {
     Cancelled,
 }
 
-/// The value of a wait's step.
+/// How a wait ended. It is stored as JSON in the step that has the wait's name.
 #[derive(Deserialize)]
 #[serde(rename_all = "snake_case")]
 enum Outcome {

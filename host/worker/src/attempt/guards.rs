@@ -13,11 +13,13 @@ use crate::state::PoolState;
 use crate::state::in_flight::InFlightGuard;
 use crate::telemetry::events::RunningGuard;
 
-/// How long a suspect waits, before it starts, for the outcomes of other attempts to be recorded. The dispatcher has
-/// only waited for those attempts to free their slots, which they do before recording.
+/// How long a suspect waits, before it starts, for the outcomes of other attempts to be recorded. The dispatcher starts
+/// a suspect once the other attempts have freed their slots, but an attempt frees its slot before it records its
+/// outcome.
 const RECORDING_WAIT: Duration = Duration::from_millis(500);
 
-/// The turn of a job that is suspected of crashing the daemon. Dropping the turn lets the next suspect start.
+/// The turn of a job that is suspected of crashing the daemon. Only one suspect runs at a time, and dropping the turn
+/// lets the next one start.
 pub(super) struct SuspectTurn<'a>(&'a PoolState);
 
 impl<'a> SuspectTurn<'a> {
@@ -124,8 +126,8 @@ pub(super) struct RunningAttempt<'a> {
 impl<'a> RunningAttempt<'a> {
     /// Announces that the guest of `job` is about to start on the plugin version `digest`.
     ///
-    /// The store also notes the start, so that the attempt counts if this process dies (I15). That note outlives this
-    /// guard, and is cleared when the outcome is recorded.
+    /// The store also records that the guest has started, so that the attempt counts if this process dies (I15).
+    /// Dropping the guard doesn't clear that record; writing the attempt's outcome does.
     pub(super) fn announce(pool: &'a PoolState, job: &Claimed, digest: Option<Digest>) -> Self {
         let listed = pool.events.started(job);
         let in_flight = pool.attempts.in_flight().enter(job, digest);

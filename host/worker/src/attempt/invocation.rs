@@ -55,7 +55,8 @@ impl<'a> Invocation<'a> {
 
         let started = Instant::now();
         let running = self.handler.run(call, &limits, &self.type_options.grants, handle.clone(), services);
-        // Unwinding drops the guest's store, so nothing uses its state afterwards.
+        // `AssertUnwindSafe` is sound here, because unwinding drops the guest's wasmtime `Store`, so nothing uses the
+        // guest's state after a panic.
         let report = AssertUnwindSafe(running).catch_unwind().await.unwrap_or_else(|_| {
             let outcome = GuestOutcome::Trapped(HOST_PANIC.to_owned());
             AttemptReport { outcome, duration: started.elapsed(), fuel: None, peak_memory: 0 }
@@ -71,10 +72,10 @@ impl<'a> Invocation<'a> {
         (report.outcome, receipt)
     }
 
-    /// Returns the follow-up jobs that a completion commits.
+    /// Returns the follow-up jobs to enqueue if the attempt is recorded as completed.
     ///
-    /// If the job has completed, this also notes in `receipt` whether its steps are deleted, and logs the steps and
-    /// follow-up jobs that the handler left behind.
+    /// If the job has completed, this also sets in `receipt` whether its steps are to be deleted. It adds log lines
+    /// about stored steps that the handler never reached, and about follow-up jobs whose step never finished.
     pub(super) async fn finish(&self, outcome: &GuestOutcome, receipt: &mut Receipt) -> Vec<NewJob> {
         let (follow_ups, dropped) = self.outbox.jobs().take();
         if matches!(outcome, GuestOutcome::Completed(_)) {

@@ -11,7 +11,8 @@ pub(super) fn take_lines(handle: &AttemptHandle) -> Vec<LogLine> {
     handle.take_lines().into_iter().map(log_line).collect()
 }
 
-/// Converts a guest's line. The store fills in the attempt and the lease.
+/// Converts a guest's log line to the store's form. `attempt` and `lease` are left at 0, because the store fills them
+/// in.
 pub(crate) fn log_line(line: Line) -> LogLine {
     let since_epoch = line.time.duration_since(std::time::UNIX_EPOCH).unwrap_or_default();
     LogLine {

@@ -14,13 +14,15 @@ use crate::job_options::{JobOptionError, JobOptions, JobRequest, require_complet
 use crate::state::PoolState;
 use crate::{Commits, JobTypes, Uncommitted};
 
-/// The maximum number of dependencies of one attempt's follow-ups, which may all be written in one transaction.
+/// The maximum number of dependencies that the follow-up jobs of one attempt may have in total. They may all be written
+/// in one transaction, which has to stay short.
 const MAX_DEPENDENCIES: usize = 2_000;
 
 /// The follow-up jobs of one attempt.
 pub(crate) struct Outbox {
     pool: Arc<PoolState>,
-    /// The type of the running job, if its handler is a plugin. Native handlers are trusted.
+    /// The type of the running job, or `None` if its handler is native. Native handlers are trusted, so their
+    /// follow-ups aren't limited.
     plugin_type: Option<JobType>,
     job_types: Arc<JobTypes>,
     lease: Lease,
@@ -79,8 +81,9 @@ impl Outbox {
             ));
         }
 
-        // The backlog needs no check if follow-ups can't multiply forever. That holds for a type that no cycle of
-        // `enqueue` grants leads to, and for the first follow-up of the job's own type, which just takes its place.
+        // The limit on waiting jobs exists to stop follow-ups from multiplying forever. They can only do that if a
+        // cycle of `enqueue` grants leads to the running job's type. Even then, the first follow-up of that same type
+        // is harmless, because it just takes the running job's place.
         let is_successor = job.job_type == *parent && siblings == 0;
         let is_bounded = is_successor || !self.job_types.is_recursive(parent.as_str());
         // A follow-up that a step may commit is always checked. A job completes only once, but it can keep snoozing and
@@ -92,8 +95,8 @@ impl Outbox {
         self.job_types.check_backlog(parent.as_str(), job.job_type.as_str(), pending + siblings)
     }
 
-    /// Refuses a job whose parent doesn't exist or can no longer complete. Without this early check, the whole step or
-    /// attempt would fail when it commits the job.
+    /// Refuses a job that depends on a job that doesn't exist or can no longer complete. Without this early check, the
+    /// whole step or attempt would fail when it commits the job.
     async fn check_parents(&self, job: &NewJob) -> Result<(), FollowUpError> {
         for after in &job.after {
             let parent = &after.parent;
@@ -121,8 +124,8 @@ impl Outbox {
         holder.inspect_err(|error| tracing::debug!("cannot look up the key of a follow-up: {error}")).unwrap_or(None)
     }
 
-    /// Returns whether `replace` would overwrite `holder`. A holder that has started isn't overwritten, so the new job
-    /// keeps its own id.
+    /// Returns whether a new job with the `replace` option would overwrite `holder`, the job that holds its unique key.
+    /// A holder that has started isn't overwritten, so the new job keeps its own id.
     async fn is_overwritten(&self, holder: &Id) -> bool {
         let Ok(Some(job)) = self.pool.store.find(holder).await else { return true };
         job.status == Status::Pending && job.started_at.is_none() && job.lease_until.is_none()

@@ -13,8 +13,9 @@ use crate::JobTypeOptions;
 use crate::retry::retry_transient;
 use crate::state::PoolState;
 
-/// Decides how an attempt of job `id` ends, and notes any group hold in `receipt`. `max_attempts` is the job's own
-/// limit, if it overrides its type's.
+/// Decides how an attempt of job `id` ends. `max_attempts` is the job's own limit, if it overrides its type's.
+///
+/// If the failure delays the other jobs of the job's group too, the length of that delay is set in `receipt`.
 pub(crate) async fn conclude(
     pool: &PoolState,
     id: &Id,

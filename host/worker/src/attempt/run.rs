@@ -13,12 +13,13 @@ use super::trial::AttemptTrial;
 use crate::Handler;
 use crate::state::PoolState;
 
-/// How long an attempt keeps its slot if the host had no room for its guest.
+/// How long an attempt keeps its slot after the host ran out of resources, such as memory, for its guest.
 const SHORTAGE_PAUSE: Duration = Duration::from_secs(1);
 
-/// Runs the handler of a claimed job and records the outcome. A long computation moves to the CPU runtime.
+/// Runs the handler of a claimed job and records the outcome. If the guest computes for long, the attempt moves to the
+/// low-priority threads of `CpuRuntime`.
 ///
-/// `lease_length` is how long the lease lasts after a finished step has renewed it.
+/// Finishing a step renews the job's lease, for `lease_length`.
 pub(crate) async fn attempt(pool: Arc<PoolState>, job: Claimed, handler: Arc<dyn Handler>, lease_length: Duration) {
     let handle = Arc::new(AttemptHandle::default());
     // Box the future at once, because it is large and would be copied with each move.

@@ -27,7 +27,7 @@ pub(crate) struct JobSteps {
     lease: Lease,
     attempt: u32,
     digest: Option<Digest>,
-    /// How long the lease lasts after a finished step has renewed it.
+    /// Finishing a step renews the job's lease for this long.
     lease_length: Duration,
     reuse: StepReuse,
     /// The types of the dependencies whose results the job may read.

@@ -11,12 +11,14 @@ pub(super) struct AttemptTrial<'a> {
     /// The plugin version that runs, or `None` for a native handler.
     digest: Option<Digest>,
     type_options: &'a JobTypeOptions,
-    /// Whether the attempt is counted even if it succeeds, which is the case until its version has passed its trial.
+    /// Whether the attempt counts whatever its outcome, as it does until its version has passed its trial. If not, only
+    /// a bad outcome counts.
     is_counted: bool,
 }
 
 impl<'a> AttemptTrial<'a> {
-    /// Looks up the state of the version. Call this before the guest starts, because the state can change meanwhile.
+    /// Looks up whether the plugin version `digest` has passed its trial. Call this before the guest starts, because
+    /// the trial can end while the guest runs.
     pub(super) fn begin(
         pool: &PoolState,
         job: &'a Claimed,

@@ -1,11 +1,13 @@
-//! Translates between a handler's wait and the store's.
+//! Converts a handler's request to wait for a signal or for other jobs to the store's types, and converts the reply
+//! back.
 
 use std::collections::BTreeSet;
 
 use jobq_queue::{Id, JobType, WaitCondition, WaitReply};
 use jobq_sandbox::{StepError, StepLimits, WaitFor, Waited};
 
-/// Returns the store's form of a condition. `readable` is the `read_results` of the waiting job's type.
+/// Converts what a handler waits for to the store's form. `readable` lists the job types whose results the waiting job
+/// may read, from the `read_results` setting.
 pub(crate) fn condition(wait_for: &WaitFor, readable: &BTreeSet<JobType>) -> Result<WaitCondition, StepError> {
     Ok(match wait_for {
         WaitFor::Signal { timeout } => WaitCondition::Signal { timeout: *timeout },

@@ -17,7 +17,7 @@ use crate::state::PoolState;
 /// names never contain this character.
 const MARK: char = '~';
 
-/// Separates the incarnation from the owner of the worker's leases.
+/// Precedes the owner of a worker's leases, such as the name of an API token, in `name~incarnation@owner`.
 const OWNER_MARK: char = '@';
 
 /// Returns a unique name for a worker in the queue, since two workers may choose the same name.
@@ -45,7 +45,7 @@ pub fn is_external(lease: &Lease) -> bool {
     lease.worker.as_str().contains(MARK)
 }
 
-/// Ends an attempt like one that the daemon has run itself.
+/// Decides from `outcome` what becomes of an external worker's job, and records that. The write is tried only once.
 ///
 /// # Errors
 ///
@@ -78,8 +78,8 @@ pub(crate) async fn end(
     record::try_record(pool, &job.id, &receipt, &end, follow_ups).await
 }
 
-/// Renews the leases of all external workers when a daemon starts, since no daemon may have been available to renew
-/// them.
+/// Renews the leases of all external workers when a daemon starts. Workers renew their leases through a daemon, so they
+/// can't have done so if none was running.
 pub(crate) async fn renew_all(pool: &PoolState, lease: Duration) {
     let renewal = async {
         let leases: Vec<Lease> = running(pool).await?.iter().filter_map(lease_of).collect();

@@ -15,7 +15,8 @@ use crate::attempt::end::unreadable_payload;
 use crate::attempt::record;
 use crate::state::PoolState;
 
-/// How often to poll when there is no sign of new jobs, in case the clock has changed.
+/// The longest pause between two claims for a waiting worker. It limits how late a job is found if the clock is set
+/// during a pause.
 const RECHECK: Duration = Duration::from_secs(5);
 
 /// The pause before the next poll if a claim returned nothing although jobs may still be due.

@@ -36,8 +36,8 @@ impl ExternalWorkers {
         let stored = if job.has_steps { self.pool.store.steps(&job.id).await? } else { Vec::new() };
         let stored = stored.iter().find(|step| step.name == name);
         let (position, mut started) = match cache.begin(name) {
-            // This attempt has finished the step itself. A worker only resends `begin` before it finishes a step, so
-            // this request is for a second step with the same name.
+            // The step was finished by this attempt, not by an earlier one. A worker never resends `begin` for a step
+            // that it has finished, so this request must be for a second step with the same name.
             Ok(Begin::Replay(_)) if stored.is_some_and(|step| step.lease == lease.token) => {
                 return Ok(StepResponse::Refused(StepError::Duplicate));
             }

@@ -1,7 +1,7 @@
 //! Sleeps and waits for external workers.
 //!
-//! The daemon can't stop such a handler, so the request that begins a wait also ends the attempt. A handler that
-//! ignores the response no longer holds its lease.
+//! The daemon can't stop a handler that runs in another process, so the request that begins a wait also ends the
+//! attempt. Even a handler that ignores the response then no longer holds its lease.
 
 use std::time::Duration;
 
@@ -36,7 +36,7 @@ impl From<StepError> for Failure {
 enum Found {
     /// The step has finished with this value.
     Finished(Vec<u8>),
-    /// The step has no value yet. The job's values may grow by `room` bytes.
+    /// The step has no value yet. `room` is how many more bytes of step values the job may store.
     Open { job_type: JobType, step: StepBegin, room: usize },
 }
 

@@ -229,8 +229,8 @@ fn reply_for(report: &Report, state: &LeaseState) -> Reported {
     if *state == LeaseState::Ended(reported) { Reported::Recorded } else { Reported::LeaseEnded(state.into()) }
 }
 
-/// Returns the lines that fit into `max_log` after `logged` bytes. If they reach the limit, a warning about it is
-/// appended.
+/// Returns the lines that fit into a log of at most `max_log` bytes, of which `logged` are already used. If they reach
+/// the limit, a warning about it is appended.
 fn fit_into_log(lines: Vec<(&'static str, String)>, max_log: usize, logged: u64) -> Vec<LogLine> {
     let mut left = max_log.saturating_sub(usize::try_from(logged).unwrap_or(usize::MAX));
     let line = |level, message| LogLine {

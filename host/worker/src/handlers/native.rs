@@ -23,7 +23,8 @@ use super::{Handler, Handlers};
 use crate::attempt::end::timed_out;
 
 tokio::task_local! {
-    /// The owner of the jobs that the running future enqueues.
+    /// The step or attempt that the running future belongs to. The jobs that it enqueues are committed when that step
+    /// finishes or that attempt completes.
     static OWNER: Owner;
 }
 
@@ -223,7 +224,8 @@ impl NativeJob {
                 json
             }
         };
-        // Return the stored form, so that the first attempt gets the same value as a later one.
+        // Return the value as parsed from its JSON, so that the attempt that ran the step gets the same value as one
+        // that replays it.
         serde_json::from_slice(&json).map_err(unfit)
     }
 }

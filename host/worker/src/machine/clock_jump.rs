@@ -5,15 +5,14 @@
 
 use std::time::{Duration, Instant, SystemTime};
 
-/// If the wall clock and the monotonic clock differ by more than this between two checks, the wall clock was set.
+/// Between two checks, the wall clock and the monotonic clock should advance equally. A difference greater than this
+/// counts as a jump.
 const TOLERANCE: Duration = Duration::from_secs(1);
 
-/// The direction and size of a jump.
+/// A jump of the wall clock, and its size.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Jump {
-    /// The clock was set ahead.
     Ahead(Duration),
-    /// The clock was set back.
     Back(Duration),
 }
 
@@ -39,7 +38,8 @@ impl ClockJumpDetector {
         }
     }
 
-    /// Like [`jump`](Self::jump), and starts over from the given instants.
+    /// Returns how the wall clock has jumped since the last call, if it has, and measures from the given instants from
+    /// now on.
     pub(crate) fn take_jump(&mut self, wall: SystemTime, monotonic: Instant) -> Option<Jump> {
         let jump = self.jump(wall, monotonic);
         *self = Self::new(wall, monotonic);

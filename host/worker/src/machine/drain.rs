@@ -25,7 +25,7 @@ pub(crate) struct Drain {
 impl Drain {
     /// Decides whether the drain is over, given the number of attempts `recorded` so far.
     ///
-    /// A pool `is_quiescent` if nothing is claimed or running, every outcome is recorded, and its last claims left no
+    /// `is_quiescent` is true if nothing is claimed or running, every outcome is recorded, and the last claims left no
     /// job due.
     pub(crate) fn poll(&mut self, is_quiescent: bool, recorded: u64) -> DrainAction {
         if !is_quiescent {

@@ -4,7 +4,8 @@ use std::time::{Duration, Instant};
 
 use jobq_queue::Claims;
 
-/// Errors must go on for this long, so that a single one doesn't take the daemon out of a load balancer.
+/// How long errors must go on before the daemon counts as failing, so that a single one doesn't take it out of a load
+/// balancer.
 const MIN_STREAK: Duration = Duration::from_secs(1);
 
 /// A streak of errors ends after this long without another. That is well above the five seconds within which a failed
@@ -23,7 +24,8 @@ pub(crate) struct Streaks {
     refusal: Option<(Instant, String)>,
 }
 
-/// The kind of call that failed. Claims have their own streak, which a successful claim ends.
+/// The kind of call that failed. Failed claims are tracked apart from other errors, so that a successful claim can end
+/// their streak.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Call {
     Claim,

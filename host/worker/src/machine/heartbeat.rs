@@ -1,9 +1,9 @@
 //! Decides when to renew this pool's leases, and when to rescue the jobs of other daemons.
 //!
-//! After a clock jump, a suspend or a long external lock, leases can be expired although their daemons are alive. So a
-//! daemon that notices such an event waits for the length of one lease before it rescues expired leases, which lets
-//! every daemon renew first. A daemon that has just started waits for two heartbeats, because the clock may just have
-//! jumped. The jobs of a daemon that is known to be dead are always rescued at once.
+//! After a clock jump, a suspend or a long lock on the database, leases can be expired although their daemons are
+//! alive. So a daemon that notices such an event waits for the length of one lease before it rescues expired leases,
+//! which lets every daemon renew first. A daemon that has just started waits for two heartbeats, because the clock may
+//! just have jumped. The jobs of a daemon that is known to be dead are always rescued at once.
 //!
 //! While nothing runs anywhere there is nothing to renew or to rescue, and the heartbeat slows down. Any claim is a
 //! write to the queue, which every daemon notices: the next heartbeat follows within [`INTERVAL`].
@@ -72,7 +72,7 @@ impl Heartbeat {
         self.lease = lease;
     }
 
-    /// Records whether the queue has running jobs or deadlines, under any daemon.
+    /// Records whether any daemon has a running job, or any job has a deadline that must be watched.
     pub(crate) fn set_outlook(&mut self, outlook: Outlook, now: Instant) {
         self.outlook = outlook;
         self.nothing_to_do_until = if outlook == Outlook::Idle { Some(now + IDLE_TRUST) } else { None };
@@ -83,7 +83,8 @@ impl Heartbeat {
         self.nothing_to_do_until = None;
     }
 
-    /// Whether the queue may have late jobs or expired leases.
+    /// Returns whether to search the queue for missed deadlines and expired leases. An idle queue is searched only now
+    /// and then.
     pub(crate) fn should_search(&self, now: Instant) -> bool {
         self.nothing_to_do_until.is_none_or(|until| now >= until)
     }
@@ -141,8 +142,10 @@ impl Heartbeat {
         now >= self.next_lease_search
     }
 
-    /// Returns whether the expired leases of other daemons may be rescued. They may not if the clock has jumped since
-    /// the last heartbeat, because only the next heartbeat handles that jump.
+    /// Returns whether the expired leases of other daemons may be rescued.
+    ///
+    /// They may not while rescues are postponed, or if this daemon's own last renewal was half a lease ago or more. Nor
+    /// may they if the clock has jumped since the last heartbeat, because only the next heartbeat handles that jump.
     pub(crate) fn may_rescue_expired(&self, wall: SystemTime, now: Instant) -> bool {
         now >= self.rescue_expired_from && now - self.renewed < self.lease / 2 && self.clock.jump(wall, now).is_none()
     }

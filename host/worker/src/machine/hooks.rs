@@ -26,7 +26,7 @@ pub(crate) enum Decision {
     Idle,
     /// There is something to report, but not until this much time has passed.
     Wait(Duration),
-    /// Advance the hook, and send the message if there is one.
+    /// Store this as the hook's new state, and send the message if there is one.
     Advance(HookState, Option<Message>),
 }
 
@@ -68,8 +68,8 @@ pub(crate) fn decide(
     }
 }
 
-/// Returns how long the next message must wait to respect the minimum interval, or `None` if it may be sent now. It may
-/// always be sent after the clock has been set back.
+/// Returns how long to wait until `every` has passed since the last message, or `None` if the next one may be sent now.
+/// If `last_at` is in the future, the clock has been set back, and there is no wait.
 fn wait(last_at: Option<Timestamp>, every: Duration, now: Timestamp) -> Option<Duration> {
     let last_at = last_at.filter(|last_at| *last_at <= now)?;
     every.checked_sub(now.since(last_at)).filter(|wait| !wait.is_zero())
@@ -86,7 +86,7 @@ fn incidents(hook: &HookOptions, pending: &PendingHookEvents, event: HookEvent, 
     pending.incidents.iter().filter(is_wanted).cloned().collect()
 }
 
-/// Returns the types that are late, most overdue first.
+/// Returns the hook's types whose oldest due job has waited for at least `late_after`, most overdue first.
 fn find_late(hook: &HookOptions, ages: &[(String, Duration)]) -> Vec<(String, Duration)> {
     let late = ages.iter().filter(|(job_type, age)| hook.types.includes(job_type) && *age >= hook.late_after);
     let mut late: Vec<_> = late.cloned().collect();

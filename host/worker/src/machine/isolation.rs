@@ -1,9 +1,9 @@
 //! When to start jobs that are suspected of crashing the daemon.
 //!
 //! A pool runs one suspect at a time. A crash only identifies its cause if nothing else was running, so the pool first
-//! lets its other attempts finish, and then runs the suspect alone for a [head start](jobq_queue::Crashes::head_start).
-//! The wait for the other attempts is limited to the same length, so neither a long attempt nor a long suspect stalls
-//! the pool.
+//! lets its other attempts finish. It then runs the suspect alone for a limited time, its
+//! [head start](jobq_queue::Crashes::head_start). The wait for the other attempts has the same limit, so neither a long
+//! attempt nor a long suspect stalls the pool.
 
 use std::mem;
 use std::time::{Duration, Instant};
@@ -23,9 +23,9 @@ enum Phase {
     /// No suspect is being isolated.
     #[default]
     Idle,
-    /// This suspect waits for the pool's attempts to finish.
+    /// This suspect waits for the pool's other attempts to finish. At `until`, it starts anyway.
     Clearing { job: Box<Claimed>, until: Instant },
-    /// A suspect has the pool to itself.
+    /// A suspect is running, and no other job may start before `until`.
     Alone { until: Instant },
     /// A suspect runs beside jobs that aren't suspects.
     Shared,

@@ -59,8 +59,8 @@ impl<G: Clone> Leases<G> {
         let held = Held { lease: lease.clone(), until: asked + length, state: LeaseState::Ready };
         self.held.insert(key(lease), held);
         let earlier = self.held.range((lease.job, i64::MIN)..key(lease));
-        // Only the latest earlier guest needs stopping. Each older one was stopped when the attempt after it was
-        // claimed.
+        // Of the job's earlier guests, only the most recent needs stopping. Each older one was stopped when the attempt
+        // after it was claimed.
         earlier.rev().find_map(|(_, held)| match &held.state {
             LeaseState::Running(guest) => Some(guest.clone()),
             LeaseState::Ready | LeaseState::Stale => None,

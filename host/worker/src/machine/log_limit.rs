@@ -8,7 +8,7 @@ use std::time::{Duration, Instant};
 /// How many events of one kind are logged per window. Further events are only counted.
 const LINES: u64 = 10;
 
-/// The length of a window. It starts with the first event.
+/// The period over which events of one kind are counted. It starts with the first such event.
 pub(crate) const WINDOW: Duration = Duration::from_secs(1);
 
 /// A separate rate limit for each kind of event `K`.
@@ -52,7 +52,7 @@ impl<K: Eq + Hash + Clone> LogLimit<K> {
         if window.events <= LINES { Admission::Log } else { Admission::Suppress }
     }
 
-    /// The number of suppressed events of each kind since the last call. All windows start anew.
+    /// Returns how many events of each kind were suppressed since the last call, and resets all limits.
     pub(crate) fn take_suppressed(&mut self) -> Vec<(K, u64)> {
         let overfull = self.windows.drain().filter(|(_, window)| window.events > LINES);
         overfull.map(|(kind, window)| (kind, window.events - LINES)).collect()

@@ -19,7 +19,7 @@ const MAX_PREFETCH: usize = 1024;
 /// duration. A longer run replaces the estimate at once.
 const WEIGHT: u32 = 8;
 
-/// Estimated durations by type.
+/// Estimates how long the jobs of each type run, and from that how many to prefetch.
 #[derive(Debug)]
 pub(super) struct Prefetch {
     cores: usize,

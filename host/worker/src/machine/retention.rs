@@ -8,7 +8,7 @@ use std::time::{Duration, Instant, SystemTime};
 
 use super::clock_jump::{ClockJumpDetector, Jump};
 
-/// The pause between two rounds.
+/// The pause between two rounds of deletion. A round normally deletes batches until no old job is left.
 const ROUND: Duration = Duration::from_secs(60);
 
 /// The pause between two batches of a round, so that other writers get their turn.

@@ -14,8 +14,9 @@ const LATE: Duration = Duration::from_secs(30);
 /// The maximum number of occurrences that are enqueued at once.
 const MAX_OCCURRENCES: usize = 100;
 
-/// The largest backward jump of the clock that a schedule waits out, so that no occurrence is enqueued twice. If its
-/// last occurrence is farther in the future than this, the schedule starts over from the current time.
+/// After the clock is set back, a schedule's last occurrence can be in the future. The schedule then waits for the
+/// clock to catch up, so that no occurrence is enqueued twice. If that would take longer than this, it starts over from
+/// the current time instead.
 const MAX_CLOCK_JUMP: Duration = Duration::from_secs(3600);
 
 /// What to do about a schedule.
@@ -32,7 +33,6 @@ pub(crate) enum Decision {
 /// The occurrences of a schedule that are due.
 #[derive(Debug)]
 pub(crate) struct DueOccurrences {
-    /// The validated schedule.
     pub(crate) plan: Plan,
     /// The occurrences to enqueue.
     pub(crate) occurrences: Vec<Timestamp>,

@@ -9,10 +9,10 @@ use std::time::{Duration, Instant};
 /// How long the pool waits, after stopping its guests, for their outcomes to be recorded.
 const FINAL_FLUSH_TIMEOUT: Duration = Duration::from_millis(500);
 
-/// The time that is always allowed for removing the daemon's status from the database, as the last write.
+/// A stopping daemon's last write removes its status from the database. The write gets at least this long, even if the
+/// grace period is over.
 pub(crate) const DEREGISTER_TIMEOUT: Duration = Duration::from_millis(150);
 
-/// An event during shutdown.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Event {
     /// The outcome of every attempt is recorded.

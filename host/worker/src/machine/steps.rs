@@ -1,4 +1,4 @@
-//! The steps of one attempt: what is replayed, what has to be written, and the limits of a job.
+//! Decides whether a step is replayed or has to run, and enforces a job's limits on the number and size of its steps.
 
 use std::collections::BTreeMap;
 
@@ -78,8 +78,10 @@ impl StepCache {
         (cache, dropped)
     }
 
-    /// Begins a step. For a local handler, the sandbox's `StepGate` has already refused names that this attempt used
-    /// before.
+    /// Decides whether the step `name` is replayed or has to run.
+    ///
+    /// This doesn't check whether the attempt has used the name before. For handlers that run in this process, the
+    /// sandbox's `StepGate` has already done that.
     pub(crate) fn begin(&mut self, name: &str) -> Result<Begin, StepError> {
         let is_full = self.steps.len() >= StepLimits::STEPS;
         let step = match self.steps.get_mut(name) {

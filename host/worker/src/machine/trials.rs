@@ -17,8 +17,8 @@ const EARLIER: usize = 4;
 #[derive(Debug, Default)]
 pub(crate) struct Trials {
     types: BTreeMap<JobType, Known>,
-    /// Whether a quarantined version has attempts left to refund. An attempt can't be refunded while its job is
-    /// running.
+    /// Whether attempts that jobs spent on a quarantined version still have to be refunded, so that they no longer
+    /// count. An attempt can't be refunded while its job is running.
     is_refund_pending: bool,
 }
 
@@ -26,7 +26,8 @@ pub(crate) struct Trials {
 #[derive(Debug, PartialEq, Eq)]
 struct Known {
     newest: Digest,
-    /// Whether this daemon has already activated the version in the versions table, or found it active there.
+    /// Whether this daemon has already marked the version as its type's newest in the versions table, or found it
+    /// marked.
     is_activated: bool,
     decision: Option<Decision>,
     /// Whether the version's current streak of bad attempts has been logged.
@@ -51,7 +52,7 @@ pub(crate) enum Action {
     Activate(JobType, Digest),
     /// Let these versions serve.
     Admit(JobType, Decision),
-    /// Refund the attempts that this version has spent.
+    /// Give jobs back the attempts that they spent on this quarantined version.
     Refund(JobType, Digest),
     /// Log that this version has passed its trial.
     Passed(JobType, Digest),
@@ -114,8 +115,8 @@ impl Known {
     ) {
         let newest = versions.iter().find(|record| record.digest == self.newest);
         let is_last = versions.first().is_some_and(|record| record.digest == self.newest);
-        // A daemon activates its version only once after it starts or its file changes. Otherwise, daemons with
-        // different files would keep overruling each other.
+        // Activating a version marks it as the newest in the versions table. A daemon does that only once after it
+        // starts or its plugin file changes. Otherwise, daemons with different files would keep overruling each other.
         let record = match newest {
             Some(record) if self.is_activated || is_last => record,
             _ => {

@@ -83,7 +83,8 @@ impl Uncommitted {
         let holder = self.jobs.iter().find(|entry| entry.job.shares_key_with(job))?;
         let id = holder.id.clone();
         // A fallback is only needed if `job` could be committed without the holder. It isn't needed either if the
-        // holder's own id differs from `id`, because `id` then names a job that is already in the queue.
+        // holder replaces a job in the queue. In that case `id` is that job's id, not the holder's own, and already
+        // exists.
         if holder.job.id == id && !holder.commits.0.is_superset(&commits.0) {
             self.add(id.clone(), NewJob { id: id.clone(), ..job.clone() }, commits.clone());
         }

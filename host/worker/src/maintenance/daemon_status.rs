@@ -44,7 +44,8 @@ pub(crate) async fn publish(
                 last_warning = warning;
             }
             Err(error) if error.is_fatal() => return pool.health.give_up_if_fatal(&error),
-            // The store reports that writes are failing. Publishing the status again tests whether they still do.
+            // The store reports that writes are failing. Forget the published status, so that it is written again,
+            // which tests whether they still fail.
             Err(_) => published = None,
         }
 

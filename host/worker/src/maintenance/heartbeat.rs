@@ -19,7 +19,7 @@ use crate::state::PoolState;
 /// How long a handler may continue after its job was cancelled.
 const GRACE_AFTER_CANCEL: Duration = Duration::from_secs(5);
 
-/// Runs until it is cancelled.
+/// Rescues the jobs of dead daemons once, and then runs heartbeats until the task is cancelled.
 pub(crate) async fn run(pool: Arc<PoolState>, options: watch::Receiver<Arc<WorkerOptions>>) {
     let mut machine = Heartbeat::new(options.borrow().lease, SystemTime::now(), Instant::now());
     let lease = options.borrow().lease;
@@ -61,7 +61,8 @@ pub(crate) async fn run(pool: Arc<PoolState>, options: watch::Receiver<Arc<Worke
     }
 }
 
-/// Ends the jobs and attempts that are late or lost, and tells `machine` whether the queue is idle.
+/// Enforces start deadlines and the timeouts of external workers, and rescues the jobs of lost daemons. Then tells
+/// `machine` whether the queue is idle.
 async fn search(pool: &Arc<PoolState>, machine: &mut Heartbeat, lease: Duration) {
     let outlook = outlook(pool).await;
     let may_rescue_expired = || machine.may_rescue_expired(SystemTime::now(), Instant::now());
@@ -85,15 +86,16 @@ async fn search(pool: &Arc<PoolState>, machine: &mut Heartbeat, lease: Duration)
     machine.set_outlook(outlook, Instant::now());
 }
 
-/// Cancels the jobs that had to start by now, and ends the attempts of external workers whose time is up.
+/// Cancels the jobs that have missed their start deadline, and ends the attempts of external workers that have timed
+/// out.
 async fn end_late(pool: &Arc<PoolState>) -> Result<(), StoreError> {
     reaper::expire(pool).await?;
     let timed_out = attempts::time_out(pool).await;
     timed_out.inspect_err(|error| pool.health.store_failed("check the timeouts of external workers", error))
 }
 
-/// Returns whether the queue has running jobs or deadlines, under any daemon. If the store fails, this assumes that a
-/// job is running.
+/// Returns whether any daemon has a running job, or any job may have a deadline that must be watched. If the store
+/// fails, this assumes that a job is running.
 async fn outlook(pool: &PoolState) -> Outlook {
     if !pool.leases().all().is_empty() {
         return Outlook::Running;
@@ -102,7 +104,7 @@ async fn outlook(pool: &PoolState) -> Outlook {
     pool.store.outlook().await.map_or(Outlook::Running, |of_jobs| of_jobs.max(of_types))
 }
 
-/// Waits until the next heartbeat is due. A write to the queue ends an idle pause.
+/// Waits until the next heartbeat is due. The pause is long while no job runs, but a write to the queue cuts it short.
 async fn wait(pool: &PoolState, machine: &mut Heartbeat) {
     let pause = tokio::time::sleep(machine.pause());
     if !machine.is_idle() {

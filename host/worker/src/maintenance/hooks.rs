@@ -24,7 +24,7 @@ use crate::{HookOptions, WorkerOptions};
 /// error.
 const COOLDOWN: Duration = Duration::from_secs(1);
 
-/// The maximum poll interval.
+/// The longest pause between two polls, which applies while nothing is written to the queue.
 const MAX_POLL_INTERVAL: Duration = Duration::from_secs(60);
 
 /// The maximum number of jobs or versions that a message lists one by one.
@@ -101,7 +101,7 @@ fn job(hook: &HookOptions, message: &Message, daemon: &str) -> Option<NewJob> {
     Some(NewJob { tags, priority: Priority::MAX, ..NewJob::new(hook.job_type.clone(), payload) })
 }
 
-/// Builds the request body.
+/// Builds the JSON that is posted to the hook's URL.
 fn body(hook: &HookOptions, message: &Message, daemon: &str) -> Value {
     let listed = |incidents: &[Incident], subject: &str| -> Vec<Value> {
         let one = |incident: &Incident| {

@@ -18,7 +18,7 @@ const SHARE: u32 = 100;
 /// How long the oldest due job of each type had been due at the last sample, or `None` before the first sample.
 pub(crate) type DueAges = Option<Vec<(String, Duration)>>;
 
-/// Takes a sample for each period of the charts, until it is cancelled.
+/// Takes a sample about once per `Activities::PERIOD`, the resolution of the charts, until the task is cancelled.
 pub(crate) async fn sample(pool: Arc<PoolState>, due_ages: watch::Sender<DueAges>) {
     let mut pause = Activities::PERIOD;
     let mut may_be_waiting = true;

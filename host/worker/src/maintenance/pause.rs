@@ -18,7 +18,7 @@ pub(crate) async fn watch(pool: Arc<PoolState>) {
     loop {
         match pool.store.is_daemon_paused(&pool.worker).await {
             Ok(is_paused) => set(&pool, is_paused),
-            // Other errors are ignored, because the next write to the queue causes another poll.
+            // An error that isn't fatal is ignored, because the next write to the queue causes another poll.
             Err(error) => pool.health.give_up_if_fatal(&error),
         }
         writes.next(Instant::now() + COOLDOWN).await;

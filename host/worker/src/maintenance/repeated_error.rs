@@ -7,7 +7,7 @@ use jobq_queue::StoreError;
 use crate::machine::health::Call;
 use crate::state::PoolState;
 
-/// Logs an error only once in a row. It is logged again after a different error or a success.
+/// Logs an error unless it is the same as the previous one. It is logged again after a different error or a success.
 #[derive(Debug, Default)]
 pub(crate) struct RepeatedError(Option<String>);
 

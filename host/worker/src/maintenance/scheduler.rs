@@ -116,7 +116,7 @@ async fn poll(
         }
     }
 
-    // Every tick runs to its end, even after another has failed.
+    // Wait for every schedule's write, even after one has failed. Dropping `ticks` would abort the rest.
     let mut result = Ok(pause);
     while let Some(ticked) = ticks.join_next().await {
         if let Err(error) = ticked.unwrap_or(Err(StoreError::Closed)) {

@@ -14,7 +14,7 @@ use crate::WorkerOptions;
 use crate::retry::retry_transient;
 use crate::state::PoolState;
 
-/// The least time between two checks of whether another daemon has set other limits.
+/// The minimum time between two checks of whether another daemon has overwritten this daemon's limits.
 const INTERVAL: Duration = Duration::from_secs(10);
 
 /// Writes the configured limits that differ from the queue's, retrying transient errors. The daemon that started or
@@ -37,7 +37,7 @@ async fn try_to_publish(pool: &PoolState, options: &WorkerOptions) -> Result<(),
     Ok(())
 }
 
-/// Publishes the limits after each reload, and warns when another daemon has set others.
+/// Writes the configured limits to the queue after each reload, and warns when another daemon has overwritten them.
 pub(crate) async fn watch(pool: Arc<PoolState>, mut options: watch::Receiver<Arc<WorkerOptions>>) {
     let mut reported = BTreeMap::new();
     let mut writes = Writes::of(&pool);

@@ -13,7 +13,10 @@ impl Writes {
         Self(pool.wakeups.watch_writes())
     }
 
-    /// Waits for a write, and then until `not_before`. The caller must poll afterwards, even if it cancels the wait.
+    /// Waits for a write, and then until `not_before`.
+    ///
+    /// The caller must poll the queue afterwards even if it cancels the wait, because a write may already have been
+    /// marked as seen.
     pub(super) async fn next(&mut self, not_before: Instant) {
         _ = self.0.changed().await;
         sleep_until(not_before).await;

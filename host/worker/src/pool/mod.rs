@@ -27,7 +27,7 @@ use crate::telemetry::events;
 use crate::telemetry::spans::AttemptTracer;
 use crate::{Failures, Handlers, WorkerOptions};
 
-/// The pause after the change watcher failed.
+/// The minimum pause before `watch_for_changes` tries again after an error.
 const WATCH_RETRY_DELAY: Duration = Duration::from_secs(1);
 
 /// After this long without a reported write, the pool acts as if there had been one, in case a report was lost.

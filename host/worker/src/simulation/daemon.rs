@@ -12,7 +12,6 @@ use crate::machine::leases::Leases;
 use crate::machine::shutdown::Shutdown;
 use crate::machine::steps::StepCache;
 
-/// The length of leases.
 pub(super) const LEASE: Duration = Duration::from_secs(3);
 
 /// An attempt: its job and fencing token.
@@ -57,7 +56,7 @@ pub(super) struct Daemon {
     pub(super) unpolled: BTreeMap<Key, usize>,
     /// The number and the claim of the long poll that is waiting in the store, if any.
     pub(super) long_poll: Option<(u64, Claim)>,
-    /// The number of spawned attempts that have not ended.
+    /// The number of tasks that a shutdown waits for: attempts, and writes that unclaim jobs.
     pub(super) open: usize,
     /// The earliest instant at which each lease can expire. The simulation tracks this itself, so that it can check the
     /// `leases` state machine against it.

@@ -18,7 +18,8 @@ const OUTAGE: u64 = 40;
 /// The farthest that the clock is set back. After a larger jump, the scheduler would repeat occurrences on purpose.
 const MAX_CLOCK_JUMP: Duration = Duration::from_secs(3_600);
 
-/// The tick that a daemon has decided on and hasn't written yet, if any.
+/// The write that a daemon has decided on and hasn't made yet, if any. It enqueues the due jobs and advances the
+/// schedule.
 type Pending = Option<Tick>;
 
 struct History {

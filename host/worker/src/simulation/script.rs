@@ -9,7 +9,7 @@ use jobq_queue::{Quota, Rate, TypeLimits};
 
 use crate::machine::dispatch::PollIntervals;
 
-/// The job types.
+/// The simulated job types. A `kind` elsewhere in the simulation is an index into this array.
 pub(super) const TYPES: [Kind; 6] = [
     Kind { name: "short", limit: None, micros: 20..200, steps: 0, gate: Gate::None },
     Kind { name: "slow", limit: None, micros: 50_000..800_000, steps: 3, gate: Gate::None },
@@ -83,9 +83,9 @@ pub(super) enum Input {
     Kill { daemon: usize, down: Duration },
     /// A daemon shuts down with this grace period, and is started again.
     Stop { daemon: usize, grace: Duration, down: Duration },
-    /// A daemon is frozen.
+    /// A daemon's process is suspended for `pause`.
     Freeze { daemon: usize, pause: Duration },
-    /// The wall clock is set.
+    /// The wall clock is moved by this many milliseconds.
     SetClock { by: i64 },
     /// The host loses power, and its clock is wrong when it is back.
     PowerCut { down: Duration, clock: i64 },

@@ -23,7 +23,7 @@ pub(crate) struct Attempts {
 }
 
 impl Attempts {
-    /// Spawns a task that a shutdown waits for: an attempt, or a write that releases leases.
+    /// Spawns a task that a shutdown waits for: an attempt, or a write that unclaims jobs or ends an attempt.
     pub(crate) fn spawn(&self, task: impl Future<Output = ()> + Send + 'static) {
         self.tasks.spawn(task);
     }

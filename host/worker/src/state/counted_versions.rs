@@ -7,7 +7,8 @@ use arc_swap::ArcSwap;
 use jobq_queue::{Digest, JobType, VersionRecord, VersionState};
 use tokio::sync::Notify;
 
-/// The versions whose attempts are counted. The loop that follows the trials sets them, and attempts look them up.
+/// The plugin versions whose every attempt counts towards a trial. `maintenance::trials` sets them, and attempts look
+/// them up.
 #[derive(Debug, Default)]
 pub(crate) struct CountedVersions {
     /// The versions of each type that are on trial or quarantined.
@@ -21,7 +22,7 @@ impl CountedVersions {
         self.versions.load().get(job_type.as_str()).is_some_and(|digests| digests.contains(&digest))
     }
 
-    /// Replaces the versions with those from the rows of the versions table.
+    /// Replaces the set with the versions in `records` that haven't passed their trial.
     pub(crate) fn set(&self, records: &[VersionRecord]) {
         let mut versions: BTreeMap<String, BTreeSet<Digest>> = BTreeMap::new();
         for record in records.iter().filter(|record| record.state != VersionState::Good) {
@@ -35,7 +36,7 @@ impl CountedVersions {
         self.counted.notify_one();
     }
 
-    /// Waits for [`notify_counted`](Self::notify_counted).
+    /// Waits until the store may have counted an attempt towards a trial.
     pub(crate) async fn counted(&self) {
         self.counted.notified().await;
     }

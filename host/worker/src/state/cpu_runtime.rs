@@ -1,8 +1,8 @@
 //! A second tokio runtime, with low-priority threads, for guests that compute for long.
 //!
-//! Every attempt starts on the pool's runtime. A computing guest yields only once per tick. If such guests occupied all
-//! of the runtime's threads, short jobs, timers and signals would wait a full tick each time they are woken. On
-//! separate threads, the kernel preempts the computing guests instead.
+//! Every attempt starts on the pool's runtime. A computing guest yields only at each tick of the sandbox's timer, a few
+//! milliseconds apart. If such guests occupied all of the runtime's threads, short jobs, timers and signals would wait
+//! a full tick each time they are woken. On separate threads, the kernel preempts the computing guests instead.
 
 use std::future::poll_fn;
 use std::io;
@@ -36,7 +36,8 @@ impl CpuRuntime {
             return;
         }
         match self.runtime() {
-            // The attempt's guards handle a panic. Dropping this future aborts the attempt.
+            // A panic is ignored here, because the attempt's guards free its slot and lease as it unwinds. Dropping
+            // this future aborts the attempt.
             Some(runtime) => _ = AbortOnDropHandle::new(runtime.spawn(attempt)).await,
             None => attempt.await,
         }

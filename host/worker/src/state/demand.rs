@@ -6,10 +6,12 @@ use std::time::Duration;
 use jobq_queue::{ExternalWorker, JobType, Timestamp};
 use parking_lot::Mutex;
 
-/// Published times are rounded down to this, because each change costs a write.
+/// Times in the daemon's published status are rounded down to a multiple of this, because each change to the status
+/// costs a write.
 const PRECISION: Duration = Duration::from_secs(60);
 
-/// The maximum number of workers that are remembered. Clients choose their own names.
+/// The maximum number of workers that are remembered. Clients choose their own names, so the list could otherwise grow
+/// without bound.
 const MAX_WORKERS: usize = 256;
 
 /// When external workers last asked for jobs, by job type and by worker.
@@ -70,7 +72,8 @@ impl Demand {
         workers
     }
 
-    /// Like [`workers`](Self::workers), but with rounded times, so that the published status seldom changes.
+    /// Returns the workers that have polled recently, with rounded times, so that the daemon's published status seldom
+    /// changes.
     pub(crate) fn workers_to_publish(&self, now: Timestamp) -> Vec<ExternalWorker> {
         let round = |worker: ExternalWorker| ExternalWorker { seen_at: worker.seen_at.floor(PRECISION), ..worker };
         self.workers(now).into_iter().map(round).collect()

@@ -8,7 +8,8 @@ use tokio::sync::{Mutex, MutexGuard};
 /// A measurement is reused for this multiple of the time it took, which limits the load on the database.
 const REUSE_FACTOR: u32 = 10;
 
-/// A write with more follow-up jobs and dependencies than this is large.
+/// A write with more follow-up jobs and dependencies than this, counted together, is large. Only one large write runs
+/// at a time.
 const LARGE_WRITE: usize = 100;
 
 /// The measurements and the write lock that a pool's attempts use before they add follow-up jobs to the queue.

@@ -45,7 +45,7 @@ impl PoolHealth {
         self.give_up_if_fatal(error);
     }
 
-    /// Gives up if `error` means that nothing the pool writes is kept.
+    /// Tells the owner of the pool to stop it if `error` means that any further writes would be lost.
     pub(crate) fn give_up_if_fatal(&self, error: &StoreError) {
         if error.is_fatal() && self.fatal.set(error.clone()).is_ok() {
             tracing::error!("{error}");
@@ -66,8 +66,8 @@ impl PoolHealth {
         self.fatal.get().cloned()
     }
 
-    /// Waits until a call to the store makes the pool start or stop failing. A failure that merely ages out isn't
-    /// reported.
+    /// Waits until a call to the store makes the pool start or stop failing. This doesn't return when the pool stops
+    /// failing only because its last error has become too old.
     pub(crate) async fn changed(&self) {
         self.changed.notified().await;
     }

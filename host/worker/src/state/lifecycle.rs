@@ -22,8 +22,8 @@ impl Lifecycle {
 
     /// Waits for the first rescue of dead daemons' jobs.
     ///
-    /// Claims wait for that rescue, because it counts the previous crash against the jobs that were running. If the
-    /// pool crashed again before that, it would never find the job that causes the crashes.
+    /// If the previous daemon crashed, that rescue counts the crash against the jobs that it was running. Claims wait
+    /// for the rescue, because a pool that always crashed before it would never find the job that causes the crashes.
     pub(crate) async fn recovered(&self) {
         self.recovered.cancelled().await;
     }

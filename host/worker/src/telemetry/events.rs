@@ -24,7 +24,7 @@ use crate::machine::log_limit::{Admission, LogLimit, WINDOW};
 /// The maximum number of running attempts named in a line.
 const LISTED: usize = 10;
 
-/// Pause between two reports of what the shutdown waits for.
+/// The pause between two log lines that list the attempts that a shutdown is waiting for.
 const REPORT_INTERVAL: Duration = Duration::from_secs(5);
 
 /// During a long cleanup, a line is logged each time this many jobs have been deleted.
@@ -208,7 +208,6 @@ impl JobEvents {
         }
     }
 
-    /// Logs that jobs were unclaimed before their guests started.
     pub(crate) fn unclaimed(&self, jobs: usize) {
         tracing::debug!(jobs, "jobs unclaimed before they started");
     }
@@ -230,7 +229,7 @@ impl JobEvents {
         }
     }
 
-    /// Logs the counts of suppressed events.
+    /// Logs how many events of each kind the rate limit has kept out of the log since the last call.
     pub(crate) fn log_suppressed(&self) {
         let suppressed = self.limit.lock().take_suppressed();
         for ((kind, job_type), jobs) in suppressed {
@@ -302,7 +301,8 @@ impl JobEvents {
     }
 }
 
-/// Logs the counts of suppressed events a second after the first of them, until it is cancelled.
+/// Whenever the rate limit starts to keep events out of the log, waits a second and logs how many there were. Runs
+/// until the task is cancelled.
 pub(crate) async fn report_suppressed(events: Arc<JobEvents>) {
     loop {
         events.suppressed.notified().await;

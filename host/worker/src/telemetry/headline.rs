@@ -22,7 +22,7 @@ pub(crate) fn one_line(text: &str) -> String {
     short
 }
 
-/// Summarizes an error in one line: its message and, if it has a stack trace, the function where it happened.
+/// Summarises an error in one line: its message and, if it has a stack trace, the function where it happened.
 pub(crate) fn headline(error: &str) -> String {
     let message = one_line(error);
     match error.lines().skip(1).find(|line| line.starts_with(FRAME)) {

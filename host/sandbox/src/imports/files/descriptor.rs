@@ -26,7 +26,7 @@ use crate::output::denials::Denials;
 /// The handle of the root directory. Real handles never get this high.
 const ROOT: u32 = u32::MAX;
 
-/// The handle of `/tmp`.
+/// The handle that the guest gets for `/tmp`. It is fixed, because the directory isn't created until its first use.
 const TMP: u32 = u32::MAX - 1;
 
 /// The file system of one guest.
@@ -51,7 +51,6 @@ impl HasData for HasFiles {
 type Fd = Resource<Descriptor>;
 
 impl Files<'_> {
-    /// Fails with `error` if `fd` is the root.
     fn check_not_root(&self, fd: &Fd, error: ErrorCode) -> FsResult<()> {
         if is_root(fd) { Err(error.into()) } else { Ok(()) }
     }
@@ -84,7 +83,7 @@ impl Files<'_> {
     }
 
     /// Returns the directory in which to look up `path`. Fails, and records a denial, if `path` is too long or too
-    /// deep, or if `fd` is the root, which is never granted.
+    /// deep. It does the same if `fd` is the empty root, because the path is then outside every granted directory.
     async fn dir_for(&mut self, fd: Fd, path: &str) -> FsResult<Fd> {
         self.check_size(path, MAX_DEPTH)?;
         if is_root(&fd) {
@@ -136,7 +135,8 @@ impl Files<'_> {
     }
 }
 
-/// Returns `result`, after refunding the charge for a new directory entry if the call failed.
+/// Returns `result`. A new directory entry is charged against `max_write` before it is created, so the charge is
+/// refunded here if the call failed.
 fn refund_on_error<T>(charge: Option<Charge>, result: FsResult<T>) -> FsResult<T> {
     if result.is_err()
         && let Some(charge) = charge

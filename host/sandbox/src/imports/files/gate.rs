@@ -34,14 +34,15 @@ impl SharedFiles {
 #[error("cannot create the attempt's {TMP}; make `plugins.cache_dir` or `TMPDIR` writable")]
 pub(crate) struct NoTmp(#[from] io::Error);
 
-/// Decides where an attempt's file calls run, and charges for what they write.
+/// Chooses the threads on which an attempt's file calls run, and charges its writes against `max_write` and
+/// `disk_reserve`.
 pub(crate) struct FileGate {
     pub(crate) shared: Arc<SharedFiles>,
     pub(crate) threads: FileThreads,
     pub(crate) builtin: Builtin,
     /// The write budget, or `None` while the guest has no writable directory.
     budget: Option<Arc<WriteBudget>>,
-    /// The write meter of each open file, by handle or preview 1 descriptor.
+    /// The meter that charges for the writes to each open file, by WASI 0.2 handle or preview 1 descriptor.
     meters: BTreeMap<u32, Arc<FileMeter>>,
     /// The attempt's `/tmp`, or `None` until the guest uses it.
     tmp: Option<TmpDir>,
@@ -66,7 +67,8 @@ impl FileGate {
         Ok(())
     }
 
-    /// Starts charging for writes, which may go to `disks`.
+    /// Creates the write budget if there is none yet, and adds `disks` to the file systems whose free space it
+    /// protects.
     pub(crate) fn allow_writes(&mut self, limits: &Limits, disks: impl IntoIterator<Item = Arc<Disk>>) {
         let new = || Arc::new(WriteBudget::new(limits.max_write as u64, limits.disk_reserve, self.threads.clone()));
         let budget = self.budget.get_or_insert_with(new);
@@ -97,7 +99,7 @@ impl FileGate {
         Some(self.threads.spawn(move || drop(tmp)))
     }
 
-    /// Charges for a new file, directory or link.
+    /// Charges a new file, directory or link against the write budget. Returns `None` if nothing is writable.
     pub(crate) fn create(&self) -> Result<Option<Charge>, WriteRefused> {
         self.budget.as_ref().map(WriteBudget::create).transpose()
     }

@@ -3,7 +3,7 @@
 use wasmtime_wasi::p2::FsResult;
 use wasmtime_wasi::p2::bindings::filesystem::types::{DirectoryEntry, DirectoryEntryStream};
 
-/// The size of an entry without its name, including allocator overhead.
+/// The estimated bytes of memory that an entry takes without its name, including allocator overhead.
 const ENTRY: usize = 64;
 
 pub(crate) struct Listing {

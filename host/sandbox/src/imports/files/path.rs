@@ -10,13 +10,14 @@ use rustix::fs::{Mode, OFlags, openat};
 /// The maximum length of a path, in bytes. Paths are copied into host memory.
 pub(crate) const MAX_PATH: usize = 64 << 10;
 
-/// The maximum number of levels in a path.
+/// The maximum number of names in a path, not counting `.` and `..`.
 pub(crate) const MAX_DEPTH: usize = 128;
 
 /// The maximum number of levels in the target of a new symbolic link.
 pub(crate) const MAX_LINK_DEPTH: usize = 20;
 
-/// The maximum number of descriptors that one lookup holds.
+/// The most file descriptors that resolving one path can hold: one per level of the path, and of each of the 40
+/// symbolic links that it may follow.
 pub(crate) const MAX_LOOKUP_DESCRIPTORS: usize = MAX_DEPTH + 40 * MAX_LINK_DEPTH;
 
 /// Whether `path` exceeds [`MAX_PATH`] or has more than `max_depth` levels, not counting `.` and `..`.

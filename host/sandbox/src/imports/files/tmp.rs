@@ -35,7 +35,7 @@ pub(crate) struct TmpDir {
 }
 
 impl TmpDirs {
-    /// Returns the directories to try, in order.
+    /// Returns the directories in which an attempt's directory may be created, in order of preference.
     pub(crate) fn parents(&self) -> impl Iterator<Item = PathBuf> {
         self.preferred.iter().cloned().chain([std::env::temp_dir()])
     }
@@ -69,7 +69,8 @@ impl TmpDir {
             let builder = builder.prefix(PREFIX).suffix(SUFFIX).permissions(Permissions::from_mode(0o700));
             let path = builder.tempdir_in(parent)?.keep();
             match Self::lock(path.clone()) {
-                // Another process swept the new directory before this one could lock it, so try again.
+                // Another process took the new directory for an abandoned one before it was locked here, and is
+                // removing it or already has. Try again.
                 Err(error) if matches!(error.kind(), io::ErrorKind::WouldBlock | io::ErrorKind::NotFound) => {}
                 Err(error) => {
                     _ = fs::remove_dir(path);

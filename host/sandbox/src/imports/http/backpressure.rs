@@ -17,7 +17,8 @@ use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 /// The number of bytes of an HTTP/2 response that a server may send before the guest reads them.
 pub(super) const STREAM_WINDOW: u32 = 512 << 10;
 
-/// Reading pauses after this many unread bytes. This exceeds the window, so flow control stops a normal server first.
+/// Reading from the connection pauses after this many unread bytes. This is more than `STREAM_WINDOW`, so that HTTP/2
+/// flow control stops a well-behaved server first.
 const MAX_UNREAD: usize = STREAM_WINDOW as usize + (64 << 10);
 
 /// Tracks what a connection has received for its current request, and pauses reads when too much is unread.
@@ -28,7 +29,8 @@ pub(super) struct ReadGate(Arc<Mutex<Received>>);
 struct Received {
     /// Whether any byte has arrived since the current request started.
     any: bool,
-    /// Bytes received since the response body was last drained. `None` while there is no body to buffer.
+    /// The bytes received since the guest last caught up with the response body. `None` while no body is being
+    /// received, in which case reads are never paused.
     unread: Option<usize>,
     /// Wakes the connection's task, if it is waiting for the guest to read.
     reader: Option<Waker>,
@@ -43,12 +45,12 @@ impl ReadGate {
         self.0.lock().any
     }
 
-    /// Records that no part of the response body is buffered, though more may arrive.
+    /// Records that the guest has read all of the response body that has arrived so far, and resumes reading.
     pub(super) fn drained(&self) {
         self.resume(Some(0));
     }
 
-    /// Records that the response has ended.
+    /// Resumes reading, and stops counting unread bytes until the next response.
     pub(super) fn end_response(&self) {
         self.resume(None);
     }

@@ -19,9 +19,10 @@ use super::fields;
 use super::request_body::RequestBody;
 use crate::grants::origin::Origin;
 
-/// The HTTP/2 connection window, in bytes. It is larger than a single stream needs, because h2 derives its limit on
-/// buffered small frames from this window (<https://github.com/hyperium/h2/issues/944>). It can shrink to the stream
-/// window when jobq can set that limit through hyper.
+/// The HTTP/2 flow control window of a whole connection, in bytes. It is larger than the connection's one stream needs,
+/// because h2 derives its limit on buffered small frames from this window
+/// (<https://github.com/hyperium/h2/issues/944>). It can shrink to `STREAM_WINDOW` when jobq can set that limit through
+/// hyper.
 const CONNECTION_WINDOW: u32 = 8 << 20;
 
 /// An HTTP/2 connection takes no further chunk of a request body while this many bytes are unsent. The limit is low

@@ -16,9 +16,9 @@ use crate::grants::origin::Origin;
 pub(crate) enum Failure {
     /// The request isn't granted, or the attempt has sent too many requests.
     Denied,
-    /// A granted name leads only to reserved addresses.
+    /// A granted host name resolves only to addresses that aren't public, and that the guest may not reach.
     Reserved,
-    /// The attempt has too many open connections.
+    /// The attempt already has as many open connections as it may have.
     TooManyOpen,
     Url,
     Method,
@@ -47,7 +47,7 @@ pub(crate) enum Failure {
     Terminated,
 }
 
-/// A request that failed.
+/// Why a request failed, as a category and a message.
 #[derive(Clone, Debug, Error)]
 #[error("{text}")]
 pub(crate) struct SendError {
@@ -60,7 +60,6 @@ impl SendError {
         Self { failure, text: text.into() }
     }
 
-    /// Returns the error for a failure to connect to `target`.
     pub(super) fn connect(target: impl std::fmt::Display, error: &io::Error) -> Self {
         let failure = match error.kind() {
             io::ErrorKind::ConnectionRefused => Failure::Refused,

@@ -20,7 +20,7 @@ use crate::grants::origin::Origin;
 use crate::imports::network::Network;
 use crate::imports::open_connections::OpenConnection;
 
-/// The default connect timeout.
+/// How long connecting may take, including the DNS lookup and the TLS handshake, unless the guest sets a timeout.
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// How far a request's timeouts may extend past the attempt's deadline. The attempt's own time limit then fires first,

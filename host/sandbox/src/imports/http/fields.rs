@@ -6,10 +6,10 @@ use thiserror::Error;
 /// The maximum combined length of names and values, in bytes.
 pub(crate) const MAX_BYTES: usize = 64 << 10;
 
-/// The maximum number of fields.
+/// The maximum number of headers, or of trailers. A repeated name counts every time.
 pub(super) const MAX_LINES: usize = 200;
 
-/// Headers or trailers exceed a limit.
+/// The error for headers or trailers that exceed `MAX_BYTES` or `MAX_LINES`.
 #[derive(Debug, Error)]
 #[error("the fixed limits are {} KiB and {MAX_LINES} lines", MAX_BYTES >> 10)]
 pub(crate) struct TooLarge;

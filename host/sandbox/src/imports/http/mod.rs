@@ -46,10 +46,10 @@ use crate::output::Output;
 /// The maximum size of one chunk of a streamed request body, in bytes.
 const MAX_CHUNK: usize = 64 << 10;
 
-/// The header by which services pass on a trace.
+/// The header that carries the W3C trace context of the job.
 const TRACE_PARENT: HeaderName = HeaderName::from_static("traceparent");
 
-/// The maximum number of requests per attempt.
+/// The maximum number of requests per attempt. Each redirect that is followed counts as another request.
 const MAX_REQUESTS: usize = 1_000;
 
 /// The maximum number of open connections per attempt. A connection stays open until the guest has read the response.
@@ -58,13 +58,13 @@ const MAX_OPEN: usize = 64;
 /// The maximum length of a method, in bytes.
 const MAX_METHOD: usize = 64;
 
-/// Addresses in the log are truncated to this many bytes.
+/// When a request is denied for an invalid URL, the log quotes at most this many bytes of its host and port.
 const MAX_ADDRESS: usize = 200;
 
-/// The maximum size of a buffered request body in bytes, unless `max_response` is larger.
+/// The maximum bytes of a request body that the guest passes in one call, unless `max_response` is larger.
 const MAX_WHOLE: usize = 16 << 20;
 
-/// The maximum size of a buffered request body, in bytes.
+/// Returns the maximum bytes of a request body that is passed in one call, rather than streamed.
 pub(crate) fn max_request(limits: &Limits) -> usize {
     limits.max_response.max(MAX_WHOLE)
 }
@@ -79,7 +79,8 @@ pub(crate) struct HttpGate {
     /// The origin that the current `send` call is waiting for. It stays set if the attempt ends during the call, so
     /// that the log can name it.
     waiting: Option<Origin>,
-    /// Why the last request of `wasi:http` was refused before it was sent.
+    /// Why the last `wasi:http` request was refused before it was sent. `http_workaround` takes this to give the guest
+    /// the error at once.
     refused: Option<SendError>,
     /// The `traceparent` header to add to requests that don't have one.
     trace_parent: Option<HeaderValue>,
@@ -135,8 +136,8 @@ impl HttpGate {
         self.policy.open.count()
     }
 
-    /// Returns a future that waits for uploads still in progress after an early 2xx response, if there are any. Call it
-    /// after the guest has returned.
+    /// A server can respond with 2xx before it has received the whole request body. Returns a future that waits until
+    /// such bodies have been sent, or `None` if there are none. Call it after the guest has returned.
     pub(crate) fn finish_uploads(&self) -> Option<impl Future<Output = ()> + use<>> {
         if self.policy.uploads.is_empty() {
             return None;
@@ -154,7 +155,7 @@ impl HttpGate {
         self.policy.log_open(self.waiting.as_ref());
     }
 
-    /// The maximum size of a buffered request body, in bytes.
+    /// Returns the maximum bytes of a request body that is passed in one call, rather than streamed.
     pub(crate) fn max_request(&self) -> usize {
         self.max_request
     }
@@ -192,13 +193,15 @@ impl HttpGate {
         self.waiting = None;
     }
 
-    /// Why `send_request` refused the last request, if it did.
+    /// Takes the reason why the last `wasi:http` request was refused before it was sent, if it was.
     pub(crate) fn take_refused(&mut self) -> Option<SendError> {
         self.refused.take()
     }
 
-    /// Starts a `wasi:http` request, after checking the size of its headers. That check isn't in `start`, because
-    /// requests from `send` also pass through there, and those were checked before the host added its own headers.
+    /// Starts a `wasi:http` request, after checking the size of its headers.
+    ///
+    /// That check isn't in `start`, which jobq's own `http` interface also uses. That interface checks the guest's
+    /// headers itself and then adds more, which must not count against the limit.
     fn start_streamed(&mut self, request: Request<WasiBody>, options: RequestOptions) -> Result<Sending, SendError> {
         if let Err(limits) = fields::check(request.headers()) {
             let text = format!("denied a request whose headers are too large: {limits}");

@@ -30,7 +30,7 @@ pub(super) struct HttpPolicy {
     pub(super) attempt_ended: CancellationToken,
     /// Cancelled once the guest has returned and can write no more data.
     pub(super) guest_returned: CancellationToken,
-    /// Uploads that continue after an early 2xx response.
+    /// The tasks that finish sending a request body after the server has already responded with 2xx.
     pub(super) uploads: TaskTracker,
     pub(super) job_type: Arc<str>,
     pub(super) open: Arc<OpenConnections>,
@@ -93,7 +93,7 @@ impl HttpPolicy {
         self.deny(Failure::Denied, origin, &format!("it needs {}", self.setting_with(origin)))
     }
 
-    /// Denies a request to a granted name that resolves to the reserved `address`, and logs why.
+    /// Denies a request to a granted host name because it resolves to `address`, which isn't public, and logs why.
     pub(super) fn refuse_reserved(&self, origin: &Origin, address: IpAddr) -> SendError {
         let what = reserved(address).unwrap_or_default();
         let address = at(origin, address);
@@ -126,8 +126,8 @@ impl HttpPolicy {
         format!("`http = [{}]` under `{}` in jobq.toml", list.join(", "), table_of(&self.job_type))
     }
 
-    /// Logs the requests that were still open when the attempt timed out. `waiting` is the origin of an interrupted
-    /// `send` call.
+    /// Logs the requests that were still open when the attempt timed out. `waiting` is the origin whose response the
+    /// guest was waiting for in `HttpGate::send`, if any.
     pub(super) fn log_open(&self, waiting: Option<&Origin>) {
         if let Some(names) = self.open.names(waiting.map(ToString::to_string)) {
             self.log(format!("requests still open at the time limit: {names}"));

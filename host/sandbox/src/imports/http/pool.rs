@@ -16,7 +16,7 @@ use super::connection::{Connection, NoResponse};
 use super::request_body::{RequestBody, Upload};
 use crate::grants::origin::Origin;
 
-/// The maximum number of idle connections. Each is a file descriptor.
+/// The maximum number of idle connections across all job types. Each is a file descriptor.
 const MAX_KEPT: usize = 64;
 
 /// The maximum number of idle connections per type and origin.

@@ -17,7 +17,7 @@ use super::policy::HttpPolicy;
 /// The maximum size of a streamed request body, in bytes.
 const MAX_STREAMED: u64 = 256 << 20;
 
-/// A buffered body is handed to the connection in chunks of this many bytes.
+/// A body that the guest passed in one call is handed to the connection in chunks of this many bytes.
 const CHUNK: usize = 64 << 10;
 
 /// The body of an outgoing request, which reports its progress through an [`Upload`].
@@ -51,7 +51,7 @@ enum Content {
     Streamed(Streamed),
 }
 
-/// A body that the guest writes.
+/// A body that the guest writes piece by piece through `wasi:http`, while the request is being sent.
 struct Streamed {
     body: WasiBody,
     /// The number of bytes that the guest may still write.
@@ -71,8 +71,8 @@ impl Streamed {
             // wasmtime also reports a clean end of the body when the guest's store is dropped. If the attempt has
             // already ended, the body therefore counts as abandoned.
             Poll::Ready(None) => self.attempt_ended.is_cancelled(),
-            // The guest has returned without finishing the body. `Pending` only proves that while the task has tokio's
-            // cooperative budget left, because without budget it gets `Pending` even if data is available.
+            // The guest has returned and no data is left, so it never finished the body. The budget is checked because
+            // tokio also returns `Pending` when a task has used up its cooperative budget, even if data is available.
             Poll::Pending if has_returned && has_budget_remaining() => true,
             Poll::Pending => return Poll::Pending,
         };

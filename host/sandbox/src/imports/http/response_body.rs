@@ -103,7 +103,8 @@ impl ResponseBody {
             return;
         }
 
-        // Closing the connection now would truncate a request that the guest believes was delivered.
+        // The server responded with 2xx before it had the whole request body. Keep sending, because closing the
+        // connection now would truncate a request that the guest believes was delivered.
         let attempt_ended = self.policy.attempt_ended.clone();
         self.upload = Some(self.policy.uploads.spawn(async move {
             attempt_ended.run_until_cancelled(checkout.upload.ended()).await;

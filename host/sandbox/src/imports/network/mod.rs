@@ -49,7 +49,7 @@ impl NetworkOptions {
     }
 }
 
-/// The network state of a daemon.
+/// The resolver, TLS configurations and idle HTTP connections that all of a daemon's attempts share.
 pub(crate) struct Network {
     pub(super) options: NetworkOptions,
     pub(super) pool: Arc<Pool>,
@@ -70,7 +70,7 @@ impl Network {
         }
     }
 
-    /// Resolves `name` within the lookup limit of `job_type`.
+    /// Resolves `name`. Waits first if `job_type` already has its maximum number of lookups in progress.
     pub(super) async fn resolve(&self, job_type: &str, name: &str) -> io::Result<Vec<IpAddr>> {
         self.lookups.resolve(Arc::clone(&self.options.resolver), job_type, name.to_owned()).await
     }

@@ -55,7 +55,7 @@ impl Lookups {
         let new = || Arc::new(Semaphore::new(MAX_LOOKUPS));
         let permits = Arc::clone(self.0.lock().entry(job_type.to_owned()).or_insert_with(new));
         let permit = permits.acquire_owned().await.map_err(io::Error::other)?;
-        // The task keeps the permit even if the guest stops waiting.
+        // A lookup can't be cancelled, so it runs in a task that keeps the permit even if the guest stops waiting.
         let lookup = tokio::spawn(async move {
             let _permit = permit;
             resolver.resolve(&name).await

@@ -15,7 +15,7 @@ use tokio_rustls::rustls::{self, CertificateError, ClientConfig, RootCertStore};
 
 use crate::grants::origin::Host;
 
-/// The variables that replace the system's certificate store with a file or a directory.
+/// The environment variables that replace the system's certificate store with a file or a directory.
 const VARIABLES: [&str; 2] = ["SSL_CERT_FILE", "SSL_CERT_DIR"];
 
 /// The ALPN identifier of HTTP/2.

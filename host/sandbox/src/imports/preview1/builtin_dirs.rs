@@ -16,7 +16,7 @@ use crate::output::denials::Denials;
 /// The descriptor of the first directory. Descriptors 0 to 2 are stdin, stdout and stderr.
 pub(super) const FIRST_DIR: u32 = 3;
 
-/// The descriptors of the built-in directories.
+/// The preview 1 descriptors of a core module's empty root directory and its `/tmp`.
 #[derive(Default)]
 pub(crate) struct BuiltinDirs {
     root: Option<u32>,
@@ -24,7 +24,7 @@ pub(crate) struct BuiltinDirs {
     unused_tmp: Option<u32>,
 }
 
-/// The initial built-in directories, shared by all attempts.
+/// The empty, read-only directory that every core module gets as its root, and as its `/tmp` until it first uses that.
 pub(crate) struct Placeholders {
     empty: EmptyDir,
     /// A context with the root and `/tmp` already open, so that an attempt without grants needs no system call.

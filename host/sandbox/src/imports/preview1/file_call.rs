@@ -9,15 +9,15 @@ use crate::attempt::state::Host;
 use crate::imports::files::path::{MAX_DEPTH, MAX_LINK_DEPTH, MAX_PATH, is_too_long};
 use crate::limits::write::{Charge, WriteRefused};
 
-/// The maximum number of buffers that a read or write searches for a non-empty one. If these are all empty and more
-/// follow, the call fails. The value is `IOV_MAX` on Linux.
+/// A read or write passes a list of buffers, and wasmtime-wasi uses only the first non-empty one. The call fails if the
+/// list is longer than this and starts with this many empty buffers. The value is `IOV_MAX` on Linux.
 const MAX_BUFFERS: u32 = 1024;
 
 /// What a call does, as far as limits and denials are concerned.
 #[derive(Clone, Copy)]
 pub(super) enum Effect {
     None,
-    /// Reads or changes a descriptor that may be a directory.
+    /// Uses the descriptor `fd` itself rather than a path. It may be `/tmp`, which must then be created first.
     Access {
         fd: u32,
     },
@@ -105,7 +105,7 @@ fn check_size(host: &mut Host, memory: &GuestMemory<'_>, path: GuestPtr<str>, ma
     Ok(())
 }
 
-/// A call in progress.
+/// One preview 1 file system call. Call `begin` before passing it to wasmtime-wasi, and `end` afterwards.
 pub(super) struct FileCall<'a> {
     effect: Effect,
     paths: &'a [Path],
@@ -125,7 +125,8 @@ impl<'a> FileCall<'a> {
         self.paths.iter().map(|path| path.dir).chain(accessed)
     }
 
-    /// Returns an errno or a trap if the call must not be made.
+    /// Checks the call's paths, and charges for what it will write. Returns an errno or a trap if the call must not be
+    /// made.
     pub(super) async fn begin(&mut self, host: &mut Host, memory: &mut GuestMemory<'_>) -> Result<(), Error> {
         match self.effect {
             Effect::Symlink { target } => check_size(host, memory, target, MAX_LINK_DEPTH)?,

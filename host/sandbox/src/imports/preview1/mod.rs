@@ -21,7 +21,11 @@ use crate::attempt::state::Host;
 /// The module name under which programs import WASI preview 1.
 pub(crate) const PREVIEW1: &str = "wasi_snapshot_preview1";
 
-/// Wraps each `function(parameters) => effect, paths;` in a [`FileCall`], and runs it on the job type's threads.
+/// Links each listed function to wasmtime-wasi's implementation, wrapped in a [`FileCall`] and run on the job type's
+/// threads.
+///
+/// An entry has the form `function(parameters) => effect, paths;`. `effect` is the call's `Effect`, and each path is a
+/// directory descriptor followed by the address and length of the path in guest memory.
 macro_rules! wrap {
     ($linker:ident; $($function:ident($($name:ident: $type:ty),+) => $effect:expr $(, $path:expr)*;)+) => {$(
         $linker.func_wrap_async(

@@ -9,7 +9,7 @@ use wiggle::{GuestMemory, GuestPtr};
 
 use crate::attempt::state::Host;
 
-/// The maximum number of subscriptions in one call.
+/// A call with more subscriptions than this fails with `EINVAL`.
 const MAX_SUBSCRIPTIONS: u32 = 1024;
 
 /// Polls each file or stream subscription in turn, which is fine because files and streams always become ready. Waits

@@ -60,7 +60,7 @@ pub(super) struct Connection {
     _open: OpenConnection,
 }
 
-/// The state of one direction of a connection.
+/// The state of either the sending or the receiving half of a connection.
 enum Direction {
     Open,
     /// The guest has shut down sending. The direction closes once the unsent bytes are gone.
@@ -239,7 +239,7 @@ impl OutputStream for Writer {
         connection.check_sending().map(|()| MAX_WRITE)
     }
 
-    /// Called when the guest drops the stream.
+    /// Gives unsent data up to `LINGER` to reach the socket. wasmtime-wasi calls this when the guest drops the stream.
     async fn cancel(&mut self) {
         _ = timeout(LINGER, self.ready()).await;
     }

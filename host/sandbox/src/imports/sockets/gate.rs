@@ -16,7 +16,7 @@ use crate::limits::Limits;
 use crate::output::Output;
 use crate::output::warnings::Warnings;
 
-/// The maximum number of connections per attempt.
+/// The maximum number of connections that an attempt may start in total, including those that have closed.
 const MAX_CONNECTIONS: usize = 1_000;
 
 /// The maximum number of open connections per attempt. Each is a file descriptor.

@@ -11,8 +11,8 @@ use crate::output::denials::table_of;
 /// memory.
 const MAX_FOUND: usize = 256;
 
-/// The TCP grants of one attempt, and the addresses that their names have resolved to so far. The methods' errors are
-/// messages for the attempt's log.
+/// The TCP grants of one attempt, and the addresses that the granted host names have resolved to so far. The methods'
+/// errors are messages for the attempt's log.
 pub(super) struct TcpPolicy {
     granted: Vec<TcpGrant>,
     pub(super) job_type: String,

@@ -44,7 +44,7 @@ pub(super) fn rewrite(component: &[u8], depth: usize) -> Result<Vec<u8>> {
     if rewriter.passes_modules { Err(UNSUPPORTED) } else { Ok(rewriter.output) }
 }
 
-/// A core instance of the input.
+/// A core instance of the original component.
 enum CoreInstance<'a> {
     /// An instance of a module. Module instances are numbered in order of creation.
     Module(usize),
@@ -54,7 +54,8 @@ enum CoreInstance<'a> {
 
 #[derive(Default)]
 struct Rewriter<'a> {
-    /// The modules of the input. Each is taken when it is instantiated, so that no code is duplicated.
+    /// The modules of the original component. Each is taken when it is instantiated. Merging therefore gives up on a
+    /// module that is instantiated twice, instead of duplicating its code.
     modules: Vec<Option<&'a [u8]>>,
     instances: Vec<CoreInstance<'a>>,
     items: PerKind<Vec<Item<'a>>>,
@@ -63,9 +64,10 @@ struct Rewriter<'a> {
     passes_modules: bool,
     /// The instantiations that the next [`flush`](Self::flush) merges into one module.
     unwritten: Vec<Instantiation<'a>>,
-    /// For each module instance that has been written, the output's index of the merged instance that contains it.
+    /// For each original module instance that has been written, the index in `output` of the merged instance that
+    /// contains it.
     merged_into: Vec<u32>,
-    /// The output's index of each export that has been aliased.
+    /// For each export of a module instance that has an alias in `output`, the index that the alias defines.
     aliases: HashMap<Item<'a>, u32>,
     item_counts: PerKind<u32>,
     module_count: u32,
@@ -81,8 +83,8 @@ impl<'a> Rewriter<'a> {
             // Drop the component's custom sections. They may refer to the old indices, and wasmtime doesn't need them.
             Payload::Version { .. } | Payload::CustomSection(_) => Ok(()),
             payload => {
-                // Instantiating a component or calling its start function can run code, which must find the tables and
-                // memories initialized.
+                // Instantiating a component or calling its start function can run code. Write the collected modules
+                // first, so that this code finds their tables and memories initialised.
                 if matches!(payload, Payload::ComponentInstanceSection(_) | Payload::ComponentStartSection { .. }) {
                     self.flush()?;
                 }

@@ -45,13 +45,13 @@ pub(super) fn merge(wasm: &[u8], features: WasmFeatures) -> Option<Vec<u8>> {
 /// A core function, table, memory, global or tag.
 #[derive(Clone, Copy, PartialEq, Eq, Hash)]
 enum Item<'a> {
-    /// A function that the component defines, by its index in the output.
+    /// A core function that the component itself defines with `canon`, by its index in the rewritten component.
     Canonical(u32),
     /// An export of a module instance. Instances are numbered in order of creation.
     Export { instance: usize, name: &'a str },
 }
 
-/// One value for each index space that imports and exports refer to.
+/// One value for each kind of item that a module can import or export: functions, tables, memories, globals and tags.
 #[derive(Default)]
 struct PerKind<T>([T; 5]);
 

@@ -51,7 +51,7 @@ pub(super) fn merge<'a>(group: &[Instantiation<'a>]) -> Result<(Module, Vec<Impo
     let is_external = |import: &Import<'_>| !matches!(import.item, Item::Export { instance, .. } if instance >= first);
     let imports: Vec<_> = group.iter().flat_map(|part| &part.imports).copied().filter(is_external).collect();
     let mut merged = Merged::default();
-    // Imports come first in each index space.
+    // Wasm numbers imported items before defined ones, so reserve the indices of all imports before adding any module.
     for import in &imports {
         merged.counts[import.kind()] += 1;
     }
@@ -78,7 +78,7 @@ struct Merged<'a> {
     function_names: BTreeMap<u32, &'a str>,
     type_count: u32,
     import_counts: PerKind<u32>,
-    /// The size of each index space, including imports that are yet to be written.
+    /// The number of indices assigned so far for each kind of item. It includes imports that are yet to be written.
     counts: PerKind<u32>,
     /// The merged index of each export of the modules that have been added so far.
     exported: HashMap<Item<'a>, u32>,
@@ -221,7 +221,8 @@ struct Indices {
     first_type: u32,
     first_element: u32,
     first_data: u32,
-    /// The values of immutable globals, by their merged index.
+    /// The values of the immutable globals that are initialised with an `i32` constant, by their index in the merged
+    /// module.
     constants: HashMap<u32, i32>,
 }
 

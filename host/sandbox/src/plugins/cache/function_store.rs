@@ -59,7 +59,7 @@ pub(crate) struct FunctionStore {
     new: Mutex<NewSegment>,
 }
 
-/// A segment of an earlier compilation.
+/// A file with the functions that an earlier compilation stored.
 #[derive(Debug)]
 struct Segment {
     file: File,

@@ -34,8 +34,8 @@ const KEPT: Duration = Duration::from_secs(14 * 86_400);
 /// The maximum total size of all entries. One version of a Python handler takes 37 MiB.
 const MAX_BYTES: u64 = 1 << 30;
 
-/// The extension for copies of plugin files. It isn't `wasm`, so that evicting old cache files can never delete a
-/// plugin.
+/// The extension for copies of plugin files. Eviction deletes files by their extension, so this isn't `wasm`: a plugin
+/// that is stored in the cache's directory must never be deleted.
 const COPY: &str = "wasm-copy";
 
 /// The bytes that are written to test whether the directory is writable and has room.
@@ -281,7 +281,8 @@ fn digest_of(key: &str) -> &str {
     key.split('-').next().unwrap_or(key)
 }
 
-/// Code compiled by this process or a child of it, or read from a file with a matching sum.
+/// Native code that can be trusted. It was compiled by this process or a child of it, or was read from a cache file
+/// that matches its stored SHA-256.
 #[derive(Debug)]
 pub(super) enum Compiled {
     InMemory(Vec<u8>),
@@ -299,7 +300,7 @@ impl Compiled {
         precompile(engine, component).map(Self::InMemory)
     }
 
-    /// Reads stored code; `None` if it doesn't match its sum.
+    /// Reads the file `code`. Returns `None` if it can't be read, or doesn't match the SHA-256 in the file `sum`.
     fn read_verified(code: &Path, sum: &Path) -> Option<Self> {
         let code = fs::read(code).ok()?;
         let sum = fs::read_to_string(sum).ok()?;

@@ -11,7 +11,7 @@ use std::path::{Path, PathBuf};
 
 use thiserror::Error;
 
-/// The extensions of the files of the cache.
+/// Every file extension that the cache uses. A file with any other extension doesn't belong to the cache.
 pub(crate) const EXTENSIONS: [&str; 5] = ["cwasm", "sha256", "functions", "wasm-copy", "tmp"];
 
 /// Why a directory can't be trusted.
@@ -37,8 +37,8 @@ pub(crate) enum NotPrivate {
     WrongOwner { path: PathBuf, owner: String, is_root: bool },
 }
 
-/// Explains why another user's directory is refused. This applies to root too, because the owner could make root run
-/// any code.
+/// Returns the message for a directory that belongs to another user. Even root refuses such a directory, because its
+/// owner could make root run any code.
 fn wrong_owner(path: &Path, owner: &str, is_root: bool) -> String {
     let path = path.display();
     if is_root {

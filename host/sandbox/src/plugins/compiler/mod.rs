@@ -24,7 +24,8 @@ use crate::{LoadError, Metering, Sandbox, componentize};
 /// The maximum number of bytes of a compiler process's stderr to include in an error.
 const MAX_STDERR: u64 = 16 << 10;
 
-/// The smallest component whose functions are stored. Smaller ones compile in a second or two.
+/// The minimum size of a component whose compiled functions are cached for later compilations. Smaller components
+/// compile in a second or two anyway.
 const MIN_COMPONENT_BYTES: u64 = 1 << 20;
 
 /// The most threads on which one component is compiled.
@@ -103,7 +104,6 @@ pub struct Compiler {
     children: Mutex<Children>,
 }
 
-/// The command line and limits of a compiler process.
 #[derive(Debug)]
 struct Program {
     path: PathBuf,
@@ -111,7 +111,7 @@ struct Program {
     limits: CompileLimits,
 }
 
-/// The running children by process id.
+/// The running compiler processes, by process id.
 #[derive(Debug, Default)]
 struct Children {
     running: BTreeMap<u32, Arc<Mutex<Child>>>,

@@ -31,7 +31,7 @@ impl Default for CompileLimits {
     }
 }
 
-/// A request to compile one component.
+/// The line of JSON that precedes the component on a compiler process's stdin.
 #[derive(Debug, Serialize, Deserialize)]
 pub(crate) struct CompileRequest {
     pub(crate) settings: CodeSettings,

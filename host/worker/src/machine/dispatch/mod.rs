@@ -37,10 +37,9 @@ pub(crate) struct Capacity {
     pub(crate) slots: usize,
     /// The types that can be served, and how many slots each may use.
     pub(crate) types: BTreeMap<JobType, usize>,
-    /// The types without a `concurrency` of their own. They must leave some slots free for types that have no running
-    /// job.
+    /// The types without a `concurrency` setting of their own. They must leave some slots free for types that have no
+    /// running job.
     pub(crate) sharing: BTreeSet<JobType>,
-    /// The length of a lease.
     pub(crate) lease: Duration,
     pub(crate) poll: PollIntervals,
 }
@@ -52,7 +51,7 @@ pub(crate) struct PollIntervals {
     pub(crate) max: Duration,
 }
 
-/// An event for the state machine.
+/// Something that has happened, which the dispatcher reports with `Dispatch::take`.
 #[derive(Debug)]
 pub(crate) enum Event {
     /// The response to the claim with this number, or `None` if the claim failed.
@@ -89,6 +88,8 @@ pub(crate) enum Action {
 }
 
 /// The claim that is in flight. There is at most one.
+///
+/// `number` identifies the claim, and `changes` is how often the queue had changed when it was sent.
 #[derive(Debug)]
 enum Pending {
     None,
@@ -109,9 +110,10 @@ pub(crate) struct Dispatch {
     running: usize,
     ready: usize,
     pending: Pending,
-    /// The number of the latest claim. A response carries the number of its claim, so that a stale one can be ignored.
+    /// The sequence number of the latest claim. A response carries the number of its claim, so that a stale one can be
+    /// ignored.
     claims: u64,
-    /// The number of jobs claimed so far.
+    /// The position of the last job that began to wait for a slot. Waiting jobs start in the order of their positions.
     positions: u64,
     /// How often the queue has changed. Comparing counts reveals a change that happened while a claim was in flight.
     changes: u64,
@@ -259,8 +261,8 @@ impl Dispatch {
         }
     }
 
-    /// Updates the backlog of the requested types from the response to a claim. `is_current` is false if the queue has
-    /// changed since the claim was sent, in which case the backlog is left as it is.
+    /// Notes from the response to a claim whether each requested type may have more due jobs. `is_current` is false if
+    /// the queue has changed since the claim was sent, in which case the response is too old to tell.
     fn update_backlog(&mut self, claim: &Claim, claims: &Claims, is_current: bool, now: Instant) {
         let PollIntervals { min: min_poll, max: max_poll } = self.capacity.poll;
         if !claims.jobs.is_empty() {
@@ -401,8 +403,8 @@ impl Dispatch {
         }
     }
 
-    /// Claims jobs of types that may have due jobs. If there are none, starts a long poll for jobs that will be
-    /// enqueued.
+    /// Claims jobs of the types that may have due jobs. If there is nothing to claim but a slot is free, starts a long
+    /// poll for jobs that will be enqueued.
     fn claim(&mut self, now: Instant, actions: &mut Vec<Action>) {
         if matches!(self.pending, Pending::Asked { .. } | Pending::Withdrawing { .. }) {
             return;

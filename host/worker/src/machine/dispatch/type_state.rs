@@ -1,4 +1,5 @@
-//! What the dispatcher tracks for each job type: its claimed jobs, its share of the slots, and its backlog.
+//! What the dispatcher tracks for each job type: its claimed jobs, its share of the slots, and whether more jobs may be
+//! due.
 
 use std::collections::VecDeque;
 use std::time::Instant;
@@ -54,7 +55,7 @@ pub(super) struct TypeState {
     pub(super) running: usize,
     pub(super) ready: VecDeque<Ready>,
     pub(super) backlog: Backlog,
-    /// Whether the type has limits in the queue. Such a type is never prefetched.
+    /// Whether the type has concurrency or rate limits that apply across all daemons. Such a type is never prefetched.
     pub(super) is_limited: bool,
     /// Whether the type has no `concurrency` of its own, and so has to leave some slots to idle types.
     pub(super) is_sharing: bool,
@@ -68,7 +69,8 @@ impl TypeState {
             return room;
         }
 
-        // An idle type may take a reserved slot for its first job.
+        // Slots are reserved for idle types, which have no running job. If this type is idle, it may take one for its
+        // first job.
         let first = usize::from(self.running == 0);
         let reserved = reserved_slots(load.slots, load.idle_types.saturating_sub(first));
         if reserved == 0 {

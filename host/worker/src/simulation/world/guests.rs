@@ -99,7 +99,7 @@ impl World<'_> {
         guest.is_some_and(|guest| self.chance(key) < COMPLETES && !guest.steps.are_done(guest.kind))
     }
 
-    /// A number from 0 to 99 that depends only on the seed and the attempt.
+    /// Returns a number from 0 to 99 that decides how an attempt ends. It depends only on the seed and the attempt.
     pub(super) fn chance(&self, (job, token): Key) -> u32 {
         let mix = (job.seq() as u64) << 20 | token as u64;
         Rng::with_seed(self.script.seed ^ mix.wrapping_mul(0x9e37_79b9_7f4a_7c15)).u32(0..100)

@@ -18,7 +18,6 @@ const BUFFER: usize = 4 << 10;
 /// <https://github.com/dropbox/rust-brotli-decompressor/pull/50>). The check can go when `Decompressor` refuses them.
 const LARGE_WINDOW: u8 = 0x11;
 
-/// Why a body can't be decoded.
 pub(super) enum DecodeError {
     /// The decoded body is larger than the limit.
     TooLarge,

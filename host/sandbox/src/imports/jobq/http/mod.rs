@@ -20,13 +20,13 @@ use crate::attempt::state::Host;
 use crate::bindings::jobq::handler::http::{Host as HttpHost, HttpError, Request, Response};
 use crate::imports::http::{Failure, HttpGate, ResponseBody, SendError};
 
-/// The maximum number of redirects to follow.
+/// The maximum number of redirects to follow. A request's `max_redirects` can lower this, but not raise it.
 const MAX_REDIRECTS: u32 = 5;
 
-/// A redirect's body is drained if it has at most this many bytes, so that its connection can be reused.
+/// A redirect's body is read and discarded if it has at most this many bytes, so that its connection can be reused.
 const MAX_DRAINED: u64 = 16 << 10;
 
-/// How long draining a redirect's body may take.
+/// How long reading a redirect's body may take. After that, its connection is closed instead of reused.
 const DRAIN_TIMEOUT: Duration = Duration::from_millis(100);
 
 impl HttpHost for Host {

@@ -9,10 +9,10 @@ use http::{HeaderMap, HeaderValue, Method, StatusCode, Uri};
 use super::request::Prepared;
 use super::url;
 
-/// Headers that describe a body.
+/// The headers that describe a body. They are removed with the body when a redirect turns a request into a GET.
 const OF_BODY: [HeaderName; 4] = [CONTENT_ENCODING, CONTENT_LANGUAGE, CONTENT_LOCATION, CONTENT_TYPE];
 
-/// Headers with credentials for one origin.
+/// The headers that are always removed when a redirect leads to another origin.
 const CREDENTIALS: [HeaderName; 2] = [AUTHORIZATION, COOKIE];
 
 /// Returns the URL that a response redirects to, or `None` if the response isn't a redirect.

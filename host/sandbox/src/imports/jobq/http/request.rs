@@ -58,7 +58,7 @@ impl Prepared {
         Ok(Self { method, url, headers, body: body.map(Bytes::from), decodes, is_cross_origin: false })
     }
 
-    /// Builds the HTTP request for the next hop.
+    /// Builds the request to send. It is called once at first, and again after each redirect.
     pub(super) fn request(&self) -> http::Request<Bytes> {
         let mut request = http::Request::new(self.body.clone().unwrap_or_default());
         *request.method_mut() = self.method.clone();
