@@ -24,7 +24,8 @@ impl Bundled {
         PLUGINS.into_iter().find(|plugin| plugin.name == name)
     }
 
-    /// Returns the plugin's `[jobs.NAME]` section with its comments, without the `examples/` prefix on directories.
+    /// Returns the plugin's `[jobs.NAME]` section with its comments. Granted directories are under `examples/` in this
+    /// repository but not in a user's project, so that prefix is removed.
     pub(crate) fn settings(&self) -> String {
         let header = format!("[jobs.{}]", self.name);
         let section = SETTINGS.split("\n\n").find(|section| section.lines().any(|line| line == header));

@@ -149,8 +149,8 @@ pub fn main() -> ExitCode {
         return compiler::run();
     }
 
-    // The daemon installs its signal handlers first. Parsing the command line takes milliseconds, and a signal that
-    // arrived in that time would kill the process.
+    // `jobq run` installs its signal handlers before the command line is parsed. Parsing takes milliseconds, and a
+    // signal that arrived in that time would otherwise kill the process.
     let is_daemon = std::env::args_os().nth(1).is_some_and(|first| first == "run");
     let listening = if is_daemon { Some(run::Listening::start()) } else { None };
 

@@ -23,7 +23,7 @@ pub(crate) fn child_process(settings: &Settings) -> Compiler {
     Compiler::child_process(program, [COMMAND], settings.compile_limits.clone())
 }
 
-/// Runs `jobq compile-plugin`.
+/// The entry point of the child process.
 pub(crate) fn run() -> ExitCode {
     ignore_signals();
     compile_as_child().unwrap_or_else(|error| {
@@ -32,7 +32,8 @@ pub(crate) fn run() -> ExitCode {
     })
 }
 
-/// Ignores signals that are sent to the whole service. The daemon handles them, and the compiler exits with the daemon.
+/// Ignores SIGINT, SIGTERM and SIGHUP, which a terminal or a service manager may send to the daemon and its children at
+/// once. The daemon handles them, and this process exits when the daemon does.
 fn ignore_signals() {
     let Ok(runtime) = tokio::runtime::Builder::new_current_thread().enable_all().build() else { return };
     let _entered = runtime.enter();

@@ -49,8 +49,8 @@ pub struct Global {
 #[derive(Clone)]
 pub struct Context {
     global: Global,
-    /// The store that was opened last, for [`Context::close`]. Earlier stores are dropped, because their open files
-    /// would keep a deleted write-ahead log on the disk.
+    /// The store that was opened last, for [`Context::close`]. Only one is kept: `jobq cleanup` reopens the store to
+    /// free disk space, and an earlier store's open files would keep a deleted write-ahead log on the disk.
     to_close: Arc<Mutex<Option<Arc<dyn Store>>>>,
 }
 
@@ -86,7 +86,7 @@ impl Context {
         Ok(self.load()?)
     }
 
-    /// Loads the settings, with a typed error.
+    /// Loads the settings without resolving their secrets. The error is a `ConfigError`, which lists every problem.
     pub(crate) fn load(&self) -> Result<Settings, config::ConfigError> {
         config::load(&Location::find(self.global.config.clone()), &Environment::of_process())
     }
@@ -97,7 +97,8 @@ impl Context {
         config::load_valid_parts(&Location::find(self.global.config.clone()), &Environment::of_process())
     }
 
-    /// Loads the settings and resolves all secrets, as a daemon needs.
+    /// Loads the settings for a daemon, with all secrets resolved. `exposure` checks that no directory grant exposes
+    /// jobq's own files, and remembers the grants for the next reload.
     pub(crate) fn load_to_run(&self, exposure: &mut config::Exposure) -> Result<Settings, config::ConfigError> {
         let settings = self.load()?.with_secrets(|name| std::env::var_os(name))?;
         exposure.admit(&settings)?;
@@ -111,12 +112,11 @@ impl Context {
         settings.with_secrets_of_none_but(job_type).with_secrets(|name| std::env::var_os(name))
     }
 
-    /// Opens the queue that the settings describe.
     pub(crate) fn open(&self, settings: &Settings, mode: OpenMode) -> anyhow::Result<Arc<dyn Store>> {
         self.try_open(settings, mode).map_err(|error| explain(error, settings))
     }
 
-    /// Opens the queue for a command that only reads. Works for users who can't write it.
+    /// Opens the queue for a command that only reads. Falls back to read-only mode if the user may not write to it.
     pub(crate) fn open_to_read(&self, settings: &Settings) -> anyhow::Result<Arc<dyn Store>> {
         match self.try_open(settings, OpenMode::Existing) {
             Err(OpenError::ReadOnly(_)) => self.open(settings, OpenMode::ReadOnly),

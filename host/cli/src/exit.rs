@@ -56,7 +56,6 @@ pub(crate) fn report_settings(error: &ConfigError) {
     log::write_coloured_error(error.render(style).trim_end_matches('\n'));
 }
 
-/// The exit code of an error.
 pub(crate) fn code_of(error: &anyhow::Error) -> Code {
     if let Some(failure) = failure_of(error) {
         return failure.code();

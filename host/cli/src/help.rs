@@ -7,7 +7,7 @@ use std::fmt::Write;
 
 use clap::Command;
 
-/// The headings, each with its commands.
+/// The headings in `jobq --help`, each with its commands. A command that is missing here isn't listed.
 const GROUPS: [(&str, &[&str]); 6] = [
     ("Get started", &["init", "demo", "run", "enqueue", "plugin"]),
     ("Inspect jobs", &["status", "top", "list", "show", "logs", "why", "dead", "wait"]),

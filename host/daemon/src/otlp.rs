@@ -81,7 +81,7 @@ impl SpanExporter {
         Arc::new(JobTracer(self.0.tracer("jobq")))
     }
 
-    /// Flushes the remaining spans.
+    /// Exports the remaining spans, and gives up after `FLUSH_TIMEOUT`.
     pub(crate) async fn stop(self) {
         let stop = move || self.0.shutdown_with_timeout(FLUSH_TIMEOUT);
         if let Ok(Err(error)) = tokio::task::spawn_blocking(stop).await {

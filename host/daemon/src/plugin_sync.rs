@@ -1,4 +1,4 @@
-//! Syncs the plugin directory with the plugins pushed to the queue. The registry then picks up the changed files.
+//! Syncs the plugin directory with the plugins pushed to the queue. The daemon then reloads the changed files as usual.
 //!
 //! Manually installed files are preserved. If a pushed plugin replaces such a file, a backup is kept and is restored
 //! when the plugin is removed.
@@ -42,7 +42,7 @@ pub(crate) async fn run(store: Arc<dyn Fleet>, dir: PathBuf) {
     loop {
         let error = match store.pushed_plugins().await {
             Ok(pushed) => follow(&*store, &dir, pushed).await.err(),
-            // The store logs an outage itself.
+            // The store itself logs that the database is unreachable, so don't log it again here.
             Err(StoreError::Unreachable(_)) => None,
             Err(error) => Some(error.into()),
         };

@@ -21,8 +21,8 @@ pub(crate) fn read_signal(name: &str, value: Option<&str>) -> Result<Signal, Fai
 
 /// Returns the argument itself, or the content of `@FILE` or of standard input without its final newline.
 ///
-/// Input of more than `max` bytes is refused. The error calls the input `subject`, and says that `limit` sets the
-/// maximum.
+/// A file or standard input of more than `max` bytes is refused. The error message uses `subject` to name the input,
+/// such as "the payload", and `limit` to name what sets the maximum.
 fn read_text(argument: &str, subject: &str, max: usize, limit: &str) -> Result<String, Failure> {
     let from = match argument.strip_prefix('@') {
         Some(file) => Path::new(file),
@@ -49,7 +49,7 @@ pub(crate) fn read_file(path: &Path) -> Result<Vec<u8>, Failure> {
     read(path, usize::MAX)
 }
 
-/// Reads at most `limit` bytes.
+/// Reads at most `limit` bytes from a file, or from standard input for `-`.
 fn read(path: &Path, limit: usize) -> Result<Vec<u8>, Failure> {
     let limit = u64::try_from(limit).unwrap_or(u64::MAX);
     let mut bytes = Vec::new();

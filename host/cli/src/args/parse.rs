@@ -19,7 +19,8 @@ pub(crate) fn status(states: &'static [Status]) -> impl TypedValueParser<Value =
     })
 }
 
-/// Parses a path. Rejects a connection string that may hold a password, which would leak into messages or a file name.
+/// Returns a parser for file paths. It rejects a connection string that may hold a password, because the password would
+/// leak into messages or a file name.
 pub(crate) fn file() -> impl TypedValueParser<Value = PathBuf> {
     PathBufValueParser::new().try_map(|path| {
         let text = path.to_string_lossy();
@@ -35,7 +36,6 @@ pub(crate) fn priority(text: &str) -> Result<Priority, Failure> {
     text.parse().map_err(|_| expected())
 }
 
-/// Parses a non-negative integer.
 pub(crate) fn count(text: &str) -> Result<usize, Failure> {
     text.parse().map_err(|_| Failure::usage("expected a whole number"))
 }

@@ -46,7 +46,7 @@ WHERE seq = ?1 AND lease = ?2 AND status = 'running'";
 
 const RECORD_ATTEMPT: &str = "INSERT INTO attempts VALUES (?1, ?2, 'completed', ?3, zeroblob(32))";
 
-/// Measures `jobs` jobs with this payload, in a temporary database below `workspace`.
+/// Measures how fast `jobs` jobs can be inserted, claimed and completed, in a temporary database below `workspace`.
 pub(super) async fn jobs_per_second(
     workspace: &Path,
     durability: Durability,
@@ -71,7 +71,7 @@ pub(super) async fn jobs_per_second(
     Ok(tokio::task::spawn_blocking(measure).await??)
 }
 
-/// Inserts, claims and completes the jobs with these numbers. Returns how many completed.
+/// Inserts, claims and completes one job for each of `numbers`, which become their ids. Returns how many completed.
 fn run_batch(db: &mut Connection, numbers: std::ops::Range<usize>, payload: &str) -> Result<usize> {
     let now = Timestamp::now().as_millis();
 

@@ -8,7 +8,8 @@ use serde::{Serialize, Serializer};
 use super::error::BenchError;
 use super::workload::Workload;
 
-/// Counts the jobs of a type, those that completed, and those that completed in exactly one recorded attempt.
+/// Counts the jobs of the type `?1`. The columns are all of them, those that completed, and those that completed in
+/// exactly one recorded attempt.
 const AUDIT: &str = "SELECT count(*),
        count(*) FILTER (WHERE status = 'completed'),
        count(*) FILTER (WHERE status = 'completed' AND attempts = 1 AND 'completed' = (
@@ -17,7 +18,7 @@ FROM jobs AS job WHERE type = ?1";
 
 const DEAD_ERROR: &str = "SELECT error FROM jobs WHERE type = ?1 AND status = 'dead' LIMIT 1";
 
-/// The counts from auditing the jobs of a measurement.
+/// What the queue holds after a measurement: how many jobs there are, and how many of them completed.
 pub(super) struct Audit {
     pub(super) all: i64,
     pub(super) completed: i64,
@@ -28,7 +29,8 @@ pub(super) struct Audit {
 }
 
 impl Audit {
-    /// Compares the counts with the `jobs` that were enqueued, of which at least `done` must have completed.
+    /// Checks that the queue holds exactly `jobs` jobs, that at least `done` of them completed, and that each of those
+    /// took one attempt.
     pub(super) fn judge(self, jobs: i64, done: i64) -> Delivery {
         let Self { all, completed, once, dead_error } = self;
         if all == jobs && completed >= done && once == completed {
@@ -74,7 +76,7 @@ impl Delivery {
         self.problem.is_none()
     }
 
-    /// Returns the verdict as one word, for a table.
+    /// Returns whether every job ran exactly once, as a word for a table.
     pub(crate) const fn yes_or_no(&self) -> &'static str {
         if self.is_once() { "yes" } else { "NO" }
     }

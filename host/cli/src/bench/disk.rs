@@ -11,7 +11,7 @@ use anyhow::Context as _;
 /// How long the fsync rate is measured.
 const SPAN: Duration = Duration::from_millis(500);
 
-/// How often to look at the size of a file.
+/// How often `track_size` samples the size of its file.
 const SIZE_INTERVAL: Duration = Duration::from_millis(20);
 
 /// Measures how many times per second the disk can overwrite one page and `fdatasync` it.

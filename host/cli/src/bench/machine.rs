@@ -72,7 +72,8 @@ fn file_system(dir: &Path) -> Option<String> {
     of_mounts(&mounts, &dir.canonicalize().ok()?)
 }
 
-/// Returns the file system type of the deepest mount that contains `dir`. If mounts are stacked, the last one wins.
+/// Returns the file system type of the deepest mount that contains `dir`. `mounts` is the text of
+/// `/proc/self/mountinfo`. If several mounts have the same mount point, the last one wins.
 fn of_mounts(mounts: &str, dir: &Path) -> Option<String> {
     let mut deepest = None;
     let mut depth = 0;

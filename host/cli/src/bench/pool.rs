@@ -57,7 +57,7 @@ impl BenchPool {
 }
 
 impl<Q> BenchPool<Q> {
-    /// Starts the pool on an open queue.
+    /// Starts the pool on `store`, which is already open. `queue` is the directory or schema that holds its data.
     pub(super) fn start_on(
         queue: Q,
         store: Arc<dyn Store>,

@@ -21,7 +21,6 @@ use super::statistics::{median, rate};
 use super::workload::{Workload, WorkloadSummary};
 use super::{bare_sqlite, disk, pool};
 
-/// What to measure.
 #[derive(Clone, Debug)]
 pub(crate) struct Plan {
     pub(crate) load: Load,
@@ -31,7 +30,7 @@ pub(crate) struct Plan {
     pub(crate) workload: Workload,
     /// Number of runs. The figures are medians.
     pub(crate) runs: NonZeroUsize,
-    /// Whether to measure the floors too.
+    /// Whether to also measure the baselines: bare SQLite, the store alone and the sandbox alone.
     pub(crate) has_floors: bool,
 }
 
@@ -56,8 +55,8 @@ pub(crate) struct ThroughputSettings {
     pub(crate) concurrency: u32,
 }
 
-/// The figures of one run, or the medians of all runs. The fields for a baseline, or floor, are `None` if it wasn't
-/// measured.
+/// The figures of one run, or the medians of all runs. A "floor" is a baseline that measures the store or the sandbox
+/// alone. The fields for a baseline are `None` if it wasn't measured.
 #[derive(Debug, Serialize)]
 pub(crate) struct Figures {
     pub(crate) jobs_per_s: f64,
@@ -94,7 +93,7 @@ impl Figures {
     }
 }
 
-/// Measures the throughput and the floors.
+/// Checks that the handler completes its payload, and then measures it `plan.runs` times, each in a fresh queue.
 pub(crate) async fn measure(plan: &Plan, options: &WorkerOptions, workspace: &Path) -> anyhow::Result<Report> {
     let machine = Machine::detect(workspace);
     let guests = Guests::load(workspace, &[&plan.workload], options).await?;

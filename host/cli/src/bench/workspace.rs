@@ -11,8 +11,8 @@ use super::error::BenchError;
 /// How long to wait for remaining tasks after the benchmark has ended.
 const SHUTDOWN_TIMEOUT: Duration = Duration::from_secs(2);
 
-/// Runs `work` in a fresh directory below `dir`, on a runtime like the daemon's, until it ends or a signal arrives.
-/// Dropping the future must end all child processes that it started.
+/// Runs `work` in a fresh directory below `dir`, on a multi-threaded runtime, until it ends or a signal arrives. A
+/// signal drops the future, so `work` must kill its child processes when it is dropped.
 ///
 /// # Errors
 /// Fails if `work` fails, if a signal interrupts it, or if the directory can't be created or deleted.
@@ -35,7 +35,6 @@ where
     Ok(result)
 }
 
-/// Creates a directory below `parent`.
 pub(super) fn subdirectory(parent: &Path, name: &str) -> anyhow::Result<PathBuf> {
     let dir = parent.join(name);
     std::fs::create_dir_all(&dir).with_context(|| format!("cannot create `{}`", dir.display()))?;

@@ -20,7 +20,7 @@ Examples:
   jobq cancel --status pending --type send_email  # only cancel pending jobs
   jobq cancel --status failed --older-than 1d";
 
-/// The two forms of the command.
+/// The usage lines in `--help`: one for ids and one for filters.
 pub(crate) const USAGE: &str =
     "jobq cancel <ID>... [--dry-run]\n       jobq cancel <FILTER...|--all> [--limit N] [--dry-run]";
 

@@ -20,7 +20,6 @@ const BATCH: usize = 500;
 /// If the disk is full, the batch size is divided by this, because a smaller batch needs less write-ahead log.
 const SHRINK: usize = 10;
 
-/// The states that jobs end in.
 const ENDED: &[Status] = &[Status::Completed, Status::Cancelled, Status::Dead];
 
 /// The text that follows the options in `--help`.

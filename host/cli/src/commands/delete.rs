@@ -18,7 +18,7 @@ Examples:
   jobq delete --type send_email --older-than 30d
   jobq delete --status pending --type send_email  # delete pending jobs instead";
 
-/// The two forms of the command.
+/// The usage lines in `--help`: one for ids and one for filters.
 pub(crate) const USAGE: &str =
     "jobq delete <ID>... [--dry-run]\n       jobq delete <FILTER...|--all> [--limit N] [--dry-run]";
 

@@ -57,7 +57,7 @@ pub(crate) struct Args {
     force: bool,
 }
 
-/// The options of one job. The fields of a bulk line have the same names.
+/// The options of one job. The fields in a `--bulk` file have the same names.
 #[derive(Debug, Default, clap::Args)]
 struct Options {
     /// The priority, from -32768 to 32767. Higher priorities run first [default: the job type's setting]
@@ -172,7 +172,7 @@ pub(crate) fn run(args: Args, context: &Context) -> anyhow::Result<Code> {
 }
 
 impl Options {
-    /// Converts the options to the fields of a bulk line.
+    /// Converts the options to `JobFields`, so that they are validated like a job from HTTP or from a `--bulk` file.
     fn fields(&self, job_type: String) -> Result<JobFields, Failure> {
         let tags = parse::tags(&self.tag)?;
         Ok(JobFields {
@@ -197,12 +197,12 @@ impl Options {
     }
 }
 
-/// The types that may be enqueued.
+/// Returns the job types that may be enqueued. With `--force`, that is all of them.
 fn known(settings: &Settings, force: bool) -> KnownTypes {
     if force { KnownTypes::All } else { KnownTypes::of(settings, "`--force` enqueues it anyway") }
 }
 
-/// Reads the jobs of a bulk file. The error lists the invalid lines.
+/// Reads a `--bulk` file, which has one job per line. The error lists the invalid lines.
 fn read_bulk(file: &Path, settings: &Settings, known: &KnownTypes) -> Result<Vec<NewJob>, Failure> {
     let bytes = read_file(file)?;
     let mut jobs = Vec::new();

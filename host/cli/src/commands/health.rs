@@ -42,7 +42,6 @@ pub(crate) struct Args {}
 /// How long the daemon may take to respond.
 const TIMEOUT: Duration = Duration::from_secs(5);
 
-/// The maximum number of response bytes to read.
 const MAX_RESPONSE_BYTES: usize = 4 << 10;
 
 pub(crate) fn run(_: &Args, context: &Context) -> anyhow::Result<Code> {
@@ -71,7 +70,7 @@ pub(crate) fn run(_: &Args, context: &Context) -> anyhow::Result<Code> {
     Err(Failure::new(Code::Unexpected, format!("the daemon at {address} is not ready: {reason}")).into())
 }
 
-/// Converts a listening address to one that a client can connect to.
+/// Converts a listening address to one that a client can connect to, by replacing `0.0.0.0` or `::` with localhost.
 fn reachable(listen: SocketAddr) -> SocketAddr {
     let ip = match listen.ip() {
         IpAddr::V4(Ipv4Addr::UNSPECIFIED) => Ipv4Addr::LOCALHOST.into(),
@@ -112,8 +111,9 @@ where
     Ok((status, String::from_utf8_lossy(&body.to_bytes()).into_owned()))
 }
 
-/// Accepts any certificate. The daemon's certificate is issued for a host name rather than this address, the probe
-/// sends nothing secret, and real clients would detect an impostor.
+/// Accepts any certificate. Verification would fail, because the daemon's certificate names a host and the probe
+/// connects to an IP address. Skipping it is safe: the probe sends nothing secret, and real clients still verify the
+/// certificate.
 #[derive(Debug)]
 struct AnyCertificate(Arc<CryptoProvider>);
 

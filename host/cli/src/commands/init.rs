@@ -22,7 +22,6 @@ Examples:
   jobq init
   jobq init queue  # in a new directory";
 
-/// The settings file.
 const SETTINGS: &str = include_str!("init/jobq.toml");
 
 /// The `.gitignore` entries: the database files and the cache of compiled plugins.

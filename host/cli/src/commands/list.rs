@@ -39,13 +39,14 @@ Examples:
   jobq list --status dead -q | xargs jobq retry
   jobq list -o ndjson | jq -r .id  # one JSON object per job";
 
-/// The page size. Paging keeps snapshots short and memory use low, whatever the limit.
+/// The maximum number of jobs to read per query. Reading in pages keeps each transaction short and memory use low,
+/// however large `--limit` is.
 const PAGE: usize = 500;
 
 /// The maximum number of matching jobs to count. A larger total is shown as "more than" this number.
 const MAX_COUNTED: usize = 100_000;
 
-/// Roughly the maximum number of jobs to scan for a filter, which takes a few seconds.
+/// The search for matching jobs gives up after examining about this many, which takes a few seconds.
 const MAX_COMPARED: usize = 1_000_000;
 
 /// Ids are shortened on terminals narrower than this.
@@ -126,14 +127,15 @@ pub(crate) fn run(args: &Args, context: &Context) -> anyhow::Result<Code> {
     })
 }
 
-/// What [`in_pages`] has read.
+/// How many jobs a listing found, and whether it was cut short.
 struct Listed {
     jobs: usize,
     /// Whether `--limit` ended the listing, so that more jobs may match.
     may_have_more: bool,
 }
 
-/// Calls `each` for every job, page by page. Stops with a note after scanning [`MAX_COMPARED`] jobs.
+/// Fetches the matching jobs page by page with `read`, and calls `each` for every one. Stops with a note after
+/// examining [`MAX_COMPARED`] jobs.
 async fn in_pages<J>(
     filter: &Filter,
     read: impl AsyncFn(Filter) -> Result<Page<J>, jobq_queue::StoreError>,
@@ -162,7 +164,7 @@ async fn in_pages<J>(
     }
 }
 
-/// Explains that the scan limit was reached, and how to avoid it.
+/// Explains that the search gave up after `MAX_COMPARED` jobs, and how to narrow it.
 fn scan_limit_note(filter: &Filter) -> String {
     let which = if filter.order == Order::Created { "newest" } else { "first" };
     let index = match filter.tags.iter().next() {
@@ -210,7 +212,7 @@ async fn print_table(store: &dyn Store, filter: &Filter, settings: &Settings) ->
         print_stderr("there may be more; raise `--limit` to list them");
     } else if may_have_more {
         let all = store.matching(filter.clone(), MAX_COUNTED + 1).await?;
-        // A full last page doesn't prove that more jobs exist.
+        // `may_have_more` can also be set if exactly `--limit` jobs match, so the count decides.
         if all > found {
             let all = if all > MAX_COUNTED { format!("more than {}", grouped(MAX_COUNTED)) } else { grouped(all) };
             print_stderr(format!("{} of {all} jobs; raise `--limit` to list more", grouped(found)));
@@ -247,7 +249,8 @@ fn id_prefix(id: &Id, length: usize) -> Option<Id> {
     Id::parse(&id.as_str()[..end]).ok()
 }
 
-/// Returns what the handler of each job is waiting for. Only a job that has run and isn't due can have a wait.
+/// Returns the signal or the jobs that each job's handler is waiting for, if any. The lookup is skipped unless the job
+/// has been claimed before and is now scheduled or blocked, because no other job can have such a wait.
 async fn waits(store: &dyn Inspector, jobs: &[JobSummary]) -> anyhow::Result<Vec<Option<Wait>>> {
     let now = Timestamp::now();
     let mut waits = Vec::with_capacity(jobs.len());

@@ -15,7 +15,7 @@ use crate::print::{output, render};
 /// How often `--follow` polls for new lines.
 const POLL_INTERVAL: Duration = Duration::from_millis(200);
 
-/// The fallback poll interval when change notifications are available.
+/// How often `--follow` still polls if the database sends change notifications, in case one is missed.
 const MAX_POLL_INTERVAL: Duration = Duration::from_secs(1);
 
 /// The text that follows the options in `--help`.
@@ -81,7 +81,7 @@ fn print(lines: &[LogLine], format: Format, follow: bool) -> anyhow::Result<()> 
     output::many(format, &objects, || lines.iter().map(render::log_text).collect::<Vec<_>>().join("\n"))
 }
 
-/// Prints the job's state changes between its log lines.
+/// Prints a line on stderr if the job has changed state, or been claimed again, since `before`.
 fn report_change(before: &Job, job: &Job) {
     if before.status == job.status && before.lease == job.lease {
         return;

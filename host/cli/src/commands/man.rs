@@ -68,7 +68,7 @@ fn page_name(command: &Command) -> &str {
     command.get_display_name().unwrap_or_else(|| command.get_name())
 }
 
-/// The page of one command.
+/// Renders the man page of one command as roff.
 fn page(command: &Command) -> io::Result<String> {
     let man = Man::new(command.clone()).source(concat!("jobq ", env!("CARGO_PKG_VERSION"))).manual("jobq manual");
     let mut page = Vec::new();
@@ -83,7 +83,7 @@ fn page(command: &Command) -> io::Result<String> {
 
     let mut page = String::from_utf8_lossy(&page).into_owned();
     let help = command.get_after_help().map(ToString::to_string).unwrap_or_default();
-    // The exit codes have a section of their own.
+    // The general exit codes are removed here, because they are added below as the `EXIT STATUS` section.
     let help = help.replace(exit::HELP, "");
     for (name, text) in sections(&help).iter().filter(|(_, text)| !text.is_empty()) {
         page += &section(name, text);
@@ -95,7 +95,7 @@ fn page(command: &Command) -> io::Result<String> {
     Ok(page)
 }
 
-/// Splits the text that follows the options into man page sections.
+/// Splits the text that follows the options in `--help` into the `NOTES` and `EXAMPLES` sections of a man page.
 fn sections(help: &str) -> [(&'static str, String); 2] {
     let mut notes = Vec::new();
     let mut examples = Vec::new();

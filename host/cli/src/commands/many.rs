@@ -76,7 +76,6 @@ impl Selector {
         })
     }
 
-    /// Builds the filter from the flags.
     fn selection(&self, operation: &OperationWords) -> Result<Filter, Failure> {
         let hint = format!(
             "give ids, or a filter such as `--type`; `--all` selects every job that is {}; `--dry-run` previews them",
@@ -86,7 +85,8 @@ impl Selector {
             .resolve(operation, &hint)
     }
 
-    /// Changes the selected jobs. With `--dry-run`, only prints them.
+    /// Changes the selected jobs, skipping any that are no longer in one of the states `from`. With `--dry-run`, only
+    /// prints them.
     async fn change_selected(
         &self,
         change: &Change,
@@ -174,7 +174,8 @@ async fn change_by_id(change: &Change, ids: &[Id], queue: &Queue, format: Format
 /// Changes a batch of jobs, and returns the state that each job was in before.
 async fn change_batch(change: &Change, ids: &[Id], queue: &Queue) -> anyhow::Result<Vec<anyhow::Result<Status>>> {
     let Change::Retry(steps) = change else {
-        // The store commits concurrent calls together.
+        // Jobs are cancelled or deleted with one call each. The calls run concurrently, so that the store can commit
+        // them together.
         return run_concurrently(ids, |id| change.clone().one(queue.clone(), id)).await;
     };
     Ok(retry_together(queue, ids, steps).await?.into_iter().map(|status| Ok(status?)).collect())
@@ -232,7 +233,8 @@ async fn dry_run_by_id(
     Ok(code)
 }
 
-/// Finds the job with the id or prefix `typed`. Fails unless the job is in one of the states `from`.
+/// Finds the job with the id or prefix `typed`. Fails unless the job is in one of the states `from`. `done` is the verb
+/// for that error, such as `retried`.
 async fn preview(
     store: Arc<dyn Store>,
     done: &'static str,

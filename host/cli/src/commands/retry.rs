@@ -22,7 +22,7 @@ Examples:
   jobq retry ID --from charge             # rerun the step \"charge\" and later steps
   jobq retry ID --fresh                   # rerun every step";
 
-/// The two forms of the command.
+/// The usage lines in `--help`: one for ids and one for filters.
 pub(crate) const USAGE: &str = "jobq retry <ID>... [--fresh|--from STEP] [--dry-run]\n       jobq retry <FILTER...|--all> [--fresh|--from STEP] [--limit N] [--dry-run]";
 
 #[derive(Debug, clap::Args)]

@@ -134,7 +134,6 @@ async fn serve(args: &Args, mut signals: Signals, context: &Context) -> anyhow::
     }
 }
 
-/// Why the daemon ends.
 enum End {
     Stopped,
     Drained,
@@ -179,7 +178,7 @@ async fn report_drained(store: &dyn Monitor) {
     output::print_stderr(format!("drained; {left}"));
 }
 
-/// Counts the waiting jobs that are due later, and those that are due but couldn't run.
+/// Describes how many waiting jobs are due later, and how many are due but couldn't run. A count of zero is left out.
 async fn describe_remaining(store: &dyn Monitor) -> Result<Vec<String>, jobq_queue::StoreError> {
     let counts = store.counts().await?;
     let waiting: u64 = [Status::Pending, Status::Failed].iter().filter_map(|status| counts.get(status)).sum();
@@ -237,7 +236,7 @@ fn log_ready(daemon: &Daemon) {
     ));
 }
 
-/// What a signal asks for.
+/// What a Unix signal asks the daemon to do.
 enum Request {
     Stop,
     Reload,

@@ -75,7 +75,7 @@ pub(crate) fn run(command: &Command, context: &Context) -> anyhow::Result<Code> 
     }
 }
 
-/// Returns a schedule's row of the table.
+/// Returns a schedule's row in the table that `jobq schedule list` prints.
 fn cells(row: &ScheduleObject, now: Timestamp) -> [String; 6] {
     let next = if let Some(at) = row.paused_at {
         format!("paused {}", when::relative(at.0, now))

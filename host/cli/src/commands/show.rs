@@ -13,7 +13,7 @@ use crate::exit::Code;
 use crate::print::output::cell;
 use crate::print::{output, render, terminal};
 
-/// The maximum number of related jobs to display in each list.
+/// The maximum number of jobs to show in each list of related jobs, such as parents or follow-ups.
 const MAX_RELATIVES_SHOWN: usize = 5;
 
 /// The text that follows the options in `--help`.

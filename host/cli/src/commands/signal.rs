@@ -23,7 +23,7 @@ Examples:
   jobq signal 0193a5c2-7f3b-7c1e-9d0a-3f6b8c2d4e10 approved '{\"by\": \"finance\"}'
   jobq signal --type checkout --key order-42 paid @payment.json";
 
-/// The two forms of the command.
+/// The usage lines in `--help`: one for an id and one for a unique key.
 pub(crate) const USAGE: &str =
     "jobq signal <ID> <NAME> [JSON]\n       jobq signal --type <TYPE> --key <KEY> <NAME> [JSON]";
 
@@ -47,7 +47,8 @@ pub(crate) struct Args {
 }
 
 impl Args {
-    /// Returns the recipient, the name and the value.
+    /// Interprets the positional arguments as the recipient, the signal's name and its value. With `--key`, they don't
+    /// include an id.
     fn parts(&self) -> Result<(Recipient, &str, Option<&str>), Failure> {
         let words = [&self.id, &self.name, &self.value].map(Option::as_deref);
         if let Some(job_type) = &self.job_type

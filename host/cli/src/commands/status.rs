@@ -26,7 +26,8 @@ Examples:
   jobq status --types  # add limits and plugin versions
   jobq status -o json | jq .dead";
 
-/// Free space below this triggers a note, because the write-ahead log alone may use it up.
+/// `jobq status` prints a note if the database's disk has fewer free bytes than this, because the write-ahead log alone
+/// may use them up.
 const LOW_DISK_SPACE: u64 = 64 << 20;
 
 #[derive(Debug, clap::Args)]
@@ -59,7 +60,7 @@ pub(crate) fn run(context: &Context) -> anyhow::Result<Code> {
     })
 }
 
-/// A note if the disk of the database is full or soon will be.
+/// Returns a note if the database's disk is full or nearly full.
 fn low_disk_space_warning(storage: &Storage, database: &Path) -> Option<String> {
     let free = storage.free.filter(|free| *free < LOW_DISK_SPACE)?;
     let free = ByteSize::b(free);

@@ -19,13 +19,13 @@ use crate::print::output;
 use crate::print::output::Format;
 use crate::print::terminal::LiveLine;
 
-/// How often to check for writes.
+/// How often to check whether the queue has changed.
 const POLL: Duration = Duration::from_millis(20);
 
-/// The fallback poll interval when change notifications are available.
+/// How often to poll anyway if the database sends change notifications, in case one is missed.
 const MAX_POLL: Duration = Duration::from_secs(1);
 
-/// How often the line on the terminal is drawn.
+/// How often the progress line is redrawn.
 const REDRAW_INTERVAL: Duration = Duration::from_millis(100);
 
 /// The maximum number of unfinished jobs to list when the wait ends early.
@@ -191,8 +191,8 @@ struct Watch {
     limit: Option<Duration>,
     /// The number of jobs that the command waits for, including those that have ended.
     count: usize,
-    /// The progress line, and a Ctrl-C handler that allows erasing the line before the exit. Without a terminal, Ctrl-C
-    /// just ends the process.
+    /// The progress line and a Ctrl-C listener, if stderr is a terminal. Ctrl-C is caught so that the line can be
+    /// erased before the exit. Without a terminal, it just ends the process.
     terminal: Option<(LiveLine, Signal)>,
     /// Whether a daemon will run the first unfinished job, if it is pending.
     service: Service,
@@ -243,7 +243,7 @@ impl Watch {
         }
     }
 
-    /// Reports the jobs that have not ended.
+    /// Reports the jobs that are still unfinished after a timeout or Ctrl-C, and returns the exit code.
     fn give_up(&mut self, reason: StopReason, unfinished: &[Job]) -> Code {
         self.terminal = None;
         for (index, job) in unfinished.iter().take(LISTED).enumerate() {
@@ -281,8 +281,8 @@ impl Watch {
         commands
     }
 
-    /// Explains why the first unfinished job hasn't started. Use it only while that job is pending, because the answer
-    /// may be out of date otherwise.
+    /// Explains why the first unfinished job hasn't started. The answer is valid only while that job is pending,
+    /// because `wait` and `service` aren't updated otherwise.
     fn obstacle(&self, first: &Job) -> Option<String> {
         match &self.wait {
             Some(wait) => Some(format!("it waits for {}", wait.describe(Timestamp::now()))),

@@ -78,7 +78,8 @@ pub(crate) fn start_for_demo(format: LogFormat) {
     init("error", format, io::stderr);
 }
 
-/// Starts the log of the daemon, which never blocks. [`write_message`] and panics also use its buffer.
+/// Starts the log of the daemon. Lines go through a buffer, so that a slow reader of stderr can't block the daemon.
+/// [`write_message`] and panic messages use the same buffer.
 pub(crate) fn start_for_daemon(format: LogFormat) {
     let buffer = match Buffer::start(io::stderr()) {
         Ok(buffer) => BUFFER.get_or_init(|| buffer),
@@ -100,7 +101,7 @@ pub(crate) fn write_message(text: impl Display) {
     write(&escape(&line(Level::INFO, &text.to_string())));
 }
 
-/// Like [`write_message`], for an error.
+/// Writes text to stderr, with control characters escaped. In a JSON log, its level is `ERROR`.
 pub(crate) fn write_error(text: impl Display) {
     write(&escape(&line(Level::ERROR, &text.to_string())));
 }
@@ -110,7 +111,7 @@ pub(crate) fn write_coloured_error(text: &str) {
     write(&line(Level::ERROR, text));
 }
 
-/// Whether stderr gets JSON.
+/// Whether the log on stderr is in JSON format.
 pub(crate) fn is_json() -> bool {
     FORMAT.get() == Some(&LogFormat::Json)
 }
@@ -184,7 +185,8 @@ where
 {
     FORMAT.get_or_init(|| format);
 
-    // An event must pass both filters, so that `JOBQ_LOG` can't enable the targets that `LOG_BOUNDS` turns off.
+    // `LOG_BOUNDS` turns off the libraries through which a guest could flood the log or leak its secrets. An event must
+    // pass both filters, so that `JOBQ_LOG` can't turn them on again.
     let bounds = LOG_BOUNDS.join(",").parse::<Targets>().unwrap_or_default().with_default(LevelFilter::TRACE);
     let filter = configured_filter(default_filter).and(bounds);
 

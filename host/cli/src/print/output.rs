@@ -38,7 +38,8 @@ pub fn one<T: Serialize>(format: Format, thing: &T, render_text: impl FnOnce() -
     print(&text)
 }
 
-/// [`one`] for text with colours. See [`print_coloured`].
+/// Prints one value as text or as JSON. The text isn't escaped, so that it keeps its colours, and `render_text` must
+/// therefore escape its untrusted parts.
 pub(crate) fn one_coloured<T: Serialize>(
     format: Format,
     thing: &T,
@@ -99,7 +100,7 @@ impl Objects {
     }
 }
 
-/// Writes a line to stdout.
+/// Writes a line to stdout. Control characters are escaped if stdout is a terminal.
 pub(crate) fn print(text: &str) -> anyhow::Result<()> {
     print_coloured(&for_stdout(text))
 }
@@ -191,20 +192,24 @@ pub fn table<const N: usize, C: Into<Cell>>(columns: [Column; N], rows: impl Int
     table.lines().map(|line| line.trim_end().to_owned()).collect::<Vec<_>>().join("\n")
 }
 
-/// Removes control characters from a table cell.
+/// Replaces the control characters in a table cell with spaces.
 fn printable(original: Cell) -> Cell {
     let content = original.content();
     let cleaned = cell(&content, usize::MAX);
     if cleaned == content { original } else { Cell::new(cleaned) }
 }
 
-/// Sets the column widths. Required columns get their minimum width first, then `Optional` ones are added while they
-/// fit. All of those grow to a readable width before `Extra` columns are added. Truncated columns get the rest.
+/// Fits the table into `width` characters.
+///
+/// Required columns get their minimum width first, and `Optional` ones are added while they fit. These columns then
+/// grow to a readable width, and `Extra` ones are added if there is still room. Any remaining space goes to the columns
+/// that are still truncated.
 fn fit(table: &mut Table, columns: &[Column], width: u16) {
     let mut layout = Layout {
         contents: table.column_max_content_widths(),
         widths: vec![None; columns.len()],
-        // Every width includes a gap, but the last column doesn't need one.
+        // Each column's width includes the gap after it. The last column needs no gap, so there is that much extra
+        // room.
         room: width + GAP,
     };
     layout.admit(columns, Column::is_required);

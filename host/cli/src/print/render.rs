@@ -143,7 +143,8 @@ pub(crate) fn paragraph(text: &str) -> String {
     indented(text, 0)
 }
 
-/// Like [`paragraph`], but indents every line after the first.
+/// Sanitises text for a terminal, keeping line breaks but no other control characters. Every line after the first is
+/// indented by `spaces`.
 pub(crate) fn indented(text: &str, spaces: usize) -> String {
     let lines: Vec<String> = text.lines().map(|line| cell(&line.replace('\t', "    "), usize::MAX)).collect();
     lines.join(&format!("\n{:spaces$}", ""))

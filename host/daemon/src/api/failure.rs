@@ -74,7 +74,7 @@ impl Failure {
         self.hint.as_deref()
     }
 
-    /// Returns the message followed by the hint.
+    /// Returns `message; hint`, or only the message if there is no hint.
     pub(crate) fn in_one_line(&self) -> String {
         match &self.hint {
             Some(hint) => format!("{}; {hint}", self.message),

@@ -31,7 +31,8 @@ pub fn check(text: &str, name: &str, base: &Path, environment: &Environment) -> 
     }
 }
 
-/// Like [`check`], but replaces each invalid setting with its default, and also returns the problems.
+/// Validates the text of a settings file, and returns the settings together with their problems. Each invalid setting
+/// is replaced by its default.
 ///
 /// # Errors
 ///
@@ -88,7 +89,10 @@ impl DeclaredTable {
 /// Every table with the keys that it may have.
 pub(super) static DECLARED: LazyLock<Vec<DeclaredTable>> = LazyLock::new(collect_declarations);
 
-/// Keys are declared by the code that reads them, so this function reads a minimal document.
+/// Returns every table with the keys that it may have.
+///
+/// There is no separate list of keys: the code that reads a key also declares it. This function therefore reads a
+/// document whose tables are all empty, and collects the declarations.
 fn collect_declarations() -> Vec<DeclaredTable> {
     let example = "[jobs.NAME]\n[schedules.NAME]\n[hooks.NAME]".to_owned();
     let root = tree::parse(&Source::new(Origin::File, "", example)).unwrap_or_default();

@@ -76,7 +76,8 @@ impl<'k, T: 'k> Kind<'k, T> {
         })
     }
 
-    /// Documents a key of an inline table, which has no comment of its own in jobq.toml.
+    /// Sets the description in the JSON Schema. Most keys get theirs from their comment in `jobq.toml`, but a key
+    /// inside an inline table has no such comment.
     pub(super) fn doc(mut self, doc: &str) -> Self {
         self.schema["description"] = json!(doc);
         self
@@ -169,7 +170,7 @@ pub(super) fn size<'k>(range: RangeInclusive<u64>) -> Kind<'k, usize> {
     })
 }
 
-/// A whole number within `range`.
+/// A whole number within `range`. `expected` describes it in messages, as in "a number of attempts".
 pub(super) fn integer<'k>(range: RangeInclusive<i64>, expected: &'static str) -> Kind<'k, i64> {
     let mut schema = json!({ "type": "integer", "minimum": range.start() });
     if *range.end() < i64::MAX {
@@ -220,16 +221,18 @@ pub(super) fn switch<'k>(default: bool) -> Kind<'k, bool> {
     })
 }
 
-/// A path; a relative one starts at `base`, the directory of the settings file.
+/// A path. A relative path is resolved against `base`, the directory of the settings file. `~` for the home directory
+/// is refused.
 pub(super) fn path<'k>(expected: &'static str, base: &'k Path) -> Kind<'k, PathBuf> {
     Kind::new(json!({ "type": "string", "minLength": 1 }), move |setting| read_path(setting, expected, base))
 }
 
-/// Reads a [`path`].
+/// Reads a path, and resolves it against `base` if it is relative.
 ///
 /// # Errors
 ///
-/// Fails if the value is not a path.
+/// Fails if the value isn't a string, is empty or contains a NUL. Also fails if the path is `~` or starts with `~/`,
+/// because jobq doesn't expand `~` to the home directory.
 pub(super) fn read_path(setting: &Setting<'_>, expected: &str, base: &Path) -> Result<PathBuf, Problem> {
     let text = setting.text(expected)?;
     if text.is_empty() || text.contains('\0') {
@@ -242,7 +245,6 @@ pub(super) fn read_path(setting: &Setting<'_>, expected: &str, base: &Path) -> R
     Ok(base.join(text))
 }
 
-/// The name of a job type.
 pub(super) fn job_type<'k>() -> Kind<'k, JobType> {
     Kind::new(json!({ "type": "string", "pattern": JobType::PATTERN }), |setting| {
         let name = setting.text("the name of a job type")?;

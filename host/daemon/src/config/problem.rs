@@ -112,7 +112,7 @@ pub(super) fn sort(problems: &mut [Problem]) {
 }
 
 impl ConfigError {
-    /// Creates the error, and sorts `problems` by location.
+    /// Creates the error. `problems` may be in any order, because they are sorted by location here.
     pub(super) fn new(mut problems: Vec<Problem>) -> Self {
         sort(&mut problems);
         Self { problems }
@@ -182,7 +182,7 @@ impl Findings {
         }
     }
 
-    /// Adds a note about what is written at `span`.
+    /// Adds a warning, prefixed with the source and line number of `span`.
     pub(super) fn note(&mut self, span: &Span, note: impl fmt::Display) {
         let (line, _) = span.line_and_column();
         self.notes.push(format!("{}:{line}: {note}", span.source.text.name()));

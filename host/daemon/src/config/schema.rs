@@ -9,7 +9,7 @@ use serde_json::{Map, Value, json};
 use super::check::{DECLARED, DeclaredTable};
 use super::section::{DeclaredKey, table_schema};
 
-/// The settings file that documents every key.
+/// The annotated `jobq.toml`, which has a comment and a value for every key.
 const DOCUMENT: &str = include_str!("../../embedded/jobq.toml");
 
 /// Returns the schema, in JSON Schema 2020-12.
@@ -71,7 +71,7 @@ fn add_keys(key: String, schema: &Value, keys: &mut Vec<String>) {
     }
 }
 
-/// The keys of the documented settings file, including those that are commented out.
+/// The keys that are written in `DOCUMENT`, including those that are commented out.
 struct Document {
     entries: Vec<Documented>,
 }

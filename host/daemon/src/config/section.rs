@@ -86,14 +86,15 @@ impl<'a, 'f> Section<'a, 'f> {
         }
     }
 
-    /// Rejects a key's value because it conflicts with other keys.
+    /// Reports the problem that `problem` builds, if the key `name` is set. Use this for a value that is valid by
+    /// itself but conflicts with other keys.
     pub(super) fn refuse(&mut self, name: &str, problem: impl FnOnce(&Setting<'_>) -> Problem) {
         if let Some(setting) = self.setting(name) {
             self.findings.problems.push(problem(&setting));
         }
     }
 
-    /// Adds a note about the value of a key.
+    /// Adds a warning at the value of the key `name`, if that key is set.
     pub(super) fn note(&mut self, name: &str, note: &str) {
         if let Some(setting) = self.setting(name) {
             self.findings.note(&setting.value.span, note);
@@ -174,7 +175,7 @@ pub(super) fn table<'k, T: Default + 'k>(declare: impl Fn(&mut Section<'_, '_>, 
         declare(&mut section, &mut read);
         (read, section.close())
     };
-    // Reading an absent table collects the declared keys for the schema.
+    // Keys are declared as they are read. So read a missing table once, only to collect its keys for the schema.
     let (_, keys) = read(String::new(), None, &mut Findings::default());
     Kind::with_findings(table_schema(&keys), move |setting, findings| {
         let (value, _) = read(setting.path.clone(), Some(setting.value), findings);
@@ -182,7 +183,8 @@ pub(super) fn table<'k, T: Default + 'k>(declare: impl Fn(&mut Section<'_, '_>, 
     })
 }
 
-/// Like [`table`], but the keys in `required` must be present.
+/// Creates the kind of an inline table in which the keys in `required` must be present. `declare` declares its keys and
+/// reads them into `T::default()`. `expected` describes the table if the value is of another type.
 pub(super) fn complete_table<'k, T: Default + 'k>(
     expected: &'static str,
     required: &'static [&'static str],

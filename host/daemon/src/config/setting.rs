@@ -28,11 +28,12 @@ impl<'a> Setting<'a> {
         self.value.span.origin() == Origin::Variable
     }
 
-    /// Returns the value as a string. The text of an environment variable is accepted even if it looks like a number.
+    /// Returns the value as a string. The text of an environment variable is accepted even if it looks like a number, a
+    /// list or an inline table.
     ///
     /// # Errors
     ///
-    /// Fails if the value is a table, or if it comes from the file and isn't a string.
+    /// Fails if the value comes from the file and isn't a string, or if a variable has set a key inside it.
     pub(super) fn text(&self, expected: &str) -> Result<&'a str, Problem> {
         match &self.value.shape {
             Shape::Text(text) => Ok(text),
@@ -44,7 +45,6 @@ impl<'a> Setting<'a> {
         }
     }
 
-    /// Whether the value is exactly this word.
     pub(super) fn is_word(&self, word: &str) -> bool {
         matches!(&self.value.shape, Shape::Text(text) if text == word)
     }
@@ -75,11 +75,6 @@ impl<'a> Setting<'a> {
         items
     }
 
-    /// Returns the value as a table.
-    ///
-    /// # Errors
-    ///
-    /// Fails if the value is not a table.
     pub(super) fn table(&self, expected: &str) -> Result<&'a Table, Problem> {
         match &self.value.shape {
             Shape::Table(table) => Ok(table),

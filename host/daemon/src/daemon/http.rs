@@ -95,7 +95,8 @@ impl Http {
     }
 
     fn hide_from_guests(&self, is_hidden: bool, settings: &Settings) {
-        // Hide the configured address even if this daemon doesn't listen there, because another daemon might.
+        // Block guests' access to the configured address even if this daemon doesn't listen there, because another
+        // daemon might.
         let address = self.server.as_ref().map(Server::address).or(self.address).or(settings.server.listen);
         self.sandbox.set_unauthenticated_api(if is_hidden { address } else { None });
     }
@@ -116,7 +117,7 @@ impl Http {
     }
 }
 
-/// Starts the server, or returns an error message with a remedy.
+/// Binds `address` and starts the server. An error is a message for the log, which usually says how to fix it.
 async fn serve(
     address: SocketAddr,
     settings: &Settings,
@@ -135,7 +136,8 @@ async fn serve(
         };
         format!("{reason}; set `listen` in [server] of jobq.toml to another address, or to \"off\"")
     })?;
-    // Reads get their own threads, so that a long list doesn't delay the daemon.
+    // Open a second store for the server's reads. It has its own threads, so a slow query doesn't delay the worker
+    // pool. If it can't be opened, the server reads through the daemon's store instead.
     let options = settings.store_options(Some(TIMEOUT));
     let reads = tokio::task::spawn_blocking(|| jobq_queue::open(options, OpenMode::Existing)).await;
     let reads = reads.ok().and_then(Result::ok).unwrap_or_else(|| store.clone());

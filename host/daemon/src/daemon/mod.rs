@@ -200,8 +200,8 @@ impl Daemon {
                 if let Some(reads) = reads {
                     reads.close().await;
                 }
-                // Close the writing store last. SQLite removes the write-ahead log only if the last connection may
-                // write.
+                // SQLite removes the write-ahead log only if the last connection to close is allowed to write. So close
+                // the store that writes after the one that only reads.
                 self.store.close().await;
             };
             tokio::select! {

@@ -28,8 +28,8 @@ const MAX_ANNOUNCED: usize = 5;
 /// The maximum number of finished jobs read per poll.
 const COUNTED: usize = 100;
 
-/// How far each poll looks back before the previous poll. A job's finish time is set before its transaction commits, so
-/// without the overlap a poll could miss the job.
+/// Each poll also reads the jobs that finished this long before the previous poll. A job's finish time is set before
+/// its transaction commits, so without this overlap, a poll could miss the job.
 const OVERLAP: Duration = Duration::from_secs(2);
 
 /// The maximum number of characters of a job's error in an event.

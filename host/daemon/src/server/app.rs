@@ -24,7 +24,6 @@ pub(crate) struct Setup {
     pub(crate) store: Arc<dyn Store>,
     /// A second store for the same queue. It has its own threads, so that slow reads don't delay the worker pool.
     pub(crate) reads: Arc<dyn Store>,
-    /// The settings in effect.
     pub(crate) settings: Settings,
     /// The daemon's name in the `worker` column.
     pub(crate) worker: String,
@@ -37,7 +36,7 @@ pub(crate) struct Setup {
     pub(crate) plugins: Arc<Registry>,
 }
 
-/// The state of the HTTP interface.
+/// The state that all request handlers share.
 pub(super) struct App {
     /// The daemon's own store, which is used for writes.
     pub(super) store: Arc<dyn Store>,
@@ -89,7 +88,8 @@ impl App {
         }
     }
 
-    /// Like [`jobq_queue::Monitor::overview`], but takes the numbers of completed and cancelled jobs from a cache.
+    /// Returns the number of jobs in each state, in total and by type. The totals of completed and cancelled jobs come
+    /// from a cache, so they may be out of date.
     pub(super) async fn overview(&self) -> Result<Overview, StoreError> {
         let types = self.reads.backlog().await?;
         let cached = self.counts().await?;
@@ -115,7 +115,7 @@ impl App {
         Queue { store: self.store.clone(), policies: Arc::new(self.settings().worker.job_types.policies()) }
     }
 
-    /// The settings in effect.
+    /// Returns the current settings. A later reload doesn't change the returned value.
     pub(super) fn settings(&self) -> Arc<Settings> {
         self.settings.borrow().clone()
     }

@@ -38,6 +38,7 @@ impl<T: Clone + Send + 'static> Cached<T> {
     /// Returns the cached value, and runs the query `read` if that value is missing or stale.
     ///
     /// If the query was slow last time, it runs in the background, and the caller gets the stale value without waiting.
+    /// This doesn't apply to a value that is older than `MAX_AGE`.
     pub(super) async fn get(
         &self,
         read: impl Future<Output = Result<T, StoreError>> + Send + 'static,

@@ -11,10 +11,10 @@ use tokio_util::task::AbortOnDropHandle;
 /// The minimum time between notifications. A busy queue changes thousands of times a second.
 const PAUSE: Duration = Duration::from_millis(25);
 
-/// How often to poll for writes if change notifications aren't available.
+/// How often to check the database for writes if the store has no way to be notified of them.
 const POLL: Duration = Duration::from_millis(100);
 
-/// How often to poll for writes despite change notifications, in case a notification was lost.
+/// How often to check the database for writes if the store is notified of them, in case a notification was lost.
 const MAX_POLL: Duration = Duration::from_secs(1);
 
 /// How long to wait before watching the store again after an error.

@@ -32,7 +32,7 @@ struct Latest {
     end: u64,
 }
 
-/// A position in the feed.
+/// One subscriber's position in the feed.
 pub(super) struct FeedReader {
     feed: Arc<Feed>,
     end: watch::Receiver<u64>,

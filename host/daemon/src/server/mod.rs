@@ -34,7 +34,6 @@ use self::transport::connections;
 pub use self::transport::tls::Certificate;
 use crate::config::Settings;
 
-/// A running HTTP server.
 pub(crate) struct Server {
     app: Arc<App>,
     address: SocketAddr,
@@ -69,7 +68,6 @@ impl Server {
         self.address
     }
 
-    /// The URL of the dashboard.
     pub(crate) fn url(&self) -> String {
         let scheme = if self.tls.load().is_some() { "https" } else { "http" };
         format!("{scheme}://{}", self.address)
@@ -97,7 +95,7 @@ impl Server {
         }
     }
 
-    /// Starts rejecting new jobs and failing readiness checks.
+    /// Starts rejecting requests that change the queue, and failing readiness checks. Also ends long polls and streams.
     pub(crate) fn begin_shutdown(&self) {
         self.app.stopping.cancel();
     }

@@ -107,14 +107,14 @@ impl Problem {
         Self { retry_after: Some(seconds), ..problem }
     }
 
-    /// The request's `lock_timeout` has passed.
+    /// Another process has held the database's lock for longer than the request's `lock_timeout`.
     pub(super) fn database_locked() -> Self {
         let problem = Self::unavailable("nothing was added, because another process holds the database's lock", 1);
         Self { code: "database_locked", ..problem }
             .hint("if it is your application's open transaction, insert the job in that transaction instead")
     }
 
-    /// Names the job types that the problem is about.
+    /// Sets the `types` member of the response, which lists the job types in a claim that were refused.
     pub(super) fn about_types(mut self, types: Vec<String>) -> Self {
         self.extensions.types = types;
         self

@@ -80,11 +80,10 @@ impl Routes {
 /// limits, query parameters and headers.
 type Describe = fn(Operation) -> Operation;
 
-/// Returns the router with all routes and their middleware.
 pub(super) fn router(app: Arc<App>) -> Router {
     let routes = Routes { app: app.clone(), router: Router::new(), description: Description::default() };
     let Routes { router, description, .. } = working(changing(reading(routes)));
-    // The OpenAPI document is serialized only once, because clients can request it without a token.
+    // Anyone can request the OpenAPI document without a token, so serialise it once here to keep those requests cheap.
     let document = ([(CONTENT_TYPE, "application/json")], Bytes::from(description.document().to_string()));
     router
         .route("/openapi.json", get(move || std::future::ready(document.clone())))

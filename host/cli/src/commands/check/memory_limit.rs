@@ -3,10 +3,10 @@
 use std::fs;
 use std::path::Path;
 
-/// Limits from here up mean "no limit", which cgroup v1 reports as a number near 2^63.
+/// A limit of at least this many bytes counts as no limit. cgroup v1 reports "no limit" as a number near 2^63.
 const UNLIMITED: u64 = 1 << 60;
 
-/// A limit, and what imposes it, such as `the memory limit of the cgroup`.
+/// A memory limit. `of` names its source for use in a message, such as `the memory limit of the cgroup`.
 #[derive(Debug, PartialEq, Eq)]
 pub(crate) struct MemoryLimit {
     pub(crate) bytes: u64,
@@ -47,8 +47,8 @@ fn of_hierarchy(root: &Path, line: &str) -> Option<u64> {
     }
 }
 
-/// Returns the lowest limit of a group and its ancestors. In a container, the group's own directory may be missing,
-/// and its limit is then found at the mount point.
+/// Returns the lowest limit that `file` holds for a cgroup or any of its ancestors. In a container, the cgroup's own
+/// directory may be missing, and its limit is then found at the mount point.
 fn smallest_limit(mount: &Path, group: &str, file: &str) -> Option<u64> {
     let limit = |group: &Path| fs::read_to_string(mount.join(group).join(file)).ok()?.trim().parse::<u64>().ok();
     Path::new(group).ancestors().filter_map(limit).filter(|bytes| *bytes < UNLIMITED).min()

@@ -48,16 +48,15 @@ pub(crate) struct Args {
     settings_only: bool,
 }
 
-/// The results of all checks.
 #[derive(Debug, Default)]
 struct Findings {
     /// Problems that stop something from working.
     problems: Vec<Problem>,
-    /// Notes, which don't affect the exit code.
+    /// Remarks that are printed but don't affect the exit code.
     notes: Vec<String>,
     /// Imports without a grant that probably come from the language's runtime. Only the JSON report lists them.
     ungranted: Vec<String>,
-    /// Types that can be served.
+    /// The job types that a daemon with these settings would run with a plugin.
     types: Vec<String>,
     /// Types that external workers run.
     external: Vec<String>,
@@ -131,7 +130,7 @@ pub(crate) fn run(args: &Args, context: &Context) -> anyhow::Result<Code> {
     }
 
     if findings.has_invalid_settings {
-        // Every other command also exits with this code for invalid settings.
+        // Invalid settings give `Usage` rather than `Problems`, as they do in every other command.
         Ok(Code::Usage)
     } else if findings.problems.is_empty() {
         Ok(Code::Ok)
@@ -169,8 +168,8 @@ fn check(args: &Args, context: &Context) -> anyhow::Result<Findings> {
     Ok(Findings { problems, has_invalid_settings, ..found })
 }
 
-/// Returns the names of the pushed plugins that a daemon would fetch. Errors are ignored, because [`check_machine`]
-/// reports a queue that can't be read.
+/// Returns the names of the plugins that a daemon would fetch from the database, where `jobq plugin push` stored them.
+/// Errors are ignored, because [`check_machine`] reports a queue that can't be read.
 fn pushed(settings: &Settings, context: &Context) -> Vec<String> {
     if !settings.plugins.fetches {
         return Vec::new();
@@ -180,7 +179,8 @@ fn pushed(settings: &Settings, context: &Context) -> Vec<String> {
     pushed.iter().map(|plugin| plugin.name.to_string()).collect()
 }
 
-/// Checks the valid settings against this machine, and against the plugins that a daemon here would fetch.
+/// Checks the settings against this machine and its plugin files. `pushed` names the plugins that a daemon would also
+/// fetch from the database.
 fn inspect(settings: &Settings, pushed: &[String]) -> anyhow::Result<Findings> {
     let written = Written::of(settings);
     let types = PluginTypes::read(&settings.plugins).with_fetched(pushed);
@@ -209,7 +209,8 @@ fn check_machine(settings: &Settings, written: &Written, types: &PluginTypes, fi
             if let Some(Obstacle { message, help }) =
                 requirements::server_obstacle(&settings.server_options(url.clone()))
             {
-                // The URL may contain a password, so point to the section header instead.
+                // A problem quotes the line that it refers to. The URL may contain a password, so this one refers to
+                // the `[queue]` header instead.
                 findings.problems.push(written.problem(&["queue"], message, "cannot be used", &help));
             }
         }
@@ -251,8 +252,8 @@ fn check_plugins(
         written.problem(&["jobs", name, "plugin"], message, "this type cannot be served", help)
     };
 
-    // Several types can share a file, so each file is loaded only once per kind of metering. `None` marks a file that
-    // failed to load.
+    // Several types can share a plugin file. Its compiled code differs only in whether it counts fuel, so the file is
+    // loaded at most once with fuel counting and once without. `None` marks a file that failed to load.
     let mut loaded: BTreeMap<_, Option<Version>> = BTreeMap::new();
     for name in types.names().filter(|name| !is_external(name, settings)) {
         let source = match types.serving(name) {
@@ -382,7 +383,7 @@ fn check_named_types(settings: &Settings, written: &Written, types: &PluginTypes
     }
 }
 
-/// Notes plugin files that no type uses.
+/// Adds a note for each plugin file that is unused because the settings give its type another handler.
 fn note_unused_files(settings: &Settings, written: &Written, findings: &mut Findings) {
     for (name, message) in unused_plugins(settings) {
         findings.notes.push(written.note(&["jobs", name, "handler"], &message));
@@ -398,7 +399,7 @@ fn note_unused_files(settings: &Settings, written: &Written, findings: &mut Find
     }
 }
 
-/// Notes files that look like plugins and are never loaded.
+/// Adds a note for each file that looks like a plugin but that a daemon would never load.
 fn note_ignored_files(settings: &Settings, findings: &mut Findings) {
     findings.notes.extend(ignored(&settings.plugins.dir).iter().map(ToString::to_string));
 

@@ -47,7 +47,8 @@ pub(crate) fn check_certificate(server: &Server) -> Result<Option<String>, Obsta
     Ok(Some(format!("the certificate in `{}` is valid until {}", files.cert.display(), when::both(ends, now))))
 }
 
-/// Checks that a SQLite database can be used. SQLite creates files next to the database, so this tries that too.
+/// Checks that a SQLite database file can be used. SQLite creates files next to the database, so this also tries to
+/// create a file in its directory.
 pub(crate) fn database_obstacle(database: &Path) -> Option<Obstacle> {
     if let Some(file) = UnownedFile::at(database) {
         return Some(Obstacle { message: file.to_string(), help: file.hint() });
@@ -118,7 +119,7 @@ pub(crate) fn server_obstacle(options: &PostgresOptions) -> Option<Obstacle> {
     }
 }
 
-/// Creates a file, writes a page to the disk, and removes it.
+/// Tests that `dir` is writable and has space, by writing and syncing a temporary file of 4 KiB.
 fn try_to_write(dir: &Path) -> Result<(), ErrorKind> {
     let tried = tempfile::Builder::new().prefix(".jobq-check-").tempfile_in(dir).and_then(|mut file| {
         file.write_all(&[0; 4096])?;
@@ -127,8 +128,8 @@ fn try_to_write(dir: &Path) -> Result<(), ErrorKind> {
     tried.map_err(|error| error.kind())
 }
 
-/// Returns a note if concurrent attempts could exceed the available memory. `types` has each type's memory limit and
-/// concurrency.
+/// Returns a note if `slots` concurrent attempts could exceed the available memory. `types` has each type's memory
+/// limit in bytes, and its concurrency limit if it has one.
 pub(crate) fn note_memory(slots: u32, types: Vec<(u64, Option<u32>)>) -> Option<String> {
     let needed = max_total_memory(slots, types);
     let MemoryLimit { bytes, of } = memory_limit::of_this_process(Path::new("/"))?;

@@ -10,14 +10,12 @@ pub(super) struct DemoJob {
     /// What the job demonstrates, for the first column of the table.
     pub(super) about: &'static str,
     pub(super) job: NewJob,
-    /// The expected status.
     pub(super) status: Status,
-    /// The expected number of counted attempts.
+    /// The expected number of attempts.
     pub(super) attempts: u32,
 }
 
 impl DemoJob {
-    /// Whether `job` ended as expected.
     pub(super) fn ended_as_expected(&self, job: &Job) -> bool {
         job.status == self.status && job.attempts == self.attempts
     }
@@ -39,14 +37,12 @@ impl DemoJob {
     }
 }
 
-/// A demo job that has finished.
 pub(super) struct FinishedJob {
     pub(super) demo_job: DemoJob,
     pub(super) job: Job,
     pub(super) attempts: Vec<AttemptRecord>,
 }
 
-/// Every job of the demo.
 pub(super) fn all() -> anyhow::Result<Vec<DemoJob>> {
     let mut demo_jobs = vec![
         demo_job("monthly totals", "process_csv", r#"{"path": "sales.csv", "format": "monthly"}"#)?.priority(10),

@@ -26,7 +26,6 @@ use crate::print::output::{Format, print_stderr};
 /// How long to wait without progress. Compiling a plugin takes many seconds on a slow machine.
 const TIMEOUT: Duration = Duration::from_secs(60);
 
-/// How often to check the progress.
 const POLL_INTERVAL: Duration = Duration::from_millis(100);
 
 /// The text that follows the options in `--help`.
@@ -109,7 +108,7 @@ async fn run_jobs(project: &DemoProject, store: Arc<dyn Store>, format: Format) 
     Ok(finished)
 }
 
-/// Shows the progress until all jobs have ended.
+/// Prints the job counts as they change, until all jobs have ended or the counts have stayed the same for `TIMEOUT`.
 async fn watch(store: &dyn Store, demo_jobs: &[(Id, DemoJob)]) -> anyhow::Result<()> {
     let is_terminal = std::io::stderr().is_terminal();
     let started = Instant::now();

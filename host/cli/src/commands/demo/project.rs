@@ -50,7 +50,8 @@ pub(super) struct DemoProject {
 }
 
 impl DemoProject {
-    /// Creates the project in the system's temporary directory. With `database`, its queue is in a new schema there.
+    /// Creates the project in the system's temporary directory. If `database` is a PostgreSQL URL, the settings put the
+    /// queue in a new schema of that database.
     pub(super) fn create(database: Option<&str>) -> anyhow::Result<Self> {
         // The directory is private, because the settings may contain the database's password.
         let dir =

@@ -43,7 +43,7 @@ fn row(end: &FinishedJob) -> [Cell; 9] {
     ]
 }
 
-/// Returns the JSON form of a row.
+/// Returns the object that `-o json` prints for a job in place of its table row.
 pub(super) fn object(end: &FinishedJob) -> Value {
     let duration: Duration = end.attempts.iter().map(|attempt| attempt.duration).sum();
     json!({

@@ -41,7 +41,7 @@ fn parser() -> impl TypedValueParser<Value = Bundled> {
     PossibleValuesParser::new(PLUGINS.map(|plugin| plugin.name)).try_map(|name| Bundled::find(&name).ok_or("unknown"))
 }
 
-/// What was installed.
+/// The JSON report of what was installed.
 #[derive(Debug, Serialize)]
 struct Added {
     r#type: &'static str,
@@ -94,7 +94,8 @@ fn destination(name: &str, settings: &Settings) -> Result<PathBuf, Failure> {
     Ok(settings.plugins.dir.join(file))
 }
 
-/// Appends `section` and creates its directories, provided that a daemon would accept the result.
+/// Appends `section` to the settings file, and creates the directories that it grants. Changes nothing if a daemon
+/// would reject the resulting settings.
 fn add_section(name: &str, section: &str, file: &Path) -> anyhow::Result<()> {
     let shown = file.display().to_string();
     let old = fs::read_to_string(file).with_context(|| format!("cannot read `{shown}`"))?;
@@ -111,7 +112,7 @@ fn add_section(name: &str, section: &str, file: &Path) -> anyhow::Result<()> {
     for dir in &settings.worker.job_types.of(name).grants.dirs {
         fs::create_dir_all(&dir.host).with_context(|| format!("cannot create `{}`", dir.host.display()))?;
     }
-    // Appending keeps the file's owner, mode and links.
+    // The file is appended to rather than replaced, so that it keeps its owner, mode and links.
     let appended = File::options().append(true).open(file).and_then(|mut file| file.write_all(addition.as_bytes()));
     appended.with_context(|| format!("cannot write `{shown}`"))
 }

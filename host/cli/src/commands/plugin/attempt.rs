@@ -28,7 +28,7 @@ const POLL_INTERVAL: Duration = Duration::from_millis(20);
 /// The maximum number of characters to show of a payload, a key or the name of a wait.
 const SHOWN: usize = 200;
 
-/// What all attempts of a command have in common.
+/// The plugin and the settings that are shared by every attempt of one `jobq plugin run`.
 pub(super) struct Setup<'a> {
     pub(super) sandbox: &'a Sandbox,
     pub(super) version: &'a Version,
@@ -52,7 +52,7 @@ pub(super) struct Attempt {
     pub(super) outcome: Outcome,
     /// Whether the handler reported a fatal error.
     pub(super) fatal: bool,
-    /// The delay that the handler asked for.
+    /// The delay before the next attempt, if the handler asked for one.
     pub(super) after_ms: Option<u64>,
     pub(super) result: Option<String>,
     pub(super) error: Option<String>,
@@ -89,7 +89,7 @@ struct LogLine {
     message: String,
 }
 
-/// A job that the guest asked for.
+/// A follow-up job that the guest enqueued. It is only reported, because there is no queue.
 #[derive(Debug, Serialize)]
 struct RequestedJob {
     r#type: String,
@@ -248,7 +248,8 @@ const fn tries(attempt: u32, max_attempts: u32) -> Tries<'static> {
     Tries { attempt, max_attempts: Some(max_attempts), earlier: &[] }
 }
 
-/// Resolves when the simulated crash occurs.
+/// Resolves when the crash that `--crash-after` or `--crash-after-finish` asks for occurs. Without one, it never
+/// resolves.
 async fn crashed(steps: Option<&Arc<StepsFile>>) {
     match steps {
         Some(steps) => steps.wait_for_crash().await,
@@ -319,7 +320,7 @@ impl Attempt {
         }
     }
 
-    /// Prints the jobs that the guest asked for to stderr.
+    /// Prints the follow-up jobs to stderr, each with whether a daemon would enqueue it.
     pub(super) fn print_follow_ups(&self) {
         for job in &self.follow_ups {
             let prefix = match job.fate {
@@ -392,7 +393,7 @@ impl LogLine {
     }
 }
 
-/// Formats a guest's log line for display.
+/// Formats a guest's log line, with its level in front. A line without a level gets its source, such as `stdout`.
 pub(super) fn line(line: &Line) -> String {
     labelled(line.level.unwrap_or_else(|| source(line.source)), &line.message)
 }

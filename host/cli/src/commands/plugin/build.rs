@@ -28,10 +28,10 @@ Examples:
   jobq plugin build
   jobq plugin run resize.wasm '{\"n\": 2}'";
 
-/// The outcome of a successful build.
+/// The JSON report of a successful build.
 #[derive(Debug, Serialize)]
 pub(super) struct Built {
-    /// The plugin, relative to the project.
+    /// The path of the `.wasm` file, relative to the project.
     pub(super) file: String,
     language: String,
     bytes: u64,

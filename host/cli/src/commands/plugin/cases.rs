@@ -30,7 +30,7 @@ pub(super) struct Case {
     expected: Expected,
 }
 
-/// The expectation. The default is that the attempt completes.
+/// How a test case's attempt must end. By default, it only has to complete.
 #[derive(Debug, Default, PartialEq, Deserialize)]
 #[serde(deny_unknown_fields)]
 struct Expected {
@@ -140,7 +140,7 @@ fn case(number: usize, line: &[u8], max_payload: usize) -> Result<Case, String> 
     })
 }
 
-/// A key next to `payload` that is probably a misspelled `expect`.
+/// Returns a key that is probably a misspelt `expect`, if the line has a `payload` key but no `expect`.
 fn misspelled_expect(keys: &BTreeMap<String, IgnoredAny>) -> Option<&str> {
     if !keys.contains_key("payload") || keys.contains_key("expect") {
         return None;
@@ -177,7 +177,7 @@ fn expected(expect: Value) -> Result<Expected, String> {
 }
 
 impl Case {
-    /// The difference between an attempt and the expectation, if there is one.
+    /// Describes the first way in which the attempt differs from the expectation, or returns `None` if the case passed.
     pub(super) fn difference(&self, run: &Attempt) -> Option<String> {
         let Expected { outcome, error, result, fatal, after_ms } = &self.expected;
         let message = run.error.as_deref().map_or(String::new(), |error| format!(": {error}"));

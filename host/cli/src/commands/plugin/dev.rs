@@ -83,10 +83,9 @@ fn run_cases(built: &Built, args: &Args, context: &Context) -> anyhow::Result<()
     Ok(())
 }
 
-/// The files to watch.
 struct Watched<'a> {
     dir: &'a Path,
-    /// The settings and the cases, which may be outside `dir`.
+    /// The settings file and the file of test cases, which may be outside `dir`.
     others: Vec<PathBuf>,
     /// Directories that handlers write to. Watching them would make each run trigger the next.
     outputs: Vec<PathBuf>,
@@ -125,7 +124,8 @@ impl<'a> Watched<'a> {
     }
 }
 
-/// Whether a file is a copy of this command's output, as `tee` makes. Watching it would rebuild endlessly.
+/// Whether a file ends with the `WAITING` line, and so is probably this command's own output, saved by `tee`. Treating
+/// it as a source would make each build trigger the next.
 fn is_own_log(path: &Path) -> bool {
     let mut end = [0; WAITING.len() + 1];
     let Ok(mut file) = File::open(path) else { return false };

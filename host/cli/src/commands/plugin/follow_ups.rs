@@ -26,7 +26,8 @@ pub(super) enum Fate {
     Dropped,
 }
 
-/// Collects an attempt's follow-up jobs. It also wraps the job's steps, because a follow-up commits with its step.
+/// Collects an attempt's follow-up jobs. A job that is enqueued inside a step is committed when that step finishes, so
+/// the guest's step calls also pass through here.
 pub(super) struct Collector {
     parent: JobType,
     job_types: Arc<JobTypes>,
@@ -34,7 +35,7 @@ pub(super) struct Collector {
     steps_file: Option<Arc<StepsFile>>,
     skips_sleeps: bool,
     outcomes: Outcomes,
-    /// The jobs that finished steps have created, in this attempt or an earlier one.
+    /// The ids of the follow-up jobs that finished steps have enqueued, in this attempt or an earlier one.
     children: Mutex<BTreeSet<Id>>,
     /// The name and the condition of the wait that suspended the job, if there was one.
     suspended_by: Mutex<Option<(String, WaitFor)>>,
@@ -81,7 +82,8 @@ impl Collector {
         }
     }
 
-    /// Returns the follow-up jobs. If several with the same fate share a unique key, only the last is kept.
+    /// Removes and returns the follow-up jobs, each with what a daemon would do with it. If several jobs have the same
+    /// unique key and the same `Fate`, only the last is kept.
     pub(super) fn take(&self) -> Vec<(NewJob, Fate)> {
         let committed = std::mem::take(&mut *self.committed.lock());
         let (on_completion, dropped) = self.uncommitted.lock().take();

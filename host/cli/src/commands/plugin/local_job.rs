@@ -12,7 +12,7 @@ use super::outcomes::Outcomes;
 use super::steps_file::StepsFile;
 use crate::context::Context;
 
-/// How many follow-ups of a stored job are read at once.
+/// The page size for reading a job's follow-up jobs from the queue.
 const PAGE: usize = 1_000;
 
 /// A job that exists only in this process.
@@ -28,7 +28,7 @@ pub(super) struct LocalJob {
     pub(super) steps_file: Option<Arc<StepsFile>>,
     /// The jobs that the steps of earlier attempts have created.
     pub(super) children: BTreeSet<Id>,
-    /// The outcomes of waits that the job's test case supplies.
+    /// How the handler's waits for signals or other jobs end, as given by the job's test case.
     pub(super) outcomes: Outcomes,
 }
 
@@ -73,7 +73,8 @@ impl StoredJob {
         })
     }
 
-    /// Copies the job. `attempt` defaults to the next attempt if the job is waiting, and to the last one otherwise.
+    /// Converts the job and its steps to an in-memory copy, so that running it doesn't change the queue. `attempt`
+    /// defaults to the next attempt if the job is waiting, and to the last counted one otherwise.
     pub(super) fn into_local(self, attempt: Option<u32>) -> LocalJob {
         let Self { job, steps, children } = self;
         let is_waiting = !job.status.is_terminal() && job.status != Status::Running;

@@ -38,7 +38,7 @@ pub(crate) fn needs(plugin: &Plugin, job_type: &str, settings: &Settings) -> Vec
                 let names = grants.env.keys().map(String::as_str).chain(settings.secret_names(job_type));
                 by_names(names, "env = { NAME = \"value\" }")
             }
-            // An HTTP handler needs these types for its own request.
+            // An HTTP handler needs this interface to receive its own request, even if it sends none.
             "wasi:http/types" if plugin.kind() == Kind::Http => Access::Free,
             granted_as => access(granted_as, grants),
         };
@@ -47,8 +47,11 @@ pub(crate) fn needs(plugin: &Plugin, job_type: &str, settings: &Settings) -> Vec
     needs
 }
 
-/// Pairs an interface with the name that its grant is looked up by. WASI preview 1 is a single interface, so its
-/// functions are split into groups.
+/// Pairs an interface with the name that its grant is looked up by, which is normally its name without the version.
+///
+/// WASI preview 1 has all of its functions in one interface, although they need different grants. It is therefore split
+/// into environment functions, file system functions and the rest. The first two get the name of their preview 2
+/// equivalent.
 fn by_grant(interface: Interface) -> Vec<(String, Interface)> {
     if interface.name != "wasi_snapshot_preview1" {
         return vec![(without_version(&interface.name).to_owned(), interface)];
@@ -78,8 +81,8 @@ pub(crate) struct Missing {
 
 /// Returns the imports that lack a grant, merging interfaces that the same setting would grant.
 pub(crate) fn missing(needs: &[Need]) -> Vec<Missing> {
-    // A plugin that embeds an interpreter imports every interface, whether or not its handler uses them. Importing all
-    // three of these is taken as a sign of that.
+    // A plugin that embeds an interpreter imports every interface, whether or not its handler uses them. A plugin that
+    // imports the queue, steps and outgoing HTTP interfaces together is assumed to be of that kind.
     let imports = |interface: &str| needs.iter().any(|need| without_version(&need.interface) == interface);
     let imports_everything =
         imports("jobq:handler/queue") && imports("jobq:handler/steps") && imports("wasi:http/outgoing-handler");
@@ -125,7 +128,8 @@ fn access(interface: &str, grants: &Grants) -> Access {
     }
 }
 
-/// Returns access that is limited to `names`. If there are none, the grant is missing, and `line` would add it.
+/// Returns `Granted` with the list of `names` that the settings allow. If there are none, returns `Missing` with
+/// `line`, an example of the setting to add.
 fn by_names<'a>(names: impl Iterator<Item = &'a str>, line: &str) -> Access {
     let names: Vec<_> = names.collect();
     if names.is_empty() { Access::Missing(line.to_owned()) } else { Access::Granted(names.join(", ")) }

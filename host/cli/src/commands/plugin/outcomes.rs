@@ -74,7 +74,8 @@ impl OutcomeArgs {
 }
 
 impl Outcomes {
-    /// Adds the outcome of the wait `name`, which must not have one yet.
+    /// Adds the outcome of the wait `name`. Fails if it already has one, or if an awaited job has a result without
+    /// being completed.
     pub(super) fn add(&mut self, name: &str, outcome: Outcome) -> Result<(), Failure> {
         if let Outcome::Jobs(jobs) = &outcome
             && jobs.iter().any(|job| job.result.is_some() && job.status() != Status::Completed)
@@ -92,7 +93,7 @@ impl Outcomes {
         Self(self.0.clone().into_iter().chain(overrides.0.clone()).collect())
     }
 
-    /// Decides a wait for a signal. Returns `None` if the job has to keep waiting.
+    /// Returns how the wait for the signal `name` ends, or `None` if the job has to keep waiting.
     pub(super) fn of_signal(&self, name: &str, timeout: Option<Duration>) -> Result<Option<WaitOutcome>, StepError> {
         match self.0.get(name) {
             Some(Outcome::Signal(signal)) => Ok(Some(WaitOutcome::Signal(signal.value().to_owned()))),
@@ -105,9 +106,11 @@ impl Outcomes {
         }
     }
 
-    /// Decides a wait for jobs by the daemon's rules. Returns `None` if the job has to keep waiting.
+    /// Returns how the wait `name` for the jobs `ids` ends, or `None` if the job has to keep waiting. Fails if a daemon
+    /// would refuse the wait.
     ///
-    /// `children` are the jobs that finished steps have created, and `readable` is the type's `read_results`.
+    /// `children` are the follow-up jobs that finished steps have enqueued. `readable` is the `read_results` setting:
+    /// the types of the parents whose results this job may read.
     pub(super) fn of_jobs(
         &self,
         name: &str,

@@ -33,7 +33,8 @@ pub(super) struct PluginFile {
     pub(super) job_type: JobType,
     pub(super) settings: Settings,
     pub(super) type_options: Arc<JobTypeOptions>,
-    /// Keeps `file` alive if it is a copy of a pushed plugin.
+    /// The temporary directory that holds `file`, if the plugin was copied from the database. Dropping it deletes the
+    /// copy.
     _pushed: Option<TempDir>,
 }
 
@@ -64,7 +65,7 @@ impl PluginFile {
         Ok(Self { settings, type_options, ..self })
     }
 
-    /// Returns how the plugin's type is metered, which decides how the plugin is compiled.
+    /// Returns whether the plugin's job type counts fuel. The plugin is compiled differently if it does.
     pub(super) fn metering(&self) -> Metering {
         self.type_options.limits.metering()
     }
@@ -93,7 +94,7 @@ impl PluginFile {
         load_file(&self.file, self.metering(), sandbox, cache, &compiler::child_process(&self.settings))
     }
 
-    /// The error for a file that doesn't load.
+    /// Converts a load error to a message and an exit code. For a missing file, suggests a plugin with a similar name.
     pub(super) fn load_failure(&self, error: &LoadFileError) -> Failure {
         let file = self.file.display();
         match error {
@@ -155,7 +156,9 @@ fn job_type(args: &FileArgs, settings: &Settings) -> Result<JobType, Failure> {
     Ok(job_type)
 }
 
-/// Returns `file`, or a temporary copy of the pushed plugin that a daemon would replace it with.
+/// Returns the path of the plugin that a daemon would run in place of `file`. If daemons fetch plugins from the
+/// database and one with this name was pushed, that is a copy in the returned temporary directory. Otherwise, it is
+/// `file` itself.
 fn deployed(file: PathBuf, settings: &Settings, context: &Context) -> anyhow::Result<(PathBuf, Option<TempDir>)> {
     if !settings.plugins.fetches {
         return Ok((file, None));

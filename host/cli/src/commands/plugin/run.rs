@@ -210,7 +210,7 @@ fn without_effects(grants: &Grants) -> Grants {
     Grants { env, secrets, dirs, enqueue, ..Grants::default() }
 }
 
-/// Says how the rerun of a stored job differs from an attempt in the daemon.
+/// Prints which job is being rerun, and notes on how the rerun differs from an attempt in the daemon.
 fn introduce(StoredJob { job, steps, .. }: &StoredJob, are_grants_withheld: bool) {
     let finished = steps.iter().filter(|step| step.value.is_some()).count();
     let id = cell(job.id.as_str(), 255);
@@ -260,7 +260,7 @@ struct CaseResult<'a> {
     line: usize,
     name: Option<&'a str>,
     passed: bool,
-    /// The difference from the expectation.
+    /// How the attempt differed from the expectation, or `None` if the case passed.
     difference: Option<String>,
     run: Attempt,
 }

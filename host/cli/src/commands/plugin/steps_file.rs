@@ -27,7 +27,7 @@ pub(super) struct StepsFile {
 /// The point at which to end the attempt, as if its process had been killed.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) enum Crash {
-    /// After the effect of this step, before its result is stored.
+    /// After the code of this step has run, but before its result is stored.
     AfterEffect(String),
     /// After the result of this step is stored.
     AfterFinish(String),
@@ -131,7 +131,6 @@ impl StepsFile {
         Ok(Self { path: path.to_owned(), document, crash, crashed, has_crashed })
     }
 
-    /// The id of the job.
     pub(super) fn job(&self) -> String {
         self.document.lock().job.clone()
     }
@@ -141,17 +140,17 @@ impl StepsFile {
         self.document.lock().children.iter().map(|id| Id::stored(id)).collect()
     }
 
-    /// Adds the jobs of a step that is about to finish. They are written together with its value.
+    /// Adds the follow-up jobs of a step that is about to finish. This doesn't save the file: their ids are saved
+    /// together with the step's result.
     pub(super) fn add_children(&self, ids: impl Iterator<Item = Id>) {
         self.document.lock().children.extend(ids.map(|id| id.to_string()));
     }
 
-    /// The number of the next attempt.
     pub(super) fn next_attempt(&self) -> u32 {
         self.document.lock().attempts.saturating_add(1)
     }
 
-    /// Notes in the file that attempt `number` starts.
+    /// Records in the file that attempt `number` has started.
     ///
     /// # Errors
     /// Fails if the file can't be written.
@@ -161,7 +160,6 @@ impl StepsFile {
         self.write(&document).map_err(Failure::usage)
     }
 
-    /// Waits for the simulated crash.
     pub(super) async fn wait_for_crash(&self) {
         self.crashed.notified().await;
     }
@@ -179,7 +177,7 @@ impl StepsFile {
         })
     }
 
-    /// Returns the step of a requested crash that never happened.
+    /// Returns the name of the step at which a crash was requested, if that crash hasn't happened.
     pub(super) fn missed_crash(&self) -> Option<&str> {
         let (Crash::AfterEffect(step) | Crash::AfterFinish(step)) = self.crash.as_ref()?;
         if *self.has_crashed.lock() { None } else { Some(step) }

@@ -18,7 +18,7 @@ use crate::commands::status::{counted, paused};
 use crate::print::output::{Column, cell};
 use crate::print::{output, render};
 
-/// The result of one poll.
+/// Everything that one frame shows, as read from the queue.
 pub(super) struct Facts {
     now: Timestamp,
     overview: Overview,
@@ -33,7 +33,6 @@ pub(super) struct Facts {
 /// The window over which rates are computed.
 const MINUTE: Duration = Duration::from_secs(60);
 
-/// The maximum number of running jobs to read.
 const MAX_RUNNING: usize = 200;
 
 impl Facts {
@@ -60,7 +59,8 @@ impl Facts {
         lines.extend(paused(&self.states).into_iter().map(render::note));
         lines.push(String::new());
 
-        // The table of types gets the rows that the running jobs don't need, and at least half of all free rows.
+        // Two tables share the remaining lines. The table of types gets the lines that the table of running jobs
+        // doesn't need, but at least half of them.
         let room = height.saturating_sub(lines.len() + 2);
         let types = room.saturating_sub(self.running.len() + 2).max(room / 2);
         lines.extend(self.types(types).lines().map(str::to_owned));
@@ -179,7 +179,8 @@ impl Facts {
     }
 }
 
-/// Sums each type's activity over one minute. The current period is left out, because it is still incomplete.
+/// Sums each type's activity over the last minute. The store counts activity in periods of 15 seconds, and the current
+/// period is left out because it is still incomplete.
 fn last_minute(activities: Activities) -> BTreeMap<String, Activity> {
     let to = activities.now.floor(Activities::PERIOD);
     let from = to.before(MINUTE);

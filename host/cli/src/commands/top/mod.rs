@@ -39,7 +39,7 @@ pub(crate) struct Args {
     every: Duration,
 }
 
-/// The minimum poll interval.
+/// A shorter `--every` is raised to this.
 const MIN_INTERVAL: Duration = Duration::from_millis(200);
 
 pub(crate) fn run(args: &Args, context: &Context) -> anyhow::Result<Code> {
@@ -56,7 +56,7 @@ pub(crate) fn run(args: &Args, context: &Context) -> anyhow::Result<Code> {
         let mut ticks = interval(args.every.max(MIN_INTERVAL));
         ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
 
-        // Read once before switching screens, so that an error stays visible.
+        // The first read comes before the switch to the alternate screen, so that an error stays visible.
         let mut facts = Facts::read(&*store).await?;
         let screen = Screen::enter();
         let mut keys = keys();

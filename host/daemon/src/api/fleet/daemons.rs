@@ -141,7 +141,7 @@ fn describe_version(digest: &str, workers: &[&str]) -> String {
     }
 }
 
-/// The daemons that serve a type.
+/// Returns the daemons that serve `job_type`, or will once its plugin is compiled. Paused daemons are left out.
 pub(crate) fn serving<'d>(job_type: &str, daemons: &'d [Daemon]) -> impl Iterator<Item = &'d Daemon> {
     daemons.iter().filter(move |daemon| served(daemon).any(|plugin| plugin.job_type == job_type))
 }

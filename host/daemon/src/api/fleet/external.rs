@@ -17,8 +17,10 @@ pub(crate) fn last_polled(job_type: &str, daemons: &[Daemon]) -> Option<Timestam
     reports(job_type, daemons).map(|report| report.since).max()
 }
 
-/// Returns whether any worker has polled for jobs of an external type since the daemons started. A daemon's report has
-/// a `reason` only until the first poll.
+/// Returns whether any worker has polled for jobs of an external type since the daemons started.
+///
+/// Until the first poll, a daemon puts a note in the `reason` field of its report for the type. A report without a
+/// `reason` therefore means that a worker has polled.
 pub(crate) fn was_polled(job_type: &str, daemons: &[Daemon]) -> bool {
     reports(job_type, daemons).any(|report| report.reason.is_none())
 }

@@ -11,7 +11,7 @@ use crate::api::format::when;
 use crate::api::{Code, Failure, RequestError};
 use crate::config::{Settings, suggest};
 
-/// The maximum number of characters in a reason.
+/// The maximum number of characters in the reason that a user gives for a pause.
 const MAX_REASON: usize = 500;
 
 /// A pause of one job type or of all types.

@@ -34,7 +34,7 @@ impl JsonSchema for Instant {
     }
 }
 
-/// A duration in whole milliseconds.
+/// Converts `duration` to whole milliseconds, rounding down and saturating at `u64::MAX`.
 pub(crate) fn millis(duration: Duration) -> u64 {
     u64::try_from(duration.as_millis()).unwrap_or(u64::MAX)
 }

@@ -13,7 +13,7 @@ use thiserror::Error;
 use super::new_job::ManyJobs;
 use crate::api::format::cell::cell;
 
-/// The maximum number of tags and dependencies across all jobs.
+/// The maximum number of tags and dependencies, summed over all the jobs in one body.
 const MAX_ENTRIES: usize = 500_000;
 
 /// Parsing stops after this many invalid jobs.

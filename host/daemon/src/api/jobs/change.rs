@@ -164,8 +164,8 @@ impl Change {
         let mut sum = Batch::default();
         let mut jobs = jobs.to_vec();
         if matches!(self, Self::Retry(_)) {
-            // Parents are older than their children, so sorting retries them first. Otherwise, a child could start
-            // before a later batch has retried its parent.
+            // A parent is normally inserted before its children, so sorting by row puts it first. Otherwise, a child
+            // could start before a later batch has retried its parent.
             jobs.sort_unstable();
         }
 
@@ -195,7 +195,8 @@ impl Change {
         }
 
         if matches!(self, Self::Delete) {
-            // Erasing waits for the database's readers, so it is done once at the end instead of after each batch.
+            // Deleted data can remain in the database's files until it is erased. Erasing waits for the database's
+            // readers, so it is done once at the end instead of after each batch.
             queue.store.erase_deleted().await;
         }
         Ok(sum)
@@ -380,7 +381,6 @@ pub struct ChangedJob {
 }
 
 impl ChangedJob {
-    /// Describes a job whose state has changed from `was` to `now`.
     pub(crate) fn new(id: &Id, was: Status, now: &'static str) -> Self {
         Self { id: id.as_str().to_owned(), was: Some(was.as_str()), status: Some(now), error: None }
     }

@@ -11,13 +11,13 @@ use super::error_pattern::error_pattern;
 use crate::api::format::cell::first_line;
 use crate::api::format::instant::Instant;
 
-/// The maximum number of dead jobs to group, newest first.
+/// Only this many dead jobs are grouped: the ones that died most recently.
 const GROUPED: usize = 10_000;
 
 /// An error's first line is cut to this many characters before it is shown or compared.
 const MAX_ERROR: usize = 300;
 
-/// The number of hex digits in a fingerprint.
+/// The number of hex digits in a group's fingerprint, which is a hash of its job type and error pattern.
 const FINGERPRINT: usize = 16;
 
 /// Dead jobs, grouped by type and error.

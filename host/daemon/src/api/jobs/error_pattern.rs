@@ -7,7 +7,8 @@ use hyper::StatusCode;
 
 const PLACEHOLDER: &str = "…";
 
-/// The most words that a quoted value can have. Longer quotations are usually messages, such as an HTTP response.
+/// Quoted text is masked only if it has at most this many words. Longer text is usually a message, such as an HTTP
+/// response, and not a variable value.
 const MAX_QUOTED_WORDS: usize = 2;
 
 /// After one of these words, quoted text is an identifier, as in "missing field `to`", and stays in the pattern.
@@ -53,7 +54,7 @@ fn is_in_token(c: char) -> bool {
     c.is_ascii_alphanumeric() || "._-+@/\\".contains(c)
 }
 
-/// Returns the words of `text`, last first.
+/// Returns the words of `text` in reverse order.
 fn last_words(text: &str) -> impl Iterator<Item = &str> {
     text.rsplit(|c: char| !c.is_alphanumeric()).filter(|word| !word.is_empty())
 }

@@ -11,7 +11,7 @@ pub struct LogReader {
     /// The number of lines that have been read and that the store still has.
     seen: usize,
     last: Option<LogLine>,
-    /// The number of lines read from the attempt that wrote `last`.
+    /// The number of lines read so far from one attempt: the one that wrote the most recently read line, `last`.
     of_last: usize,
 }
 

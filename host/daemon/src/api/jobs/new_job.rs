@@ -80,11 +80,11 @@ impl JobFields {
         settings.queue.max_payload.saturating_add(64 << 10)
     }
 
-    /// Parses a JSON object.
+    /// Parses one job from the JSON text `object`.
     ///
     /// # Errors
     ///
-    /// Fails if it isn't an object, or has unknown fields or invalid values.
+    /// Fails if the text isn't a JSON object, or has unknown fields or invalid values.
     pub(crate) fn parse(object: &[u8]) -> Result<Self, String> {
         if !object.trim_ascii_start().starts_with(b"{") {
             return Err("it is not a JSON object".to_owned());
@@ -211,11 +211,11 @@ impl<'s> ManyJobs<'s> {
         self.job(fields).map_err(|failure| failure.in_one_line())
     }
 
-    /// Validates the next job of the batch, and resolves the names of its parents.
+    /// Validates the next job of the batch, and resolves the names of its parents to ids.
     ///
     /// # Errors
     ///
-    /// Fails if a field is wrong.
+    /// Fails if a field is invalid, the job type is unknown, or an earlier job has the same `ref`.
     fn job(&mut self, mut fields: JobFields) -> Result<NewJob, Failure> {
         let id = if self.accepts_ids { fields.id.take() } else { None };
         let mut job = fields.job(fields.payload(), self.settings)?;
@@ -269,7 +269,7 @@ pub(crate) fn due(at: Option<&str>, delay: Option<&str>) -> Result<Option<Due>, 
     }
 }
 
-/// Parses the timeout of an attempt, which must not exceed `max`.
+/// Parses the timeout of an attempt. Fails if it is longer than `max`.
 pub(crate) fn timeout(text: &str, max: Duration) -> Result<Duration, Failure> {
     job_options::timeout(text, max).map_err(refused)
 }
@@ -283,7 +283,6 @@ fn refused(error: JobOptionError) -> Failure {
     }
 }
 
-/// Converts an error to a usage failure.
 pub(crate) fn usage(error: impl Display) -> Failure {
     Failure::usage(error.to_string())
 }

@@ -19,8 +19,8 @@ const OWN_DIRECTORY: &str = "move the handler's files to a separate directory, s
 #[derive(Clone, Debug)]
 pub struct Exposure {
     shared_cache: Option<PathBuf>,
-    /// The files that were protected at startup. The daemon keeps using its original database, cache and plugin
-    /// directory even if a reload names other paths.
+    /// The files that were protected at startup. They stay protected, because the daemon keeps using its original
+    /// database, cache and plugin directory even if a reload names other paths.
     initial_assets: Vec<Asset>,
     /// Every grant that has been in effect since startup. A running attempt may still use such a grant, and a finished
     /// one may have left symbolic links in its directory.

@@ -158,15 +158,15 @@ fn backoff<'k>() -> Kind<'k, Backoff> {
     })
 }
 
-/// The trial rules for new versions of a plugin.
+/// The `trial` table as it is written: the rules for new plugin versions, and the key `off`, which disables them.
 #[derive(Default)]
 struct Trial {
     rules: TrialRules,
     is_off: bool,
 }
 
-/// The value of `trial`, which is `None` with `off = true`. As with [`backoff`], a type's table replaces the table in
-/// `[defaults]`.
+/// The value of `trial`, which is `None` with `off = true`. A type's table replaces the table in `[defaults]`, so a key
+/// that it omits gets the built-in default.
 fn trial<'k>() -> Kind<'k, Option<TrialRules>> {
     let table = section::table(|section, Trial { rules, is_off }: &mut Trial| {
         let attempts = count(1, "a number of attempts")

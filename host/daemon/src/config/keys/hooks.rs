@@ -19,7 +19,6 @@ use crate::config::source::tree::{Entry, Shape, Value};
 const LATE: std::ops::RangeInclusive<Duration> = Duration::from_secs(1)..=Duration::from_secs(366 * 86_400);
 const EVERY: std::ops::RangeInclusive<Duration> = Duration::from_secs(1)..=Duration::from_secs(86_400);
 
-/// The hooks that the settings name.
 #[derive(Debug, Default)]
 pub(crate) struct Hooks {
     pub(crate) all: Vec<HookOptions>,

@@ -53,7 +53,7 @@ const FOR_PLUGINS: &[&str] = &[
 
 const START_WITHIN: RangeInclusive<Duration> = Duration::from_secs(1)..=Duration::from_secs(366 * 86_400);
 
-/// The job types that the settings name.
+/// The result of reading all `[jobs.NAME]` tables.
 #[derive(Debug, Default)]
 pub(crate) struct Jobs {
     pub(crate) by_type: BTreeMap<JobType, Arc<JobTypeOptions>>,
@@ -129,7 +129,8 @@ impl Jobs {
     }
 }
 
-/// Returns which plugin versions may serve a type that has no `digest` setting.
+/// Returns which plugin versions may serve a type that isn't pinned to one version by a `digest` setting. If the type
+/// has trials, each version must first be admitted by name. Otherwise, any version that loads may serve.
 pub(crate) fn admission(options: &JobTypeOptions) -> Admission {
     if options.trial.is_some() { Admission::Named } else { Admission::Every }
 }

@@ -45,7 +45,7 @@ fn count<'k>(expected: &'static str) -> Kind<'k, NonZeroU32> {
     integer(COUNT, expected).map(non_zero)
 }
 
-/// Converts a number that is known to be within [`COUNT`].
+/// Converts `count`, which the caller has already checked to be within [`COUNT`].
 fn non_zero(count: i64) -> NonZeroU32 {
     u32::try_from(count).ok().and_then(NonZeroU32::new).unwrap_or(NonZeroU32::MIN)
 }

@@ -15,7 +15,6 @@ use crate::config::setting::Setting;
 use crate::config::source::tree::{Entry, Shape, Value};
 use crate::config::{kind, suggest};
 
-/// The schedules that the settings name.
 #[derive(Debug, Default)]
 pub(crate) struct Schedules {
     pub(crate) specs: Vec<ScheduleSpec>,
@@ -74,7 +73,7 @@ fn millis(duration: Duration) -> i64 {
     i64::try_from(duration.as_millis()).unwrap_or(i64::MAX)
 }
 
-/// Reports keys that are missing or mutually exclusive.
+/// Checks that a schedule has a `type` and exactly one of `cron` and `every`, and doesn't combine `every` with `zone`.
 fn check_type_and_times(entry: &Entry, findings: &mut Findings) {
     let Shape::Table(table) = &entry.value.shape else { return };
     let path = subtable_path("schedules", &entry.key);

@@ -299,7 +299,7 @@ impl SecretSource {
             .at(&self.span, expected)
     }
 
-    /// Adds a note if every user of this machine can read the file.
+    /// Adds a warning if the secret is in a file that every user of this machine can read.
     pub(crate) fn note_if_world_readable(&self, findings: &mut Findings) {
         let Store::File(file) = &self.from else { return };
         let mode = std::fs::metadata(file).map_or(0, |metadata| metadata.permissions().mode());

@@ -98,7 +98,6 @@ impl Default for Server {
     }
 }
 
-/// Reads `[server]`.
 pub(crate) fn read(section: &mut Section<'_, '_>, base: &Path) -> Server {
     let mut server = Server::default();
     section.key("listen", address().map(Some).or_word("off", None), &mut server.listen);

@@ -123,7 +123,6 @@ pub(crate) fn served_types<'k>() -> Kind<'k, ServedTypes> {
     types.or_word("all", ServedTypes::All)
 }
 
-/// The settings in `[plugins]`.
 pub(crate) struct Plugins {
     pub(crate) dir: PathBuf,
     /// Whether plugins that were pushed to the database are fetched into `dir`.

@@ -82,7 +82,8 @@ const NAMED: [NamedTables; 3] = [
     NamedTables { section: "hooks", what: "hook" },
 ];
 
-/// Returns the path of the key that a variable sets, or `None` if there is no such section.
+/// Returns the path of the key that the variable `JOBQ_SECTION__KEY` sets, such as `["worker", "lease"]`. Returns
+/// `None` if `section` isn't one of `sections`. `name` is the span of the variable's name, for problems.
 fn path(
     root: &Table,
     sections: &[&str],

@@ -74,7 +74,6 @@ fn read_bytes(path: &Path) -> io::Result<Vec<u8>> {
     Ok(bytes)
 }
 
-/// The text of a file.
 #[derive(Debug)]
 pub(crate) struct Text {
     pub(crate) path: PathBuf,

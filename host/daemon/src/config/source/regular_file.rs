@@ -13,7 +13,7 @@ use rustix::fs::OFlags;
 ///
 /// Fails if the file can't be read, or isn't a regular file.
 pub(crate) fn read_regular_file(path: &Path, max: u64) -> io::Result<Vec<u8>> {
-    // Opening a pipe without a writer would otherwise block.
+    // Without `O_NONBLOCK`, opening a named pipe that has no writer would block.
     let flags = OFlags::NONBLOCK.bits().cast_signed();
     let file = File::options().read(true).custom_flags(flags).open(path)?;
     if !file.metadata()?.is_file() {

@@ -70,7 +70,6 @@ impl Span {
         Self { source: Arc::clone(source), range: start..end }
     }
 
-    /// The text of the span, as it is written.
     pub(crate) fn text(&self) -> &str {
         &self.source.text.inner()[self.range.clone()]
     }

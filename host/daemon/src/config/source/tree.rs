@@ -10,7 +10,6 @@ use toml::de::{DeTable, DeValue};
 use super::span::{Origin, Source, Span};
 use crate::config::problem::{Problem, shown};
 
-/// A value and its location.
 #[derive(Clone, Debug)]
 pub(crate) struct Value {
     pub(crate) shape: Shape,
@@ -48,7 +47,6 @@ pub(crate) struct Table {
     pub(crate) entries: Vec<Entry>,
 }
 
-/// A key and its value.
 #[derive(Clone, Debug)]
 pub(crate) struct Entry {
     pub(crate) key: String,
@@ -86,7 +84,7 @@ impl Table {
     }
 }
 
-/// Parses the text of a file.
+/// Parses `source` as TOML.
 ///
 /// # Errors
 ///
@@ -140,7 +138,7 @@ fn value(written: &Spanned<DeValue<'_>>, source: &Arc<Source>) -> Value {
     Value { shape, span: Span::new(source, written.span()) }
 }
 
-/// Parses an environment variable, and returns the span of its name and its value.
+/// Parses the environment variable `name=text`. Returns the span of the name, and the parsed value.
 ///
 /// If `text` is a single TOML value, such as `8` or `["a", "b"]`, it is parsed as TOML. Any other text is taken as a
 /// string, so strings need no quotes.

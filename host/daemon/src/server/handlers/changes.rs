@@ -99,7 +99,7 @@ impl From<&Selected> for Changed {
     }
 }
 
-/// Edits a pending or failed job.
+/// Edits a pending or failed job, and responds with the edited job if the client may read it.
 pub(crate) async fn edit(
     State(app): State<Arc<App>>,
     client: Client,

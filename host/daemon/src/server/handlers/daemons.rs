@@ -20,7 +20,6 @@ pub(crate) struct Daemons {
     daemons: Vec<DaemonObject>,
 }
 
-/// Lists the running daemons.
 pub(crate) async fn daemons(State(app): State<Arc<App>>) -> Result<Json<Daemons>, Problem> {
     let daemons = running(&*app.reads).await?;
     Ok(Json(Daemons { daemons: daemons.iter().map(DaemonObject::from).collect() }))
@@ -37,7 +36,6 @@ pub(crate) async fn pause(
     set_paused(&app, &worker, true, author).await
 }
 
-/// Resumes a paused daemon.
 pub(crate) async fn resume(
     State(app): State<Arc<App>>,
     Path(worker): Path<String>,

@@ -40,7 +40,7 @@ pub(crate) struct GroupRetry {
     only: Option<JobSet>,
 }
 
-/// Retries a group of dead jobs.
+/// Retries the dead jobs in the group with this fingerprint. Their finished steps are kept.
 pub(crate) async fn retry(
     State(app): State<Arc<App>>,
     client: Client,

@@ -23,7 +23,7 @@ use crate::server::request::parameters::Parameters;
 use crate::server::request::view::View;
 use crate::server::response::Created;
 
-/// The maximum size of a bulk request's body, in bytes.
+/// The maximum size of a bulk request's body in bytes, unless `max_payload` is larger.
 const MAX_BULK: usize = 64 << 20;
 
 /// The maximum number of jobs in one request.
@@ -42,7 +42,7 @@ pub(crate) struct EnqueuedJobs {
     jobs: Vec<EnqueuedObject>,
 }
 
-/// Enqueues a job.
+/// Enqueues one job. The status is 201 if the job was added, and 200 if another job already holds its unique key.
 pub(crate) async fn add(
     State(app): State<Arc<App>>,
     client: Client,
@@ -133,13 +133,13 @@ async fn validate_many(
     Ok(jobs)
 }
 
-/// The maximum size of a body with many jobs, in bytes.
+/// Returns the size limit of a bulk request's body in bytes: `MAX_BULK`, or `max_payload` if that is larger.
 pub(crate) fn max_bulk(settings: &Settings) -> usize {
     MAX_BULK.max(settings.queue.max_payload)
 }
 
-/// Returns the request's trace, for jobs that have none of their own. An invalid header is ignored, as the standard
-/// requires.
+/// Returns the request's `traceparent` header, for jobs that have no trace of their own. An invalid header is ignored,
+/// as the W3C Trace Context standard requires.
 fn trace_of(headers: &HeaderMap) -> Option<TraceParent> {
     TraceParent::parse(headers.get("traceparent")?.to_str().ok()?).ok()
 }

@@ -28,7 +28,8 @@ const LAST_EVENT_ID: HeaderName = HeaderName::from_static("last-event-id");
 /// Tells nginx not to buffer events.
 const PROXY_BUFFERING: HeaderName = HeaderName::from_static("x-accel-buffering");
 
-/// An idle stream sends a comment this often, so that each side notices when the other has disconnected.
+/// An idle stream sends a comment line this often, so that each side notices when the other has disconnected. Clients
+/// ignore comment lines in server-sent events.
 const ALIVE: Duration = Duration::from_secs(15);
 
 const COMMENT: Bytes = Bytes::from_static(b":\n\n");

@@ -10,7 +10,7 @@ use jobq_queue::{Daemon, StoreError, Timestamp};
 
 use crate::server::app::App;
 
-/// Reports that the daemon is responding.
+/// Always succeeds. It doesn't use the database, so it only shows that the daemon is responding.
 pub(crate) async fn livez() -> String {
     "ok\n".to_owned()
 }

@@ -155,7 +155,8 @@ fn deployments(versions: &[VersionRecord], from: Instant) -> Vec<Deployment> {
 }
 
 impl History {
-    /// Builds the buckets for one type, or for all types.
+    /// Sums `activities` into equal time intervals that cover `range`. Only `job_type` is counted, or every type if it
+    /// is `None`. `deployments` is left empty.
     fn new(activities: &Activities, range: Range, job_type: Option<&str>) -> Self {
         let bucket_length = range.bucket_length();
         let to = activities.now.floor(bucket_length).after(bucket_length);

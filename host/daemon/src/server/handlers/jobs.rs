@@ -26,10 +26,8 @@ use crate::server::request::parameters::Parameters;
 use crate::server::request::view::View;
 use crate::server::response::JsonOrEvents;
 
-/// The maximum number of jobs on a page.
 const MAX_PAGE_SIZE: usize = 200;
 
-/// The default number of jobs on a page.
 const DEFAULT_PAGE_SIZE: usize = 50;
 
 /// How long a search may scan jobs before it returns a partial page.
@@ -38,7 +36,7 @@ const TIMEOUT: Duration = Duration::from_secs(1);
 /// The maximum number of matching jobs to count.
 const COUNTED: usize = 10_000;
 
-/// The maximum time to wait for a job to finish.
+/// The longest that a request waits for a job to finish. A longer `wait` parameter is reduced to this.
 const MAX_WAIT: Duration = Duration::from_secs(60);
 
 /// The maximum number of log lines in a response.
@@ -99,7 +97,8 @@ pub(crate) async fn list(
     Ok(Json(page(&view, filter).await?))
 }
 
-/// Returns the filter with its sort order. By default, finished jobs are sorted by when they finished.
+/// Converts the request's filter to the store's, sorted by `sort`. Without `sort`, jobs are sorted by when they
+/// finished if the filter names only final states, and otherwise by when they were enqueued.
 async fn in_order(view: &View<'_>, which: &JobFilter, sort: Option<Order>) -> Result<Filter, Problem> {
     let order = sort.unwrap_or(if which.is_for_ended() { Order::Ended } else { Order::Created });
     let by = if order == Order::Ended { JobTime::Ended } else { JobTime::Created };
@@ -133,7 +132,7 @@ async fn time_reached(view: &View<'_>, filter: &Filter) -> Result<Option<Timesta
     Ok(next.jobs.first().map(|job| job.created_at))
 }
 
-/// Counts jobs.
+/// Counts the jobs that match a filter, up to `COUNTED`.
 pub(crate) async fn count(
     State(app): State<Arc<App>>,
     client: Client,
@@ -233,7 +232,7 @@ pub(crate) fn lane_of_logs(request: &Parts) -> Lane {
     if wants_events(&request.headers) { Lane::Stream } else { Lane::Ordinary }
 }
 
-/// Explains why a job isn't running.
+/// Explains why a job isn't running. A token that is limited to some job types learns nothing about the others.
 pub(crate) async fn why(
     State(app): State<Arc<App>>,
     client: Client,

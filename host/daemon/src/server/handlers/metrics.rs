@@ -23,9 +23,7 @@ use crate::api::fleet::daemons;
 use crate::server::app::App;
 use crate::server::problem::Problem;
 
-/// Renders the metrics.
-///
-/// They are listed in `docs/reference/metrics.md`.
+/// Responds with the metrics that are listed in `docs/reference/metrics.md`.
 pub(crate) async fn metrics(State(app): State<Arc<App>>) -> Result<([(HeaderName, &'static str); 1], String), Problem> {
     let text = Facts::read(&app).await?.render();
     let text = text.map_err(|error| Problem::new(StatusCode::INTERNAL_SERVER_ERROR, "internal", error.to_string()))?;
@@ -218,7 +216,7 @@ impl Facts {
     }
 }
 
-/// The window over which peak memory is reported.
+/// `jobq_peak_memory_bytes` reports the highest memory use of the attempts within this much time before now.
 const PEAK: Duration = Duration::from_secs(300);
 
 fn of_activity(activities: &Activities) -> [MetricFamily; 6] {

@@ -83,7 +83,7 @@ struct Version {
     since: Instant,
 }
 
-/// Lists the plugins of each daemon.
+/// Lists the plugins of every running daemon, for the job types that the client's token covers.
 pub(crate) async fn plugins(State(app): State<Arc<App>>, client: Client) -> Result<Json<Plugins>, Problem> {
     let facts = PluginFacts::read(&*app.reads).await?;
     let settings = app.settings();

@@ -65,7 +65,6 @@ impl Recent {
     /// How much activity history to pass to [`by_type`](Self::by_type).
     pub(crate) const READ: Duration = Duration::from_secs(3600);
 
-    /// Returns the statistics of each type.
     pub(crate) fn by_type(activities: &Activities) -> BTreeMap<String, Self> {
         activities
             .by_type()

@@ -13,7 +13,7 @@ use crate::server::problem::Problem;
 use crate::server::request::access::Client;
 use crate::server::request::view::View;
 
-/// The maximum size of a value in the response, in bytes.
+/// A step's value is truncated to this many bytes in the response.
 const MAX_VALUE: usize = 16 << 10;
 
 /// The steps of a job.
@@ -43,7 +43,6 @@ impl From<StoredStep> for StepValue {
     }
 }
 
-/// Returns the values of a job's steps.
 pub(crate) async fn values(
     State(app): State<Arc<App>>,
     client: Client,

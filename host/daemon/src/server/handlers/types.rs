@@ -89,7 +89,7 @@ pub(crate) async fn pause(
     Ok(Json(PauseObject::of(&scope, &pause)))
 }
 
-/// Ends a pause.
+/// Ends the pause of a job type, or the pause of all types if the name is `*`. Responds with the pause that has ended.
 pub(crate) async fn resume(
     State(app): State<Arc<App>>,
     client: Client,

@@ -33,7 +33,7 @@ use crate::server::request::view::View;
 /// The maximum duration of a long poll. A longer `wait` is reduced to this.
 const MAX_WAIT: Duration = Duration::from_secs(60);
 
-/// The maximum number of jobs in a claim.
+/// The highest `max` that a claim may ask for.
 const MAX_JOBS: usize = 100;
 
 /// The maximum number of types in a claim.
@@ -55,7 +55,7 @@ pub(crate) const MAX_CLAIM_BYTES: usize = 16 << 10;
 /// The maximum number of characters in a worker's name.
 const MAX_NAME: usize = 100;
 
-/// Progress messages are truncated to this many bytes, as for plugins.
+/// Progress messages are truncated to this many bytes. Plugins have the same limit.
 const MAX_MESSAGE: usize = 1 << 10;
 
 /// A worker's request for jobs.
@@ -130,7 +130,8 @@ impl WorkJob {
     }
 }
 
-/// Claims jobs.
+/// Claims jobs for an external worker. With the parameter `wait`, this is a long poll, which ends without jobs if the
+/// daemon stops or is paused.
 pub(crate) async fn claim(
     State(app): State<Arc<App>>,
     client: Client,
@@ -332,7 +333,6 @@ impl Level {
     }
 }
 
-/// Appends lines to an attempt's log.
 pub(crate) async fn log(
     State(app): State<Arc<App>>,
     client: Client,
@@ -356,7 +356,6 @@ pub(crate) struct ProgressBody {
     message: Option<String>,
 }
 
-/// Records an attempt's progress.
 pub(crate) async fn progress(
     State(app): State<Arc<App>>,
     client: Client,
@@ -401,7 +400,7 @@ pub(super) fn max_follow_ups(settings: &Settings) -> usize {
     JobFields::max_len(settings).max(MAX_FOLLOW_UP_BYTES)
 }
 
-/// Completes an attempt.
+/// Completes an attempt, and enqueues its follow-up jobs in the same transaction.
 pub(crate) async fn complete(
     State(app): State<Arc<App>>,
     client: Client,
@@ -439,8 +438,8 @@ pub(super) async fn follow_ups(
     let jobs = bulk::parse(array.as_bytes(), Format::Array, MAX_FOLLOW_UPS, many)?;
 
     let Err(problem) = check_follow_ups(&jobs, app, client).await else { return Ok(jobs) };
-    // If the attempt or step has already ended, this request is a repeat. A repeat must get the original response,
-    // even if a parent of a follow-up has died or been deleted since.
+    // A worker that gets no response sends its request again. If the attempt or step has already ended, this request is
+    // such a repeat. It must get the original response, even if a parent of a follow-up has died or been deleted since.
     if app.external.has_ended(lease, step).await? {
         return Ok(Vec::new());
     }
@@ -469,7 +468,7 @@ pub(crate) struct FailBody {
     retry_in_ms: Option<u64>,
 }
 
-/// Fails an attempt.
+/// Records that an attempt has failed. With `retry: false`, the job is dead even if it has attempts left.
 pub(crate) async fn fail(
     State(app): State<Arc<App>>,
     client: Client,

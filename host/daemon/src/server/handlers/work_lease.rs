@@ -13,8 +13,8 @@ use crate::server::problem::Problem;
 use crate::server::request::access::Client;
 
 /// An opaque string that identifies a job, an attempt and its worker.
-// The format is `ROW.TOKEN.WORKER`. The field is private, so that handlers can only get at a lease by checking its
-// owner.
+// The format is `ROW.TOKEN.WORKER`: the job's `seq`, the attempt's fencing token and the worker's name. The field is
+// private, so that request handlers can only get at a lease by checking its owner.
 #[derive(Clone, Debug, PartialEq, Eq, JsonSchema)]
 #[schemars(transparent)]
 pub(crate) struct WorkLease(#[schemars(with = "String")] Lease);
@@ -42,7 +42,8 @@ impl WorkLease {
         app: &App,
         client: &Client,
     ) -> Result<Vec<Result<Lease, Self>>, Problem> {
-        // A reload may have removed a job's type from a limited token since the claim, so look up the types again.
+        // An access token can be limited to some job types, and a reload may have removed a type from it since the
+        // claim. So look up the type of each job, to check it again.
         let states = if client.is_limited() {
             app.store.lease_states(leases.iter().map(|lease| lease.0.clone()).collect()).await?
         } else {
@@ -64,8 +65,8 @@ impl WorkLease {
         Ok(results)
     }
 
-    /// Returns whether `client` has the token that claimed the lease. The check passes if the claim or this request was
-    /// made without a token.
+    /// Returns whether `client` has the access token that claimed the lease. The check passes if the claim or this
+    /// request was made without an access token.
     fn belongs_to(&self, client: &Client) -> bool {
         let Some(owner) = lease_owner(&self.0) else { return true };
         let Some(name) = client.name() else { return true };

@@ -43,7 +43,7 @@ pub(crate) struct Begun {
     interrupted: u32,
 }
 
-/// Begins a step.
+/// Begins a step, or responds with its value if an earlier attempt has finished it.
 pub(crate) async fn begin(
     State(app): State<Arc<App>>,
     client: Client,
@@ -79,7 +79,7 @@ pub(crate) fn max_finish(settings: &Settings) -> usize {
     max_follow_ups(settings).saturating_add(StepLimits::VALUE)
 }
 
-/// Stores the result of a step.
+/// Stores the result of a step, and enqueues its follow-up jobs in the same transaction.
 pub(crate) async fn finish(
     State(app): State<Arc<App>>,
     client: Client,

@@ -71,7 +71,8 @@ pub(crate) struct WorkSignalOutcome {
     value: Option<String>,
 }
 
-/// Returns the signal or the timeout, or suspends the job.
+/// Responds with the signal if it has arrived, or without a value if the wait has timed out. Otherwise, suspends the
+/// job.
 pub(crate) async fn signal(
     State(app): State<Arc<App>>,
     client: Client,
@@ -130,7 +131,7 @@ impl From<AwaitedJob> for FinishedJob {
     }
 }
 
-/// Returns the jobs if all have finished, or suspends the job.
+/// Responds with the outcomes of the awaited jobs if all have finished. Otherwise, suspends the waiting job.
 pub(crate) async fn jobs(
     State(app): State<Arc<App>>,
     client: Client,

@@ -31,7 +31,7 @@ pub(crate) struct Reservation<'b> {
 }
 
 impl Backlog {
-    /// Reserves room for `jobs`, unless more than `limit` would then be waiting.
+    /// Reserves room for `jobs` new jobs. Fails with 429 if more than `limit` jobs would then be waiting.
     pub(crate) async fn reserve(
         &self,
         store: Arc<dyn Store>,

@@ -9,15 +9,15 @@ const WAITING: u32 = 288;
 /// The maximum number of long polls and streams, not counting claims. The rest of [`WAITING`] is kept for claims, so
 /// that clients that watch jobs can't lock out workers.
 const WATCHING: u32 = 128;
-/// The maximum number of concurrent requests in [`Lane::Ordinary`].
+/// The maximum number of concurrent requests of the kinds that have no limit of their own.
 const ORDINARY: u32 = 112;
-/// The maximum number of concurrent requests in [`Lane::Renewal`].
+/// The maximum number of concurrent requests to renew leases.
 const RENEWALS: u32 = 32;
-/// The maximum number of concurrent requests in [`Lane::Probe`].
+/// The maximum number of concurrent readiness checks.
 const PROBES: u32 = 16;
 
-// A connection can't be evicted while its request holds one of these permits. The limits must add up to less than
-// `MAX_CONNECTIONS`, so that some connection can always be evicted to make room for a new one.
+// A connection can't be evicted while its request counts against one of the limits above. The limits must add up to
+// less than `MAX_CONNECTIONS`, so that some connection can always be evicted to make room for a new one.
 const _: () = assert!((WAITING + ORDINARY + RENEWALS + PROBES) as usize + 64 <= MAX_CONNECTIONS);
 
 /// Bodies larger than this many bytes have their own quota, so they can't delay smaller ones.
@@ -34,7 +34,8 @@ const SMALL_BODIES: u32 = 32 << 20;
 /// take many times the memory of its text.
 const PARSED: u32 = 4 << 20;
 
-/// Bodies up to this many bytes don't count against [`PARSED`].
+/// Bodies up to this many bytes are processed at once, without waiting for a share of the memory that [`PARSED`]
+/// allows.
 const TINY_BODY: usize = 16 << 10;
 
 /// A kind of request with its own concurrency limit.
@@ -55,7 +56,7 @@ pub(crate) enum Lane {
     Stream,
 }
 
-/// The quotas of a server.
+/// The server's limits on concurrent requests and on the memory for their bodies.
 pub(crate) struct Capacity {
     waiting: Quota,
     watching: Quota,
@@ -76,7 +77,8 @@ impl Default for Capacity {
             renewals: Quota::new(RENEWALS),
             probes: Quota::new(PROBES),
             parsed: Quota::new(PARSED),
-            // Each token gets only half, so that its stalled uploads leave room for another token's largest body.
+            // Each access token gets only half of this memory, so that its stalled uploads leave room for the largest
+            // body that another token may send.
             large_bodies: Quota::with_share(LARGE_BODIES, LARGE_BODIES / 2),
             small_bodies: Quota::new(SMALL_BODIES),
         }

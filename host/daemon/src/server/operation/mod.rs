@@ -27,7 +27,7 @@ const MIN_BODY_LIMIT: usize = 1 << 20;
 /// A function that generates the JSON Schema of a request or response body.
 type MakeSchema = fn(&mut SchemaGenerator) -> Schema;
 
-/// The description of a route.
+/// A route's entry in the OpenAPI document, together with who may call the route and which limits apply.
 pub(super) struct Operation {
     pub(super) method: Method,
     pub(super) path: &'static str,
@@ -78,7 +78,8 @@ impl Operation {
         Self { policy: Policy { role: None, ..self.policy }, ..self }
     }
 
-    /// Admits tokens that are limited to job types. The handler must neither show nor change anything of other types.
+    /// Allows tokens that are limited to some job types to call the route. The handler must then neither show nor
+    /// change anything that belongs to other types.
     pub(super) fn scoped(self) -> Self {
         Self { policy: Policy { is_scoped: true, ..self.policy }, ..self }
     }
@@ -98,12 +99,11 @@ impl Operation {
         Self { details: Some(details), ..self }
     }
 
-    /// Adds a query parameter.
+    /// Documents a query parameter. A route that documents none rejects requests that have any.
     pub(super) fn query(self, name: &str, about: &str) -> Self {
         self.parameter(name, "query", about)
     }
 
-    /// Documents a request header.
     pub(super) fn header(self, name: &str, about: &str) -> Self {
         self.parameter(name, "header", about)
     }
@@ -165,7 +165,6 @@ impl Default for Description {
 }
 
 impl Description {
-    /// Adds a route.
     pub(super) fn add(&mut self, operation: &Operation) {
         let mut parameters = operation.parameters.clone();
         if operation.has_filter {
@@ -222,7 +221,6 @@ impl Description {
         parameters
     }
 
-    /// Returns the finished OpenAPI document.
     pub(super) fn document(mut self) -> Value {
         let mut schemas = self.requests.take_definitions(true);
         schemas.extend(self.responses.take_definitions(true));

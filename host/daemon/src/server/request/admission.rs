@@ -19,12 +19,13 @@ use crate::server::limits::quota::Permit;
 use crate::server::problem::Problem;
 use crate::server::transport::slots::{Busy, Slot};
 
-/// Who may call a route, and what a request may use.
+/// Who may call a route, and the limits on its concurrency and body size.
 #[derive(Clone, Copy)]
 pub(crate) struct Policy {
     /// The role that the client must have, or `None` if the route needs no token.
     pub(crate) role: Option<Role>,
-    /// Whether the handler restricts itself to the client's job types. Otherwise, limited tokens are refused.
+    /// Whether the handler restricts itself to the client's job types. If it doesn't, tokens that are limited to some
+    /// types are refused.
     pub(crate) is_scoped: bool,
     /// Chooses which concurrency limit applies to a request.
     pub(crate) lane: fn(&Parts) -> Lane,
@@ -40,7 +41,7 @@ impl Policy {
     }
 }
 
-/// Runs a request under the policy of its route.
+/// Authorises a request, reads its body, waits until the concurrency limits allow it, and then runs its handler.
 pub(crate) async fn admit(
     State((app, policy)): State<(Arc<App>, Policy)>,
     client: Client,
@@ -64,7 +65,8 @@ pub(crate) async fn admit(
         Lane::Claim | Lane::LongPoll => unless_revoked(revoked, response).await,
         Lane::Stream => {
             let response = unless_revoked(&mut revoked, response).await?;
-            // The body outlives this function, so it takes over the permits. It ends early if the token is revoked.
+            // The response is still being streamed after this function returns, so its body takes over the permits. The
+            // stream ends early if the token is revoked.
             let end = holding(held, revoked);
             Ok(response.map(|body| Body::from_stream(body.into_data_stream().take_until(end))))
         }
@@ -74,7 +76,8 @@ pub(crate) async fn admit(
     }
 }
 
-/// Reads the body, and only then acquires the lane's permits, so that a slow sender doesn't occupy the lane.
+/// Reads the body, and only then acquires permits from the concurrency limit `lane`, so that a slow sender doesn't keep
+/// other requests waiting.
 async fn enter(
     app: &App,
     policy: Policy,

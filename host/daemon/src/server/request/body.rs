@@ -15,7 +15,7 @@ use crate::server::limits::capacity::Capacity;
 use crate::server::limits::quota::Permit;
 use crate::server::problem::Problem;
 
-/// How long a client may take to send a body.
+/// How long a client may take to send the first `UNMETERED` bytes of a body. It then gets the same time for the rest.
 const TIMEOUT: Duration = Duration::from_secs(30);
 
 /// The number of bytes of a body that are read without reserving memory from [`Capacity`].
@@ -47,7 +47,7 @@ impl<T, S: Sync> FromRequest<S> for RawBody<T> {
 
     async fn from_request(request: Request, _: &S) -> Result<Self, Problem> {
         let (head, body) = request.into_parts();
-        // Admission has already read the body, within the limit of the route.
+        // The middleware in `admission.rs` has already read the body into memory, and enforced the route's size limit.
         let bytes = body.collect().await.map_err(unreadable)?.to_bytes();
         Ok(Self { headers: head.headers, bytes, parsed: PhantomData })
     }

@@ -32,7 +32,8 @@ pub(crate) const FETCH_SITE: HeaderName = HeaderName::from_static("sec-fetch-sit
 
 const RESOURCE_POLICY: HeaderName = HeaderName::from_static("cross-origin-resource-policy");
 
-/// Rejects cross-site requests, identifies the client, and adds browser security headers.
+/// Rejects cross-site requests, identifies the client, and adds browser security headers. While the daemon is stopping,
+/// also rejects requests that change the queue.
 pub(crate) async fn guard(State(app): State<Arc<App>>, mut request: Request, next: Next) -> Response {
     let settings = app.settings();
     let client = Client::of(request.headers(), request.extensions().get(), &settings.server.tokens);
@@ -45,7 +46,7 @@ pub(crate) async fn guard(State(app): State<Arc<App>>, mut request: Request, nex
         Err(problem) => problem.into_response(),
     };
 
-    // A `Problem` that a store error caused leaves that error in the response's extensions.
+    // If a store error made the request fail, `Problem::into_response` has put it in the response's extensions.
     if let Some(error) = response.extensions_mut().remove() {
         app.health.request_failed(&error);
     }

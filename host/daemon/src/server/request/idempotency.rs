@@ -15,7 +15,8 @@ const KEY: HeaderName = HeaderName::from_static("idempotency-key");
 /// The maximum length of a key, in bytes.
 const MAX_KEY: usize = 255;
 
-/// Returns the key of a request, if it has one. Each token has its own keys.
+/// Returns the hashes of a request's `Idempotency-Key` and body, or `None` if it has no such header. The key is hashed
+/// with the name of the client's token, so each token has its own keys.
 pub(crate) fn key_of(headers: &HeaderMap, body: &[u8], client: &Client) -> Result<Option<RequestKey>, Problem> {
     let Some(key) = headers.get(KEY) else { return Ok(None) };
     if key.is_empty() || key.len() > MAX_KEY {

@@ -32,8 +32,10 @@ impl JobSet {
         Some(Self(rows))
     }
 
-    /// Deserializes a field that may be missing but not `null`. A dry run returns `null` if too many jobs match, and a
-    /// client that passes that value on must not change every job by accident.
+    /// Deserializes a field that may be missing but not `null`.
+    ///
+    /// A dry run returns `null` as its set if too many jobs match. If a client passed that on and it counted as
+    /// missing, the change would apply to every matching job.
     pub(crate) fn not_null<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Option<Self>, D::Error> {
         let set = Option::deserialize(deserializer)?;
         set.map(Some).ok_or_else(|| de::Error::custom("`only` is null: repeat the dry run with a `limit` of 100000"))

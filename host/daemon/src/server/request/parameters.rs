@@ -25,7 +25,6 @@ impl<S: Sync> FromRequestParts<S> for Parameters {
 }
 
 impl Parameters {
-    /// Decodes the query of a request.
     pub(crate) fn of(parts: &Parts) -> Result<Self, Problem> {
         let Query(given) = Query::try_from_uri(&parts.uri)
             .map_err(|error| Problem::bad_request(format!("cannot parse the query parameters: {error}")))?;
@@ -47,7 +46,8 @@ impl Parameters {
         Ok(values.pop().filter(|value| !value.is_empty()))
     }
 
-    /// Like [`one`](Self::one), but parses the value.
+    /// Takes the value of a parameter and parses it. Fails if it is repeated or invalid. An empty value counts as
+    /// absent.
     pub(crate) fn parsed<T, E: Display>(
         &mut self,
         name: &'static str,

@@ -42,7 +42,8 @@ impl<'a> View<'a> {
         Ok(self.store.find(id).await?.is_some_and(|job| self.client.covers(&job.job_type)))
     }
 
-    /// Checks that the client covers these new jobs, and that each parent is either earlier in the batch or visible.
+    /// Checks that the client may use the types of these new jobs. Also checks that each parent is either earlier in
+    /// `jobs`, or an existing job that the client can see.
     pub(crate) async fn check_new(&self, jobs: &[NewJob]) -> Result<(), Problem> {
         let mut seen = HashSet::new();
         for (index, job) in jobs.iter().enumerate() {
@@ -84,7 +85,7 @@ impl<'a> View<'a> {
         Ok(filter)
     }
 
-    /// Like [`Inspector::summaries`], but only returns jobs that the client can see.
+    /// Returns a page of the jobs that match `filter` and that the client can see.
     pub(crate) async fn summaries(&self, filter: &Filter) -> Result<Page<JobSummary>, Problem> {
         let mut merged = None;
         for part in self.split(filter)? {
@@ -97,7 +98,7 @@ impl<'a> View<'a> {
         Ok(merged.unwrap_or(Page { jobs: Vec::new(), next: None, compared: 0 }))
     }
 
-    /// Like [`Inspector::matching`], but only counts jobs that the client can see.
+    /// Counts the jobs that match `filter` and that the client can see, up to `limit`.
     pub(crate) async fn matching(&self, filter: &Filter, limit: usize) -> Result<usize, Problem> {
         let mut count = 0;
         for part in self.split(filter)? {
@@ -106,8 +107,8 @@ impl<'a> View<'a> {
         Ok(count)
     }
 
-    /// Like [`Inspector::select`], but only selects visible jobs. The sample of ids is empty if the client may not
-    /// read.
+    /// Selects the jobs for a bulk change: those that match `filter` and that the client can see. The ids in `first`
+    /// are left out if the client lacks the role `read`.
     pub(crate) async fn select(&self, filter: &Filter) -> Result<Selected, Problem> {
         let mut all = Selected { jobs: Vec::new(), first: Vec::new() };
         for part in self.split(filter)? {

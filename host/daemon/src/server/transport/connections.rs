@@ -35,7 +35,6 @@ const MAX_HEAD: usize = 32 << 10;
 /// The size of a connection's read buffer, in bytes.
 const MAX_BUFFER: usize = 64 << 10;
 
-/// The maximum number of headers in a request.
 const MAX_HEADERS: usize = 64;
 
 /// The delay after `accept` fails, usually because the process has run out of file descriptors.

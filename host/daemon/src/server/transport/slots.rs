@@ -42,8 +42,9 @@ pub(crate) struct Slot {
 }
 
 impl Slot {
-    /// Records which token uses this connection. Idle connections are counted per address and token, so a greedy client
-    /// doesn't cause the eviction of other clients behind the same proxy.
+    /// Records which access token uses this connection. Clients behind the same proxy share an address, so idle
+    /// connections are counted per address and token. One client with many connections then doesn't get the others
+    /// evicted.
     pub(crate) fn assign(&self, token: Option<&str>) {
         *self.token.lock() = token.map(str::to_owned);
     }

@@ -7,7 +7,8 @@ use super::language::Language;
 use super::template;
 use crate::exit::{Code, Failure};
 
-/// The files that identify each kind of project, and whether it is a program. The first match wins.
+/// The kinds of project. Each has the files that must all exist, its language, and whether it is a program rather than
+/// a handler. The first match wins.
 const LAYOUTS: &[(&[&str], Language, bool)] = &[
     (&["Cargo.toml", "build.sh"], Language::Rust, true),
     (&["go.mod", "build.sh", "handler"], Language::Go, false),
@@ -25,7 +26,6 @@ const LAYOUTS: &[(&[&str], Language, bool)] = &[
 #[derive(Debug, PartialEq, Eq)]
 pub(crate) struct Project {
     pub(crate) dir: PathBuf,
-    /// The name of the plugin.
     pub(crate) name: String,
     pub(crate) language: Language,
     /// Whether the plugin is a WASI command, which has no SDK.
@@ -40,7 +40,8 @@ impl Project {
             Failure::new(Code::NotFound, format!("`{}` is not a plugin project", dir.display()))
                 .hint("change to the project's directory, or create one with `jobq plugin new NAME --lang LANGUAGE`")
         })?;
-        // The two kinds of Rust project differ only in their dependencies.
+        // Rust handlers and Rust programs have the same files, so `LAYOUTS` lists both as programs. Only a handler
+        // depends on the SDK.
         let is_program = is_program && !(language == Language::Rust && depends_on_sdk_copy(dir));
         let declared = declared_name(dir, language).filter(|name| template::check_name(name).is_ok());
         let name = declared.unwrap_or_else(|| dir.file_name().unwrap_or_default().to_string_lossy().into_owned());
@@ -48,7 +49,8 @@ impl Project {
     }
 }
 
-/// Returns the package name from the manifest, for languages whose build script gets the name from jobq.
+/// Returns the package name from `pyproject.toml` or `package.json`. Returns `None` for the other languages, whose
+/// build scripts choose the plugin's name themselves.
 fn declared_name(dir: &Path, language: Language) -> Option<String> {
     match language {
         Language::Python => Some(read_toml(dir, "pyproject.toml")?.get("project")?.get("name")?.as_str()?.to_owned()),

@@ -22,8 +22,8 @@ impl Outputs {
         Self(fs::read_dir(&project.dir).into_iter().flatten().flatten().filter_map(output).collect())
     }
 
-    /// Returns the file that was written since this snapshot. An incremental build may write none, so then every file
-    /// is a candidate. Among several, the one with the project's name wins.
+    /// Returns the `.wasm` file that was written since this snapshot. An incremental build may write none, in which
+    /// case all existing ones are candidates. If there are several candidates, the one with the project's name wins.
     pub(crate) fn find_plugin(&self, project: &Project) -> Result<String, Failure> {
         let now = Self::scan(project).0;
         let expected = format!("{}.wasm", project.name);

@@ -47,8 +47,8 @@ pub(crate) fn refresh_sdk(project: &Project) -> anyhow::Result<Option<PathBuf>> 
     }
     old.retain(|path| current.iter().all(|file| Path::new(&file.path) != path));
     let backup = if old.is_empty() { None } else { Some(back_up(&project.dir, &old)?) };
-    // The marker is written first. Otherwise, an interrupted refresh could leave SDK files without a marker, and the
-    // check above would refuse the next refresh.
+    // `MARKER` is written first. Otherwise, an interrupted refresh could leave SDK files without it, and the check
+    // above would refuse the next refresh.
     outdated.sort_by_key(|file| file.path != MARKER);
     for file in outdated {
         file.write_below(&project.dir).with_context(|| format!("cannot write `{}`", file.path))?;
@@ -63,7 +63,8 @@ fn uses_old_zig_sdk(project: &Project) -> bool {
         && fs::read_to_string(project.dir.join("Makefile")).is_ok_and(|text| text.contains("jobq/component_type.o"))
 }
 
-/// Returns the files that belong in this project. Skips symlinked directories, which jobq doesn't manage.
+/// Returns the SDK files that this project should have. Leaves out those whose top-level file or directory is a
+/// symbolic link, because jobq doesn't manage them.
 fn sdk_files(project: &Project) -> Vec<TemplateFile> {
     let mut files = if project.is_program { Vec::new() } else { template::sdk(project.language, &project.name) };
     files.retain(|file| !project.dir.join(file.root()).is_symlink());
@@ -74,7 +75,7 @@ fn sdk_files(project: &Project) -> Vec<TemplateFile> {
     files
 }
 
-/// The Go SDK imports its own packages by the project's module path, which users often change.
+/// Returns the module path from `go.mod`. The Go SDK imports its own packages by that path, and users often change it.
 fn go_module(project: &Project) -> Option<String> {
     if project.language != Language::Go {
         return None;

@@ -16,13 +16,12 @@ static EMBEDDED: &[(&str, &[u8])] = include!(concat!(env!("OUT_DIR"), "/embedded
 /// The placeholder for the name of the plugin.
 const NAME: &str = "__name__";
 
-/// The placeholder for the name as an identifier.
+/// The placeholder for the plugin's name in a form that is valid as an identifier in source code.
 const IDENTIFIER: &str = "__ident__";
 
 /// The directory of the SDK in a Rust project.
 pub(super) const RUST_SDK: &str = "jobq-guest";
 
-/// A file in a project.
 #[derive(Debug, PartialEq, Eq)]
 pub(crate) struct TemplateFile {
     /// The path, relative to the project.
@@ -69,7 +68,7 @@ pub(crate) fn check_name(name: &str) -> Result<(), Failure> {
     Ok(())
 }
 
-/// Returns the languages that have a template of this kind.
+/// Returns the languages that have a program template or, if `program` is false, a handler template.
 pub(crate) fn languages(program: bool) -> Vec<Language> {
     let has_template = |language: &Language| below(&directory(*language, program)).next().is_some();
     Language::value_variants().iter().copied().filter(has_template).collect()
@@ -140,7 +139,7 @@ fn file_name(path: &str) -> String {
     if dir.is_empty() { name.to_owned() } else { format!("{dir}/{name}") }
 }
 
-/// The name as an identifier that is valid in most languages.
+/// Converts a plugin's name to an identifier that is valid in most languages, such as `my_plugin` for `My-Plugin`.
 pub(super) fn identifier(name: &str) -> String {
     let valid = |c: char| if c.is_ascii_alphanumeric() { c.to_ascii_lowercase() } else { '_' };
     let identifier: String = name.chars().map(valid).collect();

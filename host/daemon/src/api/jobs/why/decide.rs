@@ -30,7 +30,7 @@ pub(super) fn decide(facts: &Facts) -> Reason {
     next(facts)
 }
 
-/// Nothing keeps the job from running, so it is waiting for its turn.
+/// Returns the reason to report if no check has found one: the job is only waiting for its turn.
 fn next(Facts { now, job, .. }: &Facts) -> Reason {
     let message = format!(
         "it has been due for {}, and will start after jobs that have a higher priority or were due earlier",

@@ -13,8 +13,8 @@ use crate::config::Settings;
 /// Counting the running jobs of a type stops at this number, to bound the cost of the query.
 const COUNTED: usize = 100_000;
 
-/// The number of running jobs to scan for suspects. A few are enough, because a daemon that is isolating a suspect runs
-/// nothing else.
+/// The number of running jobs that are read to find out whether a daemon is running a suspect job alone. A few are
+/// enough, because such a daemon runs nothing else.
 const SAMPLED: usize = 16;
 
 /// A job, and what could keep it from running.
@@ -29,11 +29,12 @@ pub(super) struct Facts {
     /// The pause, limit or other obstacle that makes claims skip the job, if there is one.
     pub(super) obstacle: Option<Obstacle>,
     pub(super) daemons: Vec<Daemon>,
-    /// How many jobs of the type a daemon runs at once, or `None` if the type gets the default share of the slots.
+    /// The type's `concurrency` setting: how many of its jobs a daemon runs at once. If this is `None`, the type may
+    /// use all slots except a few that are kept for other types.
     pub(super) concurrency: Option<NonZeroU32>,
     /// The number of running jobs of the same type.
     pub(super) running: usize,
-    /// The most recently started running jobs of any type.
+    /// Up to `SAMPLED` running jobs of any type, most recently enqueued first.
     pub(super) latest: Vec<Job>,
 }
 

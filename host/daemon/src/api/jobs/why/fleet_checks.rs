@@ -69,8 +69,9 @@ pub(super) fn external(Facts { now, job, daemons, .. }: &Facts) -> Option<Reason
 pub(super) fn isolation(Facts { now, job, daemons, latest, .. }: &Facts) -> Option<Reason> {
     let is_isolating = |daemon: &Daemon| {
         let running: Vec<&Job> = latest.iter().filter(|job| job.worker.as_ref() == Some(&daemon.worker)).collect();
-        // A suspect runs alone for the duration `head_start`. Before that, it may wait just as long for other attempts
-        // to end. `started_at` is the time of the claim, so it can precede both periods.
+        // After claiming a suspect, a daemon waits up to `head_start` for its other attempts to end. It then runs the
+        // suspect alone for up to `head_start` again. `started_at` is the time of the claim, so the isolation is over
+        // at most twice `head_start` after it.
         let is_early = |job: &Job| job.started_at.is_some_and(|at| now.since(at) < 2 * job.crashes.head_start());
         matches!(running[..], [only] if only.crashes.is_suspect() && is_early(only))
     };
@@ -102,7 +103,8 @@ pub(super) fn slots(Facts { job, daemons, concurrency, running, .. }: &Facts) ->
     };
     let limit: usize = serving.iter().map(share).sum();
 
-    // A type without a `concurrency` of its own can't take the last free slots, which are reserved for idle types.
+    // A daemon reserves its last free slots for types that have no running job. A type that is already running jobs
+    // can't take those slots, unless it has a `concurrency` setting of its own.
     let has_only_reserved = |daemon: &&Daemon| {
         let idle_types = daemon.plugins.len().saturating_sub(1);
         daemon.slots.saturating_sub(daemon.busy) as usize <= reserved_slots(daemon.slots as usize, idle_types)

@@ -151,7 +151,8 @@ pub(super) fn due(Facts { now, job, .. }: &Facts) -> Option<Reason> {
     Some(Reason { until: Some(job.scheduled_at), ..reason })
 }
 
-/// The job's type is paused, or its type or group is throttled by a limit or a group hold.
+/// The job's type is paused, or its type or group is throttled. Also covers a group that has to wait because one of its
+/// jobs asked to retry later.
 pub(super) fn pause_or_limit(Facts { now, job, obstacle, .. }: &Facts) -> Option<Reason> {
     let job_type = cell(&job.job_type, 64);
     let used_up = |code, whose: String, quota: &Quota, until: Option<Timestamp>| {

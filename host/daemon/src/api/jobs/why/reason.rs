@@ -5,10 +5,9 @@ use jobq_queue::Timestamp;
 /// The maximum number of characters of an error in a message.
 pub(super) const MAX_ERROR: usize = 200;
 
-/// Why a job isn't running.
 #[derive(Debug)]
 pub(super) struct Reason {
-    /// A machine-readable code.
+    /// A machine-readable code, such as `not_due`. It becomes the `reason` field of the JSON output.
     pub(super) code: &'static str,
     /// A human-readable explanation, including the remedy.
     pub(super) message: String,
