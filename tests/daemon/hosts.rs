@@ -225,7 +225,7 @@ fn hosts_may_share_the_sessions_of_pgbouncer() {
     second.plugin("echo", "echo");
     let daemons = [first.daemon(), second.daemon()];
     let ids: Vec<String> =
-        (0..30).map(|number| first.enqueue("echo", &number.to_string(), &["--key", &number.to_string()])).collect();
+        (0..100).map(|number| first.enqueue("echo", &number.to_string(), &["--key", &number.to_string()])).collect();
     for (number, id) in ids.iter().enumerate() {
         let job = second.await_status(id, "completed");
         assert_eq!((&job["result"], &job["attempts"]), (&number.to_string().into(), &1.into()));
