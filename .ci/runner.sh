@@ -12,6 +12,10 @@ export CARGO_PROFILE_DEV_DEBUG=${CARGO_PROFILE_DEV_DEBUG:-false}
 
 steps=()
 declare -A descriptions
+failed=()
+
+# The gate stops at the first failure. The long runs set this, so that one run finds every broken step.
+keep_going=false
 
 # step NAME DESCRIPTION: registers the function `step_NAME`, with underscores for hyphens.
 step() {
@@ -26,7 +30,7 @@ list_steps() {
   done
 }
 
-# run_steps [--list | NAME...]: runs the named steps, or all in order of registration. Stops at the first failure.
+# run_steps [--list | NAME...]: runs the named steps, or all in order of registration.
 run_steps() {
   local name
   if [[ $* == --list ]]; then
@@ -48,7 +52,15 @@ run_steps() {
   trap 'rm -rf "$scratch"' EXIT
   for name; do
     run_step "$name"
+    if [[ ${#failed[@]} -gt 0 && $keep_going == false ]]; then
+      break
+    fi
   done
+
+  if [[ ${#failed[@]} -gt 0 ]]; then
+    report_failures >&2
+    exit 1
+  fi
   echo "CI passed in $((SECONDS / 60)) min $((SECONDS % 60)) s"
 }
 
@@ -72,19 +84,26 @@ run_step() {
   ) 2>&1 | tee "$log"
   local status=${PIPESTATUS[0]}
   set -e
-  echo "== $name took $((SECONDS - started)) s"
-  [[ $status -eq 0 ]] || fail "$name" "$log" "$status" >&2
+  if [[ $status -eq 0 ]]; then
+    echo "== $name took $((SECONDS - started)) s"
+  else
+    echo "== $name FAILED with exit status $status after $((SECONDS - started)) s"
+    failed+=("$name")
+  fi
 }
 
-# fail NAME LOG STATUS: repeats the errors, so that they are in the last lines of the output.
-fail() {
-  echo
-  echo "From $2:"
-  grep -anE '^(error|warning: unused|FAIL|test .* FAILED|failures:|---- .* stdout)|panicked at' "$2" | tail -20 | sed 's/^/  | /' || true
-  echo "  ..."
-  tail -25 "$2" | sed 's/^/  | /'
-  echo "CI FAILED at: $1 (exit status $3). To repeat this step: $0 $1"
-  exit 1
+# Repeats the errors, so that they are in the last lines of the output.
+report_failures() {
+  local name log
+  for name in "${failed[@]}"; do
+    log=$JOBQ_CI_CACHE/logs/$name.log
+    echo
+    echo "From $log:"
+    grep -anE '^(error|warning: unused|FAIL|test .* FAILED|failures:|---- .* stdout)|panicked at' "$log" | tail -20 | sed 's/^/  | /' || true
+    echo "  ..."
+    tail -25 "$log" | sed 's/^/  | /'
+  done
+  echo "CI FAILED after $((SECONDS / 60)) min $((SECONDS % 60)) s. To repeat what failed: $0 ${failed[*]}"
 }
 
 # Sets $JOBQ, and builds the binaries unless an earlier step of this run did.
@@ -101,7 +120,8 @@ mark_binaries_built() {
 
 # Sets $JOBQ to the released binary, and builds the packages unless an earlier step of this run did.
 need_packages() {
-  if [[ ! -e $scratch/packages ]]; then
+  if [[ ! -e $scratch/installed ]]; then
+    rm -rf "$scratch/packages"
     dist/build "$scratch/packages"
     mkdir "$scratch/installed"
     tar -xzf "$scratch"/packages/jobq-*.tar.gz --strip-components=1 -C "$scratch/installed"
