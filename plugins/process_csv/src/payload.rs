@@ -18,6 +18,7 @@ pub(crate) struct Payload {
     thousands_separator: Option<char>,
     currency_symbol: Option<String>,
     require_final_newline: Option<bool>,
+    allow_quoted_newlines: Option<bool>,
 }
 
 impl Payload {
@@ -31,6 +32,7 @@ impl Payload {
             thousands_separator: self.thousands_separator,
             currency_symbol: self.currency_symbol.clone(),
             require_final_newline: self.require_final_newline,
+            allow_quoted_newlines: self.allow_quoted_newlines,
         }
     }
 }

@@ -22,6 +22,9 @@ pub struct Options {
     pub currency_symbol: Option<String>,
     /// Whether a last line without a line break is refused as truncated. Default: true.
     pub require_final_newline: Option<bool>,
+    /// Whether a quoted field may contain line breaks. Default: false, because two stray quotes would then join the
+    /// rows between them into one.
+    pub allow_quoted_newlines: Option<bool>,
 }
 
 impl Options {
@@ -39,6 +42,9 @@ impl Options {
             && symbol.contains(|c: char| c.is_ascii_digit() || "+-−()".contains(c))
         {
             return Err("`currency_symbol` must not contain digits, signs or parentheses");
+        }
+        if matches!(self.currency_symbol.as_deref(), Some("." | ",")) {
+            return Err("`currency_symbol` must not be a decimal separator");
         }
         Ok(())
     }

@@ -13,6 +13,9 @@ use crate::options::Options;
 /// The limit on a record, in bytes. It keeps a file without line breaks, or with an unclosed quote, out of memory.
 const MAX_RECORD: usize = 1 << 20;
 
+const UNCLOSED_QUOTE: &str = "has an unclosed quote; quote the whole field and double the quotes in it, or set \
+                              `allow_quoted_newlines` if the field continues on the next line";
+
 pub(crate) struct Record {
     /// The number of the line where the record starts, counted from 1.
     pub(crate) line: u64,
@@ -24,6 +27,7 @@ pub(crate) struct Records<R> {
     reader: BufReader<DecodeReaderBytes<R, Vec<u8>>>,
     delimiter: char,
     require_final_newline: bool,
+    allow_quoted_newlines: bool,
     lines_read: u64,
 }
 
@@ -35,6 +39,7 @@ impl<R: Read> Records<R> {
             reader: BufReader::new(decoder),
             delimiter: options.delimiter.map_or(',', |delimiter| delimiter.0),
             require_final_newline: options.require_final_newline.unwrap_or(true),
+            allow_quoted_newlines: options.allow_quoted_newlines.unwrap_or(false),
             lines_read: 0,
         }
     }
@@ -46,6 +51,9 @@ impl<R: Read> Records<R> {
 
             // After an odd number of quotes, a quoted field continues on the next line.
             let mut quotes = text.matches('"').count();
+            if quotes % 2 == 1 && !self.allow_quoted_newlines {
+                return Err(Failure::at(line, UNCLOSED_QUOTE));
+            }
             while quotes % 2 == 1 {
                 let next_line = if text.len() <= MAX_RECORD { self.read_line()? } else { None };
                 let Some(next_line) = next_line else {
@@ -111,14 +119,6 @@ fn split(text: &str, delimiter: char) -> Result<Vec<String>, String> {
         }
     }
     fields.push(unquote(&text[start..])?);
-
-    // Two stray quotes in the same column are valid CSV, but join their rows into one record.
-    let full_rows = text.lines().filter(|line| line.split(delimiter).count() >= fields.len()).count();
-    if full_rows > 1 {
-        return Err(
-            "has a quoted field that seems to contain other rows; close its quote, or remove its line breaks".into()
-        );
-    }
     Ok(fields)
 }
 

@@ -10,8 +10,9 @@ use crate::sale::Sale;
 /// The limit on groups, which keeps their JSON within the default limit of a result, 1 MiB.
 const MAX_GROUPS: usize = 5_000;
 
-/// Words with which spreadsheets label a row of totals.
-const TOTAL_LABELS: [&str; 8] = ["total", "totals", "subtotal", "totale", "totaal", "sum", "summe", "gesamt"];
+/// How spreadsheets label a row of totals, in lower case and without spaces or punctuation.
+const TOTAL_LABELS: [&str; 10] =
+    ["total", "totals", "subtotal", "grandtotal", "totale", "totaal", "sum", "summe", "gesamt", "gesamtsumme"];
 
 /// The sums of a file; their JSON is sorted by month and category.
 #[derive(Debug, serde::Serialize)]
@@ -84,8 +85,9 @@ impl Totals {
 
     pub(crate) fn add(&mut self, sale: &Sale<'_>) -> Result<(), String> {
         // A row of totals usually has no date and is refused for that. With a date, it would double the total.
-        if sale.amount == self.all.total && is_total_label(sale.category) {
-            return Err(format!("{} is the total of the rows above; remove the row", excerpt(sale.category, 40)));
+        if is_row_of_totals(sale, self.all.total) {
+            let category = excerpt(sale.category, 40);
+            return Err(format!("{category} looks like a row of totals; remove the row, or rename the category"));
         }
         let Some(magnitude) = self.magnitude.add_magnitude(sale.amount) else {
             return Err(format!("adding `{}` makes the total longer than 28 digits; round the amounts", sale.amount));
@@ -114,8 +116,17 @@ impl Totals {
     }
 }
 
-fn is_total_label(category: &str) -> bool {
-    category.split([' ', ':']).any(|word| TOTAL_LABELS.iter().any(|label| word.eq_ignore_ascii_case(label)))
+/// Returns whether the category is a label such as `Grand Total`, or whether it starts with one, as `Total EUR` does, and
+/// the amount is the total of the rows above.
+fn is_row_of_totals(sale: &Sale<'_>, total_above: Amount) -> bool {
+    let category = sale.category.to_lowercase();
+    let words: Vec<&str> = category.split(|c: char| !c.is_alphanumeric()).collect();
+    let first_words_are_label = |count: usize| TOTAL_LABELS.contains(&words[..count].concat().as_str());
+    if sale.amount == total_above {
+        (1..=words.len()).any(first_words_are_label)
+    } else {
+        first_words_are_label(words.len())
+    }
 }
 
 impl Total {

@@ -10,7 +10,9 @@ use sales::{By, Failure, Groups, Options, add_up};
 
 const HEADER: &str = "date,category,amount\n";
 
-/// The totals of the sheet that all files in `exports` contain.
+const QUOTED_NEWLINES: &str = r#"{"allow_quoted_newlines": true}"#;
+
+/// The totals of the sheet that all files in `exports` contain. One of its cells has a line break.
 const SHEET: &str = "2026-01 Bücher 1234.50, 2026-01 Café; \"to go\", hot 1000.00, 2026-03 Bücher -19.75";
 
 /// Returns the totals as `MONTH CATEGORY TOTAL`, joined with commas.
@@ -48,9 +50,9 @@ fn amount(text: &str, options: &str) -> Result<String, String> {
 }
 
 #[test]
-fn exports_of_programs_need_no_options() {
+fn exports_of_programs_have_the_default_formats() {
     for name in ["python", "sqlite3", "psql", "pandas"] {
-        assert_eq!(read(export(name), "{}"), Ok(SHEET.into()), "{name}");
+        assert_eq!(read(export(name), QUOTED_NEWLINES), Ok(SHEET.into()), "{name}");
     }
 }
 
@@ -71,7 +73,8 @@ fn other_exports_are_refused_until_options_describe_them() {
                & "decimal_separator": "," & "thousands_separator": " " & "currency_symbol": "€""#,
         ),
     ] {
-        let options: Vec<&str> = options.split('&').map(str::trim).collect();
+        let mut options: Vec<&str> = options.split('&').map(str::trim).collect();
+        options.push(r#""allow_quoted_newlines": true"#);
         assert_eq!(read(export(name), &format!("{{{}}}", options.join(","))), Ok(SHEET.into()), "{name}");
 
         // Without any one of the options, the error names that option.
@@ -86,14 +89,15 @@ fn other_exports_are_refused_until_options_describe_them() {
 #[test]
 fn unsupported_exports_are_refused() {
     assert_refused(export("gnumeric-cr"), r#"{"delimiter": ";"}"#, "line 1: has a carriage return");
-    let options = r#"{"date_format": "%m/%d/%y", "thousands_separator": ",", "currency_symbol": "$"}"#;
+    let options = r#"{"date_format": "%m/%d/%y", "thousands_separator": ",", "currency_symbol": "$",
+                      "allow_quoted_newlines": true}"#;
     assert_refused(export("libreoffice-us-accounting"), options, "line 5: amount `$(19.75)` is not a number");
 }
 
 #[test]
 fn a_file_that_is_truncated_within_a_row_is_refused() {
     let file = export("python");
-    let accepted = (0..file.len()).filter(|length| read(&file[..*length], "{}").is_ok());
+    let accepted = (0..file.len()).filter(|length| read(&file[..*length], QUOTED_NEWLINES).is_ok());
     for length in accepted {
         assert!(file[..length].ends_with(b"\r\n"), "{length} bytes");
     }
@@ -106,7 +110,7 @@ fn a_file_that_is_truncated_within_a_row_is_refused() {
 fn blank_rows_other_columns_and_the_case_of_names_are_ignored() {
     for file in [
         "\u{feff}date,category,amount\r\n2026-01-05,Café,1.50\r\n,,\r\n , ,\r\n\r\n",
-        "Shop, AMOUNT ,Date,\"long\nnote\",category\nx,1.5,2026-01-05,\"a \"\"b\"\"\r\n\r\nc\",Café\n",
+        "Shop, AMOUNT ,Date,note,category\nx,1.5,2026-01-05,\"a \"\"b\"\", c\",Café\n",
         "date,category,amount,x,x,\n2026-01-05,Café,1.5,,,\n",
     ] {
         assert_eq!(read(file, "{}"), Ok("2026-01 Café 1.50".into()), "{file}");
@@ -211,6 +215,7 @@ fn invalid_options_are_refused() {
         (r#"{"date_format": "YYYY-MM-DD"}"#, "line 2: date `2026-01-05` is not a date in the format"),
         (r#"{"thousands_separator": "0"}"#, "`thousands_separator` must be"),
         (r#"{"currency_symbol": "-"}"#, "`currency_symbol` must not"),
+        (r#"{"currency_symbol": "."}"#, "`currency_symbol` must not"),
     ] {
         assert_refused(format!("{HEADER}2026-01-05,A,1.5\n"), options, expected);
     }
@@ -219,30 +224,54 @@ fn invalid_options_are_refused() {
 #[test]
 fn a_broken_quote_never_swallows_rows() {
     for (rows, expected) in [
-        ("2026-01-05,1,\"A\n2026-01-06,10,B\n2026-01-07,100,C\n", "line 2: has a quote that is never closed"),
-        ("2026-01-05,1,A\n2026-01-06,10,\"B\n", "line 3: has a quote that is never closed"),
-        ("2026-01-05,1,\"A\n2026-01-06,10,\"B\n", "has a stray quote"),
-        ("2026-01-05,1,\"A\n2026-01-06,10,B\n2026-01-07,100,27\"\n", "line 2: has a quoted field that seems to"),
+        ("2026-01-05,1,\"A\n2026-01-06,10,B\n2026-01-07,100,C\n", "line 2: has an unclosed quote"),
+        ("2026-01-05,1,A\n2026-01-06,10,B\"\n", "line 3: has an unclosed quote"),
         ("2026-01-05,\"1\"0,A\n", "line 2: `\"1\"0` has a stray quote"),
-        (&format!("2026-01-05,1,\"A\n{}", "xxxxxxx\n".repeat(1 << 18)), "line 2: has a quote that is never closed"),
+        // Two stray quotes in one column are valid CSV, and join their rows into one record.
+        ("2026-01-05,1,\"A\n2026-01-06,10,B\n2026-01-07,100,27\"\n", "line 2: has an unclosed quote"),
+        ("2026-01-05,1,\"A\n2026-01-06,10\"\n", "line 2: has an unclosed quote"),
     ] {
         assert_refused(format!("date,amount,category\n{rows}"), "{}", expected);
     }
 }
 
 #[test]
+fn quoted_line_breaks_need_an_option() {
+    let file = "date,category,amount,\"long\nnote\"\n2026-01-05,A,1,\"Ship to:\r\n\r\nFlat 2, 5 High St, Leeds, UK\"\n";
+    assert_refused(file, "{}", "set `allow_quoted_newlines`");
+    assert_eq!(read(file, QUOTED_NEWLINES), Ok("2026-01 A 1.00".into()));
+
+    for (rows, expected) in [
+        ("2026-01-05,1,\"A\n2026-01-06,10,B\n", "line 2: has a quote that is never closed"),
+        ("2026-01-05,1,\"A\n2026-01-06,10,\"B\n", "has a stray quote"),
+        ("2026-01-05,1,\"a\r\nb\"\r\n2026-01\r\n", "line 4: has 1 fields"),
+        (&format!("2026-01-05,1,\"A\n{}", "xxxxxxx\n".repeat(1 << 18)), "line 2: has a quote that is never closed"),
+    ] {
+        assert_refused(format!("date,amount,category\n{rows}"), QUOTED_NEWLINES, expected);
+    }
+}
+
+#[test]
+fn a_row_of_totals_is_refused_even_if_it_has_a_date() {
+    let rows = "2026-01-01,A,10\n2026-01-02,B,20\n";
+    for label in ["Total", "TOTAL*", "Grand-Total", "Sub-total", "Gesamtsumme", "Total(EUR)", "Summe Januar"] {
+        assert_refused(format!("{HEADER}{rows}2026-01-31,{label},30\n"), "{}", "looks like a row of totals");
+    }
+    assert_refused(format!("{HEADER}2026-01-31,Total,30\n{rows}"), "{}", "line 2: `Total` looks like a row of totals");
+
+    let sales = "2026-01-01,Dim sum,8.50\n2026-01-01,Dim sum,8.50\n2026-01-01,Total Gym,5\n";
+    assert_eq!(read(format!("{HEADER}{sales}"), "{}"), Ok("2026-01 Dim sum 17.00, 2026-01 Total Gym 5.00".into()));
+}
+
+#[test]
 fn damaged_or_inconsistent_rows_are_refused() {
     for (rows, expected) in [
-        (
-            &b"2026-01-05,A,1\r\n\r\n2026-01-05,\"a\r\nb\",1\r\n2026-01\r\n"[..],
-            "line 6: has 1 fields, but the header has 3",
-        ),
+        (&b"2026-01-05,A,1\r\n\r\n2026-01-05,B,1\r\n2026-01\r\n"[..], "line 5: has 1 fields, but the header has 3"),
         (b"2026-01-05,A,1,000\n", "line 2: has 4 fields, but the header has 3"),
         (b"2026-01-05,A,1\n\0\0\0\0", "line 3: is not valid text"),
         (b"2026-01-05,Caf\xc3\xa9,1\n2026-01-05,Caf\xe9,1\n", "line 3: is not valid text; set `encoding`"),
         (b"2026-01-05,A,1\nTotal,,1\n", "line 3: date `Total` is not a date"),
         (b"2026-01-05,A,1\n,Total,1\n", "line 3: date `` is not a date"),
-        (b"2026-01-05,Total,1\n2026-01-05,A,2\n2026-01-31,Grand Total,3\n", "line 4: `Grand Total` is the total of"),
         (b"2026-01-05,A,1\ndate,category,amount\n", "line 3: date `date`"),
         (b"2026-01-05,,1\n", "line 2: category `` must have"),
         (b"2026-01-05,A,\n", "line 2: amount `` is not a number"),
@@ -263,7 +292,7 @@ fn a_file_that_does_not_start_with_the_header_is_refused() {
         ("date;category;amount\n", "set `delimiter` or `columns`"),
         ("date,category,amount,Amount\n", "line 1: the header names `amount` more than once"),
         ("date,category,amount,note\r2026-01-05,A,1,x\r\n", "line 1: has a carriage return"),
-        ("date,category,amount,\"note\n2026-01-05,A,1,27\"\n", "line 1: has a quoted field that seems to"),
+        ("date,category,amount,\"note\n2026-01-05,A,1,27\"\n", "line 1: has an unclosed quote"),
     ] {
         assert_refused(file, "{}", expected);
     }

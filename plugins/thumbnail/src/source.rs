@@ -9,6 +9,7 @@ use image::metadata::Orientation;
 use image::{DynamicImage, GrayImage, ImageDecoder, Limits, RgbImage};
 use jobq_guest::{fatal, retry};
 use zune_jpeg::JpegDecoder;
+use zune_jpeg::errors::DecodeErrors;
 use zune_jpeg::zune_core::bytestream::ZCursor;
 use zune_jpeg::zune_core::colorspace::ColorSpace;
 use zune_jpeg::zune_core::options::DecoderOptions;
@@ -43,6 +44,8 @@ enum Unreadable {
     TooBig { width: u32, height: u32, bytes: u64 },
     #[error("is damaged or incomplete ({0}); upload or export it again")]
     Damaged(String),
+    #[error("needs more memory to decode; raise `memory` in this job type's settings")]
+    OutOfMemory,
 }
 
 impl Source {
@@ -88,14 +91,14 @@ fn decode_jpeg(mut file: Vec<u8>) -> Result<Source, Unreadable> {
     let options = options.jpeg_set_out_colorspace(colors);
     let mut without_probe = None;
     if info.sof.is_progressive() {
-        let samples = JpegDecoder::new_with_options(ZCursor::new(&file), options).decode().map_err(damaged)?;
+        let samples = JpegDecoder::new_with_options(ZCursor::new(&file), options).decode().map_err(from_jpeg_error)?;
         // Keeping only the checksum leaves enough memory for the second pass.
         without_probe = Some(checksum(&samples));
         file.splice(end..end, probe());
     }
 
     let mut decoder = JpegDecoder::new_with_options(ZCursor::new(&file), options);
-    let samples = decoder.decode().map_err(damaged)?;
+    let samples = decoder.decode().map_err(from_jpeg_error)?;
     if without_probe.is_some_and(|expected| expected != checksum(&samples)) {
         return Err(damaged("its last scan ends early"));
     }
@@ -138,6 +141,14 @@ fn checksum(samples: &[u8]) -> u64 {
 
 fn check_size((width, height): (u32, u32), bytes: u64) -> Result<(), Unreadable> {
     if bytes > MAX_DECODED { Err(Unreadable::TooBig { width, height, bytes }) } else { Ok(()) }
+}
+
+fn from_jpeg_error(error: DecodeErrors) -> Unreadable {
+    match error {
+        // zune-jpeg has no variant for a failed allocation.
+        DecodeErrors::FormatStatic(message) if message.starts_with("Could not allocate") => Unreadable::OutOfMemory,
+        other => damaged(other),
+    }
 }
 
 fn damaged(error: impl ToString) -> Unreadable {
