@@ -49,8 +49,9 @@ pub struct Global {
 #[derive(Clone)]
 pub struct Context {
     global: Global,
-    /// The store that was opened last, for [`Context::close`]. Only one is kept: `jobq cleanup` reopens the store to
-    /// free disk space, and an earlier store's open files would keep a deleted write-ahead log on the disk.
+    /// The most recently opened store, which [`Context::close`] closes. Earlier stores must be dropped: `jobq cleanup`
+    /// reopens the store to free disk space, and the space of a deleted write-ahead log isn't freed while an earlier
+    /// store still has that file open.
     to_close: Arc<Mutex<Option<Arc<dyn Store>>>>,
 }
 

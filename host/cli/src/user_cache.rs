@@ -2,7 +2,8 @@
 
 use std::path::PathBuf;
 
-/// The directory for the compiled code of plugins that are run outside a project. The user's daemons also read it.
+/// The user's cache of compiled plugins. `jobq plugin` commands store compiled code here when they run outside a
+/// project. Daemons read this cache in addition to their own.
 pub(crate) fn users_cache() -> Option<PathBuf> {
     Some(caches()?.join("jobq"))
 }

@@ -90,7 +90,8 @@ impl SpanExporter {
     }
 }
 
-/// An HTTP client that sends its requests on the tokio runtime. The SDK calls it from a thread that has no runtime.
+/// An HTTP client that spawns each request on the daemon's tokio runtime. This is needed because the OpenTelemetry SDK
+/// calls the client from a thread of its own, which has no runtime.
 #[derive(Debug)]
 struct OnRuntime {
     client: HyperClient<HttpsConnector<HttpConnector>>,

@@ -36,7 +36,8 @@ fn cannot(action: &'static str, file: &Path, error: io::Error) -> SyncError {
     SyncError::File { action, file: file.to_owned(), error }
 }
 
-/// Syncs until the task is aborted. A failed sync is retried, and a repeated error is logged only once.
+/// Keeps `dir` in sync with the plugins that were pushed to the queue, until the task is aborted. A failed sync is
+/// retried, and a repeated error is logged only once.
 pub(crate) async fn run(store: Arc<dyn Fleet>, dir: PathBuf) {
     let mut last_error = None;
     loop {
@@ -135,7 +136,7 @@ impl Fetched {
         self.write()
     }
 
-    /// Removes the plugins that are no longer in the queue.
+    /// Uninstalls each fetched plugin that isn't in `pushed`, the list of plugins that the queue now holds.
     fn remove_others(&mut self, pushed: &[PushedPlugin]) -> Result<(), SyncError> {
         let is_removed = |name: &&JobType| pushed.iter().all(|plugin| plugin.name != **name);
         let removed: Vec<JobType> = self.plugins.keys().filter(is_removed).cloned().collect();

@@ -77,7 +77,7 @@ pub fn missing_directories(settings: &Settings) -> Vec<(&str, String)> {
     missing
 }
 
-/// Logs a warning for each finding, and for each note of the settings.
+/// Logs a warning for each problem that the checks in this module find, and for each message in `settings.notes`.
 pub fn log_warnings(settings: &Settings) {
     for note in &settings.notes {
         tracing::warn!("{note}");

@@ -7,7 +7,8 @@ use std::time::{Duration, Instant, SystemTime};
 use parking_lot::{Mutex, MutexGuard};
 use tokio_util::sync::CancellationToken;
 
-/// The epoch ticks every 5 ms. A guest counts as CPU-bound once it has been computing at this many ticks.
+/// A guest counts as CPU-bound once this many epoch ticks have found it computing rather than waiting. There is a tick
+/// every 5 ms.
 const CPU_BOUND_TICKS: u32 = 2;
 
 /// Where a line came from.

@@ -263,8 +263,8 @@ impl JobTypeOptions {
         asked.map(|delay| delay.min(self.max_retry_after))
     }
 
-    /// Returns how long no job of a group may start after one of them failed and `asked` for a delay. Returns `None`
-    /// unless the type sets `hold_group_on_retry_after`.
+    /// Returns how long to hold back all jobs of a group after one of its jobs has failed and `asked` to be retried
+    /// after a delay. Returns `None` unless the type sets `hold_group_on_retry_after`.
     pub(crate) fn group_hold(&self, asked: Option<Duration>) -> Option<Duration> {
         if self.hold_group_on_retry_after { self.retry_after(asked) } else { None }
     }

@@ -13,7 +13,7 @@ pub(crate) fn read_payload(argument: &str, max: usize) -> Result<String, Failure
     read_text(argument, "the payload", max, "`queue.max_payload`")
 }
 
-/// Reads and validates a signal. Its `value` is given like a payload, and defaults to `null`.
+/// Reads and validates a signal. `value` is JSON text, `@FILE`, or `-` for standard input, and defaults to `null`.
 pub(crate) fn read_signal(name: &str, value: Option<&str>) -> Result<Signal, Failure> {
     let value = read_text(value.unwrap_or("null"), "the value", Signal::MAX_VALUE, "a signal")?;
     Signal::new(name.to_owned(), value).map_err(|error| Failure::usage(error.to_string()))

@@ -10,8 +10,8 @@ use jobq_queue::{Priority, Status};
 
 use crate::exit::Failure;
 
-/// Returns a parser that accepts only `states`, and lists them in completions and errors. The argument that uses it
-/// must set `ignore_case`.
+/// Returns a parser that accepts only `states`, and lists them in completions and errors. The clap argument that uses
+/// this parser must set `ignore_case`, or clap rejects a state that isn't typed in lower case.
 pub(crate) fn status(states: &'static [Status]) -> impl TypedValueParser<Value = Status> {
     let words = states.iter().map(|status| status.as_str());
     PossibleValuesParser::new(words).try_map(|word| {

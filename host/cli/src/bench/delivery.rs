@@ -8,8 +8,8 @@ use serde::{Serialize, Serializer};
 use super::error::BenchError;
 use super::workload::Workload;
 
-/// Counts the jobs of the type `?1`. The columns are all of them, those that completed, and those that completed in
-/// exactly one recorded attempt.
+/// Returns three counts for the job type `?1`: all jobs, completed jobs, and jobs that completed in exactly one
+/// recorded attempt.
 const AUDIT: &str = "SELECT count(*),
        count(*) FILTER (WHERE status = 'completed'),
        count(*) FILTER (WHERE status = 'completed' AND attempts = 1 AND 'completed' = (
@@ -29,8 +29,8 @@ pub(super) struct Audit {
 }
 
 impl Audit {
-    /// Checks that the queue holds exactly `jobs` jobs, that at least `done` of them completed, and that each of those
-    /// took one attempt.
+    /// Checks that the queue holds exactly `jobs` jobs, that at least `done` of them completed, and that every
+    /// completed job took exactly one attempt.
     pub(super) fn judge(self, jobs: i64, done: i64) -> Delivery {
         let Self { all, completed, once, dead_error } = self;
         if all == jobs && completed >= done && once == completed {

@@ -155,8 +155,8 @@ impl Guests {
     }
 }
 
-/// Compiles a plugin into the cache before the plugin `Registry` starts. The registry would log a broken plugin,
-/// whereas this only returns the error.
+/// Compiles a plugin into the cache. This runs before the plugin `Registry` starts, so that a broken plugin is returned
+/// as an error without the registry also logging it.
 async fn compile(path: PathBuf, metering: Metering, sandbox: Arc<Sandbox>, cache: Cache) -> anyhow::Result<()> {
     let job_type = path.file_stem().unwrap_or_default().display().to_string();
     let load = move || load_file(&path, metering, &sandbox, &cache, &Compiler::in_process()).map(drop);

@@ -9,8 +9,8 @@ use jobq_queue::{Durability, OpenMode, Store, TableName};
 use super::delivery::{Audit, Delivery};
 use super::workload::Workload;
 
-/// Counts the jobs of the type `$1`. The columns are all of them, those that completed, and those that completed in
-/// exactly one recorded attempt. A fourth column has the error of one dead job, if there is any.
+/// Returns three counts for the job type `$1`: all jobs, completed jobs, and jobs that completed in exactly one
+/// recorded attempt. A fourth column has the error of one dead job, if there is any.
 const AUDIT: &str = "SELECT count(*),
        count(*) FILTER (WHERE status = 'completed'),
        count(*) FILTER (WHERE status = 'completed' AND attempts = 1 AND 'completed' = (

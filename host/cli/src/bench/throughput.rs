@@ -93,7 +93,8 @@ impl Figures {
     }
 }
 
-/// Checks that the handler completes its payload, and then measures it `plan.runs` times, each in a fresh queue.
+/// Checks that the handler completes a job with the plan's payload. Then measures the throughput `plan.runs` times,
+/// each time in a fresh queue.
 pub(crate) async fn measure(plan: &Plan, options: &WorkerOptions, workspace: &Path) -> anyhow::Result<Report> {
     let machine = Machine::detect(workspace);
     let guests = Guests::load(workspace, &[&plan.workload], options).await?;

@@ -86,7 +86,8 @@ async fn delete(open: impl Fn() -> anyhow::Result<Arc<dyn Store>>, retention: Re
     let mut deleted_since_open = 0;
     loop {
         let pruned = match store.prune(retention, batch).await {
-            // Closing the store checkpoints the write-ahead log, so that its space can be reused.
+            // The disk is full, and the deletions so far may have filled the write-ahead log. Closing the store
+            // checkpoints the log, so that the next batch can reuse its space.
             Err(StoreError::Full(_)) if deleted_since_open > 0 => {
                 store.close().await;
                 store = open()?;

@@ -212,7 +212,8 @@ async fn print_table(store: &dyn Store, filter: &Filter, settings: &Settings) ->
         print_stderr("there may be more; raise `--limit` to list them");
     } else if may_have_more {
         let all = store.matching(filter.clone(), MAX_COUNTED + 1).await?;
-        // `may_have_more` can also be set if exactly `--limit` jobs match, so the count decides.
+        // `may_have_more` can also be set if exactly `--limit` jobs match, so the note is printed only if more jobs
+        // were counted than listed.
         if all > found {
             let all = if all > MAX_COUNTED { format!("more than {}", grouped(MAX_COUNTED)) } else { grouped(all) };
             print_stderr(format!("{} of {all} jobs; raise `--limit` to list more", grouped(found)));
@@ -221,7 +222,8 @@ async fn print_table(store: &dyn Store, filter: &Filter, settings: &Settings) ->
     Ok(found)
 }
 
-/// Returns the ids to print. On a narrow terminal, they are shortened as far as they stay unique.
+/// Returns the ids to print. On a narrow terminal, UUIDs are cut to the shortest length at which each prefix still
+/// identifies only one job, but to no fewer than `SHORT_ID` characters.
 async fn shown_ids(store: &dyn Inspector, jobs: &[JobSummary]) -> anyhow::Result<Vec<String>> {
     let whole = |job: &JobSummary| cell(job.id.as_str(), 255);
     if terminal::width().is_none_or(|width| width >= WIDE) || jobs.len() > PAGE {

@@ -46,7 +46,7 @@ pub(crate) fn states(status: clap::Arg, from: &'static [Status]) -> clap::Arg {
 }
 
 impl Selector {
-    /// Runs the command: changes the jobs with the ids, or those that match the filter.
+    /// Applies `change` to the jobs whose ids were given or, if there are no ids, to the jobs that match the filter.
     pub(crate) fn run(&self, change: &Change, context: &Context) -> anyhow::Result<Code> {
         let operation = change.operation();
         let selection = if self.ids.is_empty() { Some(self.selection(operation)?) } else { None };
@@ -85,8 +85,8 @@ impl Selector {
             .resolve(operation, &hint)
     }
 
-    /// Changes the selected jobs, skipping any that are no longer in one of the states `from`. With `--dry-run`, only
-    /// prints them.
+    /// Changes the selected jobs, skipping any whose state is no longer listed in `from`. With `--dry-run`, only prints
+    /// a summary of the selection.
     async fn change_selected(
         &self,
         change: &Change,
@@ -233,8 +233,8 @@ async fn dry_run_by_id(
     Ok(code)
 }
 
-/// Finds the job with the id or prefix `typed`. Fails unless the job is in one of the states `from`. `done` is the verb
-/// for that error, such as `retried`.
+/// Finds the job whose id or id prefix is `typed`. Fails unless the job's state is listed in `from`. The error message
+/// says that the job "cannot be `done`", so `done` is a word such as `retried`.
 async fn preview(
     store: Arc<dyn Store>,
     done: &'static str,

@@ -82,8 +82,8 @@ impl Listening {
 pub(crate) fn run(args: &Args, listening: Listening, context: &Context) -> anyhow::Result<Code> {
     let Listening { runtime, signals } = listening;
     let served = runtime.block_on(serve(args, signals, context));
-    // All outcomes are recorded by now. Waiting for blocking tasks could hang, if a guest is stuck on an unresponsive
-    // file system.
+    // The runtime shuts down without waiting for its blocking tasks, because one of them could be stuck in a guest's
+    // call to an unresponsive file system. All outcomes have already been recorded.
     runtime.shutdown_background();
     served.map(|()| Code::Ok)
 }
@@ -140,7 +140,8 @@ enum End {
     Failed(Option<jobq_queue::StoreError>),
 }
 
-/// Reloads the settings on request until there is a reason to stop.
+/// Waits until the daemon fails, receives a stop signal or, with `--drain`, has no due jobs left. In the meantime,
+/// reloads the settings on every SIGHUP.
 async fn run_to_end(
     daemon: &mut Daemon,
     mut exposure: Exposure,

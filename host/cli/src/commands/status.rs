@@ -83,7 +83,7 @@ fn render_text(overview: &Overview, running: &[Daemon], states: &TypeStates, rep
     blocks.join("\n")
 }
 
-/// Describes each pause in one line, starting with a pause of the whole queue.
+/// Returns one line for each pause. If the whole queue is paused, that line comes first.
 pub(crate) fn paused(states: &TypeStates) -> Vec<String> {
     let now = Timestamp::now();
     let mut lines = Vec::new();

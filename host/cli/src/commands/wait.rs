@@ -19,13 +19,12 @@ use crate::print::output;
 use crate::print::output::Format;
 use crate::print::terminal::LiveLine;
 
-/// How often to check whether the queue has changed.
+/// How often to check the queue for changes if the store doesn't receive change notifications.
 const POLL: Duration = Duration::from_millis(20);
 
-/// How often to poll anyway if the database sends change notifications, in case one is missed.
+/// How often to check the queue for changes if the store does receive change notifications, in case one is missed.
 const MAX_POLL: Duration = Duration::from_secs(1);
 
-/// How often the progress line is redrawn.
 const REDRAW_INTERVAL: Duration = Duration::from_millis(100);
 
 /// The maximum number of unfinished jobs to list when the wait ends early.
@@ -194,7 +193,7 @@ struct Watch {
     /// The progress line and a Ctrl-C listener, if stderr is a terminal. Ctrl-C is caught so that the line can be
     /// erased before the exit. Without a terminal, it just ends the process.
     terminal: Option<(LiveLine, Signal)>,
-    /// Whether a daemon will run the first unfinished job, if it is pending.
+    /// Whether a running daemon serves the type of the first unfinished job. Only updated while that job is pending.
     service: Service,
     /// What the handler of the first unfinished job is waiting for.
     wait: Option<Wait>,
@@ -301,7 +300,8 @@ impl Watch {
         }
     }
 
-    /// Erases the progress line, so that ended jobs can be printed. It is redrawn if any jobs are unfinished.
+    /// Erases the progress line, so that the jobs in `ended` can be printed. If `unfinished` is empty, the progress
+    /// line is removed for good. Otherwise, the next call to `draw` brings it back.
     fn clear_line(&mut self, unfinished: &[Job], ended: &[(Id, Option<Job>)]) {
         if unfinished.is_empty() {
             self.terminal = None;

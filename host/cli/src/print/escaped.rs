@@ -12,7 +12,7 @@ use tracing_subscriber::fmt::format::Writer;
 use tracing_subscriber::fmt::{FmtContext, FormatEvent, FormatFields};
 use tracing_subscriber::registry::LookupSpan;
 
-/// Escapes the output of a field or event formatter.
+/// Wraps a field formatter or an event formatter, and escapes the control characters in its output.
 pub(super) struct Escaped<F>(pub(super) F);
 
 impl<'w, F: for<'a> FormatFields<'a>> FormatFields<'w> for Escaped<F> {

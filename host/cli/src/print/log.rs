@@ -111,7 +111,6 @@ pub(crate) fn write_coloured_error(text: &str) {
     write(&line(Level::ERROR, text));
 }
 
-/// Whether the log on stderr is in JSON format.
 pub(crate) fn is_json() -> bool {
     FORMAT.get() == Some(&LogFormat::Json)
 }
@@ -237,7 +236,7 @@ impl Buffer {
     }
 }
 
-/// Buffers one or more lines, or drops all of them. Never blocks.
+/// Each write is either buffered whole or, if the buffer is full, dropped whole. A write never waits for stderr.
 impl Write for &Buffer {
     fn write(&mut self, lines: &[u8]) -> io::Result<usize> {
         let mut state = self.0.state();

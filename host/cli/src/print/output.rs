@@ -166,7 +166,8 @@ const GAP: u16 = 2;
 /// The minimum useful width of a truncated cell.
 const MIN_WIDTH: u16 = 12;
 
-/// The width at which most truncated cells are readable.
+/// The width at which a truncated cell usually shows enough to be understood. Columns are widened to this before any
+/// `Extra` column is added.
 const READABLE: u16 = 40;
 
 /// Formats a table with a header. On a terminal, it is fitted to the width; otherwise nothing is truncated.

@@ -6,7 +6,8 @@ use comfy_table::Color;
 use jobq_daemon::api::format::cell::cell;
 use jobq_queue::{Outcome, Status};
 
-/// Whether to colour this stream: it is a capable terminal and `NO_COLOR` is not set.
+/// Whether to use colours on `stream`. It must be a terminal other than `TERM=dumb`, and `NO_COLOR` must be unset or
+/// empty.
 pub(crate) fn has_colour(stream: &impl IsTerminal) -> bool {
     moves_cursor(stream) && std::env::var_os("NO_COLOR").is_none_or(|value| value.is_empty())
 }

@@ -35,8 +35,8 @@ fn after_user(text: &str) -> Option<usize> {
     login.match_indices(':').find(|(colon, _)| Some(*colon) != scheme).map(|(colon, _)| colon + 1)
 }
 
-/// Finds the value in `password=…` or `"password": …`. A value that is a table is skipped, because it only says where a
-/// secret is stored.
+/// Returns the offset of the value in `password=…` or `"password": …`. A table such as `{ env = "NAME" }` is skipped,
+/// because it only says where the password is stored.
 fn after_keyword(text: &str) -> Option<usize> {
     let has_keyword = |before: &str| {
         let key = before.trim_end().trim_end_matches(['"', '\'']);
@@ -46,8 +46,8 @@ fn after_keyword(text: &str) -> Option<usize> {
     starts.map(|(sign, _)| sign + 1).find(|start| !text[*start..].trim_start().starts_with('{'))
 }
 
-/// Finds the end of a PostgreSQL URL's scheme. Everything after it is hidden, because the URL may be truncated or
-/// percent-encoded.
+/// Returns the offset just after the `://` of a PostgreSQL URL. The whole rest of the URL is treated as a possible
+/// password, because the `user:password@` part can't be recognised if the URL is truncated or percent-encoded.
 fn after_database_scheme(text: &str) -> Option<usize> {
     let scheme = text.find("postgres")?;
     let end_of = |separator: &str| Some(scheme + text[scheme..].find(separator)? + separator.len());

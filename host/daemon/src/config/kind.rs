@@ -105,8 +105,8 @@ pub(super) fn word<T: Copy>(words: &'static [(&'static str, T)]) -> Kind<'static
 /// The schema's pattern for durations such as `1h 30m`.
 const DURATION: &str = r"^\s*(0|([0-9]+(\.[0-9]+)?\s*[A-Za-zµ]+\s*)+)\s*$";
 
-/// A duration within `range`. A number without a unit is refused, and the hint guesses the unit from the size of
-/// `default`.
+/// A duration within `range`. A number without a unit is refused, with a hint that suggests a unit. `default` is only
+/// used to choose that unit: milliseconds, seconds or days, depending on how long `default` is.
 pub(super) fn duration<'k>(range: RangeInclusive<Duration>, default: Duration) -> Kind<'k, Duration> {
     Kind::new(json!({ "type": "string", "pattern": DURATION }), move |setting| {
         let expected = "a duration such as \"30s\" or \"1h30m\"";

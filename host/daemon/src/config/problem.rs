@@ -77,8 +77,8 @@ pub(super) fn shown(text: &str) -> String {
     redact(text).chars().take(60).map(|c| if c.is_control() { char::REPLACEMENT_CHARACTER } else { c }).collect()
 }
 
-/// Replaces control characters, which could reach a message through a name in a plugin. This must happen before
-/// rendering, because the renderer adds its own escape codes for colour.
+/// Replaces control characters other than newlines with U+FFFD. A message can contain them if it quotes a name from a
+/// plugin file. They must be replaced before rendering, or the renderer's colour codes would be replaced too.
 fn printable(text: &str) -> String {
     text.replace(|c: char| c.is_control() && c != '\n', "\u{fffd}")
 }
@@ -99,7 +99,7 @@ pub struct ConfigError {
     problems: Vec<Problem>,
 }
 
-/// Sorts problems by location: first the file, then the variables.
+/// Sorts problems by location. Problems in the settings file come before those in environment variables.
 pub(super) fn sort(problems: &mut [Problem]) {
     problems.sort_by_key(|problem| {
         let span = problem.span.as_ref()?;

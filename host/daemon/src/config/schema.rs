@@ -128,7 +128,8 @@ impl Document {
         schema
     }
 
-    /// Finds where `key` is documented for `table` itself. A key that `[jobs.NAME]` inherits may have no such entry.
+    /// Finds the entry that documents `key` of `table` in `DOCUMENT`. For the table `jobs`, returns `None` if the key
+    /// is documented under `[defaults]` and not in the main `[jobs.NAME]` example.
     fn own_entry(&self, table: &str, key: &str) -> Option<&Documented> {
         match table {
             "jobs" => {

@@ -175,7 +175,8 @@ pub(super) fn table<'k, T: Default + 'k>(declare: impl Fn(&mut Section<'_, '_>, 
         declare(&mut section, &mut read);
         (read, section.close())
     };
-    // Keys are declared as they are read. So read a missing table once, only to collect its keys for the schema.
+    // The schema needs the table's keys, but `declare` only declares them while it reads a table. So run it once on an
+    // empty table, to collect the keys.
     let (_, keys) = read(String::new(), None, &mut Findings::default());
     Kind::with_findings(table_schema(&keys), move |setting, findings| {
         let (value, _) = read(setting.path.clone(), Some(setting.value), findings);

@@ -33,7 +33,8 @@ impl<'a> Setting<'a> {
     ///
     /// # Errors
     ///
-    /// Fails if the value comes from the file and isn't a string, or if a variable has set a key inside it.
+    /// Fails if the value comes from the settings file and isn't a string. Also fails if the value is a table that an
+    /// environment variable has created by setting a nested key.
     pub(super) fn text(&self, expected: &str) -> Result<&'a str, Problem> {
         match &self.value.shape {
             Shape::Text(text) => Ok(text),

@@ -21,7 +21,8 @@ const RETRY_DELAY: Duration = Duration::from_secs(2);
 /// How long the server's read-only connections wait for a database lock.
 const TIMEOUT: Duration = Duration::from_secs(1);
 
-/// The listen backlog. With the default of 128, a burst makes the kernel drop connections from health probes.
+/// The listen backlog. With the default of 128, a burst of connections can fill the backlog, and the kernel then drops
+/// further connections, including those of health probes.
 const BACKLOG: u32 = 4096;
 
 /// The daemon's HTTP server, which may be disabled or may not have started yet.

@@ -20,7 +20,7 @@ use crate::config::Settings;
 use crate::otlp::SpanExporter;
 use crate::{plugin_sync, preflight};
 
-/// The time allowed for closing the database, even after the grace period.
+/// The minimum time that shutdown allows for closing the database, even if the grace period is already over.
 const CLOSE_TIMEOUT: Duration = Duration::from_millis(200);
 
 /// The options of a daemon that aren't in its settings file.

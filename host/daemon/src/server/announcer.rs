@@ -89,8 +89,8 @@ pub(super) async fn run(app: Arc<App>) {
 /// The state of the queue at the previous poll, so that only changes are announced.
 struct Seen {
     status: Option<StateCounts>,
-    /// The jobs that the previous poll found finished, by id and fencing token. The token tells a job that was retried
-    /// and has finished again from one that was already announced.
+    /// The finished jobs that the previous poll read, by id and fencing token. A job that is retried and finishes again
+    /// has a new token, so it is announced again.
     ended: BTreeSet<(String, i64)>,
     /// Jobs that finished before this time aren't announced.
     since: Timestamp,
@@ -118,7 +118,8 @@ impl Seen {
     async fn announce_jobs(&mut self, app: &App) -> Result<(), StoreError> {
         let now = Timestamp::now();
 
-        // Consecutive polls overlap in time, so drop the jobs that the previous poll has already seen.
+        // Read the jobs that have finished since `self.since`. The previous poll may have read some of them too,
+        // because the time ranges overlap, so those jobs are then removed from the list.
         let filter = Filter {
             states: vec![Status::Completed, Status::Dead, Status::Cancelled],
             order: Order::Ended,
@@ -178,7 +179,7 @@ impl From<JobSummary> for JobEvent {
             Status::Cancelled => Some(Outcome::Cancelled),
             _ => None,
         };
-        // A completed job may still have the error of an earlier attempt.
+        // Leave out the error of a completed job, because any error that it has is from an earlier attempt.
         let error = if job.status == Status::Completed { None } else { job.error };
         Self {
             id: job.id.as_str().to_owned(),

@@ -18,7 +18,6 @@ use crate::api::jobs::dead_groups::DeadGroups;
 use crate::api::status::count;
 use crate::config::Settings;
 
-/// What [`Server::start`](super::Server::start) needs.
 pub(crate) struct Setup {
     /// The store that the daemon's worker pool uses. Enqueueing through it wakes the pool immediately.
     pub(crate) store: Arc<dyn Store>,
@@ -110,7 +109,7 @@ impl App {
         self.counts.get(async move { reads.counts().await }).await
     }
 
-    /// Returns the store and retry policies that manual changes need.
+    /// Returns the store and the current retry policies, for requests that retry, cancel or delete jobs.
     pub(super) fn queue(&self) -> Queue {
         Queue { store: self.store.clone(), policies: Arc::new(self.settings().worker.job_types.policies()) }
     }

@@ -6,7 +6,7 @@ use std::time::{Duration, Instant};
 use jobq_queue::StoreError;
 use parking_lot::Mutex;
 
-/// A cached value stays valid for the duration of its query multiplied by this factor.
+/// A cached value stays valid for this many times as long as its query took. Slower queries therefore run less often.
 const COOLDOWN_FACTOR: u32 = 20;
 
 /// If a query takes longer than this, callers get the stale value while it is refreshed in the background.
@@ -35,10 +35,10 @@ impl<T> Default for Cached<T> {
 }
 
 impl<T: Clone + Send + 'static> Cached<T> {
-    /// Returns the cached value, and runs the query `read` if that value is missing or stale.
+    /// Returns the cached value. If the value is missing or stale, runs the query `read` to refresh it.
     ///
-    /// If the query was slow last time, it runs in the background, and the caller gets the stale value without waiting.
-    /// This doesn't apply to a value that is older than `MAX_AGE`.
+    /// If the query was slow last time and the stale value is younger than `MAX_AGE`, the caller gets the stale value
+    /// at once, and the query runs in the background.
     pub(super) async fn get(
         &self,
         read: impl Future<Output = Result<T, StoreError>> + Send + 'static,

@@ -98,7 +98,7 @@ impl Feed {
 impl FeedReader {
     /// Waits until there are unread events, and returns them as one chunk of the response.
     pub(super) async fn next(&mut self) -> Bytes {
-        // The feed lives as long as this reader, so the channel is open.
+        // `wait_for` can't fail, because this reader keeps the feed alive, and the feed owns the channel's sender.
         _ = self.end.wait_for(|end| *end > self.position).await;
         let latest = self.feed.latest.lock();
         let start = latest.end - latest.events.len() as u64;

@@ -73,10 +73,10 @@ impl Server {
         format!("{scheme}://{}", self.address)
     }
 
-    /// Applies new settings, and returns the certificate if it has changed.
+    /// Applies new settings, and returns the TLS certificate if it has changed.
     ///
-    /// The certificate is reloaded, because it may have been renewed. If that fails, or if the settings no longer have
-    /// one, the old certificate stays in use.
+    /// The certificate is loaded again, because it may have been renewed. If loading fails, or if the new settings name
+    /// no certificate, the old certificate stays in use.
     pub(crate) fn reconfigure(&self, settings: Settings) -> Option<Arc<Certificate>> {
         let certificate = settings.server.tls.as_ref().map(Certificate::load);
         self.app.set_settings(settings);

@@ -16,8 +16,8 @@ use crate::{
 /// The position of a write within a batch of writes that share a transaction. Writes run in the order of the variants.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub(crate) enum BatchOrder {
-    /// The write inserts jobs, and runs before all others. If a long poll is waiting, its claim runs at the end of the
-    /// same transaction.
+    /// The write inserts jobs, and runs before all other writes in the batch. If a long poll is waiting for jobs, its
+    /// claim is added to the end of the batch, so that it can lease the new jobs in the same transaction.
     Enqueue,
     /// The write may touch any row. It runs after the `Enqueue` writes, and before the writes to single jobs and the
     /// claims. Most operations use this position.
@@ -120,8 +120,8 @@ pub(crate) trait Engine: Send + Sync + 'static {
     /// Implements [`Inspector::wait_for_change`](crate::Inspector::wait_for_change).
     async fn watch(&self, since: ChangeCursor, poll: Duration, max_poll: Duration) -> Result<ChangeCursor, StoreError>;
 
-    /// Counts jobs by type and status. If `by_start` is set, a leased job that is known not to have started counts as
-    /// pending.
+    /// Counts jobs by type and status. A job has the status `running` from the moment that it is leased. If `by_start`
+    /// is set, such a job counts as pending instead when its worker's lock file shows that the attempt hasn't started.
     async fn count_jobs(&self, by_start: bool) -> Result<Overview, StoreError>;
 
     async fn read_activity(&self, last: Duration) -> Result<Activities, StoreError>;

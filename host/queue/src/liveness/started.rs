@@ -7,14 +7,14 @@ use super::worker_file::{Attempt, Notes};
 use super::workers::Workers;
 use crate::{Job, Status};
 
-/// Tells which leased jobs have really started, from the note that a worker writes to its file when it starts an
-/// attempt. A value serves one query, and reads each worker's file at most once.
+/// Tells which leased jobs have really started. A worker writes a note to its lock file whenever it starts an attempt,
+/// and this type reads those notes. It reads each file at most once, so create a new `StartNotes` for each query.
 ///
 /// A worker on another host has no file here, so all of its attempts count as started.
 ///
-/// Read a job's row before asking about the job. In the opposite order, a job that starts between the two reads would
-/// be shown as pending. A job that both starts and ends between them can still be shown as pending, because its note
-/// may have been overwritten.
+/// Read a job's row from the database before looking up its note. If the notes were read first, a job that starts
+/// between the two reads would be shown as pending. Even in the right order, a job that ends between the reads can be
+/// shown as pending, because its note may have been overwritten.
 pub(crate) struct StartNotes<'w> {
     workers: &'w Workers,
     /// The notes that have been read so far. The value is `None` if the worker's file is missing, unreadable, a copy or

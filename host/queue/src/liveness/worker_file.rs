@@ -44,8 +44,8 @@ const CRASH: usize = 4 + NOTE + 32;
 /// The position of the crash record in the file, which is at the end of the header.
 const CRASH_OFFSET: u64 = (HEADER - CRASH) as u64;
 
-/// The number of slots by which the file grows. Slots are allocated in advance, so that notes can still be written when
-/// the disk is full.
+/// How many slots the file grows by when all are in use. A slot is the space for one start note. Slots are allocated in
+/// advance, so that notes can still be written when the disk is full.
 const EXTENT: u64 = 4096;
 
 /// The size in bytes of a newly created worker file.
@@ -189,7 +189,8 @@ impl WorkerFile {
     /// Returns a function that writes the crash record. It is async-signal-safe, because it only calls `pwrite`.
     pub(crate) fn crash_recorder(&self) -> io::Result<CrashRecorder> {
         let file = self.file.try_clone()?;
-        // A signal handler can't report a failed write. Without the record, the crash is treated like a kill.
+        // A signal handler can't report a failed write, so the error is ignored. Without the crash record, other
+        // daemons assume that this process was killed.
         Ok(Box::new(move |crash| _ = file.write_all_at(&encode_crash(crash), CRASH_OFFSET)))
     }
 
@@ -263,7 +264,7 @@ impl FoundFile {
     /// Returns `None` if there is no valid header. The worker may still be creating the file, may have been killed
     /// while doing so, or may use another version of the format.
     pub(crate) fn open(path: PathBuf) -> io::Result<Option<Self>> {
-        // `flock` doesn't need write access, even for an exclusive lock.
+        // The file is opened read-only although it may be locked later, because `flock` doesn't need write access.
         let file = File::open(&path)?;
         let mut bytes = [0; HEADER];
         match file.read_exact_at(&mut bytes, 0) {

@@ -33,7 +33,8 @@ const UNFINISHED: Duration = Duration::from_secs(60);
 
 /// Creates the worker files of this process, and inspects those of other processes on the same queue.
 pub(crate) struct Workers {
-    /// New worker files get the permissions of this path, which is the SQLite database or else `directory`.
+    /// The path whose permissions are copied to new worker files. With SQLite, this is the database file. Otherwise, it
+    /// is `directory`.
     permissions_source: PathBuf,
     directory: PathBuf,
     /// The start of the name of every worker file of this queue.

@@ -34,7 +34,8 @@ pub(crate) struct PruneCursor {
 }
 
 impl PruneCursor {
-    /// Restarts the scan if the retention has changed, because rows that it has passed may be old enough now.
+    /// Returns the cursor from which to continue the scan. If `retention` has changed, the scan starts again from the
+    /// beginning, because jobs that were too recent under the old periods may now be old enough to delete.
     pub(crate) fn resume(self, retention: Retention) -> Self {
         if self.retention == retention { self } else { Self { retention, ..Self::default() } }
     }

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use thiserror::Error;
 
-/// The characters that a JSON encoder escapes although JSON doesn't require it.
+/// Describes a JSON encoder by the characters that it escapes even though JSON doesn't require it to.
 struct Encoder {
     escapes_non_ascii: bool,
     escaped_ascii: &'static str,

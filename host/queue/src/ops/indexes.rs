@@ -58,16 +58,20 @@ macro_rules! of_unblocked {
 }
 pub(crate) use of_unblocked;
 
-/// The same query on every index. `$1` is a status, or NULL for both `pending` and `failed`. `$2` is a type, or NULL
-/// for all types.
+/// A query that is split into one statement for each index, so that together they can find jobs in any status.
+///
+/// In each statement, `$1` is the status to find. The `waiting` statements also accept NULL, which means both `pending`
+/// and `failed`. `$2` is a job type, or NULL for all types.
 pub(crate) struct ByStatus {
     pub(crate) waiting: [Sql; 4],
     pub(crate) running: Sql,
     pub(crate) finished: Sql,
 }
 
-/// Builds a [`ByStatus`] whose queries are `$select`, then an index's `FROM … WHERE …`, then `$rest`. For finished
-/// jobs, `finished:` gives a different `$select` and `$rest`, and `finished =` gives the whole query.
+/// Builds a [`ByStatus`]. Each of its statements is `$select`, then an index's `FROM … WHERE …`, then `$rest`.
+///
+/// An optional last argument changes the statement for finished jobs. `finished: SELECT, REST` replaces its `$select`
+/// and `$rest`, and `finished = SQL` replaces the whole statement.
 macro_rules! by_status {
     ($select:literal, $rest:literal) => {
         by_status!($select, $rest, finished: $select, $rest)

@@ -17,8 +17,8 @@ macro_rules! not_set_aside {
     (sqlite) => {
         r#" AND NOT EXISTS (SELECT 1 FROM "jobs__set_aside" AS aside WHERE aside.seq = job.seq AND is_skipped) "#
     };
-    // PostgreSQL evaluates `NOT IN` with one hash table, so the plan stays cheap even if it was made while the table
-    // was empty.
+    // PostgreSQL evaluates `NOT IN` by building one hash table of the subquery's rows. The query therefore stays fast
+    // even if its plan was made while `jobs__set_aside` was empty.
     (postgres) => {
         r#" AND seq NOT IN (SELECT seq FROM "jobs__set_aside" WHERE is_skipped) "#
     };
@@ -28,8 +28,8 @@ macro_rules! not_set_aside {
 }
 pub(crate) use not_set_aside;
 
-/// The bounds on how long a job is skipped before the next try. The delay equals the time for which the job has been
-/// refused so far, so it doubles with each try.
+/// The shortest and the longest time for which a job that is set aside is skipped before it is tried again. Within
+/// these bounds, the delay equals the time since the job was first set aside, so it doubles with each try.
 const MIN_DELAY: Duration = Duration::from_secs(5);
 const MAX_DELAY: Duration = Duration::from_secs(300);
 
@@ -55,10 +55,13 @@ const OF_JOB: Sql = sql!(r#"SELECT error, retry_at FROM "jobs__set_aside" WHERE 
 
 const COUNT: Sql = sql!(r#"SELECT count(*) AS jobs FROM "jobs__set_aside" WHERE is_skipped"#);
 
-/// Returns a row if it is time to try a skipped job again, or to forget a job that is no longer refused.
+/// Returns a row if `jobs__set_aside` has an entry that needs to be released or deleted. There are three cases:
 ///
-/// `$1` is [`MAX_DELAY`] ago, and a job whose `retry_at` is before that can be forgotten. `$2` is [`MAX_DELAY`] from
-/// now. No delay is that long, so a `retry_at` after `$2` means that the clock was set back, and that job is due too.
+/// - The job is being skipped, and its `retry_at` has come.
+/// - `retry_at` is before `$1`, which is [`MAX_DELAY`] ago. The job hasn't been refused again since then, so its entry
+///   can be deleted.
+/// - `retry_at` is after `$2`, which is [`MAX_DELAY`] from now. No delay is that long, so the clock must have been set
+///   back, and the job should be tried again now.
 const IS_DUE: Sql = sql!(
     r#"SELECT 1 FROM "jobs__set_aside" WHERE is_skipped AND retry_at <= $now OR retry_at < $1 OR retry_at > $2 LIMIT 1"#
 );
@@ -134,7 +137,8 @@ pub(crate) async fn naming<T>(tx: &dyn Tx, job: JobRef, work: impl Future<Output
     }
 }
 
-/// Returns the result of `work`, or why it was refused and undone.
+/// Runs `work` in a savepoint. If the database refuses one of its changes, rolls back to the savepoint and returns the
+/// reason as the inner error.
 async fn in_savepoint<T>(
     tx: &dyn Tx,
     jobs: &[JobRef],

@@ -112,7 +112,7 @@ impl Crash {
         let crashes = Crashes(crashes.0.saturating_add(1));
         let error = self.error(outcome, &lease, crashes);
 
-        // Only a guilty job's attempt counts against the plugin version that it ran on.
+        // The attempt counts against its plugin version's trial only if this job is known to have caused the crash.
         let digest = guilty.and_then(|suspect| suspect.digest);
         let trial = if let Some(digest) = digest
             && let Some(rules) = policies.trial_of(job_type.as_str())

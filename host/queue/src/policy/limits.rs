@@ -150,7 +150,8 @@ impl Rate {
         stored.unwrap_or(i64::MIN).clamp(micros(now), self.latest_arrival(now))
     }
 
-    /// Returns how many jobs may start at `now` before the theoretical arrival time is too far ahead of the clock.
+    /// Returns how many jobs may start at `now`. Each start moves the theoretical arrival time forward by one interval,
+    /// and a job may start only while that time is at most `tolerance` ahead of the clock.
     fn capacity(self, stored: Option<i64>, now: Timestamp) -> usize {
         let ahead = self.arrival(stored, now) - micros(now);
         let slack = self.tolerance() - ahead;

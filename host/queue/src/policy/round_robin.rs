@@ -13,7 +13,8 @@ use crate::{JobRef, Quota, Timestamp};
 /// millisecond, however many groups are throttled (invariant I8 in ARCHITECTURE.md).
 const MAX_VISITED: usize = 64;
 
-/// How long a worker waits after a claim has given up, before its next claim continues the search.
+/// How long a worker waits before its next claim, if the last one visited [`MAX_VISITED`] groups without finding a job.
+/// The next claim continues the search where that one stopped.
 const RESUME_DELAY: Duration = Duration::from_millis(5);
 
 /// A waiting job that has a group.
@@ -81,8 +82,8 @@ pub struct RoundRobin {
     round: Round,
     /// Identifies the group that the search visited last, by one of its jobs.
     at: Option<JobRef>,
-    /// The groups of this priority that may get another turn, in order. The list is complete once the round is
-    /// [`Round::Known`].
+    /// The rotation: the groups that have started a job of the current priority in this claim and may start another, in
+    /// the order of their turns. No more groups join once `round` is [`Round::Known`].
     members: VecDeque<Member>,
     /// How many visited groups couldn't start a job.
     visited: usize,
@@ -92,13 +93,14 @@ pub struct RoundRobin {
     /// The jobs that the search has skipped because they aren't due yet. The claim may defer them, so that later
     /// searches don't read them again.
     pub(crate) not_due: Vec<Head>,
-    /// The earliest time at which a waiting group may start a job again. A group waits for its rate limit, or because
-    /// one of its handlers was told to try again later.
+    /// The earliest time at which one of the skipped groups may start a job again. This covers the groups that have
+    /// reached their rate limit, and those that are on hold because a handler asked to retry later.
     opens: Option<Timestamp>,
     /// Whether any visited group is waiting for its rate limit.
     is_rate_limited: bool,
     is_exhausted: bool,
-    /// Whether this claim continues an earlier claim's search, and so hasn't seen the groups that precede it.
+    /// Whether this claim continues the search from where an earlier claim gave up. If so, this claim hasn't seen the
+    /// groups before that position.
     is_resumed: bool,
 }
 
@@ -107,9 +109,9 @@ pub struct RoundRobin {
 enum Round {
     /// Visits the groups that follow the group that was served last.
     Rest,
-    /// Visits all groups in order, and collects those that start a job.
+    /// Visits all groups in order, from the first. Each group that starts a job is added to `RoundRobin::members`.
     Whole,
-    /// Rotates through the collected groups until none can start a job.
+    /// Lets the groups in `RoundRobin::members` take turns, until none of them can start a job.
     Known,
 }
 
@@ -180,8 +182,8 @@ impl RoundRobin {
             }
             let Some(member) = self.members.front() else { return Some(Lookup::NextPriority { below: priority }) };
             if member.next.is_empty() {
-                // The groups in the rotation split the rest of the claim evenly, so read this group's share in one
-                // query.
+                // The groups take turns, so each gets an equal share of the `limit` jobs that the claim can still take.
+                // Read this group's whole share in one query.
                 let share = limit.div_ceil(self.members.len()).max(1);
                 return Some(Lookup::FirstOfGroup { priority, job: member.head.job, limit: share });
             }

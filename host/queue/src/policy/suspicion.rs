@@ -5,7 +5,7 @@ use std::time::Duration;
 /// The number of crashes that makes a job a suspect.
 const SUSPECT_AFTER: u32 = 2;
 
-/// How long a job may have a worker to itself (its head start) when it first becomes a suspect.
+/// How long a job that has just become a suspect may run alone, before its worker starts other jobs again.
 const FIRST_HEAD_START: Duration = Duration::from_secs(2);
 
 /// The upper limit of [`Crashes::head_start`], which would otherwise grow with every crash.

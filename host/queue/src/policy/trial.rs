@@ -59,8 +59,8 @@ impl TrialRules {
     /// however often it is retried.
     pub const MIN_JOBS: usize = 3;
 
-    /// Returns how many jobs must have ended badly before a version's share of bad jobs is compared with the previous
-    /// version's. A share of fewer jobs could be chance.
+    /// Returns how many jobs must have had a bad attempt on a version before the proportion of such jobs is compared
+    /// with the previous version's. With fewer jobs, a high proportion could be due to chance.
     fn min_share_jobs(&self) -> usize {
         (self.trip as usize).saturating_mul(2)
     }

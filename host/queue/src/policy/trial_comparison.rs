@@ -26,7 +26,8 @@ impl TrialAttempt {
         let Some(index) = versions.iter().position(|version| version.digest == self.digest) else { return after };
         let own = &versions[index];
 
-        // If the job also crashes another version, and either version is known to work, the job is to blame.
+        // If the job has crashed both this version and another one, and one of the two is known to work, the fault lies
+        // with the job. The crash then doesn't count against this version.
         let mut is_job_to_blame = false;
         if self.rules.on.contains(&ended.outcome) {
             for other in &mut after {
@@ -85,8 +86,8 @@ impl VersionRecord {
         }
     }
 
-    /// Stops counting `job` against this version. If too few bad jobs remain, the version's streak of bad attempts is
-    /// reset and any quarantine is lifted.
+    /// Stops counting `job` against this version. If fewer than `TrialRules::MIN_JOBS` jobs still count against the
+    /// version, also resets its count of consecutive bad attempts and lifts any quarantine.
     fn acquit(&mut self, job: JobRef) {
         let trial = &mut self.trial;
         if self.state == VersionState::Good || !trial.all_bad_jobs.contains(&job) {

@@ -137,13 +137,15 @@ pub fn import(
         let target = Connection::open(to, None).await.map_err(OpenError::from)?;
         migrations::migrate(&target, OpenMode::Create).await?;
         target.begin(BEGIN).await?;
-        // This transaction is idle while the rows of the SQLite file are counted, which can take a while.
+        // Turn off the idle timeout, because this transaction is idle while the rows of the SQLite file are counted,
+        // which can take a while.
         target.batch("SET LOCAL idle_in_transaction_session_timeout = 0").await?;
         if target.query(IS_USED, &[]).await?.first().is_some_and(|found| found.get(0)) {
             return Err(ImportError::InUse);
         }
         for table in TABLES {
-            // A daemon that has run on the empty queue may have stored its schedules and limits.
+            // Empty the table first. Although the queue has never had a job, a daemon may have run on it and stored
+            // schedules and limits.
             target.batch(&format!(r#"DELETE FROM "{table}""#)).await?;
             copy(&source, &target, table, &mut progress).await?;
             let found = target.count(table).await?;

@@ -53,7 +53,8 @@ impl PostgresOptions {
         }
     }
 
-    /// Returns the prefix of this queue's worker file names, since queues may share a directory.
+    /// Returns the prefix for the names of the lock files that this queue's workers keep in `worker_files`. The prefix
+    /// identifies the server and the queue, because several queues may share that directory.
     pub(super) fn worker_prefix(&self) -> OsString {
         let mut server = DefaultHasher::new();
         let config = &self.url.server().config;

@@ -39,7 +39,8 @@ impl Dialect {
         self.translate_for_rows(sql, 1)
     }
 
-    /// Repeats the `{rows: …}` fragment `rows` times. Each copy has its own parameters, and `$now` follows them all.
+    /// Translates `sql`, and repeats its `{rows: …}` fragment `rows` times. The parameters of each copy are numbered
+    /// after those of the previous copy, and `$now` becomes the last parameter.
     pub(crate) fn translate_for_rows(self, sql: &str, rows: usize) -> Translated {
         let sql = self.select_fragments(sql);
         let numbers = sql.split('$').skip(1).filter_map(|rest| split_number(rest).0.parse::<usize>().ok());
@@ -53,7 +54,8 @@ impl Dialect {
         Translated { text: text.trim().to_owned(), params, uses_now: sql.contains("$now") }
     }
 
-    /// Keeps this database's fragments and drops the other's. Any other text in braces stays as it is.
+    /// Resolves the `{sqlite: …}` and `{postgres: …}` fragments: keeps the text of those for this database, and drops
+    /// those for the other database. Any other text in braces stays as it is.
     fn select_fragments(self, mut sql: &str) -> String {
         let mut selected = String::new();
         while let Some((before, after)) = sql.split_once('{') {

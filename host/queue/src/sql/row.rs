@@ -9,7 +9,6 @@ use crate::{
     Tags, Timestamp, VersionState,
 };
 
-/// A row of a query result.
 pub(crate) trait Row {
     fn value(&self, column: &str) -> Result<Value<'_>>;
 

@@ -1,6 +1,7 @@
 //! SQL statements. Debug builds register each one, so that tests can check that it is valid and gets executed.
 
-/// The text of a statement for a queue named `jobs`. Create one with [`sql!`].
+/// The text of an SQL statement, written as if the queue were named `jobs`. The real name is substituted when the
+/// statement is prepared. Create one with [`sql!`].
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Sql(pub(crate) &'static str);
 

@@ -34,10 +34,12 @@ pub(crate) trait Tx {
     /// Runs a statement, and returns how many rows it changed or returned.
     fn run<'a>(&'a self, sql: Sql, params: Params<'a>, on_row: Option<OnRow<'a>>) -> LocalFuture<'a, Result<usize>>;
 
-    /// Returns a superset of the jobs that have `tags`, or `None` if no index narrows it down to at most `limit` jobs.
+    /// Uses an index to find the jobs that have `tags`. The result may include jobs that have only some of the tags, so
+    /// the caller must check them. Returns `None` if there is no index, or if it finds more than `limit` jobs.
     fn tagged<'a>(&'a self, tags: &'a Tags, limit: usize) -> LocalFuture<'a, Result<Option<Vec<JobRef>>>>;
 
-    /// Runs `work` unless it would have to wait for another transaction. In that case, undoes what it has done.
+    /// Runs `work`, but doesn't let it wait for other transactions. If `work` is blocked by a lock, its changes are
+    /// undone and the result is still `Ok`.
     fn unless_blocked<'a>(&'a self, work: LocalFuture<'a, Result<()>>) -> LocalFuture<'a, Result<()>>;
 
     /// Returns whether this transaction repeats a failed one with savepoints, to find the rows that caused the failure.
@@ -57,8 +59,8 @@ impl dyn Tx + '_ {
         self.run(sql, params, None).await
     }
 
-    /// Runs a statement that is expected to affect `rows` rows, which must be new or locked. Fails if a trigger skips
-    /// any.
+    /// Runs a statement that must affect `rows` rows. If it affects fewer, fails with the error that a trigger skipped
+    /// a row. To rule out other causes, the statement must insert new rows, or change rows that are already locked.
     pub(crate) async fn execute_on(&self, rows: usize, sql: Sql, params: Params<'_>) -> Result<()> {
         if self.run(sql, params, None).await? < rows { Err(Error::skipped_by_trigger()) } else { Ok(()) }
     }

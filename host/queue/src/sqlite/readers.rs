@@ -42,9 +42,10 @@ impl Readers {
             let alive = alive.clone();
             let reader = ReaderThread { files: files.clone(), options: options.clone(), connection: None };
             thread::Builder::new().name("jobq-reader".to_owned()).spawn(move || {
-                // The writer's connection must close last, because only the last connection removes the log, and a
-                // read-only one can't. `close` therefore waits until `_alive` is dropped. It is declared first, so that
-                // it outlives the reader's connection.
+                // The writer's connection must close after the readers' connections: SQLite removes the log when the
+                // last connection closes, but a read-only connection can't do so. `close` therefore waits until
+                // `_alive` is dropped. `_alive` is declared before `reader`, so it is dropped only after the reader's
+                // connection has closed.
                 let _alive = alive;
                 let mut reader = reader;
                 while let Some(call) = next(&waiting) {

@@ -108,8 +108,8 @@ impl SqliteStore {
         self.workers.release_locks();
     }
 
-    /// Removes the files of this store's workers that hold no job. A worker that holds jobs keeps its file, so that
-    /// another daemon finds it dead and rescues them.
+    /// Removes the lock file of each of this store's workers that holds no job. A worker that still holds jobs keeps
+    /// its lock file, so that another daemon can later detect that the worker is dead and rescue those jobs.
     async fn retire_idle_workers(&self) {
         for worker in self.workers.registered() {
             let holds_jobs = self

@@ -18,9 +18,9 @@ use wasmtime::{CallHook, CallHookHandler, Store, StoreContextMut, UpdateDeadline
 use super::halt::{Halt, Interrupt};
 use super::state::Host;
 
-/// The host memory behind a guest's handles is measured at every epoch tick, and also after this many host calls.
-/// Measuring visits every handle, so the interval is extended by one call per handle. That keeps the average cost of a
-/// call constant.
+/// The minimum number of host calls between measurements of the host memory that a guest's handles use. A measurement
+/// visits every handle, so the actual interval is this number plus the number of handles, which keeps the average cost
+/// per call constant. The memory is also measured at every epoch tick.
 const CALLS_PER_MEASUREMENT: usize = 32;
 
 pub(super) fn install(store: &mut Store<Host>) {

@@ -12,7 +12,8 @@ use crate::imports::files::gate::FileGate;
 use crate::limits::Limits;
 use crate::limits::host_shortage::is_shortage;
 
-/// Adds `dirs` to `wasi`. This runs on the job type's threads, because a file system can hang.
+/// Opens the granted `dirs` and adds them to `wasi`. They are opened on the threads reserved for this job type's file
+/// calls, so that a file system that hangs doesn't block other job types.
 pub(super) async fn open_granted(
     files: &mut FileGate,
     mut wasi: WasiCtxBuilder,

@@ -442,8 +442,8 @@ impl EndedAttempt<'_> {
         GuestOutcome::failed(format!("the result is {len} bytes, more than `max_result` allows ({limit}){remedy}"))
     }
 
-    /// Formats a trap as the end of stderr, where many languages print their own trace, followed by the cause and the
-    /// stack.
+    /// Builds the error message for a trap from three parts: the last output on stderr, the cause of the trap, and the
+    /// stack. Stderr is included because many languages print their own trace there.
     fn trap_message(&self, error: &wasmtime::Error) -> String {
         let tail = self.output.stderr_tail();
         let cause = explained(error);

@@ -42,11 +42,12 @@ const TMP_REMOVAL: Duration = Duration::from_millis(500);
 /// The longest time limit. Longer ones are clamped, so that computing the deadline can't overflow.
 const MAX_TIMEOUT: Duration = Duration::from_secs(100 * 365 * 86_400);
 
-/// The bytes that one host call may copy out of the guest are limited to the largest allowed value, such as a request
-/// body, plus this many for the call's other arguments.
+/// The allowance, in bytes, for the small arguments of a host call. One call may copy this much out of the guest in
+/// addition to its largest allowed value, such as a request body.
 const EXTRA_COPY: usize = 64 << 10;
 
-/// A guest whose memory limit is above this counts as CPU-bound from its start, because a single `memory.fill` or
+/// A guest whose memory limit is above this many bytes is treated as CPU-bound from the start, so that the worker moves
+/// it to the runtime for CPU-bound guests. Moving it later could be too late, because a single `memory.fill` or
 /// `memory.copy` can't be interrupted, and takes seconds on gigabytes.
 const LARGE_MEMORY: usize = 256 << 20;
 
@@ -199,7 +200,7 @@ impl Sandbox {
 async fn publish(stdout: StdoutFile, deadline: Instant, output: &Output) -> Result<String, GuestOutcome> {
     let interrupted = |interrupt: Interrupt| interrupt.while_waiting_for_files("writing the `stdout` file");
     until(deadline, output.handle(), stdout.sync()).await.map_err(interrupted)??;
-    // A cancelled job stays cancelled, even if its program finishes before it is stopped.
+    // If the job was cancelled, don't publish the file, even though the program finished before it could be stopped.
     if output.handle().is_cancelled() {
         return Err(GuestOutcome::Stopped);
     }

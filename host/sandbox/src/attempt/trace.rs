@@ -10,7 +10,8 @@ use wasmtime::{Error, FrameInfo, WasmBacktrace};
 use super::debug_info::{Address, DebugInfo};
 use crate::attempt_handle::AttemptHandle;
 
-/// How long a guest that has ended keeps its slot while its source lines are looked up.
+/// The time limit for looking up the source lines of a backtrace. The attempt still occupies its slot during the
+/// lookup.
 const LOOKUP_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// The maximum length of a frame's name, in bytes. Generic Rust and C++ names can be very long.

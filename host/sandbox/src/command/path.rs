@@ -112,7 +112,8 @@ pub(super) fn check_values(expanded: &Expanded<'_>, dirs: &[DirGrant]) -> Result
     Ok(())
 }
 
-/// Returns the guest path of the innermost grant that contains `path`, or of the private `/tmp`.
+/// Returns the guest path of the innermost directory that contains `path`, among the granted `dirs` and the private
+/// `/tmp`.
 fn mount_of<'a>(path: &str, dirs: &'a [DirGrant]) -> Option<&'a str> {
     // In `-I/include`, the path starts after the option.
     let path = if path.starts_with('-') { path.trim_start_matches(|c| c != '/') } else { path };

@@ -9,8 +9,9 @@ use serde::{Deserialize, Serialize};
 use sha2::{Digest, Sha256};
 use wasmtime::{CacheStore, Config, Engine, InstanceAllocationStrategy, OptLevel, WasmBacktraceDetails};
 
-/// The version of [`componentize`](crate::componentize), [`instrument`](crate::instrument) and the merging of
-/// libraries. Compiled code is cached by the digest of the original file, so increment this when their output changes.
+/// The version number of the steps that rewrite a plugin before it is compiled: [`componentize`](crate::componentize),
+/// [`instrument`](crate::instrument) and the merging of libraries. Increment it whenever the output of these steps
+/// changes. Compiled code is cached by the digest of the original file, so stale code would otherwise be reused.
 const COMPONENTIZE: u32 = 8;
 
 /// The engine settings that compiled code depends on.

@@ -60,7 +60,8 @@ extern "C" fn handle(signal: c_int, info: *mut libc::siginfo_t, context: *mut c_
     }
     // SAFETY: These functions are async-signal-safe, and the previous handler gets the kernel's arguments unchanged.
     unsafe {
-        // The previous handler may abort, and the alternate stack may be too small for a second signal.
+        // Restore the default action for SIGABRT, because the previous handler may call `abort`. That would otherwise
+        // run this handler again, on an alternate stack that may be too small for both calls.
         libc::signal(libc::SIGABRT, libc::SIG_DFL);
         if let Some(handlers) = PREVIOUS.get()
             && let Some((_, Some(previous))) = handlers.iter().find(|(handled, _)| *handled == signal)
@@ -69,8 +70,8 @@ extern "C" fn handle(signal: c_int, info: *mut libc::siginfo_t, context: *mut c_
         }
         libc::signal(signal, libc::SIG_DFL);
         libc::raise(signal);
-        // The kernel ignores the raised signal if this is process 1, as in a container, so exit as a shell would report
-        // it.
+        // The kernel ignores the raised signal if this is process 1, as in a container. In that case, exit with the
+        // status that a shell reports for a process that the signal killed.
         libc::_exit(128 + signal);
     }
 }

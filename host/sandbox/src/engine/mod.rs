@@ -33,10 +33,11 @@ const MEMORIES: u32 = 4;
 /// The maximum number of tables in a component.
 const TABLES: u32 = 8;
 
-/// The maximum number of core instances in a component. Python has 14.
+/// The maximum number of core instances in a component. A Python component has 14.
 const CORE_INSTANCES: u32 = 32;
 
-/// The bytes that wasmtime may keep for the instances of one guest, besides their function references.
+/// The bytes allowed for wasmtime's own data about one guest's instances. Room for function references is added to this
+/// amount.
 const INSTANCE_SIZE: usize = 1 << 20;
 
 /// The bytes that an instance needs for each function that a table refers to.
@@ -307,9 +308,10 @@ fn pooling(options: &SandboxOptions) -> PoolingAllocationConfig {
 /// Returns how many bytes of a memory wasmtime resets in place after an attempt. The rest is released, and costs the
 /// next attempt a page fault per page.
 ///
-/// If the kernel can `scan` for written pages, only written pages count towards this amount. The Python template writes
-/// nearly 1 MiB, and over 2 MiB with asyncio. Without the scan, wasmtime overwrites the start of the memory whether it
-/// was used or not, so the amount is kept small.
+/// `scan` says whether the kernel can report which pages were written. If it can, only written pages count towards the
+/// returned amount, which is large enough for a typical guest: the Python template writes nearly 1 MiB, and over 2 MiB
+/// with asyncio. If it can't, wasmtime overwrites that many bytes at the start of the memory whether they were used or
+/// not, so the amount is kept small.
 fn keep_resident(slots: u32, scan: bool) -> usize {
     if scan { (RESIDENT_BUDGET / slots as usize).clamp(1 << 20, 4 << 20) } else { 64 << 10 }
 }

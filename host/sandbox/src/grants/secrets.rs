@@ -195,7 +195,7 @@ fn spellings_of(name: &str, value: &str) -> Vec<Spelling> {
             let upper = in_ascii(&text, |unit| format!("\\u{unit:04X}"));
             texts.extend([text, lower, upper]);
         }
-        // URL parsers convert a host name to lower case.
+        // Also match the secret in lower case, because a URL parser converts it to that if it is used in a host name.
         texts.extend([plain.to_owned(), plain.to_ascii_lowercase()]);
     }
 

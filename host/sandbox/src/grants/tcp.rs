@@ -29,7 +29,7 @@ pub enum TcpGrantError {
 pub struct TcpGrant {
     pub(crate) host: Host,
     pub(crate) port: u16,
-    /// Whether the host handles TLS, so that the guest reads and writes plaintext.
+    /// Whether jobq handles TLS for the guest, which then reads and writes plaintext.
     pub(crate) tls: bool,
 }
 

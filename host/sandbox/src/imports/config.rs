@@ -8,7 +8,8 @@ use wasmtime::component::{ComponentType, Linker, Lower};
 use crate::attempt::state::Host;
 use crate::grants::Grants;
 
-/// The interface's import names. Pre-release versions must match exactly; these all have the same types.
+/// The names under which a guest can import the interface. Each is listed because the linker matches a pre-release
+/// version only exactly. All three have the same types, so they share one implementation.
 pub(crate) const NAMES: [&str; 3] =
     ["wasi:config/store@0.2.0-rc.1", "wasi:config/store@0.2.0-draft", "wasi:config/runtime@0.2.0-draft"];
 

@@ -16,7 +16,8 @@ const MAX_REQUEST_LINE: usize = 128 << 10;
 
 type Sent = Result<Resource<HostFutureIncomingResponse>, ErrorCode>;
 
-/// Links the replacements over wasmtime-wasi-http's functions. `linker` must allow shadowing.
+/// Replaces wasmtime-wasi-http's `handle` and `http-error-code` with the functions in this module. `linker` must allow
+/// shadowing.
 pub(super) fn add_to_linker(linker: &mut Linker<Host>) -> wasmtime::Result<()> {
     linker.instance("wasi:http/outgoing-handler@0.2.12")?.func_wrap("handle", handle)?;
     linker.instance("wasi:http/types@0.2.12")?.func_wrap("http-error-code", error_code)
@@ -25,12 +26,15 @@ pub(super) fn add_to_linker(linker: &mut Linker<Host>) -> wasmtime::Result<()> {
 /// Wraps `outgoing-handler.handle`, for three reasons.
 ///
 /// First, wasmtime-wasi-http 48 never removes the request options from the handle table, so a guest that sets timeouts
-/// runs out of handles. No upstream report is known. The removal here must go when upstream deletes the options,
-/// because deleting them twice traps.
+/// runs out of handles. This wrapper therefore deletes the options. No upstream report is known. The wrapper must stop
+/// deleting them once upstream does so, because deleting them twice traps.
 ///
-/// Second, upstream reports a denial only with the response, so a guest that sends a body first would see nothing but a
-/// closed stream. Third, upstream doesn't limit the request line. The wrapper can go when `WasiHttpHooks` can refuse a
-/// request immediately.
+/// Second, upstream reports a denied request only when the guest asks for the response. A guest that writes the request
+/// body first would see nothing but a closed stream, so this wrapper returns the denial immediately.
+///
+/// Third, upstream doesn't limit the length of the request line.
+///
+/// The wrapper can go when `WasiHttpHooks` can refuse a request immediately.
 fn handle(
     mut store: StoreContextMut<'_, Host>,
     (request, options): (Resource<HostOutgoingRequest>, Option<Resource<RequestOptions>>),
@@ -74,9 +78,9 @@ fn code(failure: Failure) -> ErrorCode {
 
 /// Replaces `http-error-code`, which returns the code of an error that a response body failed with.
 ///
-/// Earlier releases of wasmtime-wasi-http looked only for an error type that response bodies never fail with, so they
-/// never returned a code. No upstream report is known, but 48.0.12 looks for both types. This function can go once the
-/// HTTP tests pass without it.
+/// A response body fails with an `Error`, but earlier releases of wasmtime-wasi-http recognised only an `ErrorCode`, so
+/// they never returned a code. No upstream report is known, but 48.0.12 recognises both types. This function can go
+/// once the HTTP tests pass without it.
 fn error_code(
     mut store: StoreContextMut<'_, Host>,
     (error,): (Resource<wasmtime::Error>,),

@@ -5,7 +5,7 @@ use wasmtime::component::{ComponentType, Lift, Linker};
 
 use crate::attempt::state::Host;
 
-/// The interface's import names. The first drafts had no version.
+/// The names under which a guest can import the logging interface. Its first drafts had no version in the name.
 pub(crate) const NAMES: [&str; 2] = ["wasi:logging/logging@0.1.0-draft", "wasi:logging/logging"];
 
 #[derive(Clone, Copy, ComponentType, Lift)]

@@ -32,7 +32,7 @@ impl OpenConnections {
     }
 
     /// Returns the targets of the open connections as a comma-separated list without repeats, or `None` if the list is
-    /// empty. `waiting` is one more target to include.
+    /// empty. `waiting` is added to the list. It is the HTTP origin whose response the guest was waiting for, if any.
     pub(super) fn names(&self, waiting: Option<String>) -> Option<String> {
         let mut names: Vec<String> = self.0.lock().iter().cloned().chain(waiting).collect();
         names.sort();

@@ -38,12 +38,14 @@ impl DiskReserve {
     }
 }
 
-/// The file systems in use, by device. Attempts share them, so concurrent writes can't each take the same free space.
+/// The file systems that guests are writing to, by device number. All attempts share one estimate of each file system's
+/// free space, so that concurrent writes can't each count on the same free space.
 #[derive(Default)]
 pub(crate) struct Disks(Mutex<HashMap<u64, Weak<Disk>>>);
 
 impl Disks {
-    /// Measures the file system of `dir`, which blocks. Returns `None` if it reports no size, as some FUSE mounts do.
+    /// Measures the free space on the file system of `dir`. This call blocks. Returns `None` if the file system reports
+    /// no size, as some FUSE mounts do.
     pub(crate) fn open(&self, dir: &Path) -> io::Result<Option<Arc<Disk>>> {
         let dir = File::open(dir)?;
         let capacity = fstatvfs(&dir).map_or(0, |stats| stats.f_blocks.saturating_mul(stats.f_frsize));

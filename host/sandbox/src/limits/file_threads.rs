@@ -55,8 +55,10 @@ impl Drop for FilePools {
     }
 }
 
-/// A handle to one job type's threads. The default uses the blocking threads of the caller's runtime instead, and
-/// serves an attempt until it has a granted directory or a `/tmp`.
+/// A handle to one job type's threads.
+///
+/// `FileThreads::default()` belongs to no job type, and uses the blocking threads of the caller's runtime instead. An
+/// attempt uses that default until it opens a granted directory or creates its `/tmp`.
 #[derive(Clone, Default)]
 pub(crate) struct FileThreads(Option<Arc<Pool>>);
 
@@ -90,8 +92,8 @@ impl FileThreads {
 
     /// Runs `work` on one of the threads and returns its result.
     ///
-    /// There is one permit per thread, and the call waits for one first. Otherwise, cancelled calls would pile up in
-    /// tokio's queue while every thread is stuck.
+    /// The call first waits for a permit, and there is one permit per thread. Work in tokio's queue stays there even if
+    /// its caller is cancelled, so without the permits such work would pile up while every thread is stuck.
     pub(crate) async fn run<T: Send + 'static>(&self, work: impl FnOnce() -> T + Send + 'static) -> io::Result<T> {
         let Some(pool) = &self.0 else { return Ok(tokio::task::spawn_blocking(work).await?) };
         let permit = Arc::clone(&pool.permits).acquire_owned().await.map_err(io::Error::other)?;

@@ -18,7 +18,7 @@ pub(crate) fn is_shortage(error: &(dyn Error + 'static)) -> bool {
 }
 
 /// Whether an attempt failed because the host ran out of a resource. An error with a WebAssembly backtrace was raised
-/// in guest code, so it counts as the guest's own.
+/// while guest code was running, so the guest is blamed for it and this function returns `false`.
 pub(crate) fn stopped_guest(error: &wasmtime::Error) -> bool {
     !error.is::<WasmBacktrace>() && (error.is::<PoolConcurrencyLimitError>() || is_shortage(error.as_ref()))
 }

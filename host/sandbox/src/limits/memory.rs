@@ -14,7 +14,7 @@ const ELEMENT: usize = size_of::<usize>();
 /// streams.
 const HOST_ALLOWANCE: usize = 4 << 20;
 
-/// The guest's handles hold more host memory than its limit leaves room for.
+/// The error for a guest whose own memory, plus the host memory that its open handles use, exceeds its memory limit.
 #[derive(Clone, Copy, Debug, Error)]
 #[error(
     "it held {guest} and kept another {host} in open streams, listings and HTTP messages, more than `memory` allows \
@@ -128,8 +128,9 @@ impl ResourceLimiter for Memory {
     }
 
     fn table_growing(&mut self, current: usize, desired: usize, maximum: Option<usize>) -> wasmtime::Result<bool> {
-        // `maximum` is the smaller of the maximum that the guest declared and that of wasmtime's pooling allocator.
-        // Blame `max_table_elements` only if `maximum` isn't lower, because raising the setting wouldn't help then.
+        // `maximum` is the table size that the guest declared as its maximum, or the limit of wasmtime's pooling
+        // allocator if that is smaller. If `maximum` is below `max_table_elements`, raising that setting wouldn't help,
+        // so the refusal isn't blamed on the setting.
         if desired > self.max_table_elements && fits(self.max_table_elements, maximum) {
             self.refused.get_or_insert(Refused::Table { elements: desired });
             return Ok(false);

@@ -21,7 +21,8 @@ const DEFAULT_HANDLES: usize = 1_000;
 /// and borrows, such as the items of a poll list.
 pub(crate) const COMPONENT_HANDLES_FACTOR: usize = 4;
 
-/// The soft limit on file descriptors isn't raised beyond this, which is Linux's default for `fs.nr_open`.
+/// jobq raises the process's soft limit on file descriptors to at most this value, which is Linux's default for
+/// `fs.nr_open`.
 const MAX_FDS: u64 = 1 << 20;
 
 /// The minimum number of handles per guest. A language runtime opens about a dozen when it starts.

@@ -67,8 +67,10 @@ impl WriteBudget {
         self.charge(BLOCK, BLOCK)
     }
 
-    /// Charges `bytes` against `max_write`, and allots disk space for the `data` bytes that are actually written. The
-    /// two differ when a write leaves a hole in a file or fills one.
+    /// Charges `bytes` against `max_write`, and allots disk space for the `data` bytes that are actually written.
+    ///
+    /// A hole in a file is charged when it is made, not when it is filled. So `bytes` is greater than `data` for a
+    /// write that leaves a hole, and less than `data` for a write that fills one.
     fn charge(self: &Arc<Self>, bytes: u64, data: u64) -> Result<Charge, WriteRefused> {
         let spent = self.remaining.fetch_update(Relaxed, Relaxed, |remaining| remaining.checked_sub(bytes));
         spent.map_err(|_| WriteRefused::MaxWrite(ByteSize::b(self.max_write)))?;

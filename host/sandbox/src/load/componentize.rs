@@ -22,7 +22,8 @@ use super::sections::{sections, unreadable};
 /// before the module is validated.
 const MAX_IMPORTS: usize = 10_000;
 
-/// How much of a file that isn't WebAssembly the error shows: characters of a text file, or bytes of a binary one.
+/// The error for a file that isn't WebAssembly quotes the start of the file. It quotes this many characters of a text
+/// file, or this many bytes of a binary file.
 const SHOWN: usize = 16;
 
 /// Converts a `.wasm` file to a component. If you change the output, increment `code_settings::COMPONENTIZE`.
@@ -56,8 +57,9 @@ fn convert<'a>(
     match kind {
         FileKind::Component => Ok(Cow::Borrowed(wasm)),
         FileKind::World(adapter) => adapt(adapter).map_err(|error| {
-            // Adapting failed. The imports of a WIT world have names such as `wasi:io/poll`. If the module also has
-            // other imports that the host doesn't provide, report those, which is clearer than the encoder's error.
+            // Adapting failed, possibly because of imports that the host doesn't provide. If so, report those imports,
+            // which is clearer than the encoder's error. Leave out the imports of the module's WIT world, whose module
+            // names contain `:` or `$`, as in `wasi:io/poll`.
             let outside_world = imports.iter().filter(|import| !import.module.contains([':', '$']));
             MissingImports::of_module(outside_world).map_or(error, LoadError::MissingImports)
         }),
@@ -77,7 +79,8 @@ struct Outline<'a> {
 
 enum FileKind {
     Component,
-    /// A core module with the `component-type` section of wit-bindgen, and the adapter it needs.
+    /// A core module with the `component-type` section of wit-bindgen. The field is the WASI adapter that is needed to
+    /// convert the module to a component.
     World(&'static [u8]),
     /// A core module with a main function.
     Program,
@@ -85,7 +88,8 @@ enum FileKind {
     Library,
 }
 
-/// Parses the whole file once, so that a truncated file is detected before anything is compiled.
+/// Determines the kind of file and collects a core module's imports. The whole file is parsed, so that a truncated file
+/// is detected before anything is compiled.
 fn outline(wasm: &[u8]) -> Result<Outline<'_>, LoadError> {
     let mut imports = Vec::new();
     let mut is_component = false;

@@ -22,7 +22,7 @@ use crate::imports::preview1::PREVIEW1;
 /// The function that runs a program.
 pub(crate) const START: &str = "_start";
 
-/// The name under which a carrier exports its module.
+/// The export name of the core module in a carrier, which is the component that `carry` wraps around the module.
 const NAME: &str = "program";
 
 /// The first bytes of a component.
@@ -78,7 +78,8 @@ fn imports(module: &[u8]) -> impl Iterator<Item = Import<'_>> {
     imports.flatten()
 }
 
-/// Encodes `number` in the case of `name`: the nth lower-case letter becomes a capital if bit n is set.
+/// Encodes `number` by changing letters of `name` to upper case: the nth lower-case letter becomes a capital if bit n
+/// of `number` is set.
 fn capitalize(name: &mut [u8], mut number: usize) {
     for letter in name.iter_mut().filter(|letter| letter.is_ascii_lowercase()) {
         if number & 1 == 1 {

@@ -9,7 +9,7 @@ use crate::bindings;
 use crate::engine::EngineError;
 use crate::limits::memory::table_remedy;
 
-/// Phrases in wasmparser's errors when exceptions, GC and 64-bit memories are disabled.
+/// Phrases that identify a wasmparser error about a disabled WebAssembly extension: exceptions, GC or 64-bit memories.
 const EXTENSIONS_OFF: &[&str] = &[
     "exceptions proposal",
     "exceptions support",

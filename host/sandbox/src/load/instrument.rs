@@ -20,8 +20,8 @@ use super::overhead::{PassiveElements, has_huge_name};
 /// The number of instructions that may run after a call returns before the epoch is checked.
 const MAX_UNCHECKED: usize = 500;
 
-/// The maximum number of catch clauses around one instruction. A throw scans them all in every frame and can't be
-/// interrupted.
+/// The maximum total number of catch clauses in the `try_table` blocks that enclose one instruction. When a guest
+/// throws, wasmtime scans these clauses for every stack frame, and the scan can't be interrupted.
 const MAX_CATCHES: usize = 1_000;
 
 /// The encoding of `loop end`, which does nothing but make wasmtime check the epoch.
@@ -74,7 +74,8 @@ pub fn instrument(wasm: &[u8]) -> Result<Vec<u8>> {
 pub(crate) fn precompile(engine: &Engine, component: &[u8]) -> Result<Vec<u8>> {
     let component = instrument(component)?;
     let features = engine.get_wasm_features();
-    // wasmtime reports an invalid function only after it has compiled all the others, which can take minutes.
+    // Validate the component before compiling it. Otherwise, wasmtime would report an invalid function only after it
+    // had compiled all the valid ones, which can take minutes.
     Validator::new_with_features(features).validate_all(&component)?;
     let component = merge(&component, features).unwrap_or(component);
     engine.precompile_component(&component)

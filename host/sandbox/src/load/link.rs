@@ -23,7 +23,7 @@ use crate::limits::Metering;
 /// The prefix of every interface name in the handler contract.
 const CONTRACT: &str = "jobq:handler/";
 
-/// The version prefix of the contract versions that this host supports.
+/// The start of the version in the name of every `jobq:handler` interface that this host supports.
 const SERVED: &str = "@0.1.";
 
 /// The size of a WebAssembly memory page, in bytes.
@@ -59,8 +59,8 @@ impl Sandbox {
 
         let (entry, imports) = match program {
             Some(program) => {
-                // A core module starts with an empty directory in place of its root and `/tmp`. Create it now, on the
-                // loader's thread, so that no attempt blocks on creating it.
+                // A core module starts with an empty placeholder directory as its root and its `/tmp`. Create the
+                // placeholder now, on the loader's thread, so that no attempt blocks on creating it.
                 self.placeholders();
                 let mut imports = Vec::new();
                 if program.imports().len() > 0 {

@@ -7,7 +7,7 @@ use wasmparser::{BinaryReader, Encoding, Payload, ProducersSectionReader};
 
 use super::sections::sections;
 
-/// The maximum number of tools that are listed.
+/// The maximum number of tools to collect from a file's `producers` sections.
 const MAX_TOOLS: usize = 100;
 
 /// The form of a WebAssembly file.

@@ -34,8 +34,10 @@ struct OtherHost {
     cause: &'static str,
 }
 
-/// The known hosts, of which the first match is reported. The entry for threads comes late, because files for several
-/// other hosts also use threads, and disabling threads wouldn't make those files load.
+/// The other hosts that a file may have been built for. The first entry that matches a missing import is reported.
+///
+/// The entry for threads comes late in the list. Files for several of the earlier hosts also use threads, and the
+/// advice to build without threads wouldn't make those files load.
 const OTHER_HOSTS: &[OtherHost] = &[
     OtherHost {
         provides: |import| import.name.starts_with("napi_"),
@@ -179,7 +181,7 @@ fn is_served_version(interface: &str) -> bool {
     patch(interface, if interface.starts_with("jobq:") { "@0.1." } else { "@0.2." }).is_some()
 }
 
-/// Whether an interface belongs to a later 0.1.x version of the contract.
+/// Whether `interface` belongs to a 0.1.x version of `jobq:handler` that is newer than the version this host provides.
 fn is_newer_contract(interface: &str) -> bool {
     interface.starts_with("jobq:handler/") && patch(interface, "@0.1.") > patch(CONTRACT, "0.1.")
 }

@@ -61,8 +61,8 @@ impl Denials {
         remember(&mut self.ungranted, path);
     }
 
-    /// Records a refused change to `path` in the directory `handle`, if that directory is a read-only grant. In a
-    /// writable grant, the refusal has another cause.
+    /// Records a refused change to `path` in the directory `handle`, if that directory is a read-only grant. Nothing is
+    /// recorded for a writable grant, because the log would wrongly advise adding `write = true`.
     pub(crate) fn deny_change(&mut self, handle: u32, path: &str) {
         if let Some(dir) = self.dirs.iter().find(|dir| dir.handle == handle && !dir.is_writable) {
             let entry = (self.joined(&dir.guest_path, path), dir.guest_path.clone());

@@ -48,9 +48,11 @@ struct Kept {
     /// The current line of stderr, until its newline arrives.
     stderr: Vec<u8>,
     stderr_tail: Tail,
-    /// The end of a program's stdout, for error messages. It stays empty for other guests.
+    /// The last bytes of stdout, for error messages. It is filled only if the guest is a program, and stays empty for a
+    /// job handler or an HTTP handler.
     stdout_tail: Tail,
-    /// Collects stdout if it is the result of the job.
+    /// The collected stdout of a program, whose stdout is the job's result. `None` for other guests, whose stdout is
+    /// logged.
     result: Option<CollectedStdout>,
 }
 
@@ -124,7 +126,8 @@ impl Output {
         }
     }
 
-    /// Keeps the tail of stdout when it is redirected to a file.
+    /// Adds `bytes` to the tail of stdout that error messages show. It is used instead of `write` when stdout is
+    /// redirected to a file.
     fn remember_stdout(&self, bytes: &[u8]) {
         self.kept().stdout_tail.push(bytes, &self.secrets);
     }

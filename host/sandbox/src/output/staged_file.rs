@@ -50,7 +50,8 @@ impl StagedFile {
         Ok(Self { file, dir, missing: missing.to_vec(), name: destination.name.clone() })
     }
 
-    /// Gives the file its name durably, replacing any previous file. The caller must have synced its content.
+    /// Links the file into place at its destination, replacing any previous file, and syncs the directory so that the
+    /// new name survives a crash. The caller must already have synced the file's content.
     pub(super) fn publish(self) -> io::Result<()> {
         let Self { mut file, mut dir, missing, name } = self;
         for parent in &missing {

@@ -168,7 +168,7 @@ impl OutputStream for Stream {
         Ok(())
     }
 
-    /// Does nothing, because nobody can read the file yet.
+    /// Does nothing. The file has no name until it is published, so nobody could read the flushed data.
     fn flush(&mut self) -> StreamResult<()> {
         Ok(())
     }

@@ -5,7 +5,8 @@ use crate::grants::secrets::Secrets;
 /// The maximum number of bytes of a stream that an error message shows.
 const SHOWN: usize = 4 << 10;
 
-/// The maximum number of bytes to skip so that the shown text starts at the beginning of a line.
+/// The text that is shown may start in the middle of a line. The rest of that line is dropped if it is shorter than
+/// this many bytes.
 const MAX_SKIPPED: usize = 256;
 
 /// The last bytes of a stream. They are kept regardless of `max_log`.
@@ -28,7 +29,8 @@ impl Tail {
         self.is_truncated |= skipped + surplus > 0;
     }
 
-    /// Returns the redacted text, starting at a line boundary if one is near.
+    /// Returns the last bytes of the stream as text, with secrets redacted. If the text would start in the middle of a
+    /// line and that line ends soon, the text starts at the next line instead.
     pub(super) fn text(&self, secrets: &Secrets) -> String {
         let tail = secrets.redact(String::from_utf8_lossy(&self.bytes).into_owned());
 

@@ -7,8 +7,8 @@ use parking_lot::Mutex;
 
 use super::Output;
 
-/// The maximum number of warnings that one `Warnings` logs, because a guest may retry in a loop. An attempt has one for
-/// HTTP and one for TCP.
+/// The maximum number of warnings that one `Warnings` logs, because a guest may retry in a loop. An attempt has one
+/// `Warnings` for HTTP and another for TCP.
 const MAX_LINES: usize = 20;
 
 /// Writes warnings to the attempt's log as they occur, leaving out repeats.

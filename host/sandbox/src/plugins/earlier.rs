@@ -46,8 +46,10 @@ impl EarlierVersions {
         None
     }
 
-    /// Returns the versions that the caller has to load, and marks them as loading. The candidates are the first
-    /// `count` of `digests` that aren't known to be missing; those already loaded or loading are left out.
+    /// Returns the versions that the caller has to load, and marks them as loading.
+    ///
+    /// Only the first `count` versions in `digests` are considered, not counting versions that are known to be missing.
+    /// Of these, the versions that are neither loaded nor loading are returned.
     pub(super) fn prepare(&mut self, digests: &[Digest], metering: Metering, count: usize) -> Vec<Digest> {
         let is_missing = |digest: &&Digest| matches!(self.versions.get(&(**digest, metering)), Some(Earlier::Missing));
         let wanted: Vec<Digest> = digests.iter().filter(|digest| !is_missing(digest)).take(count).copied().collect();

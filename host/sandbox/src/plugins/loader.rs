@@ -31,15 +31,15 @@ const MAX_FILE: u64 = 256 << 20;
 /// The size in bytes up to which a file counts as small. Such a file compiles in a second or two on a free core.
 const SMALL: u64 = 1 << 20;
 
-/// One entry for each loader thread. Big files take up to a minute to compile, so they have their own threads and small
-/// files don't wait for them.
+/// The lane of each loader thread, which says what sizes of file the thread compiles. Big files take up to a minute to
+/// compile, so they have their own threads and small files don't wait for them.
 const THREADS: [CompileLane; 4] = [CompileLane::SMALL, CompileLane::SMALL, CompileLane::BIG, CompileLane::BIG];
 
 /// Which files a thread compiles, and its priority.
 #[derive(Clone, PartialEq)]
 struct CompileLane {
     sizes: RangeInclusive<u64>,
-    /// The thread's nice value. It stays well below the maximum of 19, because on a busy machine that priority
+    /// The thread's nice value. It stays well below the maximum of 19, because on a busy machine a nice value of 19
     /// stretched a few seconds of compiling to half a minute.
     nice: i32,
 }
@@ -252,7 +252,8 @@ impl Loader {
         Ok(Self { shared: start_threads(Box::new(load), done)?, cache, compiler })
     }
 
-    /// Queues a request. It replaces any request for the same file or copy and engine that no thread has started yet.
+    /// Queues a request. If an earlier request is still waiting to load the same file or cached copy with the same
+    /// `metering`, the new request replaces it.
     pub(super) fn request(&self, request: LoadRequest) {
         self.shared.add(request);
     }

@@ -34,8 +34,11 @@ impl LoadResult {
         }
     }
 
-    /// Classifies a change in what serves a type, or returns `None` if the change isn't counted. The arguments describe
-    /// the type before and after the change, each as the state of its file and the digest of the serving version.
+    /// Returns the `LoadResult` to count when a job type's entry in the registry is updated.
+    ///
+    /// The arguments describe the type before and after the update, each as the state of its plugin file and the digest
+    /// of its active version. Returns `None` if no different version has become active, and the file hasn't entered a
+    /// new broken or refused state.
     fn of(old: Option<(&State, Option<Digest>)>, (state, serving): (&State, Option<Digest>)) -> Option<Self> {
         let before = old.and_then(|(_, serving)| serving);
         let is_replaced = serving.is_some() && serving != before;

@@ -171,7 +171,7 @@ impl Drop for Registry {
     }
 }
 
-/// A plugin file and the engine that it is compiled for. Several job types can share one unit.
+/// A plugin file, and whether it is compiled with or without fuel counting. Several job types can share one unit.
 type Unit = (FileName, Metering);
 
 #[derive(Default)]
@@ -193,7 +193,8 @@ impl UnitState {
     }
 }
 
-/// The plugin file that should serve a job type, and what decides which version serves it for now.
+/// The plugin file that the registry should use for a job type, together with the state that decides which version is
+/// active: the version to use until that file has loaded, and the versions that are approved.
 struct TypeSource {
     source: Source,
     /// The version that was serving when the settings switched the type to `source`. It keeps serving until `source` is
@@ -210,7 +211,8 @@ struct RegistryThread {
     loader: Loader,
     watch: Watch,
     files: BTreeMap<FileName, Result<Fingerprint, String>>,
-    /// Files that look like plugins and are never loaded.
+    /// Files that look like plugins but are never loaded, such as `.wat` files. They are remembered so that each is
+    /// logged only once.
     ignored: BTreeSet<Ignored>,
     units: BTreeMap<Unit, UnitState>,
     types: BTreeMap<String, TypeSource>,
@@ -302,8 +304,9 @@ impl RegistryThread {
 
     /// Updates which file should serve each type. `known` holds the files of the previous scan.
     ///
-    /// If a type switches to another file or engine, its current version serves until the new one is loaded. If its
-    /// file was removed, nothing serves the type.
+    /// If the settings switch a type to another file or turn its fuel counting on or off, the active version keeps
+    /// serving until the new version is loaded. If the file that should serve a type has been removed, nothing serves
+    /// the type.
     fn update_types(&mut self, known: &BTreeMap<FileName, Result<Fingerprint, String>>) {
         let mut types = BTreeMap::new();
         for (name, source) in self.sources() {
@@ -317,8 +320,9 @@ impl RegistryThread {
                 Some(_) => serving.clone(),
                 None => None,
             };
-            // A reload can make the type's versions need approval through `Registry::admit`. Treat the active version
-            // as approved until the first such call, so that it keeps serving.
+            // Reloading the settings can switch a type to `Admission::Named`, under which a version serves only once
+            // `Registry::admit` has approved it. Treat the active version as approved until `admit` is first called, so
+            // that the version keeps serving.
             let admitted = admitted.or_else(|| serving.map(|version| Admitted::only(version.digest())));
             types.insert(name, TypeSource { source, previous, admitted });
         }

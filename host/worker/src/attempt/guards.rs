@@ -13,9 +13,10 @@ use crate::state::PoolState;
 use crate::state::in_flight::InFlightGuard;
 use crate::telemetry::events::RunningGuard;
 
-/// How long a suspect waits, before it starts, for the outcomes of other attempts to be recorded. The dispatcher starts
-/// a suspect once the other attempts have freed their slots, but an attempt frees its slot before it records its
-/// outcome.
+/// The longest time that a suspect delays its start while other attempts record their outcomes.
+///
+/// The dispatcher starts a suspect as soon as the other attempts have freed their slots. They may not be over by then,
+/// because an attempt frees its slot before it records its outcome.
 const RECORDING_WAIT: Duration = Duration::from_millis(500);
 
 /// The turn of a job that is suspected of crashing the daemon. Only one suspect runs at a time, and dropping the turn
@@ -23,7 +24,8 @@ const RECORDING_WAIT: Duration = Duration::from_millis(500);
 pub(super) struct SuspectTurn<'a>(&'a PoolState);
 
 impl<'a> SuspectTurn<'a> {
-    /// Waits briefly for the suspect to be alone in the process. Returns `None` at once if `job` isn't a suspect.
+    /// If `job` is a suspect, waits up to `RECORDING_WAIT` until no other attempt is in progress, and then begins the
+    /// suspect's turn. Returns `None` at once for any other job.
     pub(super) async fn begin_if_suspect(pool: &'a PoolState, job: &Claimed) -> Option<Self> {
         if !job.crashes.is_suspect() {
             return None;

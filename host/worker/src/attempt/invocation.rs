@@ -72,10 +72,12 @@ impl<'a> Invocation<'a> {
         (report.outcome, receipt)
     }
 
-    /// Returns the follow-up jobs to enqueue if the attempt is recorded as completed.
+    /// Returns the follow-up jobs that are to be committed together with the job's completion. They are returned
+    /// whatever the `outcome`, but are only enqueued if the caller goes on to complete the job.
     ///
-    /// If the job has completed, this also sets in `receipt` whether its steps are to be deleted. It adds log lines
-    /// about stored steps that the handler never reached, and about follow-up jobs whose step never finished.
+    /// If `outcome` is `Completed`, this also updates `receipt`. It sets whether the job's steps are to be deleted, and
+    /// adds log lines about stored steps that the handler never reached and about follow-up jobs whose step never
+    /// finished.
     pub(super) async fn finish(&self, outcome: &GuestOutcome, receipt: &mut Receipt) -> Vec<NewJob> {
         let (follow_ups, dropped) = self.outbox.jobs().take();
         if matches!(outcome, GuestOutcome::Completed(_)) {

@@ -71,8 +71,9 @@ impl Outbox {
         let gate = &self.pool.follow_ups;
         let store = &*self.pool.store;
         let reserve = self.job_types.of(parent.as_str()).limits.disk_reserve;
-        // Refuse follow-ups only once half of the disk reserve is used up. Guests may fill the disk right up to the
-        // reserve, and that alone shouldn't stop the follow-ups of other jobs.
+        // `disk_reserve` is the free space that guests must leave on the disk. Follow-ups are refused only when less
+        // than half of that is free, so that a guest that fills the disk right up to the reserve doesn't stop other
+        // jobs from enqueuing.
         if let Some(disk) = gate.disk(store).await
             && disk.free < reserve.bytes(disk.total) / 2
         {
@@ -81,13 +82,14 @@ impl Outbox {
             ));
         }
 
-        // The limit on waiting jobs exists to stop follow-ups from multiplying forever. They can only do that if a
-        // cycle of `enqueue` grants leads to the running job's type. Even then, the first follow-up of that same type
-        // is harmless, because it just takes the running job's place.
+        // `max_pending` exists to stop follow-ups from multiplying forever, so it is skipped where they can't. They can
+        // only multiply if the running job's type is on a cycle of `enqueue` grants, or reachable from one. Even then,
+        // the attempt's first follow-up of the running job's own type is harmless, because it just takes that job's
+        // place.
         let is_successor = job.job_type == *parent && siblings == 0;
         let is_bounded = is_successor || !self.job_types.is_recursive(parent.as_str());
-        // A follow-up that a step may commit is always checked. A job completes only once, but it can keep snoozing and
-        // finishing new steps, and so enqueue without end.
+        // `max_pending` always applies to a follow-up that may be committed when a step finishes. A job completes only
+        // once, but it can keep snoozing and finishing new steps, and so enqueue without end.
         if is_bounded && !commits.include_step() {
             return Ok(());
         }
@@ -114,7 +116,10 @@ impl Outbox {
     }
 
     /// Returns the id of the job that holds the unique key of `job`: another follow-up of this attempt, or a job in the
-    /// queue. The running job doesn't count, because it leaves its key to its follow-ups.
+    /// queue.
+    ///
+    /// The running job isn't treated as the holder if its completion frees the key. This lets a handler enqueue a
+    /// follow-up with the same key as its own job.
     async fn holder(&self, job: &NewJob, commits: &Commits) -> Option<Id> {
         let key = job.key.as_ref()?;
         if let Some(id) = self.jobs().share_holder(job, commits) {

@@ -39,7 +39,8 @@ pub(crate) async fn conclude(
 
 /// Returns how the earlier attempts of a job ended.
 ///
-/// A permanent error is ignored here, because the write that follows will fail too and report it.
+/// If the store fails permanently, this returns an empty list without logging the error. Recording the attempt's
+/// outcome will then fail too, and the error is logged there.
 async fn earlier_outcomes(pool: &PoolState, id: &Id) -> Vec<Outcome> {
     let report = |error: &StoreError| {
         if error.is_transient() {
@@ -50,7 +51,8 @@ async fn earlier_outcomes(pool: &PoolState, id: &Id) -> Vec<Outcome> {
     attempts.iter().map(|attempt| attempt.outcome).collect()
 }
 
-/// Records the outcome of an attempt of job `id`, however long that takes. Returns whether it was recorded.
+/// Records the outcome of an attempt of job `id`, retrying transient errors for as long as they last. Returns `false`
+/// if nothing was recorded, because the lease was lost or the store failed permanently.
 pub(crate) async fn record(
     pool: &PoolState,
     id: &Id,
@@ -114,7 +116,8 @@ async fn write(
     }
 }
 
-/// Runs a write that enqueues `follow_ups`, and wakes the pool for them.
+/// Runs `write`, a store call that enqueues `follow_ups`, and then wakes the dispatcher so that it claims the new jobs.
+/// A large write first waits until no other large write is running.
 pub(crate) async fn with_follow_ups<T>(
     pool: &PoolState,
     follow_ups: &[NewJob],

@@ -29,8 +29,8 @@ pub(crate) async fn attempt(pool: Arc<PoolState>, job: Claimed, handler: Arc<dyn
 
 /// Takes an attempt through its stages.
 ///
-/// The guards are dropped in reverse order, also after a panic. The dispatcher relies on that: it must hear that the
-/// slot is free before it hears that a suspect's turn is over.
+/// The order of the local variables matters. `slot` is declared after `_turn` so that it is dropped first, even after a
+/// panic. The dispatcher must hear that the slot is free before it hears that a suspect's turn is over.
 async fn run_and_record(
     pool: Arc<PoolState>,
     job: Claimed,
@@ -57,7 +57,8 @@ async fn run_and_record(
         }
     }
 
-    // 2. Announce the start. The guest's requests and follow-up jobs continue the trace from the attempt's span.
+    // 2. Announce the start. If tracing is on, the attempt's span becomes the trace parent of the guest's requests and
+    // follow-up jobs.
     let _running = RunningAttempt::announce(&pool, &job, handler.digest());
     let span = pool.tracer.as_ref().map(|tracer| tracer.start(&job));
     let job = match &span {

@@ -30,7 +30,7 @@ pub(crate) struct JobSteps {
     /// Finishing a step renews the job's lease for this long.
     lease_length: Duration,
     reuse: StepReuse,
-    /// The types of the dependencies whose results the job may read.
+    /// The job types whose results this job may read when it waits for other jobs, from the `read_results` setting.
     readable: BTreeSet<JobType>,
     /// Whether earlier attempts have stored steps.
     has_stored: bool,

@@ -11,8 +11,8 @@ pub(super) struct AttemptTrial<'a> {
     /// The plugin version that runs, or `None` for a native handler.
     digest: Option<Digest>,
     type_options: &'a JobTypeOptions,
-    /// Whether the attempt counts whatever its outcome, as it does until its version has passed its trial. If not, only
-    /// a bad outcome counts.
+    /// If `true`, the attempt counts towards the trial however it ends. If `false`, it counts only if it ends badly.
+    /// This starts as `true` for a version that is on trial or quarantined.
     is_counted: bool,
 }
 
@@ -36,8 +36,8 @@ impl<'a> AttemptTrial<'a> {
 
     /// Returns what the store needs to count the attempt, or `None` if the attempt doesn't count.
     ///
-    /// A bad outcome counts even on a version that has passed its trial. Failing on a good version shows that the job
-    /// itself is at fault, so a later version isn't blamed for failing on the same job.
+    /// A bad outcome is reported to the store even if the version has already passed its trial. A job that fails on
+    /// such a proven version is itself at fault, so a later version won't be blamed for failing on the same job.
     pub(super) fn end(self, outcome: Outcome) -> Option<Box<TrialAttempt>> {
         let rules = self.type_options.trial.as_ref()?;
         let digest = self.digest?;

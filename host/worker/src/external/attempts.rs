@@ -17,7 +17,8 @@ use crate::state::PoolState;
 /// names never contain this character.
 const MARK: char = '~';
 
-/// Precedes the owner of a worker's leases, such as the name of an API token, in `name~incarnation@owner`.
+/// Separates the owner from the rest of a worker's name, as in `name~incarnation@owner`. The owner identifies who
+/// claimed the worker's leases, for example by the name of an API token.
 const OWNER_MARK: char = '@';
 
 /// Returns a unique name for a worker in the queue, since two workers may choose the same name.
@@ -78,8 +79,8 @@ pub(crate) async fn end(
     record::try_record(pool, &job.id, &receipt, &end, follow_ups).await
 }
 
-/// Renews the leases of all external workers when a daemon starts. Workers renew their leases through a daemon, so they
-/// can't have done so if none was running.
+/// Renews the leases of all external workers. This is called when a daemon starts, because workers renew their leases
+/// through a daemon, and had no way to renew them if no daemon was running.
 pub(crate) async fn renew_all(pool: &PoolState, lease: Duration) {
     let renewal = async {
         let leases: Vec<Lease> = running(pool).await?.iter().filter_map(lease_of).collect();

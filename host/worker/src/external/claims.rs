@@ -15,8 +15,8 @@ use crate::attempt::end::unreadable_payload;
 use crate::attempt::record;
 use crate::state::PoolState;
 
-/// The longest pause between two claims for a waiting worker. It limits how late a job is found if the clock is set
-/// during a pause.
+/// The longest pause between two claims for a waiting worker. If the system clock is changed during a pause, a job can
+/// become due earlier than expected, and is then found within this time.
 const RECHECK: Duration = Duration::from_secs(5);
 
 /// The pause before the next poll if a claim returned nothing although jobs may still be due.
@@ -167,8 +167,8 @@ impl ExternalClaims {
     }
 }
 
-/// Claims jobs for a worker. Jobs that have missed their start deadline or have an unreadable payload are ended here
-/// instead.
+/// Claims jobs for a worker. Two kinds of claimed jobs aren't passed on to the worker: a job that has missed its start
+/// deadline is cancelled, and a job whose payload isn't UTF-8 has its attempt recorded as failed.
 async fn grant(pool: Arc<PoolState>, claim: Claim) -> Result<(Granted, Claims), StoreError> {
     let mut claims = pool.store.claim(claim).await?;
     pool.health.claimed(&claims);

@@ -48,8 +48,9 @@ impl ExternalWorkers {
             Err(error) => return Ok(StepResponse::Refused(error)),
         };
 
-        // Don't count this attempt as an interruption. It may have begun the step already, and be repeating a request
-        // whose response was lost.
+        // `interrupted` is the number of earlier attempts that began the step without finishing it, so leave out the
+        // current attempt. It may have begun the step already, if the worker is repeating a request whose response was
+        // lost.
         started.interrupted = stored.map_or(0, |step| step.interrupted(Some(lease.token)));
         let lease = lease.clone();
         let attempt = job.attempt;

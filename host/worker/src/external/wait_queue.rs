@@ -20,7 +20,7 @@ pub(crate) struct Lines(Mutex<BTreeMap<Vec<JobType>, Weak<Line>>>);
 pub(crate) struct Line {
     /// Locked by the worker whose turn it is to poll. Tokio's mutex is fair, so the longest-waiting worker is next.
     turn: tokio::sync::Mutex<()>,
-    /// Whether the last claim left jobs that are due.
+    /// Whether more jobs may be due than the last claim took.
     has_more: AtomicBool,
 }
 
@@ -44,7 +44,8 @@ impl Line {
         self.turn.lock().await
     }
 
-    /// Returns whether the last claim left due jobs, in which case a worker claims without waiting for its turn.
+    /// Returns whether more jobs may be due than the last claim took. If so, a worker that arrives claims at once,
+    /// without waiting for its turn.
     pub(crate) fn has_more(&self) -> bool {
         self.has_more.load(Ordering::Relaxed)
     }

@@ -40,7 +40,9 @@ enum Found {
     Open { job_type: JobType, step: StepBegin, room: usize },
 }
 
-/// Each method is idempotent. It responds with `None` if it has suspended the job, which ends the attempt as snoozed.
+/// Sleeps and waits for external workers. A worker can safely repeat any of these calls.
+///
+/// If the sleep or wait isn't over, the method ends the attempt as snoozed and responds with `Done(None)`.
 impl ExternalWorkers {
     /// Sleeps for `duration`, counted from the first call.
     ///

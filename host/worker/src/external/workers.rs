@@ -171,7 +171,7 @@ impl ExternalWorkers {
         reports: Vec<(Lease, Report)>,
     ) -> Result<Vec<Result<Reported, StoreError>>, StoreError> {
         let states = self.pool.store.lease_states(reports.iter().map(|(lease, _)| lease.clone()).collect()).await?;
-        // Concurrent writes share a commit.
+        // Record the reports concurrently, so that the store can write them in one commit.
         let report_one = async |((lease, report), state)| self.report_in(state, &lease, report).await;
         Ok(join_all(reports.into_iter().zip(states).map(report_one)).await)
     }
@@ -210,7 +210,7 @@ impl ExternalWorkers {
     }
 }
 
-/// Returns `follow_ups`, continuing the trace of `job` unless they have their own.
+/// Gives the trace parent of `job` to each follow-up that has no trace parent of its own, and returns the follow-ups.
 pub(super) fn in_trace_of(job: &HeldJob, mut follow_ups: Vec<NewJob>) -> Vec<NewJob> {
     for follow_up in &mut follow_ups {
         inherit_trace(follow_up, job.trace_parent.as_ref());

@@ -253,7 +253,8 @@ type Function = Arc<dyn Fn(NativeJob) -> FunctionResult + Send + Sync>;
 #[derive(Clone, Default)]
 pub struct NativeHandlers {
     functions: HashMap<String, Function>,
-    /// Never sent to, because functions don't change.
+    /// The channel that announces changes to the set of handlers. Nothing is ever sent on it, because native handlers
+    /// aren't reloaded.
     changes: Arc<watch::Sender<u64>>,
 }
 

@@ -38,8 +38,8 @@ impl ClockJumpDetector {
         }
     }
 
-    /// Returns how the wall clock has jumped since the last call, if it has, and measures from the given instants from
-    /// now on.
+    /// Returns how the wall clock has jumped since the last call, if it has. `wall` and `monotonic` are the current
+    /// readings of the two clocks, and become the baseline for the next call.
     pub(crate) fn take_jump(&mut self, wall: SystemTime, monotonic: Instant) -> Option<Jump> {
         let jump = self.jump(wall, monotonic);
         *self = Self::new(wall, monotonic);

@@ -7,11 +7,13 @@ use std::time::Duration;
 
 use jobq_queue::{Daemon, Schedule, ScheduleSpec, Timestamp};
 
-/// If no running daemon declares a schedule, it is kept until its next occurrence is overdue by this long.
+/// An overdue schedule that no running daemon declares is kept in case its daemon is restarting. Once it has been
+/// overdue for this long, that is no longer a reason to keep it.
 const GRACE: Duration = Duration::from_secs(7 * 24 * 3600);
 
-/// Returns whether a daemon enqueues the jobs of `schedule`. `settings` lists the daemon's configured schedules, and
-/// `None` means that it serves all. Every daemon serves the schedules that were added through SQL.
+/// Returns whether a daemon enqueues the jobs of `schedule`. `settings` lists the daemon's configured schedules. If it
+/// is `None`, the daemon enqueues the jobs of every schedule. A schedule that was added through SQL is served by every
+/// daemon.
 pub(crate) fn is_served(schedule: &Schedule, settings: Option<&[ScheduleSpec]>) -> bool {
     !schedule.is_from_settings || settings.is_none_or(|settings| declares(settings, schedule))
 }
@@ -23,9 +25,11 @@ pub(crate) fn is_any_missing(queue: &[Schedule], settings: &[ScheduleSpec]) -> b
 
 /// Returns the schedules that a daemon must not delete although its settings lack them.
 ///
-/// `others` are the other daemons, and `before` is this daemon's previous settings. A schedule is kept if another
-/// running daemon declares it. A paused or overdue schedule is kept too, because it may belong to a daemon that is
-/// restarting. The exception is one that is in `before`, which was removed on purpose.
+/// A schedule is kept if one of the `others`, the other daemons, is running and declares it.
+///
+/// A paused or overdue schedule is kept too, because it may belong to a daemon that is restarting. This second rule
+/// doesn't apply to a schedule in `before`, this daemon's previous settings, because such a schedule was removed from
+/// the settings on purpose.
 pub(crate) fn to_keep(queue: &[Schedule], before: &[ScheduleSpec], others: &[Daemon], now: Timestamp) -> Vec<String> {
     let running = || others.iter().filter(|daemon| now.since(daemon.seen_at) < Daemon::SILENT);
     let is_overdue = |schedule: &Schedule| schedule.next_at.is_some_and(|at| at <= now && now.since(at) < GRACE);

@@ -7,7 +7,7 @@
 /// What the dispatcher of a draining pool does next.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum DrainAction {
-    /// Nothing; check again after the next event.
+    /// Do nothing now, and check again after the next event.
     Wait,
     /// Claim once more.
     Claim,

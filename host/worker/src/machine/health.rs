@@ -4,16 +4,16 @@ use std::time::{Duration, Instant};
 
 use jobq_queue::Claims;
 
-/// How long errors must go on before the daemon counts as failing, so that a single one doesn't take it out of a load
-/// balancer.
+/// How long errors must keep occurring before the daemon counts as failing. This prevents a single error from taking
+/// the daemon out of a load balancer.
 const MIN_STREAK: Duration = Duration::from_secs(1);
 
-/// A streak of errors ends after this long without another. That is well above the five seconds within which a failed
-/// call is retried.
+/// A streak of errors ends when no error has occurred for this long. A failed call is retried within five seconds, so
+/// this is long enough for a streak to continue from one retry to the next.
 const MAX_GAP: Duration = Duration::from_secs(12);
 
-/// How long the daemon counts as failing after the database refused every job that a claim tried to lease. A claim that
-/// leases a job ends this early.
+/// How long the daemon counts as failing after the database refused every job that a claim tried to lease. The period
+/// ends early if a later claim succeeds in leasing a job.
 const REFUSAL: Duration = Duration::from_secs(60);
 
 /// The recent failures of a daemon.

@@ -89,8 +89,8 @@ impl Heartbeat {
         self.nothing_to_do_until.is_none_or(|until| now >= until)
     }
 
-    /// Returns whether no job is running. A write to the queue then shortens the pause to
-    /// [`busy_pause`](Self::busy_pause).
+    /// Returns whether no job is running on any daemon. In that state the pause between heartbeats is long, and the
+    /// caller must cut it to [`busy_pause`](Self::busy_pause) if the queue is written to.
     pub(crate) fn is_idle(&self) -> bool {
         self.outlook != Outlook::Running
     }
@@ -122,8 +122,8 @@ impl Heartbeat {
         self.renewed = self.renewed.max(asked);
     }
 
-    /// Records that the store failed. Other daemons probably couldn't renew either, so rescues wait for the length of a
-    /// lease.
+    /// Records that a call to the store failed. Other daemons probably couldn't renew their leases either, so this
+    /// daemon won't rescue jobs with expired leases for the length of one lease.
     pub(crate) fn failed(&mut self, now: Instant) {
         self.rescue_expired_from = self.rescue_expired_from.max(now + self.lease);
         self.set_outlook(Outlook::Running, now);
@@ -144,8 +144,9 @@ impl Heartbeat {
 
     /// Returns whether the expired leases of other daemons may be rescued.
     ///
-    /// They may not while rescues are postponed, or if this daemon's own last renewal was half a lease ago or more. Nor
-    /// may they if the clock has jumped since the last heartbeat, because only the next heartbeat handles that jump.
+    /// Returns `false` while rescues are postponed, and if this daemon hasn't renewed its own leases for half a lease
+    /// or more. It also returns `false` if the clock has jumped since the last heartbeat, because rescues aren't
+    /// postponed for that jump until the next heartbeat.
     pub(crate) fn may_rescue_expired(&self, wall: SystemTime, now: Instant) -> bool {
         now >= self.rescue_expired_from && now - self.renewed < self.lease / 2 && self.clock.jump(wall, now).is_none()
     }

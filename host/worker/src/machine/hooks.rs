@@ -7,7 +7,8 @@ use jobq_queue::{HookState, Incident, IncidentKind, PendingHookEvents, Timestamp
 
 use crate::options::{HookEvent, HookOptions};
 
-/// Incidents older than this aren't reported. They pile up while a hook is missing from the settings.
+/// Incidents older than this aren't reported. Otherwise, a hook that is removed from the settings and later restored
+/// would report everything that happened in between.
 const STALE: Duration = Duration::from_secs(86_400);
 
 /// The events that one notification reports.

@@ -47,8 +47,9 @@ impl Isolation {
         now: Instant,
     ) -> Option<Claimed> {
         if matches!(self.phase, Phase::Idle) {
-            // Pick the suspect with the fewest crashes. Otherwise, a long, innocent job that every crash interrupts
-            // would keep going first, and delay the jobs that cause the crashes.
+            // Pick the suspect with the fewest crashes. An innocent job that runs for long is interrupted by every
+            // crash, and so collects the most. If it kept getting the first turn, it would delay the turns of the jobs
+            // that really cause the crashes.
             let startable = self.waiting.iter().enumerate().filter(|(_, (job, _))| has_slot(job));
             let (index, _) = startable.min_by_key(|(_, (job, _))| job.crashes)?;
             let (job, _) = self.waiting.remove(index);
@@ -90,8 +91,9 @@ impl Isolation {
 
     /// Removes and returns the suspects that were claimed at least `max_wait` ago, unless a suspect is having its turn.
     ///
-    /// The caller unclaims these jobs, so that current pauses and rate limits apply when they are claimed again.
-    /// Unclaiming them during a turn would be pointless, because the next claim would bring them back.
+    /// The caller unclaims these jobs, so that current pauses and rate limits apply when they are claimed again. While
+    /// another suspect has its turn, the waiting suspects are kept, because the next claim would only bring them back
+    /// to wait again.
     pub(crate) fn take_overdue(&mut self, max_wait: Duration, now: Instant) -> Vec<Claimed> {
         if !matches!(self.phase, Phase::Idle) {
             return Vec::new();

@@ -26,7 +26,6 @@ struct Window {
 /// Whether an event is logged.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Admission {
-    /// The caller logs the event.
     Log,
     /// The event is only counted. [`LogLimit::take_suppressed`] returns the count.
     Suppress,

@@ -27,7 +27,8 @@ pub(super) struct Prefetch {
 }
 
 impl Prefetch {
-    /// Starts without measurements. At most `cores` jobs make progress at once, however many slots there are.
+    /// Creates an estimator that has no measurements yet. `cores` is the number of CPU cores, which limits how many
+    /// jobs make progress at once, however many slots there are.
     pub(super) fn new(cores: usize) -> Self {
         Self { cores: cores.max(1), estimates: HashMap::new() }
     }
@@ -41,8 +42,8 @@ impl Prefetch {
         }
     }
 
-    /// Records that a prefetched job got no slot in time. Its type isn't prefetched again until short runs have lowered
-    /// the estimate.
+    /// Records that a prefetched job waited too long for a slot. This raises the estimated duration of its type so far
+    /// that the type isn't prefetched again until short runs have lowered the estimate.
     pub(super) fn no_slot_in_time(&mut self, job_type: &JobType) {
         let cores = u32::try_from(self.cores).unwrap_or(u32::MAX - 1);
         self.measured(job_type, HORIZON * (cores + 1));

@@ -14,7 +14,7 @@ const ROUND: Duration = Duration::from_secs(60);
 /// The pause between two batches of a round, so that other writers get their turn.
 const PAUSE: Duration = Duration::from_millis(20);
 
-/// How long deletion stays slow after a jump of the clock.
+/// For this long after the clock has jumped forward, each round deletes only one batch.
 const CLOCK_JUMP_COOLDOWN: Duration = Duration::from_secs(3600);
 
 /// The timing of the batches in which old jobs are deleted.
@@ -27,7 +27,7 @@ pub(crate) struct Retention {
 }
 
 impl Retention {
-    /// Starts with a batch that is due at once.
+    /// Creates a timer whose first batch is due at once.
     pub(crate) fn new(wall: SystemTime, now: Instant) -> Self {
         Self { clock: ClockJumpDetector::new(wall, now), next: now, cautious_until: None }
     }

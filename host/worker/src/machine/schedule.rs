@@ -14,9 +14,11 @@ const LATE: Duration = Duration::from_secs(30);
 /// The maximum number of occurrences that are enqueued at once.
 const MAX_OCCURRENCES: usize = 100;
 
-/// After the clock is set back, a schedule's last occurrence can be in the future. The schedule then waits for the
-/// clock to catch up, so that no occurrence is enqueued twice. If that would take longer than this, it starts over from
-/// the current time instead.
+/// The longest time that a schedule waits for the clock to catch up.
+///
+/// After the clock is set back, a schedule's last occurrence can be in the future. The schedule normally waits until
+/// that time has passed again, so that no occurrence is enqueued twice. If the wait would exceed this limit, the
+/// schedule starts over from the current time instead.
 const MAX_CLOCK_JUMP: Duration = Duration::from_secs(3600);
 
 /// What to do about a schedule.
@@ -59,7 +61,8 @@ pub(crate) fn decide(schedule: &Schedule, now: Timestamp) -> Decision {
         return if next_at > now { Decision::Wait(Some(next_at)) } else { Decision::Tick(due(plan, next_at, now)) };
     }
 
-    // There is no usable time for the next occurrence, so compute one and store it without enqueuing anything.
+    // Either no next occurrence is stored, or the clock has been set back too far to rely on the stored one. Compute
+    // the next occurrence and store it, without enqueuing anything.
     let next_at = plan.recurrence().next_after(last_at.map_or(now, |last| last.max(now)));
     if next_at.is_none() {
         return Decision::Wait(None);

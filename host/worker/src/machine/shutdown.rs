@@ -44,7 +44,7 @@ pub(crate) enum Shutdown {
     },
     /// Guests were stopped, and their outcomes are being recorded.
     Recording {
-        /// When the pool leaves without the outcomes that are still unrecorded.
+        /// When the pool stops waiting, even if some outcomes are still unrecorded.
         until: Instant,
     },
     /// There is nothing left to wait for.

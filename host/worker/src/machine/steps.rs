@@ -110,8 +110,9 @@ impl StepCache {
         self.steps.entry(name.to_owned()).or_insert(new).is_reached = true;
     }
 
-    /// Returns whether a value of `len` bytes has to be stored, which it doesn't if the step already has a value. Fails
-    /// if the job's values would exceed their combined limit.
+    /// Checks whether the step `name` can be finished with a value of `len` bytes. Returns `true` if the value has to
+    /// be stored, and `false` if the step already has a value. Fails if the job's values would exceed their combined
+    /// limit.
     pub(crate) fn finish(&self, name: &str, len: usize) -> Result<bool, StepError> {
         if self.steps.get(name).is_some_and(|step| !matches!(step.value, Value::None)) {
             return Ok(false);

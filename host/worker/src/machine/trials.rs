@@ -17,8 +17,8 @@ const EARLIER: usize = 4;
 #[derive(Debug, Default)]
 pub(crate) struct Trials {
     types: BTreeMap<JobType, Known>,
-    /// Whether attempts that jobs spent on a quarantined version still have to be refunded, so that they no longer
-    /// count. An attempt can't be refunded while its job is running.
+    /// Whether any job is still owed a refund of the attempts that it spent on a quarantined version. A refund can stay
+    /// pending for a while, because it has to wait until the job is no longer running.
     is_refund_pending: bool,
 }
 
@@ -115,8 +115,9 @@ impl Known {
     ) {
         let newest = versions.iter().find(|record| record.digest == self.newest);
         let is_last = versions.first().is_some_and(|record| record.digest == self.newest);
-        // Activating a version marks it as the newest in the versions table. A daemon does that only once after it
-        // starts or its plugin file changes. Otherwise, daemons with different files would keep overruling each other.
+        // Activating a version marks it as the newest in the versions table. A daemon activates its version once, at
+        // start-up or when the plugin file changes, and doesn't do so again if another daemon then activates a
+        // different version. Otherwise, daemons with different files would keep overruling each other.
         let record = match newest {
             Some(record) if self.is_activated || is_last => record,
             _ => {

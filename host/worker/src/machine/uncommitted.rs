@@ -69,8 +69,9 @@ impl Uncommitted {
                     || FollowUpError::Invalid("the job's step isn't open: it hasn't begun, or has finished".into());
                 [*self.open.get(name).ok_or_else(closed)?].into()
             }
-            // Let any open step or the completion commit the job. The innermost step alone isn't enough: if the guest
-            // caught an error in that step, it stays open and never finishes.
+            // Commit the job with whichever open step finishes first, or else when the attempt completes. Tying the job
+            // to the innermost step alone could lose it: if that step fails and the guest catches the error, the step
+            // stays open and never finishes.
             Owner::Innermost => self.open.values().copied().chain([Commit::Completion]).collect(),
         }))
     }
@@ -82,9 +83,9 @@ impl Uncommitted {
     pub fn share_holder(&mut self, job: &NewJob, commits: &Commits) -> Option<Id> {
         let holder = self.jobs.iter().find(|entry| entry.job.shares_key_with(job))?;
         let id = holder.id.clone();
-        // A fallback is only needed if `job` could be committed without the holder. It isn't needed either if the
-        // holder replaces a job in the queue. In that case `id` is that job's id, not the holder's own, and already
-        // exists.
+        // Keep `job` as a fallback only if both of these hold. First, `id` is the holder's own id. If it isn't, the
+        // holder replaces a job in the queue, so a job with this id exists whatever is committed. Second, some
+        // transaction would commit `job` but not the holder.
         if holder.job.id == id && !holder.commits.0.is_superset(&commits.0) {
             self.add(id.clone(), NewJob { id: id.clone(), ..job.clone() }, commits.clone());
         }
@@ -125,8 +126,9 @@ impl Uncommitted {
         let Some(commit) = self.open.get(step) else { return Ok(Vec::new()) };
         let (now, later): (Vec<&Entry>, Vec<&Entry>) =
             self.jobs.iter().partition(|entry| entry.commits.0.contains(commit));
-        // Collect the jobs' own ids, not the ids that the guest was given. The two differ if a job replaces one in the
-        // queue, and the guest's id then names that existing job, which is fine to wait for.
+        // Collect the ids that won't exist in the queue when this step finishes, so that a dependency on one can be
+        // refused. Use `entry.job.id`, not `entry.id`. The two differ if the entry replaces a job in the queue, and
+        // `entry.id` then names that existing job, which is fine to depend on.
         let mut later: BTreeSet<&Id> = later.into_iter().map(|entry| &entry.job.id).collect();
 
         let mut jobs = Vec::new();

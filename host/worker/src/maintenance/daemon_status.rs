@@ -18,10 +18,11 @@ const INTERVAL: Duration = Duration::from_secs(5);
 /// such writes. The interval is long because, on SQLite, every write wakes all daemons on the queue.
 const REFRESH: Duration = Duration::from_secs(30);
 
-/// Changes within this time are written together.
+/// How long to wait after a change before publishing the status, so that a burst of changes causes only one write.
 const DEBOUNCE: Duration = Duration::from_millis(250);
 
-/// Publishes the status when it has changed and at least once per [`REFRESH`], until the queue is lost.
+/// Publishes the daemon's status whenever it changes, and at least once per [`REFRESH`]. Returns if the store's health
+/// check reports a fatal error.
 pub(crate) async fn publish(
     pool: Arc<PoolState>,
     mut options: watch::Receiver<Arc<WorkerOptions>>,
@@ -69,7 +70,7 @@ pub(crate) async fn publish(
             Some((_, at)) if !has_external => Some(*at + REFRESH),
             _ => None,
         };
-        // A reload may change which types are served and how many slots there are.
+        // Wake up when the handlers, the pool's health or the settings change, because each of them affects the status.
         tokio::select! {
             _ = changes.changed() => {}
             () = pool.health.changed() => {}
@@ -82,8 +83,8 @@ pub(crate) async fn publish(
 
 /// Waits until the status should be checked again.
 ///
-/// Without `refresh_at`, that is after [`INTERVAL`]. With it, the interval only starts at the next write to the queue,
-/// and the wait ends at `refresh_at` at the latest.
+/// If `refresh_at` is `None`, this sleeps for [`INTERVAL`]. Otherwise, it waits for the next write to the queue and
+/// then sleeps for `INTERVAL`, but returns at `refresh_at` at the latest.
 async fn next_check(written: &mut watch::Receiver<()>, refresh_at: Option<Instant>) {
     let Some(refresh_at) = refresh_at else { return sleep(INTERVAL).await };
     let after_a_write = async {
@@ -121,7 +122,8 @@ fn current_status(pool: &PoolState, options: &WorkerOptions, started_at: Timesta
         started_at,
         seen_at: Timestamp::now(),
         slots: options.concurrency.get(),
-        // An attempt whose end is being written still holds its lease, but no longer a slot.
+        // `running` can exceed the number of slots, because it includes attempts that have freed their slot and are
+        // still recording their outcome.
         busy: running.min(options.concurrency.get()),
         paused_at: None,
         failure: pool.health.failure(),

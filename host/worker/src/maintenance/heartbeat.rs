@@ -168,8 +168,8 @@ fn stop_guest(pool: &PoolState, stale: &StaleLease) {
     }
 }
 
-/// Stores the logs and progress that running attempts have produced since the last heartbeat. Output that can't be
-/// stored now is kept for the next heartbeat, and `max_log` limits its size.
+/// Stores the logs and progress that running attempts have produced since the last heartbeat. If the write fails, the
+/// output is kept for the next heartbeat. The `max_log` setting limits how much can build up.
 async fn store_progress(pool: &PoolState, errors: &mut RepeatedError) {
     let mut taken = Vec::new();
     for (lease, handle) in pool.leases().running() {

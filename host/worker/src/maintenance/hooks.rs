@@ -20,8 +20,8 @@ use crate::state::PoolState;
 use crate::telemetry::headline::headline;
 use crate::{HookOptions, WorkerOptions};
 
-/// The minimum time between a poll and the next one that a write to the queue triggers. It is also the pause after an
-/// error.
+/// A write to the queue triggers a poll, but no sooner than this after the previous poll. This is also the pause after
+/// an error.
 const COOLDOWN: Duration = Duration::from_secs(1);
 
 /// The longest pause between two polls, which applies while nothing is written to the queue.
@@ -30,7 +30,7 @@ const MAX_POLL_INTERVAL: Duration = Duration::from_secs(60);
 /// The maximum number of jobs or versions that a message lists one by one.
 const LISTED: usize = 20;
 
-/// The payload limit for a message's job, in bytes. It is far larger than any message.
+/// The payload limit, in bytes, for the job that delivers a message. It is far larger than any message.
 const MAX_MESSAGE: usize = 1 << 20;
 
 /// Sends the notifications of all configured hooks until the task is cancelled.

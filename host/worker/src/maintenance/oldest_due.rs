@@ -44,8 +44,11 @@ pub(crate) async fn sample(pool: Arc<PoolState>, due_ages: watch::Sender<DueAges
     }
 }
 
-/// Takes a sample, and returns whether any job is waiting. The sample is stored only if a job is due, because the write
-/// would wake every daemon of an idle queue.
+/// Measures how long the oldest due job of each type has been due, and sends the result to `due_ages`. Returns whether
+/// any job is waiting, even if it isn't due yet.
+///
+/// The sample is written to the database only if a job is due, because the write would wake every daemon of an idle
+/// queue.
 async fn take_sample(pool: &PoolState, due_ages: &watch::Sender<DueAges>) -> Result<bool, StoreError> {
     let backlog = pool.store.backlog().await?;
     let now = Timestamp::now();

@@ -7,7 +7,8 @@ use jobq_queue::StoreError;
 use crate::machine::health::Call;
 use crate::state::PoolState;
 
-/// Logs an error unless it is the same as the previous one. It is logged again after a different error or a success.
+/// Logs errors, but skips an error that is the same as the previous one. A success resets this, so that the next error
+/// is always logged.
 #[derive(Debug, Default)]
 pub(crate) struct RepeatedError(Option<String>);
 

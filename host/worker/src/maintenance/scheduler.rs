@@ -18,11 +18,12 @@ use crate::machine::declared_schedules::{is_any_missing, is_served, to_keep};
 use crate::machine::schedule::{Decision, DueOccurrences, decide};
 use crate::state::PoolState;
 
-/// The minimum time between a poll and the next one that a write to the queue triggers. It is also the pause after an
-/// error.
+/// A write to the queue triggers a poll, but no sooner than this after the previous poll. This is also the pause after
+/// an error.
 const COOLDOWN: Duration = Duration::from_secs(1);
 
-/// The longest pause between two polls. It limits how late a job is enqueued if the clock is set during a pause.
+/// The longest pause between two polls. If the system clock is changed during a pause, an occurrence can become due
+/// earlier than expected, and is then noticed within this time.
 const MAX_POLL_INTERVAL: Duration = Duration::from_secs(60);
 
 /// Enqueues scheduled jobs until the task is cancelled.

@@ -22,7 +22,7 @@ use crate::telemetry::headline::headline;
 /// The minimum time between two polls for changes that other daemons have made to the versions table.
 const PAUSE: Duration = Duration::from_millis(500);
 
-/// Tells the handlers which versions may serve, following the versions table, until the task is cancelled.
+/// Watches the versions table and tells the handlers which plugin versions may run jobs, until the task is cancelled.
 pub(crate) async fn run(pool: Arc<PoolState>, mut options: watch::Receiver<Arc<WorkerOptions>>) {
     // Wait for the first rescue of dead daemons' jobs, which may quarantine the version that crashed the last daemon.
     pool.lifecycle.recovered().await;

@@ -15,8 +15,8 @@ impl Writes {
 
     /// Waits for a write, and then until `not_before`.
     ///
-    /// The caller must poll the queue afterwards even if it cancels the wait, because a write may already have been
-    /// marked as seen.
+    /// If this future is dropped before it completes, the caller must still poll the queue. The future may already have
+    /// consumed the notification of a write, which the next call wouldn't report again.
     pub(super) async fn next(&mut self, not_before: Instant) {
         _ = self.0.changed().await;
         sleep_until(not_before).await;

@@ -93,7 +93,8 @@ impl Dispatcher {
         self.shut_down(inbox).await;
     }
 
-    /// Waits for the pending claim and unclaims its jobs.
+    /// Unclaims the jobs that haven't started. If a claim is in flight, this waits for its response and unclaims those
+    /// jobs too.
     async fn shut_down(mut self, mut inbox: mpsc::UnboundedReceiver<DispatcherMessage>) {
         self.machine.take(Event::Stop, Instant::now());
         self.act();

@@ -72,8 +72,9 @@ impl CronExpression {
 
     /// Returns the first time after `after` at which the expression fires in a time zone.
     ///
-    /// When daylight saving time skips or repeats an hour, an expression with fixed hours fires once: right after the
-    /// gap, or on the first pass. An expression with `*` or steps fires whenever the clock shows a matching time.
+    /// Daylight saving time can skip or repeat an hour. An expression with fixed hours still fires exactly once: right
+    /// after a skipped hour, or the first time that a repeated hour occurs. An expression whose hour field is `*` or a
+    /// step fires whenever the clock shows a matching time.
     pub(super) fn next_after(&self, after: Timestamp, zone: &TimeZone) -> Option<Timestamp> {
         if !self.has_fixed_hours {
             let next = self.cron.find_next_occurrence(&after.to_zoned_datetime(zone.clone()), false);
@@ -92,8 +93,9 @@ impl CronExpression {
 
 /// Parses an expression, accepting `0/5` for `0-59/5` as Quartz and Kubernetes do.
 ///
-/// As in Vixie cron, a day has to match only one of the two day fields, unless either field begins with `*`. So with
-/// `*/2` and `MON`, both must match.
+/// As in Vixie cron, a date normally has to match either the day of the month or the weekday. If one of those two
+/// fields begins with `*`, the date has to match both. For example, `*/2` with `MON` fires only on Mondays that fall on
+/// an odd day of the month.
 fn parse(text: &str) -> Result<Cron, CronError> {
     let fields: Vec<&str> = text.split_whitespace().collect();
     let both_days = matches!(fields[..], [.., day, _, weekday] if day.starts_with('*') || weekday.starts_with('*'));

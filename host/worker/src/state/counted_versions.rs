@@ -7,8 +7,8 @@ use arc_swap::ArcSwap;
 use jobq_queue::{Digest, JobType, VersionRecord, VersionState};
 use tokio::sync::Notify;
 
-/// The plugin versions whose every attempt counts towards a trial. `maintenance::trials` sets them, and attempts look
-/// them up.
+/// The plugin versions that haven't passed their trial. Every attempt on such a version is counted, however it ends.
+/// `maintenance::trials` keeps the set up to date, and each attempt looks up its version when it starts.
 #[derive(Debug, Default)]
 pub(crate) struct CountedVersions {
     /// The versions of each type that are on trial or quarantined.

@@ -36,8 +36,8 @@ impl CpuRuntime {
             return;
         }
         match self.runtime() {
-            // A panic is ignored here, because the attempt's guards free its slot and lease as it unwinds. Dropping
-            // this future aborts the attempt.
+            // The task's result is ignored even if it panicked, because the attempt's guards free its slot and lease
+            // during unwinding. `AbortOnDropHandle` aborts the attempt if the future of `run` is dropped.
             Some(runtime) => _ = AbortOnDropHandle::new(runtime.spawn(attempt)).await,
             None => attempt.await,
         }

@@ -32,7 +32,8 @@ struct Poller {
 }
 
 impl Demand {
-    /// Records that `worker` asks for jobs of these types, or has waited for them until `now`.
+    /// Records that `worker` wanted jobs of these types at `now`, either because it has just asked for them or because
+    /// it was still waiting for them.
     pub(crate) fn asked(&self, worker: &str, types: &[JobType], now: Timestamp) {
         let Polls { by_type, by_worker } = &mut *self.0.lock();
         for job_type in types {

@@ -66,8 +66,8 @@ impl PoolHealth {
         self.fatal.get().cloned()
     }
 
-    /// Waits until a call to the store makes the pool start or stop failing. This doesn't return when the pool stops
-    /// failing only because its last error has become too old.
+    /// Waits until the result of a store call changes whether the pool counts as failing. The pool also stops counting
+    /// as failing once its last error is old enough, but that doesn't end this wait.
     pub(crate) async fn changed(&self) {
         self.changed.notified().await;
     }

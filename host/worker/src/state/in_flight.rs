@@ -17,7 +17,7 @@ pub(crate) struct InFlight {
     emptied: Notify,
 }
 
-/// Counts an attempt until it is dropped.
+/// Keeps an attempt counted in `InFlight` until this guard is dropped.
 pub(crate) struct InFlightGuard<'a> {
     attempts: &'a InFlight,
     is_suspect: bool,

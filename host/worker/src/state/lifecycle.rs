@@ -22,8 +22,9 @@ impl Lifecycle {
 
     /// Waits for the first rescue of dead daemons' jobs.
     ///
-    /// If the previous daemon crashed, that rescue counts the crash against the jobs that it was running. Claims wait
-    /// for the rescue, because a pool that always crashed before it would never find the job that causes the crashes.
+    /// If the previous daemon crashed, that rescue counts the crash against the jobs that the daemon was running. The
+    /// pool must not claim jobs until then. Otherwise, a job could crash each new daemon before the previous crash was
+    /// counted, and would never be identified as the cause.
     pub(crate) async fn recovered(&self) {
         self.recovered.cancelled().await;
     }

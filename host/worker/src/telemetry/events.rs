@@ -200,7 +200,8 @@ impl JobEvents {
 
     /// Logs that a job was cancelled because its first attempt didn't start in time.
     pub(crate) fn expired(&self, id: &Id, job_type: &str) {
-        // This limit isn't per type, because a client can enqueue expiring jobs with any number of type names.
+        // All job types share one rate limit for this log line. A limit per type wouldn't bound the log, because a
+        // client can enqueue expiring jobs with any number of type names.
         if self.admit_any(Kind::Expired, None) {
             let id = one_line(id.as_str());
             let job_type = one_line(job_type);

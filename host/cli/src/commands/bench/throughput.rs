@@ -106,7 +106,8 @@ fn plans(args: &Args, workload: Workload) -> anyhow::Result<Vec<Plan>> {
     let mut plans = Vec::new();
     for durability in [Durability::Full, Durability::Normal] {
         for (outstanding, batch, workload) in combinations {
-            // A sequential client waits for every commit, so it gets fewer jobs.
+            // With only one enqueue call at a time, each call waits for its own commit, which is slow. That combination
+            // therefore runs a tenth of the jobs.
             let jobs = if outstanding == 1 { at_least_one(base.load.jobs.get() / 10) } else { base.load.jobs };
             let load = Load { jobs, outstanding: at_least_one(outstanding), batch: at_least_one(batch) };
             plans.push(Plan { load, durability: durability.into(), workload: workload.clone(), ..base.clone() });

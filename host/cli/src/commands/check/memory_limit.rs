@@ -13,7 +13,8 @@ pub(crate) struct MemoryLimit {
     pub(crate) of: &'static str,
 }
 
-/// Returns the limit of this process, or `None` if the system reports none. `root` is `/`, except in tests.
+/// Returns the memory limit of this process's cgroup or the machine's total memory, whichever is lower, or `None` if
+/// neither is known. `/proc` and `/sys` are read below `root`, which is `/` except in tests.
 pub(crate) fn of_this_process(root: &Path) -> Option<MemoryLimit> {
     let cgroup = of_cgroup(root).map(|bytes| MemoryLimit { bytes, of: "the memory limit of the cgroup" });
     let machine = of_machine(root).map(|bytes| MemoryLimit { bytes, of: "the memory of this machine" });

@@ -54,7 +54,8 @@ struct Findings {
     problems: Vec<Problem>,
     /// Remarks that are printed but don't affect the exit code.
     notes: Vec<String>,
-    /// Imports without a grant that probably come from the language's runtime. Only the JSON report lists them.
+    /// Imports that aren't granted, but that the handler probably never uses because its language's runtime added them.
+    /// Only the JSON report lists them.
     ungranted: Vec<String>,
     /// The job types that a daemon with these settings would run with a plugin.
     types: Vec<String>,
@@ -130,7 +131,7 @@ pub(crate) fn run(args: &Args, context: &Context) -> anyhow::Result<Code> {
     }
 
     if findings.has_invalid_settings {
-        // Invalid settings give `Usage` rather than `Problems`, as they do in every other command.
+        // Every other command exits with `Code::Usage` if the settings are invalid, so this one does too.
         Ok(Code::Usage)
     } else if findings.problems.is_empty() {
         Ok(Code::Ok)
@@ -209,8 +210,8 @@ fn check_machine(settings: &Settings, written: &Written, types: &PluginTypes, fi
             if let Some(Obstacle { message, help }) =
                 requirements::server_obstacle(&settings.server_options(url.clone()))
             {
-                // A problem quotes the line that it refers to. The URL may contain a password, so this one refers to
-                // the `[queue]` header instead.
+                // A problem is printed with the line of the settings file that it points to. The `database` line may
+                // contain a password, so this problem points to the `[queue]` header instead.
                 findings.problems.push(written.problem(&["queue"], message, "cannot be used", &help));
             }
         }
@@ -317,7 +318,8 @@ fn help_for(name: &str, types: &PluginTypes, settings: &Settings) -> String {
     }
 }
 
-/// Notes the imports that a plugin's type isn't granted. The plugin still runs, but calls to them are denied.
+/// Reports the plugin's imports for which the job type `name` has no grant. Such a plugin still runs, but its calls to
+/// those imports are denied.
 fn check_imports(name: &str, settings: &Settings, version: &Version, written: &Written, findings: &mut Findings) {
     for missing in needs::missing(&needs::needs(version.plugin(), name, settings)) {
         if missing.is_implicit {

@@ -25,7 +25,7 @@ use crate::print::render;
 /// How often the output of a running guest is collected.
 const POLL_INTERVAL: Duration = Duration::from_millis(20);
 
-/// The maximum number of characters to show of a payload, a key or the name of a wait.
+/// Payloads, keys and the names of waits are cut to this many characters when they are printed.
 const SHOWN: usize = 200;
 
 /// The plugin and the settings that are shared by every attempt of one `jobq plugin run`.
@@ -243,13 +243,14 @@ fn describe_wait(name: &str, condition: &WaitFor) -> String {
     }
 }
 
-/// Builds the retry policy's input for an attempt. Without a queue there is no history, so it has no earlier outcomes.
+/// Builds the retry policy's input for an attempt. The list of earlier outcomes is empty, because there is no queue
+/// that could have recorded them.
 const fn tries(attempt: u32, max_attempts: u32) -> Tries<'static> {
     Tries { attempt, max_attempts: Some(max_attempts), earlier: &[] }
 }
 
-/// Resolves when the crash that `--crash-after` or `--crash-after-finish` asks for occurs. Without one, it never
-/// resolves.
+/// Resolves when the crash that `--crash-after` or `--crash-after-finish` simulates has occurred. Never resolves if
+/// neither flag was given.
 async fn crashed(steps: Option<&Arc<StepsFile>>) {
     match steps {
         Some(steps) => steps.wait_for_crash().await,

@@ -57,7 +57,8 @@ pub(super) fn current_dir() -> anyhow::Result<PathBuf> {
     std::env::current_dir().context("cannot read the current directory")
 }
 
-/// Refreshes the SDK and builds `project`. Calls `on_start` between the two, before any source is read.
+/// Updates the project's copy of the SDK, and then builds `project`. Calls `on_start` after the update, before the
+/// build reads any source file.
 pub(super) fn build(project: &Project, on_start: impl FnOnce()) -> anyhow::Result<Built> {
     let started = Instant::now();
     let _lock = lock(&project.dir).with_context(|| format!("cannot write to `{STATE_DIR}`"))?;

@@ -24,7 +24,6 @@ pub(super) struct Case {
     pub(super) line: usize,
     pub(super) name: Option<String>,
     pub(super) payload: Payload,
-    /// The attempt number, if the case sets one.
     pub(super) attempt: Option<u32>,
     pub(super) outcomes: Outcomes,
     expected: Expected,
@@ -109,7 +108,8 @@ pub(super) fn parse(file: &str, bytes: &[u8], max_payload: usize) -> Result<Vec<
         .hint("expected a payload per line, or {\"payload\": {}, \"expect\": {}}; see `jobq plugin run --help`"))
 }
 
-/// Parses a line. The error is meant to follow `line N`, so it starts with `: ` or with `, column N: `.
+/// Parses one line of the file of test cases. The caller appends the error message to the text `line N`, so the message
+/// starts with `: ` or with `, column N: `.
 fn case(number: usize, line: &[u8], max_payload: usize) -> Result<Case, String> {
     let text = std::str::from_utf8(line)
         .map_err(|error| format!(", column {}: this is not UTF-8", error.valid_up_to() + 1))?;

@@ -15,7 +15,8 @@ use crate::context::Context;
 use crate::exit::{self, Code};
 use crate::print::output::print_stderr;
 
-/// How often the project is scanned. A build starts after two scans agree, so multi-file saves can finish.
+/// How often the project is scanned for changes. A build starts only once two consecutive scans give the same result,
+/// so that an editor can finish saving several files.
 const POLL_INTERVAL: Duration = Duration::from_millis(100);
 
 /// The line that is printed after each build and its test cases.
@@ -87,7 +88,8 @@ struct Watched<'a> {
     dir: &'a Path,
     /// The settings file and the file of test cases, which may be outside `dir`.
     others: Vec<PathBuf>,
-    /// Directories that handlers write to. Watching them would make each run trigger the next.
+    /// Directories that handlers write to. They aren't watched, because every test run would then trigger another
+    /// build.
     outputs: Vec<PathBuf>,
 }
 
@@ -108,7 +110,8 @@ impl<'a> Watched<'a> {
         Sources::scan(self.dir, &self.outputs, &self.others)
     }
 
-    /// Blocks until the files differ from `built` and have stopped changing. Returns a changed file.
+    /// Blocks until the watched files differ from `built`, the snapshot taken for the last build, and have stopped
+    /// changing. Returns the path of one changed file.
     fn wait_for_change(&self, built: &Sources) -> PathBuf {
         let mut previous = self.scan();
         loop {

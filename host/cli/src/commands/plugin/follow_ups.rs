@@ -18,7 +18,7 @@ use super::steps_file::StepsFile;
 /// What the daemon would do with a follow-up job.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Fate {
-    /// The job is enqueued however the attempt ends, because the step that created it has finished.
+    /// The job is enqueued regardless of the attempt's outcome, because the step that created it has finished.
     Committed,
     /// The job is enqueued only if the attempt completes.
     OnCompletion,
@@ -133,8 +133,8 @@ impl Steps for Collector {
     async fn finish(&self, name: &str, value: Vec<u8>) -> Result<(), StepError> {
         let jobs = self.uncommitted.lock().of_step(name)?;
         let ids = || jobs.iter().map(|job| job.id.clone());
-        // The steps file gets the follow-ups' ids before `finish` is called, because a simulated crash can keep
-        // `finish` from returning.
+        // `finish` saves the steps file, and never returns if it simulates a crash. The ids of the follow-up jobs are
+        // therefore added first, so that they are saved together with the step's result.
         if let Some(file) = &self.steps_file {
             file.add_children(ids());
         }

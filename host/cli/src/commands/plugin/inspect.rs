@@ -16,7 +16,7 @@ use crate::exit::{Code, report_error};
 use crate::print::output::{Column, cell};
 use crate::print::{output, render};
 
-/// The maximum number of characters to show of a list or of a tool's name.
+/// Lists and the names of tools are cut to this many characters when they are printed.
 const SHOWN: usize = 60;
 
 /// The text that follows the options in `--help`.

@@ -24,7 +24,8 @@ pub(super) struct LocalJob {
     pub(super) enqueued_at: SystemTime,
     pub(super) scheduled_at: SystemTime,
     pub(super) steps: Arc<dyn Steps>,
-    /// With `--steps`, the file behind `steps`. It also simulates crashes.
+    /// The file that stores the job's steps and simulates crashes, if `--steps` was given. The `steps` field then
+    /// points to the same object.
     pub(super) steps_file: Option<Arc<StepsFile>>,
     /// The jobs that the steps of earlier attempts have created.
     pub(super) children: BTreeSet<Id>,
@@ -73,8 +74,9 @@ impl StoredJob {
         })
     }
 
-    /// Converts the job and its steps to an in-memory copy, so that running it doesn't change the queue. `attempt`
-    /// defaults to the next attempt if the job is waiting, and to the last counted one otherwise.
+    /// Converts the job and its steps to an in-memory copy, so that running it doesn't change the queue. If `attempt`
+    /// is `None`, a pending or failed job runs as its next attempt, and a running or finished job repeats the last
+    /// attempt that was counted.
     pub(super) fn into_local(self, attempt: Option<u32>) -> LocalJob {
         let Self { job, steps, children } = self;
         let is_waiting = !job.status.is_terminal() && job.status != Status::Running;

@@ -107,7 +107,7 @@ fn without_version(interface: &str) -> &str {
     interface.split('@').next().unwrap_or(interface)
 }
 
-/// Looks up an interface, which must be named without its version, in the grants.
+/// Returns the access that `grants` gives to `interface`. The interface's name must not include a version.
 fn access(interface: &str, grants: &Grants) -> Access {
     match interface {
         "jobq:handler/queue" => by_names(grants.enqueue.iter().map(String::as_str), "enqueue = [\"other_type\"]"),

@@ -74,8 +74,8 @@ impl OutcomeArgs {
 }
 
 impl Outcomes {
-    /// Adds the outcome of the wait `name`. Fails if it already has one, or if an awaited job has a result without
-    /// being completed.
+    /// Adds the outcome of the wait `name`. Fails if that wait already has an outcome, or if `outcome` gives a result
+    /// to a job whose status isn't `completed`.
     pub(super) fn add(&mut self, name: &str, outcome: Outcome) -> Result<(), Failure> {
         if let Outcome::Jobs(jobs) = &outcome
             && jobs.iter().any(|job| job.result.is_some() && job.status() != Status::Completed)

@@ -75,7 +75,8 @@ impl PluginFile {
         self.settings.sandbox(1)
     }
 
-    /// Opens the project's cache of compiled code, or the user's cache outside a project. Daemons read both.
+    /// Opens the project's cache of compiled code. Outside a project, opens the user's cache instead. Daemons read both
+    /// caches.
     pub(super) fn cache(&self) -> Cache {
         let dir = &self.settings.plugins.cache_dir;
         let users = users_cache();

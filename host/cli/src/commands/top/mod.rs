@@ -80,7 +80,8 @@ pub(crate) fn run(args: &Args, context: &Context) -> anyhow::Result<Code> {
 
 const ESCAPE: u8 = 0x1b;
 
-/// Returns a channel of key presses. Reads can't be interrupted, so the thread runs until the process exits.
+/// Spawns a thread that reads key presses from stdin, and returns a channel that receives them. A read from stdin can't
+/// be interrupted, so the thread may run until the process exits.
 fn keys() -> mpsc::UnboundedReceiver<u8> {
     let (sender, keys) = mpsc::unbounded_channel();
     std::thread::spawn(move || io::stdin().lock().bytes().map_while(Result::ok).try_for_each(|key| sender.send(key)));

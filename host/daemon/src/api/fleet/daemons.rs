@@ -92,7 +92,8 @@ fn describe_one(daemon: &Daemon) -> String {
     }
 }
 
-/// Returns the daemon's plugins that serve their type, or will once they are compiled. A paused daemon has none.
+/// Returns the plugins with which `daemon` can run jobs, including those that are still being compiled. Returns no
+/// plugins if the daemon is paused.
 fn served(daemon: &Daemon) -> impl Iterator<Item = &PluginReport> {
     let plugins: &[PluginReport] = if daemon.paused_at.is_some() { &[] } else { &daemon.plugins };
     plugins.iter().filter(|plugin| {

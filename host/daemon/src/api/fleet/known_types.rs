@@ -99,8 +99,9 @@ pub fn unserved(job_type: &str, running: &[Daemon], settings: &Settings) -> Opti
     }
 }
 
-/// Returns a "did you mean" suffix for a message, or an empty string. `typed` itself is never suggested, although
-/// `known` contains it if a daemon has its plugin but can't serve it.
+/// Returns a "did you mean" suffix that suggests the name in `known` closest to `typed`, or an empty string if no name
+/// is close. `known` can contain `typed` itself, such as when a daemon has the type's plugin but can't serve the type,
+/// so an exact match is skipped.
 fn suggestion(typed: &str, known: &[String]) -> String {
     let near = suggest::closest(typed, known.iter().map(String::as_str).filter(|name| *name != typed));
     near.map_or(String::new(), |near| format!("; did you mean `{near}`?"))

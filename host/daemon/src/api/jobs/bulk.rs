@@ -89,7 +89,8 @@ fn split(body: &[u8], format: Format, count: usize) -> Result<Vec<&[u8]>, BulkEr
         let lines = body.split(|byte| *byte == b'\n').filter(|line| !line.trim_ascii().is_empty());
         return Ok(lines.take(count).collect());
     }
-    // Check the first byte here, because serde's error for a JSON string would quote the whole string.
+    // Check for `[` before parsing. If the body were a JSON string instead of an array, serde's error message would
+    // quote the whole string.
     if !body.trim_ascii_start().starts_with(b"[") {
         return Err(BulkError::Syntax("it does not start with `[`".to_owned()));
     }

@@ -164,8 +164,8 @@ impl Change {
         let mut sum = Batch::default();
         let mut jobs = jobs.to_vec();
         if matches!(self, Self::Retry(_)) {
-            // A parent is normally inserted before its children, so sorting by row puts it first. Otherwise, a child
-            // could start before a later batch has retried its parent.
+            // Retry parents before their children, or a child could start before a later batch has retried its parent.
+            // Sorting by row achieves this, because a parent is normally inserted before its children.
             jobs.sort_unstable();
         }
 

@@ -7,8 +7,8 @@ use hyper::StatusCode;
 
 const PLACEHOLDER: &str = "…";
 
-/// Quoted text is masked only if it has at most this many words. Longer text is usually a message, such as an HTTP
-/// response, and not a variable value.
+/// Quoted text is replaced with `PLACEHOLDER` only if it has at most this many words. Longer text is usually a message,
+/// such as an HTTP response, and not a variable value.
 const MAX_QUOTED_WORDS: usize = 2;
 
 /// After one of these words, quoted text is an identifier, as in "missing field `to`", and stays in the pattern.

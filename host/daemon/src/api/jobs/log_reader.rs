@@ -11,7 +11,7 @@ pub struct LogReader {
     /// The number of lines that have been read and that the store still has.
     seen: usize,
     last: Option<LogLine>,
-    /// The number of lines read so far from one attempt: the one that wrote the most recently read line, `last`.
+    /// The number of lines read so far that were written by the same attempt as `last`, the most recently read line.
     of_last: usize,
 }
 
@@ -31,8 +31,8 @@ impl LogReader {
         Ok(lines)
     }
 
-    /// Removes the lines that were already returned from `lines`, which is the whole log, and returns how many it
-    /// removed.
+    /// Takes the job's whole log in `lines`, and removes the lines that earlier calls to `next` have returned. Returns
+    /// the number of removed lines.
     fn drop_seen(&self, lines: &mut Vec<LogLine>) -> usize {
         let lease = self.last.as_ref().map_or(i64::MIN, |line| line.lease);
         let older = lines.iter().take_while(|line| line.lease < lease).count();

@@ -190,8 +190,8 @@ impl<'s> ManyJobs<'s> {
         Self { settings, known, refs: HashMap::new(), accepts_ids: false }
     }
 
-    /// Allows the caller to choose each job's `id`. An external worker needs this to store the ids of its follow-up
-    /// jobs in the same request that enqueues them.
+    /// Allows each job in the batch to specify its own `id`. An external worker needs to know the ids of its follow-up
+    /// jobs in advance, so that it can include them in the result that it sends in the same request.
     pub(crate) fn accepting_ids(self) -> Self {
         Self { accepts_ids: true, ..self }
     }

@@ -22,7 +22,7 @@ pub struct SentSignal {
 /// Why a signal wasn't stored.
 #[derive(Debug)]
 pub struct Refusal {
-    /// The `code` of the HTTP problem.
+    /// The machine-readable `code` field of the HTTP error response, such as `job_finished`.
     pub(crate) code: &'static str,
     /// The message and the exit code.
     pub failure: Failure,

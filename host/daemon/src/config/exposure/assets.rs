@@ -63,7 +63,8 @@ pub(super) fn of(settings: &Settings, shared_cache: Option<&Path>) -> Vec<Asset>
     add("the daemon's memory and environment in", Path::new("/proc"), Access::None, None);
     add("the settings", file, Access::Read, Some("--config"));
     add("the plugins in", &settings.plugins.dir, Access::Read, Some("plugins.dir"));
-    // A plugin can be a symbolic link to a file outside the plugin directory.
+    // A plugin can be a symbolic link to a file outside the plugin directory, so each link's target must be protected
+    // separately.
     if let Ok(entries) = fs::read_dir(&settings.plugins.dir) {
         for entry in entries.flatten() {
             let path = entry.path();

@@ -22,8 +22,9 @@ pub struct Exposure {
     /// The files that were protected at startup. They stay protected, because the daemon keeps using its original
     /// database, cache and plugin directory even if a reload names other paths.
     initial_assets: Vec<Asset>,
-    /// Every grant that has been in effect since startup. A running attempt may still use such a grant, and a finished
-    /// one may have left symbolic links in its directory.
+    /// Every directory grant that has been in effect since startup, even if a reload has removed it. A running attempt
+    /// may still be using a removed grant, and a finished attempt may have left symbolic links in the granted
+    /// directory.
     earlier_grants: Vec<Grant>,
 }
 

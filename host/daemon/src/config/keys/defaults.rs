@@ -101,7 +101,8 @@ fn follow_ups<'k>() -> Kind<'k, FollowUpLimits> {
     })
 }
 
-/// The value of `retry`: a retry policy for each outcome. A type's table replaces the table in `[defaults]`.
+/// The value of `retry`: a retry policy for each outcome. If a job type sets `retry`, its value replaces the whole
+/// `retry` table of `[defaults]`. The two tables aren't merged.
 fn by_outcome<'k>() -> Kind<'k, BTreeMap<Outcome, OutcomePolicy>> {
     section::table(|section, policies: &mut BTreeMap<_, _>| {
         for outcome in Outcome::ALL.into_iter().filter(|outcome| outcome.is_failure()) {
@@ -145,8 +146,8 @@ fn outcome<'k>(fits: fn(Outcome) -> bool, mismatch_message: &'static str) -> Kin
     Kind::new(json!({ "enum": names().collect::<Vec<_>>() }), read)
 }
 
-/// The value of `backoff`. A type's table replaces the table in `[defaults]`, so a key that it omits gets the built-in
-/// default.
+/// The value of `backoff`. If a job type sets `backoff`, its value replaces the whole `backoff` table of `[defaults]`,
+/// so an omitted key gets the built-in default.
 fn backoff<'k>() -> Kind<'k, Backoff> {
     section::table(|section, backoff: &mut Backoff| {
         let base = duration(DELAY, backoff.base).doc("The delay before the second attempt.");
@@ -165,8 +166,8 @@ struct Trial {
     is_off: bool,
 }
 
-/// The value of `trial`, which is `None` with `off = true`. A type's table replaces the table in `[defaults]`, so a key
-/// that it omits gets the built-in default.
+/// The value of `trial`, which is read as `None` if it has `off = true`. If a job type sets `trial`, its value replaces
+/// the whole `trial` table of `[defaults]`, so an omitted key gets the built-in default.
 fn trial<'k>() -> Kind<'k, Option<TrialRules>> {
     let table = section::table(|section, Trial { rules, is_off }: &mut Trial| {
         let attempts = count(1, "a number of attempts")
@@ -202,7 +203,8 @@ fn bad_outcomes<'k>() -> Kind<'k, BTreeSet<Outcome>> {
     Kind::with_findings(schema, move |setting, findings| {
         let problems_before = findings.problems.len();
         let outcomes = outcomes.read(setting, findings)?;
-        // A list is also empty if every item was invalid, which has already been reported.
+        // Invalid items are reported and then skipped, which can also leave the list empty. Report an empty list only
+        // if it was written that way.
         if outcomes.is_empty() && findings.problems.len() == problems_before {
             let problem =
                 setting.problem("is empty, so no version could fail its trial", "expected a list of outcomes");

@@ -47,8 +47,8 @@ pub(super) fn kind<'k>(job_type: &'k JobType, base: &'k Path) -> Kind<'k, (Vec<H
     })
 }
 
-/// Finds a `headers` table that contains a secret itself instead of its location. Every inner table is checked, in case
-/// `headers` is misspelt.
+/// Searches the value of `http` for a `headers` table in which a secret is written out, instead of a reference such as
+/// `{ env = "NAME" }`. Tables under other keys are checked too, in case the user misspelt `headers`.
 fn literal_header(value: &Value) -> Option<&Value> {
     match &value.shape {
         Shape::List(items) => items.iter().find_map(literal_header),

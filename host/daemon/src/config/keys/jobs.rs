@@ -129,8 +129,9 @@ impl Jobs {
     }
 }
 
-/// Returns which plugin versions may serve a type that isn't pinned to one version by a `digest` setting. If the type
-/// has trials, each version must first be admitted by name. Otherwise, any version that loads may serve.
+/// Returns which plugin versions may serve a type that has no `digest` setting. If trials are enabled for the type, a
+/// version may serve only after the worker has passed it to `Registry::admit`. Otherwise, any version that loads may
+/// serve.
 pub(crate) fn admission(options: &JobTypeOptions) -> Admission {
     if options.trial.is_some() { Admission::Named } else { Admission::Every }
 }

@@ -241,8 +241,8 @@ fn store(setting: &Setting<'_>, base: &Path) -> Result<Store, Problem> {
     }
 }
 
-/// Returns whether `name` can name a secret. Redaction replaces a secret with its name, even inside JSON strings, so
-/// the name must not need escaping.
+/// Returns whether `name` is a valid name for a secret. When a secret's value is redacted, its name is inserted
+/// instead, possibly inside a JSON string. The name therefore must not contain characters that need escaping.
 fn is_variable(name: &str) -> bool {
     name.starts_with(|c: char| c.is_ascii_alphabetic() || c == '_')
         && name.chars().all(|c| c.is_ascii_alphanumeric() || c == '_')

@@ -80,7 +80,8 @@ impl Role {
 }
 
 impl Server {
-    /// Returns the address to listen on if the API needs no token there. Guests must not reach such an address.
+    /// Returns the listen address if no tokens are configured, which means that the API is open to anyone who can
+    /// connect. Guests must not be able to reach such an address.
     pub(crate) fn unauthenticated_address(&self) -> Option<SocketAddr> {
         if self.tokens.is_empty() { self.listen } else { None }
     }

@@ -113,7 +113,8 @@ pub(crate) fn served_types<'k>() -> Kind<'k, ServedTypes> {
     let types = Kind::with_findings(schema, move |setting, findings| {
         let problems_before = findings.problems.len();
         let types = types.read(setting, findings)?;
-        // A list is also empty if every item was invalid, which has already been reported.
+        // Invalid items are reported and then skipped, which can also leave the list empty. Report an empty list only
+        // if it was written that way.
         if types.is_empty() && findings.problems.len() == problems_before {
             let expected = "expected \"all\", or a list of job types";
             findings.problems.push(setting.problem("is empty, so no job would run", expected));

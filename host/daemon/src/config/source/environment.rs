@@ -14,7 +14,8 @@ pub struct Environment(Vec<(String, String)>);
 impl Environment {
     /// Reads the variables of this process.
     pub fn of_process() -> Self {
-        // Invalid UTF-8 becomes U+FFFD, which `overlay` refuses in a setting.
+        // Invalid UTF-8 is replaced with U+FFFD here. If such a value is used for a setting, `overlay` later reports it
+        // as a problem.
         std::env::vars_os()
             .map(|(name, value)| (name.to_string_lossy().into_owned(), value.to_string_lossy().into_owned()))
             .collect()

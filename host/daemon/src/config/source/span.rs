@@ -79,7 +79,9 @@ impl Span {
         Self::new(&self.source, self.range.start + range.start..self.range.start + range.end)
     }
 
-    /// Returns the bytes to underline. An empty span at the end of a line has none, so the preceding character is used.
+    /// Returns the byte range to underline in a message. If the span is empty and at the end of a line, there is
+    /// nothing to underline there, so the range of the last character before the span is returned, skipping line
+    /// breaks.
     pub(crate) fn underlined(&self) -> Range<usize> {
         let text = self.source.text.inner();
         let Range { start, end } = self.range;

@@ -16,7 +16,8 @@ pub(crate) struct Value {
     pub(crate) span: Span,
 }
 
-/// The TOML type of a value, with its content. Booleans and dates are read from the value's span.
+/// The TOML type of a value, with its content. `Boolean` and `Datetime` hold no content, because callers read it from
+/// the source text of the value.
 #[derive(Clone, Debug)]
 pub(crate) enum Shape {
     Text(String),

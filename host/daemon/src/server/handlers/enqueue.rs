@@ -29,10 +29,11 @@ const MAX_BULK: usize = 64 << 20;
 /// The maximum number of jobs in one request.
 const MAX_JOBS: usize = 100_000;
 
-/// The hint on how to enqueue a type that nothing serves.
+/// The hint in the error for a job type that has no handler.
 const FORCE: &str = "the parameter `force=true` enqueues it anyway";
 
-/// Tells a client that the response is a replay of an earlier one.
+/// The header that tells a client that its `Idempotency-Key` was used before, and that it is getting the original
+/// response again.
 const REPLAYED: HeaderName = HeaderName::from_static("idempotency-replayed");
 
 /// The results of a bulk enqueue, in request order.
@@ -94,7 +95,8 @@ pub(crate) async fn add_many(
     let force = force(&mut parameters)?;
     let lock_timeout = parameters.parsed("lock_timeout", parse::duration)?;
     parameters.end()?;
-    // Hashing and parsing can take a second each, which would delay other requests on an async thread.
+    // Hashing and parsing a large body can take a second each. Both run on a blocking thread, so that they don't delay
+    // other requests.
     let headers = body.headers.clone();
     let bytes = body.bytes.clone();
     let owner = client.clone();

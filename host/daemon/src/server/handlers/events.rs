@@ -36,9 +36,11 @@ const COMMENT: Bytes = Bytes::from_static(b":\n\n");
 
 /// Streams changes to the queue as server-sent events.
 ///
-/// `changed` has the number of jobs in each state, `job` a job that has ended or whose attempt has failed, `plugin` a
-/// plugin whose state has changed, and `skipped` how many events were dropped. A client that reconnects with
-/// `Last-Event-ID` gets what it missed.
+/// A `changed` event has the number of jobs in each state. A `job` event describes a job that has ended or whose
+/// attempt has failed. A `plugin` event describes a plugin whose state has changed. A `skipped` event says how many
+/// events were dropped.
+///
+/// A client that reconnects with `Last-Event-ID` gets the events that it missed.
 pub(crate) async fn events(
     State(app): State<Arc<App>>,
     parameters: Parameters,
@@ -131,7 +133,8 @@ async fn next_log_chunk(app: &App, id: &Id, reader: &mut LogReader) -> Chunk {
 }
 
 async fn new_lines(app: &App, id: &Id, reader: &mut LogReader) -> Result<Chunk, StoreError> {
-    // Read the job first: if it has finished, all of its log lines are already stored.
+    // Read the job's state before its log. In the opposite order, the job could log more lines and finish between the
+    // two reads, and the stream would end without those lines.
     let status = app.reads.find(id).await?.map(|job| job.status);
     let lines = reader.next(&*app.reads, id).await?;
     let mut text: String = lines.iter().map(|line| event("line", &LogLine::from(line), None)).collect();

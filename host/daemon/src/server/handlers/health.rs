@@ -26,8 +26,8 @@ pub(crate) async fn readyz(State(app): State<Arc<App>>) -> Result<String, (Statu
 
 /// Returns why the daemon isn't ready, or `None` if it is.
 ///
-/// A daemon writes a report about itself at startup and at least every 30 s, so a recent report proves that it can
-/// write.
+/// To check that the daemon can write to the database, this looks at the age of the daemon's status report. Each daemon
+/// writes that report at startup, and then at least every 30 s.
 async fn obstacle(app: &App) -> Option<&'static str> {
     if app.stopping.is_cancelled() {
         return Some("the daemon is stopping");

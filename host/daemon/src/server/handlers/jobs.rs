@@ -123,7 +123,8 @@ async fn page(view: &View<'_>, filter: Filter) -> Result<Jobs, Problem> {
     }
 }
 
-/// Returns how far a search has got: the timestamp, in the sort order, at which its next page starts.
+/// Returns the timestamp at which the next page of a search starts, which shows how far the search has got. This is the
+/// timestamp that the jobs are sorted by, such as the time at which they were enqueued.
 async fn time_reached(view: &View<'_>, filter: &Filter) -> Result<Option<Timestamp>, Problem> {
     if let Some(at) = filter.after.and_then(|position| position.at) {
         return Ok(Some(at));
@@ -232,7 +233,8 @@ pub(crate) fn lane_of_logs(request: &Parts) -> Lane {
     if wants_events(&request.headers) { Lane::Stream } else { Lane::Ordinary }
 }
 
-/// Explains why a job isn't running. A token that is limited to some job types learns nothing about the others.
+/// Explains why a job isn't running. If the client's token is limited to some job types, the explanation leaves out
+/// information about other types.
 pub(crate) async fn why(
     State(app): State<Arc<App>>,
     client: Client,

@@ -216,7 +216,7 @@ impl Facts {
     }
 }
 
-/// `jobq_peak_memory_bytes` reports the highest memory use of the attempts within this much time before now.
+/// How far back `jobq_peak_memory_bytes` looks for the attempt with the highest memory use.
 const PEAK: Duration = Duration::from_secs(300);
 
 fn of_activity(activities: &Activities) -> [MetricFamily; 6] {

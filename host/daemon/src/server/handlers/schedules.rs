@@ -17,7 +17,7 @@ use crate::server::request::access::Client;
 use crate::server::request::author::Author;
 use crate::server::response::IfReadable;
 
-/// The number of its most recent jobs that each schedule is listed with.
+/// How many recent jobs are listed for each schedule.
 const RECENT: usize = 5;
 
 /// The schedules, sorted by name.
@@ -94,8 +94,9 @@ async fn one(app: &App, client: &Client, name: &str) -> Result<IfReadable<Schedu
     Ok(IfReadable::new(client, ScheduleObject::new(schedule, Timestamp::now())))
 }
 
-/// Fails with 404 unless the client may read everything, or the schedule exists and the client's token covers its job
-/// type. The error suggests no similar names, because they would reveal other schedules.
+/// Checks that the client may see the schedule `name`. A client that may read all jobs always passes. Any other client
+/// gets a 404 if the schedule doesn't exist, or if its token doesn't cover the schedule's job type. The error suggests
+/// no similar names, because they would reveal other schedules.
 async fn require_visible(app: &App, client: &Client, name: &str) -> Result<(), Problem> {
     let is_visible = |schedule: &Schedule| schedule.spec.name == name && client.covers(&schedule.spec.job_type);
     if client.may_read_all() || app.reads.schedules().await?.all.iter().any(is_visible) {

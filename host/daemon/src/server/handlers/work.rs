@@ -388,7 +388,8 @@ pub(crate) struct CompleteBody {
     enqueue: Option<Box<RawValue>>,
 }
 
-/// The maximum size of a completion in bytes: the largest result, plus the follow-ups.
+/// Returns the maximum size in bytes of a request that completes an attempt. This is the highest `max_result` of any
+/// external job type, plus the size limit for follow-up jobs.
 pub(crate) fn max_completion(settings: &Settings) -> usize {
     let job_types = &settings.worker.job_types;
     let result = job_types.external().map(|name| job_types.of(name.as_str()).limits.max_result).max();
@@ -446,7 +447,8 @@ pub(super) async fn follow_ups(
     Err(problem)
 }
 
-/// Checks that the client may enqueue `jobs`, and that their parents exist and still allow them to start.
+/// Checks that the client may enqueue `jobs`, that their parents exist, and that no parent has ended in a way that
+/// would prevent its child from ever starting.
 async fn check_follow_ups(jobs: &[NewJob], app: &App, client: &Client) -> Result<(), Problem> {
     View::new(app, client).check_new(jobs).await?;
     check_parents(jobs, &*app.reads).await?;

@@ -47,7 +47,7 @@ pub(crate) struct CompletionErrors {
     errors: Vec<Option<Problem>>,
 }
 
-/// Completes attempts independently of each other.
+/// Completes several attempts in one request. If one completion is rejected, the other completions are still recorded.
 pub(crate) async fn complete(
     State(app): State<Arc<App>>,
     client: Client,
@@ -76,7 +76,8 @@ pub(crate) async fn complete(
     if let Some(error) = reported.iter().find_map(|reported| reported.as_ref().err()) {
         app.health.request_failed(error);
     }
-    // Only the completions that have no error yet were reported, so pair each of them with its result.
+    // `reported` has no entries for the completions whose lease was refused above. Its entries correspond, in order, to
+    // the entries of `errors` that are still `None`.
     for (error, reported) in errors.iter_mut().filter(|error| error.is_none()).zip(reported) {
         *error = reported.map_err(Problem::from).and_then(to_response).err();
     }

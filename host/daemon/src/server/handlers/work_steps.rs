@@ -74,7 +74,8 @@ pub(crate) struct FinishBody {
     enqueue: Option<Box<RawValue>>,
 }
 
-/// The maximum size of a finished step in bytes: its value, plus the follow-ups.
+/// Returns the maximum size in bytes of a request that finishes a step. This is the size limit for the step's value,
+/// plus the size limit for follow-up jobs.
 pub(crate) fn max_finish(settings: &Settings) -> usize {
     max_follow_ups(settings).saturating_add(StepLimits::VALUE)
 }

@@ -38,7 +38,8 @@ pub(crate) struct WorkSleepOutcome {
     suspended: bool,
 }
 
-/// Suspends the job, unless its wake-up time has passed.
+/// Suspends the job until `for_ms` after its first request for the sleep `name`. If that time has already passed, the
+/// attempt continues instead.
 pub(crate) async fn sleep(
     State(app): State<Arc<App>>,
     client: Client,

@@ -37,7 +37,8 @@ struct Worker {
 
 /// Lists the external workers of all daemons.
 pub(crate) async fn workers(State(app): State<Arc<App>>) -> Result<Json<Workers>, Problem> {
-    // Other daemons list their workers in their reports. This daemon has newer information in memory.
+    // Take the workers of other daemons from the reports that those daemons write to the database. Skip this daemon's
+    // own report, because `app.external` has newer information.
     let mut workers = BTreeMap::new();
     for daemon in running(&*app.reads).await? {
         if daemon.worker != app.worker {

@@ -16,15 +16,16 @@ use crate::server::problem::Problem;
 /// An estimate of the number of waiting jobs.
 #[derive(Default)]
 pub(crate) struct Backlog {
-    /// The number of waiting jobs, and the value of `settled` just before they were counted.
+    /// A cached pair: the number of pending and failed jobs in the database, and the value that the `settled` field had
+    /// just before those jobs were counted.
     counted: Cached<(u64, u64)>,
-    /// The number of jobs that this server has admitted since it started.
+    /// The total number of jobs that `reserve` has accepted since the server started.
     admitted: AtomicU64,
-    /// The number of admitted jobs whose transaction has ended.
+    /// How many of the `admitted` jobs are no longer being written, because their enqueue has committed or failed.
     settled: Arc<AtomicU64>,
 }
 
-/// A reservation for new jobs. Drop it when their transaction has ended.
+/// Room under `max_pending` for jobs that are about to be enqueued. Drop it when the enqueue has committed or failed.
 pub(crate) struct Reservation<'b> {
     backlog: &'b Backlog,
     jobs: u64,

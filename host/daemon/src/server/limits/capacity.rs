@@ -92,7 +92,8 @@ impl Capacity {
         quota.acquire(token, len).await
     }
 
-    /// Acquires permits for a request with a body of `len` bytes. Long polls and streams fail instead of waiting.
+    /// Acquires the permits that a request in `lane` needs, given that its body has `len` bytes. If a limit has been
+    /// reached, claims, long polls and streams fail at once, and other requests wait.
     pub(crate) async fn enter(&self, lane: Lane, token: Option<&str>, len: usize) -> Result<Vec<Permit>, Problem> {
         let now = |quota: &Quota| {
             quota.try_acquire(token).ok_or_else(|| {

@@ -35,7 +35,7 @@ impl Quota {
         let units = u32::try_from(units).unwrap_or(u32::MAX).min(self.share);
         let mut held = Vec::new();
         for semaphore in self.semaphores(token) {
-            // The semaphores are never closed.
+            // Acquiring can't fail, because the semaphores are never closed.
             if let Ok(permit) = semaphore.acquire_many_owned(units).await {
                 held.push(permit);
             }

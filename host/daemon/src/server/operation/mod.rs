@@ -20,8 +20,8 @@ use crate::config::{Role, Settings};
 /// The JSON pointer to the schema definitions in the OpenAPI document.
 const SCHEMAS: &str = "/components/schemas";
 
-/// The default body limit follows `max_payload`, but is never less than this many bytes. Otherwise, a low `max_payload`
-/// would also restrict logs, error messages and step values.
+/// The lower bound, in bytes, of the default size limit for request bodies. That limit is derived from `max_payload`,
+/// so without a lower bound, a low `max_payload` would also restrict logs, error messages and step values.
 const MIN_BODY_LIMIT: usize = 1 << 20;
 
 /// A function that generates the JSON Schema of a request or response body.
@@ -89,7 +89,8 @@ impl Operation {
         Self { policy: Policy { lane, ..self.policy }, ..self }
     }
 
-    /// Sets the maximum size of the body in bytes. Defaults to the limit for one job, but at least [`MIN_BODY_LIMIT`].
+    /// Sets the maximum size of the request body in bytes. The default is the maximum size of one job as JSON, or
+    /// [`MIN_BODY_LIMIT`] if that is larger.
     pub(super) fn max_body(self, limit: fn(&Settings) -> usize) -> Self {
         Self { policy: Policy { max_body: Some(limit), ..self.policy }, ..self }
     }

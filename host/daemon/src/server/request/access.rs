@@ -29,8 +29,9 @@ pub(crate) enum Client {
 impl Client {
     /// Identifies the client that sent these headers from `peer`.
     ///
-    /// Without tokens, remote clients are anonymous even if the daemon still listens on a public address. A reload can
-    /// remove the tokens, but only a restart changes the address.
+    /// If no tokens are configured, only local clients get access, and remote clients are `Anonymous`. This matters
+    /// when a reload removes all tokens, because the daemon keeps listening on its public address until it is
+    /// restarted.
     pub(crate) fn of(headers: &HeaderMap, peer: Option<&Peer>, tokens: &BTreeMap<String, AccessToken>) -> Self {
         if tokens.is_empty() {
             let is_local = peer.is_some_and(|Peer(address)| address.to_canonical().is_loopback());
@@ -98,8 +99,8 @@ impl Client {
         self.check(Role::Read).is_ok()
     }
 
-    /// Returns whether the client may read jobs of every type. Only then may a lookup complete an id prefix or suggest
-    /// a name.
+    /// Returns whether the client may read jobs of every type. Only such a client may abbreviate job ids, or get
+    /// suggestions for a misspelt name, because both could reveal jobs or names that other clients may not see.
     pub(crate) fn may_read_all(&self) -> bool {
         self.may_read() && !self.is_limited()
     }

@@ -70,8 +70,9 @@ pub(crate) async fn admit(
             let end = holding(held, revoked);
             Ok(response.map(|body| Body::from_stream(body.into_data_stream().take_until(end))))
         }
-        // The store finishes an operation even if the client disconnects. Running the handler in its own task keeps the
-        // permits until then, so that disconnecting doesn't bypass the limits.
+        // The store finishes an operation even if the client disconnects. The handler runs in its own task, so that it
+        // holds the permits until the operation has finished. Otherwise, a client could bypass the limits by
+        // disconnecting.
         Lane::Probe | Lane::Renewal | Lane::Ordinary => Ok(tokio::spawn(holding(held, response)).await?),
     }
 }
@@ -107,7 +108,7 @@ async fn revoked(app: Arc<App>, policy: Policy, client: Client) -> Problem {
                 Err(problem) => problem,
             };
         }
-        // `app` owns the sender, so the channel stays open.
+        // `changed` can't fail, because `app` owns the channel's sender.
         _ = settings.changed().await;
     }
 }

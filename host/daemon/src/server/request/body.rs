@@ -63,7 +63,8 @@ impl<T> RawBody<T> {
     }
 }
 
-/// Reads a body of at most `limit` bytes. Waits for memory before reading beyond [`UNMETERED`] bytes.
+/// Reads a body of at most `limit` bytes. If the body is longer than [`UNMETERED`] bytes, waits until memory for it can
+/// be reserved from `capacity` before reading the rest.
 pub(crate) async fn read(
     mut body: Body,
     limit: usize,

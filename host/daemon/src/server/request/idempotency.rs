@@ -27,11 +27,11 @@ pub(crate) fn key_of(headers: &HeaderMap, body: &[u8], client: &Client) -> Resul
     Ok(Some(RequestKey { key: Digest::of(&[owner.as_bytes(), key.as_bytes()].concat()), body: Digest::of(body) }))
 }
 
-/// Enqueues the jobs of a request, unless it has already been processed. Returns the results and whether they are a
-/// replay.
+/// Enqueues the jobs of a request, unless a request with the same `key` has already been processed. Returns the
+/// results, and `true` if they are the stored results of that earlier request.
 ///
-/// `jobs` is the outcome of validation. A repeated request gets its first response even if it is no longer valid, for
-/// example because a parent has died since.
+/// `jobs` holds the validated jobs, or the validation error. A repeated request gets the original results even if its
+/// jobs are no longer valid, for example because a parent has died since.
 pub(crate) async fn enqueue(
     app: &App,
     key: Option<RequestKey>,

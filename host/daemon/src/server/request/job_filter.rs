@@ -77,7 +77,8 @@ impl JobFilter {
         !self.status.is_empty() && self.status.iter().all(|word| Status::parse(word).is_some_and(Status::is_terminal))
     }
 
-    /// Returns the store's filter, ignoring `dead_group`. `by` is the default timestamp for `since` and `until`.
+    /// Converts this filter to the store's `Filter`, ignoring `dead_group`. The argument `by` chooses which of a job's
+    /// timestamps `since` and `until` apply to, unless the request has set `self.by`.
     pub(super) fn filter(&self, by: JobTime) -> Result<Filter, Problem> {
         let mut tags = Tags::default();
         for (name, value) in &self.tag {

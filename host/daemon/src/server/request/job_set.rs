@@ -19,7 +19,7 @@ use serde::{Deserialize, Deserializer, Serialize, de};
 pub(crate) struct JobSet(Vec<i64>);
 
 impl JobSet {
-    /// The maximum number of jobs, which keeps the text well below the size limit of a request.
+    /// The maximum number of jobs in a set. It keeps the encoded string well below the size limit of a request.
     pub(crate) const MAX_JOBS: usize = 100_000;
 
     /// Creates the set of `jobs`, or returns `None` if there are more than [`MAX_JOBS`](Self::MAX_JOBS).

@@ -71,12 +71,13 @@ impl<'a> View<'a> {
         Ok(visible)
     }
 
-    /// Groups the newest dead jobs that the client can see.
+    /// Reads the newest dead jobs that the client can see, and groups them by type and error.
     pub(crate) async fn dead_groups(&self) -> Result<DeadGroups, Problem> {
         Ok(self.summaries(&DeadGroups::filter()).await?.into())
     }
 
-    /// Converts a request's filter to the store's. `by` is the default timestamp for `since` and `until`.
+    /// Converts the filter in a request to a filter for the store. `by` says which of a job's timestamps is compared
+    /// with `since` and `until`, unless the request chooses a timestamp itself.
     pub(crate) async fn filter(&self, which: &JobFilter, by: JobTime) -> Result<Filter, Problem> {
         let mut filter = which.filter(by)?;
         if let Some(fingerprint) = &which.dead_group {
@@ -107,8 +108,8 @@ impl<'a> View<'a> {
         Ok(count)
     }
 
-    /// Selects the jobs for a bulk change: those that match `filter` and that the client can see. The ids in `first`
-    /// are left out if the client lacks the role `read`.
+    /// Selects the jobs for a bulk change: those that match `filter` and that the client can see. The result's `first`
+    /// field lists a few of their ids for display. That list is empty if the client lacks the role `read`.
     pub(crate) async fn select(&self, filter: &Filter) -> Result<Selected, Problem> {
         let mut all = Selected { jobs: Vec::new(), first: Vec::new() };
         for part in self.split(filter)? {

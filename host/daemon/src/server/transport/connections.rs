@@ -43,10 +43,12 @@ const PAUSE: Duration = Duration::from_millis(100);
 /// How long responses may take to reach their clients when the daemon stops.
 const SHUTDOWN_TIMEOUT: Duration = Duration::from_millis(100);
 
-/// How long unread input is discarded before a connection is closed.
+/// How long the server keeps reading and discarding a client's input before it closes the connection. Closing with
+/// unread input would reset the connection, and the client could lose the response.
 const LINGER_TIMEOUT: Duration = Duration::from_secs(2);
 
-/// Serves connections until `stop` is cancelled, through TLS while there is a certificate.
+/// Accepts and serves connections until `stop` is cancelled. A connection uses TLS if `tls` holds a certificate when
+/// the connection is accepted.
 pub(crate) async fn accept(
     listener: TcpListener,
     tls: Arc<ArcSwapOption<Certificate>>,
@@ -77,7 +79,6 @@ pub(crate) async fn accept(
     _ = tokio::time::timeout(SHUTDOWN_TIMEOUT, all).await;
 }
 
-/// An accepted connection, with the state needed to serve its requests.
 struct Connection {
     peer: Peer,
     router: Router,

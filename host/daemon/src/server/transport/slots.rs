@@ -42,9 +42,10 @@ pub(crate) struct Slot {
 }
 
 impl Slot {
-    /// Records which access token uses this connection. Clients behind the same proxy share an address, so idle
-    /// connections are counted per address and token. One client with many connections then doesn't get the others
-    /// evicted.
+    /// Records which access token uses this connection.
+    ///
+    /// Eviction targets a client with many idle connections, and identifies a client by its address and token. The
+    /// address alone isn't enough, because all clients behind a proxy share it, and would be treated as one client.
     pub(crate) fn assign(&self, token: Option<&str>) {
         *self.token.lock() = token.map(str::to_owned);
     }

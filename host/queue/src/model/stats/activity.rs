@@ -103,8 +103,9 @@ impl Activities {
     }
 }
 
-/// Pairs of a period length and how long periods of that length are kept, shortest first. The lengths are chosen so
-/// that each point in a chart of 15 minutes, an hour, a day or a week covers whole periods.
+/// The resolutions at which activity is stored, finest first. Each entry is the length of a period, and the age at
+/// which such periods are merged into coarser ones. The lengths are chosen so that each point in a chart of 15 minutes,
+/// an hour, a day or a week covers whole periods.
 pub(crate) const LEVELS: [(Duration, Duration); 4] = [
     (Activities::PERIOD, Duration::from_secs(16 * 60)),
     (Duration::from_secs(60), Duration::from_secs(70 * 60)),
@@ -140,7 +141,8 @@ impl Tally {
             }
         });
 
-        // The wait belongs to the period in which the attempt started.
+        // The time that the job waited to start is counted in the period in which the attempt started, which may be
+        // earlier than the period in which it ended.
         if has_run {
             let started_at = now.before(receipt.duration);
             self.count(started_at, job_type, |activity| activity.waits.add(started_at.since(receipt.scheduled_at)));

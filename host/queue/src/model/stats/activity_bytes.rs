@@ -31,7 +31,7 @@ pub(crate) fn decode(mut bytes: &[u8]) -> Activity {
 
     let mut ended = BTreeMap::new();
     for (code, count) in take_counts(&mut bytes) {
-        // An unknown code is an outcome that a newer version of jobq has added.
+        // Skip unknown codes. They stand for outcomes that a newer version of jobq has added.
         if let Some(outcome) = CODES.get(usize::from(code)) {
             ended.insert(*outcome, count);
         }

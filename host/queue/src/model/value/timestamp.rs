@@ -52,7 +52,7 @@ impl Timestamp {
 }
 
 impl From<Timestamp> for SystemTime {
-    /// Converts an instant before the Unix epoch to the epoch.
+    /// A timestamp before 1970 is clamped to the Unix epoch.
     fn from(timestamp: Timestamp) -> Self {
         UNIX_EPOCH + Duration::from_millis(timestamp.as_millis().try_into().unwrap_or(0))
     }

@@ -23,8 +23,8 @@ pub(crate) trait ClaimBackend {
     /// Checks for pauses, limits, changed parents and the other rare conditions in a [`Survey`]. The planner calls this
     /// again whenever it has made more jobs claimable.
     ///
-    /// If a wanted type has limits or groups, this must also exclude other claims for such types until the transaction
-    /// ends, so that concurrent claims can't exceed a limit together (I16).
+    /// If any type in `claim` has limits or groups, this method must also take a lock that makes other claims for such
+    /// types wait until the transaction ends. Otherwise, concurrent claims could together exceed a limit (I16).
     async fn survey(&mut self, claim: &Claim) -> Result<Survey>;
 
     /// Returns `false` if the latest survey has shown that the type has no claimable job with a group.
@@ -43,8 +43,10 @@ pub(crate) trait ClaimBackend {
     where
         Self::ScanState: 'a;
 
-    /// Reads further due jobs if the scan has none left. The planner calls this only after [`Self::lease_one`]. A
-    /// backend that batches leases must therefore read all the jobs that a type can take in [`Self::start_scans`].
+    /// Reads more due jobs into `scan` if it has none left.
+    ///
+    /// The planner calls this only after [`Self::lease_one`], and never while it picks jobs for a batch. If a backend
+    /// batches leases, its [`Self::start_scans`] must therefore read as many jobs as each type can take.
     async fn continue_scan(&self, _want: &Want, _scan: &mut Scan<Self::ScanState>, _free_slots: usize) -> Result<()> {
         Ok(())
     }
@@ -75,8 +77,8 @@ pub(crate) struct Survey {
     pub(crate) has_type_states: bool,
     /// Whether any parent has changed and its children haven't been updated yet.
     pub(crate) has_changed_parents: bool,
-    /// Whether any group is barred from starting jobs for a while, because one of its handlers was told to try again
-    /// later. Such groups are listed in `jobs__holds`.
+    /// Whether any group is barred from starting jobs for a while, because one of its jobs failed and asked for a delay
+    /// before the retry (see `hold_group_on_retry_after`). Such groups are listed in `jobs__holds`.
     pub(crate) has_group_holds: bool,
     /// Whether the clock has been set back since a rate limit was last used.
     pub(crate) is_clock_set_back: bool,

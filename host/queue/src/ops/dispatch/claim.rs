@@ -28,7 +28,7 @@ pub(crate) async fn claim(mut db: impl ClaimBackend, claim: &Claim) -> Result<Cl
     // 2. Admit the types that are neither paused nor throttled.
     let mut plan = Plan::admit(&db, claim, survey).await?;
 
-    // 3. Promote their deferred jobs that have become due.
+    // 3. Make the deferred jobs of those types claimable again, if they have become due.
     if plan.promote(&db).await? {
         survey = take_survey(&mut db, claim).await?;
         plan.reread_next_deferred(&db).await?;
@@ -37,7 +37,7 @@ pub(crate) async fn claim(mut db: impl ClaimBackend, claim: &Claim) -> Result<Cl
     // 4. Read the first due jobs of each type.
     type_claim::read_first_jobs(&db, &mut plan.types, claim.slots, survey).await?;
 
-    // 5. Lease jobs in claim order, and record what that has used of the rate limits.
+    // 5. Lease jobs in claim order, and count the leased jobs against the rate limits.
     let jobs = plan.lease(&db, claim).await?;
     for of_type in &mut plan.types {
         deferred::defer(db.tx(), of_type.jobs_to_defer()).await?;
@@ -54,8 +54,8 @@ pub(crate) async fn claim(mut db: impl ClaimBackend, claim: &Claim) -> Result<Cl
     Ok(claims)
 }
 
-/// Returns the result of [`claim`] if it would write nothing, and `None` otherwise. This only reads, so an idle daemon
-/// can poll SQLite without taking the write lock.
+/// Runs a read-only version of [`claim`], so that an idle daemon can poll SQLite without taking the write lock. Returns
+/// `None` if the claim has to write something, such as a lease. Otherwise, returns the claim's result.
 pub(crate) async fn precheck(mut db: impl ClaimBackend, claim: &Claim) -> Result<Option<Claims>> {
     let survey = db.survey(claim).await?;
     if survey.has_changed_parents || survey.is_clock_set_back {
@@ -112,7 +112,7 @@ impl<B: ClaimBackend> Plan<B> {
         Ok(Self { types, exhausted, limited: admission.limited })
     }
 
-    /// Promotes the deferred jobs that are due, and returns whether there were any.
+    /// Makes the deferred jobs that have become due claimable again. Returns whether there were any.
     async fn promote(&self, db: &B) -> Result<bool> {
         let mut has_promoted = false;
         for of_type in &self.types {
@@ -167,7 +167,8 @@ impl<B: ClaimBackend> Plan<B> {
         Ok(jobs)
     }
 
-    /// Returns the job that comes first in claim order, among the types that may take another.
+    /// Returns the job that comes first in claim order, together with its type. Only the types that have room for
+    /// another job are considered.
     fn next_job(&mut self, free_slots: usize) -> Option<(&mut TypeClaim<B>, ClaimPosition)> {
         self.types
             .iter_mut()
@@ -176,7 +177,8 @@ impl<B: ClaimBackend> Plan<B> {
             .min_by_key(|(_, position)| *position)
     }
 
-    /// Leases the picked jobs in one batch, and inserts them into `jobs` at their places.
+    /// Leases the picked jobs in one batch. `jobs` holds the jobs that were leased one by one, and the batch is merged
+    /// into it in claim order.
     async fn lease_picks(&mut self, db: &B, claim: &Claim, picks: &[Pick], jobs: &mut Vec<Claimed>) -> Result<()> {
         let batch = db.lease_batch(claim, picks).await?;
 

@@ -5,8 +5,8 @@ use crate::ops::query::job_row::trace_parent;
 use crate::sql::{Result, Row, Sql, Tx, sql};
 use crate::{Claimed, JobRef, JobType, Lease, Timestamp, WorkerName};
 
-/// The columns that [`read`] needs from the table aliased as `job`. A statement must also return `has_started`, and the
-/// new fencing token as `token`.
+/// The columns that [`read`] needs from the table aliased as `job`. A statement must return two more columns: `token`,
+/// the new fencing token, and `has_started`, which says whether an earlier attempt of the job has started.
 macro_rules! claimed_columns {
     () => {
         "job.seq, job.id, job.payload, job.attempts, job.max_attempts, job.timeout_ms, job.created_at, job.scheduled_at, \

@@ -12,9 +12,10 @@ use crate::ops::set_aside::{self, not_set_aside};
 use crate::sql::{Result, Sql, Tx, sql};
 use crate::{JobRef, JobType};
 
-/// The maximum number of jobs that a claim promotes or defers at once, which takes a few milliseconds. Jobs are
-/// promoted by due time. If more than this become due together, a job with a high priority may have to wait for a later
-/// claim.
+/// The maximum number of jobs whose `deferred` mark a claim sets or clears at once, which takes a few milliseconds.
+///
+/// Marks are cleared in order of due time, regardless of priority. If more jobs than this become due together, a job
+/// with a high priority may therefore have to wait for a later claim.
 pub(crate) const MAX_MOVED: usize = 1000;
 
 /// A claim defers a type's future jobs only if it meets more than this many. Stepping over a few is cheaper than

@@ -49,8 +49,8 @@ impl Admission {
         Ok(admission)
     }
 
-    /// Admits a type as far as its limits allow. Its jobs are never prefetched, because a job that is waiting for a
-    /// slot would use up the limit without running.
+    /// Adds a type that has limits to `open` or `throttled`, depending on how many jobs the limits allow. The type's
+    /// jobs are never prefetched, because a job that is waiting for a slot would use up the limit without running.
     fn add_limited(&mut self, want: &Want, limited: Limited, free: usize, now: Timestamp) {
         self.limited.push(want.job_type.clone());
         let capacity = limited.limits.total.capacity(limited.usage, now);

@@ -18,8 +18,9 @@ const SET: Sql = sql!(
     ON CONFLICT (type, group_key) DO UPDATE SET arrival = $3, updated_at = $now"#
 );
 
-/// Deletes a few rows whose arrival time is before `$1`, the current time in microseconds. Such a row means the same as
-/// no row. This runs whenever a row is added.
+/// Deletes a few rows whose arrival time is before `$1`, the current time in microseconds. These rows aren't needed,
+/// because a rate limit whose arrival time has passed behaves as if it had never been used. This statement runs
+/// whenever a row is added.
 const PRUNE: Sql = sql!(
     r#"
     DELETE FROM "jobs__rates" WHERE (type, group_key) IN (
@@ -47,13 +48,16 @@ const LOWER: Sql = sql!(
     WHERE type = $1 AND (group_key <> '') = $2"#
 );
 
-/// After the clock was set back, continues as if no time had passed since each rate was last used.
+/// Corrects the stored usage of the rate limits after the clock was set back. Each affected limit then behaves as if no
+/// time had passed since it was last used.
 pub(crate) async fn follow_clock(tx: &dyn Tx) -> Result<()> {
     tx.execute(FOLLOW_CLOCK, &[]).await.map(drop)
 }
 
-/// Caps the stored usage when a type's limits change. Starts under an earlier, slower rate can leave the arrival time
-/// far in the future. After the cap, they count for at most one full burst of the new rate.
+/// Adapts the stored usage of a type's rate limits to its new `limits`.
+///
+/// Jobs that started under an earlier, slower rate can leave the arrival time far in the future, which would block the
+/// type for too long. The time is therefore capped, as if one full burst of the new rate had just started.
 pub(super) async fn follow_limits(tx: &dyn Tx, job_type: &JobType, limits: &TypeLimits) -> Result<()> {
     for (is_per_group, rate) in [(false, limits.total.rate), (true, limits.per_group.rate)] {
         if let Some(rate) = rate {
@@ -67,8 +71,9 @@ pub(super) async fn of_type(tx: &dyn Tx, job_type: &JobType) -> Result<Option<i6
     tx.first(OF_TYPE, &[job_type], |row| row.get("arrival")).await
 }
 
-/// Stores the arrival time of a type's rate or, if `group` is a job, of the rate of that job's group. `is_new` says
-/// that no time was stored before.
+/// Stores the arrival time of one rate limit. If `group` is `None`, this is the limit of the whole type. Otherwise, it
+/// is the limit of the group to which the job in `group` belongs. Set `is_new` if the limit had no stored time, so that
+/// a few expired rows are deleted as the new row is added.
 pub(super) async fn set(
     tx: &dyn Tx,
     job_type: &JobType,

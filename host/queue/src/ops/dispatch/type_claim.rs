@@ -91,7 +91,8 @@ impl<B: ClaimBackend> TypeClaim<B> {
         self.want.take_one(free_slots);
     }
 
-    /// Leases the first job without a group, and finds the next. Returns `None` if the job can't be leased.
+    /// Leases the type's first due job that has no group, or returns `None` if that job can't be leased. If the type
+    /// has room for more jobs, this also refills `scan` when it has run out.
     pub(super) async fn lease_ungrouped(
         &mut self,
         db: &B,
@@ -110,7 +111,8 @@ impl<B: ClaimBackend> TypeClaim<B> {
         Ok(leased)
     }
 
-    /// Leases the job of the group whose turn it is, and finds the next. Returns `None` if the job can't be leased.
+    /// Leases the first due job of the group whose turn it is, or returns `None` if that job can't be leased. If the
+    /// type has room for more jobs, this also advances the round-robin to the next job that may start.
     pub(super) async fn lease_grouped(
         &mut self,
         db: &B,
@@ -167,7 +169,8 @@ impl<B: ClaimBackend> TypeClaim<B> {
             Some(Gate::Closed(until)) => until,
             None => None,
         };
-        // A claim promotes a limited number of deferred jobs, so more of them may be due already.
+        // `next` can be in the past, because a claim promotes only a limited number of the deferred jobs that are due.
+        // The type isn't exhausted in that case.
         let next = [self.scan.next_due, next_grouped, self.next_deferred].into_iter().flatten().min();
         if next.is_some_and(|next| next <= now) {
             return Ok(None);

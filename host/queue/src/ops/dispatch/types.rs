@@ -58,7 +58,7 @@ pub(crate) async fn pause(
     Ok(pause)
 }
 
-/// Ends a pause, and returns it.
+/// Ends the pause of `scope`. Returns the pause that was in effect, or `None` if there was none.
 pub(crate) async fn resume(tx: &dyn Tx, scope: &PauseScope) -> Result<Option<Pause>> {
     let name = scope.as_str();
     let pause = tx.first(LOCKED_PAUSE, &[&name], read_pause).await?.flatten().filter(|pause| pause.holds(tx.now()));

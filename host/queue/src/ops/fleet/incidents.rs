@@ -18,8 +18,8 @@ const JOB_DIED: Sql = sql!(
       AND tags ->> {sqlite: '$."jobq.hook"'} {postgres: 'jobq.hook'} IS NULL"#
 );
 
-/// Records that the version with the digest `$2` of the type `$1` was quarantined, if any hooks exist. The error `$3`
-/// is cut to `$4` characters.
+/// Records that a plugin version was quarantined, if any hooks exist. `$1` is the job type, `$2` is the version's
+/// digest, and `$3` is the error, which is cut to `$4` characters.
 const VERSION_QUARANTINED: Sql = sql!(
     r#"
     INSERT INTO "jobs__incidents" (kind, at, type, subject, error)
@@ -42,9 +42,11 @@ const ADD_HOOK: Sql = sql!(
     INSERT INTO "jobs__hooks" (name, told, last_at, late_types) VALUES ($1, $2, $3, $4) ON CONFLICT (name) DO NOTHING"#
 );
 
-/// Moves the hook `$1` to the state `$2` to `$4`, if it is still in the state `$5` to `$7`. The `told` column is the
-/// watermark. No row changes if another daemon has advanced the hook first, which keeps a message from being enqueued
-/// twice.
+/// Updates the state of the hook `$1`, unless it has changed since the caller read it. `$2` to `$4` are the new values,
+/// and `$5` to `$7` are the values that the caller read. `told` is the number of the last incident that the hook has
+/// handled.
+///
+/// If another daemon has updated the hook first, no row changes. This keeps a message from being enqueued twice.
 const ADVANCE: Sql = sql!(
     r#"
     UPDATE "jobs__hooks" SET told = $2, last_at = $3, late_types = $4
@@ -90,8 +92,8 @@ fn read(row: &dyn Row) -> Result<Incident> {
     })
 }
 
-/// Advances a hook and enqueues its message. Returns `false`, and does neither, if the hook is no longer in the state
-/// `before`.
+/// Changes a hook's stored state from `before` to `after`, and enqueues the job that delivers its message, if there is
+/// one. Returns `false`, and does neither, if the stored state is no longer `before`.
 pub(crate) async fn advance_hook(tx: &dyn Tx, HookAdvance { hook, before, after, job }: &HookAdvance) -> Result<bool> {
     let late = |state: &HookState| state.late_types.iter().map(String::as_str).collect::<Vec<_>>().join(" ");
     let HookState { watermark, last_at, .. } = after;

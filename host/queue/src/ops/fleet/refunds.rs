@@ -6,8 +6,9 @@ use crate::policy::trial::{Restore, SpentAttempts};
 use crate::sql::{Result, Row, Sql, Tx, sql};
 use crate::{Digest, JobType, Lease, Refund, Status, TrialAttempt};
 
-/// Notes that the job `$3` has spent one more attempt on the version with the type `$1` and the digest `$2`. `$4` is
-/// that attempt's fencing token. `$5` is when the job was due, and is stored only for the first such attempt.
+/// Records that the job `$3` has used an attempt on a plugin version, so that the attempt can be refunded if the
+/// version is quarantined. `$1` and `$2` are the version's job type and digest, and `$4` is the attempt's fencing
+/// token. `$5` is when the job was due, and is stored only for the job's first attempt on this version.
 const SPEND: Sql = sql!(
     r#"
     INSERT INTO "jobs__spent" AS spent (type, digest, seq, lease, attempts, scheduled_at) VALUES ($1, $2, $3, $4, 1, $5)
@@ -16,7 +17,8 @@ const SPEND: Sql = sql!(
 
 const FORGET: Sql = sql!(r#"DELETE FROM "jobs__spent" WHERE type = $1 AND digest = $2"#);
 
-/// Returns a row if a job is owed a refund for the version `($1, $2)`, and is neither running nor set aside.
+/// Returns a row if any job can now be refunded the attempts that it used on the plugin version with the job type `$1`
+/// and the digest `$2`. Jobs that are running or set aside don't count.
 const IS_DUE: Sql = sql!(
     r#"
     SELECT 1 FROM "jobs__spent" AS job
@@ -65,7 +67,8 @@ pub(super) async fn forget(tx: &dyn Tx, job_type: &JobType, digest: Digest) -> R
     tx.execute(FORGET, &[job_type, &digest]).await.map(drop)
 }
 
-/// Returns whether any job is owed attempts that it spent on this version, and is neither running nor set aside.
+/// Returns whether any job can now be refunded the attempts that it used on this plugin version. Jobs that are running
+/// or set aside don't count.
 pub(crate) async fn is_due(tx: &dyn Tx, job_type: &JobType, digest: Digest) -> Result<bool> {
     tx.exists(IS_DUE, &[job_type, &digest]).await
 }

@@ -57,8 +57,8 @@ pub(crate) async fn all(tx: &dyn Tx) -> Result<Vec<VersionRecord>> {
     tx.all(ALL, &[], read).await
 }
 
-/// Records the newest version of a type. A version that wasn't known before starts on trial. The type's oldest versions
-/// are forgotten.
+/// Records that `digest` is now the newest plugin version of a type. A version that wasn't known before starts on
+/// trial. If the type then has more than `VersionRecord::KEPT` versions, the oldest are deleted.
 pub(crate) async fn activate(tx: &dyn Tx, job_type: &JobType, digest: Digest) -> Result<()> {
     tx.execute(ACTIVATE, &[job_type, &digest]).await?;
     let mut versions = tx.all(OF_TYPE, &[job_type], read).await?;

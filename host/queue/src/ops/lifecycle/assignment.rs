@@ -5,8 +5,10 @@
 
 use crate::sql::{Error, Params, Result, Sql, Tx};
 
-/// An `UPDATE` of one job, and a query that checks whether it is in effect. Both must list the same columns and values.
-/// `$1` is the job, which the caller has locked.
+/// An `UPDATE` of one job, paired with a query that checks whether the job already has the new values. If the update
+/// changes no row, the query shows whether a trigger has skipped a real change.
+///
+/// Both statements must list the same columns and values. `$1` is the job, which the caller has locked.
 pub(super) struct Assignment {
     pub(super) update: Sql,
     /// Returns a row if the job already has the values. PostgreSQL compares them as text, because it has no equality

@@ -10,11 +10,12 @@ use crate::policy::wait::{self, BLOCKED, Candidate};
 use crate::sql::{Result, Row, Sql, Tx, sql};
 use crate::{FinishedJob, Id, JobRef, JobType, Relatives, Status, WaitOutcome, WaitReply, WaitTarget};
 
-/// Reads the jobs with the ids `$2`, which the job `$1` wants to wait for. `is_dependency` says that `$1` already has
-/// the job as an ordinary parent, rather than one that a wait has added.
+/// Reads the jobs with the ids `$2`, which the handler of the job `$1` wants to wait for.
 ///
-/// `is_child` says that `$1` enqueued the job. Ids can be reused after a deletion, so `enqueued_by` alone doesn't prove
-/// that: the child must also have been inserted after `$1`.
+/// `is_dependency` is true if the listed job is already a parent of `$1`, not counting parents that a wait has added.
+///
+/// `is_child` is true if `$1` enqueued the listed job. Ids can be reused after a deletion, so `enqueued_by` alone
+/// doesn't prove that. The listed job must also have been inserted after `$1`.
 const CANDIDATES: Sql = sql!(
     r#"
     SELECT job.seq, job.id, job.type, job.status,
@@ -42,8 +43,8 @@ const DEPENDENTS: Sql = sql!(
 
 const RESULTS: Sql = sql!(r#"SELECT id, status, result, error FROM "jobs" WHERE id = ANY ($1)"#);
 
-/// Makes the jobs with the ids `$2` parents of the job `$1`, unless they already are. Each new dependency is met
-/// however its parent ends.
+/// Makes the job `$1` wait for the jobs with the ids `$2` by adding them as its parents, unless they already are. The
+/// new dependencies are met once the parents have finished, even if they are dead or cancelled.
 const ADD: Sql = sql!(
     r#"
     INSERT INTO "jobs__after" (seq, parent, any_end, awaited) SELECT $1, job.seq, true, true FROM "jobs" AS job
@@ -56,9 +57,10 @@ const UPDATE_BLOCKED: Sql = sql!(
     r#"UPDATE "jobs" SET blocked = EXISTS (SELECT 1 FROM "jobs__after" WHERE seq = $1 AND state = 'waiting') WHERE seq = $1"#
 );
 
-/// Locks and lists the jobs that the job `$1` awaits and that have to be cancelled along with it. These are the
-/// unfinished jobs, and those that one of their own parents has cancelled. Retrying that parent would otherwise revive
-/// the latter.
+/// Locks and lists the jobs that the job `$1` awaits and that have to be cancelled along with it.
+///
+/// The list has the awaited jobs that are unfinished. It also has those that are already cancelled because of a parent.
+/// Unless these are cancelled again, retrying that parent would revive them.
 const CANCELLABLE: Sql = sql!(
     r#"
     SELECT job.seq, job.id, job.status, EXISTS (SELECT 1 FROM "jobs__after" WHERE seq = job.seq AND awaited) AS is_waiter

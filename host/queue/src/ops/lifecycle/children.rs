@@ -20,26 +20,29 @@ const NEXT_CHANGED: Sql = sql!(r#"SELECT min(parent) AS parent FROM "jobs__chang
 /// Reads the parent `$1` and locks it against changes. Returns no row if it is deleted or another transaction has
 /// locked it.
 ///
-/// The lock keeps a change of the parent from being missed. A change that has already committed is seen by this claim.
-/// Any other change has to wait for this claim, and then sees every dependency that the claim saw.
+/// The lock ensures that no change to the parent's status is missed. If the change has already committed, this claim
+/// sees it. Otherwise, the transaction that makes the change has to wait for this claim. It then sees all the children
+/// that the claim saw, and so adds the parent to `jobs__changed_parents` again.
 const LOCK_PARENT: Sql =
     sql!(r#"SELECT id, status, blocked FROM "jobs" WHERE seq = $1 {postgres: FOR SHARE SKIP LOCKED}"#);
 
-/// Returns a row if the job `$1` exists. A parent that exists but couldn't be read is locked by another transaction.
+/// Tells why `LOCK_PARENT` returned no row for the job `$1`. If this query returns a row, the job exists, so another
+/// transaction has locked it. Otherwise, the job has been deleted.
 const IS_LOCKED: Sql = sql!(r#"{postgres: SELECT 1 FROM "jobs" WHERE seq = $1}"#);
 
 const CHANGE_DONE: Sql = sql!(r#"DELETE FROM "jobs__changed_parents" WHERE parent = $1"#);
 
-/// Lists up to `$3` children of the parent `$1` whose dependency on it has the state `$2`. The caller passes a state
-/// that no longer fits the parent's status.
+/// Lists up to `$3` children of the parent `$1` whose dependency on it has the state `$2`. The caller uses this to find
+/// the dependencies that are out of date, such as those that are still `waiting` for a completed parent.
 const OUTDATED: Sql = sql!(
     r#"SELECT seq FROM "jobs__after" AS job WHERE parent = $1 AND state = $2"#,
     not_set_aside!(),
     "ORDER BY seq LIMIT $3"
 );
 
-/// Updates the dependencies of the children `$1` on the parent `$2`, if they still have the state `$3`. The new state
-/// is `$4` for a child that runs however its parent ends, and `$5` for a child that needs it to complete.
+/// Changes the state of the dependency that each of the children `$1` has on the parent `$2`, if that state is still
+/// `$3`. The new state is `$4` if the child may run whether or not the parent succeeds (`any_end`). It is `$5` if the
+/// child needs the parent to complete.
 const UPDATE_STATES: Sql = sql!(
     r#"
     UPDATE "jobs__after" SET state = CASE WHEN any_end THEN $4 ELSE $5 END WHERE seq = ANY ($1) AND parent = $2 AND state = $3"#
@@ -77,7 +80,8 @@ const SET_BLOCKED: Sql = sql!(
                WHERE job.seq = new.seq}"#
 );
 
-/// Works through the changed parents, oldest first. Returns whether it stopped because its budget was spent.
+/// Updates the children of the parents in `jobs__changed_parents`, starting with the oldest parent. Returns `true` if
+/// it stopped after processing `BUDGET` jobs, so that more work may remain.
 pub(crate) async fn update(tx: &dyn Tx) -> Result<bool> {
     if tx.exists(locks::DEPENDENCIES_ARE_TAKEN, &[]).await? {
         return Ok(false);
@@ -114,7 +118,8 @@ pub(crate) async fn update(tx: &dyn Tx) -> Result<bool> {
 
         left = left.saturating_sub(progress.updated);
         if progress.has_locked {
-            // A skipped parent isn't charged to the budget, or many locked jobs would use up every claim's budget.
+            // Skip this parent without counting it against the budget. Otherwise, many locked jobs could use up the
+            // budget of every claim, and the parents after them would never be reached.
             skipped = job;
         } else {
             left = left.saturating_sub(1);
@@ -142,11 +147,11 @@ struct Progress {
     has_locked: bool,
 }
 
-/// Updates up to `limit` children of a parent. `parent` is `None` if it has been deleted. If children remain, the
-/// parent stays recorded as changed.
+/// Updates up to `limit` children of `job`, whose status has changed. `parent` is the row of `job`, or `None` if `job`
+/// has been deleted. If more children may need an update, `job` stays in `jobs__changed_parents`.
 async fn update_children(tx: &dyn Tx, job: JobRef, parent: Option<&Parent>, limit: usize) -> Result<Progress> {
-    // The parent is removed from `jobs__changed_parents` before the update, not after it. The update may cancel the
-    // parent itself, and that new change must stay recorded.
+    // Remove the parent from `jobs__changed_parents` first. If the parent is part of a cycle, the code below cancels it
+    // and adds it to that table again. Removing it at the end would lose that new entry.
     tx.execute(CHANGE_DONE, &[&job]).await?;
     let status = parent.map(|parent| parent.status);
     let if_any_end = DependencyState::of(status, true);

@@ -25,8 +25,9 @@ const REMOVE: Sql = sql!(
     RETURNING any_end"#
 );
 
-/// Returns a row if no job with a `seq` from `$1` to `$2` has children. SQLite runs a statement once for each job in a
-/// list, so this one check can save many statements. PostgreSQL handles a whole list at once, and doesn't need it.
+/// Returns a row if no job with a `seq` from `$1` to `$2` has children, in which case `RECORD_CHANGES` can be skipped.
+/// This helps on SQLite, which runs `RECORD_CHANGES` once for each job in a list. PostgreSQL handles the whole list in
+/// one statement, so this check is empty there.
 const CHILDLESS: Sql =
     sql!(r#"{sqlite: SELECT 1 WHERE NOT EXISTS (SELECT 1 FROM "jobs__after" WHERE parent BETWEEN $1 AND $2)}"#);
 
@@ -105,7 +106,8 @@ pub(super) async fn add(tx: &dyn Tx, child: &Id, parent: &Id, any_end: bool) -> 
     Ok(tx.execute(ADD, &[child, parent, &(any_end && earlier)]).await? > 0)
 }
 
-/// Records that the status of these jobs has changed, if they have children. Call it after the change.
+/// Adds those of `jobs` that have children to `jobs__changed_parents`, so that a claim will update the children. Call
+/// this after changing the status of `jobs`.
 pub(crate) async fn parents_changed(tx: &dyn Tx, jobs: &[JobRef]) -> Result<()> {
     if jobs.len() > 1 && tx.exists(CHILDLESS, &[&jobs.iter().min(), &jobs.iter().max()]).await? {
         return Ok(());
@@ -113,7 +115,7 @@ pub(crate) async fn parents_changed(tx: &dyn Tx, jobs: &[JobRef]) -> Result<()> 
     tx.execute(RECORD_CHANGES, &[&jobs]).await.map(drop)
 }
 
-/// Blocks the children of `jobs`, which had finished but have now been retried or revived.
+/// Blocks the children of `jobs` again. Call this when `jobs` had finished, but have now been retried or revived.
 pub(super) async fn parents_reopened(tx: &dyn Tx, jobs: &[JobRef]) -> Result<()> {
     let children: Vec<JobRef> = tx.all(WAIT_AGAIN, &[&jobs], |row| row.get("seq")).await?;
     tx.execute(SET_BLOCKED, &[&children, &true]).await?;
@@ -129,7 +131,8 @@ pub(crate) async fn rejoin(tx: &dyn Tx, job: JobRef) -> Result<()> {
     let dependencies = tx.all(OF_CHILD, &[&job], read).await?;
     for (parent, _, new) in dependencies.iter().filter(|(_, old, new)| old != new) {
         tx.execute(SET_STATE, &[&job, parent, new]).await?;
-        // The parent isn't locked, and may change before this commits. So the next claim checks the parent again.
+        // The parent isn't locked, so its status may change before this transaction commits. Marking the parent as
+        // changed makes the next claim check the dependency again.
         parents_changed(tx, &[*parent]).await?;
     }
     if !dependencies.is_empty() {

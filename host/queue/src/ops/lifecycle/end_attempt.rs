@@ -14,10 +14,11 @@ use crate::{AttemptFailure, AttemptWrite, JobRef, Lease, NewJob, Next, Outcome, 
 
 /// Marks a job as completed.
 ///
-/// On SQLite, the `padding` column shrinks by as much as the row grows, so that the row can be updated in place (see
-/// `LEASE` in `sqlite/dispatch/claim.rs`). The row grows by the result, `$6`, and by 2 bytes because `completed` is
-/// longer than `running`. Setting `completed_at` and clearing `lease_until` cancel out. A result or padding of more
-/// than 57 bytes takes an extra byte in the row's header.
+/// On SQLite, the `padding` column shrinks by as many bytes as the rest of the row grows, so that the row can be
+/// updated in place (see `LEASE` in `sqlite/dispatch/claim.rs`). The row grows by the length of the result, `$6`, and
+/// by 2 bytes because `completed` is longer than `running`. Setting `completed_at` adds as many bytes as clearing
+/// `lease_until` frees. The comparisons with 57 are needed because a longer value takes an extra byte in the row's
+/// header.
 const COMPLETE: Sql = sql!(
     r#"
     UPDATE "jobs" SET status = 'completed', completed_at = $now, started_at = $4, attempts = $5, result = $6, error = NULL,
@@ -27,8 +28,10 @@ const COMPLETE: Sql = sql!(
     WHERE seq = $1 AND lease = $2 AND worker = $3 AND status = 'running'"#
 );
 
-/// Marks a job as failed or dead. `$3` is the worker that reports the failure, or NULL for a lost attempt. Only a
-/// reported failure resets `crashes`, because it shows that the job can run without crashing the daemon.
+/// Marks a job as failed or dead. `$3` is the worker that reports the failure, or NULL for a lost attempt.
+///
+/// If a worker reports the failure, the job has run without crashing the daemon, so `crashes` is reset. A lost attempt
+/// leaves `crashes` as it is.
 const FAIL: Sql = sql!(
     r#"
     UPDATE "jobs" SET status = $4, scheduled_at = coalesce($5, scheduled_at), completed_at = $6, started_at = $7, attempts = $8,
@@ -74,7 +77,8 @@ pub(crate) async fn complete(
     Ok(written)
 }
 
-/// Completes the attempts of many callers, none of which has follow-ups. Each call is a receipt and the job's result.
+/// Completes several jobs that have no follow-ups. Each element of `calls` holds the receipt of one attempt and the
+/// result of its job. Returns whether each write succeeded or had lost its lease, in the same order.
 pub(crate) async fn complete_calls(tx: &dyn Tx, calls: &[&(Receipt, String)]) -> Result<Vec<AttemptWrite>> {
     let mut written = Vec::with_capacity(calls.len());
     let mut done = Vec::with_capacity(calls.len());
@@ -136,7 +140,8 @@ pub(crate) async fn snooze(tx: &dyn Tx, receipt: &Receipt, delay: Duration) -> R
     record(tx, is_held, receipt, Outcome::Snoozed, None).await
 }
 
-/// running → pending, keeping the job's place in claim order. For a guest that a shutdown or a crash interrupted.
+/// running → pending, keeping the job's place in claim order. This is used when a shutdown or a crash has interrupted
+/// the attempt.
 pub(crate) async fn requeue(tx: &dyn Tx, receipt: &Receipt, error: Option<&str>) -> Result<AttemptWrite> {
     let Lease { job, token, worker } = &receipt.lease;
     let is_held = fence::update(tx, REQUEUE, &[job, token, worker, &attempts::started_at(tx, receipt)]).await?;
@@ -161,8 +166,10 @@ pub(crate) async fn unclaim(tx: &dyn Tx, Lease { job, token, worker }: &Lease) -
     fence::update(tx, UNCLAIM, &[job, token, worker]).await.map(drop)
 }
 
-/// Records the attempt, and counts it towards its plugin version's trial. `is_held` says whether the attempt still had
-/// its lease. If it didn't, this only adds the usage and logs to an attempt whose job was cancelled.
+/// Records an attempt that has ended, and counts it towards its plugin version's trial.
+///
+/// `is_held` says whether the attempt still had its lease. If it didn't, nothing is recorded, with one exception: if
+/// the job was cancelled, the resource usage and log lines are added to the existing record of the attempt.
 async fn record(
     tx: &dyn Tx,
     is_held: bool,

@@ -8,8 +8,8 @@ use crate::policy::replace::{Replacement, cycle_refusal};
 use crate::sql::{Error, Result, Sql, Tx, sql};
 use crate::{Enqueued, Id, JobRef, Key, NewJob, OnDuplicate};
 
-/// Deletes a job that has turned out to be a duplicate just after it was inserted. That takes a concurrent writer, so
-/// it can't happen on SQLite.
+/// Deletes a job that has turned out to be a duplicate just after it was inserted. This can only happen if another
+/// transaction writes at the same time, so the statement is empty on SQLite.
 const UNDO_INSERT: Sql = sql!(r#"{postgres: DELETE FROM "jobs" WHERE id = $1}"#);
 
 const ID: Sql = sql!(r#"SELECT id FROM "jobs" WHERE seq = $1"#);
@@ -38,8 +38,8 @@ pub(super) async fn follow_ups(tx: &dyn Tx, job: JobRef, mut follow_ups: Vec<New
 
 /// Adds the jobs of many callers, with as few statements as possible.
 pub(crate) async fn enqueue_calls(tx: &dyn Tx, calls: &[impl AsRef<[NewJob]>]) -> Result<Vec<Vec<Enqueued>>> {
-    // All daemons take keys in the same order, to avoid deadlocks. The stable sort keeps calls with the same key in
-    // order.
+    // Sort the calls by their first unique key, so that all daemons lock keys in the same order and avoid deadlocks.
+    // The sort is stable, so calls with the same key stay in the order in which they arrived.
     let mut sorted: Vec<_> = calls.iter().map(AsRef::as_ref).enumerate().collect();
     sorted.sort_by_cached_key(|(_, jobs)| jobs.iter().find_map(|job| Some((job.key.as_ref()?, &job.job_type))));
     let mut plain = Vec::new();
@@ -51,7 +51,8 @@ pub(crate) async fn enqueue_calls(tx: &dyn Tx, calls: &[impl AsRef<[NewJob]>]) -
     Ok(results)
 }
 
-/// Returns whether a job can be inserted together with others: it can't conflict, and has no parents.
+/// Returns whether a job can be inserted in one statement with other jobs. That is the case if it has no unique key, no
+/// non-overlapping schedule and no parents.
 pub(crate) fn is_plain(job: &NewJob) -> bool {
     job.key.is_none() && job.exclusive_schedule.is_none() && job.after.is_empty()
 }
@@ -73,8 +74,8 @@ async fn add_all<'a>(tx: &dyn Tx, jobs: &'a [NewJob], plain: &mut Vec<&'a NewJob
         if !matches!(outcome, Outcome::Duplicate(_)) {
             add_parents(tx, job, result.id(), &aliases).await?;
         }
-        // A new job has no children yet, so it can't be part of a cycle. The exception is a job that replaces another,
-        // and takes over its children.
+        // A new job normally has no children yet, so it can't be part of a cycle. A job that replaces another job can
+        // take over that job's children, so only this case needs a check.
         if let Outcome::Replaced(replaced) = outcome
             && !job.after.is_empty()
             && dependencies::is_in_cycle(tx, replaced.job).await?
@@ -129,8 +130,9 @@ impl Aliases {
 
     /// Returns the id of the job that has taken the place of `id`, or `id` itself.
     ///
-    /// Two lookups are enough. A duplicate maps to the holder of its key, and a later job in the call may have
-    /// superseded that holder. The later job hasn't started, so it can't be superseded in turn.
+    /// An alias can point to another alias, but the chain is at most two long. A duplicate maps to the holder of its
+    /// key, and that holder maps to a later job in the call if the later job has superseded it. The chain ends there,
+    /// because only a job that has failed can be superseded, and the later job hasn't run yet.
     fn resolve<'a>(&'a self, id: &'a Id) -> &'a Id {
         let follow = |id| self.0.get(id).unwrap_or(id);
         follow(follow(id))

@@ -14,7 +14,7 @@ use crate::{AttemptWrite, CancelledBy, Expired, JobRef, JobType, Lease, Priority
 const BY_OWN_DEADLINE: Sql =
     sql!("SELECT seq", from_index!(start_by), "AND start_by < $now", not_set_aside!(), "ORDER BY start_by LIMIT $1");
 
-/// Finds up to `$3` jobs in one index that have missed the start deadline of their type, `$1`. Such a job has never
+/// Finds up to `$3` jobs of the type `$1` in one index that have missed the type's start deadline. Such a job has never
 /// started, has no deadline of its own, and was both created and due before `$2`.
 macro_rules! by_type {
     ($index:ident, $rest:literal) => {

@@ -43,8 +43,10 @@ const RIVAL: Sql = sql!(
       AND exclusive_schedule IS NOT NULL AND status IN ('pending', 'running', 'failed')"#
 );
 
-/// Returns the job that holds `key`. `except` is the lease of a running job, which is ignored if its completion would
-/// free the key.
+/// Returns the job that holds `key`, if any.
+///
+/// If the holder is running under the lease `except`, and completing it would free the key, this returns `None`
+/// instead. That lets a handler enqueue a follow-up job with its own key.
 pub(crate) async fn of_key(tx: &dyn Tx, job_type: &JobType, key: &str, except: Option<&Lease>) -> Result<Option<Id>> {
     let Some(id) = unfinished(tx, job_type, key).await? else { return completed(tx, job_type, key).await };
     let Some(Lease { job, token, worker }) = except else { return Ok(Some(id)) };

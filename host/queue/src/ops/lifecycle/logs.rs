@@ -49,7 +49,7 @@ pub(super) async fn trim(tx: &dyn Tx, job: JobRef) -> Result<()> {
 }
 
 pub(crate) async fn of_job(tx: &dyn Tx, id: &Id, skip: usize) -> Result<Vec<LogLine>> {
-    // The statement adds `skip` to a line number, so it is capped to prevent an overflow.
+    // The statement adds `skip` to a line number. Capping `skip` keeps that sum from overflowing.
     tx.all(OF_JOB, &[id, &u32::try_from(skip).unwrap_or(u32::MAX)], read).await
 }
 

@@ -16,7 +16,8 @@ const HOLDER: Sql = sql!(
     {postgres: FOR NO KEY UPDATE}"#
 );
 
-/// Overwrites the key's holder with the new job. The holder keeps its id, its creation time and its dependencies.
+/// Overwrites the job `$1`, which holds the unique key, with the values of the new job. The job keeps its id, its
+/// creation time and its dependencies.
 const OVERWRITE: Assignment = Assignment {
     update: sql!(
         r#"
@@ -53,7 +54,7 @@ const INHERIT_PARENTS: Sql = sql!(
     WHERE seq = $1 AND EXISTS (SELECT 1 FROM "jobs" WHERE seq = after.parent AND completed_at IS NULL)"#
 );
 
-/// What a new job did to the holder of its key.
+/// Describes how a new job has replaced the job that held its unique key.
 pub(super) struct Replaced {
     pub(super) how: Replacement,
     pub(super) holder: Id,
@@ -116,8 +117,8 @@ async fn overwrite(tx: &dyn Tx, job: JobRef, new: &NewJob, due: Timestamp) -> Re
     OVERWRITE.apply(tx, row).await
 }
 
-/// Inserts the successor. No other transaction can take the key first, because this transaction has freed it and hasn't
-/// committed yet.
+/// Inserts the job that takes over the unique key, and returns its row. The insert can't conflict: this transaction has
+/// freed the key, and no other transaction can take the key until this one has committed.
 async fn insert(tx: &dyn Tx, new: &NewJob) -> Result<JobRef> {
     insert::all(tx, &[new]).await?;
     let job = tx.first(SEQ, &[&new.id], |row| row.get("seq")).await?;

@@ -23,7 +23,8 @@ const DELETE_OLD: Sql = sql!(
 );
 
 pub(crate) async fn enqueue(tx: &dyn Tx, request: RequestKey, jobs: &[NewJob]) -> Result<KeyedResponse> {
-    // The key is stored with the most likely response, that all jobs were added, which usually saves a second write.
+    // Store the idempotency key with the most likely response, which is that all jobs were added. The response then
+    // needs a second write only if that guess turns out to be wrong.
     let expected: Vec<Enqueued> = jobs.iter().map(|job| Enqueued::Added(job.id.clone())).collect();
     while tx.execute(TAKE_KEY, &[&request.key, &request.body, &encode(&expected)]).await? == 0 {
         // If the stored response has been deleted since the insert failed, the loop tries to take the key again.

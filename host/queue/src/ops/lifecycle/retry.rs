@@ -63,8 +63,8 @@ async fn retry(tx: &dyn Tx, target: Option<Target>, policies: &RetryPolicies, st
 
     let max_attempts = policies.of(&job_type).limit_for_retry(attempts, max_attempts);
     set_aside::naming(tx, job, tx.execute_on(1, RETRY, &[&job, &max_attempts])).await?;
-    // If the job's handler was waiting for other jobs, that wait ends here, because the next attempt may never ask for
-    // it. If the attempt does ask, the wait begins again.
+    // If the job's handler was waiting for other jobs, remove the dependencies that the wait added, because the next
+    // attempt may not wait for those jobs. If it does wait for them, the dependencies are added again.
     awaited::release(tx, job).await?;
     if status.is_terminal() {
         dependencies::rejoin(tx, job).await?;

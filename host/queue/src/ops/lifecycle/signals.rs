@@ -9,8 +9,9 @@ use crate::policy::wait::Inbox;
 use crate::sql::{AnyText, Result, Row, Sql, Tx, sql};
 use crate::{Delivery, Id, JobRef, Recipient, Signal, SignalRecord};
 
-/// Reads what decides whether the job `$1` accepts the signal named `$2`. `count` is how many signals the job has, and
-/// `has_name` says that this one is among them. `is_closed` says that the wait for it has finished or timed out.
+/// Reads the facts that decide whether the job `$1` accepts a signal named `$2`. `count` is how many signals the job
+/// has received, and `has_name` is true if one of them has this name. `is_closed` is true if the job's wait for this
+/// signal has already finished or timed out.
 const INBOX: Sql = sql!(
     r#"
     SELECT (SELECT count(*) FROM "jobs__signals" WHERE seq = $1) AS count,

@@ -57,8 +57,8 @@ const NAMES: Sql = sql!(r#"SELECT position, name FROM "jobs__steps" WHERE seq = 
 
 const LOAD: Sql = sql!(r#"SELECT position, name, begun, digest, value FROM "jobs__steps" WHERE seq = $1"#);
 
-/// Finds the job with the id `$1`, if it is marked as having steps (`$2` is always true). Any steps that are stored for
-/// an unmarked job belong to an earlier job, whose row another program has overwritten.
+/// Finds the job with the id `$1`, but only if its `has_steps` column is set (`$2` is always true). Without that flag,
+/// any steps that are stored under the job's `seq` belong to an earlier job, whose row another program has overwritten.
 const WITH_STEPS: Sql = sql!(r#"SELECT seq FROM "jobs" WHERE id = $1 AND has_steps = $2"#);
 
 const OF_JOB: Sql = sql!(
@@ -128,8 +128,8 @@ pub(super) async fn delete_all(tx: &dyn Tx, job: JobRef) -> Result<()> {
     tx.execute(MARK, &[&job, &false]).await.map(drop)
 }
 
-/// Deletes the steps that a manual retry drops, and returns `None`. If `steps` names a step that doesn't exist, returns
-/// the names of the job's steps instead.
+/// Deletes the steps that a manual retry asks to drop, and returns `None` on success. If `steps` names a step that
+/// doesn't exist, this deletes nothing and returns the names of the steps that do exist.
 pub(super) async fn drop_for_retry(tx: &dyn Tx, job: JobRef, steps: &DropSteps) -> Result<Option<Vec<String>>> {
     match steps {
         DropSteps::None => {}
@@ -152,7 +152,7 @@ pub(crate) async fn load(tx: &dyn Tx, Lease { job, token, worker }: &Lease) -> R
     stored(tx, *job).await.map(Some)
 }
 
-/// Returns the steps of a job in any state.
+/// Returns the stored steps of the job with this id, whatever the job's status is.
 pub(crate) async fn values(tx: &dyn Tx, id: &Id) -> Result<Vec<StoredStep>> {
     match tx.first(WITH_STEPS, &[id, &true], |row| row.get("seq")).await? {
         Some(job) => stored(tx, job).await,
@@ -193,7 +193,8 @@ pub(crate) async fn of_job(tx: &dyn Tx, id: &Id) -> Result<Vec<StepRecord>> {
     Ok(in_order(tx.all(OF_JOB, &[id], read).await?))
 }
 
-/// Sorts steps by position. `ORDER BY` would make the database copy their values, which may be large.
+/// Sorts steps by position. The queries don't use `ORDER BY`, because the database would copy the steps' values to sort
+/// them, and those may be large.
 fn in_order<T>(mut steps: Vec<(u32, T)>) -> Vec<T> {
     steps.sort_by_key(|(position, _)| *position);
     steps.into_iter().map(|(_, step)| step).collect()

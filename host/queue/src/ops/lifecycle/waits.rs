@@ -25,8 +25,9 @@ const CURRENT: Sql = sql!(
       AND step.seq = job.seq AND step.lease = job.lease AND step.waits_for IS NOT NULL AND step.finished_at IS NULL"#
 );
 
-/// Makes the job `$1` due now, if the attempt with the fencing token `$2` has left a wait that needs no delay. That is
-/// a wait for a signal that has already arrived, or a wait for other jobs.
+/// Makes the job `$1` due now, if its attempt with the fencing token `$2` was suspended by one of two kinds of wait. If
+/// the wait is for a signal that has already arrived, the job can continue at once. If the wait is for other jobs,
+/// those block the job until they finish, so it needs no delay as well.
 const SKIP_SNOOZE: Sql = sql!(
     r#"
     UPDATE "jobs" SET scheduled_at = $now, deferred = false WHERE seq = $1 AND (

@@ -8,10 +8,12 @@ use crate::ops::indexes::{from_index, of_unblocked};
 use crate::sql::{Result, Row, Sql, Tx, sql};
 use crate::{Counts, Outlook, Overview, Status, Timestamp, TypeOverview};
 
-/// Counts the unblocked jobs that aren't due yet, but will be by `$1`. The three counts have to be added up.
+/// Counts the unblocked jobs that aren't due yet, but will be by `$1`. There is one query for each of three indexes,
+/// and the caller adds up their results.
 const DUE: [Sql; 3] = of_unblocked!("SELECT count(*) AS count", "AND scheduled_at > $now AND scheduled_at <= $1");
 
-/// Checks whether any job is running, and whether any job has its own start deadline still to meet or is set aside.
+/// `has_running` is true if any job is running. `has_deadlines` is true if any job is set aside, or if any unblocked
+/// job has its own start deadline and hasn't started yet.
 const OUTLOOK: Sql = sql!(
     "SELECT EXISTS (SELECT 1",
     from_index!(running),

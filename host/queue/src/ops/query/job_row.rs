@@ -70,7 +70,6 @@ pub(super) fn read(row: &dyn Row) -> Result<Job> {
     })
 }
 
-/// Reads `created_at`, `scheduled_at` and `start_by`.
 pub(crate) fn timing(row: &dyn Row) -> Result<Timing> {
     Ok(Timing {
         created_at: row.get("created_at")?,

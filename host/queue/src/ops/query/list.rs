@@ -142,7 +142,8 @@ pub(crate) async fn count(tx: &dyn Tx, notes: &StartNotes<'_>, filter: &Filter, 
     }
     let mut found = 0;
     for (sql, status) in WITH_STATUS.of(&filter.stored_states().collect::<Vec<_>>()) {
-        // A running job that hasn't started is shown as pending, so each running job has to be read. There are few.
+        // A job with the status `running` is shown as pending until its guest starts. Such rows therefore have to be
+        // read and checked one by one. That is cheap, because there are few of them.
         let is_running = status == Some(Status::Running);
         let left = if is_running { usize::MAX } else { limit.saturating_sub(found) };
         let jobs: Vec<JobRef> = tx.all(sql, &[&status, &filter.job_type, &left], |row| row.get("seq")).await?;

@@ -15,7 +15,8 @@ use crate::{Filter, JobTime, Order, Position, Status, Timestamp};
 
 const END: Sql = sql!(r#"SELECT coalesce(max(seq), 0) + 1 AS seq FROM "jobs""#);
 
-/// How many of the newest rows are scanned before an index is used. Scanning this many takes a few milliseconds.
+/// A listing in creation order first scans this many of the newest rows, and looks further only if they don't fill the
+/// page. Scanning this many rows takes a few milliseconds.
 const NEWEST: i64 = 10_000;
 
 /// Lists up to `$5` jobs whose `seq` is in `$1..$2`, newest first, without using an index. `$4` is a type, or NULL for
@@ -58,8 +59,8 @@ const ENDED: Sql = sql!(
 
 const EARLIEST: Timestamp = Timestamp::from_millis(i64::MIN);
 
-/// Returns the next `filter.limit` rows, selected by the status in the database. The caller may still show a `running`
-/// row as pending, if the job is leased but hasn't started.
+/// Returns the positions of the next `filter.limit` jobs in the filter's order. Jobs are selected by their `status`
+/// column, so the result can include `running` jobs that the caller will show as pending because they haven't started.
 pub(super) async fn next(tx: &dyn Tx, filter: &Filter) -> Result<Vec<Position>> {
     let states: Vec<Status> = filter.stored_states().collect();
     let mut found = match filter.order {

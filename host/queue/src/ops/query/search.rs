@@ -144,7 +144,7 @@ async fn from_index(tx: &dyn Tx, filter: &Filter) -> Result<Option<Vec<JobRef>>>
     let read = |row: &dyn Row| row.get("seq");
     let limit = MAX_CANDIDATES + 1;
     let are_unfinished = !filter.states.is_empty() && !filter.states.iter().copied().any(Status::is_terminal);
-    // The index of keys has only unfinished jobs.
+    // The index of unique keys contains only unfinished jobs, so it can't be used if finished jobs may match.
     if are_unfinished && let Some(key) = &filter.key {
         return tx.all(BY_KEY, &[&AnyText(key)], read).await.map(Some);
     }

@@ -8,8 +8,9 @@ use crate::{Filter, Id, JobRef, JobTime, Position, Selected, Status};
 /// Lists up to `$5` jobs with the status `$1` and the type `$2`. Finished jobs are ordered by when they finished, and
 /// other jobs by when they are due.
 ///
-/// Unless `$3` is NULL, a job must have finished between `$3` and `$4` or, if it is unfinished, have been created then.
-/// This condition comes last, so that SQLite can answer from the index alone when `$3` is NULL.
+/// `$3` and `$4` are the start and end of a period, or NULL for no period. A finished job must have finished in that
+/// period, and an unfinished job must have been created in it. This condition comes last in the `WHERE` clause, so that
+/// SQLite can answer from the index alone when `$3` is NULL.
 static EARLIEST: ByStatus = by_status!(
     "SELECT seq, scheduled_at AS at",
     "AND ($3::timestamptz IS NULL OR created_at BETWEEN $3 AND $4) ORDER BY scheduled_at, seq LIMIT $5",
@@ -27,8 +28,8 @@ const CHUNK_SIZE: usize = 10_000;
 pub(crate) async fn select(tx: &dyn Tx, filter: &Filter) -> Result<Selected> {
     let candidates = search::candidates(tx, filter).await?;
 
-    // The `EARLIEST` query can check a period itself, but only one that refers to `JobTime::Latest`. `rest` is the
-    // filter without the conditions that have been handed to the query.
+    // If the filter's period applies to `JobTime::Latest`, the `EARLIEST` query can check it. The period is then passed
+    // to that query and removed from `rest`, which holds the conditions that are checked separately.
     let mut rest = filter.clone();
     let mut period = None;
     if candidates.is_none() && filter.by == JobTime::Latest && filter.since.or(filter.until).is_some() {

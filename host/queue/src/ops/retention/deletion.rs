@@ -7,9 +7,10 @@ use crate::policy::dependency::{CHILDREN_WAIT, PARENT_REMAINS};
 use crate::policy::wait::CREATOR_REMAINS;
 use crate::sql::{Error, Result, Sql, Tx, sql};
 
-/// Finds those of the jobs `$1` that a child still needs as its parent. An unfinished child needs all its parents. A
-/// child that was cancelled by a parent may yet be revived, so it needs the parents that it still waits for or that
-/// have completed.
+/// Finds those of the jobs `$1` that can't be deleted, because one of their children still needs them.
+///
+/// An unfinished child needs all of its parents. A child that was cancelled because of a parent may still be revived.
+/// It therefore needs each parent that it is still waiting for, and each parent that has completed.
 const AWAITED: Sql = sql!(
     r#"
     SELECT seq FROM "jobs" AS job WHERE seq = ANY ($1) AND EXISTS (
@@ -71,7 +72,8 @@ impl Deletion {
         Ok(())
     }
 
-    /// Keeps the jobs that `sql` finds, for `reason`. Returns the rest of `jobs`.
+    /// Returns `jobs` without those that `sql` finds, which must not be deleted. If `sql` finds any, `reason` is added
+    /// to `obstacles`.
     async fn keep(&mut self, tx: &dyn Tx, jobs: &[JobRef], sql: Sql, reason: &str) -> Result<Vec<JobRef>> {
         let kept: HashSet<JobRef> = tx.all(sql, &[&jobs], |row| row.get("seq")).await?.into_iter().collect();
         if !kept.is_empty() {

@@ -44,7 +44,7 @@ pub(crate) struct SearchStart {
     /// When the last search from the start was, and how long it took.
     searched: Instant,
     took: Duration,
-    /// How many jobs all searches have found.
+    /// The total number of jobs that the searches for this type have found so far.
     jobs: usize,
 }
 
@@ -57,8 +57,8 @@ impl SearchStart {
     /// slow search only means that the machine is busy.
     const MANY_JOBS: usize = 10_000;
 
-    /// After a slow search from the start, searches resume midway for this many times as long as it took. For example,
-    /// a search that took 100 ms is repeated after 2 seconds.
+    /// The interval between slow searches from the start of the index, as a multiple of the time that the last one
+    /// took. For example, if it took 100 ms, searches resume midway for the next 2 seconds.
     const SHARE: u32 = 20;
 
     /// Creates the state for a type that hasn't been searched yet.

@@ -51,7 +51,7 @@ const SETTINGS: [&str; 11] = [
 
 const LISTEN: &str = r#"LISTEN "{schema}.{jobs}""#;
 
-/// The extra duties of the connection that listens for other daemons' notifications.
+/// What a connection needs in order to receive other daemons' notifications, and to show that this process is alive.
 pub(crate) struct Listener {
     /// Called with the text of each notification, which is the session key of the store that sent it.
     pub(crate) on_notification: Box<dyn Fn(&str)>,
@@ -69,8 +69,9 @@ pub(crate) struct Names {
 }
 
 impl Names {
-    /// Adapts SQL that is written for a queue named `jobs` to this queue. `"jobs` becomes the table's name, qualified
-    /// with its schema. `{jobs}` and `{schema}` become the bare names.
+    /// Adapts SQL that is written for a queue named `jobs` to this queue. In each quoted name that starts with `jobs`,
+    /// it substitutes the queue's name and adds the schema, so `"jobs__logs"` might become `"app"."mail__logs"`. The
+    /// placeholders `{jobs}` and `{schema}` become the queue's name and the schema's name, without quotes.
     pub(crate) fn put_into(&self, sql: &str) -> String {
         let Self { schema, table } = self;
         sql.replace("\"jobs", &format!("\"{schema}\".\"{table}"))
@@ -180,8 +181,8 @@ impl Connection {
         Ok(response?)
     }
 
-    /// Runs the statements in `begin`, of which the first must begin a transaction. Returns the first value that they
-    /// select, as text.
+    /// Runs the SQL in `begin`, whose first statement must begin a transaction. If the statements return any rows,
+    /// returns the first column of the first row as text.
     ///
     /// Behind a pooler, every method except [`batch`](Self::batch) and [`text`](Self::text) must be called inside a
     /// transaction.
@@ -249,7 +250,8 @@ impl Connection {
         Ok(self.client.copy_in(&self.names.put_into(sql)).await?)
     }
 
-    /// Returns the name and kind of each column of `table`. Name the table as if the queue were called `jobs`.
+    /// Returns the name and kind of each column of `table`. Pass the name that the table has in a queue called `jobs`,
+    /// such as `jobs__logs`.
     pub(crate) async fn columns(&self, table: &str) -> Result<Vec<(String, ColumnKind)>> {
         let statement = self.client.prepare(&self.names.put_into(&format!(r#"SELECT * FROM "{table}""#))).await?;
         let columns = statement.columns().iter();

@@ -12,7 +12,7 @@ use crate::sqlite::files::export::Value;
 pub(crate) enum ColumnKind {
     Plain,
     Boolean,
-    /// Milliseconds since 1970 in SQLite.
+    /// A timestamp, which SQLite stores as milliseconds since 1970.
     Time,
     /// Text that may contain NUL, and is stored escaped.
     AnyText,

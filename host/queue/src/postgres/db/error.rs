@@ -10,7 +10,6 @@ use crate::StoreError;
 
 pub(crate) type Result<T, E = Error> = std::result::Result<T, E>;
 
-/// Why an operation failed.
 #[derive(Debug, Error)]
 pub(crate) enum Error {
     /// The server reported an error, or the connection failed.
@@ -25,7 +24,8 @@ pub(crate) enum Error {
 }
 
 impl Error {
-    /// Returns whether the error was caused by the rows that one command wrote, rather than by the database.
+    /// Returns whether the error was caused by the data that a command wrote, as with a constraint violation or an
+    /// invalid value, rather than by a problem with the server or the connection.
     pub(crate) fn is_about_the_rows(&self) -> bool {
         match self {
             Self::Refused(_) => true,

@@ -104,8 +104,8 @@ impl Link {
         self.connection = None;
     }
 
-    /// Returns whether a call should go on waiting for the server. The time limit runs from the first call of this
-    /// method since the link last connected.
+    /// Returns whether to keep trying to reach the server. The first call after the connection is lost starts a timer,
+    /// and the result is `true` until `TIMEOUT` has passed. Reconnecting resets the timer.
     pub(crate) fn may_retry(&mut self) -> bool {
         self.lost.get_or_insert_with(Instant::now).elapsed() < TIMEOUT
     }

@@ -28,7 +28,8 @@ pub(crate) struct Session {
     shared: Rc<Shared>,
 }
 
-/// State that all `Session`s of a transaction share. The writer also keeps it from one transaction to the next.
+/// State that all `Session`s of a transaction share. The writer task uses the same value for all its transactions, so
+/// that each claim can continue from the positions that earlier claims reached.
 #[derive(Default)]
 pub(crate) struct Shared {
     /// Attempts that ended in this transaction and are not written to the activity table yet.
@@ -72,7 +73,7 @@ impl Session {
         self.now.get()
     }
 
-    /// Reads the clock again, after a wait.
+    /// Reads the clock again and updates `now`. Call this after waiting for a lock, when `now` may be out of date.
     pub(crate) async fn tick(&self) -> Result<()> {
         self.now.set(time_of(&self.connection, self.connection.text(NOW).await?));
         Ok(())

@@ -24,7 +24,7 @@ use x509_cert::der::{Decode, Encode};
 pub(crate) struct Tls {
     pub(crate) mode: SslMode,
     pub(crate) verify: Verify,
-    /// A file with the authorities that may have signed the server's certificate; `None`: those of the system.
+    /// A file with the certificate authorities to trust. If `None`, the system's authorities are trusted.
     pub(crate) roots: Option<PathBuf>,
     pub(crate) client: Option<ClientCertificate>,
 }
@@ -117,8 +117,9 @@ impl ServerCertVerifier for Verifier {
         let parsed = || ParsedCertificate::try_from(certificate);
         match self.verify {
             Verify::Nothing => {}
-            // `openssl req -x509` marks a self-signed certificate as an authority, which rustls refuses for a server
-            // (https://github.com/rustls/webpki/issues/205). This arm can go once rustls accepts them.
+            // If the server presents a certificate that is itself trusted, check only its dates. `openssl req -x509`
+            // marks a self-signed certificate as an authority, and rustls refuses such a certificate from a server
+            // (https://github.com/rustls/webpki/issues/205). This arm can go once rustls accepts it.
             _ if self.trusted.iter().any(|trusted| trusted == certificate) => check_validity(certificate, now)?,
             _ => verify_server_cert_signed_by_trust_anchor(
                 &parsed()?,
@@ -174,8 +175,8 @@ impl ServerCertVerifier for Verifier {
     }
 }
 
-/// Parses a certificate. `openssl x509 -req` writes X.509 version 1 by default, which rustls refuses
-/// (<https://github.com/rustls/webpki/issues/29>). This can go once rustls accepts that version.
+/// Parses a certificate with `x509_cert`, because rustls refuses X.509 version 1, which `openssl x509 -req` writes by
+/// default (<https://github.com/rustls/webpki/issues/29>). This function can go once rustls accepts that version.
 fn parse(certificate: &CertificateDer<'_>) -> Result<Certificate, CertificateError> {
     Certificate::from_der(certificate).map_err(|_| CertificateError::BadEncoding)
 }

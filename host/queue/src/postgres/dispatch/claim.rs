@@ -53,7 +53,7 @@ pub(crate) async fn claim(db: &Session, claim: &Claim) -> error::Result<Claims> 
 
 struct PostgresClaim<'a> {
     db: &'a Session,
-    /// Whether this claim has taken [`locks::LIMITS`].
+    /// Whether this claim holds [`locks::LIMITS`], the lock that makes claims with limits or groups run one at a time.
     is_locked: bool,
     wanted: WantedTypes,
 }

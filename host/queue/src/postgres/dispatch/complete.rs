@@ -31,8 +31,8 @@ const COMPLETE_MANY: Sql = sql!(
     SELECT call FROM ended"#
 );
 
-/// Completes a job for each receipt and result in `calls`, and returns whether each lease was still held. The attempts
-/// must have no follow-up jobs and not count towards a trial. [`end_attempt::complete`] handles those that do.
+/// Completes a job for each receipt and result in `calls`, and returns whether each lease was still held. An attempt
+/// that has follow-up jobs or counts towards a trial must be passed to [`end_attempt::complete`] instead.
 pub(crate) async fn many(tx: &dyn Tx, calls: &[(Receipt, String)]) -> Result<Vec<AttemptWrite>> {
     // Sorting by job makes all daemons lock the rows in the same order, which prevents deadlocks.
     let mut sorted: Vec<(usize, &Receipt, &str)> =

@@ -70,7 +70,8 @@ struct Leased {
     job: Claimed,
 }
 
-/// The jobs of one type and priority that a claim has picked: the position of the first, and how many there are.
+/// The jobs that a claim has picked from one type at one priority. `first` is the position of the first picked job, and
+/// `jobs` is the number of picked jobs.
 struct Lane {
     first: ClaimPosition,
     jobs: i64,
@@ -81,8 +82,8 @@ pub(super) async fn one(db: &Session, claim: &Claim, job: JobRef) -> Result<Opti
     Ok(lease_row(db, claim, job).await?.pop().map(|leased| leased.job))
 }
 
-/// Leases up to as many jobs of each type and priority as were picked, and returns them in claim order. If a picked job
-/// is locked, a later one may take its place.
+/// Leases the jobs in `picks`, and returns them in claim order. If another transaction has locked a picked job, a later
+/// job of the same type and priority may be leased in its place.
 pub(super) async fn batch(db: &Session, claim: &Claim, picks: &[Pick]) -> Result<Vec<Claimed>> {
     let lease = async |picks: &[Pick]| match picks {
         // After the database has refused a write, the transaction is repeated to find the job that caused it. Lease

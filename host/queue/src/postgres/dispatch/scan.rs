@@ -69,8 +69,8 @@ struct Search<'a> {
     start: Option<ClaimPosition>,
 }
 
-/// Reads the due jobs of each wanted type into its `Scan`. It reads enough for the whole claim, so that no scan has to
-/// be continued.
+/// Reads the due jobs of each wanted type into that type's `Scan`. Each `Scan` receives as many jobs as the claim could
+/// take, so it never has to be refilled.
 pub(super) async fn fill<'a>(
     db: &Session,
     scans: impl Iterator<Item = (&'a Want, &'a mut Scan<()>)>,

@@ -17,9 +17,9 @@ const BASELINE: i64 = 11;
 
 const LATEST: i64 = BASELINE + MIGRATIONS.len() as i64 - 1;
 
-/// A jobq can use the migrated tables if it knows at least this schema version. While the number stays the same, old
-/// daemons can keep running during an upgrade. A migration that breaks the previous release must raise it, and must
-/// begin with `refuse_older_daemons.sql`.
+/// The lowest schema version that a release of jobq must know in order to use the fully migrated tables. As long as
+/// this number stays the same, old daemons can keep running during an upgrade. A migration that breaks the previous
+/// release must raise this number, and must begin with `refuse_older_daemons.sql`.
 const COMPATIBLE_WITH: i64 = 12;
 
 /// Creates the PostgreSQL schema and its table `jobq_queues`, which lists the queues in it with their versions.
@@ -135,7 +135,8 @@ async fn run_missing(db: &Connection, mode: OpenMode) -> Result<(), OpenError> {
 }
 
 async fn apply(db: &Connection, migrations: &[&'static str]) -> Result<(), OpenError> {
-    // Another process, possibly a newer version, may have migrated the queue first.
+    // The list is empty if another process migrated the queue while this one waited for the lock. That process may be a
+    // newer jobq, so don't overwrite the version that it has registered.
     if migrations.is_empty() {
         return Ok(());
     }

@@ -25,7 +25,8 @@ pub(crate) trait AnyCommand: Any + Send {
     fn refuse(&mut self, error: Error);
     fn reply(self: Box<Self>, committed: &Result<(), StoreError>);
 
-    /// Adds another command of the same operation, if the two can run as one. Otherwise returns it.
+    /// Merges `other` into this command and returns `None`, if both are calls of the same operation and can run
+    /// together. Otherwise, gives `other` back.
     fn join(&mut self, other: Box<dyn AnyCommand>) -> Option<Box<dyn AnyCommand>> {
         Some(other)
     }

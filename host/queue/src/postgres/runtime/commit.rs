@@ -16,8 +16,9 @@ use crate::postgres::db::link::Link;
 use crate::postgres::db::session::Session;
 use crate::sql::{Sql, sql};
 
-/// Inserts `$1` as this transaction's mark, and returns the server's id for the transaction. A transaction that has
-/// written nothing has no id, so it inserts nothing and gets no row back.
+/// Inserts the number `$1` into `jobs__commits`, so that the row's presence later shows whether this transaction
+/// committed. Returns the server's id for the transaction. If the transaction has written nothing, it has no id, and
+/// the statement inserts nothing and returns no row.
 const LEAVE: Sql = sql!(
     r#"
 INSERT INTO "jobs__commits" (mark) SELECT $1 WHERE pg_current_xact_id_if_assigned() IS NOT NULL

@@ -18,7 +18,6 @@ use crate::sql::LocalFuture;
 /// How often a reader runs `upkeep::run`, which updates the stored job counts and merges activity rows.
 const UPKEEP_INTERVAL: Duration = Duration::from_secs(5);
 
-/// How a transaction begins and ends.
 #[derive(Clone, Copy, Debug)]
 struct Mode {
     begin: &'static str,
@@ -47,7 +46,7 @@ impl Readers {
         (Self { calls: Mutex::new(Some(calls)) }, waiting)
     }
 
-    /// Runs `read` in one snapshot. It may run again on another connection.
+    /// Runs `read` in one snapshot of the database. After a conflict or a lost connection, `read` may be called again.
     pub(crate) async fn read<T, F>(&self, read: F) -> Result<T, StoreError>
     where
         F: AsyncFn(&Session) -> Result<T> + Send + 'static,
@@ -118,8 +117,8 @@ impl Reader {
         }
     }
 
-    /// Updates the stored statistics if this store has written anything since this was last done. Other daemons do the
-    /// same after their own writes.
+    /// Updates the stored statistics, unless this store has written nothing since their last update. Writes by other
+    /// daemons can be ignored here, because each daemon updates the statistics after its own writes.
     async fn run_upkeep(&mut self) {
         self.next_upkeep = Instant::now() + UPKEEP_INTERVAL;
         if self.changes.take_dirty()

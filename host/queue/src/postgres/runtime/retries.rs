@@ -14,7 +14,8 @@ const MAX_RETRIES: u32 = 20;
 #[derive(Debug, Default)]
 pub(crate) struct Retries {
     conflicts: u32,
-    /// Lost connections are limited too, because the transaction itself may be crashing the server.
+    /// The number of retries after a lost connection. They are limited, because the transaction itself may be what
+    /// crashes the server.
     losses: u32,
     /// A timeout is retried only once. A new connection helps if the server process was stuck, but not if the statement
     /// is just too slow.

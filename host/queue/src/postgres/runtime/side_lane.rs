@@ -24,7 +24,8 @@ const CONNECTIONS: usize = 3;
 /// How long one try waits for a lock.
 const LOCK_TIMEOUT: Duration = Duration::from_millis(250);
 
-/// How long one try waits for a lock while other commands are waiting for a connection.
+/// Replaces `LOCK_TIMEOUT` while other commands are waiting for a connection. It is shorter, so that a blocked command
+/// soon frees its connection for them.
 const CROWDED_LOCK_TIMEOUT: Duration = Duration::from_millis(10);
 
 /// How long a command can stay blocked before it fails with [`StoreError::Busy`].

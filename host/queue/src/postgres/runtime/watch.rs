@@ -42,8 +42,8 @@ pub(crate) struct ChangeWatcher {
     cursor: watch::Receiver<ChangeCursor>,
     /// Asks the store's thread to check the jobs table's sequence for inserts by other processes.
     poll_requested: Arc<Notify>,
-    /// When a poll was last requested. It is kept between calls, because each call may end before a poll is due, and
-    /// there would then never be one.
+    /// When a poll was last requested. The poll interval is measured from this time. If each call of `wait_for_change`
+    /// started its own timer, a series of short calls would never poll.
     polled_at: parking_lot::Mutex<Instant>,
 }
 
@@ -97,7 +97,7 @@ impl ChangeWatcher {
 pub(crate) struct Changes {
     sender: watch::Sender<ChangeCursor>,
     poll_requested: Arc<Notify>,
-    /// Notified after each write of this store, so that other daemons are told.
+    /// Notified after each write by this store. It wakes the loop that sends a `NOTIFY` to the other daemons.
     own: Arc<Notify>,
     /// Whether this store has made its last write.
     closed: watch::Sender<bool>,
@@ -152,8 +152,8 @@ impl Changes {
         };
         // Behind a pooler or on a standby, no notifications arrive.
         let is_deaf = options.url.is_pooled() || is_standby;
-        // Other processes can tell that this daemon is alive only while the listening connection is open. When that
-        // connection ends, it therefore requests a poll, which reconnects.
+        // Other processes can tell that this daemon is alive only while the listening connection is open, so it must be
+        // reopened promptly. `ended` therefore requests a poll, and the poll reconnects.
         let listener =
             Listener { on_notification: Box::new(on_notification), ended: self.poll_requested.clone(), session_key };
         let mut link = if is_standby {

@@ -72,7 +72,7 @@ impl Writer {
         *self.shared.long_poll.lock() = Some(claim);
     }
 
-    /// Runs `write` in the next transaction. It may run again, after that transaction was rolled back.
+    /// Runs `write` in the next transaction. If that transaction is rolled back and retried, `write` is called again.
     pub(crate) async fn write<R, T, W>(&self, order: BatchOrder, request: R, write: W) -> Result<T, StoreError>
     where
         R: Send + 'static,
@@ -91,7 +91,8 @@ impl Writer {
         W: AsyncFn(&Session, &R) -> Result<()> + Send + 'static,
     {
         let (reply, received) = oneshot::channel();
-        // If the writer is closed, the reply is dropped.
+        // Sending fails only if the writer is closed. The write is then skipped, and the task below ends without
+        // logging.
         _ = self.send(Box::new(Command::new(BatchOrder::Alone, request, write, reply)));
         tokio::spawn(async {
             if let Ok(Err(error)) = received.await {
@@ -220,7 +221,8 @@ impl WriterTask {
                     mode = Mode::Isolated;
                     *batch = std::mem::take(batch).into_iter().flat_map(AnyCommand::split).collect();
                 }
-                // The commit itself is blocked, for example by a migration.
+                // Even in `Mode::Isolated`, the transaction as a whole can be blocked, for example by a migration. Pass
+                // all commands to the side lane, which retries them on other connections.
                 Err(error) if error.is_conflict() => {
                     for command in batch.drain(..) {
                         self.side_lane.add(command);

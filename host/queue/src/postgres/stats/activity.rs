@@ -41,8 +41,8 @@ const OLD: Sql = sql!(
 DELETE FROM "jobs__activity" WHERE length = $1 AND start < $2 RETURNING length, start, type, enqueued, counts"#
 );
 
-/// Lists the job types that are counted under their own name, rather than under `Activity::OTHER_TYPES`. Each has a row
-/// with `length = 0`, which holds its totals from before the oldest period.
+/// Lists the job types that are counted under their own name, rather than under `Activity::OTHER_TYPES`. Each such type
+/// has a row with `length = 0`, which accumulates the counts of the periods that are too old to be kept.
 const KNOWN_TYPES: Sql = sql!(r#"SELECT DISTINCT type FROM "jobs__activity" WHERE length = 0"#);
 
 /// Deletes the totals (`length = 0`) of the types that have no other rows. Periods are kept for a week, so these types

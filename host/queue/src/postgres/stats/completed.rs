@@ -12,8 +12,8 @@ use crate::postgres::db::session::Session;
 use crate::postgres::db::value::count_in;
 use crate::sql::{Sql, sql};
 
-/// Returns the number of completed jobs: the count in `jobs__counted`, plus the jobs that completed after the position
-/// up to which it counts (the watermark).
+/// Returns the number of completed jobs. `jobs__counted` stores the count up to a certain `(completed_at, seq)`, called
+/// the watermark. The statement adds the jobs that completed after the watermark.
 const COMPLETED: Sql = sql!(
     r#"
 SELECT (SELECT coalesce(sum(completed), 0)::bigint FROM "jobs__counted") + (

@@ -155,8 +155,8 @@ impl Settings {
         self.get(option).unwrap_or_default().split(',')
     }
 
-    /// Builds the driver's configuration from the options that it implements, by having it parse them as `name='value'`
-    /// pairs.
+    /// Builds the `tokio_postgres` configuration. The options that the driver implements itself are formatted as
+    /// `name='value'` pairs, which the driver then parses.
     fn config(&self) -> Result<Config, PostgresUrlError> {
         let options = OPTIONS.iter().filter(|(.., support)| *support == Support::Driver);
         let quoted = |value: &str| value.replace('\\', "\\\\").replace('\'', "\\'");

@@ -35,8 +35,8 @@ fn password(mut line: &str, login: &Login<'_>) -> Option<String> {
     Some(field(line).0)
 }
 
-/// Splits a line at its first unescaped colon. Returns the field before it, with the escapes removed, and the rest of
-/// the line, or `None` if there is no such colon.
+/// Splits a line at its first unescaped colon. Returns the field before the colon, with the escapes removed, and the
+/// rest of the line. If there is no such colon, the whole line is the field and the rest is `None`.
 fn field(line: &str) -> (String, Option<&str>) {
     let mut value = String::new();
     let mut rest = line.chars();

@@ -7,8 +7,8 @@ use rusqlite::{Connection, Result};
 
 use super::error;
 
-/// How long SQLite retries a lock by itself before it returns "busy". It has to return now and then, so that the wait
-/// can be logged.
+/// How long SQLite's busy handler waits for a lock before the statement fails as "busy". `LockWait::retry` can then log
+/// that it is still waiting, and run the statement again.
 const SQLITE_WAIT: Duration = Duration::from_secs(1);
 
 /// How often the warning about waiting for the lock is repeated.
@@ -40,7 +40,8 @@ impl LockWait {
         Self { limit, first_notice: Duration::from_secs(1) }
     }
 
-    /// Makes `connection` retry by itself for up to a second, every millisecond.
+    /// Makes SQLite wait when `connection` needs a lock that is taken. It tries again about every millisecond for up to
+    /// a second. If `limit` is shorter than a second, SQLite's own busy timeout is set to `limit` instead.
     pub(crate) fn set(&self, connection: &mut Connection) -> Result<()> {
         match self.limit {
             Some(limit) if limit < SQLITE_WAIT => connection.busy_timeout(limit),
@@ -66,7 +67,8 @@ impl LockWait {
                 tracing::warn!(seconds, "waiting for another process that holds the database's lock");
                 reminder = waited + LOG_INTERVAL;
             }
-            // Some statements return "busy" at once, whatever the busy handler.
+            // Some statements return "busy" at once, without calling the busy handler. Pause so that the loop doesn't
+            // spin.
             thread::sleep(pause());
         }
     }

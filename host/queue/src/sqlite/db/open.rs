@@ -59,7 +59,7 @@ pub(crate) fn checkpointer(database: &Path) -> Result<Connection> {
     let connection = Connection::open_with_flags(database, flags)?;
     connection.pragma_update(None, "wal_autocheckpoint", 0)?;
     connection.pragma_update(None, "ignore_check_constraints", true)?;
-    // Closing the connection must not run a checkpoint, because that one couldn't be interrupted.
+    // Turn off the checkpoint that SQLite runs when a connection closes, because it can't be interrupted.
     connection.set_db_config(DbConfig::SQLITE_DBCONFIG_NO_CKPT_ON_CLOSE, true)?;
     connection.busy_timeout(READ_BUSY_TIMEOUT)?;
     Ok(connection)
@@ -143,7 +143,7 @@ fn connect(options: &QueueOptions) -> Result<Connection, OpenError> {
         Durability::Normal => 1,
     };
     set(&connection, "synchronous", synchronous)?;
-    // The writer and the checkpoint thread decide when to checkpoint.
+    // Turn off automatic checkpoints, because jobq's writer and checkpoint thread decide when to run one.
     set(&connection, "wal_autocheckpoint", 0)?;
     set(&connection, "journal_size_limit", 64 << 20)?;
     // A negative size is in KiB, so this is 8 MiB. Most commits scan the whole cache, so a larger one is slower.

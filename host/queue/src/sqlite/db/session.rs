@@ -17,7 +17,8 @@ use crate::policy::round_robin::Cursor;
 use crate::sql::{self, OnRow, Sql, sql};
 use crate::{JobRef, JobType, ManualClock, Timestamp};
 
-/// Runs SQL that is written for a queue named `jobs`.
+/// Runs statements on a connection, and holds the state of its current transaction. Statements are written as if the
+/// queue were named `jobs`, and the session substitutes the real name.
 pub(crate) struct Session<'c> {
     connection: &'c Connection,
     table: &'c TableName,

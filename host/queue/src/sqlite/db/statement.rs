@@ -7,8 +7,8 @@ use crate::sql::dialect::{Dialect, ROWS, Translated};
 use crate::sql::{self, OnRow, Params, Row, Sql, Value};
 use crate::{TableName, Timestamp};
 
-/// How many rows an `INSERT` takes at once. Each run of a statement opens every index of the table, which costs about
-/// as much as inserting a row.
+/// How many rows one run of a multi-row `INSERT` adds. Inserting several at once is faster, because each run opens
+/// every index of the table, which costs about as much as inserting a row.
 const ROWS_AT_ONCE: usize = 16;
 
 pub(super) struct Statement<'c> {
@@ -117,7 +117,7 @@ impl Row for NamedRow<'_> {
     fn value(&self, column: &str) -> sql::Result<Value<'_>> {
         let index = self.columns.iter().position(|name| name == column);
         Ok(match self.row.get_ref(index.ok_or_else(|| rusqlite::Error::InvalidColumnName(column.to_owned()))?)? {
-            // The tables are STRICT and have no column of floats.
+            // `Real` doesn't occur, because the tables are STRICT and have no floating-point columns.
             ValueRef::Null | ValueRef::Real(_) => Value::Null,
             ValueRef::Integer(number) => Value::Integer(number),
             ValueRef::Text(text) => Value::Text(text),

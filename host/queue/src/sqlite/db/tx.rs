@@ -77,7 +77,8 @@ impl Tx for Session<'_> {
     }
 }
 
-/// Runs a shared operation to its end. It never has to wait, because SQLite's statements block the thread instead.
+/// Runs one of the async operations that both databases share, and returns its result. A single poll is enough, because
+/// SQLite's statements block the thread instead of returning `Pending`.
 pub(crate) fn block_on<T>(operation: impl Future<Output = Result<T>>) -> rusqlite::Result<T> {
     match pin!(operation).poll(&mut Context::from_waker(Waker::noop())) {
         Poll::Ready(result) => Ok(result?),

@@ -75,7 +75,8 @@ pub(crate) fn claim(db: &Session<'_>, claim: &Claim) -> rusqlite::Result<Claims>
     block_on(planner::claim(SqliteClaim { db, has_groups: false }, claim))
 }
 
-/// Returns the result of the claim if it would write nothing, so that the write lock isn't needed.
+/// Tries to answer the claim by only reading, which avoids taking the write lock. Returns `None` if the claim has to
+/// write, for example because there is a job to lease.
 pub(crate) fn precheck(db: &Session<'_>, claim: &Claim) -> rusqlite::Result<Option<Claims>> {
     block_on(planner::precheck(SqliteClaim { db, has_groups: false }, claim))
 }

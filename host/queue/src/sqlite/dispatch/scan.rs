@@ -39,8 +39,8 @@ pub(super) struct ScanState {
     priority: i64,
     /// Whether `priority` may have more due jobs.
     has_more: bool,
-    /// The `LIMIT` of the latest read. Jobs of other types may take most of the claim's slots, so it starts at 1 and
-    /// doubles with each read to avoid reading jobs in vain.
+    /// The `LIMIT` of the latest read. It starts at 1 and doubles with each read. Jobs of other types may take most of
+    /// the claim's slots, so a large first read would often be wasted.
     batch_size: usize,
 }
 

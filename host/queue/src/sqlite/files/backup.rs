@@ -63,7 +63,7 @@ fn copy(connection: &rusqlite::Connection, partial: &Path) -> Result<u64, Backup
     file.sync_all().and_then(|()| file.metadata()).map(|found| found.len()).map_err(unwritable)
 }
 
-/// Gives the complete copy its name, unless another file has taken it.
+/// Renames the finished backup from `partial` to `to`, and syncs the directory. Fails if `to` already exists.
 fn publish(partial: &Path, to: &Path) -> Result<(), BackupError> {
     renameat_with(CWD, partial, CWD, to, RenameFlags::NOREPLACE).map_err(|error| match error {
         rustix::io::Errno::EXIST => BackupError::Exists(to.to_owned()),

@@ -28,7 +28,8 @@ const SALT: u64 = 16;
 /// A file's device and inode numbers, which change if another file takes its place.
 type Identity = (u64, u64);
 
-/// The files as they were when the database was opened, and the first fatal error.
+/// Tracks the database file and its `-wal` and `-shm` files, to detect when one is deleted or replaced. It also
+/// remembers the store's first fatal error.
 pub(crate) struct DbFiles {
     /// The database's path as the caller gave it, which may be a symbolic link.
     named: PathBuf,
@@ -89,7 +90,8 @@ impl DbFiles {
     ///
     /// # Errors
     ///
-    /// [`StoreError::Gone`] when a file is missing or was replaced; otherwise the first fatal error, if there was one.
+    /// If a fatal error was recorded earlier, returns that error without checking the files. Otherwise, returns
+    /// [`StoreError::Gone`] if a file is missing or was replaced.
     pub(crate) fn check(&self) -> Result<(), StoreError> {
         if let Some(fatal) = self.fatal.get() {
             return Err(fatal.clone());

@@ -26,8 +26,8 @@ pub(crate) struct Export {
 }
 
 impl Export {
-    /// Opens an existing queue, brings its tables to the newest version and locks the file for writers. This function
-    /// blocks.
+    /// Opens an existing queue and migrates its tables. Then takes the write lock, so that no other connection can
+    /// change the file. This function blocks.
     pub(crate) fn begin(options: &QueueOptions) -> Result<Self> {
         let connection = open::writer(options, OpenMode::Existing)?;
         connection.execute_batch("BEGIN IMMEDIATE")?;

@@ -15,9 +15,9 @@ pub(crate) struct FileStamp {
 
 /// The database file's modification time and size, and the state of the log just before and just after they were read.
 ///
-/// The log is read twice so that no finished checkpoint is missed. If a checkpoint changed the file between two
-/// snapshots, then it is either still running, or has changed the log's state between the earlier snapshot's `before`
-/// and the later snapshot's `after`.
+/// Comparing two snapshots must reveal every finished checkpoint that changed the file between them. The earlier
+/// snapshot's `before` and the later snapshot's `after` enclose both readings of the file, so such a checkpoint shows
+/// up as a difference between those two states.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct FileSnapshot {
     pub(crate) before: LogState,

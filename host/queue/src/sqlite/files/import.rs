@@ -9,7 +9,8 @@ use crate::sqlite::open_error::OpenError;
 use crate::sqlite::options::QueueOptions;
 use crate::{OpenMode, TableName};
 
-/// Keeps the rename from updating foreign keys and views, so that they refer to the new queue afterwards.
+/// Stops SQLite from rewriting foreign keys and views when `RENAME` renames the old table. They keep the original table
+/// name, and so refer to the new queue once it has been created under that name.
 const KEEP_REFERENCES: &str = "PRAGMA foreign_keys = off; PRAGMA legacy_alter_table = on";
 
 const RENAME: &str = r#"ALTER TABLE "jobs" RENAME TO "jobs_before_import""#;

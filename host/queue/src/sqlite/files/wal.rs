@@ -7,7 +7,7 @@ use rusqlite::{Result, Row};
 /// Measures the log without changing it. That takes about 2 µs.
 pub(crate) const MEASURE: &str = "PRAGMA wal_checkpoint(NOOP)";
 
-/// Checkpoints the pages that no reader still needs, without waiting for any lock.
+/// Copies as many pages from the log to the database as it can without waiting for readers or writers.
 pub(crate) const CHECKPOINT: &str = "PRAGMA wal_checkpoint(PASSIVE)";
 
 /// Checkpoints everything and empties the log. Returns without doing so if a reader or a writer uses it.
@@ -20,12 +20,12 @@ const CHECKPOINT_THRESHOLD: u32 = 1000;
 /// on even a small checkpoint is worthwhile.
 const OVERDUE: u32 = 4 * CHECKPOINT_THRESHOLD;
 
-/// If more pages than this (16 MB) are waiting for a checkpoint, the checkpoint thread runs it. On a busy disk, it
-/// would stall the writer for a tenth of a second.
+/// If more pages than this (16 MB) are waiting, the writer leaves the checkpoint to the checkpoint thread. On a busy
+/// disk, such a large checkpoint would stall the writer for a tenth of a second.
 const LARGE: u32 = 4 * CHECKPOINT_THRESHOLD;
 
-/// Pages that have just been written don't count when deciding whether a checkpoint is too large for the writer. This
-/// is the most pages (256 MiB) that are exempt in this way.
+/// The writer checkpoints up to `LARGE` pages itself, plus the pages that were written since the log was last measured.
+/// This is the upper limit (256 MiB) on those additional pages.
 const MAX_BURST: u32 = 65_536;
 
 /// The size of the log, in pages.
@@ -78,7 +78,8 @@ impl WalSize {
         self.length.saturating_sub(self.checkpointed)
     }
 
-    /// A lower bound for the pages written since `before`. The log may have been checkpointed or reset in between.
+    /// Returns how many pages were written to the log since `before`. The result may be too low if the log was
+    /// checkpointed or reset in between.
     fn pages_since(self, before: Self) -> u32 {
         self.length.saturating_sub(before.length).max(self.left().saturating_sub(before.left()))
     }

@@ -21,7 +21,8 @@ const COLUMNS: [&str; 13] = [
     "created_at",
 ];
 
-/// Returns whether `table` has the columns that an import needs, and no `seq` as a queue would.
+/// Returns whether `table` has all the columns that an import needs. A table with a `seq` column is rejected, because
+/// that column suggests that the table is already a jobq queue.
 pub(super) fn is_importable(connection: &Connection, table: &TableName) -> Result<bool> {
     let mut statement = connection.prepare("SELECT lower(name) FROM pragma_table_info(?1)")?;
     let columns: Vec<String> = statement.query_map([table.as_str()], |row| row.get(0))?.collect::<Result<_>>()?;

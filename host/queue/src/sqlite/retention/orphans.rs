@@ -31,10 +31,10 @@ macro_rules! tables {
 
 const TABLES: [(Sql, Sql); 4] = tables!("jobs__attempts", "jobs__logs", "jobs__steps", "jobs__signals");
 
-/// How many jobs one slice checks in each table. That takes a few milliseconds.
+/// How many jobs one call of `find` checks in each table. Checking this many takes a few milliseconds.
 const SLICE: usize = 2_000;
 
-/// How far the scan of each table has come. It starts over at the end.
+/// The last `seq` that was checked in each of `TABLES`. When the scan reaches the end of a table, it starts over.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct OrphanCursor([i64; TABLES.len()]);
 
@@ -44,7 +44,8 @@ impl Default for OrphanCursor {
     }
 }
 
-/// Checks the next `SLICE` jobs in each table. Returns the jobs that are gone, and where the next call continues.
+/// Finds jobs that no longer exist but still have rows in one of `TABLES`. Checks the next `SLICE` values of `seq` in
+/// each table, and also returns the cursor for the next call.
 pub(crate) fn find(db: &Session<'_>, mut cursor: OrphanCursor) -> Result<(Vec<JobRef>, OrphanCursor)> {
     let mut orphans = Vec::new();
     for ((scan, _), after) in TABLES.into_iter().zip(&mut cursor.0) {

@@ -30,7 +30,6 @@ const RECOUNT_INTERVAL: Duration = Duration::from_secs(3600);
 /// How many expired jobs `prune` reads with one query.
 const STRIDE: usize = 100;
 
-/// The arguments of one call of `prune`.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Prune {
     pub(crate) limit: usize,
@@ -62,7 +61,8 @@ pub(crate) fn prune(db: &Session<'_>, prune: &Prune) -> Result<(Pruned, PruneCur
     Ok((pruned, if more { cursor } else { PruneCursor::default() }))
 }
 
-/// Returns an empty result if no job is old enough to delete, so that the write lock isn't needed.
+/// Checks whether `prune` has anything to do, without taking the write lock. If no job is old enough to delete, returns
+/// the empty result that `prune` would give. Returns `None` if `prune` has to run.
 pub(crate) fn precheck(db: &Session<'_>, prune: &Prune) -> Result<Option<(Pruned, PruneCursor)>> {
     let mut cursor = prune.from;
     let nothing = block_on(old::next(db, &mut cursor, 1))?.is_empty();

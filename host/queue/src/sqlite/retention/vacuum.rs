@@ -19,7 +19,8 @@ const KEPT: i64 = 1000;
 /// The value of `PRAGMA auto_vacuum` that means incremental.
 const INCREMENTAL: i64 = 2;
 
-/// Returns whether the file can shrink, and more of it is free than both 4 MB and a tenth of its size.
+/// Returns whether the file should be shrunk. Incremental vacuum must be enabled, and the free pages must add up to
+/// more than 4 MB and to more than a tenth of the file.
 pub(crate) fn is_needed(db: &Session<'_>) -> Result<bool> {
     let is_needed = db.first(PAGES, [], |row| {
         let mode: i64 = row.get(0)?;

@@ -49,8 +49,9 @@ const SINCE: Sql = sql!(r#"SELECT start, type, counts FROM "jobs__activity" WHER
 /// How many rows of each period length one call of `fold` merges into longer periods. That takes a few milliseconds.
 const MAX_FOLDED: i64 = 500;
 
-/// New jobs reach the activity table only after a delay, so `read` counts them from their own rows. It counts at most
-/// this many, which is too few only just after a very large insert.
+/// The maximum number of new jobs that `read` counts from their rows in `jobs`. It has to count them there, because new
+/// jobs are added to the activity table only after a delay. Just after an insert of more jobs than this, `read` reports
+/// too few enqueued jobs.
 const MAX_READ: i64 = 100_000;
 
 /// Adds the attempts that have ended in this transaction to the activity table.

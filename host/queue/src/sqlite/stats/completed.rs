@@ -60,10 +60,11 @@ UPDATE "jobs__counted" SET completed = completed + ?1, corrections = corrections
 /// land after the watermark, and are counted.
 const MARGIN: Duration = Duration::from_secs(10);
 
-/// How many jobs one call counts. That takes a few milliseconds.
+/// The maximum number of jobs that one call of `count` adds to the stored count. Counting this many takes a few
+/// milliseconds.
 const MAX_COUNTED: i64 = 20_000;
 
-/// A position in the index: `completed_at` and `seq`.
+/// A position in the index `jobs__done`, given as a job's `completed_at` and `seq`.
 type Watermark = (i64, i64);
 
 /// Adds newly completed jobs to the stored count, and moves the watermark past them. Returns whether there may be more.

@@ -25,8 +25,9 @@ const SET_COUNTED: Sql = sql!(r#"UPDATE "jobs__counted" SET seq = ?1, completed 
 pub(crate) struct NewJobs {
     pub(crate) tally: Tally,
     pub(crate) count: i64,
-    /// How many of the jobs completed so long ago that the count of completed jobs has already moved past them. They
-    /// must be added to that count separately.
+    /// How many of these jobs have a `completed_at` at or before the watermark, the point up to which completed jobs
+    /// have been counted. The `completed` module only looks after the watermark, so `set_counted` adds these jobs to
+    /// the count of completed jobs.
     pub(crate) completed: i64,
     last: Option<i64>,
 }

@@ -6,7 +6,7 @@ use rusqlite::Result;
 use super::{activity, completed, new_jobs};
 use crate::sqlite::db::session::Session;
 
-/// How many new jobs one call counts. That takes a few milliseconds.
+/// The maximum number of new jobs that one call of `run` counts. Counting this many takes a few milliseconds.
 const MAX_COUNTED: i64 = 10_000;
 
 /// Updates the counts if that is due. If work is left over, the next transaction continues it.
@@ -28,7 +28,8 @@ pub(crate) fn run(db: &Session<'_>) -> Result<bool> {
     Ok(completed::count(db)? || is_behind)
 }
 
-/// Returns `Some(false)`, meaning no more to do, if there are no jobs to count. The write lock isn't needed then.
+/// Checks, without the write lock, whether `run` can be skipped. Returns `None` if there are jobs to count. Otherwise
+/// returns `Some(false)`, which stands in for the result of `run` and means that there is no more to do.
 pub(crate) fn precheck(db: &Session<'_>) -> Result<Option<bool>> {
     let is_behind = new_jobs::read(db, 1)?.count > 0 || completed::is_behind(db)?;
     if is_behind { Ok(None) } else { Ok(Some(false)) }

@@ -72,7 +72,8 @@ impl ChangeWatcher {
         Ok(Self { requests: Mutex::new(Some(requests)), wake, thread: Mutex::new(Some(thread)) })
     }
 
-    /// Returns once there has been a commit after `since`. The first poll always counts as one.
+    /// Waits until the watcher has noticed a commit after `since`. The watcher's first poll always reports a commit,
+    /// because it has no earlier `data_version` to compare with.
     ///
     /// # Errors
     ///
@@ -123,7 +124,8 @@ struct WatchLoop {
     inbox: Receiver<WaitRequest>,
     woken: UnixStream,
     events: Option<FileEvents>,
-    /// The connection, and the `data_version` that it last reported. It is reopened after each error.
+    /// The watcher's connection, and the `data_version` that it last reported. A failed query drops the connection, and
+    /// the next poll opens a new one.
     connection: Option<(Connection, Option<i64>)>,
     waiting: Vec<WaitRequest>,
     /// The last change noticed.

@@ -21,8 +21,9 @@ const DELAYS: [Duration; 11] = [
     Duration::from_millis(512),
 ];
 
-/// The range of [`DELAYS`] to use after a poll has found both a commit and a write event. The event usually belongs to
-/// that commit, but might announce another, so two more polls follow.
+/// The range of [`DELAYS`] to use after a poll has found both a commit and a write event. The event was usually caused
+/// by that same commit. It could also come from a second transaction whose commit isn't visible yet, so two extra polls
+/// are scheduled.
 const AFTER_A_CHANGE: std::ops::Range<usize> = 6..8;
 
 /// While a large transaction keeps writing to the log, the delay between polls stops growing at this index in
@@ -55,7 +56,6 @@ pub(crate) enum WriteEvents {
     Unreliable,
 }
 
-/// The state between polls.
 #[derive(Debug)]
 pub(crate) struct PollTimer {
     /// Whether write events are available and reliable.

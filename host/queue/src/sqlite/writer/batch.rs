@@ -28,7 +28,8 @@ pub(crate) type Write<R, T> = fn(&Session<'_>, &R) -> Result<T>;
 /// An operation that takes the requests of many callers at once, and returns a result for each.
 pub(crate) type WriteJoined<R, T> = fn(&Session<'_>, &[&R]) -> Result<Vec<T>>;
 
-/// Returns the result of an operation if it has nothing to write, `None` otherwise.
+/// A read-only check of whether an operation needs to write. If no write is needed, the check returns the result that
+/// the operation would have returned. Otherwise it returns `None`, and the operation must run.
 pub(crate) type Precheck<R, T> = fn(&Session<'_>, &R) -> Result<Option<T>>;
 
 pub(crate) enum Operation<R, T> {
@@ -51,7 +52,7 @@ pub(crate) struct Command<R, T> {
 }
 
 impl<R, T> Command<R, T> {
-    /// Creates a command, with the author and the lock timeout of the current task.
+    /// Creates a command. The author for the audit log and the lock timeout are both taken from the current task.
     pub(crate) fn new(
         order: BatchOrder,
         request: R,
@@ -213,7 +214,8 @@ impl From<rusqlite::Error> for BatchError {
 pub(crate) enum Run {
     /// Every command has a result.
     Finished,
-    /// A trigger rolled back the transaction. The next run skips the command or the jobs that fired it.
+    /// A trigger rolled back the whole transaction, so the batch must run again. That run skips the jobs that fired the
+    /// trigger or, if they can't be skipped individually, the whole command.
     RolledBack,
 }
 

@@ -82,7 +82,8 @@ impl Checkpointer {
             cooldown_until: cooldown_until.clone(),
         };
         let run = move || {
-            // Without this thread, the log could grow without limit and corruption would go unnoticed.
+            // If this thread panics, close the store. Without the thread, the log could grow without limit and
+            // corruption would go unnoticed.
             if catch_unwind(AssertUnwindSafe(|| checkpoints.run())).is_err() {
                 files.record_error(StoreError::Closed);
             }
@@ -179,7 +180,7 @@ impl CheckpointLoop {
         done
     }
 
-    /// Checkpoints until the backlog is small enough for the writer to handle.
+    /// Runs checkpoints until so few pages are left in the log that the writer thread can checkpoint the rest itself.
     fn checkpoint(&self, connection: &Connection) -> Result<(), StoreError> {
         let mut before = measure(connection, MEASURE)?;
         while before.is_large() {
@@ -195,8 +196,9 @@ impl CheckpointLoop {
         Ok(())
     }
 
-    /// Empties the log. Truncating takes the write lock, so a passive checkpoint does most of the work first, and the
-    /// connection never waits while it holds the lock.
+    /// Empties the log. A truncating checkpoint blocks writers, so a passive checkpoint, which doesn't, copies most of
+    /// the pages first. The busy timeout is zero, so that the truncating checkpoint never waits for readers while it
+    /// holds the write lock.
     fn truncate(&self, connection: &Connection) -> Result<(), StoreError> {
         connection.busy_timeout(Duration::ZERO)?;
         for _ in 0..TRUNCATE_TRIES {
@@ -209,13 +211,16 @@ impl CheckpointLoop {
         Ok(())
     }
 
-    /// Checks the database, unless a checkpoint by another process explains why the file has changed since `log`.
+    /// Checks the integrity of the database file, which has changed unexpectedly. `log` is the state of the log when
+    /// the change was noticed. The check is skipped if the log shows a checkpoint since then, because another process's
+    /// checkpoint explains the change.
     fn check_integrity(&self, connection: &Connection, log: LogState) -> Result<(), StoreError> {
         loop {
             if self.files.log_state(connection)?.shows_a_checkpoint_since(log) {
                 return Ok(());
             }
-            // Only one process can checkpoint at a time, so if this one can, no other checkpoint is running.
+            // Wait for any checkpoint that another process is still running, because it could explain the change. Only
+            // one checkpoint can run at a time, so success here shows that no other is running.
             if try_checkpoint(connection, CHECKPOINT)? {
                 break;
             }

@@ -31,7 +31,8 @@ pub(crate) struct Maintenance<'c> {
     file_changes: RefCell<FileChangeDetector>,
     /// When the log was last measured.
     measured: Cell<Option<Instant>>,
-    /// The size of the log at that time, or after the checkpoint that followed.
+    /// The size of the log when it was last measured. If the writer then ran a checkpoint, this is the size after the
+    /// checkpoint.
     size: Cell<Option<WalSize>>,
 }
 
@@ -40,7 +41,8 @@ impl<'c> Maintenance<'c> {
         Self { files, checkpointer, file_changes: RefCell::default(), measured: Cell::new(None), size: Cell::new(None) }
     }
 
-    /// Checks the file and checkpoints the log, if that is due. `session` must not have an open transaction.
+    /// Checks whether something other than SQLite has changed the database file, and checkpoints the log if needed.
+    /// Does nothing if it last ran less than `MEASURE_INTERVAL` ago. `session` must not have an open transaction.
     pub(crate) fn run(&self, session: &Session<'_>) {
         let now = Instant::now();
         if self.measured.get().is_some_and(|measured| now - measured < MEASURE_INTERVAL) {
@@ -86,8 +88,9 @@ impl<'c> Maintenance<'c> {
         Ok(())
     }
 
-    /// Detects that another database was copied over the file, which an integrity check would miss. The writer's
-    /// connection still has the old header in its cache, so it then disagrees with a new connection.
+    /// Detects whether another database was copied over the file, which an integrity check would miss. After such a
+    /// copy, the writer's connection still has the old header in its cache, while a new connection reads the new
+    /// header. If the two headers differ, this records `StoreError::Gone`.
     fn compare_headers(&self, session: &Session<'_>) -> Result<()> {
         let read = |connection: &Connection| {
             connection.query_row(HEADER, [], |row| Ok([row.get::<_, i64>(0)?, row.get(1)?, row.get(2)?]))

@@ -243,7 +243,8 @@ impl<'c> WriterLoop<'c> {
                 self.yield_to_other_writers(&mut batch);
                 self.write(batch);
             }
-            // Closing has its own checkpoint, which a read-only store skips.
+            // Skip maintenance when closing. `maintenance::close` then decides whether to checkpoint, and doesn't if
+            // the store is read-only.
             if !self.is_closing.get() {
                 self.maintenance.run(&self.session);
             }
@@ -337,7 +338,8 @@ impl<'c> WriterLoop<'c> {
         Replies { batch, committed }.send(self.shared.runtime.get());
     }
 
-    /// Repeats a batch in which a command has failed, and commits the others.
+    /// Runs a batch again after one of its commands has failed. Each command now gets its own savepoint, so the
+    /// commands that succeed are committed. Whenever a trigger rolls back the whole transaction, the batch starts over.
     fn isolate_failures(&self, batch: &mut Batch) -> Result<(), BatchError> {
         let mut ended = Ok(Run::RolledBack);
         while matches!(ended, Ok(Run::RolledBack)) {

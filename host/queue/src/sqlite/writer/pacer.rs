@@ -7,17 +7,17 @@
 
 use std::time::{Duration, Instant};
 
-/// How long the writer keeps pausing after another process has committed.
+/// For this long after another process has committed, the writer pauses between its transactions.
 const MEMORY: Duration = Duration::from_secs(1);
 
 /// The shortest pause. A computed pause below this is rounded up.
 const MIN_PAUSE: Duration = Duration::from_millis(1);
 
-/// The longest pause after a short transaction. The writer pauses for 3/2 of the time that it held the lock, up to this
-/// limit. If 2/3 of that time is more than this limit, it pauses for that long instead.
+/// The pause after a transaction of medium length, which held the lock for 2 to 4.5 ms. After a shorter transaction,
+/// the writer pauses for 3/2 of the time that it held the lock, and after a longer one for 2/3 of that time.
 const SHORT_HOLD: Duration = Duration::from_millis(3);
 
-/// The longest pause. Every waiting process has polled for the lock by then.
+/// The longest pause. It is long enough for every process that is waiting for the lock to try again at least once.
 const MAX_PAUSE: Duration = Duration::from_millis(150);
 
 /// Tracks recent uses of the write lock.

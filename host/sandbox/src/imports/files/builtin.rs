@@ -23,8 +23,8 @@ impl Builtin {
 
     /// Returns the guest paths of the built-in directories.
     ///
-    /// `/tmp` is last because some runtimes use the first directory as their working directory. Files that a guest
-    /// wrote to `/tmp` by accident would be deleted without any error.
+    /// `/tmp` is last because some runtimes use the first directory as their working directory. If that were `/tmp`, a
+    /// file written to a relative path would end up there, and be deleted after the attempt without any error.
     pub(crate) fn paths(self) -> impl Iterator<Item = &'static str> {
         let paths: &[&str] = match (self.root, self.tmp) {
             (true, true) => &["/", tmp::TMP],

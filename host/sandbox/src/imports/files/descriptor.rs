@@ -23,7 +23,8 @@ use crate::limits::Limits;
 use crate::limits::write::Charge;
 use crate::output::denials::Denials;
 
-/// The handle of the root directory. Real handles never get this high.
+/// The fixed handle that the guest gets for the empty root directory. wasmtime-wasi's own handles never get this high,
+/// so they can't collide with it.
 const ROOT: u32 = u32::MAX;
 
 /// The handle that the guest gets for `/tmp`. It is fixed, because the directory isn't created until its first use.
@@ -135,8 +136,8 @@ impl Files<'_> {
     }
 }
 
-/// Returns `result`. A new directory entry is charged against `max_write` before it is created, so the charge is
-/// refunded here if the call failed.
+/// Refunds `charge` if `result` is an error, and returns `result` unchanged. A new directory entry is charged against
+/// `max_write` before it is created, so a call that fails to create the entry needs a refund.
 fn refund_on_error<T>(charge: Option<Charge>, result: FsResult<T>) -> FsResult<T> {
     if result.is_err()
         && let Some(charge) = charge

@@ -61,7 +61,8 @@ impl FileGate {
         }
     }
 
-    /// Moves file calls to the threads of `job_type`. Call it before opening a directory.
+    /// Makes this attempt's file calls run on the thread pool that belongs to `job_type`. Call it before opening a
+    /// directory.
     pub(crate) fn use_threads_of(&mut self, job_type: &str) -> io::Result<()> {
         self.threads = self.shared.pools.of(job_type)?;
         Ok(())

@@ -60,8 +60,9 @@ impl Pollable for FileWriter {
 #[async_trait]
 impl OutputStream for FileWriter {
     fn write(&mut self, bytes: Bytes) -> StreamResult<()> {
-        // WASI requires this trap, but the file streams of wasmtime-wasi 48 accept a write of any size. No upstream
-        // report is known. The check can go when wasmtime-wasi makes it.
+        // WASI requires a trap if the guest writes more than `check-write` permitted, but the file streams of
+        // wasmtime-wasi 48 accept a write of any size. No upstream report is known. Remove this check once
+        // wasmtime-wasi performs it.
         if bytes.len() > self.inner.check_write()? {
             return Err(StreamError::trap("the guest wrote more than `check-write` permitted"));
         }

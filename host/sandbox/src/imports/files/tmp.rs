@@ -134,7 +134,8 @@ fn move_to_top(dir: &File, name: &CStr, top: &File, counter: &mut u64) -> io::Re
         }
     }
 }
-/// Removes everything in `dir` except subdirectories, and returns their names. Never follows a symbolic link.
+/// Removes everything in `dir` except subdirectories, and returns the names of the subdirectories. Never follows a
+/// symbolic link.
 fn clear(dir: &File) -> io::Result<Vec<CString>> {
     let mut subdirs = Vec::new();
     for entry in Dir::read_from(dir)? {

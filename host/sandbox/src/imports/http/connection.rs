@@ -19,10 +19,10 @@ use super::fields;
 use super::request_body::RequestBody;
 use crate::grants::origin::Origin;
 
-/// The HTTP/2 flow control window of a whole connection, in bytes. It is larger than the connection's one stream needs,
-/// because h2 derives its limit on buffered small frames from this window
-/// (<https://github.com/hyperium/h2/issues/944>). It can shrink to `STREAM_WINDOW` when jobq can set that limit through
-/// hyper.
+/// The HTTP/2 flow control window of a whole connection, in bytes. A connection carries only one stream at a time, so
+/// `STREAM_WINDOW` would be enough for flow control. The window is larger because h2 also derives its limit on buffered
+/// small frames from it (<https://github.com/hyperium/h2/issues/944>). Reduce it to `STREAM_WINDOW` once hyper lets
+/// jobq set that limit directly.
 const CONNECTION_WINDOW: u32 = 8 << 20;
 
 /// An HTTP/2 connection takes no further chunk of a request body while this many bytes are unsent. The limit is low
@@ -40,7 +40,8 @@ impl<T: AsyncRead + AsyncWrite + Send + Unpin> Stream for T {}
 /// A newly connected stream, before the HTTP handshake.
 pub(super) struct Opened {
     pub(super) stream: Box<dyn Stream>,
-    /// The peer's address, if it came from a DNS lookup by this host.
+    /// The peer's address, if jobq found it with a DNS lookup. `None` if no lookup was needed, or if the connection
+    /// goes through a proxy.
     pub(super) address: Option<IpAddr>,
     /// Whether the server has chosen HTTP/2.
     pub(super) http2: bool,
@@ -63,7 +64,6 @@ enum Sender {
     Http2(http2::SendRequest<RequestBody>),
 }
 
-/// The failure of a request that got no response.
 pub(super) struct NoResponse {
     pub(super) error: hyper::Error,
     /// The request, if none of it was written to the connection.

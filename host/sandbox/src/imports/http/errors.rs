@@ -47,7 +47,6 @@ pub(crate) enum Failure {
     Terminated,
 }
 
-/// Why a request failed, as a category and a message.
 #[derive(Clone, Debug, Error)]
 #[error("{text}")]
 pub(crate) struct SendError {

@@ -28,7 +28,7 @@ pub(crate) fn check_lengths(lengths: impl Iterator<Item = usize>) -> Result<(), 
 /// Checks the size of `fields` as they are sent.
 ///
 /// wasmtime-wasi-http 48 has its own limit, but counts a repeated name only once, which lets 25 MB through. No upstream
-/// report is known. Outgoing fields can rely on that limit once it counts every repeat.
+/// report is known. Once wasmtime-wasi-http counts every repeat, outgoing fields no longer need this check.
 pub(super) fn check(fields: &HeaderMap) -> Result<(), TooLarge> {
     check_lengths(fields.iter().map(|(name, value)| name.as_str().len() + value.len()))
 }

@@ -61,7 +61,8 @@ const MAX_METHOD: usize = 64;
 /// When a request is denied for an invalid URL, the log quotes at most this many bytes of its host and port.
 const MAX_ADDRESS: usize = 200;
 
-/// The maximum bytes of a request body that the guest passes in one call, unless `max_response` is larger.
+/// The size limit, in bytes, for a request body that the guest passes in one call rather than streaming it. If the
+/// `max_response` setting is larger, that is used as the limit instead.
 const MAX_WHOLE: usize = 16 << 20;
 
 /// Returns the maximum bytes of a request body that is passed in one call, rather than streamed.
@@ -79,8 +80,8 @@ pub(crate) struct HttpGate {
     /// The origin that the current `send` call is waiting for. It stays set if the attempt ends during the call, so
     /// that the log can name it.
     waiting: Option<Origin>,
-    /// Why the last `wasi:http` request was refused before it was sent. `http_workaround` takes this to give the guest
-    /// the error at once.
+    /// Why the last `wasi:http` request was refused before it was sent. The `http_workaround` module takes this error
+    /// and returns it from the call that starts the request, so the guest doesn't have to await a response to see it.
     refused: Option<SendError>,
     /// The `traceparent` header to add to requests that don't have one.
     trace_parent: Option<HeaderValue>,

@@ -24,7 +24,7 @@ pub(super) struct HttpPolicy {
     pub(super) headers: Vec<SecretHeader>,
     /// The maximum size of a response body, in bytes.
     pub(super) max_response: usize,
-    /// When the attempt, and every request with it, ends.
+    /// When the attempt reaches its time limit, which also ends all of its requests.
     pub(super) deadline: Instant,
     /// Cancelled when the attempt has ended, which may be long before its deadline.
     pub(super) attempt_ended: CancellationToken,
@@ -102,8 +102,8 @@ impl HttpPolicy {
         let reason = if self.is_granted_by_name(origin) {
             format!("its name resolves to {host}, {what}, which needs a grant of its own: it needs {line}")
         } else {
-            // Leave out the address. With `*` the guest can choose any name, and could use the addresses to map the
-            // internal network.
+            // Don't put the resolved address in the message. With the `*` grant, the guest can request any name, and
+            // could use the addresses in these messages to map the internal network.
             format!("its name resolves to {what}, and `*` grants only public hosts")
         };
         self.deny(Failure::Reserved, origin, &reason)

@@ -11,7 +11,8 @@ use super::errors::{Failure, SendError};
 use super::policy::HttpPolicy;
 use crate::grants::origin::Origin;
 
-/// Refuses a response from `origin` that redirects to another origin that has secret headers.
+/// Refuses a response from `origin` if it redirects to a different origin, and the host adds secret headers to requests
+/// for that other origin.
 pub(super) fn check<B>(response: &Response<B>, origin: &Origin, policy: &HttpPolicy) -> Result<(), SendError> {
     if policy.headers.is_empty() || !response.status().is_redirection() {
         return Ok(());

@@ -78,7 +78,8 @@ impl ResponseBody {
     /// Reads the whole body. If the status is 2xx, also waits until the whole request has been sent.
     pub(crate) async fn read_to_end(mut self) -> Result<Bytes, SendError> {
         let mut bytes = Vec::new();
-        // Copy each chunk, because even a one-byte chunk keeps a whole read buffer alive.
+        // Copy each chunk into `bytes` instead of keeping the chunks, because even a one-byte chunk would keep the
+        // connection's whole read buffer allocated.
         while let Some(frame) = self.frame().await {
             bytes.extend_from_slice(&frame?.into_data().unwrap_or_default());
         }

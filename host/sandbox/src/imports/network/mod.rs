@@ -80,7 +80,8 @@ impl Network {
         self.unauthenticated_api.lock().is_some_and(|listener| reaches(address, listener))
     }
 
-    /// Performs a TLS handshake before `end`. The server's certificate must be valid for `host`.
+    /// Performs a TLS handshake, which must finish by the deadline `end`. The server's certificate must be valid for
+    /// `host`.
     pub(super) async fn secure(
         &self,
         protocol: Protocol,

@@ -86,7 +86,6 @@ pub(in crate::imports) enum TlsFailure {
     Name,
     /// The server's certificate isn't accepted.
     Certificate(String),
-    /// The handshake took too long.
     Timeout,
     /// The handshake failed for another reason.
     Protocol(String),
@@ -113,7 +112,7 @@ impl TlsFailure {
     }
 }
 
-/// Starts TLS with `host` before `end`.
+/// Performs a TLS handshake with `host`, which must finish by the deadline `end`.
 pub(super) async fn handshake(
     config: &Arc<ClientConfig>,
     host: &Host,

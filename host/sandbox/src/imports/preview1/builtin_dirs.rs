@@ -20,14 +20,17 @@ pub(super) const FIRST_DIR: u32 = 3;
 #[derive(Default)]
 pub(crate) struct BuiltinDirs {
     root: Option<u32>,
-    /// The descriptor of `/tmp` while it is still the placeholder, and `None` afterwards.
+    /// The descriptor of `/tmp`, until the guest first uses it. Up to then, the descriptor refers to an empty
+    /// placeholder directory. Afterwards, this field is `None`.
     unused_tmp: Option<u32>,
 }
 
-/// The empty, read-only directory that every core module gets as its root, and as its `/tmp` until it first uses that.
+/// The empty, read-only directory that every core module gets as its root. The same directory stands in for `/tmp`
+/// until the module first uses `/tmp`.
 pub(crate) struct Placeholders {
     empty: EmptyDir,
-    /// A context with the root and `/tmp` already open, so that an attempt without grants needs no system call.
+    /// A context with the root and `/tmp` already open. An attempt without directory grants clones this context, and so
+    /// needs no system call to open the two directories.
     without_grants: WasiFilesystemCtx,
 }
 

@@ -9,23 +9,26 @@ use crate::attempt::state::Host;
 use crate::imports::files::path::{MAX_DEPTH, MAX_LINK_DEPTH, MAX_PATH, is_too_long};
 use crate::limits::write::{Charge, WriteRefused};
 
-/// A read or write passes a list of buffers, and wasmtime-wasi uses only the first non-empty one. The call fails if the
-/// list is longer than this and starts with this many empty buffers. The value is `IOV_MAX` on Linux.
+/// The maximum number of buffers to search for a non-empty one. The value is `IOV_MAX` on Linux.
+///
+/// A read or write passes a list of buffers, and wasmtime-wasi uses only the first non-empty one. If the list has more
+/// than `MAX_BUFFERS` entries and the first `MAX_BUFFERS` are all empty, the call fails with `EINVAL`.
 const MAX_BUFFERS: u32 = 1024;
 
 /// What a call does, as far as limits and denials are concerned.
 #[derive(Clone, Copy)]
 pub(super) enum Effect {
     None,
-    /// Uses the descriptor `fd` itself rather than a path. It may be `/tmp`, which must then be created first.
+    /// Uses the descriptor `fd` itself rather than a path. If `fd` is `/tmp` and hasn't been used yet, the directory
+    /// must be created before the call.
     Access {
         fd: u32,
     },
     /// Modifies or removes a directory entry.
     Change,
-    /// Adds a directory entry. This includes renames, because the source directory doesn't shrink.
+    /// Adds a directory entry, which is charged against `max_write`. A rename counts as adding an entry, because
+    /// removing the old entry doesn't free any disk space in the source directory.
     Create,
-    /// Adds a symbolic link.
     Symlink {
         target: GuestPtr<str>,
     },
@@ -125,8 +128,8 @@ impl<'a> FileCall<'a> {
         self.paths.iter().map(|path| path.dir).chain(accessed)
     }
 
-    /// Checks the call's paths, and charges for what it will write. Returns an errno or a trap if the call must not be
-    /// made.
+    /// Checks the call's paths, and charges the bytes that the call will write against the write limits. Returns an
+    /// errno or a trap if the call must not be made.
     pub(super) async fn begin(&mut self, host: &mut Host, memory: &mut GuestMemory<'_>) -> Result<(), Error> {
         match self.effect {
             Effect::Symlink { target } => check_size(host, memory, target, MAX_LINK_DEPTH)?,
@@ -192,8 +195,9 @@ impl<'a> FileCall<'a> {
                 let size = if how.contains(Oflags::TRUNC) { 0 } else { self.size.unwrap_or(0) };
                 host.files.opened(memory.read(out)?, size);
             }
-            // In append mode, a write moves the position to the end of the file. Tell the meter that the file reaches
-            // that far, or it would take the next write for one past the end, and charge for the gap.
+            // In append mode, a write moves the position to the real end of the file, which may be beyond the size that
+            // the meter knows. Update that size. Otherwise, the next write would seem to start past the end of the
+            // file, and the meter would charge for a hole that doesn't exist.
             Effect::Write { fd, offset: None, .. } => {
                 if self.charge.is_some()
                     && let Some(meter) = host.files.meter(fd)

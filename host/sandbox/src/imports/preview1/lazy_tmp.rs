@@ -10,7 +10,8 @@ use wiggle::GuestMemory;
 use crate::attempt::state::Host;
 use crate::imports::files::tmp::TMP;
 
-/// Creates `/tmp` if `fd` is its descriptor and hasn't been used yet.
+/// Creates the attempt's `/tmp` directory, if `fd` is the descriptor of `/tmp` and the guest is using it for the first
+/// time.
 pub(super) async fn prepare(host: &mut Host, fd: u32) -> wasmtime::Result<()> {
     if !host.builtin_dirs.take_unused_tmp(fd) {
         return Ok(());

@@ -12,8 +12,9 @@ use crate::attempt::state::Host;
 /// A call with more subscriptions than this fails with `EINVAL`.
 const MAX_SUBSCRIPTIONS: u32 = 1024;
 
-/// Polls each file or stream subscription in turn, which is fine because files and streams always become ready. Waits
-/// for the clock subscriptions only if there are no others.
+/// Waits for the file and stream subscriptions one at a time. Waiting for one can't hold up the rest forever, because
+/// files and streams always become ready. Clock subscriptions are waited for only if the call has no file or stream
+/// subscriptions.
 pub(super) async fn poll_oneoff(
     host: &mut Host,
     memory: &mut GuestMemory<'_>,

@@ -106,8 +106,9 @@ impl ip_name_lookup::Host for Sockets<'_> {
         let lookup = if let Ok(address) = name.parse() {
             Lookup::Addresses(vec![address].into_iter())
         } else {
-            // An invalid name is reported as unresolvable, not as an invalid argument. Python's smtplib looks up the
-            // machine's own name, which is `(none)` under WASI, and handles only that error.
+            // Report an invalid name as `NameUnresolvable` rather than `InvalidArgument`. Python's smtplib looks up the
+            // machine's own name, which is the invalid name `(none)` under WASI, and it handles only
+            // `NameUnresolvable`.
             let name = Host::parse(&name).map_err(|_| ErrorCode::NameUnresolvable)?;
             self.gate.policy.check_name(&name).map_err(|reason| self.gate.deny(&reason))?;
             Lookup::start(name, self.gate.policy.job_type.clone(), Arc::clone(&self.gate.shared))

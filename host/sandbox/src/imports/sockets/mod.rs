@@ -35,7 +35,7 @@ impl HasData for HasSockets {
     type Data<'a> = Sockets<'a>;
 }
 
-/// Links jobq's socket functions over wasmtime-wasi's. `linker` must allow shadowing.
+/// Replaces wasmtime-wasi's socket functions with jobq's. `linker` must allow shadowing.
 pub(super) fn add_to_linker<T: Send + 'static>(
     linker: &mut Linker<T>,
     sockets: fn(&mut T) -> Sockets<'_>,

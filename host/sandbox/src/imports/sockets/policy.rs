@@ -16,7 +16,8 @@ const MAX_FOUND: usize = 256;
 pub(super) struct TcpPolicy {
     granted: Vec<TcpGrant>,
     pub(super) job_type: String,
-    /// The permitted addresses of granted names, with the most recently resolved at the end.
+    /// Each granted host name that has been looked up, paired with each of its addresses that the guest may connect to.
+    /// The most recent lookup is at the end.
     found: Vec<(Host, IpAddr)>,
 }
 

@@ -54,8 +54,8 @@ enum CoreInstance<'a> {
 
 #[derive(Default)]
 struct Rewriter<'a> {
-    /// The modules of the original component. Each is taken when it is instantiated. Merging therefore gives up on a
-    /// module that is instantiated twice, instead of duplicating its code.
+    /// The modules of the original component. A module's entry becomes `None` when the module is instantiated. If the
+    /// component instantiates the same module again, merging gives up rather than duplicate the module's code.
     modules: Vec<Option<&'a [u8]>>,
     instances: Vec<CoreInstance<'a>>,
     items: PerKind<Vec<Item<'a>>>,
@@ -67,7 +67,8 @@ struct Rewriter<'a> {
     /// For each original module instance that has been written, the index in `output` of the merged instance that
     /// contains it.
     merged_into: Vec<u32>,
-    /// For each export of a module instance that has an alias in `output`, the index that the alias defines.
+    /// Maps an export of an original module instance to its index in `output`, once an alias for that export has been
+    /// written to `output`.
     aliases: HashMap<Item<'a>, u32>,
     item_counts: PerKind<u32>,
     module_count: u32,
@@ -183,7 +184,8 @@ impl<'a> Rewriter<'a> {
             arguments.push((position.to_string(), self.export_kind(kind)?, self.output_index(kind, import.item)?));
         }
 
-        // Each merged module adds two core instances to the output: one that bundles its arguments, and then its own.
+        // Each merged module adds two core instances to the output: first an instance that bundles the module's
+        // arguments, and then the instance of the module itself.
         let module = next_index(&mut self.module_count);
         let arguments_index = 2 * module;
         let instance_index = 2 * module + 1;

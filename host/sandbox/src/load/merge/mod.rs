@@ -17,7 +17,8 @@ use std::ops::{Index, IndexMut};
 use wasm_encoder::reencode;
 use wasmparser::{ExternalKind, Parser, Payload, Validator, WasmFeatures};
 
-/// The component uses its modules in a way that no known linker does, so it is compiled without merging.
+/// The error for a component that uses its modules in a way that merging doesn't handle. No known linker produces such
+/// a component. It is compiled without merging.
 #[derive(Debug)]
 struct Unsupported;
 

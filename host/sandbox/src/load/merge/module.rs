@@ -11,7 +11,6 @@ use wasmparser::{KnownCustom, Name, NameSectionReader, Operator, Parser, Payload
 
 use super::{Item, PerKind, Result, UNSUPPORTED, Unsupported, next_index};
 
-/// A module and what it is instantiated with.
 pub(super) struct Instantiation<'a> {
     /// The position of this instance among the component's module instances.
     pub(super) number: usize,
@@ -44,8 +43,8 @@ pub(super) fn export_name(instance: usize, name: &str) -> String {
 
 /// Merges consecutive instantiations into one module, and returns that module and its imports.
 ///
-/// Each import has the module name `""`, and its position as its name. Only the last instantiation may have a start
-/// function.
+/// The merged module imports everything from the module `""`, under the names `"0"`, `"1"` and so on, in the order of
+/// the returned imports. Only the last instantiation in `group` may have a start function.
 pub(super) fn merge<'a>(group: &[Instantiation<'a>]) -> Result<(Module, Vec<Import<'a>>)> {
     let first = group.first().map_or(0, |instantiation| instantiation.number);
     let is_external = |import: &Import<'_>| !matches!(import.item, Item::Export { instance, .. } if instance >= first);
@@ -158,7 +157,8 @@ impl<'a> Merged<'a> {
         Ok(())
     }
 
-    /// Assigns indices to the next `count` definitions of the current module.
+    /// Assigns indices in the merged module to the next `count` items of this `kind` that the module being added
+    /// defines.
     fn define(&mut self, kind: ExternalKind, count: u32) {
         let first = self.counts[kind];
         self.counts[kind] += count;
@@ -214,7 +214,7 @@ impl<'a> Merged<'a> {
     }
 }
 
-/// Translates the indices of the current module to those of the merged one.
+/// Translates the indices of the module that is being added to indices in the merged module.
 #[derive(Default)]
 struct Indices {
     items: PerKind<Vec<u32>>,

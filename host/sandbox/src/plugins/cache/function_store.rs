@@ -21,14 +21,14 @@ use parking_lot::Mutex;
 use sha2::{Digest, Sha256};
 use wasmtime::CacheStore;
 
-/// The extension of a segment.
+/// The file extension of a segment, which is a file with the functions that one compilation stored.
 pub(crate) const EXTENSION: &str = "functions";
 
 /// The maximum number of segments. The least recently used are deleted first.
 const MAX_SEGMENTS: usize = 32;
 
-/// A compilation writes no segment if its new functions have fewer bytes than this. Compiling them again takes only a
-/// tenth of a second.
+/// A compilation stores its newly compiled functions only if they total at least this many bytes. Less code than that
+/// takes only a tenth of a second to compile again.
 const MIN_WRITE_BYTES: u64 = 256 << 10;
 
 /// The last bytes of a segment, which identify its format.

@@ -34,8 +34,8 @@ const KEPT: Duration = Duration::from_secs(14 * 86_400);
 /// The maximum total size of all entries. One version of a Python handler takes 37 MiB.
 const MAX_BYTES: u64 = 1 << 30;
 
-/// The extension for copies of plugin files. Eviction deletes files by their extension, so this isn't `wasm`: a plugin
-/// that is stored in the cache's directory must never be deleted.
+/// The file extension of the cache's copies of plugin files. It isn't `wasm`, because eviction chooses files by their
+/// extension, and would then also delete real plugins that a user keeps in the cache's directory.
 const COPY: &str = "wasm-copy";
 
 /// The bytes that are written to test whether the directory is writable and has room.
@@ -49,7 +49,8 @@ pub struct Cache {
     shared: Option<PathBuf>,
     /// Why the directory is unusable or degraded, if it is.
     problem: Option<String>,
-    /// Whether files are read into memory, because the file system doesn't let them be executed.
+    /// Whether the directory's file system is mounted `noexec`. If so, compiled code is read into memory instead of
+    /// being mapped from its file.
     is_noexec: bool,
     /// Whether a write failure has been logged. Only the first one is.
     warned: AtomicBool,
@@ -158,11 +159,12 @@ impl Cache {
         Compiled::read_verified(&code_path(shared, key), &sum_path(shared, key))
     }
 
-    /// Stores compiled code under `key` and loads it from there, or from memory if it can't be stored.
+    /// Stores compiled code under `key`, and loads the component from the stored file. If the code can't be stored, the
+    /// component is loaded directly from `code`.
     ///
     /// # Errors
     ///
-    /// Fails if `engine` can't load its own code.
+    /// Fails if `engine` can't load `code`.
     pub(super) fn put(&self, engine: &Engine, key: &str, code: &mut Compiled) -> wasmtime::Result<Component> {
         match self.store(key, code) {
             Ok(()) => self.delete_beyond(MAX_BYTES, &BTreeSet::from([key])),
@@ -181,8 +183,8 @@ impl Cache {
         code.load(engine)
     }
 
-    /// Marks the entries for `keys` as used, and deletes entries that were unused for [`KEPT`] or are beyond
-    /// [`MAX_BYTES`].
+    /// Marks the entries for `keys` as used. Then deletes the entries that have been unused for [`KEPT`], and the least
+    /// recently used entries while the cache is larger than [`MAX_BYTES`].
     pub(super) fn evict(&self, keys: &BTreeSet<&str>) {
         if let Some(dir) = &self.dir {
             for key in keys {
@@ -193,8 +195,8 @@ impl Cache {
 
         let mut deleted = 0;
         for path in self.files() {
-            // Using an entry updates only the modification time of its code file, so judge a `.sha256` file by that
-            // time too.
+            // Using an entry updates the modification time of its `.cwasm` file, but not of its `.sha256` file. So the
+            // time of the `.cwasm` file decides whether both files are deleted.
             let code = path.with_extension("cwasm");
             let meta = fs::metadata(&code).or_else(|_| fs::metadata(&path));
             if meta.is_ok_and(|meta| is_unused(&meta)) && fs::remove_file(&path).is_ok() {
@@ -322,9 +324,10 @@ impl Compiled {
     fn load(&mut self, engine: &Engine) -> wasmtime::Result<Component> {
         let mut bytes = Vec::new();
         self.reader()?.read_to_end(&mut bytes)?;
-        // SAFETY: the bytes come from `precompile_component`, in this process, in a child process through a file
-        // without a name, or through `store` and a file that only this user can write, and have matched their SHA-256
-        // since. They are not changed afterwards. wasmtime itself refuses code of another engine or version.
+        // SAFETY: the bytes are the output of `precompile_component`. They were compiled in this process, or were
+        // passed from a child process in a file without a name, or were read from a cache file. A cache file was
+        // written by `store`, can be written only by this user, and has been checked against its SHA-256. The bytes are
+        // not changed afterwards. wasmtime itself refuses code of another engine or version.
         unsafe { Component::deserialize(engine, &bytes) }
     }
 }

@@ -51,7 +51,7 @@ fn wrong_owner(path: &Path, owner: &str, is_root: bool) -> String {
     }
 }
 
-/// Creates the directory if it doesn't exist, closes it to others, and returns its real path.
+/// Creates the directory if it doesn't exist, makes it inaccessible to other users, and returns its real path.
 ///
 /// Nothing is created below another user's directory. Otherwise, root could run a command in a service's directory and
 /// leave behind a cache that the service can't use.

@@ -202,7 +202,8 @@ impl Compiler {
         let mut children = self.children.lock();
         children.is_stopped = true;
         for child in children.running.values() {
-            // A child is locked only while it is waited for. By then it has closed its stderr and is about to exit.
+            // Skip a child whose mutex is locked. The mutex is held only while a thread waits for the child to exit,
+            // and by then the child has closed its stderr and is about to exit anyway.
             if let Some(mut child) = child.try_lock() {
                 _ = child.kill();
             }

@@ -45,7 +45,6 @@ pub(crate) struct CompileRequest {
 /// The location of the functions that earlier compilations have stored.
 #[derive(Debug, Serialize, Deserialize)]
 pub(crate) struct Functions {
-    /// The directory of the cache.
     pub(crate) dir: PathBuf,
     /// The hash of the engine settings. Only functions that were compiled with the same settings are reused.
     pub(crate) settings: String,

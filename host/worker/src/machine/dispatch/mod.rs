@@ -51,7 +51,7 @@ pub(crate) struct PollIntervals {
     pub(crate) max: Duration,
 }
 
-/// Something that has happened, which the dispatcher reports with `Dispatch::take`.
+/// An input to the state machine. The dispatcher passes each event to `Dispatch::take`.
 #[derive(Debug)]
 pub(crate) enum Event {
     /// The response to the claim with this number, or `None` if the claim failed.
@@ -68,7 +68,7 @@ pub(crate) enum Event {
     Changed,
     /// Settings or plugins have changed.
     Capacity(Capacity),
-    /// Claim and start nothing more.
+    /// The pool is shutting down, so no more jobs may be claimed or started.
     Stop,
 }
 
@@ -77,7 +77,8 @@ pub(crate) enum Event {
 pub(crate) enum Action {
     /// Send the claim to the store, and report [`Event::Claimed`].
     Claim(u64, Claim),
-    /// Start a long poll in the store, for jobs that this process enqueues. Report [`Event::Claimed`] if it takes any.
+    /// Start a long poll in the store, which claims jobs as this process enqueues them. Report [`Event::Claimed`] if
+    /// the long poll takes any jobs.
     StartLongPoll(u64, Claim),
     /// Withdraw the long poll, and report [`Event::Withdrawn`] unless it has taken jobs already.
     Withdraw(u64),
@@ -113,7 +114,8 @@ pub(crate) struct Dispatch {
     /// The sequence number of the latest claim. A response carries the number of its claim, so that a stale one can be
     /// ignored.
     claims: u64,
-    /// The position of the last job that began to wait for a slot. Waiting jobs start in the order of their positions.
+    /// A counter that numbers claimed jobs as they begin to wait for a slot. The job with the lowest number starts
+    /// first.
     positions: u64,
     /// How often the queue has changed. Comparing counts reveals a change that happened while a claim was in flight.
     changes: u64,
@@ -261,8 +263,10 @@ impl Dispatch {
         }
     }
 
-    /// Notes from the response to a claim whether each requested type may have more due jobs. `is_current` is false if
-    /// the queue has changed since the claim was sent, in which case the response is too old to tell.
+    /// Uses `claims`, the response to `claim`, to record whether each requested type may have more due jobs.
+    ///
+    /// `is_current` is false if the queue has changed since the claim was sent. The response may then be out of date,
+    /// so the backlogs are left as they are.
     fn update_backlog(&mut self, claim: &Claim, claims: &Claims, is_current: bool, now: Instant) {
         let PollIntervals { min: min_poll, max: max_poll } = self.capacity.poll;
         if !claims.jobs.is_empty() {

@@ -69,8 +69,8 @@ impl TypeState {
             return room;
         }
 
-        // Slots are reserved for idle types, which have no running job. If this type is idle, it may take one for its
-        // first job.
+        // Some slots are reserved for idle types, which are those with no running job. If this type is itself idle, its
+        // first job may use a reserved slot.
         let first = usize::from(self.running == 0);
         let reserved = reserved_slots(load.slots, load.idle_types.saturating_sub(first));
         if reserved == 0 {

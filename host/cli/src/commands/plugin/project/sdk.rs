@@ -17,7 +17,8 @@ use crate::print::output::print_stderr;
 /// The file whose presence shows that a project has a copy of the SDK. The SDKs of all languages include it.
 const MARKER: &str = "wit/handler.wit";
 
-/// Directories that the SDK shares with the user, who may add interfaces or generated code.
+/// Directories that may hold the user's own interfaces or generated code next to the SDK's files. Updating the SDK
+/// doesn't remove unknown files from them.
 const SHARED: [&str; 2] = ["wit", "gen"];
 
 /// Rewrites outdated SDK files and removes obsolete ones. Unchanged files keep their modification times,

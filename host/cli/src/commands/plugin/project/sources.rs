@@ -42,7 +42,8 @@ impl Stamp {
 }
 
 impl Sources {
-    /// Scans `dir`, except for the directories in `outputs`, and also the files in `others`. Skips what it can't read.
+    /// Takes a snapshot of the files below `dir` and of the files listed in `others`. Skips the directories listed in
+    /// `outputs`, and anything that can't be read.
     pub(crate) fn scan(dir: &Path, outputs: &[PathBuf], others: &[PathBuf]) -> Self {
         let is_source = |entry: &DirEntry| {
             entry.depth() == 0 || !(is_ignored(entry) || outputs.iter().any(|output| output == entry.path()))
@@ -50,7 +51,8 @@ impl Sources {
         let files = WalkDir::new(dir).follow_links(true).into_iter().filter_entry(is_source).flatten();
         let paths = files.map(DirEntry::into_path).chain(others.iter().cloned());
 
-        // If this command's output is redirected into the project, each message would otherwise count as an edit.
+        // This command's stdout or stderr may be redirected to a file in the project. Such a file is skipped, because
+        // every message would otherwise count as an edit.
         let own_output = [rustix::fs::fstat(io::stdout()), rustix::fs::fstat(io::stderr())];
         let is_own_output = |file: &Metadata| own_output.iter().flatten().any(|own| own.st_ino == file.ino());
 

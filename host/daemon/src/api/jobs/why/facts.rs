@@ -13,8 +13,9 @@ use crate::config::Settings;
 /// Counting the running jobs of a type stops at this number, to bound the cost of the query.
 const COUNTED: usize = 100_000;
 
-/// The number of running jobs that are read to find out whether a daemon is running a suspect job alone. A few are
-/// enough, because such a daemon runs nothing else.
+/// The maximum number of running jobs to read into `Facts::latest`. They are used to detect that every daemon serving
+/// the type is running a suspect job in isolation. A small sample is enough, because each such daemon runs only one
+/// job.
 const SAMPLED: usize = 16;
 
 /// A job, and what could keep it from running.

@@ -12,7 +12,7 @@ use crate::api::fleet::external::{last_polled, no_worker_warning, was_polled};
 use crate::api::format::cell::{cell, first_line};
 use crate::api::format::when;
 
-/// No daemon can run the job's type.
+/// Returns a reason if no running daemon can run jobs of this job's type.
 pub(super) fn service(Facts { job, daemons, .. }: &Facts) -> Option<Reason> {
     let service = Service::of(&job.job_type, daemons);
     let code = match service {
@@ -26,7 +26,8 @@ pub(super) fn service(Facts { job, daemons, .. }: &Facts) -> Option<Reason> {
     Some(Reason::new(code, advice))
 }
 
-/// Daemons will serve the type, but none has finished compiling its plugin.
+/// Returns a reason if no daemon has finished compiling the plugin of `job_type`. The caller has already checked that a
+/// daemon serves the type, or will once the plugin is compiled.
 fn compiling(job_type: &str, daemons: &[Daemon]) -> Option<Reason> {
     for plugin in daemons.iter().flat_map(|daemon| &daemon.plugins) {
         let is_ready = plugin.digest.is_some() || plugin.state == PluginReport::EXTERNAL;
@@ -38,7 +39,7 @@ fn compiling(job_type: &str, daemons: &[Daemon]) -> Option<Reason> {
     Some(Reason::new("compiling", message))
 }
 
-/// Every daemon that serves the job's type is failing to claim or to write.
+/// Returns a reason if every daemon that serves the job's type reports that its claims or writes are failing.
 pub(super) fn failing(Facts { job, daemons, .. }: &Facts) -> Option<Reason> {
     let serving: Vec<&Daemon> = daemons::serving(&job.job_type, daemons).collect();
     if serving.iter().any(|daemon| daemon.failure.is_none()) {
@@ -51,7 +52,7 @@ pub(super) fn failing(Facts { job, daemons, .. }: &Facts) -> Option<Reason> {
     Some(Reason::new("failing", format!("the claims or writes of {worker} are failing ({failure}): see its log")))
 }
 
-/// The job is waiting for an external worker.
+/// Returns a reason if external workers run the job's type, which means that the job is waiting for one to claim it.
 pub(super) fn external(Facts { now, job, daemons, .. }: &Facts) -> Option<Reason> {
     let polled_at = last_polled(&job.job_type, daemons)?;
     let waits = format!("it is waiting for an external worker for `{}`", cell(&job.job_type, 64));
@@ -65,7 +66,8 @@ pub(super) fn external(Facts { now, job, daemons, .. }: &Facts) -> Option<Reason
     Some(Reason::new("external_worker", message))
 }
 
-/// Every daemon that serves the job's type is running a suspect alone, to see whether it causes a crash.
+/// Returns a reason if every daemon that serves the job's type is running a suspect job alone, to find out whether the
+/// suspect crashes the daemon.
 pub(super) fn isolation(Facts { now, job, daemons, latest, .. }: &Facts) -> Option<Reason> {
     let is_isolating = |daemon: &Daemon| {
         let running: Vec<&Job> = latest.iter().filter(|job| job.worker.as_ref() == Some(&daemon.worker)).collect();
@@ -84,7 +86,7 @@ pub(super) fn isolation(Facts { now, job, daemons, latest, .. }: &Facts) -> Opti
     Some(Reason::new("isolation", message.to_owned()))
 }
 
-/// All slots that the job's type may use are busy.
+/// Returns a reason if all slots that the job's type may use are busy.
 pub(super) fn slots(Facts { job, daemons, concurrency, running, .. }: &Facts) -> Option<Reason> {
     let serving: Vec<&Daemon> = daemons::serving(&job.job_type, daemons).collect();
     let job_type = cell(&job.job_type, 64);

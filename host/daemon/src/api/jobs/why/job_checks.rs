@@ -12,7 +12,7 @@ use crate::api::format::cell::{cell, first_line};
 use crate::api::format::when;
 use crate::api::jobs::waits::WaitKind;
 
-/// The job has finished, is running, or is about to start.
+/// Returns a reason if the job has finished, is running, or has been claimed but not yet started.
 pub(super) fn state(facts: &Facts) -> Option<Reason> {
     let Facts { now, job, .. } = facts;
     let ended = job.completed_at.map_or(String::new(), |at| format!(" {}", when::relative(at, *now)));
@@ -74,7 +74,7 @@ fn running(Facts { now, job, daemons, .. }: &Facts, id: &str, worker: &str) -> R
     Reason { until, ..Reason::new("daemon_gone", message) }
 }
 
-/// The database refuses to change the job's row.
+/// Returns a reason if the job is set aside because the database rejects changes to its row.
 pub(super) fn set_aside(Facts { now, obstacle, .. }: &Facts) -> Option<Reason> {
     let Some(Obstacle::SetAside { error, retry_at }) = obstacle else { return None };
     let error = first_line(error, MAX_ERROR);
@@ -86,7 +86,7 @@ pub(super) fn set_aside(Facts { now, obstacle, .. }: &Facts) -> Option<Reason> {
     Some(Reason { until: Some(*retry_at), ..Reason::new("set_aside", message) })
 }
 
-/// The job's handler is waiting for a signal or for the results of other jobs.
+/// Returns a reason if the job's handler is waiting for a signal or for the results of other jobs.
 pub(super) fn wait(Facts { now, job, wait, .. }: &Facts) -> Option<Reason> {
     let wait = wait.as_ref()?;
     let waits = format!("it is waiting for {}", wait.describe(*now));
@@ -110,7 +110,7 @@ pub(super) fn wait(Facts { now, job, wait, .. }: &Facts) -> Option<Reason> {
     })
 }
 
-/// The job is blocked until its parents finish.
+/// Returns a reason if the job is blocked until its parents finish.
 pub(super) fn parents(Facts { job, parents, .. }: &Facts) -> Option<Reason> {
     if !job.waits_for_parents() {
         return None;
@@ -131,7 +131,7 @@ pub(super) fn parents(Facts { job, parents, .. }: &Facts) -> Option<Reason> {
     ))
 }
 
-/// The job isn't due yet.
+/// Returns a reason if the job isn't due yet.
 pub(super) fn due(Facts { now, job, .. }: &Facts) -> Option<Reason> {
     if job.scheduled_at <= *now {
         return None;
@@ -151,8 +151,8 @@ pub(super) fn due(Facts { now, job, .. }: &Facts) -> Option<Reason> {
     Some(Reason { until: Some(job.scheduled_at), ..reason })
 }
 
-/// The job's type is paused, or its type or group is throttled. Also covers a group that has to wait because one of its
-/// jobs asked to retry later.
+/// Returns a reason if the job's type is paused, if its type or group is throttled, or if its whole group is waiting
+/// because one job in the group was asked to retry later.
 pub(super) fn pause_or_limit(Facts { now, job, obstacle, .. }: &Facts) -> Option<Reason> {
     let job_type = cell(&job.job_type, 64);
     let used_up = |code, whose: String, quota: &Quota, until: Option<Timestamp>| {

@@ -57,8 +57,8 @@ impl Why {
         })
     }
 
-    /// Replaces a message that could name other job types or their jobs with a generic one, for a token that is limited
-    /// to some types.
+    /// Replaces the message with a generic one if it could name other job types or their jobs. This is for clients
+    /// whose token is limited to certain types.
     pub(crate) fn without_other_types(self) -> Self {
         let message = match self.reason {
             "parents" | "jobs" => "it is waiting for other jobs to finish",

@@ -21,7 +21,7 @@ const LARGE_WINDOW: u8 = 0x11;
 pub(super) enum DecodeError {
     /// The decoded body is larger than the limit.
     TooLarge,
-    /// The body isn't valid in this encoding, which its `content-encoding` header names.
+    /// The body can't be decoded as its `content-encoding` header says. The field is the name of that encoding.
     Malformed(&'static str),
 }
 

@@ -11,7 +11,8 @@ use url::{ParseError, Url};
 /// The maximum length of a URL, in bytes.
 const MAX_LEN: usize = 64 << 10;
 
-/// Characters that people write in URLs although they are invalid there. Browsers escape them too.
+/// The characters that `parse` percent-encodes in the path and query. They are invalid in a URL, but people write them
+/// anyway, and browsers escape them too.
 const ESCAPED: &AsciiSet =
     &CONTROLS.add(b' ').add(b'"').add(b'<').add(b'>').add(b'\\').add(b'^').add(b'`').add(b'{').add(b'|').add(b'}');
 
