@@ -120,8 +120,8 @@ fn damaged_input_is_fatal() {
     let jpeg = fs::read(repository("examples/images/sunset.jpg")).unwrap();
     fs::write(project.path("examples/images/half.jpg"), &jpeg[..jpeg.len() / 2]).unwrap();
     let daemon = project.daemon();
-    assert_fatal(&project, "process_csv", r#"{"path": "open.csv", "format": "monthly"}"#, "line 2: has a quote");
-    assert_fatal(&project, "generate_report", r#"{"path": "open.csv"}"#, "line 2: has a quote");
+    assert_fatal(&project, "process_csv", r#"{"path": "open.csv", "format": "monthly"}"#, "an unclosed quote");
+    assert_fatal(&project, "generate_report", r#"{"path": "open.csv"}"#, "an unclosed quote");
     assert_fatal(&project, "thumbnail", r#"{"input": "half.jpg"}"#, "is damaged or incomplete");
     daemon.stop();
 }
