@@ -67,7 +67,7 @@ impl StdoutFile {
         let guest_path = destination.guest_path();
         let staged = threads.run(move || StagedFile::create(&destination)).await?.map_err(at(&guest_path))?;
 
-        // Charge for the file itself, and for each missing parent directory that `publish` will create.
+        // Count the file, and each missing directory that `publish` will create, against the attempt's write limit.
         for _ in 0..=staged.missing.len() {
             files.create()?;
         }

@@ -20,7 +20,6 @@ pub(crate) struct Message {
     pub(crate) late: Vec<(String, Duration)>,
 }
 
-/// What to do about a hook.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum Decision {
     /// There is nothing to report or to store.

@@ -66,8 +66,9 @@ pub(crate) async fn run(pool: Arc<PoolState>, options: watch::Receiver<Arc<Worke
 async fn search(pool: &Arc<PoolState>, machine: &mut Heartbeat, lease: Duration) {
     let outlook = outlook(pool).await;
     let may_rescue_expired = || machine.may_rescue_expired(SystemTime::now(), Instant::now());
-    // Deadlines aren't enforced after a clock jump, which would make every job look late.
     let mut has_failed = false;
+    // `may_rescue_expired` is false for a while after a clock jump or a stall. Either can make every job look late, so
+    // deadlines aren't enforced during that time.
     if outlook != Outlook::Idle && may_rescue_expired() {
         has_failed = end_late(pool).await.is_err();
     }

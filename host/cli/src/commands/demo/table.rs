@@ -9,7 +9,6 @@ use super::jobs::FinishedJob;
 use crate::print::output::{Column, cell};
 use crate::print::{output, render, terminal};
 
-/// Formats the table, with one row per job.
 pub(super) fn of(finished: &[FinishedJob]) -> String {
     let columns = [
         Column::Cut("JOB"),

@@ -26,7 +26,7 @@ pub(super) struct Facts {
     states: TypeStates,
     /// What happened in the last minute, by type.
     recent: BTreeMap<String, Activity>,
-    /// The running jobs, in the order in which they started.
+    /// Up to `MAX_RUNNING` running jobs, in the order in which they started.
     running: Vec<JobSummary>,
 }
 

@@ -59,8 +59,8 @@ const UPDATE_BLOCKED: Sql = sql!(
 
 /// Locks and lists the jobs that the job `$1` awaits and that have to be cancelled along with it.
 ///
-/// The list has the awaited jobs that are unfinished. It also has those that are already cancelled because of a parent.
-/// Unless these are cancelled again, retrying that parent would revive them.
+/// The list has the awaited jobs that are unfinished. It also has those that were cancelled because of one of their own
+/// parents. Cancelling these again overwrites `cancelled_by`, so that retrying that parent won't revive them.
 const CANCELLABLE: Sql = sql!(
     r#"
     SELECT job.seq, job.id, job.status, EXISTS (SELECT 1 FROM "jobs__after" WHERE seq = job.seq AND awaited) AS is_waiter

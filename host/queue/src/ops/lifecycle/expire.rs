@@ -14,8 +14,9 @@ use crate::{AttemptWrite, CancelledBy, Expired, JobRef, JobType, Lease, Priority
 const BY_OWN_DEADLINE: Sql =
     sql!("SELECT seq", from_index!(start_by), "AND start_by < $now", not_set_aside!(), "ORDER BY start_by LIMIT $1");
 
-/// Finds up to `$3` jobs of the type `$1` in one index that have missed the type's start deadline. Such a job has never
-/// started, has no deadline of its own, and was both created and due before `$2`.
+/// Builds a query that searches `$index` for up to `$3` jobs of the type `$1` that have missed the type's start
+/// deadline. Such a job has never started, has no deadline of its own, and was both created and due before `$2`, which
+/// is the current time minus the type's `start_within`. `$rest` adds conditions.
 macro_rules! by_type {
     ($index:ident, $rest:literal) => {
         concat!(

@@ -43,8 +43,10 @@ const FREE_KEY: Sql = sql!(r#"UPDATE "jobs" SET unique_key = NULL WHERE seq = $1
 
 const SEQ: Sql = sql!(r#"SELECT seq FROM "jobs" WHERE id = $1"#);
 
-/// Moves the children of the old job `$1` to its successor `$2`. A job whose handler awaits the old job isn't moved,
-/// because it might not be allowed to read the successor's result.
+/// Makes the jobs that depend on the old job `$1` depend on its successor `$2` instead.
+///
+/// A dependency that a handler's wait has added stays with the old job. A handler may read the results of certain jobs
+/// only, and the successor might not be one of them.
 const INHERIT_CHILDREN: Sql = sql!(r#"UPDATE "jobs__after" SET parent = $2 WHERE parent = $1 AND NOT awaited"#);
 
 /// Makes the successor `$2` wait for the unfinished parents of the old job `$1`.

@@ -72,8 +72,8 @@ impl Deletion {
         Ok(())
     }
 
-    /// Returns `jobs` without those that `sql` finds, which must not be deleted. If `sql` finds any, `reason` is added
-    /// to `obstacles`.
+    /// Runs `sql` to find which of `jobs` have to be kept, and returns the jobs that can still be deleted. If any job is
+    /// kept, adds `reason` to `obstacles`.
     async fn keep(&mut self, tx: &dyn Tx, jobs: &[JobRef], sql: Sql, reason: &str) -> Result<Vec<JobRef>> {
         let kept: HashSet<JobRef> = tx.all(sql, &[&jobs], |row| row.get("seq")).await?.into_iter().collect();
         if !kept.is_empty() {

@@ -38,7 +38,6 @@ const PAUSE: Duration = Duration::from_secs(1);
 const TRUNCATE_TRIES: u32 = 20;
 const TRUNCATE_RETRY_DELAY: Duration = Duration::from_millis(50);
 
-/// What the thread is asked to do.
 #[derive(Debug)]
 pub(crate) enum CheckpointTask {
     /// Checkpoint a large log.
