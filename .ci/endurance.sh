@@ -1,5 +1,10 @@
 # The checks that find more the longer they run. `.ci/full` and `.ci/nightly` each choose a length.
 
+# run_generated CALL_SEEDS MODULE_SEEDS
+run_generated() {
+  JOBQ_TEST_NO_SKIP=1 JOBQ_TEST_CALLS=$1 JOBQ_TEST_MODULES=$2 cargo test --locked --test e2e isolation::generated
+}
+
 # run_model SEEDS [CARGO_OPTION...]
 run_model() {
   install_test_tools
