@@ -40,7 +40,7 @@ enum Found {
     Open { job_type: JobType, step: StepBegin, room: usize },
 }
 
-/// Sleeps and waits for external workers. A worker can safely repeat any of these calls.
+/// The calls that an external worker makes when its handler sleeps or waits. It can safely repeat any of them.
 ///
 /// If the sleep or wait isn't over, the method ends the attempt as snoozed and responds with `Done(None)`.
 impl ExternalWorkers {
