@@ -19,5 +19,6 @@ mod shutdown;
 mod signals;
 mod tokens;
 mod work;
+mod work_steps;
 mod work_waits;
 mod writes;

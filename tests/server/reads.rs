@@ -180,3 +180,25 @@ fn a_schedule_lists_its_latest_jobs() {
     let recent = json!([{ "id": id, "type": "x", "status": "pending" }]);
     assert_eq!(served.get("/v1/schedules")["schedules"][0]["recent"], recent);
 }
+
+#[test]
+fn a_job_shows_its_step_values_its_worker_and_its_follow_ups() {
+    let served = Served::external("[defaults]\nkeep_steps = true");
+    let id = served.add(&json!({ "payload": "é".repeat(500) }));
+    let lease = served.lease();
+    for (name, value) in [("small", json!(7)), ("large", json!("é".repeat(10_000)))] {
+        served.report("step/begin", &lease, &json!({ "name": name }));
+        served.done("step/finish", &lease, &json!({ "name": name, "value": value }));
+    }
+    served.done("complete", &lease, &json!({ "enqueue": [{ "type": "invoice", "in": "1h" }] }));
+    let job = served.job(&id);
+    let steps = served.get(&format!("/v1/jobs/{id}/steps"))["steps"].clone();
+    assert_eq!(steps[0], json!({ "name": "small", "value": "7", "truncated": false }));
+    assert_eq!((steps[1]["value"].as_str().unwrap().len(), &steps[1]["truncated"]), (16_383, &json!(true)));
+    assert_eq!((&job["attempts_log"][0]["worker"], &job["steps"][0]["lease"]), (&job["worker"], &job["lease"]));
+    let child = served.job(job["follow_ups"][0]["id"].as_str().unwrap());
+    assert_eq!((&child["enqueued_by"], &child["waiting"]), (&json!(id), &json!("scheduled")));
+    let page = served.get("/v1/jobs?search=%C3%A9");
+    assert_eq!(page["jobs"][0]["payload_preview"], format!("\"{}…", "é".repeat(198)));
+    assert_eq!((page["jobs"].as_array().unwrap().len(), &page["searched"]), (1, &json!(2)));
+}

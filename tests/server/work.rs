@@ -28,7 +28,7 @@ impl Served {
         response.json()["id"].as_str().unwrap().to_owned()
     }
 
-    fn claim(&self, wait: &str, limit: usize) -> Vec<Value> {
+    pub(super) fn claim(&self, wait: &str, limit: usize) -> Vec<Value> {
         let body = json!({ "types": ["invoice"], "max": limit, "worker": "web-1" });
         let response = self.post(&format!("/v1/work/claim?wait={wait}"), &body.to_string());
         assert_eq!(response.status, 200, "{response:?}");
@@ -407,99 +407,6 @@ fn a_type_for_workers_is_served_by_no_daemon_and_reports_it() {
 }
 
 #[test]
-fn follow_up_jobs_are_added_with_the_end_of_the_attempt_or_not_at_all() {
-    let served = Served::external("");
-    let trace = "00-4bf92f3577b34da6a3ce929d0e0e4736-00f067aa0ba902b7-01";
-    let id = served.add(&json!({ "traceparent": trace }));
-    let job = served.claim("60s", 1).remove(0);
-    assert_eq!((&job["id"], &job["traceparent"]), (&json!(id), &json!(trace)));
-    let lease = &job["lease"];
-    let complete = |enqueue: Value| served.report("complete", lease, &json!({ "result": 1, "enqueue": enqueue }));
-    for (wrong, why) in [
-        (json!([{ "type": "nobody" }]), "nobody"),
-        (json!([{ "type": "invoice" }, { "type": "invoice", "after": ["0193a5c2-0000"] }]), "there is no job"),
-    ] {
-        let problem = complete(wrong).problem(400, "bad_request");
-        assert!(problem["errors"].to_string().contains(why), "{problem}");
-    }
-    assert_eq!(served.job(&id)["status"], "running");
-    let next = json!([
-        { "type": "invoice", "payload": { "part": 1 }, "ref": "first", "tags": { "of": id } },
-        { "type": "invoice", "after": ["first"], "tags": { "of": id } },
-    ]);
-    for _ in 0..2 {
-        assert_eq!(complete(next.clone()).status, 204, "an answer may be lost on its way");
-    }
-    let added = served.get(&format!("/v1/jobs?tag=of={id}"))["jobs"].clone();
-    assert_eq!(added.as_array().unwrap().len(), 2, "{added}");
-    assert!(added.as_array().unwrap().iter().all(|job| job["traceparent"] == trace), "{added}");
-}
-
-#[test]
-fn a_finished_step_is_not_repeated_and_an_interrupted_one_reports_it() {
-    let served = Served::external("[defaults]\nbackoff = { base = \"1ms\", max = \"1ms\", jitter = 0.0 }\n");
-    let id = served.add(&json!({}));
-    let begin = |lease: &Value, name: &str| {
-        let response = served.report("step/begin", lease, &json!({ "name": name })).json();
-        (response["value"].clone(), response["interrupted"].clone())
-    };
-    let first = served.lease();
-    assert_eq!(begin(&first, "charge"), (Value::Null, json!(0)));
-    assert_eq!(begin(&first, "charge"), (Value::Null, json!(0)), "the answer may have been lost");
-    served.done("step/finish", &first, &json!({ "name": "charge", "value": { "paid": 1.0 } }));
-    served.done("step/finish", &first, &json!({ "name": "charge", "value": "the first one stays" }));
-    served.report("step/begin", &first, &json!({ "name": "charge" })).problem(400, "duplicate_step");
-    begin(&first, "mail");
-    served.report("step/finish", &first, &json!({ "name": "never" })).problem(400, "bad_request");
-    served.report("step/begin", &first, &json!({ "name": "" })).problem(400, "bad_request");
-    served.done("fail", &first, &json!({ "error": "crashed" }));
-    served.report("step/begin", &first, &json!({ "name": "mail" })).problem(409, "lease_lost");
-
-    let second = served.lease();
-    assert_eq!(begin(&second, "charge"), (json!(r#"{"paid":1.0}"#), json!(0)));
-    assert_eq!(begin(&second, "mail"), (Value::Null, json!(1)));
-    assert_eq!(served.job(&id)["steps"][0]["name"], "charge");
-    served.done("complete", &second, &json!({}));
-    assert_eq!(served.job(&id)["steps"], json!([]), "a completed job needs none");
-}
-
-#[test]
-fn the_jobs_of_a_step_are_added_with_it_once() {
-    let served = Served::external("");
-    let cancelled = served.add(&json!({ "in": "1h" }));
-    served.post(&format!("/v1/jobs/{cancelled}/cancel"), "{}");
-    served.add(&json!({}));
-    let lease = served.lease();
-    let step = |job: Value| json!({ "name": "mail", "enqueue": [job] });
-    served.report("step/begin", &lease, &json!({ "name": "mail" }));
-    served
-        .report("step/finish", &lease, &step(json!({ "type": "invoice", "after": [cancelled] })))
-        .problem(409, "wrong_state");
-    for _ in 0..2 {
-        served.done("step/finish", &lease, &step(json!({ "type": "invoice", "payload": 7 })));
-    }
-    served.done("fail", &lease, &json!({ "error": "crashed", "retry": false }));
-    let payloads: Vec<Value> = served.claim("0s", 9).into_iter().map(|job| job["payload"].clone()).collect();
-    assert_eq!(payloads, ["7"]);
-}
-
-#[test]
-fn a_report_can_be_repeated_after_a_parent_of_its_jobs_was_cancelled() {
-    let served = Served::external("");
-    served.add(&json!({}));
-    let lease = served.lease();
-    assert_eq!(served.post("/v1/work/step/begin", &json!({ "lease": lease, "name": "a" }).to_string()).status, 200);
-    for (request, mut body) in [("step/finish", json!({ "name": "a" })), ("complete", json!({}))] {
-        let parent = served.add(&json!({}));
-        body["enqueue"] = json!([{ "type": "invoice", "after": [parent] }]);
-        served.done(request, &lease, &body);
-        assert_eq!(served.project.jobq(&["cancel", &parent]).code, 0);
-        served.done(request, &lease, &body);
-    }
-    assert_eq!(served.project.count("SELECT count(*) FROM jobs"), 5);
-}
-
-#[test]
 fn each_completion_of_a_batch_succeeds_or_fails_on_its_own() {
     let served = Served::external("[defaults]\nmax_result = 16");
     let ids = [(); 4].map(|()| served.add(&json!({})));
@@ -536,55 +443,6 @@ fn workers_are_listed_by_every_daemon() {
         let rows: Vec<_> = workers.iter().map(|it| json!([it["name"], it["types"], it["running"]])).collect();
         (json!(rows) == json!([["idle~1", ["invoice"], 0], ["web-1", ["invoice"], 1]])).then_some(())
     });
-}
-
-#[test]
-fn a_job_shows_its_step_values_its_worker_and_its_follow_ups() {
-    let served = Served::external("[defaults]\nkeep_steps = true");
-    let id = served.add(&json!({ "payload": "é".repeat(500) }));
-    let lease = served.lease();
-    for (name, value) in [("small", json!(7)), ("large", json!("é".repeat(10_000)))] {
-        served.report("step/begin", &lease, &json!({ "name": name }));
-        served.done("step/finish", &lease, &json!({ "name": name, "value": value }));
-    }
-    served.done("complete", &lease, &json!({ "enqueue": [{ "type": "invoice", "in": "1h" }] }));
-    let job = served.job(&id);
-    let steps = served.get(&format!("/v1/jobs/{id}/steps"))["steps"].clone();
-    assert_eq!(steps[0], json!({ "name": "small", "value": "7", "truncated": false }));
-    assert_eq!((steps[1]["value"].as_str().unwrap().len(), &steps[1]["truncated"]), (16_383, &json!(true)));
-    assert_eq!((&job["attempts_log"][0]["worker"], &job["steps"][0]["lease"]), (&job["worker"], &job["lease"]));
-    let child = served.job(job["follow_ups"][0]["id"].as_str().unwrap());
-    assert_eq!((&child["enqueued_by"], &child["waiting"]), (&json!(id), &json!("scheduled")));
-    let page = served.get("/v1/jobs?search=%C3%A9");
-    assert_eq!(page["jobs"][0]["payload_preview"], format!("\"{}…", "é".repeat(198)));
-    assert_eq!((page["jobs"].as_array().unwrap().len(), &page["searched"]), (1, &json!(2)));
-}
-
-#[test]
-fn a_confirmed_bulk_change_touches_only_the_jobs_that_were_counted() {
-    let served = Served::external("[defaults]\nmax_attempts = 1");
-    let bury = |count| {
-        for number in 0..count {
-            served.add(&json!({}));
-            served.done("fail", &served.lease(), &json!({ "error": format!("no user 'u{number}@example.com'") }));
-        }
-    };
-    bury(3);
-    let fingerprint = served.get("/v1/dead")["groups"][0]["fingerprint"].as_str().unwrap().to_owned();
-    let count = |fingerprint: &str| served.get(&format!("/v1/jobs/count?dead_group={fingerprint}"))["count"].clone();
-    assert_eq!([count(&fingerprint), count("other")], [3, 0]);
-    let group = format!("/v1/dead/{fingerprint}/retry");
-    let of_group = served.post(&group, r#"{"dry_run": true}"#).json();
-    let of_filter = served.post("/v1/jobs/delete", r#"{"all": true, "dry_run": true}"#).json();
-    assert_eq!((&of_group["matched"], &of_filter["matched"]), (&json!(3), &json!(3)));
-    bury(5);
-    served.post("/v1/jobs/delete", r#"{"all": true, "only": null}"#).problem(400, "bad_request");
-    assert_eq!(served.post(&group, &json!({ "only": of_group["selection"] }).to_string()).json()["retried"], 3);
-    let delete = json!({ "all": true, "limit": 3, "only": of_filter["selection"] }).to_string();
-    assert_eq!(served.post("/v1/jobs/delete", &delete).json()["deleted"], 0, "they no longer match");
-    served.post("/v1/jobs/cancel", r#"{"all": true}"#);
-    assert_eq!(served.post("/v1/jobs/delete", &delete).json()["deleted"], 3);
-    assert_eq!(served.get("/v1/jobs/count?status=dead")["count"], 5);
 }
 
 #[test]

@@ -193,3 +193,30 @@ fn an_id_that_is_not_a_uuid_is_never_abbreviated() {
     assert_eq!(served.project.jobq(&["cancel", "order-1000"]).code, 3);
     assert_eq!(served.get("/v1/jobs/order-10001")["status"], "pending");
 }
+
+#[test]
+fn a_confirmed_bulk_change_touches_only_the_jobs_that_were_counted() {
+    let served = Served::external("[defaults]\nmax_attempts = 1");
+    let bury = |count| {
+        for number in 0..count {
+            served.add(&json!({}));
+            served.done("fail", &served.lease(), &json!({ "error": format!("no user 'u{number}@example.com'") }));
+        }
+    };
+    bury(3);
+    let fingerprint = served.get("/v1/dead")["groups"][0]["fingerprint"].as_str().unwrap().to_owned();
+    let count = |fingerprint: &str| served.get(&format!("/v1/jobs/count?dead_group={fingerprint}"))["count"].clone();
+    assert_eq!([count(&fingerprint), count("other")], [3, 0]);
+    let group = format!("/v1/dead/{fingerprint}/retry");
+    let of_group = served.post(&group, r#"{"dry_run": true}"#).json();
+    let of_filter = served.post("/v1/jobs/delete", r#"{"all": true, "dry_run": true}"#).json();
+    assert_eq!((&of_group["matched"], &of_filter["matched"]), (&json!(3), &json!(3)));
+    bury(5);
+    served.post("/v1/jobs/delete", r#"{"all": true, "only": null}"#).problem(400, "bad_request");
+    assert_eq!(served.post(&group, &json!({ "only": of_group["selection"] }).to_string()).json()["retried"], 3);
+    let delete = json!({ "all": true, "limit": 3, "only": of_filter["selection"] }).to_string();
+    assert_eq!(served.post("/v1/jobs/delete", &delete).json()["deleted"], 0, "they no longer match");
+    served.post("/v1/jobs/cancel", r#"{"all": true}"#);
+    assert_eq!(served.post("/v1/jobs/delete", &delete).json()["deleted"], 3);
+    assert_eq!(served.get("/v1/jobs/count?status=dead")["count"], 5);
+}
