@@ -12,6 +12,7 @@ use tokio::task::JoinSet;
 use tokio::time::sleep;
 
 use super::batch::AnyCommand;
+use super::blocked::BlockedCommands;
 use super::retries::Retries;
 use super::transaction::Transaction;
 use super::watch::Changes;
@@ -34,16 +35,11 @@ const PATIENCE: Duration = Duration::from_secs(30);
 /// The maximum delay between retries. The delay is randomized, so that two commands don't deadlock again.
 const MAX_PAUSE: Duration = Duration::from_millis(20);
 
-/// The maximum number of blocked commands that are retried. Further commands fail as busy after their first try,
-/// because each one ties up resources of its caller, such as one of the HTTP server's permits.
-const MAX_BLOCKED: usize = 32;
-
 pub(crate) struct SideLane {
     /// One permit for each connection in `idle`.
     permits: Semaphore,
     idle: RefCell<Vec<Link>>,
-    /// Limits the blocked commands that are being retried to [`MAX_BLOCKED`].
-    blocked: Semaphore,
+    blocked: BlockedCommands,
     /// How many commands are waiting for a free connection.
     queued: Cell<usize>,
     changes: Rc<Changes>,
@@ -59,7 +55,7 @@ impl SideLane {
         Rc::new(Self {
             permits,
             idle,
-            blocked: Semaphore::new(MAX_BLOCKED),
+            blocked: BlockedCommands::new(),
             queued: Cell::new(0),
             changes,
             is_read_only,
@@ -87,13 +83,12 @@ impl SideLane {
 
     async fn write(&self, command: &mut dyn AnyCommand) -> Result<(), StoreError> {
         let deadline = Instant::now() + PATIENCE;
-        let mut place = None;
+        let mut permit = None;
         loop {
             let written = self.try_to_write(command).await;
-            place = place.or_else(|| self.blocked.try_acquire().ok());
-            let gives_up =
-                place.is_none() || self.is_closing.get() || command.is_abandoned() || Instant::now() >= deadline;
-            if gives_up || !matches!(written, Err(StoreError::Busy)) {
+            let is_blocked = matches!(written, Err(StoreError::Busy));
+            let gives_up = self.is_closing.get() || command.is_abandoned() || Instant::now() >= deadline;
+            if !is_blocked || gives_up || !self.blocked.may_retry(&mut permit) {
                 return written;
             }
             sleep(MAX_PAUSE.mul_f64(fastrand::f64())).await;

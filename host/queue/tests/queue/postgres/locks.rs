@@ -330,6 +330,25 @@ async fn only_a_few_blocked_calls_keep_waiting() {
     assert!(calls.join_all().await.iter().all(Result::is_ok));
 }
 
+#[test]
+async fn a_burst_of_calls_outlasts_a_brief_lock() {
+    let (queue, application) = with_application().await;
+    // The first 200 inserts fail as if they had waited for a lock, so each call is blocked a few times.
+    let block_briefly = "CREATE SEQUENCE tries;
+        CREATE FUNCTION block() RETURNS trigger LANGUAGE plpgsql SET search_path FROM CURRENT AS $$ BEGIN
+            IF nextval('tries') <= 200 THEN RAISE lock_not_available; END IF;
+            RETURN new;
+        END $$;
+        CREATE TRIGGER block BEFORE INSERT ON jobs FOR EACH ROW EXECUTE FUNCTION block()";
+    application.batch_execute(block_briefly).await.unwrap();
+    let enqueue = |store: Arc<dyn Store>| async move { store.enqueue(vec![job("work")]).await };
+    let calls: JoinSet<_> = (0..50).map(|_| enqueue(queue.store.clone())).collect();
+    for result in calls.join_all().await {
+        result.unwrap();
+    }
+    assert_eq!(queue.all().await.len(), 50);
+}
+
 /// Inserts a signal in a transaction that stays open.
 async fn begin_signal(application: &Client, id: &Id) {
     let insert = format!("BEGIN; INSERT INTO jobs__signals (seq, name) SELECT seq, 'go' FROM jobs WHERE id = '{id}'");
