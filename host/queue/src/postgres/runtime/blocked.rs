@@ -11,8 +11,8 @@ use tokio::sync::{Semaphore, SemaphorePermit};
 /// The maximum number of commands that keep waiting for a lock that isn't released.
 const MAX_BLOCKED: usize = 32;
 
-/// How many tries must be blocked, since a permit was last free, before commands without a permit fail. That many tries
-/// take about two seconds. Tries are counted instead of time, so that a slow machine isn't mistaken for a held lock.
+/// Commands without a permit fail once this many tries have been blocked and no permit has become free. That takes
+/// about two seconds. Tries are counted instead of time, so that a slow machine isn't mistaken for a held lock.
 const MAX_STALLED_TRIES: u32 = 500;
 
 /// The commands that are waiting to try again for a lock.
