@@ -66,7 +66,8 @@ pub fn auto_concurrency() -> NonZeroU32 {
 impl WorkerOptions {
     /// Returns whether this daemon may run jobs of `job_type`.
     pub fn runs(&self, job_type: &str) -> bool {
-        self.types.includes(job_type) && !self.job_types.of(job_type).is_external
+        let options = self.job_types.of(job_type);
+        self.types.includes(job_type) && !options.is_external && !options.is_out_of_service
     }
 }
 
@@ -186,6 +187,8 @@ impl JobTypes {
 pub struct JobTypeOptions {
     /// Whether external workers run its jobs: they claim them over HTTP, and no daemon starts any. Default: no.
     pub is_external: bool,
+    /// Whether this pool must leave its jobs alone, because its settings were rejected. Default: no.
+    pub is_out_of_service: bool,
     /// The resources that one attempt may use.
     pub limits: Limits,
     /// The files, environment and network it may access.
@@ -226,6 +229,7 @@ impl Default for JobTypeOptions {
     fn default() -> Self {
         Self {
             is_external: false,
+            is_out_of_service: false,
             limits: Limits::default(),
             grants: Grants::default(),
             command: Arc::default(),

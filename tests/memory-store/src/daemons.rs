@@ -3,12 +3,13 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, OnceLock};
 
-use jobq_queue::{Crash, CrashRecorder, Daemon, JobRef, Lease, Timestamp, WorkerName};
+use jobq_queue::{Crash, CrashRecorder, Daemon, DaemonRequests, JobRef, Lease, Timestamp, WorkerName};
 
 /// The daemons that have announced or registered themselves.
 #[derive(Debug, Default)]
 pub(crate) struct Daemons {
     announced: BTreeMap<String, Daemon>,
+    requested_reloads: BTreeMap<String, u64>,
     /// The attempts that each registered worker has started and not ended.
     started: BTreeMap<WorkerName, BTreeSet<(JobRef, i64)>>,
     crashes: BTreeMap<WorkerName, Arc<OnceLock<Crash>>>,
@@ -21,6 +22,7 @@ impl Daemons {
         daemon.plugins.sort_by(|one, other| one.job_type.cmp(&other.job_type));
         let silent_since = now.before(Daemon::FORGOTTEN);
         self.announced.retain(|_, known| known.seen_at >= silent_since);
+        self.requested_reloads.retain(|worker, _| self.announced.contains_key(worker));
         self.announced.insert(daemon.worker.clone(), daemon);
     }
 
@@ -39,8 +41,18 @@ impl Daemons {
         true
     }
 
-    pub(crate) fn is_daemon_paused(&self, worker: &WorkerName) -> bool {
-        self.announced.get(worker.as_str()).is_some_and(|daemon| daemon.paused_at.is_some())
+    pub(crate) fn request_reload(&mut self, worker: &WorkerName) -> Option<u64> {
+        let daemon = self.announced.get(worker.as_str())?;
+        let requested = self.requested_reloads.entry(daemon.worker.clone()).or_default();
+        *requested += 1;
+        Some(*requested)
+    }
+
+    pub(crate) fn requests(&self, worker: &WorkerName) -> DaemonRequests {
+        DaemonRequests {
+            is_paused: self.announced.get(worker.as_str()).is_some_and(|daemon| daemon.paused_at.is_some()),
+            reloads: self.requested_reloads.get(worker.as_str()).copied().unwrap_or(0),
+        }
     }
 
     pub(crate) fn register(&mut self, worker: &WorkerName) {
@@ -77,6 +89,7 @@ impl Daemons {
 
     pub(crate) fn retire(&mut self, worker: &WorkerName) {
         self.announced.remove(worker.as_str());
+        self.requested_reloads.remove(worker.as_str());
         self.started.remove(worker);
         self.crashes.remove(worker);
     }

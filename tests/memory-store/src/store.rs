@@ -8,14 +8,14 @@ use async_trait::async_trait;
 use jobq_queue::model::author::author;
 use jobq_queue::{
     Activities, Admin, AttemptFailure, AttemptPage, AttemptWrite, BulkResult, Cancelled, ChangeCursor, Claim, Claims,
-    Counts, CrashRecorder, Daemon, Deleted, Delivery, Dependency, Digest, DropSteps, Edit, Edited, Enqueued, Executor,
-    Expired, Filter, Fleet, HookAdvance, Id, Inspector, Job, JobLink, JobRef, JobSummary, JobType, KeyedResponse,
-    Lease, LeaseState, LogCursor, LogPage, LongPoll, Maintenance, ManualChange, Monitor, NewJob, Obstacle, Outlook,
-    Overview, Page, Pause, PauseScope, Payload, PendingHookEvents, Producer, Progress, Pruned, PushedPlugin, Receipt,
-    Recipient, Refund, Relatives, RequestKey, Rescued, Resolved, Retention, Retried, RetryPolicies, ScheduleChanges,
-    ScheduleSpec, Scheduler, Schedules, Selected, Signal, StaleLease, Status, StepBegin, StepFinish, StepRecord,
-    StepWait, StepWrite, Store, StoreError, StoredStep, Tick, Ticked, Timestamp, TypeLimits, TypeOverview, TypeStates,
-    VersionRecord, WaitReply, Waits, WorkerName,
+    Counts, CrashRecorder, Daemon, DaemonRequests, Deleted, Delivery, Dependency, Digest, DropSteps, Edit, Edited,
+    Enqueued, Executor, Expired, Filter, Fleet, HookAdvance, Id, Inspector, Job, JobLink, JobRef, JobSummary, JobType,
+    KeyedResponse, Lease, LeaseState, LogCursor, LogPage, LongPoll, Maintenance, ManualChange, Monitor, NewJob,
+    Obstacle, Outlook, Overview, Page, Pause, PauseScope, Payload, PendingHookEvents, Producer, Progress, Pruned,
+    PushedPlugin, Receipt, Recipient, Refund, Relatives, RequestKey, Rescued, Resolved, Retention, Retried,
+    RetryPolicies, ScheduleChanges, ScheduleSpec, Scheduler, Schedules, Selected, Signal, StaleLease, Status,
+    StepBegin, StepFinish, StepRecord, StepWait, StepWrite, Store, StoreError, StoredStep, Tick, Ticked, Timestamp,
+    TypeLimits, TypeOverview, TypeStates, VersionRecord, WaitReply, Waits, WorkerName,
 };
 use parking_lot::{Mutex, MutexGuard};
 use tokio::sync::watch;
@@ -546,16 +546,24 @@ impl Fleet for MemoryStore {
         self.write(|state, now| state.daemons.set_daemon_paused(worker, paused, now))
     }
 
-    async fn is_daemon_paused(&self, worker: &WorkerName) -> Result<bool, StoreError> {
-        self.with_state(|state, _| state.daemons.is_daemon_paused(worker))
+    async fn request_reload(&self, worker: &WorkerName) -> Result<Option<u64>, StoreError> {
+        self.write(|state, _| state.daemons.request_reload(worker))
+    }
+
+    async fn daemon_requests(&self, worker: &WorkerName) -> Result<DaemonRequests, StoreError> {
+        self.with_state(|state, _| state.daemons.requests(worker))
     }
 
     async fn versions(&self) -> Result<Vec<VersionRecord>, StoreError> {
         self.with_state(|state, _| state.table.versions())
     }
 
-    async fn activate_version(&self, job_type: JobType, digest: Digest) -> Result<(), StoreError> {
-        self.write(|state, now| state.table.activate_version(&job_type, digest, now))
+    async fn activate_versions(&self, versions: Vec<(JobType, Digest)>) -> Result<(), StoreError> {
+        self.write(|state, now| {
+            for (job_type, digest) in versions {
+                state.table.activate_version(&job_type, digest, now);
+            }
+        })
     }
 
     async fn refund_attempts(&self, job_type: JobType, digest: Digest) -> Result<Refund, StoreError> {

@@ -6,7 +6,9 @@ use tokio::task::spawn_blocking;
 use super::backend::{BatchOrder, Engine};
 use crate::ops::fleet::{daemons, plugin_files, refunds, versions};
 use crate::ops::lifecycle::rescue;
-use crate::{Daemon, Digest, Fleet, JobType, PushedPlugin, Refund, StoreError, VersionRecord, WorkerName};
+use crate::{
+    Daemon, DaemonRequests, Digest, Fleet, JobType, PushedPlugin, Refund, StoreError, VersionRecord, WorkerName,
+};
 
 #[async_trait]
 impl<E: Engine> Fleet for E {
@@ -63,17 +65,22 @@ impl<E: Engine> Fleet for E {
         self.write(BatchOrder::First, async move |tx| daemons::set_daemon_paused(tx, &worker, paused).await).await
     }
 
-    async fn is_daemon_paused(&self, worker: &WorkerName) -> Result<bool, StoreError> {
+    async fn request_reload(&self, worker: &WorkerName) -> Result<Option<u64>, StoreError> {
         let worker = worker.clone();
-        self.read(async move |tx| daemons::is_daemon_paused(tx, &worker).await).await
+        self.write(BatchOrder::First, async move |tx| daemons::request_reload(tx, &worker).await).await
+    }
+
+    async fn daemon_requests(&self, worker: &WorkerName) -> Result<DaemonRequests, StoreError> {
+        let worker = worker.clone();
+        self.read(async move |tx| daemons::requests(tx, &worker).await).await
     }
 
     async fn versions(&self) -> Result<Vec<VersionRecord>, StoreError> {
         self.read(versions::all).await
     }
 
-    async fn activate_version(&self, job_type: JobType, digest: Digest) -> Result<(), StoreError> {
-        self.write(BatchOrder::First, async move |tx| versions::activate(tx, &job_type, digest).await).await
+    async fn activate_versions(&self, newest: Vec<(JobType, Digest)>) -> Result<(), StoreError> {
+        self.write(BatchOrder::First, async move |tx| versions::activate(tx, &newest).await).await
     }
 
     async fn refund_attempts(&self, job_type: JobType, digest: Digest) -> Result<Refund, StoreError> {

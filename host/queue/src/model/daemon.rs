@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use crate::Timestamp;
+use crate::{SettingsReport, Timestamp};
 
 /// A daemon's status report.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -29,6 +29,8 @@ pub struct Daemon {
     pub plugins: Vec<PluginReport>,
     /// The external workers that have recently asked the daemon for jobs.
     pub external_workers: Vec<ExternalWorker>,
+    /// Whether the daemon's saved settings are in effect.
+    pub settings: SettingsReport,
 }
 
 impl Daemon {
@@ -38,6 +40,15 @@ impl Daemon {
 
     /// How long a daemon can go without reporting before it is assumed to have been killed without deregistering.
     pub const FORGOTTEN: Duration = Duration::from_secs(86_400);
+}
+
+/// What operators have asked of a daemon.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct DaemonRequests {
+    /// Whether the daemon should claim no jobs.
+    pub is_paused: bool,
+    /// The number of the latest request to reload its settings, or 0.
+    pub reloads: u64,
 }
 
 /// A daemon's report about an external worker.
@@ -64,7 +75,7 @@ pub struct PluginReport {
     pub job_type: String,
     /// File name in the plugin directory.
     pub file: String,
-    /// `compiling`, `serving`, `broken`, `missing` or `external`.
+    /// `compiling`, `serving`, `held`, `refused`, `broken`, `missing` or `external`.
     pub state: String,
     /// SHA-256 of the serving version, in hex.
     pub digest: Option<String>,
@@ -79,6 +90,9 @@ pub struct PluginReport {
 impl PluginReport {
     /// The state of a type handled by external workers.
     pub const EXTERNAL: &'static str = "external";
+
+    /// The state of a type whose handler is kept out of service until the type's saved settings are in effect.
+    pub const HELD: &'static str = "held";
 
     /// The placeholder in `file` for a type that external workers handle.
     pub const NO_FILE: &'static str = "(external workers)";

@@ -19,6 +19,7 @@ pub(crate) mod request;
 pub(crate) mod retention;
 pub(crate) mod schedule;
 pub(crate) mod search;
+pub(crate) mod settings_report;
 pub(crate) mod signal;
 pub mod stats;
 pub(crate) mod step;

@@ -2,7 +2,7 @@
 
 use async_trait::async_trait;
 
-use crate::{Daemon, Digest, JobType, PushedPlugin, Refund, StoreError, VersionRecord, WorkerName};
+use crate::{Daemon, DaemonRequests, Digest, JobType, PushedPlugin, Refund, StoreError, VersionRecord, WorkerName};
 
 /// Tracks the daemons on a queue and the plugin versions that they serve.
 #[async_trait]
@@ -31,14 +31,19 @@ pub trait Fleet: Send + Sync + 'static {
     /// Asks a daemon to stop or resume claiming jobs. Returns whether the daemon has announced itself.
     async fn set_daemon_paused(&self, worker: &WorkerName, paused: bool) -> Result<bool, StoreError>;
 
-    /// Returns whether a daemon was asked to stop claiming jobs. Cheap to call.
-    async fn is_daemon_paused(&self, worker: &WorkerName) -> Result<bool, StoreError>;
+    /// Asks a daemon to reload its settings. Returns the number of the request, counted from 1, or `None` if the daemon
+    /// hasn't announced itself. The daemon answers in its [report](crate::SettingsReport).
+    async fn request_reload(&self, worker: &WorkerName) -> Result<Option<u64>, StoreError>;
+
+    /// Returns what operators have asked of a daemon. Cheap to call.
+    async fn daemon_requests(&self, worker: &WorkerName) -> Result<DaemonRequests, StoreError>;
 
     /// Returns the latest 20 plugin versions of each type. Cheap to call.
     async fn versions(&self) -> Result<Vec<VersionRecord>, StoreError>;
 
-    /// Records `digest` as the newest version of a type. A previously unseen version starts its trial.
-    async fn activate_version(&self, job_type: JobType, digest: Digest) -> Result<(), StoreError>;
+    /// Records each digest as the newest version of its type. A previously unseen version starts its trial. A type may
+    /// occur only once.
+    async fn activate_versions(&self, versions: Vec<(JobType, Digest)>) -> Result<(), StoreError>;
 
     /// Refunds the attempts that jobs used while running a plugin version that is now quarantined.
     ///

@@ -267,7 +267,7 @@ async fn other_jobs_get_their_attempts_refunded() {
         let it = Poisoned::new().await;
         let store = &it.queue.store;
         let digest = Digest([7; 32]);
-        store.activate_version(job_type("work"), digest).await.unwrap();
+        store.activate_versions(vec![(job_type("work"), digest)]).await.unwrap();
         store.enqueue(vec![bad(), job("work")]).await.unwrap();
         for job in it.claim_all().await {
             let rules = TrialRules { trip: 2, ..TrialRules::default() };

@@ -39,8 +39,11 @@ impl EarlierVersions {
 
     /// Returns the loaded version with this digest, preferably one that was loaded with `options`.
     pub(super) fn get(&self, digest: Digest, options: LoadOptions) -> Option<&Arc<Version>> {
-        let others = self.versions.iter().filter(|((other, _), _)| *other == digest).map(|(_, version)| version);
-        self.versions.get(&(digest, options)).into_iter().chain(others).find_map(|version| match version {
+        if let Some(Earlier::Loaded(version)) = self.versions.get(&(digest, options)) {
+            return Some(version);
+        }
+        let mut others = self.versions.iter().filter(|((other, _), _)| *other == digest);
+        others.find_map(|(_, version)| match version {
             Earlier::Loaded(version) => Some(version),
             Earlier::Loading { .. } | Earlier::Missing => None,
         })

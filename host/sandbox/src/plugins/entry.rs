@@ -18,12 +18,14 @@ pub struct Entry {
     pub state: State,
     /// When the file entered that state.
     pub since: SystemTime,
-    /// The active version. While the file is compiling, broken or refused, this is an earlier version of it, or of the
-    /// file that the settings named before.
+    /// The active version. While the file is compiling, broken, held or refused, this is an earlier version of it, or
+    /// of the file that the settings named before.
     pub version: Option<Arc<Version>>,
     /// The SHA-256 of the version in the file. It is set only for a type with
     /// [`Admission::Named`](super::Admission::Named).
     pub newest: Option<[u8; 32]>,
+    /// The SHA-256 of a version that will serve as soon as it is [approved](super::Registry::approve).
+    pub candidate: Option<[u8; 32]>,
 }
 
 impl Entry {
@@ -40,12 +42,13 @@ pub(super) type Table = HashMap<String, Entry>;
 pub(super) fn log_change(job_type: &str, old: Option<&Entry>, new: &Entry) {
     let serving = |entry: &Entry| entry.version.as_ref().map(|version| version.digest());
     match (&new.state, serving(new)) {
-        (State::Refused(reason), serving) if old.is_none_or(|old| old.state != new.state) => {
+        (State::Refused(reason) | State::Held(reason), serving) if old.is_none_or(|old| old.state != new.state) => {
             let effect = match serving {
                 Some(digest) => format!("version {} is serving", short(digest)),
                 None => "its jobs will wait".to_owned(),
             };
-            tracing::error!("plugin `{}` is refused for type `{job_type}`: {reason}; {effect}", new.file);
+            let state = new.state.as_str();
+            tracing::error!("plugin `{}` is {state} for type `{job_type}`: {reason}; {effect}", new.file);
         }
         (_, Some(digest)) if old.and_then(serving) != Some(digest) => {
             tracing::info!("plugin `{}` serves `{job_type}`: {}", new.file, short(digest));
@@ -65,7 +68,11 @@ pub(super) fn differs(old: &Table, new: &Table) -> bool {
         // Compare versions by pointer rather than by digest, because the same file may have been compiled again with or
         // without fuel counting.
         let version = |entry: &Entry| entry.version.as_ref().map(Arc::as_ptr);
-        a.state == b.state && a.file == b.file && a.newest == b.newest && version(a) == version(b)
+        a.state == b.state
+            && a.file == b.file
+            && a.newest == b.newest
+            && a.candidate == b.candidate
+            && version(a) == version(b)
     };
     old.len() != new.len() || new.iter().any(|(name, entry)| !old.get(name).is_some_and(|other| same(entry, other)))
 }

@@ -4,6 +4,7 @@
 //! version that it started with. A type whose file is missing isn't served until the file is back.
 
 mod admission;
+mod approval;
 mod cache;
 mod compiler;
 mod earlier;
@@ -20,6 +21,7 @@ mod version;
 mod watch;
 
 pub use self::admission::{Admission, Admitted, not_pinned};
+pub use self::approval::{Approval, Approvals};
 pub use self::cache::{Cache, CacheOptions};
 pub use self::compiler::child::compile_as_child;
 pub use self::compiler::request::CompileLimits;

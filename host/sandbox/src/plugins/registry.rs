@@ -9,9 +9,10 @@ use std::time::{Duration, Instant, SystemTime};
 
 use arc_swap::ArcSwap;
 use parking_lot::Mutex;
-use tokio::sync::watch;
+use tokio::sync::{oneshot, watch};
 
 use super::admission::{Admission, Admitted, Digest, Newest};
+use super::approval::{Approval, Approvals, Switch, switch};
 use super::cache::Cache;
 use super::compiler::Compiler;
 use super::earlier::EarlierVersions;
@@ -64,6 +65,8 @@ enum Message {
     Loaded(Box<Loaded>),
     Reconfigure(Box<PluginOptions>),
     Admit(String, Admitted),
+    Approve(Vec<(String, Approval)>),
+    ListUpgrading(oneshot::Sender<BTreeSet<String>>),
     Stop,
 }
 
@@ -75,6 +78,20 @@ impl Registry {
     ///
     /// Fails if a thread can't be started.
     pub fn start(options: PluginOptions, sandbox: Arc<Sandbox>, compiler: Compiler) -> io::Result<Arc<Self>> {
+        Self::start_with(options, sandbox, compiler, Approvals::Automatic)
+    }
+
+    /// Like [`start`](Self::start), but can make each version wait for [`approve`](Self::approve).
+    ///
+    /// # Errors
+    ///
+    /// Fails if a thread can't be started.
+    pub fn start_with(
+        options: PluginOptions,
+        sandbox: Arc<Sandbox>,
+        compiler: Compiler,
+        approvals: Approvals,
+    ) -> io::Result<Arc<Self>> {
         let (messages, inbox) = mpsc::channel();
         let table = Arc::new(ArcSwap::default());
         let changes = Arc::new(watch::Sender::default());
@@ -99,6 +116,7 @@ impl Registry {
 
         let mut thread = RegistryThread {
             options,
+            approvals,
             loader,
             watch,
             files: BTreeMap::new(),
@@ -111,6 +129,7 @@ impl Registry {
             loads: loads.clone(),
         };
         thread.scan();
+        thread.publish();
 
         let (alive, thread_alive) = watch::channel(());
         let registry =
@@ -162,6 +181,18 @@ impl Registry {
         _ = self.messages.send(Message::Admit(job_type.to_owned(), admitted));
     }
 
+    /// Answers the [candidates](Entry::candidate) of job types. An answer to an outdated candidate is ignored.
+    pub fn approve(&self, approvals: Vec<(String, Approval)>) {
+        _ = self.messages.send(Message::Approve(approvals));
+    }
+
+    /// Scans the directory, and returns the types that are served while a new file for them is being written or loaded.
+    pub async fn upgrading(&self) -> BTreeSet<String> {
+        let (reply, response) = oneshot::channel();
+        _ = self.messages.send(Message::ListUpgrading(reply));
+        response.await.unwrap_or_default()
+    }
+
     /// Scans the directory now.
     pub fn scan(&self) {
         self.scan_requested.store(true, Ordering::Release);
@@ -180,6 +211,8 @@ type Unit = (FileName, LoadOptions);
 
 #[derive(Default)]
 struct UnitState {
+    /// The types that the unit should serve.
+    job_types: Vec<String>,
     /// The fingerprint of the file that was last sent to the loader. `None` makes the next scan load the file again.
     fingerprint: Option<Fingerprint>,
     state: Option<(State, SystemTime)>,
@@ -216,11 +249,14 @@ struct TypeSource {
     /// The versions that may serve the type, as last set by [`Registry::admit`]. Before the first call, it is the
     /// version that was already serving, if any.
     admitted: Option<Admitted>,
+    /// The answer to the current candidate, if there has been one.
+    approval: Option<Approval>,
 }
 
 /// The state of the registry's thread, which alone tracks the files and their versions.
 struct RegistryThread {
     options: PluginOptions,
+    approvals: Approvals,
     loader: Loader,
     watch: Watch,
     files: BTreeMap<FileName, Result<Fingerprint, String>>,
@@ -245,29 +281,77 @@ impl RegistryThread {
                 next_eviction = Instant::now() + EVICTION_INTERVAL;
             }
 
-            match inbox.recv_timeout(next_scan.saturating_duration_since(Instant::now())) {
-                Ok(Message::Stop) | Err(RecvTimeoutError::Disconnected) => return,
-                Ok(Message::Loaded(loaded)) => {
-                    if !self.loaded(*loaded) {
-                        next_scan = next_scan.min(Instant::now() + DEBOUNCE);
+            let first = match inbox.recv_timeout(next_scan.saturating_duration_since(Instant::now())) {
+                Ok(message) => Some(message),
+                Err(RecvTimeoutError::Timeout) => None,
+                Err(RecvTimeoutError::Disconnected) => return,
+            };
+            // Publishing takes time in proportion to the number of types, and so does the number of messages at
+            // start-up. So handle all waiting messages, and publish once.
+            let messages: Vec<Message> = first.into_iter().chain(inbox.try_iter()).collect();
+            let mut replies = Vec::new();
+            for message in messages {
+                match message {
+                    Message::Stop => return,
+                    Message::Loaded(loaded) => {
+                        if !self.loaded(*loaded) {
+                            next_scan = next_scan.min(Instant::now() + DEBOUNCE);
+                        }
                     }
-                    self.publish();
-                    continue;
-                }
-                Ok(Message::Admit(job_type, admitted)) => {
-                    if let Some(wanted) = self.types.get_mut(&job_type) {
-                        wanted.admitted = Some(admitted);
+                    Message::Admit(job_type, admitted) => {
+                        if let Some(wanted) = self.types.get_mut(&job_type) {
+                            wanted.admitted = Some(admitted);
+                        }
                     }
-                    self.publish();
-                    continue;
+                    Message::Approve(approvals) => self.record_approvals(approvals),
+                    Message::Scan => {
+                        scan_requested.store(false, Ordering::Release);
+                        next_scan = Instant::now();
+                    }
+                    Message::Reconfigure(options) => {
+                        self.options = PluginOptions { dir: self.options.dir, ..*options };
+                        next_scan = Instant::now();
+                    }
+                    Message::ListUpgrading(reply) => {
+                        replies.push(reply);
+                        next_scan = Instant::now();
+                    }
                 }
-                Ok(Message::Scan) => scan_requested.store(false, Ordering::Release),
-                Ok(Message::Reconfigure(options)) => self.options = PluginOptions { dir: self.options.dir, ..*options },
-                Err(RecvTimeoutError::Timeout) => {}
             }
-            let pause = if self.scan() { SCAN_INTERVAL } else { DEBOUNCE };
-            next_scan = Instant::now() + pause;
+
+            if next_scan <= Instant::now() {
+                let pause = if self.scan() { SCAN_INTERVAL } else { DEBOUNCE };
+                next_scan = Instant::now() + pause;
+            }
+            self.publish();
+            for reply in replies {
+                _ = reply.send(self.upgrading());
+            }
         }
+    }
+
+    fn record_approvals(&mut self, approvals: Vec<(String, Approval)>) {
+        for (job_type, approval) in approvals {
+            if let Some(wanted) = self.types.get_mut(&job_type) {
+                wanted.approval = Some(approval);
+            }
+        }
+    }
+
+    /// Returns the types that are served, and whose file is being written or loaded.
+    fn upgrading(&self) -> BTreeSet<String> {
+        let table = self.table.load();
+        let mut upgrading = BTreeSet::new();
+        for (name, wanted) in &self.types {
+            let Some(entry) = table.get(name) else { continue };
+            let Some(Ok(fingerprint)) = self.files.get(&entry.file) else { continue };
+            let loaded = self.units.get(&unit_of(&wanted.source)).and_then(|unit| unit.fingerprint.as_ref());
+            let is_changing = loaded != Some(fingerprint) || entry.state == State::Compiling;
+            if is_changing && entry.version.is_some() && entry.candidate.is_none() {
+                upgrading.insert(name.clone());
+            }
+        }
+        upgrading
     }
 
     /// Whether every version has finished loading, and none is waiting for `Registry::admit` to say whether it may
@@ -303,14 +387,17 @@ impl RegistryThread {
         }
 
         self.update_types(&known);
-        let wanted: BTreeSet<Unit> = self.types.values().map(|wanted| unit_of(&wanted.source)).collect();
-        self.units.retain(|unit, _| wanted.contains(unit));
+        let mut wanted: BTreeMap<Unit, Vec<String>> = BTreeMap::new();
+        for (name, type_source) in &self.types {
+            wanted.entry(unit_of(&type_source.source)).or_default().push(name.clone());
+        }
+        self.units.retain(|unit, _| wanted.contains_key(unit));
         let mut is_settled = true;
-        for unit in wanted {
+        for (unit, job_types) in wanted {
+            self.units.entry(unit.clone()).or_default().job_types = job_types;
             is_settled &= self.check_file(unit, &known);
         }
         self.report_progress();
-        self.publish();
         is_settled
     }
 
@@ -338,6 +425,7 @@ impl RegistryThread {
             let before = self.types.remove(&name);
             let serving = self.table.load().get(&name).and_then(|entry| entry.version.clone());
             let admitted = before.as_ref().and_then(|wanted| wanted.admitted.clone());
+            let approval = before.as_ref().and_then(|wanted| wanted.approval.clone());
             let previous = match before {
                 _ if is_gone => None,
                 Some(wanted) if unit_of(&wanted.source) == unit_of(&source) => wanted.previous,
@@ -348,7 +436,7 @@ impl RegistryThread {
             // `Registry::admit` has approved it. Treat the active version as approved until `admit` is first called, so
             // that the version keeps serving.
             let admitted = admitted.or_else(|| serving.map(|version| Admitted::only(version.digest())));
-            types.insert(name, TypeSource { source, previous, admitted });
+            types.insert(name, TypeSource { source, previous, admitted, approval });
         }
 
         let ended = std::mem::replace(&mut self.types, types).into_values().map(|wanted| wanted.source.file);
@@ -367,22 +455,27 @@ impl RegistryThread {
     /// Whether every type that should be served by `unit` can fall back on the version that served it before the
     /// settings switched it to `unit`.
     fn has_previous(&self, unit: &Unit) -> bool {
-        let mut types = self.types.values().filter(|wanted| unit_of(&wanted.source) == *unit);
-        types.all(|wanted| wanted.previous.is_some())
+        self.types_of(unit).all(|wanted| wanted.previous.is_some())
+    }
+
+    fn types_of(&self, unit: &Unit) -> impl Iterator<Item = &TypeSource> {
+        let names = self.units.get(unit).into_iter().flat_map(|unit| &unit.job_types);
+        names.filter_map(|name| self.types.get(name))
     }
 
     /// Asks the loader to load the file of `unit` if the file has changed. `known` holds the files of the previous
     /// scan. Returns false while the file is being written.
     fn check_file(&mut self, unit: Unit, known: &BTreeMap<FileName, Result<Fingerprint, String>>) -> bool {
         let has_previous = self.has_previous(&unit);
-        let mut types = self.types.values().filter(|wanted| unit_of(&wanted.source) == unit);
-        let keeps_copy = types.any(|wanted| wanted.source.admission != Admission::Every);
+        let keeps_copy = self.types_of(&unit).any(|wanted| wanted.source.admission != Admission::Every);
 
         let state = self.units.entry(unit.clone()).or_default();
         let (name, options) = unit;
         match self.files.get(&name) {
             None => {
-                *state = UnitState { state: state.state.take(), ..UnitState::default() };
+                state.fingerprint = None;
+                state.version = None;
+                state.load = None;
                 if state.set(State::Missing) {
                     let effect =
                         if has_previous { STILL_SERVING } else { "its types are not served, and their jobs will wait" };
@@ -477,9 +570,21 @@ impl RegistryThread {
         }
         self.load_earlier();
 
-        let entries = self.types.iter().filter_map(|(name, wanted)| Some((name.clone(), self.entry(wanted)?)));
-        let table: Table = entries.collect();
-        let old = self.table.load();
+        let old = self.table.load_full();
+        let mut table = Table::new();
+        for (name, wanted) in &self.types {
+            let serving = old.get(name).and_then(|entry| entry.version.as_ref());
+            if let Some(entry) = self.entry(wanted, serving) {
+                table.insert(name.clone(), entry);
+            }
+        }
+        // An approval is valid only once. If the same version is deployed again, its settings may have changed.
+        for (name, wanted) in &mut self.types {
+            if table.get(name).is_none_or(|entry| entry.candidate.is_none()) {
+                wanted.approval = None;
+            }
+        }
+
         if differs(&old, &table) {
             for (name, entry) in &table {
                 log_change(name, old.get(name), entry);
@@ -490,30 +595,44 @@ impl RegistryThread {
         }
     }
 
-    fn entry(&self, wanted: &TypeSource) -> Option<Entry> {
+    /// Returns the new entry of a type. `serving` is the version in its current entry.
+    fn entry(&self, wanted: &TypeSource, serving: Option<&Arc<Version>>) -> Option<Entry> {
         let source = &wanted.source;
         let unit = self.units.get(&unit_of(source))?;
         let (state, since) = unit.state.clone().unwrap_or((State::Compiling, SystemTime::now()));
         let file = source.file.clone();
         let Some(newest) = self.newest_of(wanted) else {
-            return Some(Entry { file, state, since, version: None, newest: None });
+            return Some(Entry { file, state, since, version: None, newest: None, candidate: None });
         };
 
         let choice = source.admission.choose(newest.digest(), wanted.admitted.as_ref());
         let find = |digest: &Digest| {
             if *digest == newest.digest() { Some(newest) } else { self.earlier.get(*digest, source.load_options()) }
         };
-        let version = choice.versions.iter().find_map(find).cloned();
-        let state = match (state, choice.newest) {
-            (State::Serving, Newest::Undecided) => State::Compiling,
-            (State::Serving, Newest::Refused(reason)) => State::Refused(reason),
-            (state, _) => state,
+        let chosen = choice.versions.iter().find_map(find);
+        let switch = match chosen {
+            Some(chosen) if self.approvals == Approvals::Required => {
+                let serving = serving.map(|version| version.digest());
+                switch(serving, chosen.digest(), &choice.newest, wanted.approval.as_ref())
+            }
+            _ => Switch::Now,
+        };
+        let version = if switch == Switch::Now { chosen.cloned() } else { serving.cloned() };
+        let candidate = match switch {
+            Switch::AfterApproval | Switch::Held(_) => chosen.map(|version| version.digest()),
+            Switch::Now | Switch::AfterAdmission => None,
+        };
+        let state = match (state, choice.newest, switch) {
+            (State::Serving, Newest::Undecided, _) | (State::Serving, _, Switch::AfterApproval) => State::Compiling,
+            (State::Serving, Newest::Refused(reason), _) => State::Refused(reason),
+            (State::Serving, _, Switch::Held(reason)) => State::Held(reason),
+            (state, ..) => state,
         };
         let newest = match &unit.version {
             Some(version) if source.admission == Admission::Named => Some(version.digest()),
             _ => None,
         };
-        Some(Entry { file, state, since, version, newest })
+        Some(Entry { file, state, since, version, newest, candidate })
     }
 
     /// Loads the earlier versions that a type may have to roll back to, and drops those that no type needs.

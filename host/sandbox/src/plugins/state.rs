@@ -6,12 +6,14 @@ const MAX_REASON: usize = 20 << 10;
 /// The state of a type's newest file.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum State {
-    /// The file is being read or compiled, or is waiting for an admission decision.
+    /// The file is being read or compiled, or is waiting for an admission decision or an approval.
     Compiling,
     /// The file is serving its type.
     Serving,
     /// The file loads, but may not serve, for this reason.
     Refused(String),
+    /// The file loads, but its [approval](super::Approval) is withheld for this reason.
+    Held(String),
     /// The file can't be loaded, for this reason.
     Broken(String),
     /// The file doesn't exist.
@@ -25,6 +27,7 @@ impl State {
             Self::Compiling => "compiling",
             Self::Serving => "serving",
             Self::Refused(_) => "refused",
+            Self::Held(_) => "held",
             Self::Broken(_) => "broken",
             Self::Missing => "missing",
         }

@@ -145,8 +145,12 @@ impl ExternalClaims {
     /// Claims the jobs that may run now, without waiting.
     async fn poll(&self, wanted: &Wanted, line: &Line) -> Result<Polled, StoreError> {
         let want = |job_type: &JobType| Want { job_type: job_type.clone(), slots: wanted.limit, ahead: 0 };
+        let job_types = self.pool.job_types.load_full();
+        let in_service = wanted.types.iter().filter(|job_type| !job_types.of(job_type.as_str()).is_out_of_service);
+        let wants: Vec<Want> = in_service.map(want).collect();
+        let asked_for = wants.len();
         let claim = Claim {
-            wants: wanted.types.iter().map(want).collect(),
+            wants,
             slots: wanted.limit,
             lease: self.options.borrow().lease,
             worker: incarnation(&wanted.worker, wanted.owner.as_deref()),
@@ -166,7 +170,7 @@ impl ExternalClaims {
             self.pool.health.give_up_if_fatal(error);
         })?;
 
-        let has_more = claims.exhausted.len() < wanted.types.len();
+        let has_more = claims.exhausted.len() < asked_for;
         line.set_more(has_more);
         if !granted.jobs.is_empty() {
             return Ok(Polled::Jobs(granted));

@@ -133,7 +133,7 @@ fn report(job_type: String, entry: &Entry) -> PluginReport {
         state: entry.state.as_str().to_owned(),
         digest: entry.version.as_ref().map(|version| hex::encode(version.digest())),
         reason: match &entry.state {
-            State::Broken(reason) | State::Refused(reason) => Some(reason.clone()),
+            State::Broken(reason) | State::Refused(reason) | State::Held(reason) => Some(reason.clone()),
             State::Compiling | State::Serving | State::Missing => None,
         },
         since: timestamp(entry.since),

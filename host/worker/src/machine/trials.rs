@@ -76,9 +76,14 @@ impl Trials {
         rules: impl Fn(&JobType) -> Option<&'r TrialRules>,
     ) -> Vec<Action> {
         self.types.retain(|job_type, known| newest.get(job_type) == Some(&known.newest));
+        let mut by_type: BTreeMap<&str, Vec<&VersionRecord>> = BTreeMap::new();
+        for record in records {
+            by_type.entry(&record.job_type).or_default().push(record);
+        }
+
         let mut actions = Vec::new();
         for (job_type, digest) in newest {
-            let mut versions: Vec<_> = records.iter().filter(|record| record.job_type == job_type.as_str()).collect();
+            let mut versions = by_type.remove(job_type.as_str()).unwrap_or_default();
             versions.sort_by_key(|record| Reverse(record.activated_at));
             let known = self.types.entry(job_type.clone()).or_insert_with(|| Known::new(*digest));
             known.poll(job_type, &versions, rules(job_type), &mut actions);

@@ -32,6 +32,7 @@ pub(crate) async fn publish(
     let mut errors = RepeatedError::default();
     let mut published = None;
     let mut changes = pool.handlers.changes();
+    let mut settings_report = pool.reloads.report();
     let mut written = pool.wakeups.watch_writes();
     loop {
         written.mark_unchanged();
@@ -75,6 +76,7 @@ pub(crate) async fn publish(
             _ = changes.changed() => {}
             () = pool.health.changed() => {}
             Ok(()) = options.changed() => {}
+            Ok(()) = settings_report.changed() => {}
             () = next_check(&mut written, refresh_at) => continue,
         }
         sleep(DEBOUNCE).await;
@@ -113,8 +115,10 @@ fn update_for(published: Option<&(Daemon, Instant)>, daemon: &Daemon, now: Insta
 
 fn current_status(pool: &PoolState, options: &WorkerOptions, started_at: Timestamp) -> Daemon {
     let mut plugins = pool.handlers.report();
-    plugins.retain(|plugin| options.runs(&plugin.job_type));
-    plugins.extend(options.job_types.external().map(|job_type| external(pool, job_type, started_at)));
+    plugins.retain(|plugin| {
+        options.types.includes(&plugin.job_type) && !options.job_types.of(&plugin.job_type).is_external
+    });
+    plugins.extend(options.job_types.external().map(|job_type| external(pool, options, job_type, started_at)));
     let running = u32::try_from(pool.leases().running().count()).unwrap_or(u32::MAX);
     Daemon {
         worker: pool.worker.to_string(),
@@ -130,17 +134,20 @@ fn current_status(pool: &PoolState, options: &WorkerOptions, started_at: Timesta
         schedules: options.schedules.iter().flatten().map(|spec| spec.name.clone()).collect(),
         plugins,
         external_workers: pool.demand.workers_to_publish(Timestamp::now()),
+        settings: pool.reloads.report().borrow().clone(),
     }
 }
 
 /// Builds the report for an external type. Its `since` is when a worker last asked for jobs, or else when the daemon
 /// started.
-fn external(pool: &PoolState, job_type: &JobType, started_at: Timestamp) -> PluginReport {
+fn external(pool: &PoolState, options: &WorkerOptions, job_type: &JobType, started_at: Timestamp) -> PluginReport {
     let asked = pool.demand.last(job_type);
+    let is_out_of_service = options.job_types.of(job_type.as_str()).is_out_of_service;
+    let state = if is_out_of_service { PluginReport::HELD } else { PluginReport::EXTERNAL };
     PluginReport {
         job_type: job_type.to_string(),
         file: PluginReport::NO_FILE.to_owned(),
-        state: PluginReport::EXTERNAL.to_owned(),
+        state: state.to_owned(),
         digest: None,
         reason: match asked {
             Some(_) => None,
@@ -169,6 +176,7 @@ mod tests {
             paused_at: None,
             failure: None,
             external_workers: Vec::new(),
+            settings: jobq_queue::SettingsReport::default(),
             schedules: Vec::new(),
             plugins: Vec::new(),
         };

@@ -69,15 +69,14 @@ async fn poll(
     let records = if newest.is_empty() { Vec::new() } else { pool.store.versions().await? };
     pool.counted_versions.set(&records);
     let job_types = pool.job_types.load_full();
-    let mut next = PollOutcome::Done;
+    let by_version: BTreeMap<(&str, Digest), &VersionRecord> =
+        records.iter().map(|record| ((record.job_type.as_str(), record.digest), record)).collect();
+    let mut to_activate = Vec::new();
     for action in machine.poll(newest, &records, |job_type| job_types.of(job_type.as_str()).trial.as_ref()) {
         match action {
-            Action::Activate(job_type, digest) => {
-                pool.store.activate_version(job_type, digest).await?;
-                next = PollOutcome::Again;
-            }
+            Action::Activate(job_type, digest) => to_activate.push((job_type, digest)),
             Action::Admit(job_type, decision) => {
-                let record = record(&records, &job_type, decision.newest);
+                let record = by_version.get(&(job_type.as_str(), decision.newest)).copied();
                 pool.handlers.admit(job_type.as_str(), admitted(decision, record));
             }
             Action::Refund(job_type, digest) => {
@@ -91,7 +90,7 @@ async fn poll(
                 tracing::info!("type" = %job_type, digest = short(digest), "the quarantine is lifted, and the version is on trial again");
             }
             Action::Report(job_type, digest) => {
-                if let Some(record) = record(&records, &job_type, digest) {
+                if let Some(record) = by_version.get(&(job_type.as_str(), digest)) {
                     tracing::warn!("type" = %job_type, digest = short(digest), "version on trial: {}", evidence(record));
                 }
             }
@@ -104,11 +103,11 @@ async fn poll(
             }
         }
     }
-    Ok(next)
-}
-
-fn record<'r>(records: &'r [VersionRecord], job_type: &JobType, digest: Digest) -> Option<&'r VersionRecord> {
-    records.iter().find(|record| record.job_type == job_type.as_str() && record.digest == digest)
+    if to_activate.is_empty() {
+        return Ok(PollOutcome::Done);
+    }
+    pool.store.activate_versions(to_activate).await?;
+    Ok(PollOutcome::Again)
 }
 
 fn admitted(decision: Decision, newest: Option<&VersionRecord>) -> Admitted {

@@ -38,7 +38,12 @@ async fn try_to_publish(pool: &PoolState, options: &WorkerOptions) -> Result<(),
 }
 
 /// Writes the configured limits to the queue after each reload, and warns when another daemon has overwritten them.
-pub(crate) async fn watch(pool: Arc<PoolState>, mut options: watch::Receiver<Arc<WorkerOptions>>) {
+/// `written` receives the options after each such write.
+pub(crate) async fn watch(
+    pool: Arc<PoolState>,
+    mut options: watch::Receiver<Arc<WorkerOptions>>,
+    written: watch::Sender<Arc<WorkerOptions>>,
+) {
     let mut reported = BTreeMap::new();
     let mut writes = Writes::of(&pool);
     loop {
@@ -49,6 +54,7 @@ pub(crate) async fn watch(pool: Arc<PoolState>, mut options: watch::Receiver<Arc
                 }
                 let options = options.borrow_and_update().clone();
                 publish(&pool, &options).await;
+                written.send_replace(options);
                 reported.clear();
             }
             () = writes.next(Instant::now() + INTERVAL) => {
@@ -82,7 +88,12 @@ async fn different(pool: &PoolState, options: &WorkerOptions) -> Result<BTreeMap
 
     let mut differences = BTreeMap::new();
     for name in own {
-        let here = job_types.of(&name).queue_limits;
+        let type_options = job_types.of(&name);
+        // Rejected settings may lack a limit that the other daemons rely on.
+        if type_options.is_out_of_service {
+            continue;
+        }
+        let here = type_options.queue_limits;
         let queue = queue.by_type.get(&name).map_or_else(TypeLimits::default, |state| state.limits);
         if here != queue
             && let Ok(job_type) = JobType::parse(&name)

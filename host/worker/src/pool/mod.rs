@@ -20,12 +20,12 @@ use crate::external::workers::ExternalWorkers;
 use crate::machine::shutdown::{Action, DEREGISTER_TIMEOUT, Event, Shutdown};
 use crate::maintenance::repeated_error::RepeatedError;
 use crate::maintenance::{
-    cleaner, daemon_status, heartbeat, hooks, oldest_due, pause, reaper, scheduler, trials, type_limits,
+    cleaner, daemon_status, heartbeat, hooks, oldest_due, reaper, requests, scheduler, trials, type_limits,
 };
 use crate::state::PoolState;
 use crate::telemetry::events;
 use crate::telemetry::spans::AttemptTracer;
-use crate::{Failures, Handlers, WorkerOptions};
+use crate::{Failures, Handlers, Reloads, WorkerOptions};
 
 /// The minimum pause before `watch_for_changes` tries again after an error.
 const WATCH_RETRY_DELAY: Duration = Duration::from_secs(1);
@@ -49,6 +49,8 @@ pub struct Setup {
 pub struct Pool {
     state: Arc<PoolState>,
     options: watch::Sender<Arc<WorkerOptions>>,
+    /// The latest options whose type limits have been written to the queue.
+    limits_written: watch::Receiver<Arc<WorkerOptions>>,
     stopping: CancellationToken,
     dispatcher: JoinHandle<()>,
     background: TaskTracker,
@@ -73,6 +75,7 @@ impl Pool {
         let (dispatcher, inbox) = mpsc::unbounded_channel();
         let state = Arc::new(PoolState::new(store, handlers, options.job_types.clone(), dispatcher, tracer));
         let (options, current) = watch::channel(Arc::new(options));
+        let (limits_written_sender, limits_written) = watch::channel(current.borrow().clone());
         let stopping = CancellationToken::new();
         let background_stop = CancellationToken::new();
         let background = TaskTracker::new();
@@ -87,16 +90,16 @@ impl Pool {
         spawn(Box::pin(scheduler::run(state.clone(), current.clone())));
         spawn(Box::pin(daemon_status::publish(state.clone(), current.clone(), started_at)));
         spawn(Box::pin(trials::run(state.clone(), current.clone())));
-        spawn(Box::pin(pause::watch(state.clone())));
+        spawn(Box::pin(requests::watch(state.clone())));
         spawn(Box::pin(oldest_due::sample(state.clone(), due_ages_sender)));
         spawn(Box::pin(hooks::run(state.clone(), current.clone(), due_ages)));
         spawn(Box::pin(events::report_suppressed(state.events.clone())));
         spawn(Box::pin(watch_for_changes(state.clone(), current.clone())));
-        spawn(Box::pin(type_limits::watch(state.clone(), current.clone())));
+        spawn(Box::pin(type_limits::watch(state.clone(), current.clone(), limits_written_sender)));
 
         let dispatcher = Dispatcher::new(state.clone(), current);
         let dispatcher = tokio::spawn(fail_on_panic(state.clone(), dispatcher.run(inbox, stopping.clone())));
-        Self { state, options, stopping, dispatcher, background, background_stop }
+        Self { state, options, limits_written, stopping, dispatcher, background, background_stop }
     }
 
     /// Returns this daemon's name in the `worker` column.
@@ -161,10 +164,22 @@ impl Pool {
         }
     }
 
+    /// Returns the handle through which `jobq reload` reaches the pool's owner.
+    pub fn reloads(&self) -> Reloads {
+        self.state.reloads.clone()
+    }
+
     /// Applies new settings. Running attempts keep the old ones.
     pub fn reconfigure(&self, options: WorkerOptions) {
         self.state.job_types.store(Arc::new(options.job_types.clone()));
         self.options.send_replace(Arc::new(options));
+    }
+
+    /// Waits until the concurrency and rate limits of the current settings are in the queue, where claims obey them.
+    pub fn limits_written(&self) -> impl Future<Output = ()> + Send + use<> {
+        let current = self.options.borrow().clone();
+        let mut written = self.limits_written.clone();
+        async move { _ = written.wait_for(|options| Arc::ptr_eq(options, &current)).await }
     }
 
     /// Stops claiming, unclaims jobs that have not started, and waits for running attempts. Those that have not ended

@@ -8,6 +8,7 @@ mod follow_ups;
 mod health;
 pub(crate) mod in_flight;
 mod lifecycle;
+pub(crate) mod reloads;
 pub(crate) mod wakeups;
 
 use std::sync::Arc;
@@ -24,6 +25,7 @@ use self::demand::Demand;
 use self::follow_ups::FollowUpGate;
 use self::health::PoolHealth;
 use self::lifecycle::Lifecycle;
+use self::reloads::Reloads;
 use self::wakeups::{DispatcherMessage, Wakeups};
 use crate::machine::leases::Leases;
 use crate::telemetry::events::JobEvents;
@@ -45,6 +47,7 @@ pub(crate) struct PoolState {
     pub(crate) counted_versions: CountedVersions,
     pub(crate) demand: Demand,
     pub(crate) lifecycle: Lifecycle,
+    pub(crate) reloads: Reloads,
     pub(crate) wakeups: Wakeups,
     pub(crate) health: PoolHealth,
     pub(crate) events: Arc<JobEvents>,
@@ -70,6 +73,7 @@ impl PoolState {
             counted_versions: CountedVersions::default(),
             demand: Demand::default(),
             lifecycle: Lifecycle::default(),
+            reloads: Reloads::default(),
             wakeups: Wakeups::new(dispatcher),
             health: PoolHealth::default(),
             events: Arc::default(),

@@ -3,16 +3,16 @@
 use std::collections::BTreeMap;
 
 use crate::sql::{AnyText, Params, Result, Row, Sql, Tx, column, sql};
-use crate::{Daemon, ExternalWorker, PluginReport, Timestamp, WorkerName};
+use crate::{Daemon, DaemonRequests, ExternalWorker, PluginReport, Timestamp, WorkerName};
 
 const ANNOUNCE: Sql = sql!(
     r#"
-    INSERT INTO "jobs__daemons" (worker, pid, started_at, seen_at, slots, busy, failure, schedules, external_workers
-        {postgres: , session_key})
-    VALUES ($1, $2, $3, $now, $4, $5, $6, $7, $8 {postgres: , $9})
+    INSERT INTO "jobs__daemons" (worker, pid, started_at, seen_at, slots, busy, failure, schedules, external_workers,
+        settings {postgres: , session_key})
+    VALUES ($1, $2, $3, $now, $4, $5, $6, $7, $8, $9 {postgres: , $10})
     ON CONFLICT (worker) DO UPDATE
-    SET pid = $2, started_at = $3, seen_at = $now, slots = $4, busy = $5, failure = $6, schedules = $7, external_workers = $8
-        {postgres: , session_key = $9}"#
+    SET pid = $2, started_at = $3, seen_at = $now, slots = $4, busy = $5, failure = $6, schedules = $7, external_workers = $8,
+        settings = $9 {postgres: , session_key = $10}"#
 );
 
 const ADD_PLUGINS: Sql = sql!(
@@ -35,14 +35,21 @@ const SET_PAUSED: Sql = sql!(
     UPDATE "jobs__daemons" SET paused_at = CASE WHEN $2 THEN coalesce(paused_at, $now) END WHERE worker = $1"#
 );
 
-const IS_PAUSED: Sql = sql!(r#"SELECT 1 FROM "jobs__daemons" WHERE worker = $1 AND paused_at IS NOT NULL"#);
+const REQUEST_RELOAD: Sql = sql!(
+    r#"
+    UPDATE "jobs__daemons" SET requested_reloads = requested_reloads + 1 WHERE worker = $1 RETURNING requested_reloads"#
+);
+
+const REQUESTS: Sql =
+    sql!(r#"SELECT paused_at IS NOT NULL AS is_paused, requested_reloads FROM "jobs__daemons" WHERE worker = $1"#);
 
 /// Lists the daemons' reports. On PostgreSQL it omits the daemons that have lost their session, because they have died
 /// or are still reconnecting. A live session holds an advisory lock, whose `objid` is the daemon's `session_key` and
 /// whose `classid` is the `LOCK_CLASS` in `postgres/db/session_key.rs`. A daemon without a `session_key` is always
 /// listed.
 const DAEMONS: Sql = sql!(
-    r#"SELECT worker, pid, started_at, seen_at, slots, busy, paused_at, failure, schedules, external_workers FROM "jobs__daemons"
+    r#"SELECT worker, pid, started_at, seen_at, slots, busy, paused_at, failure, schedules, external_workers, settings
+       FROM "jobs__daemons"
        {postgres: WHERE session_key IS NULL OR session_key IN (
            SELECT objid::bigint FROM pg_locks WHERE locktype = 'advisory' AND classid = 1785684598
              AND database = (SELECT oid FROM pg_database WHERE datname = current_database()))}
@@ -65,8 +72,10 @@ pub(crate) async fn announce(tx: &dyn Tx, daemon: &Daemon, session_key: Option<i
     let failure = daemon.failure.as_deref().map(AnyText);
     let schedules = daemon.schedules.join(" ");
     let external = encode_workers(&daemon.external_workers);
-    tx.execute(ANNOUNCE, &[worker, pid, started_at, slots, busy, &failure, &schedules, &external, &session_key])
-        .await?;
+    let settings = serde_json::json!(daemon.settings).to_string();
+    let row: Params<'_> =
+        &[worker, pid, started_at, slots, busy, &failure, &schedules, &external, &settings, &session_key];
+    tx.execute(ANNOUNCE, row).await?;
 
     tx.execute(REMOVE_PLUGINS, &[worker]).await?;
     let rows: Params<'_> = &[
@@ -92,8 +101,15 @@ pub(crate) async fn set_daemon_paused(tx: &dyn Tx, worker: &WorkerName, paused: 
     Ok(tx.execute(SET_PAUSED, &[worker, &paused]).await? > 0)
 }
 
-pub(crate) async fn is_daemon_paused(tx: &dyn Tx, worker: &WorkerName) -> Result<bool> {
-    tx.exists(IS_PAUSED, &[worker]).await
+/// Returns the number of the request, or `None` if no daemon of that name has stored a report.
+pub(crate) async fn request_reload(tx: &dyn Tx, worker: &WorkerName) -> Result<Option<u64>> {
+    tx.first(REQUEST_RELOAD, &[worker], |row| row.get("requested_reloads")).await
+}
+
+pub(crate) async fn requests(tx: &dyn Tx, worker: &WorkerName) -> Result<DaemonRequests> {
+    let read =
+        |row: &dyn Row| Ok(DaemonRequests { is_paused: row.get("is_paused")?, reloads: row.get("requested_reloads")? });
+    Ok(tx.first(REQUESTS, &[worker], read).await?.unwrap_or_default())
 }
 
 /// Returns when a daemon last stored its report, or `None` if it has no report.
@@ -120,6 +136,7 @@ pub(crate) async fn all(tx: &dyn Tx) -> Result<Vec<Daemon>> {
             failure: row.any_text("failure")?,
             schedules: row.get::<String>("schedules")?.split_whitespace().map(str::to_owned).collect(),
             external_workers: decode_workers(&row.get::<String>("external_workers")?),
+            settings: serde_json::from_str(&row.get::<String>("settings")?).unwrap_or_default(),
         })
     };
     tx.all(DAEMONS, &[], read).await

@@ -1,10 +1,11 @@
 //! Plugin versions and their trials.
 
 use std::cmp::Reverse;
+use std::collections::BTreeMap;
 
 use super::{incidents, refunds};
 use crate::ops::lifecycle::untrusted;
-use crate::sql::{AnyText, Params, Result, Row, Sql, Tx, sql};
+use crate::sql::{AnyText, Params, Result, Row, Sql, Tx, column, sql};
 use crate::{
     BadAttempt, Digest, EndedAttempt, JobRef, JobType, Lease, Outcome, Trial, TrialAttempt, VersionRecord, VersionState,
 };
@@ -25,12 +26,16 @@ const ALL: Sql = sql!(versions!("ORDER BY type, digest"));
 
 const OF_TYPE: Sql = sql!(versions!("WHERE type = $1 ORDER BY digest"));
 
+const OF_TYPES: Sql = sql!(versions!("WHERE type = ANY ($1) ORDER BY type, digest"));
+
 /// Locks a version, so that concurrent attempts can't overwrite each other's counts.
 const LOCKED: Sql = sql!(versions!("WHERE type = $1 AND digest = $2 {postgres: FOR UPDATE OF version}"));
 
 const ACTIVATE: Sql = sql!(
     r#"
-    INSERT INTO "jobs__versions" (type, digest, activated_at, state, since) VALUES ($1, $2, $now, 'trial', $now)
+    INSERT INTO "jobs__versions" (type, digest, activated_at, state, since)
+    {sqlite: VALUES ($1, $2, $now, 'trial', $now)}
+    {postgres: SELECT *, $now, 'trial', $now FROM unnest($1::text[], $2::bytea[])}
     ON CONFLICT (type, digest) DO UPDATE SET activated_at = $now"#
 );
 
@@ -55,15 +60,24 @@ pub(crate) async fn all(tx: &dyn Tx) -> Result<Vec<VersionRecord>> {
     tx.all(ALL, &[], read).await
 }
 
-/// Records that `digest` is now the newest plugin version of a type. A version that wasn't known before starts on
-/// trial. If the type then has more than `VersionRecord::KEPT` versions, the oldest are deleted.
-pub(crate) async fn activate(tx: &dyn Tx, job_type: &JobType, digest: Digest) -> Result<()> {
-    tx.execute(ACTIVATE, &[job_type, &digest]).await?;
-    let mut versions = tx.all(OF_TYPE, &[job_type], read).await?;
-    versions.sort_by_key(|version| Reverse(version.activated_at));
-    for old in versions.iter().skip(VersionRecord::KEPT) {
-        tx.execute(DELETE, &[job_type, &old.digest]).await?;
-        refunds::forget(tx, job_type, old.digest).await?;
+/// Records each digest as the newest plugin version of its type. A version that wasn't known before starts on trial. If
+/// a type then has more than `VersionRecord::KEPT` versions, the oldest are deleted.
+pub(crate) async fn activate(tx: &dyn Tx, newest: &[(JobType, Digest)]) -> Result<()> {
+    let job_types = column(newest, |(job_type, _)| job_type);
+    let digests = column(newest, |(_, digest)| *digest);
+    tx.execute(ACTIVATE, &[&job_types, &digests]).await?;
+
+    let mut by_type: BTreeMap<String, Vec<VersionRecord>> = BTreeMap::new();
+    for version in tx.all(OF_TYPES, &[&job_types], read).await? {
+        by_type.entry(version.job_type.clone()).or_default().push(version);
+    }
+    for (job_type, _) in newest {
+        let mut versions = by_type.remove(job_type.as_str()).unwrap_or_default();
+        versions.sort_by_key(|version| Reverse(version.activated_at));
+        for old in versions.iter().skip(VersionRecord::KEPT) {
+            tx.execute(DELETE, &[job_type, &old.digest]).await?;
+            refunds::forget(tx, job_type, old.digest).await?;
+        }
     }
     Ok(())
 }

@@ -11,6 +11,7 @@ const MIGRATIONS: &[&str] = &[
     include_str!("0011_baseline.sql"),
     concat!(include_str!("refuse_older_daemons.sql"), include_str!("0012_requeued.sql")),
     concat!(include_str!("refuse_older_daemons.sql"), include_str!("0013_untrusted.sql")),
+    include_str!("0014_reloads.sql"),
 ];
 
 /// The schema version of jobq 0.1.0, which the first script creates. Older queues are refused.

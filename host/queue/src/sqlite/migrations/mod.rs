@@ -14,8 +14,12 @@ use crate::{Daemon, OpenMode, Timestamp};
 
 /// The scripts that build the schema, each named after the version that it results in. A new queue runs them all.
 /// Only append to this list.
-const MIGRATIONS: &[&str] =
-    &[include_str!("0023_baseline.sql"), include_str!("0024_requeued.sql"), include_str!("0025_untrusted.sql")];
+const MIGRATIONS: &[&str] = &[
+    include_str!("0023_baseline.sql"),
+    include_str!("0024_requeued.sql"),
+    include_str!("0025_untrusted.sql"),
+    include_str!("0026_reloads.sql"),
+];
 
 /// The schema version of jobq 0.1.0, which the first script creates. Older queues are refused.
 const BASELINE: i64 = 23;

@@ -178,7 +178,7 @@ impl Run {
             Operation::Prune(minutes) => return self.prune(minutes).await,
             Operation::Activate { job_type, version } => {
                 self.versions.insert(named(job_type), Digest([version; 32]));
-                store.activate_version(named(job_type), Digest([version; 32])).await?;
+                store.activate_versions(vec![(named(job_type), Digest([version; 32]))]).await?;
             }
             Operation::Refund { job_type } => {
                 let Some(&digest) = self.versions.get(&named(job_type)) else { return Ok(Fact::Nothing) };

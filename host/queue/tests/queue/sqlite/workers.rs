@@ -54,6 +54,7 @@ fn report(worker: &str) -> Daemon {
         paused_at: None,
         failure: None,
         external_workers: Vec::new(),
+        settings: jobq_queue::SettingsReport::default(),
         schedules: Vec::new(),
         plugins: vec![],
     }

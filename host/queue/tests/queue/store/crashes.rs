@@ -129,7 +129,7 @@ async fn dead_on_lost_still_forbids_a_second_run() {
 #[test]
 async fn only_guilty_jobs_count_against_the_trial() {
     let queue = Queue::fresh();
-    queue.store.activate_version(job_type("work"), VERSION).await.unwrap();
+    queue.store.activate_versions(vec![(job_type("work"), VERSION)]).await.unwrap();
     queue.store.enqueue((0..7).map(|_| job("work")).collect()).await.unwrap();
     die(&queue, &[Death::Crash; 2]).await;
     for guilty in 0..5 {
@@ -144,7 +144,7 @@ async fn only_guilty_jobs_count_against_the_trial() {
 #[test]
 async fn guilty_jobs_that_are_untrusted_quarantine_nothing() {
     let queue = Queue::fresh();
-    queue.store.activate_version(job_type("work"), VERSION).await.unwrap();
+    queue.store.activate_versions(vec![(job_type("work"), VERSION)]).await.unwrap();
     queue.store.enqueue((0..7).map(|_| NewJob { is_untrusted: true, ..job("work") }).collect()).await.unwrap();
     die(&queue, &[Death::Crash; 2]).await;
     die(&queue, &[Death::CrashAlone; 6]).await;

@@ -1,6 +1,8 @@
 //! The status reports that daemons publish.
 
-use jobq_queue::{Daemon, ExternalWorker, PluginReport, Timestamp, WorkerName};
+use jobq_queue::{
+    Daemon, ExternalWorker, PluginReport, Remedy, SettingsProblem, SettingsReport, Timestamp, WorkerName,
+};
 
 use super::{Queue, is_since};
 
@@ -13,6 +15,11 @@ fn daemon(worker: &str) -> Daemon {
         slots: 8,
         busy: 3,
         paused_at: None,
+        settings: SettingsReport {
+            finished_reloads: 1,
+            changes: vec!["[worker]".into()],
+            problems: vec![SettingsProblem { remedy: Remedy::Fix, job_type: None, message: "a \0 b".into() }],
+        },
         external_workers: vec![ExternalWorker {
             name: "web 1".to_owned(),
             types: vec!["invoice".to_owned()],
@@ -60,7 +67,7 @@ async fn a_daemon_stays_paused_until_it_is_resumed() {
     let paused = async || {
         let daemons = queue.store.daemons().await.unwrap();
         let shown = daemons.iter().map(|daemon| daemon.paused_at.is_some()).collect::<Vec<_>>();
-        assert_eq!(queue.store.is_daemon_paused(&one).await.unwrap(), shown[0]);
+        assert_eq!(queue.store.daemon_requests(&one).await.unwrap().is_paused, shown[0]);
         shown
     };
     assert!(!queue.store.set_daemon_paused(&one, true).await.unwrap(), "it has not announced itself");
@@ -72,7 +79,23 @@ async fn a_daemon_stays_paused_until_it_is_resumed() {
     assert_eq!(paused().await, [true, false]);
     assert!(queue.store.set_daemon_paused(&one, false).await.unwrap());
     assert_eq!(paused().await, [false, false]);
-    assert!(!queue.store.is_daemon_paused(&two).await.unwrap());
+    assert!(!queue.store.daemon_requests(&two).await.unwrap().is_paused);
+}
+
+#[test]
+async fn requests_to_reload_are_numbered_for_each_daemon() {
+    let queue = Queue::fresh();
+    let one = WorkerName::new("one");
+    let two = WorkerName::new("two");
+    assert_eq!(queue.store.request_reload(&one).await.unwrap(), None, "it has not announced itself");
+    for worker in ["one", "two"] {
+        queue.store.announce(daemon(worker)).await.unwrap();
+    }
+    assert_eq!(queue.store.request_reload(&one).await.unwrap(), Some(1));
+    queue.store.announce(daemon("one")).await.unwrap();
+    assert_eq!(queue.store.request_reload(&one).await.unwrap(), Some(2));
+    assert_eq!(queue.store.daemon_requests(&one).await.unwrap().reloads, 2);
+    assert_eq!(queue.store.daemon_requests(&two).await.unwrap().reloads, 0);
 }
 
 #[test]

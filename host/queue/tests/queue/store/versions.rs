@@ -48,7 +48,7 @@ impl Queue {
     /// Activates the version `BAD`, and crashes three jobs on it, which quarantines it. `next` is what happens to each
     /// job after its crash.
     async fn quarantined(&self, next: Next) -> Vec<Claimed> {
-        self.store.activate_version(job_type("work"), BAD).await.unwrap();
+        self.store.activate_versions(vec![(job_type("work"), BAD)]).await.unwrap();
         self.store.enqueue(vec![job("work"), job("work"), job("work")]).await.unwrap();
         let claimed = self.claim(3).await;
         for claimed in &claimed {
@@ -72,7 +72,7 @@ impl Queue {
 #[test]
 async fn a_version_is_good_after_one_completed_attempt_and_costs_nothing_then() {
     let queue = Queue::fresh();
-    queue.store.activate_version(job_type("work"), BAD).await.unwrap();
+    queue.store.activate_versions(vec![(job_type("work"), BAD)]).await.unwrap();
     let claimed = queue.running().await;
     queue.store.complete(counted(&claimed, rules()), "done".into(), vec![]).await.unwrap();
     let good = queue.version().await;
@@ -148,7 +148,7 @@ async fn the_attempts_of_a_running_job_are_refunded_when_it_has_ended() {
 #[test]
 async fn jobs_that_have_ended_for_another_reason_are_left_alone() {
     let queue = Queue::fresh();
-    queue.store.activate_version(job_type("work"), BAD).await.unwrap();
+    queue.store.activate_versions(vec![(job_type("work"), BAD)]).await.unwrap();
     let final_crash = queue.running().await;
     queue.crash(&final_crash, Outcome::OutOfMemory, Next::Dead).await;
     let mut ended = Vec::new();
@@ -178,7 +178,7 @@ async fn jobs_that_have_ended_for_another_reason_are_left_alone() {
 async fn a_dead_job_whose_key_is_taken_stays_dead() {
     let queue = Queue::fresh();
     let held = queue.added(keyed("k")).await;
-    queue.store.activate_version(job_type("work"), BAD).await.unwrap();
+    queue.store.activate_versions(vec![(job_type("work"), BAD)]).await.unwrap();
     queue.crash(&held, Outcome::Trapped, Next::Dead).await;
     for _ in 0..2 {
         let other = queue.running().await;
@@ -192,7 +192,7 @@ async fn a_dead_job_whose_key_is_taken_stays_dead() {
 #[test]
 async fn a_refund_ignores_keys_of_other_types_and_lets_no_schedule_overlap() {
     let queue = Queue::fresh();
-    queue.store.activate_version(job_type("work"), BAD).await.unwrap();
+    queue.store.activate_versions(vec![(job_type("work"), BAD)]).await.unwrap();
     let nightly = || NewJob { exclusive_schedule: Some("nightly".into()), ..job("work") };
     for job in [keyed("k"), nightly(), nightly()] {
         let claimed = queue.added(job).await;
@@ -216,7 +216,7 @@ async fn a_job_that_was_retried_manually_meanwhile_keeps_its_time() {
 #[test]
 async fn a_report_counts_and_refunds_nothing() {
     let queue = Queue::fresh();
-    queue.store.activate_version(job_type("work"), BAD).await.unwrap();
+    queue.store.activate_versions(vec![(job_type("work"), BAD)]).await.unwrap();
     let rules = TrialRules { then: AfterTrip::Report, ..rules() };
     for _ in 0..5 {
         let claimed = queue.running().await;
@@ -238,16 +238,16 @@ async fn a_released_version_is_on_trial_from_the_start() {
     assert_eq!(queue.store.release_version(work.clone()).await.unwrap(), Some(BAD));
     let version = queue.version().await;
     assert_eq!((version.state, version.trial.bad_attempts), (VersionState::Trial, 0));
-    queue.store.activate_version(work, BAD).await.unwrap();
+    queue.store.activate_versions(vec![(work, BAD)]).await.unwrap();
     assert_eq!(queue.version().await.state, VersionState::Trial);
 }
 
 #[test]
 async fn the_latest_20_versions_of_a_type_are_kept() {
     let queue = Queue::fresh();
-    queue.store.activate_version(job_type("other"), BAD).await.unwrap();
+    queue.store.activate_versions(vec![(job_type("other"), BAD)]).await.unwrap();
     for number in 0..25 {
-        queue.store.activate_version(job_type("work"), Digest([number; 32])).await.unwrap();
+        queue.store.activate_versions(vec![(job_type("work"), Digest([number; 32]))]).await.unwrap();
         let written = Timestamp::now();
         while Timestamp::now() == written {
             tokio::task::yield_now().await;
@@ -320,7 +320,7 @@ impl Queue {
 #[test]
 async fn untrusted_jobs_fail_no_trial_and_stay_dead_after_a_quarantine() {
     let queue = Queue::fresh();
-    queue.store.activate_version(job_type("work"), BAD).await.unwrap();
+    queue.store.activate_versions(vec![(job_type("work"), BAD)]).await.unwrap();
     let untrusted = queue.untrusted_jobs().await;
     for claimed in &untrusted {
         queue.crash(claimed, Outcome::Trapped, Next::Dead).await;

@@ -1,5 +1,5 @@
-//! A paused daemon claims no jobs until it is resumed or restarted. The request is stored in the queue, so any daemon
-//! can accept it.
+//! Picks up operators' requests to pause this daemon, to resume it, and to reload its settings. The requests are stored
+//! in the queue, so they can be made from any host. A paused daemon claims no jobs until it is resumed or restarted.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -12,12 +12,15 @@ use crate::state::PoolState;
 /// The minimum time between two polls, however often the queue is written to.
 const COOLDOWN: Duration = Duration::from_millis(500);
 
-/// Applies operators' requests to pause or resume this daemon, until the task is cancelled.
+/// Passes on operators' requests, until the task is cancelled.
 pub(crate) async fn watch(pool: Arc<PoolState>) {
     let mut writes = Writes::of(&pool);
     loop {
-        match pool.store.is_daemon_paused(&pool.worker).await {
-            Ok(is_paused) => set(&pool, is_paused),
+        match pool.store.daemon_requests(&pool.worker).await {
+            Ok(requests) => {
+                set_paused(&pool, requests.is_paused);
+                pool.reloads.set_requested(requests.reloads);
+            }
             // An error that isn't fatal is ignored, because the next write to the queue causes another poll.
             Err(error) => pool.health.give_up_if_fatal(&error),
         }
@@ -25,7 +28,7 @@ pub(crate) async fn watch(pool: Arc<PoolState>) {
     }
 }
 
-fn set(pool: &PoolState, is_paused: bool) {
+fn set_paused(pool: &PoolState, is_paused: bool) {
     if pool.lifecycle.replace_paused(is_paused) == is_paused {
         return;
     }

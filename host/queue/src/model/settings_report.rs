@@ -1,0 +1,38 @@
+//! What a daemon publishes about its settings.
+
+use serde::{Deserialize, Serialize};
+
+/// The outcome of a daemon's latest reload.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct SettingsReport {
+    /// The number of the latest [requested reload](crate::Fleet::request_reload) that the daemon has finished, or 0.
+    pub finished_reloads: u64,
+    /// What that reload changed, such as `[worker]`.
+    pub changes: Vec<String>,
+    /// Why saved settings aren't in effect. Empty if they all are.
+    pub problems: Vec<SettingsProblem>,
+}
+
+/// A reason why saved settings aren't in effect.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct SettingsProblem {
+    /// What it takes to put the settings into effect.
+    pub remedy: Remedy,
+    /// The only job type that is affected, if there is one.
+    pub job_type: Option<String>,
+    /// One line that describes the problem and its remedy.
+    pub message: String,
+}
+
+/// What it takes to put saved settings into effect.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum Remedy {
+    /// The settings were rejected, and must be corrected.
+    Fix,
+    /// The settings are valid, but aren't applied automatically.
+    Reload,
+    /// The settings can't change while the daemon runs.
+    Restart,
+}
