@@ -22,6 +22,7 @@ fn main() -> std::process::ExitCode {
         ("cli::key_scope", &[Sqlite, Postgres]),
         ("cli::plugin_job", &[Sqlite, Postgres]),
         ("cli::released_queue", &[Sqlite, Postgres]),
+        ("daemon::auto_reload", &[Sqlite, Postgres]),
         ("daemon::awaited_jobs", &[Sqlite, Postgres]),
         ("daemon::cancel", &[Sqlite, Postgres]),
         ("daemon::denials", &[Sqlite, Postgres]),

@@ -291,6 +291,20 @@ impl TestProject {
         Daemon { child: command.spawn().unwrap(), lines: Arc::default() }
     }
 
+    /// Runs `jobq reload`, once a daemon has announced itself.
+    pub(crate) fn reload(&self) -> CommandOutput {
+        eventually("a daemon to reload", || Some(self.jobq(&["reload"])).filter(|output| output.code != 3))
+    }
+
+    /// Waits until a daemon reports a problem with its settings that contains `text`, and returns the problem.
+    pub(crate) fn await_settings_problem(&self, text: &str) -> Value {
+        eventually(&format!("a daemon to report {text:?}"), || {
+            let status: Value = serde_json::from_str(&self.jobq(&["status", "-o", "json"]).stdout).unwrap();
+            let problems = status["daemons"][0]["settings_problems"].as_array()?;
+            problems.iter().find(|problem| problem["message"].as_str().unwrap().contains(text)).cloned()
+        })
+    }
+
     /// Waits until a daemon reports `job_type` as `state`.
     pub(crate) fn await_plugin(&self, job_type: &str, state: &str) -> Value {
         eventually(&format!("plugin {job_type} to be {state}"), || {

@@ -39,6 +39,36 @@ fn a_compiler_that_is_killed_breaks_one_version_of_one_file() {
 }
 
 #[test]
+fn the_old_version_keeps_its_settings_while_the_new_one_compiles() {
+    let project = project_with_own_cache();
+    let configure = |colour: &str| {
+        let settings = format!("[plugins]\ncache_dir = 'own'\n[jobs.e]\nenv = {{ COLOUR = '{colour}' }}\n");
+        fs::write(project.path("jobq.toml"), settings).unwrap();
+    };
+    let run = || project.jobq(&["enqueue", "e", "{}", "--wait=5m"]).stdout;
+    configure("red");
+    project.plugin("e", "env");
+    let daemon = project.daemon();
+    project.await_plugin("e", "serving");
+
+    project.plugin_bytes("e", &with_functions(MANY));
+    let compiler = compiling(daemon.pid());
+    send("STOP", compiler);
+    configure("green");
+    project.await_settings_problem("until its new plugin is loaded");
+    assert!(run().contains("red"));
+
+    assert_eq!(project.reload().code, 0);
+    assert!(run().contains("green"), "an operator doesn't have to wait");
+
+    configure("blue");
+    project.await_settings_problem("until its new plugin is loaded");
+    send("KILL", compiler);
+    eventually("the settings to apply without the new version", || run().contains("blue").then_some(()));
+    daemon.stop();
+}
+
+#[test]
 fn a_daemon_that_is_killed_leaves_no_compiler() {
     let project = project_with_own_cache();
     project.plugin_bytes("slow", &with_functions(MANY));

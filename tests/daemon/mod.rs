@@ -1,5 +1,6 @@
 //! The daemon as a black box: real processes, signals and files.
 
+mod auto_reload;
 mod awaited_jobs;
 mod cache;
 mod cancel;
@@ -21,6 +22,7 @@ mod pause;
 mod pool;
 mod programs;
 mod queue_limits;
+mod rejected_types;
 mod reload;
 mod schedules;
 mod secrets;

@@ -59,7 +59,7 @@ fn no_stored_or_printed_text_contains_a_secret() {
 }
 
 #[test]
-fn a_reload_reads_the_file_again() {
+fn a_secret_file_is_read_again_when_it_is_saved() {
     let project = project();
     let mut daemon = project.daemon_with(&[("THE_SECRET", IN_VARIABLE)]);
     let reply = |message: &str| {
@@ -68,12 +68,10 @@ fn a_reload_reads_the_file_again() {
     };
     assert_eq!(reply(&format!("\"{IN_FILE}\"")), "\"[secret B]\"\n");
     write(&project, "another-value");
-    daemon.signal("HUP");
     daemon.await_line("settings reloaded");
     assert_eq!(reply("\"another-value\""), "\"[secret B]\"\n");
     fs::remove_file(project.path("b")).unwrap();
-    daemon.signal("HUP");
-    daemon.await_line("nothing was changed");
+    daemon.await_line("type `answers` keeps its previous settings");
     assert!(daemon.log().contains("the secret `B` of `answers` cannot be read"), "{}", daemon.log());
     assert_eq!(reply("\"another-value\""), "\"[secret B]\"\n", "what was read before still holds");
     daemon.stop();
@@ -82,7 +80,7 @@ fn a_reload_reads_the_file_again() {
 #[test]
 fn only_commands_that_run_guests_need_secrets() {
     let project = project();
-    for command in [&["run"][..], &["check"]] {
+    for command in [&["run", "--drain"][..], &["check"]] {
         let output = project.jobq(command);
         assert_eq!(output.code, 2, "{output:?}");
         let text = output.stdout + &output.stderr;

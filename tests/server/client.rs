@@ -4,7 +4,6 @@ use std::io::{BufRead, BufReader, Read, Write};
 use std::net::{SocketAddr, TcpStream};
 use std::time::Duration;
 
-use jobq_harness::eventually;
 use serde_json::Value;
 use sha2::{Digest, Sha256};
 use ureq::{Agent, Body, BodyReader, http};
@@ -139,11 +138,9 @@ impl Served {
 
     /// Replaces the settings, and waits until the daemon has applied them.
     pub(crate) fn reload(&self, settings: &str) {
-        let reloads = || self.daemon.log().matches("settings reloaded").count();
-        let before = reloads();
         self.project.configure(settings);
-        self.daemon.signal("HUP");
-        eventually("the reload", || (reloads() > before).then_some(()));
+        let output = self.project.reload();
+        assert_eq!(output.code, 0, "{output:?}");
     }
 
     /// Posts more than the server will accept, and returns the raw response.

@@ -10,8 +10,8 @@ use jobq_daemon::config::{credentials, suggest};
 use crate::args::parse;
 use crate::commands::{
     backup, bench, cancel, check, cleanup, completions, dead, delete, demo, edit, enqueue, health, import, init, list,
-    logs, man, many, move_queue, pause, plugin, resume, retry, run, schedule, schema, show, signal, status, token, top,
-    types, wait, why,
+    logs, man, many, move_queue, pause, plugin, reload, resume, retry, run, schedule, schema, show, signal, status,
+    token, top, types, wait, why,
 };
 use crate::context::{Context, Global};
 use crate::exit::Code;
@@ -90,6 +90,9 @@ enum Command {
     /// Resume a paused job type
     #[command(after_help = resume::HELP)]
     Resume(resume::Args),
+    /// Reload the settings of the running daemons
+    #[command(after_help = reload::HELP)]
+    Reload,
     /// Delete jobs by id or filter
     #[command(after_help = delete::HELP, override_usage = delete::USAGE, mut_arg("status", |arg| many::states(arg, change::DELETE.from)))]
     Delete(delete::Args),
@@ -247,6 +250,7 @@ fn dispatch(
         Command::Edit(args) => edit::run(&args, context),
         Command::Pause(args) => pause::run(args, context),
         Command::Resume(args) => resume::run(&args, context),
+        Command::Reload => reload::run(context),
         Command::Delete(args) => delete::run(&args, context),
         Command::Wait(args) => wait::run(&args, context),
         Command::Cleanup(args) => cleanup::run(&args, context),

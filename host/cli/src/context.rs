@@ -9,19 +9,22 @@ use anyhow::Context as _;
 use clap::ValueEnum as _;
 use jobq_daemon::api::fleet::known_types::NO_SETTINGS;
 use jobq_daemon::config;
-use jobq_daemon::config::{Environment, Location, Settings};
+use jobq_daemon::config::{ConfigError, Environment, Location, Problem, Scope, Settings};
 use jobq_queue::{JobType, OpenError, OpenMode, Store};
 use parking_lot::Mutex;
 
 use crate::args::parse;
 use crate::exit::{Code, Failure};
-use crate::print::output::Format;
+use crate::print::output::{self, Format};
 
 /// How long a command waits for another process to release the database lock.
 const TIMEOUT: Duration = Duration::from_secs(30);
 
 /// How long a finished command waits for its store to close.
 const CLOSE_TIMEOUT: Duration = Duration::from_secs(2);
+
+/// The maximum number of problems in the settings that a command warns about.
+const LISTED_PROBLEMS: usize = 3;
 
 /// The flags that every command accepts.
 #[derive(Clone, Debug, clap::Args)]
@@ -81,34 +84,52 @@ impl Context {
         self.global.config.clone()
     }
 
-    /// Loads the settings. The error lists every problem that they have.
-    pub fn settings(&self) -> anyhow::Result<Settings> {
-        Ok(self.load()?)
+    /// Returns where the settings are.
+    pub(crate) fn location(&self) -> Location {
+        Location::find(self.global.config.clone())
     }
 
-    /// Loads the settings without resolving their secrets. The error is a `ConfigError`, which lists every problem.
-    pub(crate) fn load(&self) -> Result<Settings, config::ConfigError> {
-        config::load(&Location::find(self.global.config.clone()), &Environment::of_process())
+    /// Loads the settings without their secrets. A problem in a job type's table only causes a warning.
+    ///
+    /// # Errors
+    ///
+    /// Fails with a [`ConfigError`] that lists every problem, if any of them is outside such a table.
+    pub fn settings(&self) -> anyhow::Result<Settings> {
+        let (settings, problems) = self.load_valid_parts()?;
+        if !problems.iter().all(|problem| matches!(problem.scope(), Scope::Type(_))) {
+            ConfigError::unless_empty(problems.clone())?;
+        }
+        warn(&problems);
+        Ok(settings)
+    }
+
+    /// Loads the settings for a command that only needs the database. A problem only causes a warning, unless it leaves
+    /// it uncertain which queue to use.
+    pub(crate) fn queue_settings(&self) -> anyhow::Result<Settings> {
+        let (settings, problems) = config::load_for_queue(&self.location(), &Environment::of_process())?;
+        warn(&problems);
+        Ok(settings)
+    }
+
+    /// Like [`queue_settings`](Self::queue_settings), without the warnings.
+    pub(crate) fn queue_settings_quietly(&self) -> anyhow::Result<Settings> {
+        let (settings, _) = config::load_for_queue(&self.location(), &Environment::of_process())?;
+        Ok(settings)
     }
 
     /// Loads the settings, using defaults in place of invalid values, and also returns the problems. Fails only if the
     /// file can't be read at all.
-    pub(crate) fn load_valid_parts(&self) -> Result<(Settings, Vec<config::Problem>), config::ConfigError> {
-        config::load_valid_parts(&Location::find(self.global.config.clone()), &Environment::of_process())
+    pub(crate) fn load_valid_parts(&self) -> Result<(Settings, Vec<Problem>), ConfigError> {
+        config::load_valid_parts(&self.location(), &Environment::of_process())
     }
 
-    /// Loads the settings for a daemon, with all secrets resolved. `exposure` checks that no directory grant exposes
-    /// jobq's own files, and remembers the grants for the next reload.
-    pub(crate) fn load_to_run(&self, exposure: &mut config::Exposure) -> Result<Settings, config::ConfigError> {
-        let settings = self.load()?.with_secrets(|name| std::env::var_os(name))?;
-        exposure.admit(&settings)?;
-        Ok(settings)
-    }
-
-    /// Loads the settings and resolves the secrets of one job type, so that its handler can run.
-    pub(crate) fn load_to_try(&self, job_type: &JobType) -> Result<Settings, config::ConfigError> {
-        let settings = self.load()?;
-        config::Exposure::default().admit(&settings)?;
+    /// Loads the settings and resolves the secrets of one job type, so that its handler can run. Problems in other
+    /// types are ignored.
+    pub(crate) fn load_to_try(&self, job_type: &JobType) -> Result<Settings, ConfigError> {
+        let (settings, mut problems) = self.load_valid_parts()?;
+        problems.extend(config::Exposure::default().problems(&settings));
+        problems.retain(|problem| problem.affects(job_type.as_str()));
+        ConfigError::unless_empty(problems)?;
         settings.with_secrets_of_none_but(job_type).with_secrets(|name| std::env::var_os(name))
     }
 
@@ -146,6 +167,17 @@ impl Context {
         // Don't wait for blocking tasks: a guest that is stuck on an unresponsive file system would prevent the exit.
         runtime.shutdown_background();
         done
+    }
+}
+
+/// Prints a warning for each of the first few `problems`.
+fn warn(problems: &[Problem]) {
+    for problem in problems.iter().take(LISTED_PROBLEMS) {
+        output::print_stderr(format!("warning: {}", problem.summary()));
+    }
+    let more = problems.len().saturating_sub(LISTED_PROBLEMS);
+    if more > 0 {
+        output::print_stderr(format!("warning: `jobq check` shows {more} more problems in the settings"));
     }
 }
 

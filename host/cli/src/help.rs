@@ -12,7 +12,7 @@ const GROUPS: [(&str, &[&str]); 6] = [
     ("Get started", &["init", "demo", "run", "enqueue", "plugin"]),
     ("Inspect jobs", &["status", "top", "list", "show", "logs", "why", "dead", "wait"]),
     ("Change jobs", &["retry", "cancel", "signal", "edit", "delete"]),
-    ("Operate the queue", &["pause", "resume", "schedule", "token", "check", "health", "bench"]),
+    ("Operate the queue", &["pause", "resume", "reload", "schedule", "token", "check", "health", "bench"]),
     ("Manage the database", &["backup", "cleanup", "schema", "import", "move"]),
     ("Set up your shell", &["completions", "man"]),
 ];

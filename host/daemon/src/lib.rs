@@ -1,6 +1,6 @@
 //! The jobq daemon: a queue, a worker pool and an HTTP API, assembled from `jobq.toml`.
 //!
-//! Start with [`config::load`], then [`open_queue`] and [`Daemon::start`]. [`api`] holds the requests and JSON objects
+//! Start with [`StartupSettings::load`], then [`open_queue`] and [`Daemon::start`]. [`api`] holds the requests and JSON objects
 //! that the HTTP API shares with the command line.
 
 pub mod api;
@@ -10,9 +10,11 @@ mod daemon;
 mod otlp;
 mod plugin_sync;
 pub mod preflight;
+mod reload;
 pub mod server;
 
 pub use self::daemon::{Daemon, DaemonOptions, StartError, open_queue, start_plugins};
 #[cfg(feature = "otlp")]
 pub use self::otlp::OtlpError;
+pub use self::reload::StartupSettings;
 pub use self::server::Certificate;

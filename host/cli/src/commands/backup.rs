@@ -29,7 +29,7 @@ pub(crate) struct Args {
 }
 
 pub(crate) fn run(args: &Args, context: &Context) -> anyhow::Result<Code> {
-    let settings = context.settings()?;
+    let settings = context.queue_settings()?;
     // The queue is opened only to get a helpful error if it doesn't exist.
     context.open_to_read(&settings)?;
     let Some(database) = settings.queue.database.file() else {

@@ -20,7 +20,7 @@ Examples:
   jobq retry --type send_email --error 'connection refused' --dry-run";
 
 pub(crate) fn run(context: &Context) -> anyhow::Result<Code> {
-    let store = context.open_to_read(&context.settings()?)?;
+    let store = context.open_to_read(&context.queue_settings()?)?;
     let found = context.block_on(async { Ok(DeadGroups::read(&*store).await?) })?;
     output::one(context.format(), &found, || render_text(&found))?;
     Ok(Code::Ok)

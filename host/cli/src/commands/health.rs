@@ -45,7 +45,7 @@ const TIMEOUT: Duration = Duration::from_secs(5);
 const MAX_RESPONSE_BYTES: usize = 4 << 10;
 
 pub(crate) fn run(_: &Args, context: &Context) -> anyhow::Result<Code> {
-    let server = context.settings()?.server;
+    let server = context.queue_settings()?.server;
     let Some(address) = server.listen.map(reachable) else {
         let failure = Failure::new(Code::Unexpected, "cannot reach the daemon: `listen` in [server] is \"off\"");
         return Err(failure.hint("`jobq status` lists the running daemons without using HTTP").into());

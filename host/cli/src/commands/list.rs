@@ -106,7 +106,7 @@ pub(crate) fn by(arg: clap::Arg) -> clap::Arg {
 
 pub(crate) fn run(args: &Args, context: &Context) -> anyhow::Result<Code> {
     let filter = args.filter()?;
-    let settings = context.settings()?;
+    let settings = context.queue_settings()?;
     let store = context.open_to_read(&settings)?;
     context.block_on(async {
         let found = match context.format() {

@@ -42,7 +42,7 @@ pub(crate) fn run(args: &Args, context: &Context) -> anyhow::Result<Code> {
         let failure = Failure::usage("`--follow` cannot be combined with `-o json`");
         return Err(failure.hint("use `-o ndjson` to print one object per line").into());
     }
-    let settings = context.settings()?;
+    let settings = context.queue_settings()?;
     let store = context.open_to_read(&settings)?;
     context.block_on(async {
         let id = job_id(&*store, &args.id).await?;

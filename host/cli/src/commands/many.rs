@@ -50,7 +50,7 @@ impl Selector {
     pub(crate) fn run(&self, change: &Change, context: &Context) -> anyhow::Result<Code> {
         let operation = change.operation();
         let selection = if self.ids.is_empty() { Some(self.selection(operation)?) } else { None };
-        let settings = context.settings()?;
+        let settings = context.queue_settings()?;
         let store = if self.dry_run {
             context.open_to_read(&settings)?
         } else {

@@ -21,6 +21,7 @@ pub(crate) mod many;
 pub(crate) mod move_queue;
 pub(crate) mod pause;
 pub(crate) mod plugin;
+pub(crate) mod reload;
 pub(crate) mod resume;
 pub(crate) mod retry;
 pub(crate) mod run;

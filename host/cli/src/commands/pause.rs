@@ -52,7 +52,7 @@ impl Selector {
 }
 
 pub(crate) fn run(args: Args, context: &Context) -> anyhow::Result<Code> {
-    let settings = context.settings()?;
+    let settings = context.queue_settings()?;
     let store = context.open(&settings, OpenMode::Existing)?;
     let scope = args.which.scope();
     context.block_on(async {

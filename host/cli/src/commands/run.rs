@@ -3,8 +3,8 @@
 use std::time::Duration;
 
 use anyhow::Context as _;
-use jobq_daemon::config::{Exposure, Settings};
-use jobq_daemon::{Daemon, DaemonOptions, open_queue, preflight};
+use jobq_daemon::config::Environment;
+use jobq_daemon::{Daemon, DaemonOptions, StartupSettings, open_queue, preflight};
 use jobq_queue::{Monitor, Status};
 use jobq_sandbox::plugins::{Entry, State};
 use tokio::runtime::Runtime;
@@ -12,7 +12,7 @@ use tokio::signal::unix::{Signal, SignalKind, signal};
 use tokio_util::sync::CancellationToken;
 
 use crate::context::Context;
-use crate::exit::Code;
+use crate::exit::{Code, Failure};
 use crate::print::log::LogArgs;
 use crate::print::output;
 use crate::{compiler, systemd};
@@ -27,12 +27,15 @@ const FOREVER: Duration = Duration::from_secs(1100 * 366 * 86_400);
 pub(crate) const HELP: &str = "\
 SIGTERM or SIGINT stops the daemon gracefully: running attempts have
 `worker.shutdown_grace` to finish, and a second signal stops them immediately.
-SIGHUP reloads the settings.
+
+The daemon reloads its settings and secret files when they are saved, unless
+`worker.auto_reload` is off. SIGHUP does the same as `jobq reload`.
 
 With `--drain`, the daemon compiles its plugins, runs every due job and exits.
 That includes follow-up jobs, retries without a delay, and jobs that must wait
 for a rate limit. It leaves jobs that are due later, waiting for a signal,
-paused, running in another daemon, or of a type that it doesn't serve.
+paused, running in another daemon, or of a type that it doesn't serve. It exits
+with 2 if a type was out of service because of a problem in its settings.
 
 The daemon logs to stderr, with a warning for each dead job and an info line for
 each failed attempt. It logs at most 10 of these lines per second for each job
@@ -88,23 +91,26 @@ pub(crate) fn run(args: &Args, listening: Listening, context: &Context) -> anyho
 }
 
 async fn serve(args: &Args, mut signals: Signals, context: &Context) -> anyhow::Result<()> {
-    let Some(loaded) = load_settings(context, Exposure::default(), &mut signals).await else { return Ok(()) };
-    let (settings, exposure) = loaded?;
-    preflight::log_warnings(&settings);
+    let Some(loaded) = load_settings(context, &mut signals).await else { return Ok(()) };
+    let startup = loaded?;
+    let settings = startup.settings();
+    preflight::log_warnings(settings);
 
     let store = tokio::select! {
-        opened = open_queue(&settings, !args.drain) => opened?,
+        opened = open_queue(settings, !args.drain) => opened?,
         () = signals.stop() => return Ok(()),
     };
-    let options = DaemonOptions { compiler: compiler::child_process(&settings), is_one_off: args.drain };
-    let mut daemon = Daemon::start(settings, store.clone(), options).await?;
+    let options = DaemonOptions { compiler: compiler::child_process(settings), is_one_off: args.drain };
+    let mut daemon = Daemon::start(startup, store.clone(), options).await?;
     log_ready(&daemon);
     tokio::spawn(systemd::supervise(daemon.health()));
 
-    let end = run_to_end(&mut daemon, exposure, args, &mut signals, context).await;
+    let end = run_to_end(&mut daemon, args, &mut signals).await;
     systemd::stopping();
 
     let grace = daemon.settings().worker.shutdown_grace;
+    let job_types = &daemon.settings().worker.job_types.by_type;
+    let has_rejected_type = job_types.values().any(|options| options.is_out_of_service);
     let force = CancellationToken::new();
     let stopped = daemon.stop(force.clone());
 
@@ -125,6 +131,9 @@ async fn serve(args: &Args, mut signals: Signals, context: &Context) -> anyhow::
     match end {
         End::Failed(Some(error)) => Err(error.into()),
         End::Failed(None) => Err(anyhow::anyhow!("a background task panicked; please report this bug")),
+        End::Drained if has_rejected_type => Err(Failure::usage("a job type was out of service")
+            .hint("`jobq check` shows the problems in its settings")
+            .into()),
         End::Stopped | End::Drained => Ok(()),
     }
 }
@@ -137,13 +146,7 @@ enum End {
 
 /// Waits until the daemon fails, receives a stop signal or, with `--drain`, has no due jobs left. In the meantime,
 /// reloads the settings on every SIGHUP.
-async fn run_to_end(
-    daemon: &mut Daemon,
-    mut exposure: Exposure,
-    args: &Args,
-    signals: &mut Signals,
-    context: &Context,
-) -> End {
+async fn run_to_end(daemon: &mut Daemon, args: &Args, signals: &mut Signals) -> End {
     let mut drained = std::pin::pin!(daemon.drained());
     loop {
         tokio::select! {
@@ -151,14 +154,7 @@ async fn run_to_end(
             () = &mut drained, if args.drain => return End::Drained,
             request = signals.next() => match request {
                 Request::Stop => return End::Stopped,
-                Request::Reload => match load_settings(context, exposure.clone(), signals).await {
-                    Some(Ok((settings, admitted))) => {
-                        exposure = admitted;
-                        daemon.reload(settings);
-                    }
-                    Some(Err(error)) => tracing::error!("nothing was changed: the settings have problems:\n{error:#}"),
-                    None => return End::Stopped,
-                },
+                Request::Reload => daemon.reload(),
             },
         }
     }
@@ -193,14 +189,9 @@ async fn describe_remaining(store: &dyn Monitor) -> Result<Vec<String>, jobq_que
 
 /// Loads the settings on another thread, because an unresponsive file system may block forever. Returns `None` if a
 /// stop signal arrives first.
-async fn load_settings(
-    context: &Context,
-    mut exposure: Exposure,
-    signals: &mut Signals,
-) -> Option<anyhow::Result<(Settings, Exposure)>> {
-    let context = context.clone();
-    let reading =
-        tokio::task::spawn_blocking(move || context.load_to_run(&mut exposure).map(|settings| (settings, exposure)));
+async fn load_settings(context: &Context, signals: &mut Signals) -> Option<anyhow::Result<StartupSettings>> {
+    let location = context.location();
+    let reading = tokio::task::spawn_blocking(|| StartupSettings::load(location, Environment::of_process()));
     tokio::select! {
         read = reading => Some(read.context("reading the settings failed").and_then(|settings| Ok(settings?))),
         () = signals.stop() => None,
@@ -215,7 +206,9 @@ fn log_ready(daemon: &Daemon) {
         State::Serving => format!("`{name}`"),
         state => format!("`{name}` ({})", state.as_str()),
     };
-    let external = settings.worker.job_types.external().map(|name| format!("`{name}` (external workers)"));
+    let job_types = &settings.worker.job_types;
+    let external = job_types.external().filter(|name| !job_types.of(name.as_str()).is_out_of_service);
+    let external = external.map(|name| format!("`{name}` (external workers)"));
     let types: Vec<String> = served.map(describe).chain(external).collect();
     let types = match types.len() {
         0 => "no type yet".to_owned(),

@@ -66,7 +66,7 @@ pub(crate) struct Name {
 }
 
 pub(crate) fn run(command: &Command, context: &Context) -> anyhow::Result<Code> {
-    let settings = context.settings()?;
+    let settings = context.queue_settings()?;
     match command {
         Command::List => list(&settings, context),
         Command::Run(Name { name }) => enqueue_now(name, &settings, context),
@@ -117,7 +117,7 @@ fn list(settings: &Settings, context: &Context) -> anyhow::Result<Code> {
     let new: Vec<&str> = written.filter(|name| !is_known(name)).collect();
     if !new.is_empty() {
         print_stderr(format!(
-            "not in the queue yet: {}; a daemon adds them when it starts or gets SIGHUP",
+            "not in the queue yet: {}; a daemon adds them when it starts or reloads its settings",
             new.join(", ")
         ));
     }

@@ -14,7 +14,7 @@ Examples:
   jobq schema | psql postgres://owner@db.internal/app";
 
 pub(crate) fn run(context: &Context) -> anyhow::Result<Code> {
-    let sql = context.settings()?.store_options(None).schema();
+    let sql = context.queue_settings()?.store_options(None).schema();
     output::print(sql.trim_end())?;
     Ok(Code::Ok)
 }

@@ -72,7 +72,7 @@ impl Args {
 pub(crate) fn run(args: &Args, context: &Context) -> anyhow::Result<Code> {
     let (recipient, name, value) = args.parts()?;
     let signal = read_signal(name, value)?;
-    let store = context.open(&context.settings()?, OpenMode::Existing)?;
+    let store = context.open(&context.queue_settings()?, OpenMode::Existing)?;
     let sent = context.block_on(async {
         let recipient = match recipient {
             Recipient::Id(typed) => Recipient::Id(job_id(&*store, &typed).await?),

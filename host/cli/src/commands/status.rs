@@ -4,7 +4,7 @@ use std::path::Path;
 
 use bytesize::ByteSize;
 use comfy_table::{Cell, Color};
-use jobq_daemon::api::fleet::{daemons, pauses};
+use jobq_daemon::api::fleet::{daemons, pauses, settings};
 use jobq_daemon::api::format::when;
 use jobq_daemon::api::status::{StatusObject, count};
 use jobq_queue::{Daemon, Overview, PauseScope, Status, Storage, Timestamp, TypeOverview, TypeStates, summary};
@@ -38,7 +38,7 @@ pub(crate) struct Args {
 }
 
 pub(crate) fn run(context: &Context) -> anyhow::Result<Code> {
-    let settings = context.settings()?;
+    let settings = context.queue_settings()?;
     let store = context.open_to_read(&settings)?;
     context.block_on(async {
         let overview = store.overview().await?;
@@ -76,6 +76,7 @@ fn render_text(overview: &Overview, running: &[Daemon], states: &TypeStates, rep
     }
     blocks.push(String::new());
     blocks.push(daemon_table(running));
+    blocks.extend(settings::notes(running, None).into_iter().map(render::note));
     blocks.extend(paused(states).into_iter().map(render::note));
     blocks.extend(daemons::mixed_versions(running, Timestamp::now()).into_iter().map(render::note));
     let unserved = report.types.iter().filter_map(|found| found.unserved.as_ref());

@@ -69,7 +69,7 @@ pub(crate) fn run(command: &Command, context: &Context) -> anyhow::Result<Code> 
         let roles = list("roles", roles);
         let types = types.map(|types| list("types", types)).unwrap_or_default();
         output::print_stderr(format!(
-            "# Add this to jobq.toml, then send SIGHUP to the daemon.\n[server.tokens.{name}]\nsha256 = \"{sha256}\"\n{roles}{types}"
+            "# Add this to jobq.toml.\n[server.tokens.{name}]\nsha256 = \"{sha256}\"\n{roles}{types}"
         ));
         token.clone()
     })?;

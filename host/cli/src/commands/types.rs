@@ -13,7 +13,7 @@ use crate::print::output::{Column, cell};
 use crate::print::{output, render};
 
 pub(crate) fn run(context: &Context) -> anyhow::Result<Code> {
-    let settings = context.settings()?;
+    let settings = context.queue_settings()?;
     let store = context.open_to_read(&settings)?;
     let found = context.block_on(async { Ok(TypeFacts::read(&*store).await?) })?;
     let report = Types {

@@ -61,7 +61,7 @@ pub(crate) struct Args {
 }
 
 pub(crate) fn run(args: &Args, context: &Context) -> anyhow::Result<Code> {
-    let settings = context.settings()?;
+    let settings = context.queue_settings()?;
     let store = context.open_to_read(&settings)?;
     context.block_on(async {
         let mut ids = Vec::new();

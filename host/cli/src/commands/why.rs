@@ -6,7 +6,7 @@ use jobq_queue::Id;
 
 use crate::context::Context;
 use crate::exit::Code;
-use crate::print::output;
+use crate::print::{output, render};
 
 /// The text that follows the options in `--help`.
 pub(crate) const HELP: &str = "\
@@ -25,12 +25,15 @@ pub(crate) struct Args {
 }
 
 pub(crate) fn run(args: &Args, context: &Context) -> anyhow::Result<Code> {
-    let settings = context.settings()?;
+    let settings = context.queue_settings()?;
     let store = context.open_to_read(&settings)?;
     let why = context.block_on(async {
         let id = job_id(&*store, &args.id).await?;
         Ok(Why::find(&*store, &id, &settings).await?)
     })?;
-    output::one(context.format(), &why, || why.message.clone())?;
+    output::one(context.format(), &why, || {
+        let notes = why.notes.iter().map(render::note);
+        std::iter::once(why.message.clone()).chain(notes).collect::<Vec<_>>().join("\n")
+    })?;
     Ok(Code::Ok)
 }

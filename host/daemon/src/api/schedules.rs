@@ -111,7 +111,7 @@ pub async fn find(store: &dyn Scheduler, name: &str, settings: &Settings) -> Res
     let is_written = settings.worker.schedules.iter().flatten().any(|spec| spec.name == name);
     let names = all.iter().map(|schedule| schedule.spec.name.as_str());
     let failure = if is_written {
-        failure.hint("a daemon loads it from the settings when it starts or receives SIGHUP")
+        failure.hint("a daemon loads it from the settings when it starts or reloads them")
     } else if let Some(near) = suggest::closest(name, names) {
         failure.hint(format!("did you mean `{near}`?"))
     } else {

@@ -8,7 +8,7 @@ use jobq_sandbox::plugins::PluginOptions;
 use jobq_worker::{JobTypeOptions, JobTypes, WorkerOptions};
 
 use super::keys::{defaults, hooks, jobs, schedules, server, tables};
-use super::problem::{ConfigError, Findings, Problem, UnknownKey, shown};
+use super::problem::{ConfigError, Findings, Problem, Scope, UnknownKey, shown};
 use super::section::{DeclaredKey, Section};
 use super::settings::Settings;
 use super::source::environment::Environment;
@@ -38,7 +38,7 @@ pub fn check(text: &str, name: &str, base: &Path, environment: &Environment) -> 
 /// # Errors
 ///
 /// Fails on a syntax error.
-pub(super) fn check_valid_parts(
+pub fn check_valid_parts(
     text: &str,
     name: &str,
     base: &Path,
@@ -125,7 +125,8 @@ impl Reader<'_> {
     fn read(mut self, base: &Path, user_dirs: &UserDirs) -> Settings {
         let queue = self.section("queue", |section| tables::queue(section, base));
         let mut worker = WorkerOptions::default();
-        self.section("worker", |section| tables::worker(section, &mut worker));
+        let mut auto_reload = true;
+        self.section("worker", |section| tables::worker(section, &mut worker, &mut auto_reload));
         let tables::Plugins { dir, fetches, mut cache, compile_limits, wasm_extensions } =
             self.section("plugins", |section| tables::plugins(section, base, user_dirs));
         let proxy = self.section("http", tables::http);
@@ -145,12 +146,16 @@ impl Reader<'_> {
             completed_kept: worker.retention.completed,
         };
 
-        let schedules =
-            schedules::read(self.root.get("schedules").map(|entry| &entry.value), queue.max_payload, self.findings);
+        let schedules = self.findings.within(&Scope::Daemon, |findings| {
+            schedules::read(self.root.get("schedules").map(|entry| &entry.value), queue.max_payload, findings)
+        });
         self.declared.push(DeclaredTable { name: "schedules", keys: schedules.keys });
         worker.schedules = Some(schedules.specs);
 
-        let hooks = hooks::read(self.root.get("hooks").map(|entry| &entry.value), &worker.job_types, self.findings);
+        let rejected: Vec<Scope> = self.findings.problems.iter().map(|problem| problem.scope().clone()).collect();
+        let hooks = self.findings.within(&Scope::Daemon, |findings| {
+            hooks::read(self.root.get("hooks").map(|entry| &entry.value), &worker.job_types, &rejected, findings)
+        });
         self.declared.push(DeclaredTable { name: "hooks", keys: hooks.keys });
         worker.hooks = hooks.all;
 
@@ -162,6 +167,7 @@ impl Reader<'_> {
             file: None,
             queue,
             worker,
+            auto_reload,
             plugins,
             user_cache: user_dirs.cache.clone(),
             compile_limits,
@@ -175,10 +181,13 @@ impl Reader<'_> {
 
     fn section<T>(&mut self, name: &'static str, read: impl FnOnce(&mut Section<'_, '_>) -> T) -> T {
         let table = self.root.get(name).map(|entry| &entry.value);
-        let mut section = Section::open(name.to_owned(), table, self.findings);
-        let value = read(&mut section);
-        self.declared.push(DeclaredTable { name, keys: section.close() });
-        value
+        let scope = if name == "queue" { Scope::Queue } else { Scope::Daemon };
+        self.findings.within(&scope, |findings| {
+            let mut section = Section::open(name.to_owned(), table, findings);
+            let value = read(&mut section);
+            self.declared.push(DeclaredTable { name, keys: section.close() });
+            value
+        })
     }
 }
 
@@ -188,6 +197,7 @@ fn unknown_section(entry: &Entry, declared: &[DeclaredTable]) -> Problem {
         Shape::Table(_) => Problem::new(format!("unknown section [{key}]")),
         _ => Problem::new(format!("`{key}` is not in a section")),
     };
+    let problem = if may_name_queue(entry) { problem } else { problem.with_scope(Scope::Daemon) };
     let elsewhere = tables_with(declared, &entry.key);
     if !elsewhere.is_empty() {
         return problem.at(&entry.key_span, format!("belongs in {}", elsewhere.join(" or ")));
@@ -199,6 +209,14 @@ fn unknown_section(entry: &Entry, declared: &[DeclaredTable]) -> Problem {
             let problem = problem.at(&entry.key_span, "no such section");
             problem.with_help(format!("the sections are {}", names.join(", ")))
         }
+    }
+}
+
+/// Returns whether an unknown top-level entry may have been meant to say which queue to use.
+fn may_name_queue(entry: &Entry) -> bool {
+    match &entry.value.shape {
+        Shape::Table(table) => table.entries.iter().any(|entry| problem::names_queue(&entry.key)),
+        _ => problem::names_queue(&entry.key),
     }
 }
 

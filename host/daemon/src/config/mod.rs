@@ -10,6 +10,7 @@
 //! [`Exposure`] and [`preflight`](crate::preflight) check the other files that the settings refer to.
 
 mod backend;
+mod before_error;
 mod check;
 pub mod credentials;
 mod exposure;
@@ -25,13 +26,13 @@ pub mod suggest;
 
 use std::path::Path;
 
-pub use self::check::check;
-use self::check::check_valid_parts;
+pub use self::check::{check, check_valid_parts};
 pub use self::exposure::Exposure;
 pub use self::keys::database::Database;
 pub use self::keys::secrets::SecretSource;
 pub use self::keys::server::{AccessToken, Role, Server, TlsFiles};
-pub use self::problem::{ConfigError, Problem, RenderStyle, render};
+pub(crate) use self::keys::tables::DEFAULT_RETENTION;
+pub use self::problem::{ConfigError, Problem, RenderStyle, Scope, render};
 pub use self::schema::{keys, schema};
 pub use self::settings::{Queue, Settings};
 pub use self::source::environment::Environment;
@@ -75,4 +76,21 @@ pub fn load_valid_parts(
             Ok((settings, problems))
         }
     }
+}
+
+/// Like [`load_valid_parts`], for a caller that only needs to know which queue to use. It tolerates even a syntax error,
+/// by ignoring the rest of the file, if the rest doesn't mention the queue.
+///
+/// # Errors
+///
+/// Fails if a problem leaves it uncertain which queue the settings name.
+pub fn load_for_queue(location: &Location, environment: &Environment) -> Result<(Settings, Vec<Problem>), ConfigError> {
+    let (settings, problems) = match load_valid_parts(location, environment) {
+        Ok(loaded) => loaded,
+        Err(error) => before_error::load(location, environment, &error).ok_or(error)?,
+    };
+    if problems.iter().any(|problem| *problem.scope() == Scope::Queue) {
+        return Err(ConfigError::new(problems));
+    }
+    Ok((settings, problems))
 }

@@ -16,11 +16,23 @@ pub struct Problem {
     span: Option<Span>,
     label: Option<String>,
     help: Option<String>,
+    scope: Scope,
+}
+
+/// What a problem affects.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Scope {
+    /// Every command, because it isn't certain which queue the settings name.
+    Queue,
+    /// The daemon as a whole.
+    Daemon,
+    /// Only the job type of this name.
+    Type(String),
 }
 
 impl Problem {
     pub(super) fn new(message: impl Into<String>) -> Self {
-        Self { message: printable(&message.into()), span: None, label: None, help: None }
+        Self { message: printable(&message.into()), span: None, label: None, help: None, scope: Scope::Queue }
     }
 
     /// Places the problem at `span`. `label` appears under the source line and says what was expected there.
@@ -32,6 +44,38 @@ impl Problem {
     pub(super) fn with_help(mut self, help: impl Into<String>) -> Self {
         self.help.get_or_insert_with(|| printable(&help.into()));
         self
+    }
+
+    pub(super) fn with_scope(self, scope: Scope) -> Self {
+        Self { scope, ..self }
+    }
+
+    /// Returns what the problem affects.
+    pub fn scope(&self) -> &Scope {
+        &self.scope
+    }
+
+    /// Returns whether the problem keeps jobs of this type from running.
+    pub fn affects(&self, job_type: &str) -> bool {
+        match &self.scope {
+            Scope::Queue | Scope::Daemon => true,
+            Scope::Type(name) => name == job_type,
+        }
+    }
+
+    /// Returns the location, the description and the hint on one line, without quoting the source.
+    pub fn summary(&self) -> String {
+        let mut summary = match self.location() {
+            Some((file, line, _)) => format!("{file}:{line}: {}", self.message),
+            None => self.message.clone(),
+        };
+        if let Some(label) = &self.label {
+            summary += &format!(" ({label})");
+        }
+        if let Some(help) = &self.help {
+            summary += &format!("; {help}");
+        }
+        summary.replace('\n', " ")
     }
 
     /// Returns a one-line description of the problem.
@@ -70,6 +114,12 @@ impl Diagnostic for Problem {
         let span = self.span.as_ref()?;
         Some(Box::new(std::iter::once(LabeledSpan::new_with_span(self.label.clone(), span.underlined()))))
     }
+}
+
+/// Returns whether `key` is one of the keys of `[queue]` that select the queue. If such a key is misplaced, ignoring it
+/// could select the wrong one.
+pub(super) fn names_queue(key: &str) -> bool {
+    matches!(key, "database" | "schema" | "table")
 }
 
 /// Makes user input safe to quote in a message: at most 60 characters, without passwords or control characters.
@@ -112,8 +162,17 @@ pub(super) fn sort(problems: &mut [Problem]) {
 }
 
 impl ConfigError {
+    /// Returns an error with `problems`, unless there are none.
+    ///
+    /// # Errors
+    ///
+    /// Fails if `problems` isn't empty.
+    pub fn unless_empty(problems: Vec<Problem>) -> Result<(), Self> {
+        if problems.is_empty() { Ok(()) } else { Err(Self::new(problems)) }
+    }
+
     /// Creates the error. `problems` may be in any order, because they are sorted by location here.
-    pub(super) fn new(mut problems: Vec<Problem>) -> Self {
+    pub(crate) fn new(mut problems: Vec<Problem>) -> Self {
         sort(&mut problems);
         Self { problems }
     }
@@ -171,6 +230,21 @@ pub(super) struct UnknownKey {
 }
 
 impl Findings {
+    /// Runs `read`, and gives `scope` to the problems that it finds.
+    pub(super) fn within<T>(&mut self, scope: &Scope, read: impl FnOnce(&mut Self) -> T) -> T {
+        let mut inner = Self::default();
+        let value = read(&mut inner);
+        for problem in inner.problems {
+            self.problems.push(problem.with_scope(scope.clone()));
+        }
+        for unknown in inner.unknown_keys {
+            let scope = if names_queue(&unknown.key) { Scope::Queue } else { scope.clone() };
+            self.unknown_keys.push(UnknownKey { problem: unknown.problem.with_scope(scope), ..unknown });
+        }
+        self.notes.extend(inner.notes);
+        value
+    }
+
     /// Returns the value of `result`, or records its problem and returns `None`.
     pub(super) fn take<T>(&mut self, result: Result<T, Problem>) -> Option<T> {
         match result {

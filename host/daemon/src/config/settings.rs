@@ -11,7 +11,7 @@ use jobq_sandbox::{EngineError, HttpProxy, Limits, NetworkOptions, Sandbox, Sand
 use super::keys::database::Database;
 use super::keys::secrets::SecretSource;
 use super::keys::server::Server;
-use super::problem::{ConfigError, Findings};
+use super::problem::{ConfigError, Findings, Problem};
 
 /// Everything that `jobq.toml` and the variables set, with defaults for the rest.
 #[derive(Clone, Debug, PartialEq)]
@@ -22,6 +22,8 @@ pub struct Settings {
     pub queue: Queue,
     /// How jobs are run: concurrency, polling, leases, retention, and the options of each type.
     pub worker: jobq_worker::WorkerOptions,
+    /// Whether a daemon reloads the settings when they are saved. Default: `true`.
+    pub auto_reload: bool,
     /// Where the handlers are, and which type uses which.
     pub plugins: plugins::PluginOptions,
     /// The cache that this user's projects share, unless they set `plugins.cache_dir`.
@@ -156,7 +158,8 @@ impl Settings {
         let tables = [
             ("[queue]", self.queue != new.queue),
             ("[plugins]", plugins != new_plugins),
-            ("[worker]", worker != new_worker),
+            ("[worker]", worker != new_worker || self.auto_reload != new.auto_reload),
+            ("[http]", self.proxy != new.proxy),
             ("[server]", self.server != new.server),
             ("[retention]", self.worker.retention != new.worker.retention),
             ("[schedules]", self.worker.schedules != new.worker.schedules),
@@ -165,19 +168,26 @@ impl Settings {
         ];
         let mut changes: Vec<String> =
             tables.into_iter().filter(|(_, differs)| *differs).map(|(table, _)| table.to_owned()).collect();
-        let types: BTreeSet<&JobType> = jobs.by_type.keys().chain(new_jobs.by_type.keys()).collect();
-        let source = |settings: &Self, name: &JobType| settings.plugins.types.get(name.as_str()).cloned();
-        for name in types {
-            match (jobs.by_type.get(name), new_jobs.by_type.get(name)) {
-                (Some(_), None) => changes.push(format!("type `{name}` (removed)")),
-                (None, Some(_)) => changes.push(format!("type `{name}` (added)")),
-                (old, now) if old != now || source(self, name) != source(new, name) => {
-                    changes.push(format!("type `{name}`"));
-                }
-                _ => {}
-            }
+        for name in self.changed_types(new) {
+            changes.push(match (self.names(name.as_str()), new.names(name.as_str())) {
+                (true, false) => format!("type `{name}` (removed)"),
+                (false, true) => format!("type `{name}` (added)"),
+                _ => format!("type `{name}`"),
+            });
         }
         changes
+    }
+
+    /// Returns the types whose `[jobs.NAME]` table, including what it inherits, differs in `new`.
+    pub(crate) fn changed_types(&self, new: &Self) -> Vec<JobType> {
+        let options = &self.worker.job_types.by_type;
+        let new_options = &new.worker.job_types.by_type;
+        let names: BTreeSet<&JobType> = options.keys().chain(new_options.keys()).collect();
+        let differs = |name: &&JobType| {
+            options.get(*name) != new_options.get(*name)
+                || self.plugins.types.get(name.as_str()) != new.plugins.types.get(name.as_str())
+        };
+        names.into_iter().filter(differs).cloned().collect()
     }
 
     /// Drops the secrets of every other type, for a command that runs only this type's guests.
@@ -193,6 +203,12 @@ impl Settings {
     ///
     /// Returns a problem for each secret that is missing or unusable, for example because it is too short to redact.
     pub fn with_secrets(mut self, variable: impl Fn(&str) -> Option<OsString>) -> Result<Self, ConfigError> {
+        ConfigError::unless_empty(self.read_secrets(variable))?;
+        Ok(self)
+    }
+
+    /// Adds the usable secrets to the grants of their types, and returns a problem for each of the others.
+    pub(crate) fn read_secrets(&mut self, variable: impl Fn(&str) -> Option<OsString>) -> Vec<Problem> {
         let mut variables = BTreeMap::<JobType, Vec<(String, Secret)>>::new();
         let mut findings = Findings::default();
         for source in &self.secrets {
@@ -209,15 +225,12 @@ impl Settings {
             }
             source.note_if_world_readable(&mut findings);
         }
-        if !findings.problems.is_empty() {
-            return Err(ConfigError::new(findings.problems));
-        }
         self.notes.extend(findings.notes);
         for (job_type, secrets) in variables {
             if let Some(options) = self.worker.job_types.by_type.get_mut(&job_type) {
                 Arc::make_mut(options).grants.secrets = secrets.into_iter().collect();
             }
         }
-        Ok(self)
+        findings.problems
     }
 }

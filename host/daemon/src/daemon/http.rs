@@ -81,18 +81,18 @@ impl Http {
         self.server.as_ref().map(Server::url)
     }
 
-    /// Applies new settings. Returns a description of the certificate if it has been renewed.
-    pub(crate) fn reconfigure(&self, settings: &Settings) -> Option<String> {
+    /// Applies new settings. Returns a description of the certificate if it has been renewed, or an error
+    /// message if the previous certificate stays in use.
+    pub(crate) fn reconfigure(&self, settings: &Settings) -> Result<Option<String>, String> {
         // Guests must never reach an API that needs no token, not even during a reload. So block their access before
         // the server drops its last token, and unblock it only after the server has begun to require one.
         let is_open = settings.server.tokens.is_empty();
         if is_open {
             self.hide_from_guests(true, settings);
         }
-        let certificate = self.server.as_ref().and_then(|server| server.reconfigure(settings.clone()));
+        let certificate = self.server.as_ref().map_or(Ok(None), |server| server.reconfigure(settings.clone()));
         self.hide_from_guests(is_open, settings);
-        let certificate = certificate?;
-        Some(format!("the certificate of the HTTP API (valid until {})", certificate.valid_until))
+        Ok(certificate?.map(|renewed| format!("the certificate of the HTTP API (valid until {})", renewed.valid_until)))
     }
 
     fn hide_from_guests(&self, is_hidden: bool, settings: &Settings) {

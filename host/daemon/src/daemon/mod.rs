@@ -3,12 +3,14 @@
 mod http;
 mod start;
 
+use std::num::NonZeroU32;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use jobq_queue::{Store, StoreError};
-use jobq_sandbox::plugins::{Compiler, Registry, State};
+use jobq_sandbox::plugins::{Approvals, Compiler, Registry, State};
 use jobq_worker::{Health, Pool, Setup, WorkerOptions, final_flush};
+use tokio::sync::{Notify, mpsc};
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::AbortOnDropHandle;
 
@@ -17,7 +19,8 @@ pub use self::start::{StartError, open_queue, start_plugins};
 use crate::config::Settings;
 #[cfg(feature = "otlp")]
 use crate::otlp::SpanExporter;
-use crate::{plugin_sync, preflight};
+use crate::plugin_sync;
+use crate::reload::{Applied, Links, Reloader, StartupSettings, Update};
 
 /// The minimum time that shutdown allows for closing the database, even if the grace period is already over.
 const CLOSE_TIMEOUT: Duration = Duration::from_millis(200);
@@ -31,10 +34,12 @@ pub struct DaemonOptions {
     pub is_one_off: bool,
 }
 
-/// A running daemon. It handles no signals: its owner calls [`reload`](Self::reload) and [`stop`](Self::stop).
+/// A running daemon. Its owner must keep polling [`supervise`](Self::supervise). It handles no signals: the owner calls
+/// [`reload`](Self::reload) and [`stop`](Self::stop).
 pub struct Daemon {
     is_one_off: bool,
-    started_with: Settings,
+    /// The number of slots in the sandbox, which a reload can't raise.
+    slots: NonZeroU32,
     settings: Settings,
     store: Arc<dyn Store>,
     registry: Arc<Registry>,
@@ -43,19 +48,25 @@ pub struct Daemon {
     #[cfg(feature = "otlp")]
     exporter: Option<SpanExporter>,
     plugin_sync: Option<AbortOnDropHandle<()>>,
+    reloader: AbortOnDropHandle<()>,
+    reload_signal: Arc<Notify>,
+    updates: mpsc::Receiver<Update>,
 }
 
 impl Daemon {
     /// Starts running the jobs of `store`. Plugins may still be compiling when this returns.
     ///
-    /// The caller must check `settings`, here and on each reload, with [`Exposure`](crate::config::Exposure).
-    ///
     /// # Errors
     ///
     /// Fails if the sandbox or the span exporter cannot be set up. An HTTP address that cannot be bound is only logged,
     /// and [`supervise`](Self::supervise) retries it.
-    pub async fn start(settings: Settings, store: Arc<dyn Store>, options: DaemonOptions) -> Result<Self, StartError> {
-        let (handlers, registry) = start_plugins(&settings, options.compiler)?;
+    pub async fn start(
+        startup: StartupSettings,
+        store: Arc<dyn Store>,
+        options: DaemonOptions,
+    ) -> Result<Self, StartError> {
+        let settings = startup.settings().clone();
+        let (handlers, registry) = start_plugins(&settings, options.compiler, Approvals::Required)?;
         #[cfg(feature = "otlp")]
         let exporter = SpanExporter::of_environment()?;
         let sandbox = handlers.sandbox().clone();
@@ -75,12 +86,22 @@ impl Daemon {
             None
         };
 
+        let reload_signal = Arc::new(Notify::new());
+        let (update_sender, updates) = mpsc::channel(1);
+        let links = Links {
+            registry: registry.clone(),
+            reloads: pool.reloads(),
+            signal: reload_signal.clone(),
+            updates: update_sender,
+        };
+        let reloader = AbortOnDropHandle::new(pool.health().spawn(Reloader::new(startup, links).run()));
+
         let address = if options.is_one_off { None } else { settings.server.listen };
         let mut http = Http::at(address, registry.clone(), sandbox);
         http.start(&settings, &store, &pool).await;
         Ok(Self {
             is_one_off: options.is_one_off,
-            started_with: settings.clone(),
+            slots: settings.worker.concurrency,
             settings,
             store,
             registry,
@@ -89,6 +110,9 @@ impl Daemon {
             #[cfg(feature = "otlp")]
             exporter,
             plugin_sync: sync,
+            reloader,
+            reload_signal,
+            updates,
         })
     }
 
@@ -112,8 +136,8 @@ impl Daemon {
         self.http.url()
     }
 
-    /// Keeps trying to start the HTTP server, and returns when the daemon can't go on: with the database's error, or
-    /// with `None` if a background task has panicked.
+    /// Applies reloaded settings, and keeps trying to start the HTTP server. Returns when the daemon can't go on: with
+    /// the database's error, or with `None` if a background task has panicked.
     ///
     /// This method is cancel safe.
     pub async fn supervise(&mut self) -> Option<StoreError> {
@@ -121,6 +145,9 @@ impl Daemon {
             tokio::select! {
                 () = self.pool.gone() => return self.pool.fatal_error(),
                 () = self.registry.stopped() => return None,
+                Some(Update { settings, reply }) = self.updates.recv() => {
+                    _ = reply.send(self.apply(settings));
+                }
                 () = self.http.wait_for_retry() => self.http.start(&self.settings, &self.store, &self.pool).await,
             }
         }
@@ -139,42 +166,29 @@ impl Daemon {
         }
     }
 
-    /// Applies new settings and logs what changed. Settings that need a restart get a warning.
-    pub fn reload(&mut self, mut new: Settings) {
-        if new.file.is_none()
-            && let Some(file) = &self.settings.file
-        {
-            let file = file.display();
-            return tracing::error!(
-                "nothing was changed: `{file}` no longer exists; a restart without it would use the defaults"
-            );
-        }
-        if new.server.tls.is_none() && self.settings.server.tls.is_some() {
-            tracing::error!(
-                "`tls` was removed from [server], but the HTTP API keeps its certificate: switching to plain HTTP \
-                 requires a restart"
-            );
-            new.server.tls.clone_from(&self.settings.server.tls);
-        }
+    /// Reloads the settings in the background, as `jobq reload` does, and logs the result.
+    pub fn reload(&self) {
+        self.reload_signal.notify_one();
+    }
+
+    fn apply(&mut self, new: Settings) -> Applied {
         if new.server.tokens.is_empty() && !self.settings.server.tokens.is_empty() {
             tracing::warn!("the last token was removed, so every local process now has full access to the HTTP API");
         }
-        for key in self.started_with.needs_restart(&new) {
-            tracing::warn!("`{key}` has changed, but only takes effect after a restart");
-        }
-        preflight::log_warnings(&new);
-        self.registry.reconfigure(new.plugins.clone());
-        let concurrency = new.worker.concurrency.min(self.started_with.worker.concurrency);
+        let concurrency = new.worker.concurrency.min(self.slots);
         self.pool.reconfigure(WorkerOptions { concurrency, keeps_schedules: self.is_one_off, ..new.worker.clone() });
+
         let mut changes = self.settings.changes(&new);
-        if let Some(certificate) = self.http.reconfigure(&new) {
-            changes.push(certificate);
-        }
-        match &changes[..] {
-            [] => tracing::info!("settings reloaded; nothing has changed"),
-            changes => tracing::info!("settings reloaded; changed: {}", changes.join(", ")),
+        let mut certificate_error = None;
+        match self.http.reconfigure(&new) {
+            Ok(renewed) => changes.extend(renewed),
+            Err(error) => {
+                tracing::error!("{error}");
+                certificate_error = Some(error);
+            }
         }
         self.settings = new;
+        Applied { changes, certificate_error, limits_written: Box::pin(self.pool.limits_written()) }
     }
 
     /// Stops the daemon and closes the store. The HTTP API refuses new jobs as soon as this is called.
@@ -184,6 +198,7 @@ impl Daemon {
     pub fn stop(self, force: CancellationToken) -> impl Future<Output = ()> {
         self.http.begin_shutdown();
         drop(self.plugin_sync);
+        drop(self.reloader);
         let grace_end = Instant::now() + self.settings.worker.shutdown_grace;
         async move {
             self.pool.stop(force.clone()).await;

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use jobq_queue::{OpenError, OpenMode, Store, StoreError};
 use jobq_sandbox::EngineError;
-use jobq_sandbox::plugins::{Compiler, Registry};
+use jobq_sandbox::plugins::{Approvals, Compiler, Registry};
 use jobq_worker::PluginHandlers;
 use thiserror::Error;
 use tokio::task::spawn_blocking;
@@ -71,8 +71,9 @@ pub async fn open_queue(settings: &Settings, wait_for_server: bool) -> Result<Ar
 pub fn start_plugins(
     settings: &Settings,
     compiler: Compiler,
+    approvals: Approvals,
 ) -> Result<(Arc<PluginHandlers>, Arc<Registry>), StartError> {
     let sandbox = Arc::new(settings.sandbox(settings.worker.concurrency.get())?);
-    let registry = Registry::start(settings.plugins.clone(), sandbox.clone(), compiler)?;
+    let registry = Registry::start_with(settings.plugins.clone(), sandbox.clone(), compiler, approvals)?;
     Ok((Arc::new(PluginHandlers::new(sandbox, registry.clone())), registry))
 }

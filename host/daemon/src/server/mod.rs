@@ -78,22 +78,18 @@ impl Server {
     ///
     /// The certificate is loaded again, because it may have been renewed. If loading fails, or if the new settings name
     /// no certificate, the old certificate stays in use.
-    pub(crate) fn reconfigure(&self, settings: Settings) -> Option<Arc<Certificate>> {
+    pub(crate) fn reconfigure(&self, settings: Settings) -> Result<Option<Arc<Certificate>>, String> {
         let certificate = settings.server.tls.as_ref().map(Certificate::load);
         self.app.set_settings(settings);
-        match certificate? {
-            Ok(certificate) => {
-                warn_if_not_valid(&certificate);
-                let is_new = self.tls.load().as_ref().is_none_or(|old| !old.is(&certificate));
-                let certificate = Arc::new(certificate);
-                self.tls.store(Some(certificate.clone()));
-                if is_new { Some(certificate) } else { None }
-            }
-            Err(error) => {
-                tracing::error!("keeping the previous certificate for the HTTP API: {error}; {}", error.hint());
-                None
-            }
-        }
+        let Some(certificate) = certificate else { return Ok(None) };
+        let certificate = certificate
+            .map_err(|error| format!("keeping the previous certificate for the HTTP API: {error}; {}", error.hint()))?;
+
+        warn_if_not_valid(&certificate);
+        let is_new = self.tls.load().as_ref().is_none_or(|old| !old.is(&certificate));
+        let certificate = Arc::new(certificate);
+        self.tls.store(Some(certificate.clone()));
+        Ok(if is_new { Some(certificate) } else { None })
     }
 
     /// Starts rejecting requests that change the queue, and failing readiness checks. Also ends long polls and streams.

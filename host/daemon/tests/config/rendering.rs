@@ -56,7 +56,7 @@ fn general(settings: &Settings) -> String {
         "queue.database = {}\nqueue.schema = {}\nqueue.table = {}\nqueue.durability = {:?}\nqueue.max_payload = {}\n\
          queue.indexed_tags = {:?}\n\
          worker.concurrency = {concurrency}\nworker.types = {types}\n\
-         worker.poll_interval = {:?} to {:?}\nworker.lease = {:?}\nworker.shutdown_grace = {:?}\n\
+         worker.poll_interval = {:?} to {:?}\nworker.lease = {:?}\nworker.shutdown_grace = {:?}\nworker.auto_reload = {}\n\
          plugins.dir = {}\nplugins.fetches = {}\nplugins.cache_dir = {}\nplugins.cache_size = {}\n\
          plugins.metering = {:?}\n\
          plugins.compiler = {:?}\nplugins.wasm_extensions = {}\n\
@@ -72,6 +72,7 @@ fn general(settings: &Settings) -> String {
         worker.max_poll_interval,
         worker.lease,
         worker.shutdown_grace,
+        settings.auto_reload,
         plugins.dir.display(),
         plugins.fetches,
         plugins.cache.dir.display(),

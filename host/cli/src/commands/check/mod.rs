@@ -160,9 +160,7 @@ fn check(args: &Args, context: &Context) -> anyhow::Result<Findings> {
     if let Err(error) = with_secrets {
         unusable.extend_from_slice(error.problems());
     }
-    if let Err(error) = config::Exposure::default().admit(&settings) {
-        unusable.extend_from_slice(error.problems());
-    }
+    unusable.extend(config::Exposure::default().problems(&settings));
 
     let has_invalid_settings = !invalid.is_empty() || !unusable.is_empty();
     let problems = [invalid, found.problems, unusable].concat();

@@ -38,7 +38,7 @@ pub(crate) fn check_certificate(server: &Server) -> Result<Option<String>, Obsta
 
     let now = Timestamp::now();
     if let Some(message) = certificate.problem(now) {
-        return Err(Obstacle { message, help: "renew it, then send SIGHUP to the daemon to reload it".to_owned() });
+        return Err(Obstacle { message, help: "renew it; a running daemon reloads it".to_owned() });
     }
     let ends = certificate.valid_until;
     if ends.since(now) >= RENEWAL {

@@ -11,6 +11,7 @@ use std::time::{Duration, Instant};
 use anyhow::Context as _;
 use jobq_queue::postgres::PostgresUrl;
 use jobq_queue::{Id, OpenMode, Status, Store, summary};
+use jobq_sandbox::plugins::Approvals;
 use jobq_worker::{Pool, Setup};
 use tokio_util::sync::CancellationToken;
 
@@ -74,7 +75,8 @@ pub(crate) fn run(args: &Args, context: &Context) -> anyhow::Result<Code> {
 
 async fn run_jobs(project: &DemoProject, store: Arc<dyn Store>, format: Format) -> anyhow::Result<Vec<FinishedJob>> {
     let settings = project.settings()?;
-    let (handlers, _registry) = jobq_daemon::start_plugins(&settings, compiler::child_process(&settings))?;
+    let (handlers, _registry) =
+        jobq_daemon::start_plugins(&settings, compiler::child_process(&settings), Approvals::Automatic)?;
     let pool = Pool::start(Setup { store: store.clone(), handlers, options: settings.worker, tracer: None });
     print_stderr("The daemon is ready. Jobs wait until their plugin is compiled.\n");
 

@@ -105,8 +105,11 @@ fn add_section(name: &str, section: &str, file: &Path) -> anyhow::Result<()> {
         let message = format!("nothing was changed, because `{shown}` would be invalid with [jobs.{name}]:\n{error}");
         Failure::new(Code::Conflict, message).hint(format!("write a section like this one, and try again:\n{section}"))
     };
-    let settings = config::check(&(old + &addition), &shown, base, &Environment::of_process()).map_err(refused)?;
-    Exposure::default().admit(&settings).map_err(refused)?;
+    let (settings, mut problems) =
+        config::check_valid_parts(&(old + &addition), &shown, base, &Environment::of_process()).map_err(refused)?;
+    problems.extend(Exposure::default().problems(&settings));
+    problems.retain(|problem| problem.affects(name));
+    config::ConfigError::unless_empty(problems).map_err(refused)?;
 
     for dir in &settings.worker.job_types.of(name).grants.dirs {
         fs::create_dir_all(&dir.host).with_context(|| format!("cannot create `{}`", dir.host.display()))?;
@@ -128,10 +131,7 @@ fn install(wasm: &[u8], dir: &Path, file: &Path) -> std::io::Result<()> {
 fn render_text(Added { r#type, file, settings }: &Added, settings_file: &Path) -> String {
     let settings_file = settings_file.display();
     match settings {
-        Some(section) => format!(
-            "installed {file}, and added this to {settings_file}:\n\n{section}\n\
-             If a daemon is running, send it SIGHUP before you enqueue a job: until then, the grants don't apply."
-        ),
+        Some(section) => format!("installed {file}, and added this to {settings_file}:\n\n{}", section.trim_end()),
         None => format!("installed {file}; [jobs.{type}] in {settings_file} is unchanged"),
     }
 }

@@ -23,7 +23,7 @@ Examples:
   jobq plugin list -o ndjson | jq 'select(.state == \"broken\")'";
 
 pub(super) fn run(context: &Context) -> anyhow::Result<Code> {
-    let settings = context.settings()?;
+    let settings = context.queue_settings()?;
     let facts = inspect(&settings, context)?;
     let mut rows = PluginObject::all(&facts);
     if rows.is_empty() {
@@ -86,7 +86,9 @@ fn render_text(rows: &[PluginObject], states: &TypeStates) -> String {
 
 fn state(row: &PluginObject, states: &TypeStates, now: Timestamp) -> String {
     let state = match (row.state.as_str(), &row.digest) {
-        ("broken" | "compiling" | "missing" | "refused", Some(_)) => format!("{} (old version serving)", row.state),
+        ("broken" | "compiling" | "held" | "missing" | "refused", Some(_)) => {
+            format!("{} (old version serving)", row.state)
+        }
         (state, Some(_)) if row.trial.is_some() => format!("{state} (on trial)"),
         (state, _) => state.to_owned(),
     };

@@ -65,7 +65,7 @@ pub(super) struct StoredJob {
 impl StoredJob {
     /// Reads the job with this id or unique prefix.
     pub(super) fn read(id: &Id, context: &Context) -> anyhow::Result<Self> {
-        let store = context.open_to_read(&context.settings()?)?;
+        let store = context.open_to_read(&context.queue_settings_quietly()?)?;
         context.block_on(async {
             let id = job_id(&*store, id).await?;
             let names = store.steps(&id).await?.into_iter().map(|step| step.name).collect();

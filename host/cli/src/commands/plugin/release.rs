@@ -26,7 +26,7 @@ pub(crate) struct Args {
 }
 
 pub(super) fn run(args: &Args, context: &Context) -> anyhow::Result<Code> {
-    let settings = context.settings()?;
+    let settings = context.queue_settings()?;
     let store = context.open(&settings, OpenMode::Existing)?;
     let job_type = &args.job_type;
     let released = context.block_on(async { Ok(release(&*store, job_type).await?) })?;

@@ -30,7 +30,7 @@ struct Removed {
 }
 
 pub(super) fn run(args: &Args, context: &Context) -> anyhow::Result<Code> {
-    let store = context.open(&context.settings()?, OpenMode::Existing)?;
+    let store = context.open(&context.queue_settings()?, OpenMode::Existing)?;
     let name = &args.job_type;
     let is_removed = context.block_on(async { Ok(store.remove_plugin(name.clone()).await?) })?;
     let left = context.block_on(async { Ok(store.pushed_plugins().await?) })?;

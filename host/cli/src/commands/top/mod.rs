@@ -46,7 +46,7 @@ pub(crate) fn run(args: &Args, context: &Context) -> anyhow::Result<Code> {
     if context.format() != Format::Table || !terminal::moves_cursor(&io::stdout()) {
         return status::run(context);
     }
-    let settings = context.settings()?;
+    let settings = context.queue_settings()?;
     let store = context.open_to_read(&settings)?;
     context.block_on(async {
         let listen = |kind| signal(kind).context("cannot listen for signals");

@@ -7,6 +7,7 @@ use jobq_queue::{Daemon, Fleet, PluginReport, StoreError, Timestamp};
 use schemars::JsonSchema;
 use serde::Serialize;
 
+use super::settings::SettingsProblemObject;
 use crate::api::format::cell::cell;
 use crate::api::format::instant::Instant;
 
@@ -34,6 +35,8 @@ pub struct DaemonObject {
     busy: u32,
     /// When it was paused and stopped claiming jobs; `null` if it isn't paused.
     paused_at: Option<Instant>,
+    /// Why its saved settings aren't in effect. Empty if they all are.
+    settings_problems: Vec<SettingsProblemObject>,
 }
 
 impl From<&Daemon> for DaemonObject {
@@ -46,6 +49,7 @@ impl From<&Daemon> for DaemonObject {
             slots: daemon.slots,
             busy: daemon.busy,
             paused_at: daemon.paused_at.map(Instant),
+            settings_problems: daemon.settings.problems.iter().map(SettingsProblemObject::from).collect(),
         }
     }
 }
@@ -97,8 +101,8 @@ fn describe_one(daemon: &Daemon) -> String {
 fn served(daemon: &Daemon) -> impl Iterator<Item = &PluginReport> {
     let plugins: &[PluginReport] = if daemon.paused_at.is_some() { &[] } else { &daemon.plugins };
     plugins.iter().filter(|plugin| {
-        // If a missing, broken or refused plugin still has a digest, an older version is serving its type.
-        plugin.digest.is_some() || !matches!(plugin.state.as_str(), "missing" | "broken" | "refused")
+        // If a missing, broken, held or refused plugin still has a digest, an older version is serving its type.
+        plugin.digest.is_some() || !matches!(plugin.state.as_str(), "missing" | "broken" | "held" | "refused")
     })
 }
 
@@ -158,6 +162,8 @@ pub enum Service {
     Broken,
     /// Daemons have the type's plugin, but its version is refused, and there is no earlier version to serve instead.
     Refused,
+    /// Daemons keep the type out of service until its saved settings are in effect.
+    Held,
     /// Daemons are running, but none serves the type.
     Unserved {
         /// A [description](describe) of the running daemons.
@@ -181,6 +187,8 @@ impl Service {
             Self::Served
         } else if daemons.iter().flat_map(served).any(is_of_type) {
             Self::Compiling
+        } else if has_state(PluginReport::HELD) {
+            Self::Held
         } else if has_state("refused") {
             Self::Refused
         } else if has_state("broken") {
@@ -201,6 +209,9 @@ impl Service {
             Self::Refused => Some(format!(
                 "the plugin of `{job_type}` is refused, and there is no earlier version: `jobq plugin list` shows \
                  why, and `jobq plugin release {job_type}` tries it again"
+            )),
+            Self::Held => Some(format!(
+                "`{job_type}` is out of service until its saved settings are in effect: `jobq status` shows why they aren't"
             )),
             Self::Unserved { running } => Some(format!("no running daemon serves `{job_type}`: {running}")),
             Self::NoDaemon => Some("no daemon is running on this queue: start one with `jobq run`".to_owned()),
@@ -232,6 +243,7 @@ mod tests {
             paused_at: None,
             failure: None,
             external_workers: Vec::new(),
+            settings: jobq_queue::SettingsReport::default(),
             schedules: Vec::new(),
             plugins: plugins.iter().map(report).collect(),
         }

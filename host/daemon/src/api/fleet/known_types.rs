@@ -86,6 +86,7 @@ pub fn unserved(job_type: &str, running: &[Daemon], settings: &Settings) -> Opti
         Service::Served | Service::Compiling => no_worker_warning(job_type, running, Timestamp::now()),
         Service::Broken => Some(format!("no running daemon can load the plugin of `{quoted}`")),
         Service::Refused => Some(format!("the plugin of `{quoted}` is refused; `jobq plugin list` shows why")),
+        Service::Held => Some(format!("`{quoted}` is out of service until its saved settings are in effect")),
         Service::Unserved { .. } => {
             let served: Vec<String> =
                 running.iter().flat_map(|daemon| &daemon.plugins).map(|plugin| plugin.job_type.clone()).collect();

@@ -5,4 +5,5 @@ pub mod external;
 pub mod known_types;
 pub mod pauses;
 pub mod plugins;
+pub mod settings;
 pub mod types;

@@ -19,8 +19,8 @@ pub struct PluginObject {
     pub r#type: String,
     /// The file name in the plugin directory, or `(external workers)` for an external type.
     pub file: String,
-    /// `compiling`, `serving`, `refused`, `broken`, `missing` or `external`. If no daemon is running: `present`,
-    /// `missing` or `external`.
+    /// `compiling`, `serving`, `held`, `refused`, `broken`, `missing` or `external`. If no daemon is running:
+    /// `present`, `missing` or `external`.
     pub state: String,
     /// The SHA-256 of the active version.
     pub digest: Option<String>,

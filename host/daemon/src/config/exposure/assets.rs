@@ -3,9 +3,10 @@
 use std::fs;
 use std::path::{Path, PathBuf};
 
+use jobq_queue::JobType;
+
 use super::route::Route;
 use crate::config::keys::database::Database;
-use crate::config::keys::secrets::SecretSource;
 use crate::config::settings::Settings;
 
 /// Environment variables that name trusted certificate authorities.
@@ -27,14 +28,35 @@ pub(super) struct Asset {
     pub(super) access: Access,
     /// The setting that determines this path, if there is one, so that a hint can suggest changing it.
     pub(super) setting: Option<&'static str>,
+    /// The job type whose settings name the file, if any do.
+    pub(super) job_type: Option<JobType>,
 }
 
 /// Returns the files and directories that a daemon with these settings must protect. The most important come first,
 /// because only the first conflict of a grant is reported.
 pub(super) fn of(settings: &Settings) -> Vec<Asset> {
+    let mut assets = of_daemon(settings);
+    for secret in &settings.secrets {
+        let Some(path) = secret.file() else { continue };
+        assets.push(Asset {
+            what: "the secret",
+            path: path.to_owned(),
+            route: Route::of(path),
+            access: Access::None,
+            setting: Some("file"),
+            job_type: Some(secret.job_type().clone()),
+        });
+    }
+    // The sort is stable, and puts the files that guests must not even read before the others.
+    assets.sort_by_key(|asset| asset.access == Access::Read);
+    assets
+}
+
+/// Returns the assets that belong to no job type.
+fn of_daemon(settings: &Settings) -> Vec<Asset> {
     let mut assets = Vec::new();
     let mut add = |what, path: &Path, access, setting| {
-        assets.push(Asset { what, path: path.to_owned(), route: Route::of(path), access, setting });
+        assets.push(Asset { what, path: path.to_owned(), route: Route::of(path), access, setting, job_type: None });
     };
     let file = settings.file.as_deref().unwrap_or(Path::new("jobq.toml"));
     match &settings.queue.database {
@@ -56,9 +78,6 @@ pub(super) fn of(settings: &Settings) -> Vec<Asset> {
     }
     if let Some(key_file) = &cache.key_file {
         add("the cache's key", key_file, Access::None, Some("XDG_STATE_HOME"));
-    }
-    for secret in settings.secrets.iter().filter_map(SecretSource::file) {
-        add("the secret", secret, Access::None, Some("file"));
     }
     if let Some(tls) = &settings.server.tls {
         add("the TLS key", &tls.key, Access::None, Some("server.tls"));

@@ -3,13 +3,14 @@
 mod assets;
 mod route;
 
+use std::collections::HashSet;
 use std::path::PathBuf;
 
 use jobq_queue::JobType;
 
 use self::assets::{Access, Asset};
-use self::route::Route;
-use super::problem::ConfigError;
+use self::route::{Route, RouteIndex};
+use super::problem::{ConfigError, Problem, Scope};
 use super::settings::Settings;
 use super::source::written::Written;
 
@@ -27,7 +28,7 @@ pub struct Exposure {
     earlier_grants: Vec<Grant>,
 }
 
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
 struct Grant {
     job_type: JobType,
     path: PathBuf,
@@ -38,6 +39,24 @@ struct Grant {
 struct Conflict {
     message: String,
     help: String,
+    /// The job type that owns the exposed file or the outer grant, if there is one.
+    other_type: Option<JobType>,
+}
+
+/// The files and grants that a grant is checked against.
+struct Surroundings<'a> {
+    assets: &'a [Asset],
+    asset_routes: RouteIndex<'a>,
+    grants: &'a [Grant],
+    grant_routes: RouteIndex<'a>,
+}
+
+impl<'a> Surroundings<'a> {
+    fn new(assets: &'a [Asset], grants: &'a [Grant]) -> Self {
+        let asset_routes = RouteIndex::of(assets.iter().map(|asset| &asset.route));
+        let grant_routes = RouteIndex::of(grants.iter().map(|grant| &grant.route));
+        Self { assets, asset_routes, grants, grant_routes }
+    }
 }
 
 impl Exposure {
@@ -50,35 +69,60 @@ impl Exposure {
     pub fn admit(&mut self, settings: &Settings) -> Result<(), ConfigError> {
         let assets = assets::of(settings);
         let grants = grants(settings);
-        let written = Written::of(settings);
-
-        let mut problems = Vec::new();
-        for grant in &grants {
-            if let Some(conflict) = grant.conflict(&assets, &grants) {
-                problems.push((grant, conflict));
-            } else if let Some(conflict) = grant.conflict(&self.initial_assets, &self.earlier_grants) {
-                problems.push((grant, conflict.until_restart()));
-            }
-        }
-        for earlier in &self.earlier_grants {
-            let is_removed = !grants.contains(earlier);
-            if is_removed && let Some(conflict) = earlier.conflict(&assets, &[]) {
-                problems.push((earlier, conflict.until_restart()));
-            }
-        }
-        if !problems.is_empty() {
-            let problems = problems.into_iter().map(|(grant, Conflict { message, help })| {
-                written.problem(&["jobs", grant.job_type.as_str(), "dirs"], message, "granted here", &help)
-            });
-            return Err(ConfigError::new(problems.collect()));
-        }
+        ConfigError::unless_empty(self.find_problems(settings, &assets, &grants))?;
 
         if self.initial_assets.is_empty() {
             self.initial_assets = assets;
         }
-        self.earlier_grants.retain(|grant| !grants.contains(grant));
+        let current: HashSet<&Grant> = grants.iter().collect();
+        self.earlier_grants.retain(|grant| !current.contains(grant));
         self.earlier_grants.extend(grants);
         Ok(())
+    }
+
+    /// Returns the problems for which [`admit`](Self::admit) would refuse `settings`.
+    pub fn problems(&self, settings: &Settings) -> Vec<Problem> {
+        self.find_problems(settings, &assets::of(settings), &grants(settings))
+    }
+
+    fn find_problems(&self, settings: &Settings, assets: &[Asset], grants: &[Grant]) -> Vec<Problem> {
+        let conflicts = self.conflicts(assets, grants);
+        if conflicts.is_empty() {
+            return Vec::new();
+        }
+
+        let written = Written::of(settings);
+        let earlier: HashSet<&Grant> = self.earlier_grants.iter().collect();
+        let mut problems = Vec::new();
+        for (grant, Conflict { message, help, other_type }) in conflicts {
+            // A grant that has been in effect isn't what has changed, so rejecting its type wouldn't end the conflict.
+            let culprit = if earlier.contains(grant) { other_type.as_ref() } else { Some(&grant.job_type) };
+            let scope = culprit.map_or(Scope::Daemon, |job_type| Scope::Type(job_type.to_string()));
+            let problem = written.problem(&["jobs", grant.job_type.as_str(), "dirs"], message, "granted here", &help);
+            problems.push(problem.with_scope(scope));
+        }
+        problems
+    }
+
+    fn conflicts<'a>(&'a self, assets: &[Asset], grants: &'a [Grant]) -> Vec<(&'a Grant, Conflict)> {
+        let mut conflicts = Vec::new();
+        let now = Surroundings::new(assets, grants);
+        let before = Surroundings::new(&self.initial_assets, &self.earlier_grants);
+        for grant in grants {
+            if let Some(conflict) = grant.exposure(&now).or_else(|| grant.redirection(&now)) {
+                conflicts.push((grant, conflict));
+            } else if let Some(conflict) = grant.exposure(&before).or_else(|| grant.redirection(&before)) {
+                conflicts.push((grant, conflict.until_restart()));
+            }
+        }
+
+        let current: HashSet<&Grant> = grants.iter().collect();
+        for removed in self.earlier_grants.iter().filter(|grant| !current.contains(grant)) {
+            if let Some(conflict) = removed.exposure(&now) {
+                conflicts.push((removed, conflict.until_restart()));
+            }
+        }
+        conflicts
     }
 }
 
@@ -98,11 +142,15 @@ fn grants(settings: &Settings) -> Vec<Grant> {
 }
 
 impl Grant {
-    fn conflict(&self, assets: &[Asset], grants: &[Self]) -> Option<Conflict> {
-        let mut conflicts = assets.iter().filter_map(|asset| self.exposes(asset));
-        let Some(first) = conflicts.next() else {
-            return grants.iter().find_map(|outer| self.redirection_by(outer));
-        };
+    fn redirection(&self, around: &Surroundings<'_>) -> Option<Conflict> {
+        let outer = around.grant_routes.redirecting(&self.route);
+        outer.into_iter().find_map(|position| self.redirection_by(&around.grants[position]))
+    }
+
+    fn exposure(&self, around: &Surroundings<'_>) -> Option<Conflict> {
+        let overlapping = around.asset_routes.overlapping(&self.route);
+        let mut conflicts = overlapping.into_iter().filter_map(|position| self.exposes(&around.assets[position]));
+        let first = conflicts.next()?;
         if conflicts.next().is_some() {
             // The grant exposes several files, so don't suggest moving the first: the user would only get the same
             // error for the next file.
@@ -112,7 +160,7 @@ impl Grant {
     }
 
     fn exposes(&self, asset: &Asset) -> Option<Conflict> {
-        let Asset { what, path, route, access, setting } = asset;
+        let Asset { what, path, route, access, setting, job_type: owner } = asset;
         let contains_asset = self.route.contains(route);
         let verb = if *access == Access::None && (contains_asset || route.contains(&self.route)) {
             "read"
@@ -130,6 +178,7 @@ impl Grant {
         Some(Conflict {
             message: format!("granting `{dir}` would let `{job_type}` {verb} {what} `{path}`"),
             help: format!("{OWN_DIRECTORY}{or_move}"),
+            other_type: owner.clone(),
         })
     }
 
@@ -147,6 +196,7 @@ impl Grant {
             help: format!(
                 "move `{dir}` out of `{outer_dir}` so that they are side by side, or grant `{outer_dir}` itself instead"
             ),
+            other_type: Some(outer.job_type.clone()),
         })
     }
 }

@@ -11,7 +11,7 @@ use serde_json::json;
 use super::tables::served_types;
 use crate::config::kind;
 use crate::config::kind::{Kind, duration, list, word};
-use crate::config::problem::{Findings, Problem, shown};
+use crate::config::problem::{Findings, Problem, Scope, shown};
 use crate::config::section::{DeclaredKey, Section, subtable_path};
 use crate::config::setting::Setting;
 use crate::config::source::tree::{Entry, Shape, Value};
@@ -26,8 +26,8 @@ pub(crate) struct Hooks {
     pub(crate) keys: Vec<DeclaredKey>,
 }
 
-/// Reads `[hooks]`. A hook with a problem is left out.
-pub(crate) fn read(hooks: Option<&Value>, job_types: &JobTypes, findings: &mut Findings) -> Hooks {
+/// Reads `[hooks]`. A hook with a problem is left out. `rejected` holds the scopes of the problems in `[jobs]`.
+pub(crate) fn read(hooks: Option<&Value>, job_types: &JobTypes, rejected: &[Scope], findings: &mut Findings) -> Hooks {
     let mut read = Hooks::default();
     let Some(value) = hooks else { return read };
     let setting = Setting { path: "hooks".to_owned(), value };
@@ -41,7 +41,7 @@ pub(crate) fn read(hooks: Option<&Value>, job_types: &JobTypes, findings: &mut F
         let path = subtable_path("hooks", &entry.key);
         require_url(entry, &path, findings);
         let mut section = Section::open(path, Some(&entry.value), findings);
-        if let Some(hook) = read_one(&mut section, &entry.key, job_types) {
+        if let Some(hook) = read_one(&mut section, &entry.key, job_types, rejected) {
             read.all.push(hook);
         }
         read.keys = section.close();
@@ -59,7 +59,12 @@ fn require_url(entry: &Entry, path: &str, findings: &mut Findings) {
     }
 }
 
-fn read_one(section: &mut Section<'_, '_>, name: &str, job_types: &JobTypes) -> Option<HookOptions> {
+fn read_one(
+    section: &mut Section<'_, '_>,
+    name: &str,
+    job_types: &JobTypes,
+    rejected: &[Scope],
+) -> Option<HookOptions> {
     let url = section.optional("url", url());
     let mut on: BTreeSet<HookEvent> = HookEvent::WORDS.iter().map(|(_, event)| *event).collect();
     let events = list("a list such as [\"dead\", \"late\"]", word(HookEvent::WORDS));
@@ -75,7 +80,9 @@ fn read_one(section: &mut Section<'_, '_>, name: &str, job_types: &JobTypes) -> 
 
     let (url, needed) = url?;
     let grants = &job_types.of(job_type.as_str()).grants.http;
-    if !grants.iter().any(|grant| grant.includes(&needed)) {
+    // The grants of a rejected type may be incomplete, and its problem must not spread to the whole file.
+    let are_grants_known = !rejected.contains(&Scope::Type(job_type.to_string()));
+    if are_grants_known && !grants.iter().any(|grant| grant.includes(&needed)) {
         section.refuse("url", |setting| {
             let problem = setting.problem("is not granted", format!("`{job_type}` may not send requests there"));
             problem.with_help(format!("add \"{needed}\" to `http` in [jobs.{job_type}]"))

@@ -16,7 +16,7 @@ use super::secrets::SecretSource;
 use super::{command, defaults, grants, limits, secrets};
 use crate::config::kind;
 use crate::config::kind::{Kind, concurrency, duration};
-use crate::config::problem::{Findings, Problem, shown};
+use crate::config::problem::{Findings, Problem, Scope, shown};
 use crate::config::section::{DeclaredKey, Section, subtable_path};
 use crate::config::setting::Setting;
 use crate::config::source::tree::{Entry, Value};
@@ -76,10 +76,10 @@ pub(crate) fn read(jobs: Option<&Value>, default: &JobTypeOptions, base: &Path, 
     let setting = Setting { path: "jobs".to_owned(), value };
     let Some(table) = findings.take(setting.table("a [jobs.NAME] table for each job type")) else { return read };
     for entry in &table.entries {
-        match JobType::parse(&entry.key) {
+        findings.within(&Scope::Type(shown_name(entry)), |findings| match JobType::parse(&entry.key) {
             Ok(job_type) => read.add(entry, job_type, default, base, findings),
             Err(_) => findings.problems.push(bad_name(entry)),
-        }
+        });
     }
     read
 }
@@ -142,6 +142,11 @@ impl Jobs {
 /// serve.
 pub(crate) fn admission(options: &JobTypeOptions) -> Admission {
     if options.trial.is_some() { Admission::Named } else { Admission::Every }
+}
+
+/// Returns the name of a type. An invalid name is made safe to print.
+fn shown_name(entry: &Entry) -> String {
+    if JobType::parse(&entry.key).is_ok() { entry.key.clone() } else { shown(&entry.key) }
 }
 
 fn bad_name(entry: &Entry) -> Problem {

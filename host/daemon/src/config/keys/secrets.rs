@@ -15,7 +15,7 @@ use serde_json::{Value as Json, json};
 
 use crate::config::kind;
 use crate::config::kind::Kind;
-use crate::config::problem::{Findings, Problem, shown};
+use crate::config::problem::{Findings, Problem, Scope, shown};
 use crate::config::setting::Setting;
 use crate::config::source::regular_file::read_regular_file;
 use crate::config::source::span::Span;
@@ -297,6 +297,7 @@ impl SecretSource {
     pub(super) fn problem(&self, what: &str, expected: impl Into<String>) -> Problem {
         Problem::new(format!("the secret `{}` of `{}` {what}", shown(&self.name), self.job_type))
             .at(&self.span, expected)
+            .with_scope(Scope::Type(self.job_type.to_string()))
     }
 
     /// Adds a warning if the secret is in a file that every user of this machine can read.

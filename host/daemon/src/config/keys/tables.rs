@@ -25,6 +25,13 @@ const GRACE: RangeInclusive<Duration> = Duration::ZERO..=DAY;
 const INTERVAL: RangeInclusive<Duration> = Duration::from_millis(1)..=Duration::from_secs(3600);
 const AGE: RangeInclusive<Duration> = Duration::from_secs(1)..=Duration::from_secs(36_525 * 86_400);
 
+/// How long finished jobs are kept unless `[retention]` says otherwise.
+pub(crate) const DEFAULT_RETENTION: Retention = Retention {
+    completed: Some(DAY.saturating_mul(7)),
+    cancelled: Some(DAY.saturating_mul(7)),
+    dead: Some(DAY.saturating_mul(30)),
+};
+
 /// The highest allowed `max_payload`, in bytes. It stays well below 1 GB, the size at which SQLite rejects a value.
 const MAX_PAYLOAD: u64 = 512 << 20;
 
@@ -93,7 +100,7 @@ fn indexed_tags<'k>() -> Kind<'k, Vec<String>> {
 }
 
 /// Reads `[worker]`: how much runs at once, and how the daemon polls for work.
-pub(crate) fn worker(section: &mut Section<'_, '_>, options: &mut WorkerOptions) {
+pub(crate) fn worker(section: &mut Section<'_, '_>, options: &mut WorkerOptions, auto_reload: &mut bool) {
     let slots = concurrency("a number of attempts, or \"auto\"").or_word("auto", auto_concurrency());
     section.key("concurrency", slots.help("\"auto\" is 4 per core"), &mut options.concurrency);
     section.key("types", served_types(), &mut options.types);
@@ -105,6 +112,7 @@ pub(crate) fn worker(section: &mut Section<'_, '_>, options: &mut WorkerOptions)
     section.key("lease", duration(LEASE, options.lease), &mut options.lease);
     let grace = duration(GRACE, options.shutdown_grace).help("\"0s\" stops running attempts immediately");
     section.key("shutdown_grace", grace, &mut options.shutdown_grace);
+    section.key("auto_reload", kind::switch(*auto_reload), auto_reload);
 }
 
 pub(crate) fn served_types<'k>() -> Kind<'k, ServedTypes> {
@@ -181,7 +189,7 @@ pub(crate) fn http(section: &mut Section<'_, '_>) -> Option<HttpProxy> {
 
 /// Reads `[retention]`: how long finished jobs are kept.
 pub(crate) fn retention(section: &mut Section<'_, '_>) -> Retention {
-    let mut retention = Retention { completed: Some(DAY * 7), cancelled: Some(DAY * 7), dead: Some(DAY * 30) };
+    let mut retention = DEFAULT_RETENTION;
     section.key("completed", age(), &mut retention.completed);
     section.key("cancelled", age(), &mut retention.cancelled);
     section.key("dead", age(), &mut retention.dead);

@@ -43,12 +43,17 @@ impl Location {
         }
     }
 
-    /// Reads the file. Returns `None` if no file was named and `jobq.toml` doesn't exist.
-    pub(crate) fn read(&self) -> Result<Option<Text>, Problem> {
-        let path = match self {
+    /// Returns the path of the file, which may not exist.
+    pub fn path(&self) -> &Path {
+        match self {
             Self::Named { path, .. } => path,
             Self::Default => Path::new(DEFAULT),
-        };
+        }
+    }
+
+    /// Reads the file. Returns `None` if no file was named and `jobq.toml` doesn't exist.
+    pub(crate) fn read(&self) -> Result<Option<Text>, Problem> {
+        let path = self.path();
         match read_bytes(path) {
             Ok(bytes) => Text::new(path, bytes).map(Some),
             Err(error) if *self == Self::Default && error.kind() == io::ErrorKind::NotFound => Ok(None),

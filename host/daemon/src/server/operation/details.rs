@@ -117,7 +117,7 @@ pub(in crate::server) const WHY: &str = "\
 | `paused`, `type_limit`, `group_limit` | is of a paused type, or its type or group is throttled |
 | `group_held` | is in a group that a `retry_after` has put on hold |
 | `daemon_gone` | was running on a daemon that has disappeared |
-| `no_daemon`, `no_plugin`, `broken_plugin`, `refused_plugin`, `compiling` | has no daemon that can run it |
+| `no_daemon`, `no_plugin`, `broken_plugin`, `refused_plugin`, `settings`, `compiling` | has no daemon that can run it |
 | `failing` | is only served by daemons whose claims or writes keep failing |
 | `set_aside` | is skipped because the database rejects updates to it |
 | `external_worker` | is waiting for an external worker |

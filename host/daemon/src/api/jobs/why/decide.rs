@@ -81,6 +81,7 @@ mod tests {
             paused_at: None,
             failure: None,
             external_workers: Vec::new(),
+            settings: jobq_queue::SettingsReport::default(),
             schedules: Vec::new(),
             plugins: vec![plugin("serving", Some("1"))],
         };

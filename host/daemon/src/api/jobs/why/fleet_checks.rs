@@ -19,6 +19,7 @@ pub(super) fn service(Facts { job, daemons, .. }: &Facts) -> Option<Reason> {
         Service::NoDaemon => "no_daemon",
         Service::Broken => "broken_plugin",
         Service::Refused => "refused_plugin",
+        Service::Held => "settings",
         Service::Unserved { .. } => "no_plugin",
         Service::Compiling => "compiling",
         Service::Served => return None,

@@ -17,6 +17,7 @@ use self::decide::decide;
 use self::facts::Facts;
 use self::reason::Reason;
 use crate::api::RequestError;
+use crate::api::fleet::settings;
 use crate::api::format::enums::JobStatus;
 use crate::api::format::instant::Instant;
 use crate::config::Settings;
@@ -36,6 +37,8 @@ pub struct Why {
     pub message: String,
     /// When the reason will stop applying, if that is known.
     until: Option<Instant>,
+    /// Why saved settings that may concern the job aren't in effect. Empty for a token that is limited to job types.
+    pub notes: Vec<String>,
 }
 
 impl Why {
@@ -47,6 +50,7 @@ impl Why {
     pub async fn find(store: &dyn Store, id: &Id, settings: &Settings) -> Result<Self, RequestError> {
         let facts = Facts::read(store, id, settings).await?;
         let Reason { code, message, until } = decide(&facts);
+        let notes = settings::notes(&facts.daemons, Some(&facts.job.job_type));
         Ok(Self {
             id: facts.job.id.as_str().to_owned(),
             r#type: facts.job.job_type,
@@ -54,12 +58,14 @@ impl Why {
             reason: code,
             message,
             until: until.map(Instant),
+            notes,
         })
     }
 
     /// Replaces the message with a generic one if it could name other job types or their jobs. This is for clients
     /// whose token is limited to certain types.
-    pub(crate) fn without_other_types(self) -> Self {
+    pub(crate) fn without_other_types(mut self) -> Self {
+        self.notes.clear();
         let message = match self.reason {
             "parents" | "jobs" => "it is waiting for other jobs to finish",
             "failing" => "the daemons that serve its type can't write to the database",

@@ -1,0 +1,105 @@
+//! Confines a problem in one job type to that type. The type keeps its last good settings, or is out of service if it
+//! has none.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+
+use jobq_queue::{JobType, Remedy, SettingsProblem};
+use jobq_sandbox::Grants;
+
+use crate::config::{Problem, Scope, Settings};
+
+/// Problems, sorted by what they affect.
+#[derive(Debug, Default)]
+pub(super) struct Sorted {
+    /// The problems that invalidate the whole file.
+    pub(super) of_file: Vec<Problem>,
+    pub(super) by_type: BTreeMap<String, Vec<Problem>>,
+}
+
+impl Sorted {
+    pub(super) fn new(problems: Vec<Problem>) -> Self {
+        let mut sorted = Self::default();
+        for problem in problems {
+            match problem.scope() {
+                Scope::Queue | Scope::Daemon => sorted.of_file.push(problem),
+                Scope::Type(name) => sorted.by_type.entry(name.clone()).or_default().push(problem),
+            }
+        }
+        sorted
+    }
+}
+
+/// What a daemon is running with.
+#[derive(Clone, Copy)]
+pub(super) struct LastGood<'a> {
+    pub(super) settings: &'a Settings,
+    /// The types that a plugin serves. Those without a table of their own are served with the defaults.
+    pub(super) served: &'a BTreeSet<String>,
+}
+
+/// Replaces the settings of the types in `rejected`. `last_good` is `None` at start-up.
+pub(super) fn isolate(
+    settings: &mut Settings,
+    rejected: &BTreeMap<String, Vec<Problem>>,
+    last_good: Option<LastGood<'_>>,
+) {
+    settings.secrets.retain(|secret| !rejected.contains_key(secret.job_type().as_str()));
+    if let Some(last_good) = last_good {
+        let kept = last_good.settings.secrets.iter().filter(|secret| rejected.contains_key(secret.job_type().as_str()));
+        settings.secrets.extend(kept.cloned());
+    }
+
+    // A table with an invalid name has already been left out.
+    for job_type in rejected.keys().filter_map(|name| JobType::parse(name).ok()) {
+        let name = job_type.as_str();
+        match last_good {
+            Some(LastGood { settings: old, served }) if old.names(name) || served.contains(name) => {
+                copy_options(settings, old, &job_type);
+                match old.plugins.types.get(name) {
+                    Some(source) => settings.plugins.types.insert(name.to_owned(), source.clone()),
+                    None => settings.plugins.types.remove(name),
+                };
+            }
+            _ => take_out_of_service(settings, &job_type),
+        }
+    }
+}
+
+/// Gives a type the limits and grants that it has in `old`, but leaves its plugin file as it is.
+pub(super) fn copy_options(settings: &mut Settings, old: &Settings, job_type: &JobType) {
+    let by_type = &mut settings.worker.job_types.by_type;
+    match old.worker.job_types.by_type.get(job_type) {
+        Some(options) => by_type.insert(job_type.clone(), options.clone()),
+        None => by_type.remove(job_type),
+    };
+}
+
+/// The type keeps its valid parts, so that its jobs can still be enqueued.
+fn take_out_of_service(settings: &mut Settings, job_type: &JobType) {
+    if let Some(options) = settings.worker.job_types.by_type.get_mut(job_type) {
+        let options = Arc::make_mut(options);
+        options.is_out_of_service = true;
+        options.grants = Grants::default();
+    }
+}
+
+/// Returns one report for each of the `rejected` types. `settings` are those that result from [`isolate`].
+pub(super) fn reports(settings: &Settings, rejected: &BTreeMap<String, Vec<Problem>>) -> Vec<SettingsProblem> {
+    let report = |(name, problems): (&String, &Vec<Problem>)| {
+        let is_out_of_service = settings.worker.job_types.of(name).is_out_of_service || JobType::parse(name).is_err();
+        let effect = if is_out_of_service { "is out of service" } else { "keeps its previous settings" };
+        let message = format!("type `{name}` {effect}: {}", summary(problems));
+        SettingsProblem { remedy: Remedy::Fix, job_type: Some(name.clone()), message }
+    };
+    rejected.iter().map(report).collect()
+}
+
+/// Describes the first of `problems`, and counts the others.
+pub(super) fn summary(problems: &[Problem]) -> String {
+    let first = problems.first().map(Problem::summary).unwrap_or_default();
+    match problems.len() {
+        0 | 1 => first,
+        count => format!("{first}; `jobq check` shows {} more", count - 1),
+    }
+}

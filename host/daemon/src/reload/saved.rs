@@ -1,0 +1,55 @@
+//! Reads the settings file and the secrets as they are now.
+
+use super::stamps::Stamps;
+use crate::config::{self, ConfigError, Environment, Exposure, Location, Problem, Settings};
+
+/// Where a daemon's settings come from.
+#[derive(Clone, Debug)]
+pub(super) struct Sources {
+    pub(super) location: Location,
+    pub(super) environment: Environment,
+}
+
+/// The result of reading the files once.
+#[derive(Debug)]
+pub(super) struct Saved {
+    /// The metadata of each file, from just before it was read.
+    pub(super) stamps: Stamps,
+    /// The content, unless the settings file can't be read or isn't TOML.
+    pub(super) parsed: Result<Parsed, ConfigError>,
+}
+
+/// The content of a settings file.
+#[derive(Debug)]
+pub(super) struct Parsed {
+    /// The valid parts, with their secrets.
+    pub(super) settings: Settings,
+    pub(super) problems: Vec<Problem>,
+    /// Whether the file has a length of zero.
+    pub(super) is_empty: bool,
+}
+
+impl Sources {
+    /// Reads and checks the files. This blocks for as long as the file system does.
+    pub(super) fn read(&self, exposure: &Exposure) -> Saved {
+        let mut stamps = Stamps::default();
+        stamps.add(self.location.path());
+        let (mut settings, mut problems) = match config::load_valid_parts(&self.location, &self.environment) {
+            Ok(loaded) => loaded,
+            Err(error) => return Saved { stamps, parsed: Err(error) },
+        };
+
+        for file in settings.secrets.iter().filter_map(|secret| secret.file()) {
+            stamps.add(file);
+        }
+        if let Some(tls) = &settings.server.tls {
+            stamps.add(&tls.cert);
+            stamps.add(&tls.key);
+        }
+        problems.extend(settings.read_secrets(|name| std::env::var_os(name)));
+        problems.extend(exposure.problems(&settings));
+
+        let is_empty = stamps.is_empty_file(self.location.path());
+        Saved { stamps, parsed: Ok(Parsed { settings, problems, is_empty }) }
+    }
+}

@@ -1,0 +1,206 @@
+//! The settings reload when they are saved, in step with the plugins that rely on them.
+
+use std::fs::{self, File};
+use std::io::Write;
+use std::os::unix::fs::symlink;
+
+use jobq_harness::{eventually, guest};
+use serde_json::Value;
+use sha2::{Digest, Sha256};
+
+use crate::project::{TestProject, plugins_table};
+
+/// Settings that give the type `a` the variable `COLOUR`.
+fn colour(value: &str) -> String {
+    format!("[jobs.a]\nenv = {{ COLOUR = '{value}' }}\n")
+}
+
+/// Runs a job of the type `a`, and returns its result.
+fn run(project: &TestProject) -> String {
+    let output = project.jobq(&["enqueue", "a", "{}", "--wait=5m"]);
+    assert_eq!(output.code, 0, "{output:?}");
+    output.stdout
+}
+
+fn digest(guest_name: &str) -> String {
+    hex::encode(Sha256::digest(fs::read(guest(guest_name)).unwrap()))
+}
+
+fn await_version(project: &TestProject, job_type: &str, guest_name: &str) {
+    let wanted = digest(guest_name);
+    eventually("the new version", || (project.await_plugin(job_type, "serving")["digest"] == wanted).then_some(()));
+}
+
+fn token(rest: &str) -> String {
+    format!("[server.tokens.ana]\nsha256 = '{}'\nroles = ['read']\n{rest}\n", "1".repeat(64))
+}
+
+#[test]
+fn every_way_of_saving_the_file_is_noticed() {
+    let project = TestProject::new(&colour("first"));
+    project.plugin("a", "env");
+    let daemon = project.daemon();
+    let file = project.path("jobq.toml");
+    let write = |name: &str, value: &str| fs::write(project.path(name), colour(value) + &plugins_table()).unwrap();
+    let await_colour = |value: &str| eventually(value, || run(&project).contains(value).then_some(()));
+
+    write("jobq.toml", "in place");
+    await_colour("in place");
+
+    write("new", "renamed");
+    fs::rename(project.path("new"), &file).unwrap();
+    await_colour("renamed");
+
+    fs::remove_file(&file).unwrap();
+    write("jobq.toml", "recreated");
+    await_colour("recreated");
+
+    for release in ["one", "two"] {
+        fs::create_dir(project.path(release)).unwrap();
+        write(&format!("{release}/jobq.toml"), release);
+        symlink(format!("{release}/jobq.toml"), project.path("link")).unwrap();
+        fs::rename(project.path("link"), &file).unwrap();
+        await_colour(&format!("\"{release}\""));
+    }
+    daemon.stop();
+}
+
+/// The new plugin must not start while the file is open, and the half of the file that has been written is valid.
+#[test]
+fn a_new_plugin_never_runs_without_the_settings_that_were_being_saved() {
+    let project = TestProject::new("");
+    project.plugin("a", "version_one");
+    let mut daemon = project.daemon();
+    let old = run(&project);
+
+    let mut file = File::create(project.path("jobq.toml")).unwrap();
+    file.write_all(format!("{}[jobs.a]\n", plugins_table()).as_bytes()).unwrap();
+    project.plugin("a", "env");
+    let query = "SELECT count(*) FROM jobs__versions";
+    eventually("the new version to be loaded", || (project.count(query) == 2).then_some(()));
+    assert_eq!(run(&project), old);
+
+    file.write_all(b"env = { COLOUR = 'red' }\n").unwrap();
+    drop(file);
+    let new = eventually("the new version", || Some(run(&project)).filter(|result| *result != old));
+    assert!(new.contains("red"), "{new}");
+    daemon.await_line("settings reloaded; changed: type `a` (added)");
+    assert_eq!(daemon.log().matches("settings reloaded").count(), 1, "{}", daemon.log());
+    daemon.stop();
+}
+
+#[test]
+fn a_plugin_whose_settings_are_rejected_waits_and_no_other_does() {
+    for (mistake, remedy, holds_all) in [
+        (format!("{}memroy = '1MiB'\n", colour("red")), "fix", false),
+        (format!("{}[server]\nlisen = 'off'\n", colour("red")), "fix", false),
+        (format!("{}memory = '2GiB'\n", colour("red")), "restart", false),
+        (format!("{}oops\n", colour("red")), "fix", true),
+    ] {
+        let project = TestProject::new("");
+        project.plugin("a", "version_one").plugin("b", "version_one");
+        let daemon = project.daemon();
+        let old = run(&project);
+        project.await_plugin("b", "serving");
+
+        project.configure(&mistake);
+        project.plugin("a", "env").plugin("b", "version_two");
+        assert_eq!(project.await_plugin("a", "held")["digest"], digest("version_one"), "{mistake}");
+        assert_eq!(project.await_settings_problem("")["remedy"], remedy, "{mistake}");
+        assert_eq!(run(&project), old);
+        if holds_all {
+            project.await_plugin("b", "held");
+        } else {
+            await_version(&project, "b", "version_two");
+        }
+
+        project.configure(&colour("red"));
+        await_version(&project, "a", "env");
+        await_version(&project, "b", "version_two");
+        assert!(run(&project).contains("red"));
+        daemon.stop();
+    }
+}
+
+#[test]
+fn a_change_that_a_truncated_file_could_make_needs_a_request() {
+    let pinned = format!("[jobs.p]\ndigest = 'sha256:{}'\n", digest("noop"));
+    let scoped = token("types = ['a']");
+    for (before, after, reason) in [
+        (scoped.as_str(), String::new(), "turns authentication off"),
+        (scoped.as_str(), token(""), "widens the token `ana`"),
+        (pinned.as_str(), "[jobs.p]\n".to_owned(), "removes the pin of type `p`"),
+    ] {
+        let project = TestProject::new(&(colour("red") + before));
+        project.plugin("a", "env").plugin("p", "noop");
+        let daemon = project.daemon();
+        project.await_plugin("a", "serving");
+
+        project.configure(&(colour("blue") + &after));
+        assert_eq!(project.await_settings_problem(reason)["remedy"], "reload");
+        assert!(run(&project).contains("red"), "nothing of the file is applied");
+        assert!(project.jobq(&["status"]).stdout.contains("run `jobq reload`"));
+
+        let output = project.reload();
+        assert!(output.code == 0 && output.stdout.contains("type `a`"), "{output:?}");
+        assert!(run(&project).contains("blue"));
+        assert!(!project.jobq(&["status"]).stdout.contains("jobq reload"));
+        daemon.stop();
+    }
+}
+
+#[test]
+fn without_automatic_reloads_a_changed_type_and_its_plugin_wait_for_a_request() {
+    let off = "[worker]\nauto_reload = false\n";
+    let project = TestProject::new(off);
+    project.plugin("a", "version_one").plugin("b", "version_one");
+    let daemon = project.daemon();
+    let old = run(&project);
+    project.await_plugin("b", "serving");
+
+    project.configure(&(colour("red") + off));
+    project.plugin("a", "env").plugin("b", "version_two");
+    project.await_settings_problem("`worker.auto_reload` is off");
+    project.await_plugin("a", "held");
+    await_version(&project, "b", "version_two");
+    assert_eq!(run(&project), old);
+
+    daemon.signal("HUP");
+    await_version(&project, "a", "env");
+    assert!(run(&project).contains("red"));
+    daemon.stop();
+}
+
+#[test]
+fn reload_reports_each_daemon_and_exits_with_the_worst_result() {
+    let project = TestProject::new("[worker]\nauto_reload = false\n");
+    let daemons = [project.daemon(), project.daemon()];
+    let results = |settings: &str| {
+        project.configure(&format!("[worker]\nauto_reload = false\n{settings}"));
+        let output = project.jobq(&["reload", "-o", "json"]);
+        (output.code, serde_json::from_str::<Vec<Value>>(&output.stdout).unwrap_or_default())
+    };
+    eventually("both daemons", || (results("").1.len() == 2).then_some(()));
+
+    let (code, reloaded) = results("lease = '1m'");
+    assert_eq!(code, 0);
+    assert!(reloaded.iter().all(|daemon| daemon["changes"][0] == "[worker]"), "{reloaded:?}");
+
+    for (settings, expected, text) in [
+        ("lease = 'long'", 2, "jobq.toml:3: `worker.lease`"),
+        ("lease = = 1", 2, "jobq.toml:3: invalid TOML"),
+        ("[jobs.a]\nfuel = 'much'", 2, "type `a` is out of service"),
+        ("concurrency = 9999", 4, "`worker.concurrency` has changed"),
+    ] {
+        let (code, reloaded) = results(settings);
+        assert_eq!((code, reloaded.len()), (expected, 2), "{settings}");
+        for daemon in reloaded {
+            assert!(daemon["problems"][0]["message"].as_str().unwrap().contains(text), "{daemon}");
+        }
+    }
+
+    for daemon in daemons {
+        daemon.stop();
+    }
+    project.assert_exit(&["reload"], 3, "no daemon is running");
+}
