@@ -1,6 +1,6 @@
 /** Builds the overview's alerts. Each job type gets at most one alert. */
 
-import type { DeadGroup, Pause, Plugin, ScheduleRow, Status, TypeRow } from './api/schema';
+import type { DeadGroup, Pause, Plugin, ScheduleRow, SettingsProblem, Status, TypeRow } from './api/schema';
 import { age, duration, percent, plural, shortDigest } from './format';
 import { jobsHref, typeHref } from './links';
 import { healthOf } from './schedule_health';
@@ -82,11 +82,28 @@ function ofQueue({ status, error, now }: Observed): Symptom[] {
   return [...(status.daemons.length === 0 ? [stopped] : []), ...paused(null, status, status, now), ...(error ? [unknown] : [])];
 }
 
-function ofDaemon({ seen_at, paused_at }: Status['daemons'][number], now: number): Symptom[] {
+function ofDaemon({ seen_at, paused_at, settings_problems }: Status['daemons'][number], now: number): Symptom[] {
   const href = '#/daemons';
   const silent = now - Date.parse(seen_at);
   if (silent >= SILENT_MS) return [{ severity: 'bad', text: `Last seen ${age(silent)} ago`, href }];
-  return paused_at ? [{ severity: 'warn', text: `Paused for ${age(now - Date.parse(paused_at))}, not claiming jobs`, href }] : [];
+  const symptoms = ofSettings(settings_problems).map((symptom) => ({ ...symptom, href }));
+  if (paused_at) symptoms.push({ severity: 'warn', text: `Paused for ${age(now - Date.parse(paused_at))}, not claiming jobs`, href });
+  return symptoms;
+}
+
+/** The symptom for each `remedy` of a problem with the settings. */
+const SETTINGS: Record<string, Symptom> = {
+  fix: { severity: 'bad', text: 'Settings were rejected', command: 'jobq check' },
+  reload: { severity: 'warn', text: 'Saved settings are not in effect', command: 'jobq reload' },
+  restart: { severity: 'warn', text: 'Settings need a restart' },
+};
+
+/** One symptom for each remedy, with the first problem that needs it. The Workers page lists them all. */
+function ofSettings(problems: SettingsProblem[]): Symptom[] {
+  return Object.entries(SETTINGS).flatMap(([remedy, symptom]) => {
+    const first = problems.find((problem) => problem.remedy === remedy);
+    return first ? [{ ...symptom, detail: first.message }] : [];
+  });
 }
 
 /** Causes come before their effects, because the first of equally severe symptoms becomes the alert. */
@@ -111,7 +128,7 @@ function paused(type: string | null, counts: Status | TypeRow, status: Status, n
 function unserved(row: TypeRow, { plugins }: Observed): Symptom[] {
   // A quarantined version is refused too, which `version` reports.
   if (row.version === 'quarantined' && !row.external) return [];
-  const plugin = plugins.find(({ type, state }) => type === row.type && ['broken', 'refused', 'missing'].includes(state));
+  const plugin = plugins.find(({ type, state }) => type === row.type && ['broken', 'held', 'refused', 'missing'].includes(state));
   if (!plugin) return row.unserved ? [{ severity: 'bad', text: `No handler is serving this type${backlog(row)}`, detail: row.unserved }] : [];
   const { state, digest, reason: detail } = plugin;
   if (digest) return [{ severity: 'warn', text: `The plugin file is ${state}; version ${shortDigest(digest)} is still serving`, detail }];

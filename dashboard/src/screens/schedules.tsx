@@ -33,7 +33,7 @@ export function Schedules() {
         {(data) =>
           data.schedules.length === 0 ? (
             <Empty title="No schedules" command={EXAMPLE}>
-              Add one to jobq.toml and reload the settings with SIGHUP:
+              Add one to jobq.toml:
             </Empty>
           ) : (
             <Table schedules={data.schedules} />

@@ -58,7 +58,20 @@ function Daemons({ daemons }: { daemons: Daemon[] }) {
           ))}
         </tbody>
       </table>
+      {daemons.map((daemon) => (
+        <SettingsProblems key={daemon.worker} daemon={daemon} />
+      ))}
     </div>
+  );
+}
+
+/** Why a daemon's saved settings aren't in effect. */
+function SettingsProblems({ daemon: { worker, settings_problems } }: { daemon: Daemon }) {
+  if (settings_problems.length === 0) return null;
+  return (
+    <pre class="error" tabIndex={0} aria-label={`Problems with the settings of ${worker}`}>
+      {settings_problems.map(({ message }) => `${worker}: ${message}`).join('\n')}
+    </pre>
   );
 }
 

@@ -7,7 +7,7 @@ const now = Date.parse('2026-12-01T03:00:00.000Z');
 const ago = (ms: number) => new Date(now - ms).toISOString();
 const MINUTE = 60_000;
 
-const daemon = { worker: 'web-1', pid: 1, started_at: ago(1e8), seen_at: ago(500), slots: 8, busy: 2, paused_at: null };
+const daemon = { worker: 'web-1', pid: 1, started_at: ago(1e8), seen_at: ago(500), slots: 8, busy: 2, paused_at: null, settings_problems: [] };
 const status = { pending: 0, failed: 0, paused: [], daemons: [daemon] } as unknown as Status;
 const type = (rest: Partial<TypeRow> = {}) =>
   ({ type: 'webhook', pending: 3, failed: 0, dead: 1, running: 0, max_running: null, error_rate: 0, version: 'good', digest: 'aa', ...rest }) as TypeRow;
@@ -29,6 +29,16 @@ test('a missing or silent daemon is reported', () => {
     { text: 'No daemon is running, 12 jobs waiting', command: 'jobq run' },
   ]);
   expect(lines({ status: { ...status, daemons: [{ ...daemon, seen_at: ago(MINUTE) }] } })).toEqual(['bad: Last seen 1m ago']);
+});
+
+test('settings that are not in effect are reported with the reason', () => {
+  const settings_problems = [
+    { remedy: 'restart', type: null, message: '`queue.table` has changed' },
+    { remedy: 'fix', type: 'mail', message: 'type `mail` is out of service' },
+  ];
+  expect(found({ status: { ...status, daemons: [{ ...daemon, settings_problems }] } })).toMatchObject([
+    { severity: 'bad', text: 'Settings were rejected', detail: 'type `mail` is out of service', also: ['Settings need a restart'] },
+  ]);
 });
 
 test('a type with many problems has one alert, which mentions them all', () => {

@@ -15,6 +15,7 @@ const STATES: Record<string, Look> = {
   serving: { icon: 'completed', tone: 'ok' },
   present: { icon: 'pending', tone: 'quiet' },
   compiling: { icon: 'running', tone: 'run' },
+  held: { icon: 'paused', tone: 'warn' },
   refused: { icon: 'warning', tone: 'warn' },
   broken: { icon: 'dead', tone: 'bad' },
   missing: { icon: 'dead', tone: 'bad' },
