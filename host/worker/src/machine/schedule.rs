@@ -57,13 +57,21 @@ pub(crate) fn decide(schedule: &Schedule, now: Timestamp) -> Decision {
     };
     let last_at = schedule.last_at.filter(|last| last.since(now) <= MAX_CLOCK_JUMP);
     let was_clock_set_back = last_at != schedule.last_at;
-    if !was_clock_set_back && let Some(next_at) = schedule.next_at {
-        return if next_at > now { Decision::Wait(Some(next_at)) } else { Decision::Tick(due(plan, next_at, now)) };
+    if !was_clock_set_back
+        && let Some(stored) = schedule.next_at
+        && stored <= now
+    {
+        return Decision::Tick(due(plan, stored, now));
     }
 
-    // Either no next occurrence is stored, or the clock has been set back too far to rely on the stored one. Compute
-    // the next occurrence and store it, without enqueuing anything.
+    // A stored occurrence that lies beyond the next one was computed while the clock was ahead.
     let next_at = plan.recurrence().next_after(last_at.map_or(now, |last| last.max(now)));
+    if !was_clock_set_back && schedule.next_at.is_some() && schedule.next_at <= next_at {
+        return Decision::Wait(schedule.next_at);
+    }
+
+    // Either no next occurrence is stored, or the clock has been set back too far to rely on the stored one. Store the
+    // next occurrence, without enqueuing anything.
     if next_at.is_none() {
         return Decision::Wait(None);
     }
@@ -124,6 +132,17 @@ mod tests {
     fn a_new_schedule_begins_with_the_next_slot() {
         let due = tick(&schedule("30 2 * * *", "all", None), NOW);
         assert_eq!((due.occurrences.len(), due.last_at, due.next_at), (0, None, Some(at("2026-12-02T02:30:00Z"))));
+    }
+
+    #[test]
+    fn an_occurrence_that_was_computed_while_the_clock_was_ahead_is_corrected() {
+        let mut daily = schedule("30 2 * * *", "all", Some("2027-12-02T02:30:00Z"));
+        for last_at in [None, Some(at("2026-12-01T02:30:00Z"))] {
+            daily.last_at = last_at;
+            let due = tick(&daily, NOW);
+            assert_eq!((due.occurrences.len(), due.last_at), (0, last_at));
+            assert_eq!(due.next_at, Some(at("2026-12-02T02:30:00Z")));
+        }
     }
 
     #[test]
