@@ -92,6 +92,7 @@ async fn measure(queue_dir: &Path, noop: &Workload) -> anyhow::Result<ClaimTimes
         wants: vec![Want { job_type: noop.job_type.clone(), slots: BATCH, ahead: 0 }],
         slots: BATCH,
         lease: Duration::from_secs(60),
+        rules: Default::default(),
         worker: WorkerName::new("bench"),
     };
 

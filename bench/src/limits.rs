@@ -213,7 +213,13 @@ impl Queue {
     }
 
     async fn claim_among(&self, wants: Vec<Want>, slots: usize) -> anyhow::Result<Vec<Claimed>> {
-        let claim = Claim { wants, slots, lease: Duration::from_secs(3_600), worker: WorkerName::new("bench") };
+        let claim = Claim {
+            wants,
+            slots,
+            lease: Duration::from_secs(3_600),
+            rules: Default::default(),
+            worker: WorkerName::new("bench"),
+        };
         Ok(self.store.claim(claim).await?.jobs)
     }
 

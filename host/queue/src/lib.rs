@@ -36,6 +36,7 @@ pub use self::model::pause::{Obstacle, Pause, PauseScope, TypeState, TypeStates}
 pub use self::model::pushed_plugin::PushedPlugin;
 pub use self::model::request::{KeyedResponse, RequestKey};
 pub use self::model::retention::{Pruned, Retention};
+pub use self::model::rules::{AttemptRules, ExternalRules, RulesByType, RunningAttempt, TypeRules, attempt_timeout};
 pub use self::model::schedule::{Schedule, ScheduleChanges, ScheduleSpec, Schedules, Tick, Ticked};
 pub use self::model::search::{Search, SearchError};
 pub use self::model::settings_report::{Remedy, SettingsProblem, SettingsReport};

@@ -5,7 +5,10 @@ use std::num::NonZeroU32;
 use std::sync::Arc;
 use std::time::Duration;
 
-use jobq_queue::{JobType, Priority, Retention, RetryPolicies, RetryPolicy, ScheduleSpec, TrialRules, TypeLimits};
+use jobq_queue::{
+    ExternalRules, HeldJob, JobType, Priority, Retention, RetryPolicies, RetryPolicy, RulesByType, ScheduleSpec,
+    TrialRules, TypeLimits, TypeRules, attempt_timeout,
+};
 use jobq_sandbox::{Command, Grants, Limits};
 
 use crate::machine::steps::StepReuse;
@@ -167,7 +170,12 @@ impl JobTypes {
         limits
     }
 
-    /// Returns the retry policies, for store operations that decide about jobs of any type.
+    /// Returns the rules that a claim stores with the attempts of these types.
+    pub(crate) fn rules<'a>(&self, types: impl IntoIterator<Item = &'a JobType>) -> RulesByType {
+        types.into_iter().map(|job_type| (job_type.clone(), self.of(job_type.as_str()).rules())).collect()
+    }
+
+    /// Returns the retry policies, for manual retries of jobs of any type.
     pub fn policies(&self) -> RetryPolicies {
         RetryPolicies {
             default: self.default.policy.clone(),
@@ -176,8 +184,6 @@ impl JobTypes {
                 .iter()
                 .map(|(name, type_options)| (name.clone(), type_options.policy.clone()))
                 .collect(),
-            default_trial: self.default.trial.clone(),
-            trial_by_type: self.by_type.iter().map(|(name, options)| (name.clone(), options.trial.clone())).collect(),
         }
     }
 }
@@ -254,7 +260,54 @@ impl JobTypeOptions {
     /// Returns the timeout of an attempt: the job's `own` timeout, capped at [`max_timeout`](Self::max_timeout), or
     /// else the type's.
     pub fn timeout(&self, own: Option<Duration>) -> Duration {
-        own.map_or(self.limits.timeout, |own| own.min(self.max_timeout))
+        attempt_timeout(own, self.limits.timeout, self.max_timeout)
+    }
+
+    /// Returns the options that another daemon needs in order to end an attempt.
+    fn rules(&self) -> TypeRules {
+        let external = if self.is_external { Some(self.external_rules()) } else { None };
+        TypeRules { retry: self.policy.clone(), trial: self.trial.clone(), external }
+    }
+
+    fn external_rules(&self) -> ExternalRules {
+        ExternalRules {
+            timeout: self.limits.timeout,
+            max_timeout: self.max_timeout,
+            max_retry_after: self.max_retry_after,
+            hold_group_on_retry_after: self.hold_group_on_retry_after,
+            keep_steps: self.keep_steps,
+            max_result: self.limits.max_result,
+            max_log: self.limits.max_log,
+            read_results: self.read_results.clone(),
+        }
+    }
+
+    /// Returns the options for an external worker's attempt, as its claim stored them. This daemon's own settings don't
+    /// apply, because they may differ from those of the daemon that claimed the job.
+    pub(crate) fn of_attempt(job: &HeldJob) -> Self {
+        let TypeRules { retry, trial, external } = job.rules.of_type.clone();
+        let ExternalRules {
+            timeout,
+            max_timeout,
+            max_retry_after,
+            hold_group_on_retry_after,
+            keep_steps,
+            max_result,
+            max_log,
+            read_results,
+        } = external.unwrap_or_default();
+        Self {
+            is_external: true,
+            limits: Limits { timeout, max_result, max_log, ..Limits::default() },
+            policy: retry,
+            max_timeout,
+            max_retry_after,
+            hold_group_on_retry_after,
+            keep_steps,
+            read_results,
+            trial,
+            ..Self::default()
+        }
     }
 
     /// Returns how many attempts a job may use: its `own` limit, or else the type's.

@@ -5,7 +5,7 @@ use std::ops::Bound;
 
 use jobq_queue::policy::limits::Gate;
 use jobq_queue::policy::round_robin::RoundRobin;
-use jobq_queue::{Claim, Claimed, Claims, Exhausted, JobType, Lease, Status, Timestamp, Want};
+use jobq_queue::{AttemptRules, Claim, Claimed, Claims, Exhausted, JobType, Lease, Status, Timestamp, Want};
 
 use crate::gates::GroupsOfType;
 use crate::indexes::ClaimPosition;
@@ -108,6 +108,8 @@ impl Table {
 
     fn lease(&mut self, position: ClaimPosition, want: &Want, claim: &Claim, now: Timestamp) -> Option<Claimed> {
         self.change(position.job, |row| {
+            let of_type = claim.rules.get(&want.job_type).cloned().unwrap_or_default();
+            row.rules = AttemptRules { lease: claim.lease, of_type };
             let job = &mut row.job;
             let has_started = job.started_at.is_some();
             job.status = Status::Running;
@@ -118,6 +120,7 @@ impl Table {
             job.progress = None;
             Claimed {
                 lease: Lease { job: position.job, token: job.lease, worker: claim.worker.clone() },
+                lease_length: claim.lease,
                 id: job.id.clone(),
                 job_type: want.job_type.clone(),
                 payload: Ok(job.payload.clone()),

@@ -5,8 +5,8 @@ use std::collections::HashMap;
 
 use jobq_queue::policy::replace::{self, Replacement, cycle_refusal, superseded_error};
 use jobq_queue::{
-    CancelledBy, Crashes, Dependency, Due, Enqueued, Id, Job, JobRef, Key, Lease, NewJob, OnDuplicate, Status,
-    StoreError, Timestamp,
+    AttemptRules, CancelledBy, Crashes, Dependency, Due, Enqueued, Id, Job, JobRef, Key, Lease, NewJob, OnDuplicate,
+    Status, StoreError, Timestamp,
 };
 
 use crate::history::{History, Row};
@@ -252,6 +252,7 @@ impl Table {
             exclusive_schedule: new.exclusive_schedule.clone(),
             is_untrusted: new.is_untrusted,
             job: new_row(new, reference, now),
+            rules: AttemptRules::default(),
             history: History::default(),
             steps: Vec::new(),
             has_steps: false,

@@ -1,16 +1,14 @@
 //! Renews the leases of running attempts, and saves their log lines and progress.
 
-use std::time::Duration;
-
-use jobq_queue::{Job, Lease, Progress, StaleLease, Status, Timestamp};
+use jobq_queue::{Job, Lease, Progress, RunningAttempt, StaleLease, Status, Timestamp, WorkerName};
 
 use crate::table::Table;
 
 impl Table {
     /// Extends leases and returns those that are no longer valid.
-    pub fn renew(&mut self, leases: &[Lease], hold: Duration, now: Timestamp) -> Vec<StaleLease> {
+    pub fn renew(&mut self, leases: &[Lease], now: Timestamp) -> Vec<StaleLease> {
         for lease in leases {
-            self.change_held(lease, |row| row.job.lease_until = Some(now.after(hold)));
+            self.change_held(lease, |row| row.job.lease_until = Some(now.after(row.rules.lease)));
         }
         self.stale(leases)
     }
@@ -18,6 +16,20 @@ impl Table {
     /// Returns the running jobs, ordered by when their leases expire.
     pub fn running(&self) -> impl Iterator<Item = &Job> {
         self.indexes.running.iter().filter_map(|(_, job)| self.rows.get(job)).map(|row| &row.job)
+    }
+
+    /// Returns the running attempts, in the order in which their jobs were enqueued.
+    pub fn running_attempts(&self, now: Timestamp) -> Vec<RunningAttempt> {
+        let mut attempts = Vec::new();
+        for job in self.running() {
+            let Some(worker) = &job.worker else { continue };
+            let Some(row) = self.rows.get(&job.reference) else { continue };
+            let lease = Lease { job: job.reference, token: job.lease, worker: WorkerName::new(worker.as_str()) };
+            let is_overdue = row.rules.is_overdue(job.started_at.unwrap_or(now), job.timeout, now);
+            attempts.push(RunningAttempt { lease, is_overdue });
+        }
+        attempts.sort_by_key(|attempt| attempt.lease.job);
+        attempts
     }
 
     /// Returns the leases that are no longer valid.

@@ -4,13 +4,17 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use jobq_queue::model::author::author;
-use jobq_queue::{AttemptRecord, Job, LogLine, ManualChange, Outcome, Receipt, SignalRecord, StepRecord, Timestamp};
+use jobq_queue::{
+    AttemptRecord, AttemptRules, Job, LogLine, ManualChange, Outcome, Receipt, SignalRecord, StepRecord, Timestamp,
+};
 
 /// A job with its attempts, log lines and steps.
 #[derive(Clone, Debug)]
 pub(crate) struct Row {
     pub(crate) job: Job,
     pub(crate) exclusive_schedule: Option<String>,
+    /// The rules that the latest claim stored.
+    pub(crate) rules: AttemptRules,
     pub(crate) history: History,
     /// The job's steps, in the order in which they first began.
     pub(crate) steps: Vec<Step>,

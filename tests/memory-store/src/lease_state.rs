@@ -32,6 +32,7 @@ fn held(row: &Row) -> Option<HeldJob> {
         timeout: job.timeout,
         scheduled_at: job.scheduled_at,
         started_at: job.started_at?,
+        rules: row.rules.clone(),
         has_steps: row.has_steps,
         group: job.group.clone(),
         tags: job.tags.clone(),

@@ -1,12 +1,11 @@
 //! Rescues jobs whose lease has expired or whose worker has died. They become failed or dead, or pending if their guest
 //! never started.
 
-use std::time::Duration;
-
 use jobq_queue::policy::crash::Lost;
 use jobq_queue::policy::retry::LossCause;
-use jobq_queue::{Crash, JobRef, Lease, Outcome, Rescued, RetryPolicies, Status, Timestamp, Tries, WorkerName};
+use jobq_queue::{Crash, JobRef, Lease, Outcome, Rescued, Status, Timestamp, Tries, WorkerName};
 
+use crate::history::Row;
 use crate::table::Table;
 
 /// Tells [`Table::rescue`] which attempts to treat as lost.
@@ -16,8 +15,8 @@ pub struct LostAttempts<'a> {
     pub dead: &'a [WorkerName],
     /// The crashes that workers have recorded.
     pub crashes: &'a [(WorkerName, Crash)],
-    /// If set, an attempt is also lost if its lease has expired, or ends more than this long from now.
-    pub max_lease: Option<Duration>,
+    /// If set, an attempt is also lost if its lease had expired by this time.
+    pub expired_by: Option<Timestamp>,
     /// The maximum number of attempts to end.
     pub limit: usize,
 }
@@ -29,7 +28,6 @@ impl Table {
     /// 1 for the jitter of the backoff, and is called once for each attempt that ends as `lost`.
     pub fn rescue(
         &mut self,
-        policies: &RetryPolicies,
         lost: LostAttempts<'_>,
         started: impl Fn(&Lease) -> bool,
         mut chance: impl FnMut() -> f64,
@@ -48,8 +46,8 @@ impl Table {
             let is_started = lease.as_ref().is_none_or(&started);
             let result = match (lease, crash) {
                 (Some(lease), _) if !is_started => self.rescue_unstarted(&lease),
-                (_, Some((_, crash))) => self.rescue_crashed(job, crash, policies, now),
-                (_, None) => self.fail_as_lost(job, cause, policies, chance(), now),
+                (_, Some((_, crash))) => self.rescue_crashed(job, crash, now),
+                (_, None) => self.fail_as_lost(job, cause, chance(), now),
             };
             if let Some(result) = result {
                 rescued.push(result);
@@ -59,21 +57,17 @@ impl Table {
     }
 
     fn lost(&self, lost: LostAttempts<'_>, now: Timestamp) -> Vec<JobRef> {
-        let running = &self.indexes.running;
-        let last = JobRef::from_seq(i64::MAX);
-        let is_expired = |until: Option<Timestamp>| {
-            lost.max_lease.is_some_and(|max| until <= Some(now) || until > Some(now.after(max)))
-        };
-        let expired = lost
-            .max_lease
-            .into_iter()
-            .flat_map(|max| running.range(..=(Some(now), last)).chain(running.range((Some(now.after(max)), last)..)));
-        let is_of_dead = |(until, job): &&(Option<Timestamp>, JobRef)| {
-            let worker = self.rows.get(job).and_then(|row| row.job.worker.as_deref());
-            !is_expired(*until) && lost.dead.iter().any(|dead| Some(dead.as_str()) == worker)
-        };
-        let dead = running.iter().filter(is_of_dead);
-        expired.chain(dead).map(|(_, job)| *job).take(lost.limit).collect()
+        let mut expired = Vec::new();
+        let mut of_dead = Vec::new();
+        for (until, job) in &self.indexes.running {
+            let Some(row) = self.rows.get(job) else { continue };
+            if lost.expired_by.is_some_and(|expired_by| row.rules.is_expired(*until, expired_by, now)) {
+                expired.push(*job);
+            } else if lost.dead.iter().any(|dead| Some(dead.as_str()) == row.job.worker.as_deref()) {
+                of_dead.push(*job);
+            }
+        }
+        expired.into_iter().chain(of_dead).take(lost.limit).collect()
     }
 
     fn rescue_unstarted(&mut self, lease: &Lease) -> Option<Rescued> {
@@ -85,14 +79,8 @@ impl Table {
         Some(Rescued { id, job_type, worker, status: Status::Pending, crash_error: None })
     }
 
-    fn rescue_crashed(
-        &mut self,
-        job: JobRef,
-        crash: &Crash,
-        policies: &RetryPolicies,
-        now: Timestamp,
-    ) -> Option<Rescued> {
-        let row = &self.rows.get(&job)?.job;
+    fn rescue_crashed(&mut self, job: JobRef, crash: &Crash, now: Timestamp) -> Option<Rescued> {
+        let Row { job: row, rules, .. } = self.rows.get(&job)?;
         let lost = Lost {
             job,
             token: row.lease,
@@ -104,20 +92,14 @@ impl Table {
             started_at: row.started_at,
             scheduled_at: row.scheduled_at,
             crashes: row.crashes,
+            rules: rules.clone(),
         };
-        let verdict = crash.verdict(&lost, policies, now)?;
+        let verdict = crash.verdict(&lost, now)?;
         self.crashed(&verdict, now);
         Some(lost.rescued(verdict.status(), Some(verdict.error)))
     }
 
-    fn fail_as_lost(
-        &mut self,
-        job: JobRef,
-        cause: LossCause,
-        policies: &RetryPolicies,
-        chance: f64,
-        now: Timestamp,
-    ) -> Option<Rescued> {
+    fn fail_as_lost(&mut self, job: JobRef, cause: LossCause, chance: f64, now: Timestamp) -> Option<Rescued> {
         let job_type = &self.rows.get(&job)?.job.job_type;
         self.activity.end_without_receipt(job_type, Outcome::Lost, now);
         self.change(job, |row| {
@@ -127,7 +109,7 @@ impl Table {
             row.job.attempts = row.job.attempts.saturating_add(1);
             let job = &row.job;
             let tries = Tries { attempt: job.attempts, max_attempts: job.max_attempts, earlier: &earlier };
-            let next = policies.of(&job.job_type).after_failure(Outcome::Lost, tries, None, chance);
+            let next = row.rules.of_type.retry.after_failure(Outcome::Lost, tries, None, chance);
             row.job.started_at = row.job.started_at.or(Some(now));
             row.fail(error, next, now);
             let job = &row.job;

@@ -82,7 +82,7 @@ impl Table {
     ///
     /// Returns [`StoreError::Refused`] if a follow-up is refused, and leaves the table unchanged.
     pub fn finish_step(&mut self, finish: StepFinish, now: Timestamp) -> Result<StepWrite, StoreError> {
-        let StepFinish { lease, name, value, hold, mut follow_ups } = finish;
+        let StepFinish { lease, name, value, mut follow_ups } = finish;
         let Some(row) = self.held(&lease) else { return Ok(StepWrite::LeaseLost) };
         if row.steps.iter().any(|step| step.record.name == name && step.value.is_none()) {
             if row.job.unique_until <= Some(now)
@@ -94,7 +94,7 @@ impl Table {
         }
         let mut written = StepWrite::NotBegun;
         self.change_held(&lease, |row| {
-            row.job.lease_until = Some(now.after(hold));
+            row.job.lease_until = Some(now.after(row.rules.lease));
             let Some(step) = row.steps.iter_mut().find(|step| step.record.name == name) else { return };
             written = StepWrite::Done;
             if step.value.is_none() {

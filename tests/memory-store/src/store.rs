@@ -8,14 +8,14 @@ use async_trait::async_trait;
 use jobq_queue::model::author::author;
 use jobq_queue::{
     Activities, Admin, AttemptFailure, AttemptPage, AttemptWrite, BulkResult, Cancelled, ChangeCursor, Claim, Claims,
-    Counts, CrashRecorder, Daemon, DaemonRequests, Deleted, Delivery, Dependency, Digest, DropSteps, Edit, Edited,
-    Enqueued, Executor, Expired, Filter, Fleet, HookAdvance, Id, Inspector, Job, JobLink, JobRef, JobSummary, JobType,
-    KeyedResponse, Lease, LeaseState, LogCursor, LogPage, LongPoll, Maintenance, ManualChange, Monitor, NewJob,
-    Obstacle, Outlook, Overview, Page, Pause, PauseScope, Payload, PendingHookEvents, Producer, Progress, Pruned,
-    PushedPlugin, Receipt, Recipient, Refund, Relatives, RequestKey, Rescued, Resolved, Retention, Retried,
-    RetryPolicies, ScheduleChanges, ScheduleSpec, Scheduler, Schedules, Selected, Signal, StaleLease, Status,
-    StepBegin, StepFinish, StepRecord, StepWait, StepWrite, Store, StoreError, StoredStep, Tick, Ticked, Timestamp,
-    TypeLimits, TypeOverview, TypeStates, VersionRecord, WaitReply, Waits, WorkerName,
+    Counts, CrashRecorder, Daemon, DaemonRequests, Deleted, Delivery, Dependency, Digest, DropSteps, Edit, Edited, Enqueued, Executor,
+    Expired, Filter, Fleet, HookAdvance, Id, Inspector, Job, JobLink, JobRef, JobSummary, JobType, KeyedResponse,
+    Lease, LeaseState, LogCursor, LogPage, LongPoll, Maintenance, ManualChange, Monitor, NewJob, Obstacle, Outlook,
+    Overview, Page, Pause, PauseScope, Payload, PendingHookEvents, Producer, Progress, Pruned, PushedPlugin, Receipt,
+    Recipient, Refund, Relatives, RequestKey, Rescued, Resolved, Retention, Retried, RetryPolicies, RunningAttempt,
+    ScheduleChanges, ScheduleSpec, Scheduler, Schedules, Selected, Signal, StaleLease, Status, StepBegin, StepFinish,
+    StepRecord, StepWait, StepWrite, Store, StoreError, StoredStep, Tick, Ticked, Timestamp, TypeLimits, TypeOverview,
+    TypeStates, VersionRecord, WaitReply, Waits, WorkerName,
 };
 use parking_lot::{Mutex, MutexGuard};
 use tokio::sync::watch;
@@ -184,8 +184,8 @@ impl Executor for MemoryStore {
         self.lock().daemons.crash_recorder(worker)
     }
 
-    async fn renew(&self, leases: Vec<Lease>, lease: Duration) -> Result<Vec<StaleLease>, StoreError> {
-        self.write(|state, now| state.table.renew(&leases, lease, now))
+    async fn renew(&self, leases: Vec<Lease>) -> Result<Vec<StaleLease>, StoreError> {
+        self.write(|state, now| state.table.renew(&leases, now))
     }
 
     async fn stale(&self, leases: Vec<Lease>) -> Result<Vec<StaleLease>, StoreError> {
@@ -252,6 +252,10 @@ impl Executor for MemoryStore {
 
 #[async_trait]
 impl Inspector for MemoryStore {
+    fn now(&self) -> Timestamp {
+        (self.clock)()
+    }
+
     async fn resolve(&self, id: &Id) -> Result<Resolved, StoreError> {
         self.with_state(|state, _| state.table.resolve(id))
     }
@@ -471,17 +475,16 @@ impl Scheduler for MemoryStore {
 #[async_trait]
 impl Maintenance for MemoryStore {
     /// Rescues only jobs with expired leases. This store lives in its workers' process, so it never sees a worker die.
-    async fn rescue(
-        &self,
-        policies: Arc<RetryPolicies>,
-        max_lease: Option<Duration>,
-        limit: usize,
-    ) -> Result<Vec<Rescued>, StoreError> {
+    async fn rescue(&self, expired_by: Option<Timestamp>, limit: usize) -> Result<Vec<Rescued>, StoreError> {
         let changed = |rescued: &Vec<Rescued>| !rescued.is_empty();
         self.write_if(changed, |State { table, daemons, .. }, now| {
-            let lost = LostAttempts { dead: &[], crashes: &daemons.crashes(), max_lease, limit };
-            table.rescue(&policies, lost, |lease| daemons.may_have_started(lease), fastrand::f64, now)
+            let lost = LostAttempts { dead: &[], crashes: &daemons.crashes(), expired_by, limit };
+            table.rescue(lost, |lease| daemons.may_have_started(lease), fastrand::f64, now)
         })
+    }
+
+    async fn running_attempts(&self) -> Result<Vec<RunningAttempt>, StoreError> {
+        self.with_state(|state, now| state.table.running_attempts(now))
     }
 
     async fn expire(

@@ -118,7 +118,13 @@ mod tests {
         let workload = Workload::noop(filler(2).unwrap()).unwrap();
         store.enqueue((0..3).map(|_| workload.job()).collect()).await.unwrap();
         let wants = vec![Want { job_type: workload.job_type.clone(), slots: 3, ahead: 0 }];
-        let claim = Claim { wants, slots: 3, lease: Duration::from_secs(60), worker: WorkerName::new("test") };
+        let claim = Claim {
+            wants,
+            slots: 3,
+            lease: Duration::from_secs(60),
+            rules: Default::default(),
+            worker: WorkerName::new("test"),
+        };
         let jobs = store.claim(claim).await.unwrap().jobs;
         for job in &jobs[..2] {
             store.complete(Receipt::of(job, Duration::ZERO), String::new(), Vec::new()).await.unwrap();

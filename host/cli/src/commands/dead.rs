@@ -22,15 +22,14 @@ Examples:
 pub(crate) fn run(context: &Context) -> anyhow::Result<Code> {
     let store = context.open_to_read(&context.queue_settings()?)?;
     let found = context.block_on(async { Ok(DeadGroups::read(&*store).await?) })?;
-    output::one(context.format(), &found, || render_text(&found))?;
+    output::one(context.format(), &found, || render_text(&found, store.now()))?;
     Ok(Code::Ok)
 }
 
-fn render_text(found: &DeadGroups) -> String {
+fn render_text(found: &DeadGroups, now: Timestamp) -> String {
     if found.groups.is_empty() {
         return "there are no dead jobs".to_owned();
     }
-    let now = Timestamp::now();
     let columns = [
         Column::Whole("JOBS"),
         Column::Cut("TYPE"),

@@ -75,7 +75,7 @@ pub(crate) fn run(args: &Args, context: &Context) -> anyhow::Result<Code> {
             print_stderr(format!("edited job {id}"));
         } else {
             let job = store.find(&id).await?.ok_or_else(|| no_such_job(&id))?;
-            output::one(context.format(), &job::Job::from(&job), String::new)?;
+            output::one(context.format(), &job::Job::new(&job, store.now()), String::new)?;
         }
         Ok(Code::Ok)
     })

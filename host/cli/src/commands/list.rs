@@ -180,7 +180,8 @@ fn scan_limit_note(filter: &Filter) -> String {
 async fn print_objects(store: &dyn Inspector, filter: &Filter, format: Format) -> anyhow::Result<usize> {
     let mut objects = Objects::new(format);
     let listed =
-        in_pages(filter, async |page| store.list(page).await, |job| objects.add(&job::Job::from(&job))).await?;
+        in_pages(filter, async |page| store.list(page).await, |job| objects.add(&job::Job::new(&job, store.now())))
+            .await?;
     objects.end()?;
     Ok(listed.jobs)
 }
@@ -206,7 +207,7 @@ async fn print_table(store: &dyn Store, filter: &Filter, settings: &Settings) ->
     let running = daemons::running(store).await?;
     let ids = shown_ids(store, &jobs).await?;
     let waits = waits(store, &jobs).await?;
-    output::print_coloured(&table(&jobs, ids, &waits, &running, settings))?;
+    output::print_coloured(&table(&jobs, ids, &waits, &running, settings, store.now()))?;
 
     if may_have_more && filter.compares_each() {
         print_stderr("there may be more; raise `--limit` to list them");
@@ -254,7 +255,7 @@ fn id_prefix(id: &Id, length: usize) -> Option<Id> {
 /// Returns the signal or the jobs that each job's handler is waiting for, if any. The lookup is skipped unless the job
 /// has been claimed before and is now scheduled or blocked, because no other job can have such a wait.
 async fn waits(store: &dyn Inspector, jobs: &[JobSummary]) -> anyhow::Result<Vec<Option<Wait>>> {
-    let now = Timestamp::now();
+    let now = store.now();
     let mut waits = Vec::with_capacity(jobs.len());
     for job in jobs {
         let may_wait = job.lease > 0 && matches!(job.waiting(now), Some(Waiting::Scheduled | Waiting::Blocked));
@@ -269,8 +270,8 @@ fn table(
     waits: &[Option<Wait>],
     running: &[Daemon],
     settings: &Settings,
+    now: Timestamp,
 ) -> String {
-    let now = Timestamp::now();
     let columns = [
         Column::Whole("ID"),
         Column::Cut("TYPE"),
@@ -286,7 +287,7 @@ fn table(
                 let until = wait.until.map_or_else(|| "-".to_owned(), |until| when::relative(until.0, now));
                 (until, cell(&format!("waits for {}", wait.subject()), 60))
             }
-            None => (when::of_summary(job, now), note(job, running, settings)),
+            None => (when::of_summary(job, now), note(job, running, settings, now)),
         };
         [
             Cell::new(id),
@@ -309,7 +310,7 @@ pub(crate) fn attempts(job: &JobSummary, settings: &Settings) -> String {
 }
 
 /// Returns the `NOTE` cell: the job's progress, its error, or why it hasn't started.
-fn note(job: &JobSummary, running: &[Daemon], settings: &Settings) -> String {
+fn note(job: &JobSummary, running: &[Daemon], settings: &Settings, now: Timestamp) -> String {
     let error = || job.error.as_deref().map_or_else(String::new, |error| first_line(error, 60));
     match job.status {
         Status::Pending => {
@@ -320,7 +321,7 @@ fn note(job: &JobSummary, running: &[Daemon], settings: &Settings) -> String {
             } else if job.waits_for_parents() {
                 "waits for other jobs".to_owned()
             } else {
-                unserved(&job.job_type, running, settings).unwrap_or_else(error)
+                unserved(&job.job_type, running, settings, now).unwrap_or_else(error)
             }
         }
         Status::Running => match &job.progress {

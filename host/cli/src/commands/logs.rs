@@ -63,7 +63,7 @@ pub(crate) fn run(args: &Args, context: &Context) -> anyhow::Result<Code> {
             let current = store.find(&id).await?.ok_or_else(|| no_such_job(&id))?;
             print_lines(&*store, &id, &mut cursor, format).await?;
             if format == Format::Table {
-                report_change(&job, &current);
+                report_change(&job, &current, store.now());
             }
             job = current;
         }
@@ -95,12 +95,12 @@ async fn print_lines(store: &dyn Inspector, id: &Id, cursor: &mut LogCursor, for
 }
 
 /// Prints a line on stderr if the job has changed state, or been claimed again, since `before`.
-fn report_change(before: &Job, job: &Job) {
+fn report_change(before: &Job, job: &Job, now: Timestamp) {
     if before.status == job.status && before.lease == job.lease {
         return;
     }
     let error = job.error.as_deref().map_or(String::new(), |error| format!(": {}", cell(error, 200)));
-    let delay = jobq_duration::format(Duration::from_secs(job.scheduled_at.since(Timestamp::now()).as_secs()));
+    let delay = jobq_duration::format(Duration::from_secs(job.scheduled_at.since(now).as_secs()));
     match job.status {
         Status::Running => print_stderr(format!("-- attempt {} is running", job.attempts.saturating_add(1))),
         Status::Failed => {

@@ -168,7 +168,7 @@ fn change(name: &str, change: Change, settings: &Settings, context: &Context) ->
             Change::Pause => store.pause_schedule(name).await?,
             Change::Resume => store.resume_schedule(name).await?,
         };
-        let row = ScheduleObject::new(find(&*store, name, settings).await?, Timestamp::now());
+        let row = ScheduleObject::new(find(&*store, name, settings).await?, store.now());
         output::one(context.format(), &row, || match change {
             Change::Pause => format!("paused {name}"),
             Change::Resume => format!("resumed {name}"),

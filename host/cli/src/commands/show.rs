@@ -38,7 +38,7 @@ pub(crate) fn run(args: &Args, context: &Context) -> anyhow::Result<Code> {
         let (job, details) = JobDetails::read(&*store, &id).await?;
         let quarantine = quarantine_reason(&job, &details, &store.versions().await?);
         output::one_coloured(context.format(), &details, || {
-            render_text(&job, &settings, &details, quarantine.as_deref())
+            render_text(&job, &settings, &details, quarantine.as_deref(), store.now())
         })?;
         Ok(Code::Ok)
     })
@@ -52,8 +52,14 @@ fn quarantine_reason(job: &Job, details: &JobDetails, versions: &[VersionRecord]
     if version.state == VersionState::Quarantined { Some(quarantine(version)) } else { None }
 }
 
-fn render_text(job: &Job, settings: &Settings, details: &JobDetails, quarantine: Option<&str>) -> String {
-    let mut sections = vec![fields(job, settings, details, quarantine)];
+fn render_text(
+    job: &Job,
+    settings: &Settings,
+    details: &JobDetails,
+    quarantine: Option<&str>,
+    now: Timestamp,
+) -> String {
+    let mut sections = vec![fields(job, settings, details, quarantine, now)];
     if !details.attempts_log.is_empty() {
         sections.push(render::attempts(&details.attempts_log));
     }
@@ -73,9 +79,8 @@ fn render_text(job: &Job, settings: &Settings, details: &JobDetails, quarantine:
 }
 
 /// Formats the job's fields, one per line. Fields that don't apply to the job are left out.
-fn fields(job: &Job, settings: &Settings, details: &JobDetails, quarantine: Option<&str>) -> String {
+fn fields(job: &Job, settings: &Settings, details: &JobDetails, quarantine: Option<&str>, now: Timestamp) -> String {
     let JobDetails { attempts_log: attempts, wait, parents, children, follow_ups, .. } = details;
-    let now = Timestamp::now();
     let summary = JobSummary::from(job);
     let mut lines = Vec::new();
     let mut line = |name: &str, value: &str| lines.push(format!("{name:<13} {value}"));

@@ -46,9 +46,10 @@ pub(crate) fn run(context: &Context) -> anyhow::Result<Code> {
         let states = store.types().await?;
         let storage = store.storage().await?;
 
-        let report = StatusObject::new(&overview, &running, &states, &settings);
+        let now = store.now();
+        let report = StatusObject::new(&overview, &running, &states, &settings, now);
         output::one_coloured(context.format(), &report, || {
-            let mut text = render_text(&overview, &running, &states, &report);
+            let mut text = render_text(&overview, &running, &states, &report, now);
             if let Some(file) = settings.queue.database.file()
                 && let Some(note) = low_disk_space_warning(&storage, file)
             {
@@ -68,25 +69,30 @@ fn low_disk_space_warning(storage: &Storage, database: &Path) -> Option<String> 
     Some(format!("the disk of `{database}` has {free} left: without space, no job can be enqueued, run or recorded"))
 }
 
-fn render_text(overview: &Overview, running: &[Daemon], states: &TypeStates, report: &StatusObject) -> String {
+fn render_text(
+    overview: &Overview,
+    running: &[Daemon],
+    states: &TypeStates,
+    report: &StatusObject,
+    now: Timestamp,
+) -> String {
     let mut blocks = vec![summary(&overview.counts)];
     if !overview.types.is_empty() {
         blocks.push(String::new());
-        blocks.push(type_table(&overview.types));
+        blocks.push(type_table(&overview.types, now));
     }
     blocks.push(String::new());
-    blocks.push(daemon_table(running));
+    blocks.push(daemon_table(running, now));
     blocks.extend(settings::notes(running, None).into_iter().map(render::note));
-    blocks.extend(paused(states).into_iter().map(render::note));
-    blocks.extend(daemons::mixed_versions(running, Timestamp::now()).into_iter().map(render::note));
+    blocks.extend(paused(states, now).into_iter().map(render::note));
+    blocks.extend(daemons::mixed_versions(running, now).into_iter().map(render::note));
     let unserved = report.types.iter().filter_map(|found| found.unserved.as_ref());
     blocks.extend(unserved.map(render::note));
     blocks.join("\n")
 }
 
 /// Returns one line for each pause. If the whole queue is paused, that line comes first.
-pub(crate) fn paused(states: &TypeStates) -> Vec<String> {
-    let now = Timestamp::now();
+pub(crate) fn paused(states: &TypeStates, now: Timestamp) -> Vec<String> {
     let mut lines = Vec::new();
     if let Some(pause) = &states.all {
         lines.push(pauses::describe(&PauseScope::AllTypes.to_string(), pause, now));
@@ -104,8 +110,7 @@ pub(crate) fn counted(count: u64, status: Status) -> Cell {
     Cell::new(count).fg(if count > 0 { terminal::status_colour(status) } else { Color::Reset })
 }
 
-fn type_table(types: &[TypeOverview]) -> String {
-    let now = Timestamp::now();
+fn type_table(types: &[TypeOverview], now: Timestamp) -> String {
     let columns = [
         Column::Cut("TYPE"),
         Column::Whole("PENDING"),
@@ -129,11 +134,10 @@ fn type_table(types: &[TypeOverview]) -> String {
 }
 
 /// Formats the running daemons, or a message if there are none.
-pub(crate) fn daemon_table(running: &[Daemon]) -> String {
+pub(crate) fn daemon_table(running: &[Daemon], now: Timestamp) -> String {
     if running.is_empty() {
         return daemons::describe(running);
     }
-    let now = Timestamp::now();
     let columns = [Column::Cut("DAEMON"), Column::Whole("STARTED"), Column::Whole("SEEN"), Column::Whole("BUSY")];
     let row = |daemon: &Daemon| {
         let paused = if daemon.paused_at.is_some() { ", paused" } else { "" };

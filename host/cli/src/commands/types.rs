@@ -4,7 +4,7 @@ use comfy_table::Cell;
 use jobq_daemon::api::fleet::daemons::DaemonObject;
 use jobq_daemon::api::fleet::types::{TypeFacts, TypeObject, Types};
 use jobq_daemon::api::format::when;
-use jobq_queue::{Status, Timestamp};
+use jobq_queue::Status;
 
 use super::status;
 use crate::context::Context;
@@ -25,7 +25,7 @@ pub(crate) fn run(context: &Context) -> anyhow::Result<Code> {
 }
 
 fn render_text(found: &TypeFacts, report: &Types) -> String {
-    let now = Timestamp::now();
+    let now = found.now;
     let columns = [
         Column::Cut("TYPE"),
         Column::Whole("PENDING"),
@@ -60,8 +60,8 @@ fn render_text(found: &TypeFacts, report: &Types) -> String {
         blocks.push(output::table(columns, report.types.iter().map(row)));
         blocks.push(String::new());
     }
-    blocks.push(status::daemon_table(&found.daemons));
-    blocks.extend(status::paused(&found.states).into_iter().map(render::note));
+    blocks.push(status::daemon_table(&found.daemons, now));
+    blocks.extend(status::paused(&found.states, now).into_iter().map(render::note));
     blocks.extend(report.types.iter().filter_map(|found| found.unserved.as_ref()).map(render::note));
     blocks.join("\n")
 }

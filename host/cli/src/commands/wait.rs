@@ -97,7 +97,7 @@ pub(crate) async fn await_end(
         }
         watch.clear_line(&unfinished, &ended);
         for (id, job) in &ended {
-            printer.ended(id, job.as_ref())?;
+            printer.ended(id, job.as_ref(), store.now())?;
             if printer.is_single_job && was_denied(store, id).await? {
                 output::print_stderr(format!(
                     "note: the job was denied access, so work may be missing; `jobq logs {id}` shows what to grant"
@@ -113,7 +113,7 @@ pub(crate) async fn await_end(
         // A timeout or Ctrl-C takes effect only here, after one more read, so that a job that ended just in time isn't
         // reported as unfinished.
         if let Some(reason) = reason {
-            printer.code = watch.give_up(reason, &unfinished);
+            printer.code = watch.give_up(reason, &unfinished, store.now());
             return printer.finish();
         }
         reason = watch.until_change(store, &unfinished).await?;
@@ -138,7 +138,7 @@ struct Printer {
 
 impl Printer {
     /// Reports that a job has ended. `job` is `None` if the job was deleted.
-    fn ended(&mut self, id: &Id, job: Option<&Job>) -> anyhow::Result<()> {
+    fn ended(&mut self, id: &Id, job: Option<&Job>, now: Timestamp) -> anyhow::Result<()> {
         let (message, code) = match job {
             None => (Some(format!("job {id} was deleted during the wait")), Code::NotFound),
             Some(Job { status: Status::Dead, error, .. }) => {
@@ -160,9 +160,9 @@ impl Printer {
             Format::Table if !self.is_single_job => output::print(&format!("{id} {}", job.status)),
             Format::Table if job.status == Status::Completed => output::print(job.result.as_deref().unwrap_or("")),
             Format::Table => Ok(()),
-            Format::Ndjson => output::one(self.format, &job::Job::from(job), String::new),
+            Format::Ndjson => output::one(self.format, &job::Job::new(job, now), String::new),
             Format::Json => {
-                self.ended.push(job::Job::from(job));
+                self.ended.push(job::Job::new(job, now));
                 Ok(())
             }
         }
@@ -242,7 +242,7 @@ impl Watch {
                 return Ok(Some(StopReason::TimedOut));
             }
             if drawn.is_none_or(|drawn| drawn.elapsed() >= REDRAW_INTERVAL) {
-                self.draw(unfinished);
+                self.draw(unfinished, store.now());
                 self.note_compilation(unfinished);
                 drawn = Some(Instant::now());
             }
@@ -259,7 +259,7 @@ impl Watch {
     }
 
     /// Reports the jobs that are still unfinished after a timeout or Ctrl-C, and returns the exit code.
-    fn give_up(&mut self, reason: StopReason, unfinished: &[Job]) -> Code {
+    fn give_up(&mut self, reason: StopReason, unfinished: &[Job], now: Timestamp) -> Code {
         self.terminal = None;
         for (index, job) in unfinished.iter().take(LISTED).enumerate() {
             let id = &job.id;
@@ -269,7 +269,7 @@ impl Watch {
                 StopReason::Interrupted => format!("interrupted; job {id} is {status}"),
             };
             if index == 0 {
-                report_error(&message, Some(&self.hint(job)));
+                report_error(&message, Some(&self.hint(job, now)));
             } else {
                 report_error(&message, None);
             }
@@ -285,11 +285,11 @@ impl Watch {
     }
 
     /// Suggests what to do about the first unfinished job.
-    fn hint(&self, first: &Job) -> String {
+    fn hint(&self, first: &Job, now: Timestamp) -> String {
         let id = &first.id;
         let commands = format!("`jobq show {id}` shows its state, `jobq wait {id}` waits longer");
         if first.status == Status::Pending
-            && let Some(obstacle) = self.obstacle(first)
+            && let Some(obstacle) = self.obstacle(first, now)
         {
             return format!("{obstacle}; {commands}");
         }
@@ -298,17 +298,17 @@ impl Watch {
 
     /// Explains why the first unfinished job hasn't started. The answer is valid only while that job is pending,
     /// because `wait` and `service` aren't updated otherwise.
-    fn obstacle(&self, first: &Job) -> Option<String> {
+    fn obstacle(&self, first: &Job, now: Timestamp) -> Option<String> {
         match &self.wait {
-            Some(wait) => Some(format!("it waits for {}", wait.describe(Timestamp::now()))),
+            Some(wait) => Some(format!("it waits for {}", wait.describe(now))),
             None => self.service.advice(&first.job_type),
         }
     }
 
-    fn draw(&mut self, unfinished: &[Job]) {
+    fn draw(&mut self, unfinished: &[Job], now: Timestamp) {
         let Some(first) = unfinished.first() else { return };
         let waited = when::coarse(self.started.elapsed());
-        let activity = activity(first, self.obstacle(first));
+        let activity = activity(first, self.obstacle(first, now), now);
         if let Some((line, _)) = &mut self.terminal {
             let ended = self.count - unfinished.len();
             let count = if self.count > 1 { format!("{ended} of {} ended, ", self.count) } else { String::new() };
@@ -353,8 +353,8 @@ async fn interrupt(terminal: &mut Option<(LiveLine, Signal)>) {
 }
 
 /// What the job is doing, in a few words.
-fn activity(job: &Job, obstacle: Option<String>) -> String {
-    let due = when::of_job(job, Timestamp::now());
+fn activity(job: &Job, obstacle: Option<String>, now: Timestamp) -> String {
+    let due = when::of_job(job, now);
     match (job.status, &job.progress) {
         (Status::Running, Some((percent, message))) => format!("running, {percent}% {message}"),
         (Status::Failed, _) => {

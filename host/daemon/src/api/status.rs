@@ -1,6 +1,6 @@
 //! The state of the queue as JSON: job counts by state and type, pauses, and running daemons.
 
-use jobq_queue::{Counts, Daemon, Overview, Status, TypeOverview, TypeStates};
+use jobq_queue::{Counts, Daemon, Overview, Status, Timestamp, TypeOverview, TypeStates};
 use schemars::JsonSchema;
 use serde::Serialize;
 
@@ -75,7 +75,13 @@ pub struct TypeCounts {
 
 impl StatusObject {
     /// Builds the status from the job counts, the `running` daemons and the state of each type.
-    pub fn new(overview: &Overview, running: &[Daemon], states: &TypeStates, settings: &Settings) -> Self {
+    pub fn new(
+        overview: &Overview,
+        running: &[Daemon],
+        states: &TypeStates,
+        settings: &Settings,
+        now: Timestamp,
+    ) -> Self {
         let of_type = |found: &TypeOverview| TypeCounts {
             r#type: found.job_type.clone(),
             pending: count(&found.counts, Status::Pending),
@@ -83,7 +89,7 @@ impl StatusObject {
             failed: count(&found.counts, Status::Failed),
             dead: count(&found.counts, Status::Dead),
             oldest_due: found.oldest_due.map(Instant),
-            unserved: if found.oldest_due.is_some() { unserved(&found.job_type, running, settings) } else { None },
+            unserved: if found.oldest_due.is_some() { unserved(&found.job_type, running, settings, now) } else { None },
         };
         Self {
             counts: StateCounts::from(&overview.counts),

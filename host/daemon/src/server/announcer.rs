@@ -73,7 +73,7 @@ pub(super) async fn run(app: Arc<App>) {
     loop {
         app.feed.joined().await;
         let mut notifier = app.notifier.listen();
-        let mut seen = Seen::new(app.failures.subscribe());
+        let mut seen = Seen::new(app.failures.subscribe(), app.reads.now());
         while app.feed.has_readers() {
             // An error can be ignored, because the next poll announces whatever this poll missed.
             _ = seen.announce(&app).await;
@@ -100,8 +100,8 @@ struct Seen {
 }
 
 impl Seen {
-    fn new(failures: broadcast::Receiver<FailedAttempt>) -> Self {
-        Self { status: None, ended: BTreeSet::new(), since: Timestamp::now(), plugins: None, failures }
+    fn new(failures: broadcast::Receiver<FailedAttempt>, now: Timestamp) -> Self {
+        Self { status: None, ended: BTreeSet::new(), since: now, plugins: None, failures }
     }
 
     async fn announce(&mut self, app: &App) -> Result<(), StoreError> {
@@ -116,7 +116,7 @@ impl Seen {
     }
 
     async fn announce_jobs(&mut self, app: &App) -> Result<(), StoreError> {
-        let now = Timestamp::now();
+        let now = app.reads.now();
 
         // Read the jobs that have finished since `self.since`. The previous poll may have read some of them too,
         // because the time ranges overlap, so those jobs are then removed from the list.
@@ -187,7 +187,7 @@ impl From<JobSummary> for JobEvent {
             status: JobStatus(job.status),
             outcome: outcome.map(AttemptOutcome),
             error: error.map(|error| first_line(&error, MAX_ERROR)),
-            at: Instant(job.completed_at.unwrap_or(Timestamp::now())),
+            at: Instant(job.completed_at.unwrap_or(job.scheduled_at)),
         }
     }
 }

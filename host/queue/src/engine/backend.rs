@@ -10,7 +10,7 @@ use crate::ops::lifecycle::enqueue;
 use crate::sql::{self, Tx};
 use crate::{
     Activities, AttemptWrite, ChangeCursor, Claim, Claims, Deleted, Enqueued, JobRef, LongPoll, NewJob, Overview,
-    Pruned, Receipt, Retention, Status, Storage, StoreError,
+    Pruned, Receipt, Retention, Status, Storage, StoreError, Timestamp,
 };
 
 /// The position of a write within a batch of writes that share a transaction. Writes run in the order of the variants.
@@ -87,6 +87,9 @@ pub(crate) trait Engine: Send + Sync + 'static {
     async fn write_unnoticed(&self, operation: impl Operation<()>) -> Result<(), StoreError> {
         self.write(BatchOrder::First, operation).await
     }
+
+    /// Implements [`Inspector::now`](crate::Inspector::now).
+    fn read_clock(&self) -> Timestamp;
 
     /// Returns the lock files that show which workers on this host are alive.
     fn workers(&self) -> &Arc<Workers>;

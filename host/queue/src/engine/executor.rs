@@ -36,9 +36,9 @@ impl<E: Engine> Executor for E {
         self.workers().crash_recorder(worker.as_str())
     }
 
-    async fn renew(&self, leases: Vec<Lease>, lease: Duration) -> Result<Vec<StaleLease>, StoreError> {
+    async fn renew(&self, leases: Vec<Lease>) -> Result<Vec<StaleLease>, StoreError> {
         let renew = async move |tx: &dyn Tx, leases: &[Lease]| {
-            let renew_some = async |leases: &[Lease]| heartbeat::renew(tx, leases, lease).await;
+            let renew_some = async |leases: &[Lease]| heartbeat::renew(tx, leases).await;
             set_aside::each(tx, "renew its lease", leases, |lease| lease.job, renew_some).await
         };
         self.write_without_waiting(leases, |lease| lease.job, renew).await

@@ -11,11 +11,15 @@ use crate::ops::lifecycle::{attempts, changes, dependencies, logs, steps, waits}
 use crate::ops::query::{find, list, origins, select};
 use crate::{
     AttemptPage, ChangeCursor, Filter, Id, Inspector, Job, JobLink, JobSummary, LogCursor, LogPage, ManualChange,
-    Obstacle, Page, Relatives, Resolved, ScheduleSpec, Selected, StepRecord, StoreError, StoredStep, Waits,
+    Obstacle, Page, Relatives, Resolved, ScheduleSpec, Selected, StepRecord, StoreError, StoredStep, Timestamp, Waits,
 };
 
 #[async_trait]
 impl<E: Engine> Inspector for E {
+    fn now(&self) -> Timestamp {
+        self.read_clock()
+    }
+
     async fn resolve(&self, id: &Id) -> Result<Resolved, StoreError> {
         let id = id.clone();
         self.read(async move |tx| find::resolve(tx, &id).await).await

@@ -5,7 +5,7 @@
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use async_trait::async_trait;
 use tokio::task::spawn_blocking;
@@ -15,49 +15,49 @@ use crate::ops::dispatch::types;
 use crate::ops::fleet::incidents;
 use crate::ops::lifecycle::expire;
 use crate::ops::lifecycle::requests;
-use crate::ops::lifecycle::rescue::{self, Evidence, Expiry};
+use crate::ops::lifecycle::rescue::{self, Evidence};
+use crate::ops::lifecycle::running;
 use crate::ops::retention::old;
 use crate::ops::set_aside;
 use crate::sql::Tx;
 use crate::{
-    Expired, HookAdvance, JobType, Maintenance, PendingHookEvents, Pruned, Rescued, Retention, RetryPolicies, Selected,
-    StoreError, TypeLimits, TypeOverview,
+    Expired, HookAdvance, JobType, Maintenance, PendingHookEvents, Pruned, Rescued, Retention, RulesByType,
+    RunningAttempt, Selected, StoreError, Timestamp, TypeLimits, TypeOverview,
 };
 
 #[async_trait]
 impl<E: Engine> Maintenance for E {
-    async fn rescue(
-        &self,
-        policies: Arc<RetryPolicies>,
-        max_lease: Option<Duration>,
-        limit: usize,
-    ) -> Result<Vec<Rescued>, StoreError> {
-        let asked = Instant::now();
+    async fn rescue(&self, expired_by: Option<Timestamp>, limit: usize) -> Result<Vec<Rescued>, StoreError> {
         let workers = self.workers().clone();
         let stopped = Arc::new(spawn_blocking(move || workers.stopped()).await.unwrap_or_default());
-        if max_lease.is_none() && stopped.is_empty() {
+        if expired_by.is_none() && stopped.is_empty() {
             return Ok(Vec::new());
         }
 
         let workers = self.workers().clone();
         let locked = stopped.clone();
-        let evidence = self.read(async move |tx| {
-            // Compare leases with the time at which this call began. While the call waited for the database, heartbeats
-            // were probably waiting too, so a lease that expired in that time may belong to a healthy worker.
-            let expiry = max_lease.map(|max_lease| Expiry { horizon: tx.now().before(asked.elapsed()), max_lease });
-            Evidence::gather(tx, &workers, &locked, expiry, limit).await
-        });
+        let evidence = self.read(async move |tx| Evidence::gather(tx, &workers, &locked, expired_by).await);
         let Some(evidence) = evidence.await? else { return Ok(Vec::new()) };
 
-        let rescue = self
-            .write(BatchOrder::First, async move |tx| rescue::rescue(tx, &policies, &evidence, limit).await)
-            .await?;
+        let rescue = self.write(BatchOrder::First, async move |tx| rescue::rescue(tx, &evidence, limit).await).await?;
         for worker in stopped.iter() {
             if rescue.finished.contains(worker.name()) {
                 worker.remove_file();
             }
         }
         Ok(rescue.rescued)
+    }
+
+    async fn running_attempts(&self) -> Result<Vec<RunningAttempt>, StoreError> {
+        self.read(running::all).await
+    }
+
+    async fn adopt_attempts(&self, lease: Duration, rules: RulesByType) -> Result<(), StoreError> {
+        let adoptions = self.read(async move |tx| running::to_adopt(tx, lease, &rules).await).await?;
+        if adoptions.is_empty() {
+            return Ok(());
+        }
+        self.write(BatchOrder::First, async move |tx| running::adopt(tx, &adoptions).await).await
     }
 
     async fn expire(

@@ -1,9 +1,10 @@
 //! A request for due jobs, and the jobs that it leased.
 
+use std::sync::Arc;
 use std::time::Duration;
 
 use crate::policy::expiry;
-use crate::{Crashes, Id, JobType, Lease, Timestamp, TraceParent, WorkerName};
+use crate::{Crashes, Id, JobType, Lease, RulesByType, Timestamp, TraceParent, WorkerName};
 
 /// A worker's request for due jobs.
 ///
@@ -15,8 +16,10 @@ pub struct Claim {
     pub wants: Vec<Want>,
     /// Free slots, shared by all wanted types.
     pub slots: usize,
-    /// The duration of the leases.
+    /// How long the leases last, now and after each renewal.
     pub lease: Duration,
+    /// The rules to store with the attempts, so that any daemon can end them.
+    pub rules: Arc<RulesByType>,
     /// The worker, for the `worker` column.
     pub worker: WorkerName,
 }
@@ -90,6 +93,8 @@ impl Exhausted {
 pub struct Claimed {
     /// The lease, which every write for this attempt must include.
     pub lease: Lease,
+    /// How long the lease lasts after the claim and after each renewal.
+    pub lease_length: Duration,
     /// The job's id.
     pub id: Id,
     /// The job's type.

@@ -3,10 +3,10 @@
 
 use std::time::Duration;
 
-use crate::{Id, JobType, Outcome, Tags, Timestamp, TraceParent};
+use crate::{AttemptRules, Id, JobType, Outcome, Tags, Timestamp, TraceParent};
 
 /// The state of the attempt that a lease belongs to.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq)]
 pub enum LeaseState {
     /// The attempt is running and the lease is valid.
     Held(Box<HeldJob>),
@@ -17,7 +17,7 @@ pub enum LeaseState {
 }
 
 /// A running job and its attempt.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq)]
 pub struct HeldJob {
     /// The job's id.
     pub id: Id,
@@ -33,6 +33,8 @@ pub struct HeldJob {
     pub scheduled_at: Timestamp,
     /// When the job was claimed.
     pub started_at: Timestamp,
+    /// The rules that the claim stored.
+    pub rules: AttemptRules,
     /// Whether earlier attempts have stored steps.
     pub has_steps: bool,
     /// The job's group.

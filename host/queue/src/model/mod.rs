@@ -17,6 +17,7 @@ pub(crate) mod pause;
 pub(crate) mod pushed_plugin;
 pub(crate) mod request;
 pub(crate) mod retention;
+pub(crate) mod rules;
 pub(crate) mod schedule;
 pub(crate) mod search;
 pub(crate) mod settings_report;

@@ -1,7 +1,5 @@
 //! Steps: results that a handler stores so that a later attempt of its job doesn't repeat the work.
 
-use std::time::Duration;
-
 use crate::{Digest, Lease, NewJob, Timestamp};
 
 /// A step of a job, without its value.
@@ -78,8 +76,6 @@ pub struct StepFinish {
     pub name: String,
     /// The step's value, which later attempts get instead of running the step.
     pub value: Vec<u8>,
-    /// How long to extend the lease for, from now.
-    pub hold: Duration,
     /// Jobs to enqueue in the same transaction, unless the step was already finished. A follow-up with the running
     /// job's own type and unique key takes over that key, and waits until the running job has finished.
     pub follow_ups: Vec<NewJob>,

@@ -6,8 +6,8 @@
 use rustix::process::Signal;
 
 use crate::{
-    AttemptFailure, Crashes, Digest, Id, JobRef, JobType, Lease, Next, Outcome, Receipt, Rescued, RetryPolicies,
-    Status, Timestamp, TrialAttempt, WorkerName,
+    AttemptFailure, AttemptRules, Crashes, Digest, Id, JobRef, JobType, Lease, Next, Outcome, Receipt, Rescued, Status,
+    Timestamp, TrialAttempt, WorkerName,
 };
 
 /// What a worker records when it dies from an abort or a fault. A worker that is killed records nothing.
@@ -53,6 +53,8 @@ pub struct Lost {
     pub scheduled_at: Timestamp,
     /// The crashes that interrupted the job's earlier attempts.
     pub crashes: Crashes,
+    /// The rules that the claim stored.
+    pub rules: AttemptRules,
 }
 
 impl Lost {
@@ -93,14 +95,14 @@ impl Crash {
     /// Decides what this crash means for one of the jobs that it interrupted.
     ///
     /// Returns `None` for a row that no worker can have claimed, such as one with an invalid type.
-    pub fn verdict(&self, lost: &Lost, policies: &RetryPolicies, now: Timestamp) -> Option<Verdict> {
+    pub fn verdict(&self, lost: &Lost, now: Timestamp) -> Option<Verdict> {
         let Lost { job, token, attempts, crashes, scheduled_at, started_at, .. } = *lost;
         let job_type = JobType::parse(&lost.job_type).ok()?;
         let lease = Lease { job, token, worker: WorkerName::new(lost.worker.as_deref()?) };
 
         let ran_alone = self.alone.filter(|suspect| suspect.job == job && suspect.token == token);
         let guilty = if crashes.is_suspect() { ran_alone } else { None };
-        let dead_on = &policies.of(job_type.as_str()).dead_on;
+        let dead_on = &lost.rules.of_type.retry.dead_on;
         let outcome = if guilty.is_some() {
             Outcome::Trapped
         } else if dead_on.contains(&Outcome::Lost) {
@@ -115,7 +117,7 @@ impl Crash {
         // The attempt counts against its plugin version's trial only if this job is known to have caused the crash.
         let digest = guilty.and_then(|suspect| suspect.digest);
         let trial = if let Some(digest) = digest
-            && let Some(rules) = policies.trial_of(job_type.as_str())
+            && let Some(rules) = &lost.rules.of_type.trial
         {
             Some(Box::new(TrialAttempt {
                 job_type: job_type.clone(),

@@ -5,7 +5,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use crate::{JobType, Outcome, Status, Timestamp, TrialRules};
+use crate::{JobType, Outcome, Status, Timestamp};
 
 /// Exponential backoff. The delay before the next attempt is `min(max, base * 2^(attempts - 1))`, plus or minus a
 /// random fraction of up to `jitter`.
@@ -161,29 +161,19 @@ impl RetryPolicy {
     }
 }
 
-/// The policy of every job type.
+/// The policy of every job type, for manual retries.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct RetryPolicies {
     /// The policy for types that aren't in `by_type`.
     pub default: RetryPolicy,
     /// Policies by job type.
     pub by_type: BTreeMap<JobType, RetryPolicy>,
-    /// The trial rules for types that aren't in `trial_by_type`. A rescue needs them to count a worker's crash against
-    /// the plugin version that caused it.
-    pub default_trial: Option<TrialRules>,
-    /// Trial rules by job type. `None` turns trials off.
-    pub trial_by_type: BTreeMap<JobType, Option<TrialRules>>,
 }
 
 impl RetryPolicies {
     /// The policy of `job_type`, which may be any text that another process stored.
     pub fn of(&self, job_type: &str) -> &RetryPolicy {
         self.by_type.get(job_type).unwrap_or(&self.default)
-    }
-
-    /// Returns the trial rules of `job_type`, or `None` if trials are turned off for that type.
-    pub(crate) fn trial_of(&self, job_type: &str) -> Option<&TrialRules> {
-        self.trial_by_type.get(job_type).unwrap_or(&self.default_trial).as_ref()
     }
 }
 

@@ -12,6 +12,7 @@ mod open_error;
 mod options;
 mod prune;
 mod runtime;
+mod server_clock;
 mod stats;
 mod store;
 mod url;

@@ -1,7 +1,7 @@
 //! [`PostgresStore`]: sends each operation to the writer or to a reader.
 
 use std::sync::Arc;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use async_trait::async_trait;
 use parking_lot::Mutex;
@@ -13,6 +13,7 @@ use super::runtime::readers::Readers;
 use super::runtime::thread::Thread;
 use super::runtime::watch::ChangeWatcher;
 use super::runtime::writer::Writer;
+use super::server_clock::ServerClock;
 use super::stats::{activity, completed, health, upkeep};
 use super::{OpenError, PostgresOptions, prune};
 use crate::engine::backend::{BatchOrder, Engine, JobOf, ListOperation, Operation};
@@ -25,8 +26,8 @@ use crate::ops::query::counts;
 use crate::ops::retention::delete;
 use crate::sql::{Tx, column};
 use crate::{
-    Activities, AttemptWrite, ChangeCursor, Claim, Claims, Deleted, Enqueued, JobRef, LongPoll, NewJob, OpenMode,
-    Overview, Pruned, Receipt, Retention, Status, Storage, Store, StoreError,
+    Activities, AttemptWrite, ChangeCursor, Claim, Claims, Deleted, Enqueued, JobRef, LongPoll, ManualClock, NewJob,
+    OpenMode, Overview, Pruned, Receipt, Retention, Status, Storage, Store, StoreError, Timestamp,
 };
 
 /// A queue in PostgreSQL. It can be shared between tasks.
@@ -41,6 +42,8 @@ pub struct PostgresStore {
     workers: Arc<Workers>,
     /// Where the next call of `delete_old_jobs` continues.
     prune: Mutex<PruneCursor>,
+    server_clock: ServerClock,
+    manual_clock: Option<ManualClock>,
 }
 
 impl PostgresStore {
@@ -57,15 +60,30 @@ impl PostgresStore {
         let session_key = if options.url.is_pooled() { None } else { Some(key) };
         let workers = Workers::within(options.worker_files.clone().unwrap_or_default(), options.worker_prefix());
         let url = options.url.clone();
-        let thread = Thread::start(options, mode, key, inbox, calls, changes).map_err(|error| error.at(&url))?;
-        Ok(Self { writer, readers, watch, thread, session_key, workers: Arc::new(workers), prune: Mutex::default() })
+        let manual_clock = options.clock.clone();
+        let (thread, now) = Thread::start(options, mode, key, inbox, calls, changes).map_err(|error| error.at(&url))?;
+        let server_clock = ServerClock::new(now, Instant::now());
+        Ok(Self {
+            writer,
+            readers,
+            watch,
+            thread,
+            session_key,
+            workers: Arc::new(workers),
+            prune: Mutex::default(),
+            server_clock,
+            manual_clock,
+        })
     }
 }
 
 #[async_trait]
 impl Engine for PostgresStore {
     async fn read<T: Send + 'static>(&self, operation: impl Operation<T>) -> Result<T, StoreError> {
-        self.readers.read(async move |db| Ok(operation(db).await?)).await
+        let asked = Instant::now();
+        let (server_time, result) = self.readers.read(async move |db| Ok((db.now(), operation(db).await?))).await?;
+        self.server_clock.correct(server_time, asked, Instant::now());
+        Ok(result)
     }
 
     async fn write<T: Send + 'static>(&self, order: BatchOrder, operation: impl Operation<T>) -> Result<T, StoreError> {
@@ -93,6 +111,13 @@ impl Engine for PostgresStore {
 
     async fn write_unnoticed(&self, operation: impl Operation<()>) -> Result<(), StoreError> {
         self.readers.write(async move |db| Ok(operation(db).await?)).await
+    }
+
+    fn read_clock(&self) -> Timestamp {
+        match &self.manual_clock {
+            Some(clock) => clock.now(),
+            None => self.server_clock.time_at(Instant::now()),
+        }
     }
 
     fn workers(&self) -> &Arc<Workers> {

@@ -7,6 +7,7 @@ use std::time::Duration;
 use async_trait::async_trait;
 
 use super::db::session::Session;
+use super::db::session::read_clock;
 use super::db::tx::block_on;
 use super::db::{open, tag_indexes};
 use super::dispatch::claim;
@@ -27,8 +28,8 @@ use crate::ops::lifecycle::{end_attempt, enqueue, rescue};
 use crate::ops::query::counts;
 use crate::ops::retention::delete;
 use crate::{
-    Activities, AttemptWrite, ChangeCursor, Claim, Claims, Deleted, Enqueued, JobRef, LongPoll, NewJob, Overview,
-    Pruned, Receipt, Retention, Status, Storage, Store, StoreError,
+    Activities, AttemptWrite, ChangeCursor, Claim, Claims, Deleted, Enqueued, JobRef, LongPoll, ManualClock, NewJob,
+    Overview, Pruned, Receipt, Retention, Status, Storage, Store, StoreError, Timestamp,
 };
 
 /// A queue in a SQLite file. It can be shared between tasks, and must be used inside a tokio runtime.
@@ -39,6 +40,7 @@ pub struct SqliteStore {
     files: Arc<DbFiles>,
     workers: Arc<Workers>,
     cleaner: CleanerState,
+    manual_clock: Option<ManualClock>,
 }
 
 impl SqliteStore {
@@ -59,6 +61,7 @@ impl SqliteStore {
             files,
             workers,
             cleaner: CleanerState::default(),
+            manual_clock: options.clock,
         })
     }
 
@@ -146,6 +149,10 @@ impl Engine for SqliteStore {
         operation: impl ListOperation<I, T>,
     ) -> Result<T, StoreError> {
         self.write(BatchOrder::First, async move |tx| operation(tx, &items).await).await
+    }
+
+    fn read_clock(&self) -> Timestamp {
+        read_clock(self.manual_clock.as_ref())
     }
 
     fn workers(&self) -> &Arc<Workers> {

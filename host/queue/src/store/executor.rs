@@ -56,10 +56,10 @@ pub trait Executor: Send + Sync + 'static {
         None
     }
 
-    /// Extends leases and returns those that are no longer valid, with the reason.
+    /// Extends each lease by the length that its claim gave it, and returns those that are no longer valid, with the reason.
     ///
     /// If another transaction has locked a job, its lease counts as valid and is extended in the background.
-    async fn renew(&self, leases: Vec<Lease>, lease: Duration) -> Result<Vec<StaleLease>, StoreError>;
+    async fn renew(&self, leases: Vec<Lease>) -> Result<Vec<StaleLease>, StoreError>;
 
     /// Returns the leases that are no longer valid. Unlike [`renew`](Self::renew), this never writes.
     async fn stale(&self, leases: Vec<Lease>) -> Result<Vec<StaleLease>, StoreError>;

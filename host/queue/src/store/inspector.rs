@@ -6,12 +6,18 @@ use async_trait::async_trait;
 
 use crate::{
     AttemptPage, AttemptRecord, ChangeCursor, Filter, Id, Job, JobLink, JobSummary, LogCursor, LogPage, ManualChange,
-    Obstacle, Page, Relatives, Resolved, ScheduleSpec, Selected, StepRecord, StoreError, StoredStep, Waits,
+    Obstacle, Page, Relatives, Resolved, ScheduleSpec, Selected, StepRecord, StoreError, StoredStep, Timestamp, Waits,
 };
 
 /// Reads jobs and their history. Never writes.
 #[async_trait]
 pub trait Inspector: Send + Sync + 'static {
+    /// Returns the time by the database's clock, without waiting. Compare stored times only with this, because the
+    /// clock of this host may differ.
+    ///
+    /// On PostgreSQL, it is extrapolated from the server's time at an earlier read, and may be off by a round trip.
+    fn now(&self) -> Timestamp;
+
     /// Resolves a full id, or a unique prefix of at least [`Resolved::MIN_PREFIX`] characters.
     async fn resolve(&self, id: &Id) -> Result<Resolved, StoreError>;
 

@@ -1,34 +1,41 @@
 //! The operations that a daemon's background loops use.
 
 use std::collections::BTreeMap;
-use std::sync::Arc;
 use std::time::Duration;
 
 use async_trait::async_trait;
 
 use crate::{
-    Expired, HookAdvance, JobType, PendingHookEvents, Pruned, Rescued, Retention, RetryPolicies, Selected, StoreError,
-    TypeLimits, TypeOverview,
+    Expired, HookAdvance, JobType, PendingHookEvents, Pruned, Rescued, Retention, RulesByType, RunningAttempt,
+    Selected, StoreError, Timestamp, TypeLimits, TypeOverview,
 };
 
 /// Keeps the queue healthy. Any number of daemons may call these methods concurrently.
 #[async_trait]
 pub trait Maintenance: Send + Sync + 'static {
-    /// Fails up to `limit` abandoned attempts with the outcome `lost`.
+    /// Fails up to `limit` abandoned attempts with the outcome `lost`, each by the rules that its claim stored.
     ///
-    /// An attempt is abandoned if its worker is known to be dead. If `max_lease` is set, an attempt is also abandoned
-    /// if its lease has expired, or if the lease ends more than `max_lease` from now, which means that the clock was
-    /// set back.
+    /// An attempt is abandoned if its worker is known to be dead. If `expired_by` is set, an attempt is also abandoned
+    /// if its lease had [expired](crate::AttemptRules::is_expired) by then. Pass the [time](crate::Inspector::now) of
+    /// the call: while it waits for the database, the heartbeats of healthy workers are probably waiting too. A time in
+    /// the future counts as the present.
     ///
     /// A job that is known not to have started returns to its position in the queue without using an attempt. If the
     /// worker recorded a crash, [`Crash::verdict`](crate::Crash::verdict) decides what happens to the jobs that had
     /// started.
-    async fn rescue(
-        &self,
-        policies: Arc<RetryPolicies>,
-        max_lease: Option<Duration>,
-        limit: usize,
-    ) -> Result<Vec<Rescued>, StoreError>;
+    async fn rescue(&self, expired_by: Option<Timestamp>, limit: usize) -> Result<Vec<Rescued>, StoreError>;
+
+    /// Returns the attempts that are running on any worker, in the order in which their jobs were enqueued.
+    async fn running_attempts(&self) -> Result<Vec<RunningAttempt>, StoreError>;
+
+    /// Gives `lease` and `rules` to the attempts that began before the queue was upgraded to store them.
+    ///
+    /// An attempt whose type isn't in `rules` keeps the cautious rules that the upgrade gave it: its lease lasts an
+    /// hour, it has no deadline, and its job is dead if it fails or is lost.
+    async fn adopt_attempts(&self, lease: Duration, rules: RulesByType) -> Result<(), StoreError> {
+        _ = (lease, rules);
+        Ok(())
+    }
 
     /// Cancels up to `limit` pending jobs that missed their start deadline, with the error `expired`.
     ///

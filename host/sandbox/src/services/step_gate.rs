@@ -51,11 +51,18 @@ impl StepGate {
         self.steps.finish(name, value).await
     }
 
-    /// Returns how much of the sleep `name` is left at `now`. The first attempt to reach the sleep stores its wake-up
+    /// Returns the time by the clock that decides when a sleeping job wakes up.
+    pub fn now(&self) -> SystemTime {
+        self.steps.now()
+    }
+
+    /// Returns how much of the sleep `name` is left. The first attempt to reach the sleep stores its wake-up
     /// time as the value of a step, and later attempts read that time.
-    pub(crate) async fn sleep(&mut self, name: &str, duration_ms: u64, now: SystemTime) -> Result<Duration, StepError> {
-        let now_ms = now.duration_since(UNIX_EPOCH).map_or(0, |now| u64::try_from(now.as_millis()).unwrap_or(u64::MAX));
-        let wake_up_ms: u64 = match self.begin(name.to_owned()).await?.value {
+    pub(crate) async fn sleep(&mut self, name: &str, duration_ms: u64) -> Result<Duration, StepError> {
+        let started = self.begin(name.to_owned()).await?;
+        let now_ms =
+            self.now().duration_since(UNIX_EPOCH).map_or(0, |now| u64::try_from(now.as_millis()).unwrap_or(u64::MAX));
+        let wake_up_ms: u64 = match started.value {
             Some(value) => wake_up_time(&value)?,
             None => {
                 let wake_up_ms = now_ms.saturating_add(duration_ms);

@@ -1,7 +1,7 @@
 //! Steps of a job: results that a guest stores so that a later attempt doesn't repeat the work.
 
 use std::collections::BTreeMap;
-use std::time::Duration;
+use std::time::{Duration, SystemTime};
 
 use async_trait::async_trait;
 use parking_lot::Mutex;
@@ -147,6 +147,11 @@ pub trait Steps: Send + Sync {
     ///
     /// Fails if a job can't be awaited, a limit is exceeded, or the lease is lost. The step isn't begun in that case.
     async fn wait(&self, name: &str, condition: &WaitFor) -> Result<Waited, StepError>;
+
+    /// Returns the time by the clock that decides when a sleeping job wakes up. The default is this host's clock.
+    fn now(&self) -> SystemTime {
+        SystemTime::now()
+    }
 
     /// Whether a sleep returns immediately instead of snoozing the job. For debugging; the default is `false`.
     fn skips_sleeps(&self) -> bool {

@@ -34,12 +34,11 @@ impl<'a> Invocation<'a> {
         job: &'a Claimed,
         handler: &'a dyn Handler,
         type_options: &'a JobTypeOptions,
-        lease_length: Duration,
     ) -> Self {
         let digest = handler.digest();
         let is_plugin = digest.is_some();
         let outbox = Arc::new(Outbox::new(pool.clone(), job_types.clone(), job, is_plugin));
-        let steps = Arc::new(JobSteps::new(pool.clone(), outbox.clone(), job, digest, lease_length, type_options));
+        let steps = Arc::new(JobSteps::new(pool.clone(), outbox.clone(), job, digest, type_options));
         Self { job, handler, type_options, steps, outbox }
     }
 

@@ -17,12 +17,10 @@ const SHORTAGE_PAUSE: Duration = Duration::from_secs(1);
 
 /// Runs the handler of a claimed job and records the outcome. If the guest computes for long, the attempt moves to the
 /// low-priority threads of `CpuRuntime`.
-///
-/// Finishing a step renews the job's lease, for `lease_length`.
-pub(crate) async fn attempt(pool: Arc<PoolState>, job: Claimed, handler: Arc<dyn Handler>, lease_length: Duration) {
+pub(crate) async fn attempt(pool: Arc<PoolState>, job: Claimed, handler: Arc<dyn Handler>) {
     let handle = Arc::new(AttemptHandle::default());
     // Box the future at once, because it is large and would be copied with each move.
-    let attempt = Box::pin(run_and_record(pool.clone(), job, handler, handle.clone(), lease_length));
+    let attempt = Box::pin(run_and_record(pool.clone(), job, handler, handle.clone()));
     pool.attempts.run(&handle, attempt).await;
 }
 
@@ -30,13 +28,7 @@ pub(crate) async fn attempt(pool: Arc<PoolState>, job: Claimed, handler: Arc<dyn
 ///
 /// The order of the local variables matters. `slot` is declared after `_turn` so that it is dropped first, even after a
 /// panic. The dispatcher must hear that the slot is free before it hears that a suspect's turn is over.
-async fn run_and_record(
-    pool: Arc<PoolState>,
-    job: Claimed,
-    handler: Arc<dyn Handler>,
-    handle: Arc<AttemptHandle>,
-    lease_length: Duration,
-) {
+async fn run_and_record(pool: Arc<PoolState>, job: Claimed, handler: Arc<dyn Handler>, handle: Arc<AttemptHandle>) {
     // 1. Check that the job may still start.
     let _turn = SuspectTurn::begin_if_suspect(&pool, &job).await;
     let mut slot = Slot::new(&pool, &job);
@@ -66,7 +58,7 @@ async fn run_and_record(
     };
 
     // 3. Run the handler, and free the slot.
-    let invocation = Invocation::new(&pool, &job_types, job, &*handler, type_options, lease_length);
+    let invocation = Invocation::new(&pool, &job_types, job, &*handler, type_options);
     let (outcome, mut receipt) = invocation.run(&handle).await;
     let follow_ups = invocation.finish(&outcome, &mut receipt).await;
     if let GuestOutcome::HostShortage(reason) = &outcome {

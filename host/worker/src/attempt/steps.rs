@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
-use std::time::{Duration, Instant};
+use std::time::{Instant, SystemTime};
 
 use async_trait::async_trait;
 use jobq_queue::{
@@ -27,8 +27,6 @@ pub(crate) struct JobSteps {
     lease: Lease,
     attempt: u32,
     digest: Option<Digest>,
-    /// Finishing a step renews the job's lease for this long.
-    lease_length: Duration,
     reuse: StepReuse,
     /// The job types whose results this job may read when it waits for other jobs, from the `read_results` setting.
     readable: BTreeSet<JobType>,
@@ -44,7 +42,6 @@ impl JobSteps {
         outbox: Arc<Outbox>,
         job: &Claimed,
         digest: Option<Digest>,
-        lease_length: Duration,
         options: &JobTypeOptions,
     ) -> Self {
         let reuse = options.step_reuse;
@@ -53,19 +50,7 @@ impl JobSteps {
         let lease = job.lease.clone();
         let attempt = job.attempt;
         let has_stored = job.has_steps;
-        Self {
-            pool,
-            outbox,
-            id,
-            lease,
-            attempt,
-            digest,
-            lease_length,
-            reuse,
-            readable,
-            has_stored,
-            cache: Mutex::default(),
-        }
+        Self { pool, outbox, id, lease, attempt, digest, reuse, readable, has_stored, cache: Mutex::default() }
     }
 
     /// Returns whether this attempt or an earlier one has stored a step.
@@ -138,6 +123,10 @@ impl JobSteps {
 
 #[async_trait]
 impl Steps for JobSteps {
+    fn now(&self) -> SystemTime {
+        self.pool.store.now().into()
+    }
+
     async fn begin(&self, name: &str) -> Result<StartedStep, StepError> {
         let mut cache = self.cache().await?;
         let (position, started) = match cache.begin(name)? {
@@ -163,15 +152,14 @@ impl Steps for JobSteps {
         let finish = || {
             let lease = self.lease.clone();
             let name = name.to_owned();
-            let hold = self.lease_length;
-            let finish = StepFinish { lease, name, value: value.clone(), hold, follow_ups: follow_ups.clone() };
+            let finish = StepFinish { lease, name, value: value.clone(), follow_ups: follow_ups.clone() };
             with_follow_ups(&self.pool, &follow_ups, self.pool.store.finish_step(finish))
         };
         written(self.retried("store a step", finish).await?)?;
 
         cache.finished(name, value.len());
         self.outbox.jobs().finished(name, &follow_ups);
-        self.pool.leases().renewed(std::slice::from_ref(&self.lease), asked, self.lease_length);
+        self.pool.leases().renewed(std::slice::from_ref(&self.lease), asked);
         Ok(())
     }
 

@@ -1,14 +1,12 @@
-//! The running attempts of external workers. All their state is in the queue, so any daemon can end them.
+//! The running attempts of external workers. All their state is in the queue, so any daemon can end them. It
+//! follows the rules that the claim stored, even if it has no settings for their type.
 
 use std::sync::Arc;
-use std::time::Duration;
 
-use jobq_queue::{
-    AttemptWrite, Filter, HeldJob, JobSummary, Lease, LeaseState, NewJob, Receipt, Status, StoreError, Timestamp,
-    WorkerName,
-};
+use jobq_queue::{AttemptWrite, HeldJob, Lease, LeaseState, NewJob, Receipt, RunningAttempt, StoreError, WorkerName};
 use jobq_sandbox::GuestOutcome;
 
+use crate::JobTypeOptions;
 use crate::attempt::end::timed_out;
 use crate::attempt::record;
 use crate::state::PoolState;
@@ -58,14 +56,13 @@ pub(crate) async fn end(
     outcome: GuestOutcome,
     follow_ups: &[NewJob],
 ) -> Result<AttemptWrite, StoreError> {
-    let job_types = pool.job_types.load_full();
-    let type_options = job_types.of(job.job_type.as_str());
+    let type_options = JobTypeOptions::of_attempt(job);
     let mut receipt = Receipt {
         lease: lease.clone(),
         job_type: job.job_type.clone(),
         scheduled_at: job.scheduled_at,
         attempt: job.attempt,
-        duration: Timestamp::now().since(job.started_at),
+        duration: pool.store.now().since(job.started_at),
         fuel: None,
         peak_memory: None,
         digest: None,
@@ -75,16 +72,16 @@ pub(crate) async fn end(
         trace_parent: job.trace_parent.clone(),
         group_hold: None,
     };
-    let end = record::conclude(pool, &job.id, &mut receipt, job.max_attempts, outcome, type_options).await;
+    let end = record::conclude(pool, &job.id, &mut receipt, job.max_attempts, outcome, &type_options).await;
     record::try_record(pool, &job.id, &receipt, &end, follow_ups).await
 }
 
-/// Renews the leases of all external workers. This is called when a daemon starts, because workers renew their leases
-/// through a daemon, and had no way to renew them if no daemon was running.
-pub(crate) async fn renew_all(pool: &PoolState, lease: Duration) {
+/// Renews the leases of all external workers. They renew their leases through a daemon, so this is called when they may
+/// have had no chance to: after a start or a clock jump.
+pub(crate) async fn renew_all(pool: &PoolState) {
     let renewal = async {
-        let leases: Vec<Lease> = running(pool).await?.iter().filter_map(lease_of).collect();
-        if leases.is_empty() { Ok(Vec::new()) } else { pool.store.renew(leases, lease).await }
+        let leases: Vec<Lease> = running(pool).await?.into_iter().map(|attempt| attempt.lease).collect();
+        if leases.is_empty() { Ok(Vec::new()) } else { pool.store.renew(leases).await }
     };
     if let Err(error) = renewal.await {
         tracing::warn!("cannot renew the leases of external workers, so their jobs may run again: {error}");
@@ -97,18 +94,15 @@ pub(crate) async fn renew_all(pool: &PoolState, lease: Duration) {
 ///
 /// Returns any error from the store.
 pub(crate) async fn time_out(pool: &Arc<PoolState>) -> Result<(), StoreError> {
-    let now = Timestamp::now();
-    let job_types = pool.job_types.load_full();
-    let limit = |job: &JobSummary| job_types.of(&job.job_type).timeout(job.timeout);
-    let is_late = |job: &&JobSummary| job.started_at.is_some_and(|started_at| now.since(started_at) >= limit(job));
-    let late: Vec<Lease> = running(pool).await?.iter().filter(is_late).filter_map(lease_of).collect();
+    let overdue = running(pool).await?.into_iter().filter(|attempt| attempt.is_overdue);
+    let late: Vec<Lease> = overdue.map(|attempt| attempt.lease).collect();
     if late.is_empty() {
         return Ok(());
     }
     let states = pool.store.lease_states(late.clone()).await?;
     for (lease, state) in late.into_iter().zip(states) {
         let LeaseState::Held(job) = state else { continue };
-        let outcome = timed_out(job_types.of(job.job_type.as_str()).timeout(job.timeout));
+        let outcome = timed_out(JobTypeOptions::of_attempt(&job).timeout(job.timeout));
         let shared = pool.clone();
         // The attempts are ended concurrently, so that the writes share a commit.
         pool.attempts.spawn(async move {
@@ -120,18 +114,9 @@ pub(crate) async fn time_out(pool: &Arc<PoolState>) -> Result<(), StoreError> {
     Ok(())
 }
 
-/// Returns all running jobs. If no type is external, this skips the query and returns none.
-async fn running(pool: &PoolState) -> Result<Vec<JobSummary>, StoreError> {
-    if pool.job_types.load().external().next().is_none() {
-        return Ok(Vec::new());
-    }
-    let filter = Filter { states: vec![Status::Running], ..Filter::default() };
-    Ok(pool.store.summaries(filter).await?.jobs)
-}
-
-/// Returns the lease of a job if an external worker holds it.
-fn lease_of(job: &JobSummary) -> Option<Lease> {
-    let worker = WorkerName::new(job.worker.as_deref()?);
-    let lease = Lease { job: job.reference, token: job.lease, worker };
-    if is_external(&lease) { Some(lease) } else { None }
+/// Returns the running attempts of all external workers.
+async fn running(pool: &PoolState) -> Result<Vec<RunningAttempt>, StoreError> {
+    let mut attempts = pool.store.running_attempts().await?;
+    attempts.retain(|attempt| is_external(&attempt.lease));
+    Ok(attempts)
 }

@@ -10,10 +10,10 @@ use tokio::time::Instant;
 
 use super::attempts::{end, incarnation};
 use super::wait_queue::{Line, Lines};
-use crate::WorkerOptions;
 use crate::attempt::end::unreadable_payload;
 use crate::attempt::record;
 use crate::state::PoolState;
+use crate::{JobTypeOptions, WorkerOptions};
 
 /// The longest pause between two claims for a waiting worker. If the system clock is changed during a pause, a job can
 /// become due earlier than expected, and is then found within this time.
@@ -145,14 +145,16 @@ impl ExternalClaims {
     /// Claims the jobs that may run now, without waiting.
     async fn poll(&self, wanted: &Wanted, line: &Line) -> Result<Polled, StoreError> {
         let want = |job_type: &JobType| Want { job_type: job_type.clone(), slots: wanted.limit, ahead: 0 };
-        let job_types = self.pool.job_types.load_full();
+        let options = self.options.borrow().clone();
+        let job_types = &options.job_types;
         let in_service = wanted.types.iter().filter(|job_type| !job_types.of(job_type.as_str()).is_out_of_service);
         let wants: Vec<Want> = in_service.map(want).collect();
         let asked_for = wants.len();
         let claim = Claim {
             wants,
             slots: wanted.limit,
-            lease: self.options.borrow().lease,
+            lease: options.lease,
+            rules: Arc::new(options.job_types.rules(&wanted.types)),
             worker: incarnation(&wanted.worker, wanted.owner.as_deref()),
         };
 
@@ -206,11 +208,11 @@ async fn grant(pool: Arc<PoolState>, claim: Claim) -> Result<(Granted, Claims), 
     for (mut claimed, state) in jobs.into_iter().zip(states) {
         // A lease that is already over belongs to a job that was cancelled right after the claim.
         let LeaseState::Held(held) = state else { continue };
-        let type_options = job_types.of(claimed.job_type.as_str());
-        if claimed.is_expired(type_options.start_within) {
+        if claimed.is_expired(job_types.of(claimed.job_type.as_str()).start_within) {
             record::expire(&pool, &claimed).await;
             continue;
         }
+        let type_options = JobTypeOptions::of_attempt(&held);
         match std::mem::replace(&mut claimed.payload, Ok(String::new())) {
             Ok(payload) => granted.jobs.push(ExternalJob {
                 payload,
@@ -233,7 +235,7 @@ mod tests {
     use tokio::sync::mpsc;
 
     use super::*;
-    use crate::{JobTypeOptions, NativeHandlers};
+    use crate::NativeHandlers;
 
     #[tokio::test]
     async fn a_job_that_reaches_no_worker_is_requeued_without_an_attempt() {

@@ -87,9 +87,8 @@ impl ExternalWorkers {
         }
         let lease = lease.clone();
         let name = name.to_owned();
-        let hold = self.lease();
         let follow_ups = in_trace_of(&job, follow_ups);
-        let finish = StepFinish { lease, name, value: value.into_bytes(), hold, follow_ups: follow_ups.clone() };
+        let finish = StepFinish { lease, name, value: value.into_bytes(), follow_ups: follow_ups.clone() };
         let written = with_follow_ups(&self.pool, &follow_ups, self.pool.store.finish_step(finish)).await?;
         Ok(to_response(written, ()))
     }

@@ -3,6 +3,7 @@
 //! The daemon can't stop a handler that runs in another process, so the request that begins a wait also ends the
 //! attempt. Even a handler that ignores the response then no longer holds its lease.
 
+use std::collections::BTreeSet;
 use std::time::Duration;
 
 use jobq_queue::{JobType, Lease, LeaseState, Outcome, StepBegin, StepFinish, StepWait, StoreError, Timestamp};
@@ -10,6 +11,7 @@ use jobq_sandbox::{AwaitedJob, StepError, StepLimits, WaitFor, Waited, wake_up_t
 
 use super::steps::StepResponse;
 use super::workers::{ExternalWorkers, LeaseEndReason, Report, Reported};
+use crate::JobTypeOptions;
 use crate::attempt::steps::written;
 use crate::attempt::wait;
 use crate::machine::steps::Begin;
@@ -36,8 +38,9 @@ impl From<StepError> for Failure {
 enum Found {
     /// The step has finished with this value.
     Finished(Vec<u8>),
-    /// The step has no value yet. `room` is how many more bytes of step values the job may store.
-    Open { job_type: JobType, step: StepBegin, room: usize },
+    /// The step has no value yet. `room` is how many more bytes of step values the job may store, and
+    /// `readable` has the types whose results it may read.
+    Open { readable: BTreeSet<JobType>, step: StepBegin, room: usize },
 }
 
 /// The calls that an external worker makes when its handler sleeps or waits. It can safely repeat any of them.
@@ -61,7 +64,7 @@ impl ExternalWorkers {
                 Found::Open { step, .. } => self.store_sleep(step, duration).await?,
             };
             let wake_up = Timestamp::from_millis(wake_up_time(&value)?.try_into().unwrap_or(i64::MAX));
-            Ok(match wake_up.since(Timestamp::now()) {
+            Ok(match wake_up.since(self.pool.store.now()) {
                 Duration::ZERO => Waited::Done(()),
                 left => Waited::Suspend(left),
             })
@@ -112,28 +115,27 @@ impl ExternalWorkers {
                 let attempt = job.attempt;
                 let name = name.to_owned();
                 let step = StepBegin { lease, attempt, digest: None, name, position };
-                Found::Open { job_type: job.job_type, step, room: cache.room() }
+                Found::Open { readable: JobTypeOptions::of_attempt(&job).read_results, step, room: cache.room() }
             }
         })
     }
 
     async fn store_sleep(&self, step: StepBegin, duration: Duration) -> Result<Vec<u8>, Failure> {
-        let value = Timestamp::now().after(duration).as_millis().to_string().into_bytes();
+        let value = self.pool.store.now().after(duration).as_millis().to_string().into_bytes();
         let lease = step.lease.clone();
         let name = step.name.clone();
-        let hold = self.lease();
         written(self.pool.store.begin_step(step).await?)?;
-        let finish = StepFinish { lease, name, value: value.clone(), hold, follow_ups: Vec::new() };
+        let finish = StepFinish { lease, name, value: value.clone(), follow_ups: Vec::new() };
         written(self.pool.store.finish_step(finish).await?)?;
         Ok(value)
     }
 
     async fn wait(&self, lease: &Lease, name: &str, wait_for: &WaitFor) -> Result<Waited, Failure> {
-        let (job_type, step, max_size) = match self.find_step(lease, name).await? {
+        let (readable, step, max_size) = match self.find_step(lease, name).await? {
             Found::Finished(value) => return Ok(Waited::Done(value)),
-            Found::Open { job_type, step, room } => (job_type, step, room),
+            Found::Open { readable, step, room } => (readable, step, room),
         };
-        let condition = wait::condition(wait_for, &self.pool.job_types.load().of(job_type.as_str()).read_results)?;
+        let condition = wait::condition(wait_for, &readable)?;
         let reply = self.pool.store.wait(StepWait { step, condition, max_size }).await?;
         Ok(wait::waited(reply)?)
     }

@@ -16,9 +16,9 @@ use tokio::sync::watch;
 
 use super::attempts::end;
 use super::claims::{ExternalClaims, ExternalJob, Wanted};
-use crate::WorkerOptions;
 use crate::attempt::outbox::inherit_trace;
 use crate::state::PoolState;
+use crate::{JobTypeOptions, WorkerOptions};
 
 /// A handle through which external workers claim jobs and report on them.
 pub struct ExternalWorkers {
@@ -81,7 +81,7 @@ impl ExternalWorkers {
         Self { claims: ExternalClaims::new(pool.clone(), options.clone()), pool, options }
     }
 
-    /// Returns how long a lease lasts without renewal.
+    /// Returns how long the leases that this daemon grants last without renewal.
     pub fn lease(&self) -> Duration {
         self.options.borrow().lease
     }
@@ -103,15 +103,15 @@ impl ExternalWorkers {
     ///
     /// Returns any error from the store.
     pub async fn claim(&self, wanted: &Wanted, changes: watch::Receiver<u64>) -> Result<Vec<ExternalJob>, StoreError> {
-        self.pool.demand.asked(&wanted.worker, &wanted.types, Timestamp::now());
+        self.pool.demand.asked(&wanted.worker, &wanted.types, self.pool.store.now());
         let claimed = self.claims.wait(wanted, changes).await;
-        self.pool.demand.asked(&wanted.worker, &wanted.types, Timestamp::now());
+        self.pool.demand.asked(&wanted.worker, &wanted.types, self.pool.store.now());
         claimed
     }
 
     /// Returns the workers that have recently asked this daemon for jobs.
     pub fn recent(&self) -> Vec<ExternalWorker> {
-        self.pool.demand.workers(Timestamp::now())
+        self.pool.demand.workers(self.pool.store.now())
     }
 
     /// Extends leases, and returns those that have ended.
@@ -123,7 +123,7 @@ impl ExternalWorkers {
         if leases.is_empty() {
             return Ok(Vec::new());
         }
-        let stale = self.pool.store.renew(leases, self.lease()).await?;
+        let stale = self.pool.store.renew(leases).await?;
         let stale: Vec<Lease> = stale.into_iter().map(|stale| stale.lease).collect();
         let states = if stale.is_empty() { Vec::new() } else { self.pool.store.lease_states(stale.clone()).await? };
         Ok(stale.into_iter().zip(states.iter().map(LeaseEndReason::from)).collect())
@@ -144,8 +144,8 @@ impl ExternalWorkers {
             LeaseState::Held(job) => job,
             state => return Ok(Reported::LeaseEnded(LeaseEndReason::from(&state))),
         };
-        let max_log = self.pool.job_types.load().of(job.job_type.as_str()).limits.max_log;
-        let lines = fit_into_log(lines, max_log, job.logged);
+        let max_log = JobTypeOptions::of_attempt(&job).limits.max_log;
+        let lines = fit_into_log(lines, max_log, job.logged, self.pool.store.now());
         if !lines.is_empty() || progress.is_some() {
             self.pool.store.save_progress(vec![Progress { lease, lines, progress }]).await?;
         }
@@ -181,7 +181,7 @@ impl ExternalWorkers {
             LeaseState::Held(job) => job,
             state => return Ok(reply_for(&report, &state)),
         };
-        let limit = self.pool.job_types.load().of(job.job_type.as_str()).limits.max_result;
+        let limit = JobTypeOptions::of_attempt(&job).limits.max_result;
         let mut follow_ups = Vec::new();
         let outcome = match report.clone() {
             Report::Completed(result, _) if result.len() > limit => return Ok(Reported::TooLarge { limit }),
@@ -231,12 +231,12 @@ fn reply_for(report: &Report, state: &LeaseState) -> Reported {
 
 /// Returns the lines that fit into a log of at most `max_log` bytes, of which `logged` are already used. If they reach
 /// the limit, a warning about it is appended.
-fn fit_into_log(lines: Vec<(&'static str, String)>, max_log: usize, logged: u64) -> Vec<LogLine> {
+fn fit_into_log(lines: Vec<(&'static str, String)>, max_log: usize, logged: u64, now: Timestamp) -> Vec<LogLine> {
     let mut left = max_log.saturating_sub(usize::try_from(logged).unwrap_or(usize::MAX));
     let line = |level, message| LogLine {
         attempt: 0,
         lease: 0,
-        time: Timestamp::now(),
+        time: now,
         source: LogSource::Log,
         level: Some(level),
         message,
@@ -290,7 +290,10 @@ mod tests {
     fn the_log_of_an_attempt_ends_at_its_limit() {
         let texts = |lines: &[&str], logged| {
             let lines = lines.iter().map(|text| ("info", (*text).to_owned())).collect();
-            fit_into_log(lines, 40, logged).into_iter().map(|line| line.message).collect::<Vec<_>>()
+            fit_into_log(lines, 40, logged, Timestamp::from_millis(0))
+                .into_iter()
+                .map(|line| line.message)
+                .collect::<Vec<_>>()
         };
         let warning = "further log lines of this attempt are dropped: `max_log` is 40 B";
         assert_eq!(texts(&["a", "b"], 0), ["a", "b"]);

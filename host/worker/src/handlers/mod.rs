@@ -6,10 +6,9 @@
 pub(crate) mod native;
 
 use std::sync::Arc;
-use std::time::{SystemTime, UNIX_EPOCH};
 
 use async_trait::async_trait;
-use jobq_queue::{Digest, JobType, PluginReport, Timestamp};
+use jobq_queue::{Digest, JobType, PluginReport};
 use jobq_sandbox::plugins::{Admitted, Entry, Registry, State, Version};
 use jobq_sandbox::{AttemptHandle, AttemptReport, Call, Grants, Limits, Sandbox, Services};
 use tokio::sync::watch;
@@ -136,13 +135,8 @@ fn report(job_type: String, entry: &Entry) -> PluginReport {
             State::Broken(reason) | State::Refused(reason) | State::Held(reason) => Some(reason.clone()),
             State::Compiling | State::Serving | State::Missing => None,
         },
-        since: timestamp(entry.since),
+        since: entry.since.into(),
         attempts: entry.version.as_ref().map_or(0, |version| version.attempts(&job_type)),
         job_type,
     }
-}
-
-fn timestamp(time: SystemTime) -> Timestamp {
-    let millis = time.duration_since(UNIX_EPOCH).unwrap_or_default().as_millis();
-    Timestamp::from_millis(i64::try_from(millis).unwrap_or(i64::MAX))
 }

@@ -164,9 +164,10 @@ impl NativeJob {
     /// Returns [`JobError::Snooze`] until the time is up; the handler must propagate it. Otherwise fails like
     /// [`step`](Self::step).
     pub async fn sleep(&self, name: &str, duration: Duration) -> Result<(), JobError> {
-        let until = || async { Ok::<i64, JobError>(Timestamp::now().after(duration).as_millis()) };
+        let now = async || Timestamp::from(self.steps.lock().await.now());
+        let until = || async { Ok::<i64, JobError>(now().await.after(duration).as_millis()) };
         let until = Timestamp::from_millis(self.step(name, until).await?);
-        match until.since(Timestamp::now()) {
+        match until.since(now().await) {
             Duration::ZERO => Ok(()),
             left => Err(JobError::Snooze(left)),
         }

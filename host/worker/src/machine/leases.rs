@@ -18,6 +18,8 @@ pub(crate) struct Leases<G> {
 #[derive(Debug)]
 struct Held<G> {
     lease: Lease,
+    /// How long the lease lasts after each renewal. A reload doesn't change this.
+    length: Duration,
     /// The earliest instant at which the lease can expire, by this process's clock.
     until: Instant,
     state: LeaseState<G>,
@@ -56,7 +58,7 @@ impl<G: Clone> Leases<G> {
     /// If the job was cancelled and retried, a guest of an earlier attempt may still be running here. That guest is
     /// returned, and the caller must stop it.
     pub(crate) fn add(&mut self, lease: &Lease, asked: Instant, length: Duration) -> Option<G> {
-        let held = Held { lease: lease.clone(), until: asked + length, state: LeaseState::Ready };
+        let held = Held { lease: lease.clone(), length, until: asked + length, state: LeaseState::Ready };
         self.held.insert(key(lease), held);
         let earlier = self.held.range((lease.job, i64::MIN)..key(lease));
         // Of the job's earlier guests, only the most recent needs stopping. Each older one was stopped when the attempt
@@ -82,11 +84,11 @@ impl<G: Clone> Leases<G> {
         }
     }
 
-    /// Records that `leases` were renewed for `length` from `asked`, the instant when the request was sent.
-    pub(crate) fn renewed(&mut self, leases: &[Lease], asked: Instant, length: Duration) {
+    /// Records that `leases` were renewed at `asked`, the instant when the request was sent.
+    pub(crate) fn renewed(&mut self, leases: &[Lease], asked: Instant) {
         for lease in leases {
             if let Some(held) = self.held.get_mut(&key(lease)) {
-                held.until = held.until.max(asked + length);
+                held.until = held.until.max(asked + held.length);
             }
         }
     }
@@ -117,6 +119,12 @@ impl<G: Clone> Leases<G> {
     /// Returns all leases, including those whose guests haven't started.
     pub(crate) fn all(&self) -> Vec<Lease> {
         self.held.values().map(|held| held.lease.clone()).collect()
+    }
+
+    /// Returns the length that sets the pace of renewals: the `configured` one, unless a lease from before a reload is
+    /// shorter.
+    pub(crate) fn shortest_length(&self, configured: Duration) -> Duration {
+        self.held.values().map(|held| held.length).fold(configured, Duration::min)
     }
 
     /// The running guests with their leases.
@@ -157,7 +165,7 @@ mod tests {
         assert_eq!(held(now).start(&lease(1, 1), &"guest", now + LENGTH), Start::TooLate);
         assert_eq!(held(now).start(&lease(2, 1), &"guest", now), Start::Lost);
         let mut renewed = held(now);
-        renewed.renewed(&[lease(1, 1)], now + LENGTH / 2, LENGTH);
+        renewed.renewed(&[lease(1, 1)], now + LENGTH / 2);
         assert_eq!(renewed.start(&lease(1, 1), &"guest", now + LENGTH), Start::Go);
     }
 
@@ -192,5 +200,14 @@ mod tests {
             Some("new"),
             "the outcome of the old one is not recorded yet"
         );
+    }
+
+    #[test]
+    fn a_lease_from_before_a_reload_sets_the_pace_until_it_ends() {
+        let mut leases = Leases::<&str>::default();
+        leases.add(&lease(1, 1), Instant::now(), LENGTH);
+        assert_eq!(leases.shortest_length(LENGTH * 20), LENGTH);
+        leases.remove(&lease(1, 1));
+        assert_eq!(leases.shortest_length(LENGTH * 20), LENGTH * 20);
     }
 }

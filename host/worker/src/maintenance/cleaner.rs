@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
-use std::time::{Instant, SystemTime};
+use std::time::Instant;
 
 use tokio::sync::watch;
 
@@ -15,11 +15,11 @@ const BATCH: usize = 500;
 
 /// Deletes old jobs until the task is cancelled. Each reason why a job can't be deleted is logged once.
 pub(crate) async fn run(pool: Arc<PoolState>, options: watch::Receiver<Arc<WorkerOptions>>) {
-    let mut machine = Retention::new(SystemTime::now(), Instant::now());
+    let mut machine = Retention::new(pool.store.now().into(), Instant::now());
     let mut logged = BTreeSet::new();
     loop {
         tokio::time::sleep_until(machine.next().into()).await;
-        if !machine.may_delete(options.borrow().lease, SystemTime::now(), Instant::now()) {
+        if !machine.may_delete(options.borrow().lease, pool.store.now().into(), Instant::now()) {
             continue;
         }
         let retention = options.borrow().retention;

@@ -124,7 +124,7 @@ fn current_status(pool: &PoolState, options: &WorkerOptions, started_at: Timesta
         worker: pool.worker.to_string(),
         pid: std::process::id(),
         started_at,
-        seen_at: Timestamp::now(),
+        seen_at: pool.store.now(),
         slots: options.concurrency.get(),
         // `running` can exceed the number of slots, because it includes attempts that have freed their slot and are
         // still recording their outcome.
@@ -133,7 +133,7 @@ fn current_status(pool: &PoolState, options: &WorkerOptions, started_at: Timesta
         failure: pool.health.failure(),
         schedules: options.schedules.iter().flatten().map(|spec| spec.name.clone()).collect(),
         plugins,
-        external_workers: pool.demand.workers_to_publish(Timestamp::now()),
+        external_workers: pool.demand.workers_to_publish(pool.store.now()),
         settings: pool.reloads.report().borrow().clone(),
     }
 }

@@ -2,7 +2,7 @@
 //! also calls the reaper to rescue the jobs of other daemons.
 
 use std::sync::Arc;
-use std::time::{Duration, Instant, SystemTime};
+use std::time::{Duration, Instant};
 
 use jobq_queue::{Lease, Outlook, Progress, StaleLease, StoreError};
 use tokio::sync::watch;
@@ -21,36 +21,36 @@ const GRACE_AFTER_CANCEL: Duration = Duration::from_secs(5);
 
 /// Rescues the jobs of dead daemons once, and then runs heartbeats until the task is cancelled.
 pub(crate) async fn run(pool: Arc<PoolState>, options: watch::Receiver<Arc<WorkerOptions>>) {
-    let mut machine = Heartbeat::new(options.borrow().lease, SystemTime::now(), Instant::now());
-    let lease = options.borrow().lease;
+    let mut machine = Heartbeat::new(options.borrow().lease, pool.store.now().into(), Instant::now());
+    let at_start = options.borrow().clone();
+    reaper::adopt(&pool, &at_start).await;
     // `reap` logs any error itself, and the loop below tries again.
     _ = reaper::reap(&pool, None).await;
     pool.lifecycle.set_recovered();
-    attempts::renew_all(&pool, lease).await;
+    attempts::renew_all(&pool).await;
     let mut progress_errors = RepeatedError::default();
     loop {
         if machine.should_search(Instant::now()) {
-            let lease = options.borrow().lease;
-            search(&pool, &mut machine, lease).await;
+            search(&pool, &mut machine).await;
         }
         wait(&pool, &mut machine).await;
-        let lease = options.borrow().lease;
+        let configured = options.borrow().lease;
+        let lease = pool.leases().shortest_length(configured);
         machine.set_lease(lease);
         store_progress(&pool, &mut progress_errors).await;
         let asked = Instant::now();
-        let beat = machine.beat(SystemTime::now(), asked);
+        let beat = machine.beat(pool.store.now().into(), asked);
         report(&pool, beat, lease).await;
 
         let leases = pool.leases().all();
-        let renew_for = if beat.renew { Some(lease) } else { None };
-        match check(&pool, &leases, renew_for).await {
+        match check(&pool, &leases, beat.renew).await {
             Ok(stale) => {
                 for stale in &stale {
                     stop_guest(&pool, stale);
                 }
                 if beat.renew {
                     machine.renewed(asked);
-                    pool.leases().renewed(&leases, asked, lease);
+                    pool.leases().renewed(&leases, asked);
                 }
             }
             Err(error) => {
@@ -58,14 +58,19 @@ pub(crate) async fn run(pool: Arc<PoolState>, options: watch::Receiver<Arc<Worke
                 pool.health.store_failed("check on running attempts", &error);
             }
         }
+        // A jump can make an external worker's lease look expired, and its next renewal may come only after this daemon
+        // has stopped postponing rescues.
+        if beat.jump.is_some() {
+            attempts::renew_all(&pool).await;
+        }
     }
 }
 
 /// Enforces start deadlines and the timeouts of external workers, and rescues the jobs of lost daemons. Then tells
 /// `machine` whether the queue is idle.
-async fn search(pool: &Arc<PoolState>, machine: &mut Heartbeat, lease: Duration) {
+async fn search(pool: &Arc<PoolState>, machine: &mut Heartbeat) {
     let outlook = outlook(pool).await;
-    let may_rescue_expired = || machine.may_rescue_expired(SystemTime::now(), Instant::now());
+    let may_rescue_expired = || machine.may_rescue_expired(pool.store.now().into(), Instant::now());
     let mut has_failed = false;
     // `may_rescue_expired` is false for a while after a clock jump or a stall. Either can make every job look late, so
     // deadlines aren't enforced during that time.
@@ -77,8 +82,8 @@ async fn search(pool: &Arc<PoolState>, machine: &mut Heartbeat, lease: Duration)
     // couldn't renew their leases during that time.
     let began = Instant::now();
     let searches_leases = outlook == Outlook::Running && may_rescue_expired() && machine.is_lease_search_due(began);
-    let lease_length = if searches_leases { Some(lease) } else { None };
-    if reaper::reap(pool, lease_length).await.is_err() || has_failed {
+    let expired_by = if searches_leases { Some(pool.store.now()) } else { None };
+    if reaper::reap(pool, expired_by).await.is_err() || has_failed {
         return machine.failed(Instant::now());
     }
     if searches_leases {
@@ -145,15 +150,12 @@ async fn report(pool: &PoolState, beat: Beat, lease: Duration) {
     }
 }
 
-/// Returns the leases that are no longer valid. If `renew` is set, the valid leases are extended by that duration.
-async fn check(pool: &PoolState, leases: &[Lease], renew: Option<Duration>) -> Result<Vec<StaleLease>, StoreError> {
+/// Returns the leases that are no longer valid. If `renew` is set, the valid leases are extended.
+async fn check(pool: &PoolState, leases: &[Lease], renew: bool) -> Result<Vec<StaleLease>, StoreError> {
     if leases.is_empty() {
         return Ok(Vec::new());
     }
-    match renew {
-        Some(length) => pool.store.renew(leases.to_vec(), length).await,
-        None => pool.store.stale(leases.to_vec()).await,
-    }
+    if renew { pool.store.renew(leases.to_vec()).await } else { pool.store.stale(leases.to_vec()).await }
 }
 
 /// Stops the guest of a stale lease. If the job was cancelled, the guest is told so and gets a grace period first.

@@ -4,7 +4,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use jobq_queue::{Activities, StoreError, Timestamp};
+use jobq_queue::{Activities, StoreError};
 use tokio::sync::watch;
 use tokio::time::{Instant, sleep};
 
@@ -51,7 +51,7 @@ pub(crate) async fn sample(pool: Arc<PoolState>, due_ages: watch::Sender<DueAges
 /// queue.
 async fn take_sample(pool: &PoolState, due_ages: &watch::Sender<DueAges>) -> Result<bool, StoreError> {
     let backlog = pool.store.backlog().await?;
-    let now = Timestamp::now();
+    let now = pool.store.now();
     let mut ages = Vec::new();
     for overview in &backlog {
         if let Some(due_at) = overview.oldest_due {

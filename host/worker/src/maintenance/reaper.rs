@@ -1,19 +1,14 @@
 //! Ends the attempts of daemons that died or stopped renewing their leases, and cancels jobs that missed their start
 //! deadline.
 
-use std::sync::Arc;
-use std::time::Duration;
+use jobq_queue::{JobType, StoreError, Timestamp};
 
-use jobq_queue::StoreError;
-
+use crate::WorkerOptions;
+use crate::retry::retry_transient;
 use crate::state::PoolState;
 
 /// The maximum number of jobs changed in one transaction.
 const BATCH: usize = 200;
-
-/// A lease that expires more than this many lease lengths from now is assumed to have been granted before the clock was
-/// set back. Daemons on one queue can have different lease settings, but are unlikely to differ by this factor.
-pub(crate) const MAX_LEASE_FACTOR: u32 = 10;
 
 /// Cancels every pending job that has missed its start deadline, including jobs of types that this daemon doesn't
 /// serve.
@@ -36,18 +31,26 @@ pub(crate) async fn expire(pool: &PoolState) -> Result<(), StoreError> {
     }
 }
 
+/// Gives this daemon's settings to the attempts of its types that began before an upgrade, and so have no rules of
+/// their own. Transient errors are retried, because a rescue would otherwise make those jobs dead.
+pub(crate) async fn adopt(pool: &PoolState, options: &WorkerOptions) {
+    let mut types: Vec<JobType> = options.job_types.by_type.keys().cloned().collect();
+    types.extend(pool.handlers.report().iter().filter_map(|plugin| JobType::parse(&plugin.job_type).ok()));
+    let adopt = || pool.store.adopt_attempts(options.lease, options.job_types.rules(&types));
+    let report = |error: &StoreError| pool.health.store_failed("check for attempts from before an upgrade", error);
+    _ = retry_transient(adopt, report).await;
+}
+
 /// Ends every attempt whose daemon is known to be dead, and wakes the pool if a job can run again.
 ///
-/// If `lease_length`, the length of this daemon's leases, is given, attempts whose leases have expired are ended too.
+/// If `expired_by` is given, attempts whose leases had expired by then are ended too.
 ///
 /// # Errors
 ///
 /// Returns any error from the store, after logging it.
-pub(crate) async fn reap(pool: &PoolState, lease_length: Option<Duration>) -> Result<(), StoreError> {
-    let policies = Arc::new(pool.job_types.load().policies());
-    let max_lease = lease_length.map(|lease| lease * MAX_LEASE_FACTOR);
+pub(crate) async fn reap(pool: &PoolState, expired_by: Option<Timestamp>) -> Result<(), StoreError> {
     loop {
-        let rescued = pool.store.rescue(policies.clone(), max_lease, BATCH).await;
+        let rescued = pool.store.rescue(expired_by, BATCH).await;
         let rescued = rescued.inspect_err(|error| pool.health.store_failed("check for lost jobs", error))?;
         for job in &rescued {
             pool.events.rescued(job);

@@ -145,9 +145,8 @@ impl Dispatcher {
 
     /// Hands the leases of newly claimed jobs to the heartbeat, and stops any earlier attempt of the same jobs.
     fn add_leases(&self, jobs: &[Claimed], asked: Instant) {
-        let length = self.options.borrow().lease;
         for job in jobs {
-            if let Some(earlier) = self.pool.leases().add(&job.lease, asked, length) {
+            if let Some(earlier) = self.pool.leases().add(&job.lease, asked, job.lease_length) {
                 earlier.stop();
             }
         }
@@ -211,8 +210,7 @@ impl Dispatcher {
 
     fn start(&mut self, job: Claimed) {
         if let Some(handler) = self.pool.handlers.current(job.job_type.as_str()) {
-            let lease_length = self.options.borrow().lease;
-            self.pool.attempts.spawn(run::attempt(self.pool.clone(), job, handler, lease_length));
+            self.pool.attempts.spawn(run::attempt(self.pool.clone(), job, handler));
             return;
         }
 
@@ -255,5 +253,6 @@ fn capacity(pool: &PoolState, options: &WorkerOptions) -> Capacity {
         }
     }
     let poll = PollIntervals { min: options.poll_interval, max: options.max_poll_interval };
-    Capacity { slots, types, sharing, lease: options.lease, poll }
+    let rules = Arc::new(job_types.rules(types.keys()));
+    Capacity { slots, types, sharing, lease: options.lease, rules, poll }
 }

@@ -7,7 +7,7 @@ pub(crate) mod health;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use jobq_queue::{ChangeCursor, Store, StoreError, Timestamp};
+use jobq_queue::{ChangeCursor, Store, StoreError};
 use tokio::sync::{mpsc, watch};
 use tokio::task::JoinHandle;
 use tokio_util::sync::CancellationToken;
@@ -79,7 +79,7 @@ impl Pool {
         let stopping = CancellationToken::new();
         let background_stop = CancellationToken::new();
         let background = TaskTracker::new();
-        let started_at = Timestamp::now();
+        let started_at = state.store.now();
         let (due_ages_sender, due_ages) = watch::channel(None);
 
         let spawn = |task: BoxedTask| {

@@ -1,11 +1,12 @@
 //! One simulated daemon: the state machines of a pool and the state of its process.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
 use std::time::{Duration, Instant, SystemTime};
 
-use jobq_queue::{Claim, Claimed, JobRef, JobType, Lease, WorkerName};
+use jobq_queue::{Claim, Claimed, JobRef, JobType, Lease, TypeRules, WorkerName};
 
-use super::script::{Script, TYPES};
+use super::script::{Script, TYPES, retry_policy};
 use crate::machine::dispatch::{Action, Capacity, Dispatch, Event};
 use crate::machine::heartbeat::Heartbeat;
 use crate::machine::leases::Leases;
@@ -94,7 +95,9 @@ impl Daemon {
     pub(super) fn new(name: String, script: &Script, slots: usize, wall: SystemTime, now: Instant) -> Self {
         let name = WorkerName::new(name);
         let types = TYPES.iter().map(|kind| (job_type(kind.name), kind.limit.unwrap_or(slots))).collect();
-        let capacity = Capacity { slots, types, sharing: Default::default(), lease: LEASE, poll: script.poll };
+        let of_type = TypeRules { retry: retry_policy(), ..TypeRules::default() };
+        let rules = Arc::new(TYPES.iter().map(|kind| (job_type(kind.name), of_type.clone())).collect());
+        let capacity = Capacity { slots, types, sharing: Default::default(), lease: LEASE, rules, poll: script.poll };
         Self {
             dispatch: Dispatch::new(name.clone(), capacity.clone(), 2, now),
             name,

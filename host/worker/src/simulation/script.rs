@@ -5,7 +5,7 @@ use std::num::NonZeroU32;
 use std::time::Duration;
 
 use fastrand::Rng;
-use jobq_queue::{Quota, Rate, TypeLimits};
+use jobq_queue::{Backoff, Quota, Rate, RetryPolicy, TypeLimits};
 
 use crate::machine::dispatch::PollIntervals;
 
@@ -18,6 +18,12 @@ pub(super) const TYPES: [Kind; 6] = [
     Kind { name: "limited", limit: None, micros: 100..100_000, steps: 0, gate: Gate::Total },
     Kind { name: "grouped", limit: None, micros: 100..50_000, steps: 0, gate: Gate::PerGroup },
 ];
+
+/// Returns the retry policy of every type.
+pub(super) fn retry_policy() -> RetryPolicy {
+    let backoff = Backoff { base: Duration::from_millis(100), max: Duration::from_secs(1), jitter: 0.0 };
+    RetryPolicy { backoff, ..RetryPolicy::default() }
+}
 
 /// The number of groups that the jobs of a type with per-group limits are spread over.
 pub(super) const GROUPS: usize = 4;

@@ -167,7 +167,13 @@ impl World {
         let daemon = &mut self.daemons[daemon];
         let Some(&version) = daemon.admitted.first() else { return };
         let wants = vec![Want { job_type: self.work.clone(), slots: 1, ahead: 0 }];
-        let claim = Claim { wants, slots: 1, lease: Duration::from_secs(3600), worker: WorkerName::new("tester") };
+        let claim = Claim {
+            wants,
+            slots: 1,
+            lease: Duration::from_secs(3600),
+            rules: Default::default(),
+            worker: WorkerName::new("tester"),
+        };
         for job in self.table.claim(&claim, self.now).jobs {
             let mut trial = None;
             if daemon.counted.contains(&version) {

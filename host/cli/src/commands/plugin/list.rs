@@ -24,7 +24,7 @@ Examples:
 
 pub(super) fn run(context: &Context) -> anyhow::Result<Code> {
     let settings = context.queue_settings()?;
-    let facts = inspect(&settings, context)?;
+    let (facts, now) = inspect(&settings, context)?;
     let mut rows = PluginObject::all(&facts);
     if rows.is_empty() {
         output::print_stderr(format!(
@@ -34,22 +34,23 @@ pub(super) fn run(context: &Context) -> anyhow::Result<Code> {
         let known = known_types(&settings).into_iter();
         rows = known.map(|name| PluginObject::without_daemon(name, &facts.states, &settings)).collect();
     }
-    output::many(context.format(), &rows, || render_text(&rows, &facts.states))?;
-    for note in daemons::mixed_versions(&facts.daemons, Timestamp::now()) {
+    output::many(context.format(), &rows, || render_text(&rows, &facts.states, now))?;
+    for note in daemons::mixed_versions(&facts.daemons, now) {
         output::print_stderr(format!("note: {note}"));
     }
     Ok(Code::Ok)
 }
 
-fn inspect(settings: &Settings, context: &Context) -> anyhow::Result<PluginFacts> {
+/// Reads the plugins and the database's time. If there is no database yet, there are no plugins.
+fn inspect(settings: &Settings, context: &Context) -> anyhow::Result<(PluginFacts, Timestamp)> {
     match context.open_to_read(settings) {
-        Ok(store) => context.block_on(async { Ok(PluginFacts::read(&*store).await?) }),
-        Err(error) if exit::code_of(&error) == Code::NotFound => Ok(PluginFacts::default()),
+        Ok(store) => context.block_on(async { Ok((PluginFacts::read(&*store).await?, store.now())) }),
+        Err(error) if exit::code_of(&error) == Code::NotFound => Ok((PluginFacts::default(), Timestamp::now())),
         Err(error) => Err(error),
     }
 }
 
-fn render_text(rows: &[PluginObject], states: &TypeStates) -> String {
+fn render_text(rows: &[PluginObject], states: &TypeStates, now: Timestamp) -> String {
     let columns = [
         Column::Cut("TYPE"),
         Column::Cut("FILE"),
@@ -61,7 +62,6 @@ fn render_text(rows: &[PluginObject], states: &TypeStates) -> String {
     ];
     let short = |digest: &String| render::short_digest(digest);
     let dash = |text: Option<String>| text.unwrap_or_else(|| "-".to_owned());
-    let now = Timestamp::now();
     let cells = |row: &PluginObject| {
         [
             row.r#type.clone(),

@@ -56,7 +56,7 @@ impl Facts {
     pub(super) fn lines(&self, settings: &Settings, height: u16) -> Vec<String> {
         let height = usize::from(height.max(1));
         let mut lines = self.head(settings);
-        lines.extend(paused(&self.states).into_iter().map(render::note));
+        lines.extend(paused(&self.states, self.now).into_iter().map(render::note));
         lines.push(String::new());
 
         // Two tables share the remaining lines. The table of types gets the lines that the table of running jobs

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use jobq_queue::{Daemon, Fleet, PluginReport, StoreError, Timestamp};
+use jobq_queue::{Daemon, PluginReport, Store, StoreError, Timestamp};
 use schemars::JsonSchema;
 use serde::Serialize;
 
@@ -56,9 +56,9 @@ impl From<&Daemon> for DaemonObject {
 
 /// Returns the daemons that have reported recently. The store omits daemons that have died, and this function also
 /// omits those that are alive but have stopped reporting.
-pub async fn running(store: &dyn Fleet) -> Result<Vec<Daemon>, StoreError> {
-    let now = Timestamp::now();
+pub async fn running(store: &dyn Store) -> Result<Vec<Daemon>, StoreError> {
     let mut daemons = store.daemons().await?;
+    let now = store.now();
     daemons.retain(|daemon| now.since(daemon.seen_at) < Daemon::SILENT);
     Ok(daemons)
 }

@@ -80,10 +80,10 @@ pub fn unknown_type(typed: &str, settings: &Settings) -> Option<String> {
 }
 
 /// Explains why no jobs of this type run, with a suggestion for a misspelt name.
-pub fn unserved(job_type: &str, running: &[Daemon], settings: &Settings) -> Option<String> {
+pub fn unserved(job_type: &str, running: &[Daemon], settings: &Settings, now: Timestamp) -> Option<String> {
     let quoted = cell(job_type, 64);
     match Service::of(job_type, running) {
-        Service::Served | Service::Compiling => no_worker_warning(job_type, running, Timestamp::now()),
+        Service::Served | Service::Compiling => no_worker_warning(job_type, running, now),
         Service::Broken => Some(format!("no running daemon can load the plugin of `{quoted}`")),
         Service::Refused => Some(format!("the plugin of `{quoted}` is refused; `jobq plugin list` shows why")),
         Service::Held => Some(format!("`{quoted}` is out of service until its saved settings are in effect")),

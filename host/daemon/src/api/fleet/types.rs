@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::num::NonZeroU32;
 
-use jobq_queue::{Daemon, Status, Store, StoreError, TypeOverview, TypeStates, VersionRecord};
+use jobq_queue::{Daemon, Status, Store, StoreError, Timestamp, TypeOverview, TypeStates, VersionRecord};
 use schemars::JsonSchema;
 use serde::Serialize;
 
@@ -61,6 +61,8 @@ pub struct TypeObject {
 
 /// The data from the store that [`TypeObject`]s are built from.
 pub struct TypeFacts {
+    /// The time by the database's clock.
+    pub now: Timestamp,
     /// The types with unfinished or dead jobs.
     types: Vec<TypeOverview>,
     /// The running daemons.
@@ -76,7 +78,7 @@ impl TypeFacts {
     pub async fn read(store: &dyn Store) -> Result<Self, StoreError> {
         let types = store.backlog().await?;
         let daemons = daemons::running(store).await?;
-        Ok(Self { types, daemons, versions: store.versions().await?, states: store.types().await? })
+        Ok(Self { now: store.now(), types, daemons, versions: store.versions().await?, states: store.types().await? })
     }
 }
 
@@ -112,7 +114,11 @@ impl TypeObject {
             version: newest.map(|version| PluginVersionState(version.state)),
             paused_at: facts.states.pause_of(&name).map(|pause| Instant(pause.since)),
             external: is_external(&name, settings),
-            unserved: if overview.oldest_due.is_some() { unserved(&name, &facts.daemons, settings) } else { None },
+            unserved: if overview.oldest_due.is_some() {
+                unserved(&name, &facts.daemons, settings, facts.now)
+            } else {
+                None
+            },
             r#type: name,
         }
     }

@@ -95,9 +95,9 @@ pub(crate) struct Progress {
 }
 
 impl JobSummary {
-    fn with_whole_error(job: jobq_queue::JobSummary) -> Self {
+    fn with_whole_error(job: jobq_queue::JobSummary, now: Timestamp) -> Self {
         Self {
-            waiting: job.waiting(Timestamp::now()).map(WaitingFor),
+            waiting: job.waiting(now).map(WaitingFor),
             enqueued_by: job.enqueued_by.map(|id| id.to_string()),
             id: job.id.as_str().to_owned(),
             r#type: job.job_type,
@@ -125,12 +125,12 @@ impl JobSummary {
     }
 }
 
-impl From<jobq_queue::JobSummary> for ListedJob {
+impl ListedJob {
     /// Shortens the error to its first line, and the payload to a preview.
-    fn from(job: jobq_queue::JobSummary) -> Self {
+    pub(crate) fn new(job: jobq_queue::JobSummary, now: Timestamp) -> Self {
         let error = job.error.as_ref().map(|error| first_line(error, MAX_ERROR));
         let payload_preview = cell(&job.payload_prefix, MAX_PREVIEW);
-        Self { summary: JobSummary { error, ..JobSummary::with_whole_error(job) }, payload_preview }
+        Self { summary: JobSummary { error, ..JobSummary::with_whole_error(job, now) }, payload_preview }
     }
 }
 
@@ -145,9 +145,10 @@ pub struct Job {
     result: Option<String>,
 }
 
-impl From<&jobq_queue::Job> for Job {
-    fn from(job: &jobq_queue::Job) -> Self {
-        let summary = JobSummary::with_whole_error(jobq_queue::JobSummary::from(job));
+impl Job {
+    /// Describes `job` at `now`, the time by the database's clock.
+    pub fn new(job: &jobq_queue::Job, now: Timestamp) -> Self {
+        let summary = JobSummary::with_whole_error(jobq_queue::JobSummary::from(job), now);
         Self {
             summary: JobSummary { error: job.error.clone(), ..summary },
             payload: job.payload.clone(),
@@ -227,7 +228,7 @@ impl JobDetails {
         let changes = store.manual_changes(id).await?;
         let waits = store.waits(id).await?;
         let details = Self {
-            job: Job::from(&job),
+            job: Job::new(&job, store.now()),
             attempts_log: attempts.into_iter().map(Attempt::from).collect(),
             steps: steps.into_iter().map(|step| Step::of(&job, step)).collect(),
             wait: waits.current.map(Wait::from),

@@ -111,7 +111,7 @@ pub(crate) async fn edit(
     let payload = fields.payload.as_ref().map(|raw| raw.get().to_owned());
     author.scope(fields.apply(&*app.store, &id, payload, &app.settings())).await?;
     let job = app.store.find(&id).await?.ok_or_else(|| no_such_job(&id))?;
-    Ok(IfReadable::new(&client, Job::from(&job)))
+    Ok(IfReadable::new(&client, Job::new(&job, app.store.now())))
 }
 
 /// Deletes a job that isn't running, with its attempts and logs.

@@ -6,7 +6,7 @@ use std::sync::Arc;
 
 use axum::extract::State;
 use axum::http::StatusCode;
-use jobq_queue::{Daemon, StoreError, Timestamp};
+use jobq_queue::{Daemon, StoreError};
 
 use crate::server::app::App;
 
@@ -49,7 +49,7 @@ async fn obstacle(app: &App) -> Option<&'static str> {
     if own.paused_at.is_some() {
         return Some("the daemon is paused and claims no jobs until it is resumed or restarted");
     }
-    if Timestamp::now().since(own.seen_at) >= Daemon::SILENT {
+    if app.reads.now().since(own.seen_at) >= Daemon::SILENT {
         return Some("the daemon has not written to the database recently");
     }
     if own.plugins.iter().any(|plugin| plugin.state == "compiling" && plugin.digest.is_none()) {

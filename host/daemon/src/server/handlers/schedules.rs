@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use axum::Json;
 use axum::extract::{Path, State};
-use jobq_queue::{Schedule, Timestamp};
+use jobq_queue::Schedule;
 use schemars::JsonSchema;
 use serde::Serialize;
 
@@ -91,7 +91,7 @@ pub(crate) async fn resume(
 
 async fn one(app: &App, client: &Client, name: &str) -> Result<IfReadable<ScheduleObject>, Problem> {
     let schedule = find(&*app.store, name, &app.settings()).await?;
-    Ok(IfReadable::new(client, ScheduleObject::new(schedule, Timestamp::now())))
+    Ok(IfReadable::new(client, ScheduleObject::new(schedule, app.store.now())))
 }
 
 /// Checks that the client may see the schedule `name`. A client that may read all jobs always passes. Any other client

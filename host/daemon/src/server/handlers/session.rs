@@ -1,12 +1,16 @@
-//! `GET /v1/session`: what the caller's token may do, and the daemon's clock.
+//! `GET /v1/session`: what the caller's token may do, and the database's clock.
+
+use std::sync::Arc;
 
 use axum::Json;
-use jobq_queue::{JobType, Timestamp};
+use axum::extract::State;
+use jobq_queue::JobType;
 use schemars::JsonSchema;
 use serde::Serialize;
 
 use crate::api::format::instant::Instant;
 use crate::config::Role;
+use crate::server::app::App;
 use crate::server::problem::Problem;
 use crate::server::request::access::Client;
 
@@ -19,12 +23,12 @@ pub(crate) struct Session {
     roles: Vec<&'static str>,
     /// The job types that the roles apply to; `null` for all types.
     types: Option<Vec<String>>,
-    /// The daemon's current time.
+    /// The current time, by the database's clock.
     now: Instant,
 }
 
 /// Describes the caller. Any valid token may ask, whatever its roles.
-pub(crate) async fn session(client: Client) -> Result<Json<Session>, Problem> {
+pub(crate) async fn session(State(app): State<Arc<App>>, client: Client) -> Result<Json<Session>, Problem> {
     if client == Client::Anonymous {
         client.check(Role::Read)?;
     }
@@ -39,6 +43,6 @@ pub(crate) async fn session(client: Client) -> Result<Json<Session>, Problem> {
         token: client.name().map(str::to_owned),
         roles,
         types: client.types().map(|types| types.iter().map(JobType::to_string).collect()),
-        now: Instant(Timestamp::now()),
+        now: Instant(app.reads.now()),
     }))
 }

@@ -37,7 +37,7 @@ pub(crate) async fn status(State(app): State<Arc<App>>) -> Result<Json<QueueStat
     let states = app.reads.types().await?;
     let oldest_due = overview.types.iter().filter_map(|found| found.oldest_due).min();
     Ok(Json(QueueStatus {
-        status: StatusObject::new(&overview, &running, &states, &app.settings()),
+        status: StatusObject::new(&overview, &running, &states, &app.settings(), app.reads.now()),
         oldest_due: oldest_due.map(Instant),
         version: env!("CARGO_PKG_VERSION"),
         rates: Rates::new(&app.reads.activity(Rates::READ).await?),

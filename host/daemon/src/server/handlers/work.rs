@@ -114,7 +114,7 @@ struct WorkJob {
 }
 
 impl WorkJob {
-    fn new(job: ExternalJob, lease: Duration) -> Self {
+    fn new(job: ExternalJob) -> Self {
         let ExternalJob { claimed, payload, held, max_attempts, timeout } = job;
         Self {
             id: claimed.id.as_str().to_owned(),
@@ -123,7 +123,7 @@ impl WorkJob {
             attempt: claimed.attempt,
             max_attempts,
             lease: claimed.lease.into(),
-            lease_ms: millis(lease),
+            lease_ms: millis(claimed.lease_length),
             timeout_ms: millis(timeout),
             created_at: Instant(claimed.created_at),
             scheduled_at: Instant(claimed.scheduled_at),
@@ -156,8 +156,7 @@ pub(crate) async fn claim(
         () = app.stopping.cancelled() => Vec::new(),
         () = app.external.wait_until_paused() => Vec::new(),
     };
-    let lease = app.external.lease();
-    let mut jobs: Vec<WorkJob> = jobs.into_iter().map(|job| WorkJob::new(job, lease)).collect();
+    let mut jobs: Vec<WorkJob> = jobs.into_iter().map(WorkJob::new).collect();
     let kept = fitting(jobs.iter().map(|job| job.payload.len()), KEPT_PAYLOADS);
     let later = jobs.drain(kept..).map(|job| WorkJob { payload: String::new(), ..job }).collect();
     Ok(Paged::new(WorkJobs { jobs }, LaterJobs(later), &app.reads))

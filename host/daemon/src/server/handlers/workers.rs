@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use axum::Json;
 use axum::extract::State;
-use jobq_queue::{ExternalWorker, Filter, JobSummary, Status, Timestamp};
+use jobq_queue::{ExternalWorker, Filter, JobSummary, Status};
 use jobq_worker::external_name;
 use schemars::JsonSchema;
 use serde::Serialize;
@@ -76,7 +76,7 @@ fn lease_holder(job: JobSummary, app: &App) -> Option<ExternalWorker> {
     let worker = job.worker?;
     let name = external_name(&worker)?.to_owned();
     // The worker last claimed or renewed the job one lease duration before the lease expires.
-    let seen_at = job.lease_until?.before(app.external.lease()).min(Timestamp::now());
+    let seen_at = job.lease_until?.before(app.external.lease()).min(app.reads.now());
     Some(ExternalWorker { name, types: vec![job.job_type], seen_at })
 }
 

@@ -1,6 +1,6 @@
 //! The queue as one client sees it. A job whose type the client's token doesn't cover appears not to exist.
 
-use jobq_queue::{Filter, Id, Inspector, JobSummary, JobTime, Order, Page, Position, Selected};
+use jobq_queue::{Filter, Id, Inspector, JobSummary, JobTime, Order, Page, Position, Selected, Timestamp};
 
 use super::access::Client;
 use super::job_filter::JobFilter;
@@ -63,6 +63,11 @@ impl<'a> View<'a> {
             filter.among = Some(self.dead_groups().await?.jobs_of(fingerprint).unwrap_or_default());
         }
         Ok(filter)
+    }
+
+    /// Returns the time by the database's clock.
+    pub(crate) fn now(&self) -> Timestamp {
+        self.store.now()
     }
 
     /// Returns a page of the jobs that match `filter` and that the client can see.

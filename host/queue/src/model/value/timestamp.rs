@@ -14,10 +14,10 @@ impl Timestamp {
     /// The latest valid due time, in the year 5138. A larger number is probably in microseconds by mistake.
     pub const LATEST_DUE: Self = Self(99_999_999_999_999);
 
-    /// Returns the current time, by this machine's clock.
+    /// Returns the current time, by this machine's clock. To compare with a stored time, use
+    /// [`Inspector::now`](crate::Inspector::now) instead.
     pub fn now() -> Self {
-        let elapsed = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
-        Self(millis(elapsed))
+        SystemTime::now().into()
     }
 
     /// Creates a timestamp from milliseconds since the epoch.
@@ -48,6 +48,13 @@ impl Timestamp {
     /// Returns the time from `earlier` to this instant; zero if `earlier` is later.
     pub fn since(self, earlier: Self) -> Duration {
         Duration::from_millis(u64::try_from(self.0.saturating_sub(earlier.0)).unwrap_or(0))
+    }
+}
+
+impl From<SystemTime> for Timestamp {
+    /// A time before 1970 is clamped to the Unix epoch.
+    fn from(time: SystemTime) -> Self {
+        Self(millis(time.duration_since(UNIX_EPOCH).unwrap_or_default()))
     }
 }
 

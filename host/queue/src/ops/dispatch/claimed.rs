@@ -3,7 +3,7 @@
 use crate::ops::lifecycle::dependencies;
 use crate::ops::query::job_row::trace_parent;
 use crate::sql::{Result, Row, Sql, Tx, sql};
-use crate::{Claimed, JobRef, JobType, Lease, Timestamp, WorkerName};
+use crate::{Claim, Claimed, JobRef, JobType, Lease, Timestamp};
 
 /// The columns that [`read`] needs from the table aliased as `job`. A statement must return two more columns: `token`,
 /// the new fencing token, and `has_started`, which says whether an earlier attempt of the job has started.
@@ -21,9 +21,10 @@ const CANCEL_UNLEASABLE: Sql = sql!(
     WHERE seq = ANY ($1) AND status IN ('pending', 'failed') AND lease = 9223372036854775807 RETURNING seq"#
 );
 
-pub(crate) fn read(row: &dyn Row, job_type: &JobType, worker: &WorkerName, now: Timestamp) -> Result<Claimed> {
+pub(crate) fn read(row: &dyn Row, job_type: &JobType, claim: &Claim, now: Timestamp) -> Result<Claimed> {
     Ok(Claimed {
-        lease: Lease { job: row.get("seq")?, token: row.get("token")?, worker: worker.clone() },
+        lease: Lease { job: row.get("seq")?, token: row.get("token")?, worker: claim.worker.clone() },
+        lease_length: claim.lease,
         id: row.get("id")?,
         job_type: job_type.clone(),
         payload: row.get("payload")?,

@@ -14,7 +14,7 @@ use crate::{AttemptFailure, AttemptWrite, JobRef, Lease, NewJob, Next, Outcome, 
 
 /// Marks a job as completed.
 ///
-/// On SQLite, the `padding` column shrinks by as many bytes as the rest of the row grows, so that the row can be
+/// On SQLite, the `rules` column, which also serves as padding, shrinks by as many bytes as the rest of the row grows, so that the row can be
 /// updated in place (see `LEASE` in `sqlite/dispatch/claim.rs`). The row grows by the length of the result, `$6`, and
 /// by 2 bytes because `completed` is longer than `running`. Setting `completed_at` adds as many bytes as clearing
 /// `lease_until` frees. The comparisons with 57 are needed because a longer value takes an extra byte in the row's
@@ -23,8 +23,8 @@ const COMPLETE: Sql = sql!(
     r#"
     UPDATE "jobs" SET status = 'completed', completed_at = $now, started_at = $4, attempts = $5, result = $6, error = NULL,
         lease_until = NULL
-        {sqlite: , padding = substr(padding, 1 + (2 + (octet_length($6) + (octet_length($6) > 57)))
-            - (octet_length(padding) > 57 AND octet_length(padding) - (2 + (octet_length($6) + (octet_length($6) > 57))) < 57))}
+        {sqlite: , rules = substr(rules, 1 + (2 + (octet_length($6) + (octet_length($6) > 57)))
+            - (octet_length(rules) > 57 AND octet_length(rules) - (2 + (octet_length($6) + (octet_length($6) > 57))) < 57))}
     WHERE seq = $1 AND lease = $2 AND worker = $3 AND status = 'running'"#
 );
 

@@ -1,30 +1,31 @@
 //! The writes of a heartbeat: lease renewals, log lines and progress.
 
 use std::collections::HashMap;
-use std::time::Duration;
 
-use super::logs;
+use super::{logs, rules_column};
 use crate::ops::set_aside;
 use crate::sql::{AnyText, Error, Params, Result, Row, Sql, Tx, column, sql};
-use crate::{JobRef, Lease, Progress, StaleLease, Status};
+use crate::{JobRef, Lease, Progress, StaleLease, Status, Timestamp};
 
-/// Extends leases until `$4`. `$1`, `$2` and `$3` list their jobs, fencing tokens and workers. A lease is renewed even
-/// after it has expired, as long as no daemon has rescued the job.
+const RULES: Sql = sql!(r#"SELECT seq, rules FROM "jobs" WHERE seq = ANY ($1)"#);
+
+/// Extends leases. `$1` to `$4` list their jobs, fencing tokens, workers and new ends. A lease is renewed even after it
+/// has expired, as long as no daemon has rescued the job.
 const RENEW: Sql = sql!(
     r#"
-    UPDATE "jobs" SET lease_until = $4
-    {postgres: FROM unnest($1::bigint[], $2::bigint[], $3::text[]) AS held (job, token, name)}
+    UPDATE "jobs" SET lease_until = {postgres: ends_at} {sqlite: $4}
+    {postgres: FROM unnest($1::bigint[], $2::bigint[], $3::text[], $4::timestamptz[]) AS held (job, token, name, ends_at)}
     WHERE (seq, lease, worker) = {postgres: (job, token, name)} {sqlite: ($1, $2, $3)} AND status = 'running'"#
 );
 
-/// Returns a row if one of the leases (`$1` to `$3`) is still held but doesn't end at `$4`. Just after a renewal until
-/// `$4`, that means that a trigger skipped its row.
+/// Returns a row if one of the leases (`$1` to `$3`) is still held but doesn't have its new end (`$4`). Just after a
+/// renewal, that means that a trigger skipped its row.
 const NOT_RENEWED: Sql = sql!(
     r#"
     SELECT 1 FROM "jobs"
-    {postgres: CROSS JOIN unnest($1::bigint[], $2::bigint[], $3::text[]) AS held (job, token, name)}
+    {postgres: CROSS JOIN unnest($1::bigint[], $2::bigint[], $3::text[], $4::timestamptz[]) AS held (job, token, name, ends_at)}
     WHERE (seq, lease, worker) = {postgres: (job, token, name)} {sqlite: ($1, $2, $3)} AND status = 'running'
-      AND lease_until <> $4"#
+      AND lease_until <> {postgres: ends_at} {sqlite: $4}"#
 );
 
 const LATEST: Sql = sql!(r#"SELECT seq, lease, worker, status FROM "jobs" WHERE seq = ANY ($1)"#);
@@ -40,12 +41,15 @@ const PROGRESS: Sql = sql!(
     WHERE seq = $1 AND lease = $2 AND worker = $3 AND status = 'running'"#
 );
 
-/// Extends leases, and returns those that are no longer valid.
-pub(crate) async fn renew(tx: &dyn Tx, leases: &[Lease], length: Duration) -> Result<Vec<StaleLease>> {
+/// Extends each lease by the length that its claim stored, and returns those that are no longer valid.
+pub(crate) async fn renew(tx: &dyn Tx, leases: &[Lease]) -> Result<Vec<StaleLease>> {
     let jobs = column(leases, |lease| lease.job);
     let tokens = column(leases, |lease| lease.token);
     let workers = column(leases, |lease| &lease.worker);
-    let params: Params<'_> = &[&jobs, &tokens, &workers, &tx.now().after(length)];
+    let read = |row: &dyn Row| Ok((row.get("seq")?, tx.now().after(rules_column::read(row)?.lease)));
+    let end_by_job: HashMap<JobRef, Timestamp> = tx.all(RULES, &[&jobs], read).await?.into_iter().collect();
+    let ends = column(leases, |lease| end_by_job.get(&lease.job).copied().unwrap_or(tx.now()));
+    let params: Params<'_> = &[&jobs, &tokens, &workers, &ends];
     if tx.execute(RENEW, params).await? == leases.len() {
         return Ok(Vec::new());
     }

@@ -1,5 +1,6 @@
 //! Looks up the state of leases.
 
+use super::rules_column;
 use crate::ops::query::job_row::{tags, trace_parent};
 use crate::sql::{Result, Row, Sql, Tx, sql};
 use crate::{HeldJob, JobType, Lease, LeaseState, Timestamp};
@@ -9,6 +10,7 @@ use crate::{HeldJob, JobType, Lease, LeaseState, Timestamp};
 const HELD: Sql = sql!(
     r#"
     SELECT id, type, attempts, max_attempts, timeout_ms, scheduled_at, started_at, has_steps, group_key, tags, traceparent,
+        rules,
         (SELECT coalesce(sum(greatest(octet_length(message), $4)), 0) FROM "jobs__logs" WHERE seq = $1 AND lease = $2) AS logged
     FROM "jobs" WHERE seq = $1 AND lease = $2 AND worker = $3 AND status = 'running'"#
 );
@@ -40,6 +42,7 @@ fn read(row: &dyn Row, now: Timestamp) -> Result<Option<HeldJob>> {
         timeout: row.get("timeout_ms")?,
         scheduled_at: row.get("scheduled_at")?,
         started_at: row.get::<Option<_>>("started_at")?.unwrap_or(now),
+        rules: rules_column::read(row)?,
         has_steps: row.get("has_steps")?,
         group: row.get("group_key")?,
         tags: tags(row)?,

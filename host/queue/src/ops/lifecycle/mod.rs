@@ -21,6 +21,8 @@ pub(crate) mod replace;
 pub(crate) mod requests;
 pub(crate) mod rescue;
 pub(crate) mod retry;
+pub(crate) mod rules_column;
+pub(crate) mod running;
 pub(crate) mod signals;
 pub(crate) mod steps;
 mod target;

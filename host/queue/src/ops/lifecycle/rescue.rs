@@ -1,13 +1,15 @@
 //! Rescues jobs whose lease has expired or whose worker has died. They become failed or dead, or pending if the guest
 //! is known not to have started. After a crash, [`Crash::verdict`](crate::Crash::verdict) decides.
 //!
+//! Only the [rules](crate::AttemptRules) that the claim stored decide, so every daemon ends an attempt in the same way.
+//!
 //! [`Evidence::gather`] reads the table and the worker files without a write lock. [`rescue`] then writes.
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};
-use std::time::Duration;
 
 use super::attempts::{self, Interrupted};
 use super::end_attempt::{self, FailedAttempt};
+use super::rules_column;
 use crate::liveness::worker_file::Notes;
 use crate::liveness::workers::{StoppedWorker, Workers};
 use crate::ops::fleet::daemons;
@@ -16,33 +18,28 @@ use crate::ops::set_aside::{self, not_set_aside};
 use crate::policy::crash::Lost;
 use crate::policy::retry::LossCause;
 use crate::sql::{Result, Row, Sql, Tx, sql};
-use crate::{AttemptWrite, Daemon, Lease, Outcome, Rescued, RetryPolicies, Status, Timestamp, Tries, WorkerName};
+use crate::{AttemptWrite, Daemon, JobRef, Lease, Outcome, Rescued, Status, Timestamp, Tries, WorkerName};
 
-/// Finds up to `$3` running jobs whose lease counts as expired: it has no end, ended by `$1`, or ends after `$2`. No
-/// daemon grants a lease that lasts beyond `$2`, so such a lease must date from before the clock was set back.
-///
-/// This reads all running jobs, which is cheap because the daemons' slots and prefetching bound their number.
-const EXPIRED: Sql = sql!(
-    "SELECT seq, lease, id, type, worker, attempts, max_attempts, started_at, scheduled_at, crashes",
+/// Reads the lease of every running job, in the order in which the leases end. This is cheap because the daemons' slots
+/// and prefetching bound the number of such jobs.
+const LEASES: Sql = sql!(
+    "SELECT seq, worker, lease_until, rules",
     from_index!(running),
     not_set_aside!(),
-    "AND (lease_until IS NULL OR lease_until <= $1 OR lease_until > $2)
-     ORDER BY {sqlite: ifnull(lease_until, 0)} {postgres: lease_until NULLS FIRST}, seq LIMIT $3"
+    "ORDER BY {sqlite: ifnull(lease_until, 0)} {postgres: lease_until NULLS FIRST}, seq"
 );
 
-/// Locks and lists up to `$3` running jobs whose lease has no end, ended by `$1`, or ends after `$2`. Rows that another
-/// transaction has locked are left for the next rescue.
-const LOCK_EXPIRED: Sql = sql!(
-    "SELECT seq, lease, id, type, worker, attempts, max_attempts, started_at, scheduled_at, crashes",
-    from_index!(running),
-    not_set_aside!(),
-    "AND (lease_until IS NULL OR lease_until <= $1 OR lease_until > $2)
-     ORDER BY {sqlite: ifnull(lease_until, 0)} {postgres: lease_until NULLS FIRST}, seq LIMIT $3
-     {postgres: FOR NO KEY UPDATE SKIP LOCKED}"
+/// Locks and lists those of the jobs in `$1` that are still running. Rows that another transaction has locked are left
+/// for the next rescue.
+const LOCK_RUNNING: Sql = sql!(
+    r#"
+    SELECT seq, lease, id, type, worker, attempts, max_attempts, started_at, scheduled_at, crashes, rules, lease_until
+    FROM "jobs" WHERE seq = ANY ($1) AND status = 'running'
+    {postgres: ORDER BY lease_until NULLS FIRST, seq FOR NO KEY UPDATE SKIP LOCKED}"#
 );
 
 const LOCK_OF_WORKER: Sql = sql!(
-    "SELECT seq, lease, id, type, worker, attempts, max_attempts, started_at, scheduled_at, crashes",
+    "SELECT seq, lease, id, type, worker, attempts, max_attempts, started_at, scheduled_at, crashes, rules",
     from_index!(running),
     not_set_aside!(),
     "AND worker = $1
@@ -52,20 +49,13 @@ const LOCK_OF_WORKER: Sql = sql!(
 
 const HOLDS_JOBS: Sql = sql!("SELECT 1", from_index!(running), "AND worker = $1 LIMIT 1");
 
-/// Which leases count as expired.
-#[derive(Clone, Copy, Debug)]
-pub(crate) struct Expiry {
-    /// A lease has expired if it ended by this time.
-    pub(crate) horizon: Timestamp,
-    /// A lease also counts as expired if it ends more than this long from now, because the clock must have been set
-    /// back.
-    pub(crate) max_lease: Duration,
-}
-
 /// What the workers' lock files show about which workers have stopped and which attempts they had started.
 #[derive(Debug)]
 pub(crate) struct Evidence {
-    expiry: Option<Expiry>,
+    /// A lease has expired if it ended by this time. With `None`, only dead workers lose their jobs.
+    expired_by: Option<Timestamp>,
+    /// The jobs whose lease had expired, in the order in which the leases ended.
+    expired: Vec<JobRef>,
     /// The stopped workers that still have running jobs or a row in the daemons table. The value is `true` if the
     /// worker is known to be dead.
     stopped: BTreeMap<String, bool>,
@@ -80,10 +70,9 @@ impl Evidence {
         tx: &dyn Tx,
         workers: &Workers,
         stopped: &[StoppedWorker],
-        expiry: Option<Expiry>,
-        limit: usize,
+        expired_by: Option<Timestamp>,
     ) -> Result<Option<Self>> {
-        let mut evidence = Self { expiry, stopped: BTreeMap::new(), notes: HashMap::new() };
+        let mut evidence = Self { expired_by, expired: Vec::new(), stopped: BTreeMap::new(), notes: HashMap::new() };
         for worker in stopped {
             match leftover(tx, worker.name(), worker.is_dead).await? {
                 Leftover::Nothing => worker.remove_file(),
@@ -92,16 +81,11 @@ impl Evidence {
             }
         }
 
-        let expired = evidence.expired(tx, EXPIRED, limit).await?;
-        for worker in expired.iter().filter_map(|lost| lost.worker.as_ref()) {
-            if !evidence.notes.contains_key(worker)
-                && let Some(notes) = workers.notes_of(worker)
-            {
-                evidence.notes.insert(worker.clone(), notes);
-            }
+        if expired_by.is_some() {
+            evidence.add_expired(tx, workers).await?;
         }
 
-        if expired.is_empty() && evidence.stopped.is_empty() {
+        if evidence.expired.is_empty() && evidence.stopped.is_empty() {
             return Ok(None);
         }
         Ok(Some(evidence))
@@ -122,9 +106,37 @@ impl Evidence {
         self.stopped.insert(worker.name().to_owned(), worker.is_dead);
     }
 
-    async fn expired(&self, tx: &dyn Tx, sql: Sql, limit: usize) -> Result<Vec<Lost>> {
-        let Some(Expiry { horizon, max_lease }) = self.expiry else { return Ok(Vec::new()) };
-        tx.all(sql, &[&horizon, &tx.now().after(max_lease), &limit], read).await
+    /// Adds the jobs whose lease has expired, and the notes of their workers.
+    async fn add_expired(&mut self, tx: &dyn Tx, workers: &Workers) -> Result<()> {
+        let read_if_expired = |row: &dyn Row| {
+            if !self.is_expired(row, tx.now())? {
+                return Ok(None);
+            }
+            Ok(Some((row.get("seq")?, row.get::<Option<String>>("worker")?)))
+        };
+        let found = tx.all(LEASES, &[], read_if_expired).await?;
+        for (job, worker) in found.into_iter().flatten() {
+            self.expired.push(job);
+            if let Some(worker) = worker
+                && !self.notes.contains_key(&worker)
+                && let Some(notes) = workers.notes_of(&worker)
+            {
+                self.notes.insert(worker, notes);
+            }
+        }
+        Ok(())
+    }
+
+    /// Locks those of `jobs` whose lease is still expired. The others have been renewed or ended since they were read.
+    async fn lock_expired(&self, tx: &dyn Tx, jobs: &[JobRef]) -> Result<Vec<Lost>> {
+        let read_if_expired =
+            |row: &dyn Row| if self.is_expired(row, tx.now())? { read(row).map(Some) } else { Ok(None) };
+        Ok(tx.all(LOCK_RUNNING, &[&jobs], read_if_expired).await?.into_iter().flatten().collect())
+    }
+
+    fn is_expired(&self, row: &dyn Row, now: Timestamp) -> Result<bool> {
+        let Some(expired_by) = self.expired_by else { return Ok(false) };
+        Ok(rules_column::read(row)?.is_expired(row.get("lease_until")?, expired_by, now))
     }
 }
 
@@ -136,14 +148,18 @@ pub(crate) struct Rescue {
 }
 
 /// Ends up to `limit` attempts: first those whose lease has expired, then those of dead workers.
-pub(crate) async fn rescue(tx: &dyn Tx, policies: &RetryPolicies, evidence: &Evidence, limit: usize) -> Result<Rescue> {
+pub(crate) async fn rescue(tx: &dyn Tx, evidence: &Evidence, limit: usize) -> Result<Rescue> {
     let mut rescue = Rescue::default();
-    let try_to_end =
-        async |lost: Lost| set_aside::one(tx, "rescue it", lost.job, end(tx, policies, evidence, lost)).await;
-    for lost in evidence.expired(tx, LOCK_EXPIRED, limit).await? {
-        if let Some(rescued) = try_to_end(lost).await?.flatten() {
-            rescue.rescued.push(rescued);
+    let try_to_end = async |lost: Lost| set_aside::one(tx, "rescue it", lost.job, end(tx, evidence, lost)).await;
+    let mut expired = evidence.expired.as_slice();
+    while !expired.is_empty() && rescue.rescued.len() < limit {
+        let (batch, rest) = expired.split_at(expired.len().min(limit - rescue.rescued.len()));
+        for lost in evidence.lock_expired(tx, batch).await? {
+            if let Some(rescued) = try_to_end(lost).await?.flatten() {
+                rescue.rescued.push(rescued);
+            }
         }
+        expired = rest;
     }
     for (worker, &is_dead) in &evidence.stopped {
         if is_dead {
@@ -195,7 +211,7 @@ async fn leftover(tx: &dyn Tx, worker: &str, is_dead: bool) -> Result<Leftover> 
 
 /// Ends a lost attempt: unclaims the job if it never started, applies the crash rules if its worker crashed, and fails
 /// it otherwise. Returns `None` if the lease has ended in the meantime.
-async fn end(tx: &dyn Tx, policies: &RetryPolicies, evidence: &Evidence, lost: Lost) -> Result<Option<Rescued>> {
+async fn end(tx: &dyn Tx, evidence: &Evidence, lost: Lost) -> Result<Option<Rescued>> {
     let worker = lost.worker.as_deref().unwrap_or_default();
     let notes = evidence.notes.get(worker);
     if notes.is_some_and(|notes| !notes.has((lost.job.seq(), lost.token))) {
@@ -204,7 +220,7 @@ async fn end(tx: &dyn Tx, policies: &RetryPolicies, evidence: &Evidence, lost: L
     }
 
     if let Some(crash) = notes.and_then(|notes| notes.crash)
-        && let Some(verdict) = crash.verdict(&lost, policies, tx.now())
+        && let Some(verdict) = crash.verdict(&lost, tx.now())
     {
         if end_attempt::crashed(tx, &verdict).await? != AttemptWrite::Done {
             return Ok(None);
@@ -214,12 +230,12 @@ async fn end(tx: &dyn Tx, policies: &RetryPolicies, evidence: &Evidence, lost: L
 
     let is_dead = evidence.stopped.get(worker) == Some(&true);
     let cause = if is_dead { LossCause::WorkerDied } else { LossCause::LeaseExpired };
-    Ok(fail(tx, policies, &lost, cause).await?.map(|status| lost.rescued(status, None)))
+    Ok(fail(tx, &lost, cause).await?.map(|status| lost.rescued(status, None)))
 }
 
-async fn fail(tx: &dyn Tx, policies: &RetryPolicies, lost: &Lost, cause: LossCause) -> Result<Option<Status>> {
+async fn fail(tx: &dyn Tx, lost: &Lost, cause: LossCause) -> Result<Option<Status>> {
     let Lost { job, token, ref job_type, attempts, max_attempts, started_at, .. } = *lost;
-    let policy = policies.of(job_type);
+    let policy = &lost.rules.of_type.retry;
     let attempt = attempts.saturating_add(1);
     let error = cause.error(lost.worker.as_deref());
     let earlier = if policy.by_outcome.is_empty() { Vec::new() } else { attempts::outcomes(tx, job).await? };
@@ -254,5 +270,6 @@ fn read(row: &dyn Row) -> Result<Lost> {
         started_at: row.get("started_at")?,
         scheduled_at: row.get("scheduled_at")?,
         crashes: row.get("crashes")?,
+        rules: rules_column::read(row)?,
     })
 }

@@ -95,7 +95,7 @@ pub(super) async fn mark(tx: &dyn Tx, job: JobRef) -> Result<()> {
 
 /// Stores the value of a step, enqueues its jobs and extends the lease.
 pub(crate) async fn finish(tx: &dyn Tx, step: &StepFinish) -> Result<StepWrite> {
-    let stale = heartbeat::renew(tx, std::slice::from_ref(&step.lease), step.hold).await?;
+    let stale = heartbeat::renew(tx, std::slice::from_ref(&step.lease)).await?;
     if !stale.is_empty() {
         return Ok(StepWrite::LeaseLost);
     }

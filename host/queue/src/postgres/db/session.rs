@@ -75,7 +75,7 @@ impl Session {
 
     /// Reads the clock again and updates `now`. Call this after waiting for a lock, when `now` may be out of date.
     pub(crate) async fn tick(&self) -> Result<()> {
-        self.now.set(time_of(&self.connection, self.connection.text(NOW).await?));
+        self.now.set(read_clock(&self.connection).await?);
         Ok(())
     }
 
@@ -142,6 +142,11 @@ impl Session {
     ) -> Result<Vec<T>> {
         self.connection.query(sql.0, params).await?.iter().map(read).collect()
     }
+}
+
+/// Asks the server for the time.
+pub(crate) async fn read_clock(connection: &Connection) -> Result<Timestamp> {
+    Ok(time_of(connection, connection.text(NOW).await?))
 }
 
 /// Parses the server's time, in milliseconds since 1970, and falls back to this host's clock. A test's manual clock

@@ -111,8 +111,8 @@ impl ClaimBackend for PostgresClaim<'_> {
         Ok(scan::fill(self.db, scans, free_slots).await?)
     }
 
-    async fn lease_one(&self, claim: &Claim, _job_type: &JobType, job: JobRef) -> Result<Option<Claimed>> {
-        lease::one(self.db, claim, job).await
+    async fn lease_one(&self, claim: &Claim, job_type: &JobType, job: JobRef) -> Result<Option<Claimed>> {
+        lease::one(self.db, claim, job_type, job).await
     }
 
     async fn lease_batch(&self, claim: &Claim, picks: &[Pick]) -> Result<Vec<Claimed>> {

@@ -14,14 +14,14 @@ use super::readers::{Calls, Reader};
 use super::side_lane::SideLane;
 use super::watch::Changes;
 use super::writer::{Inbox, WriterTask};
-use crate::OpenMode;
 use crate::postgres::db::connection::Connection;
 use crate::postgres::db::link::{Link, Outage};
-use crate::postgres::db::session::Shared;
+use crate::postgres::db::session::{Shared, read_clock};
 use crate::postgres::db::session_key::SessionKey;
 use crate::postgres::migrations;
 use crate::postgres::open_error::OpenError;
 use crate::postgres::options::PostgresOptions;
+use crate::{OpenMode, Timestamp};
 
 /// How many reads can run at the same time.
 const READERS: usize = 2;
@@ -37,7 +37,7 @@ const MAX_TABLE_NAME_LEN: usize = 40;
 pub(crate) struct Thread(Mutex<Option<JoinHandle<()>>>);
 
 impl Thread {
-    /// Opens the queue and starts the tasks. Blocks until the queue is open.
+    /// Opens the queue and starts the tasks. Blocks until the queue is open, and also returns the server's time.
     pub(crate) fn start(
         options: PostgresOptions,
         mode: OpenMode,
@@ -45,7 +45,7 @@ impl Thread {
         inbox: Inbox,
         calls: tokio::sync::mpsc::UnboundedReceiver<super::readers::Call>,
         changes: Changes,
-    ) -> Result<Self, OpenError> {
+    ) -> Result<(Self, Timestamp), OpenError> {
         if options.table.as_str().len() > MAX_TABLE_NAME_LEN {
             return Err(OpenError::LongName { table: options.table, max: MAX_TABLE_NAME_LEN });
         }
@@ -67,6 +67,7 @@ impl Thread {
                 migrations::migrate(&connection, mode).await?;
                 let changes = Rc::new(changes);
                 let watch = changes.clone().watch(options.clone(), outage.clone(), session_key, is_standby).await?;
+                let now = read_clock(&connection).await?;
                 let link = Link::new(options.clone(), outage.clone(), Some(connection));
                 let shared = Rc::<Shared>::default();
                 let is_read_only = mode == OpenMode::ReadOnly;
@@ -76,9 +77,10 @@ impl Thread {
                     WriterTask { inbox, link, changes: changes.clone(), shared, side_lane, is_read_only },
                     watch,
                     changes,
+                    now,
                 ))
             };
-            let (writer, watch, changes) = match tasks.await {
+            let (writer, watch, changes, now) = match tasks.await {
                 Ok(tasks) => tasks,
                 Err(error) => {
                     _ = report.send(Err(error));
@@ -86,7 +88,7 @@ impl Thread {
                 }
             };
             // Sending can't fail, because `start` is waiting for the report.
-            _ = report.send(Ok(()));
+            _ = report.send(Ok(now));
             let calls: Calls = Rc::new(tokio::sync::Mutex::new(calls));
             let reader =
                 |_| Reader::new(Link::new(options.clone(), outage.clone(), None), changes.clone()).run(calls.clone());
@@ -103,7 +105,7 @@ impl Thread {
             .name("jobq-postgres".to_owned())
             .spawn(move || LocalSet::new().block_on(&runtime, run()))?;
         match opened.recv() {
-            Ok(opened) => opened.map(|()| Self(Mutex::new(Some(thread)))),
+            Ok(opened) => opened.map(|now| (Self(Mutex::new(Some(thread))), now)),
             Err(_) => Err(OpenError::Io(std::io::Error::other("its thread panicked"))),
         }
     }

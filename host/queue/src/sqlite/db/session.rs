@@ -210,6 +210,6 @@ impl<'c> Session<'c> {
     }
 }
 
-fn read_clock(clock: Option<&ManualClock>) -> Timestamp {
+pub(crate) fn read_clock(clock: Option<&ManualClock>) -> Timestamp {
     clock.map_or_else(Timestamp::now, ManualClock::now)
 }

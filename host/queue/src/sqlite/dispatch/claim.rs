@@ -1,11 +1,15 @@
 //! Runs the [claim planner](planner) on SQLite. The claim is the only writer, so it needs no locks.
 
+use std::cell::RefCell;
+use std::collections::BTreeMap;
+
 use rusqlite::{Row, params};
 
 use super::scan::{self, ScanState};
 use crate::ops::dispatch::backend::{ClaimBackend, Scan, Survey};
 use crate::ops::dispatch::claim as planner;
 use crate::ops::dispatch::claimed::{self, claimed_columns};
+use crate::ops::lifecycle::rules_column;
 use crate::ops::set_aside::not_set_aside;
 use crate::policy::round_robin::Cursor;
 use crate::sql::{Error, Result, Sql, Tx, sql};
@@ -51,40 +55,64 @@ const READ: Sql = sql!(
 );
 
 /// Leases the job whose `seq` is `?1` to the worker `?4`, with the fencing token `?2`, until `?3`. `?5` is the current
-/// time.
-///
-/// SQLite overwrites a row of unchanged size in place, whereas any other update rewrites the whole payload. The
-/// statement therefore shrinks the `padding` column by as many bytes as a first claim adds to the row. A wrong estimate
-/// only makes the update slower.
-///
-/// The sizes come from <https://www.sqlite.org/fileformat2.html#record_format>. The token and the two times take 6
-/// bytes each. A string of more than 57 bytes takes an extra byte in the row's header, and both the worker's name and
-/// the padding can be that long.
+/// time, and `?6` the [padded](padded_rules) rules of the attempt.
 const LEASE: Sql = sql!(
     r#"
 UPDATE "jobs"
-SET status = 'running', lease = ?2, lease_until = ?3, worker = ?4, started_at = ?5,
-    progress_percent = NULL, progress_message = NULL,
-    padding = substr(padding, 1 + (3 * 6 + (octet_length(?4) + (octet_length(?4) > 57)))
-        - (octet_length(padding) > 57 AND octet_length(padding) - (3 * 6 + (octet_length(?4) + (octet_length(?4) > 57))) < 57))
+SET status = 'running', lease = ?2, lease_until = ?3, worker = ?4, started_at = ?5, rules = ?6,
+    progress_percent = NULL, progress_message = NULL
 WHERE seq = ?1 AND status IN ('pending', 'failed')"#
 );
 
+/// The number of spaces in the `rules` column of a new job.
+const PADDING: usize = 128;
+
+/// A string of more than this many bytes takes an extra byte in the row's header.
+const MAX_SHORT_STRING: usize = 57;
+
+/// Returns the text for the `rules` column, with as many spaces after it as keep the row at its size.
+///
+/// SQLite overwrites a row of unchanged size in place, whereas any other update rewrites the whole payload. The column
+/// therefore shrinks by as many bytes as a first claim adds to the row. A wrong estimate, or rules that don't fit, only
+/// make the update slower.
+///
+/// The sizes come from <https://www.sqlite.org/fileformat2.html#record_format>. The token and the two times take 6
+/// bytes each.
+fn padded_rules(claim: &Claim, job_type: &JobType) -> String {
+    let worker = claim.worker.as_str().len();
+    let added = 3 * 6 + worker + usize::from(worker > MAX_SHORT_STRING);
+    let mut width = PADDING.saturating_sub(added);
+    if width < MAX_SHORT_STRING {
+        width += 1;
+    }
+    let mut rules = rules_column::of_claim(claim, job_type.as_str());
+    rules.push_str(&" ".repeat(width.saturating_sub(rules.len())));
+    rules
+}
+
 /// Leases the due jobs that `claim` asks for, as far as pauses and limits allow.
 pub(crate) fn claim(db: &Session<'_>, claim: &Claim) -> rusqlite::Result<Claims> {
-    block_on(planner::claim(SqliteClaim { db, has_groups: false }, claim))
+    block_on(planner::claim(SqliteClaim::new(db), claim))
 }
 
 /// Tries to answer the claim by only reading, which avoids taking the write lock. Returns `None` if the claim has to
 /// write, for example because there is a job to lease.
 pub(crate) fn precheck(db: &Session<'_>, claim: &Claim) -> rusqlite::Result<Option<Claims>> {
-    block_on(planner::precheck(SqliteClaim { db, has_groups: false }, claim))
+    block_on(planner::precheck(SqliteClaim::new(db), claim))
 }
 
 struct SqliteClaim<'a, 'c> {
     db: &'a Session<'c>,
     /// Whether any waiting job, of any type, had a group when `survey` last ran. Deferred and blocked jobs don't count.
     has_groups: bool,
+    /// The [`padded_rules`] of each type that this claim has leased a job of.
+    rules: RefCell<BTreeMap<JobType, String>>,
+}
+
+impl<'a, 'c> SqliteClaim<'a, 'c> {
+    fn new(db: &'a Session<'c>) -> Self {
+        Self { db, has_groups: false, rules: RefCell::default() }
+    }
 }
 
 impl ClaimBackend for SqliteClaim<'_, '_> {
@@ -136,14 +164,17 @@ impl ClaimBackend for SqliteClaim<'_, '_> {
 
     async fn lease_one(&self, claim: &Claim, job_type: &JobType, job: JobRef) -> Result<Option<Claimed>> {
         let now = self.db.now();
-        let found = self.tx().first(READ, &[&job], |row| claimed::read(row, job_type, &claim.worker, now)).await?;
+        let found = self.tx().first(READ, &[&job], |row| claimed::read(row, job_type, claim, now)).await?;
         let Some(leased) = found else {
             claimed::cancel_unleasable(self.db, &[job]).await?;
             return Ok(None);
         };
 
         let until = now.after(claim.lease).as_millis();
-        let params = params![job.seq(), leased.lease.token, until, claim.worker.as_str(), now.as_millis()];
+        let mut rules = self.rules.borrow_mut();
+        let rules = rules.entry(job_type.clone()).or_insert_with(|| padded_rules(claim, job_type));
+        let params =
+            params![job.seq(), leased.lease.token, until, claim.worker.as_str(), now.as_millis(), rules.as_str()];
         if self.db.execute(LEASE, params)? == 0 {
             return Err(Error::skipped_by_trigger());
         }

@@ -47,9 +47,17 @@ impl Export {
 
     /// Prepares to read these columns of all rows.
     pub(crate) fn select(&self, table: &str, columns: &[String]) -> Result<Selection<'_>> {
-        let columns = columns.iter().map(|column| format!("\"{column}\"")).collect::<Vec<_>>().join(", ");
+        let columns = columns.iter().map(|column| expression(table, column)).collect::<Vec<_>>().join(", ");
         Ok(Selection(self.connection.prepare(&self.table.put_into(&format!(r#"SELECT {columns} FROM "{table}""#)))?))
     }
+}
+
+/// Returns the SQL that reads a column. The `rules` of a job are only padding unless it is running.
+fn expression(table: &str, column: &str) -> String {
+    if table == "jobs" && column == "rules" {
+        return "CASE WHEN status = 'running' THEN rtrim(rules) END".to_owned();
+    }
+    format!("\"{column}\"")
 }
 
 pub(crate) struct Selection<'a>(Statement<'a>);

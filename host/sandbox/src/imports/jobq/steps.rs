@@ -1,6 +1,6 @@
 //! The host's side of the `steps` interface: durable steps, sleeps and waits.
 
-use std::time::{Duration, SystemTime};
+use std::time::Duration;
 
 use crate::attempt::outcome::EarlyReturn;
 use crate::attempt::state::Host;
@@ -26,7 +26,7 @@ impl StepsHost for Host {
     }
 
     async fn sleep(&mut self, name: String, duration_ms: u64) -> wasmtime::Result<()> {
-        let left = self.steps.sleep(&name, duration_ms, SystemTime::now()).await;
+        let left = self.steps.sleep(&name, duration_ms).await;
         let (name, _) = self.output.secrets().redact_truncated(name, StepLimits::NAME);
         let error = match left.map(super::millis) {
             Ok(0) => return Ok(()),

@@ -9,9 +9,10 @@
 mod type_state;
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use jobq_queue::{Claim, Claimed, Claims, Exhausted, JobType, Lease, Want, WorkerName};
+use jobq_queue::{Claim, Claimed, Claims, Exhausted, JobType, Lease, RulesByType, Want, WorkerName};
 
 use self::type_state::{Backlog, Load, Ready, TypeState};
 use super::isolation::Isolation;
@@ -31,7 +32,7 @@ const MAX_RETRY_PAUSE: Duration = Duration::from_secs(5);
 const IDLE_POLL_FACTOR: u32 = 60;
 
 /// What a pool may run now.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug)]
 pub(crate) struct Capacity {
     /// The maximum number of concurrent attempts.
     pub(crate) slots: usize,
@@ -41,6 +42,8 @@ pub(crate) struct Capacity {
     /// running job.
     pub(crate) sharing: BTreeSet<JobType>,
     pub(crate) lease: Duration,
+    /// The rules that claims store with the attempts of each type.
+    pub(crate) rules: Arc<RulesByType>,
     pub(crate) poll: PollIntervals,
 }
 
@@ -442,10 +445,11 @@ impl Dispatch {
         }
     }
 
-    /// Whether the long poll could take jobs of a type that isn't served any more.
+    /// Whether the long poll could take jobs of a type that isn't served any more, or store rules from before a reload.
     fn has_outdated_long_poll(&self) -> bool {
         let is_served = |want: &Want| self.types.get(&want.job_type).is_some_and(|state| state.limit > 0);
-        matches!(&self.pending, Pending::LongPolling { claim, .. } if !claim.wants.iter().all(is_served))
+        let Pending::LongPolling { claim, .. } = &self.pending else { return false };
+        !claim.wants.iter().all(is_served) || !Arc::ptr_eq(&claim.rules, &self.capacity.rules)
     }
 
     /// Withdraws the long poll, if there is one.
@@ -500,7 +504,8 @@ impl Dispatch {
         if wants.is_empty() {
             return None;
         }
-        Some(Claim { wants, slots: free, lease: self.capacity.lease, worker: self.worker.clone() })
+        let rules = self.capacity.rules.clone();
+        Some(Claim { wants, slots: free, lease: self.capacity.lease, rules, worker: self.worker.clone() })
     }
 
     /// Unclaims waiting jobs and withdraws the long poll.

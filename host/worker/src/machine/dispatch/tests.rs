@@ -21,8 +21,14 @@ struct Pool {
 impl Pool {
     fn new(types: &[(&str, usize)]) -> Self {
         let types = types.iter().map(|(name, limit)| (job_type(name), *limit)).collect();
-        let capacity =
-            Capacity { slots: 2, types, sharing: BTreeSet::new(), lease: Duration::from_secs(15), poll: POLL };
+        let capacity = Capacity {
+            slots: 2,
+            types,
+            sharing: BTreeSet::new(),
+            lease: Duration::from_secs(15),
+            rules: Arc::default(),
+            poll: POLL,
+        };
         let now = Instant::now();
         Self { machine: Dispatch::new(WorkerName::new("w"), capacity, 2, now), now, jobs: 0 }
     }
@@ -69,6 +75,7 @@ impl Pool {
         let lease = Lease { job: JobRef::from_seq(self.jobs), token: 1, worker: WorkerName::new("w") };
         Claimed {
             lease,
+            lease_length: Duration::from_secs(15),
             id: Id::generate(),
             job_type: job_type(name),
             payload: Ok("{}".into()),
@@ -206,7 +213,14 @@ fn a_suspect_waits_for_running_jobs_longer_after_each_crash() {
 
 #[test]
 fn a_waiting_suspect_is_unclaimed_at_shutdown_or_when_its_type_is_gone() {
-    let gone = Capacity { slots: 2, types: BTreeMap::new(), sharing: BTreeSet::new(), lease: POLL.max, poll: POLL };
+    let gone = Capacity {
+        slots: 2,
+        types: BTreeMap::new(),
+        sharing: BTreeSet::new(),
+        lease: POLL.max,
+        rules: Arc::default(),
+        poll: POLL,
+    };
     for event in [Event::Stop, Event::Capacity(gone)] {
         let mut pool = Pool::clearing(2);
         pool.take(event);

@@ -1,6 +1,7 @@
 //! The invariants, checked after each claim and rescue, at intervals, and at the end of a history.
 
 use super::*;
+use jobq_queue::AttemptRules;
 
 /// How long a slot may stay free while a due job could use it.
 const MAX_IDLE_SLOT: Duration = Duration::from_millis(160);
@@ -128,7 +129,7 @@ impl World<'_> {
         let now = self.timestamp();
         // A lease with a plausible expiry in the future can't be rescued yet, because its worker might be alive.
         let may_hold = |job: &jobq_queue::Job| {
-            job.lease_until > Some(now) && job.lease_until <= Some(now.after(LEASE * reaper::MAX_LEASE_FACTOR))
+            job.lease_until > Some(now) && job.lease_until <= Some(now.after(LEASE * AttemptRules::MAX_LEASE_FACTOR))
         };
         for (name, dead) in &self.dead_workers {
             let waited = self.now.saturating_sub(dead.died_at.max(able_since));

@@ -33,7 +33,7 @@ impl World<'_> {
         let Some(process) = &mut self.daemons[daemon] else { return };
         if stale.is_some() {
             process.heartbeat.renewed(asked);
-            process.leases.renewed(leases, asked, LEASE);
+            process.leases.renewed(leases, asked);
             process.promises.extend(leases.iter().map(|lease| (key(lease), asked + LEASE)));
         }
         self.checked(daemon, stale);

@@ -16,22 +16,20 @@ use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 use fastrand::Rng;
 use jobq_memory::{LostAttempts, Table};
 use jobq_queue::{
-    AttemptRecord, AttemptWrite, Backoff, Claim, Claimed, Claims, DropSteps, Due, Group, Id, JobType, Lease, NewJob,
-    Outcome, PauseScope, Payload, Receipt, Rescued, RetryPolicies, RetryPolicy, StaleLease, Status, Timestamp, Tries,
-    WorkerName,
+    AttemptRecord, AttemptWrite, Claim, Claimed, Claims, DropSteps, Due, Group, Id, JobType, Lease, NewJob, Outcome,
+    PauseScope, Payload, Receipt, Rescued, RetryPolicies, StaleLease, Status, Timestamp, Tries, WorkerName,
 };
 use jobq_sandbox::GuestOutcome as End;
 
 use self::steps::ActualStep;
 use self::store::{Call, Reply};
 use super::daemon::{Daemon, Guest, GuestSteps, Key, LEASE, Stopping, job_type, key};
-use super::script::{Gate, Input, Job, Script, TYPES};
+use super::script::{Gate, Input, Job, Script, TYPES, retry_policy};
 use crate::JobTypeOptions;
 use crate::attempt::end::{AttemptEnd, decide};
 use crate::machine::dispatch::{Action, Dispatch, Event};
 use crate::machine::leases::Start;
 use crate::machine::shutdown::{Action as StopAction, Event as StopEvent, Shutdown};
-use crate::maintenance::reaper;
 
 /// How long the checks for idle slots and late rescues are suspended after a fault.
 const RECOVERY: Duration = Duration::from_secs(6);
@@ -166,8 +164,7 @@ impl<'s> World<'s> {
     }
 
     fn new(script: &'s Script, verbose: bool) -> Self {
-        let backoff = Backoff { base: Duration::from_millis(100), max: Duration::from_secs(1), jitter: 0.0 };
-        let policy = RetryPolicy { backoff, ..RetryPolicy::default() };
+        let policy = retry_policy();
         let mut table = Table::default();
         table.set_limits(&TYPES.each_ref().map(|kind| (job_type(kind.name), kind.limits())), Timestamp::from_millis(0));
         Self {

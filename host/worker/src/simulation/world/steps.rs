@@ -96,7 +96,7 @@ impl World<'_> {
             }
             StepOperation::Finish => {
                 let value = bytes(lease.token);
-                let finish = StepFinish { lease: lease.clone(), name, value, hold: LEASE, follow_ups: Vec::new() };
+                let finish = StepFinish { lease: lease.clone(), name, value, follow_ups: Vec::new() };
                 let written = self.table.finish_step(finish, now).unwrap();
                 if written == StepWrite::Done {
                     self.check_recorded(lease, *step)?;
@@ -149,7 +149,7 @@ impl World<'_> {
                 let cache = guest.steps.cache.get_or_insert_default();
                 cache.finished(&name(call.step), 8);
                 guest.steps.at += 1;
-                process.leases.renewed(std::slice::from_ref(&call.lease), asked, LEASE);
+                process.leases.renewed(std::slice::from_ref(&call.lease), asked);
                 process.promises.insert(key, asked + LEASE);
                 self.advance_steps(daemon, key)
             }

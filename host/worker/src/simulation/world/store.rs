@@ -97,7 +97,7 @@ impl World<'_> {
                 (Reply::Claim(number, asked, fate.deliver(claims)), false)
             }
             Call::Renew(leases) => {
-                let stale = if runs { Some(self.table.renew(&leases, LEASE, now)) } else { None };
+                let stale = if runs { Some(self.table.renew(&leases, now)) } else { None };
                 (Reply::Renew(asked, leases, fate.deliver(stale)), false)
             }
             Call::StaleLease(leases) => {
@@ -157,13 +157,9 @@ impl World<'_> {
             let notes = of_dead.or_else(|| living.get(&lease.worker).copied());
             notes.is_none_or(|notes| notes.contains(&key(lease)))
         };
-        let gone = LostAttempts {
-            dead: &dead,
-            crashes: &[],
-            max_lease: rescues_expired.then_some(LEASE * reaper::MAX_LEASE_FACTOR),
-            limit: usize::MAX,
-        };
-        let rescued = self.table.rescue(&self.policies, gone, has_started, || 0.5, now);
+        let gone =
+            LostAttempts { dead: &dead, crashes: &[], expired_by: rescues_expired.then_some(now), limit: usize::MAX };
+        let rescued = self.table.rescue(gone, has_started, || 0.5, now);
         for job in &rescued {
             let Some(row) = self.table.find(&job.id) else { continue };
             let had_started = self.started.contains(&(row.reference, row.lease));

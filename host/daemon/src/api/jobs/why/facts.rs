@@ -53,6 +53,6 @@ impl Facts {
         let latest = store.summaries(Filter { limit: SAMPLED, ..all_running }).await?.jobs;
 
         let daemons = daemons::running(store).await?;
-        Ok(Self { now: Timestamp::now(), job, parents, wait, obstacle, daemons, concurrency, running, latest })
+        Ok(Self { now: store.now(), job, parents, wait, obstacle, daemons, concurrency, running, latest })
     }
 }

@@ -1,0 +1,57 @@
+//! Reads the attempts that are running on any worker, and gives rules to those that began before an upgrade.
+
+use std::time::Duration;
+
+use super::rules_column;
+use crate::ops::indexes::from_index;
+use crate::ops::set_aside;
+use crate::sql::{Result, Row, Sql, Tx, sql};
+use crate::{JobRef, Lease, RulesByType, RunningAttempt, Timestamp, WorkerName};
+
+const ALL: Sql =
+    sql!("SELECT seq, lease, worker, started_at, timeout_ms, rules", from_index!(running), "AND worker IS NOT NULL");
+
+/// Finds the attempts that still have the provisional rules from the migration that added the column.
+const PROVISIONAL: Sql = sql!("SELECT seq, type", from_index!(running), "AND rules LIKE '%provisional\":true%'");
+
+/// Replaces the rules of the job `$1` with `$2`, unless another daemon or a new claim has replaced them already.
+const ADOPT: Sql = sql!(r#"UPDATE "jobs" SET rules = $2 WHERE seq = $1 AND rules LIKE '%provisional":true%'"#);
+
+pub(crate) async fn all(tx: &dyn Tx) -> Result<Vec<RunningAttempt>> {
+    let mut attempts = tx.all(ALL, &[], |row| read(row, tx.now())).await?;
+    attempts.sort_by_key(|attempt| attempt.lease.job);
+    Ok(attempts)
+}
+
+fn read(row: &dyn Row, now: Timestamp) -> Result<RunningAttempt> {
+    let worker = WorkerName::new(row.get::<String>("worker")?);
+    let lease = Lease { job: row.get("seq")?, token: row.get("lease")?, worker };
+    let started_at = row.get::<Option<Timestamp>>("started_at")?.unwrap_or(now);
+    let is_overdue = rules_column::read(row)?.is_overdue(started_at, row.get("timeout_ms")?, now);
+    Ok(RunningAttempt { lease, is_overdue })
+}
+
+/// An attempt with provisional rules, and the text of the rules that it is to get.
+pub(crate) struct Adoption {
+    job: JobRef,
+    rules: String,
+}
+
+/// Finds the attempts with provisional rules whose type is in `rules`.
+pub(crate) async fn to_adopt(tx: &dyn Tx, lease: Duration, rules: &RulesByType) -> Result<Vec<Adoption>> {
+    let found = tx.all(PROVISIONAL, &[], |row| Ok((row.get("seq")?, row.get::<String>("type")?))).await?;
+    let mut adoptions = Vec::new();
+    for (job, job_type) in found {
+        if let Some(of_type) = rules.get(job_type.as_str()) {
+            adoptions.push(Adoption { job, rules: rules_column::encode(lease, of_type) });
+        }
+    }
+    Ok(adoptions)
+}
+
+pub(crate) async fn adopt(tx: &dyn Tx, adoptions: &[Adoption]) -> Result<()> {
+    for Adoption { job, rules } in adoptions {
+        set_aside::one(tx, "store its rules", *job, tx.execute(ADOPT, &[job, rules])).await?;
+    }
+    Ok(())
+}
