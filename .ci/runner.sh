@@ -149,6 +149,7 @@ install_test_tools() {
     [[ -e $settings ]] || as_root tee "$settings" <<<"create_main_cluster = false" >/dev/null
     apt_install --no-install-recommends postgresql pgbouncer
   fi
+  compgen -G '/usr/lib/*/faketime' >/dev/null || apt_install libfaketime
   command -v sqlite3 >/dev/null || apt_install sqlite3
   command -v openssl >/dev/null || apt_install openssl
   command -v ps >/dev/null || apt_install procps

@@ -41,6 +41,7 @@ fn main() -> std::process::ExitCode {
         ("server::events", &[Sqlite, Postgres]),
         ("server::health", &[Sqlite, Postgres]),
         ("server::idempotency", &[Sqlite, Postgres]),
+        ("server::mixed_settings", &[Sqlite, Postgres]),
         ("server::reads", &[Sqlite, Postgres]),
         ("server::responses", &[Sqlite, Postgres]),
         ("server::scope", &[Sqlite, Postgres]),
@@ -50,5 +51,6 @@ fn main() -> std::process::ExitCode {
         ("server::work_steps", &[Sqlite, Postgres]),
         ("server::work_waits", &[Sqlite, Postgres]),
         ("server::writes", &[Sqlite, Postgres]),
+        ("server::wrong_clock", &[Postgres]),
     ])
 }

@@ -94,7 +94,11 @@ fn an_external_type_can_be_granted_the_results_of_its_parents() {
     served.reload(
         "[worker]\nlease = '5m'\n[jobs.invoice]\nhandler = 'external'\ntimeout = '5m'\nread_results = ['invoice']",
     );
-    assert_eq!(step(&served, "wait-for-jobs", &lease, &wait)["jobs"][0]["result"], "7");
+
+    // The running attempt keeps the rules of its claim.
+    served.report("step/wait-for-jobs", &lease, &wait).problem(400, "bad_request");
+    served.done("snooze", &lease, &json!({ "for_ms": 0 }));
+    assert_eq!(step(&served, "wait-for-jobs", &served.lease(), &wait)["jobs"][0]["result"], "7");
 }
 
 #[test]

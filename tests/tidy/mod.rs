@@ -1,5 +1,6 @@
 //! Rules about the sources that the compiler does not enforce.
 
+mod clocks;
 mod cycles;
 mod layers;
 mod style;

@@ -12,7 +12,7 @@ use jobq_queue::{
 };
 
 use crate::model::backend::{self, Application};
-use crate::store::{DAY, HOUR, Queue, claim, failure, job, job_type, keyed, policies, receipt};
+use crate::store::{DAY, EXPIRED, HOUR, Queue, claim, failure, job, job_type, keyed, policies, receipt};
 
 /// What a trigger does, on SQLite and on PostgreSQL.
 type Fault = (&'static str, &'static str);
@@ -143,13 +143,12 @@ async fn other_leases_are_renewed_and_rescued() {
         let progress =
             leases.clone().map(|lease| Progress { lease, lines: Vec::new(), progress: Some((5, "on".into())) });
         store.save_progress(progress.collect()).await.unwrap();
-        assert!(store.renew(leases.collect(), DAY).await.unwrap().is_empty());
+        it.wait(HOUR / 2).await;
+        assert!(store.renew(leases.collect()).await.unwrap().is_empty());
         assert_eq!(it.set_aside().await, 1, "{fault:?}");
-        assert_eq!(it.queue.job(&running[1].id).await.lease_until, Some(it.clock.now().after(DAY)));
+        assert_eq!(it.queue.job(&running[1].id).await.lease_until, Some(it.clock.now().after(HOUR)));
         it.wait(2 * DAY).await;
-        let rescue = async || {
-            store.rescue(policies(), Some(9 * DAY), 9).await.unwrap().into_iter().map(|job| job.id).collect::<Vec<_>>()
-        };
+        let rescue = async || store.rescue(EXPIRED, 9).await.unwrap().into_iter().map(|job| job.id).collect::<Vec<_>>();
         assert_eq!((rescue().await, it.set_aside().await), (vec![running[1].id.clone()], 1), "{fault:?}");
         it.cure().await;
         assert_eq!(rescue().await, [bad().id]);
@@ -303,7 +302,7 @@ async fn a_trigger_may_skip_an_update_that_changes_nothing() {
         let job = NewJob { on_duplicate: OnDuplicate::Replace { max_wait: None }, tags, start_within, ..keyed("key") };
         let id = store.enqueue(vec![job]).await.unwrap()[0].id().clone();
         store.edit(&id, Edit { priority: Some(0), ..Edit::default() }).await.unwrap();
-        assert!(store.renew(vec![running.lease.clone(); 2], DAY).await.unwrap().is_empty());
+        assert!(store.renew(vec![running.lease.clone(); 2]).await.unwrap().is_empty());
     }
     assert_eq!(it.set_aside().await, 0);
 }

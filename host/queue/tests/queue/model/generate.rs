@@ -14,6 +14,7 @@ use proptest::sample::select;
 use proptest::strategy::{Union, ValueTree};
 use proptest::test_runner::{Config, RngSeed, TestRunner};
 
+use super::daemons::DAEMONS;
 use super::operation::{Bulk, Condition, Limit, MINUTE, Operation, Pick, Route, Spec, When, Work};
 
 pub(super) fn history(seed: u64) -> Vec<Operation> {
@@ -107,7 +108,7 @@ fn spec(swarm: &mut Swarm, types: usize) -> BoxedStrategy<Spec> {
 }
 
 fn claim() -> BoxedStrategy<Operation> {
-    (0..2_u8, 0..4_usize, [0..4_usize, 0..4_usize], 0..2_usize)
+    (0..DAEMONS, 0..4_usize, [0..4_usize, 0..4_usize], 0..2_usize)
         .prop_map(|(worker, slots, per_type, ahead)| Operation::Claim { worker, slots, per_type, ahead })
         .boxed()
 }
@@ -171,12 +172,13 @@ fn manual_changes() -> [Weighted<Operation>; 4] {
     [(3, pick().prop_map(Operation::Cancel).boxed()), (5, retry.boxed()), (1, edit.boxed()), (2, bulk.boxed())]
 }
 
-fn maintenance() -> [Weighted<Operation>; 6] {
+fn maintenance() -> [Weighted<Operation>; 7] {
     let retention = || of(select(vec![0, 5]));
     [
         (3, select(vec![1, 3, 10, 1440, 11_000, -3, -1440]).prop_map(Operation::Clock).boxed()),
         (2, any::<bool>().prop_map(|by_type| Operation::Expire { by_type }).boxed()),
-        (1, Just(Operation::Rescue).boxed()),
+        (3, (0..DAEMONS).prop_map(|daemon| Operation::Rescue { daemon }).boxed()),
+        (1, (0..DAEMONS, 0..DAEMONS).prop_map(|(daemon, settings)| Operation::Reload { daemon, settings }).boxed()),
         (1, [retention(), retention(), retention()].prop_map(Operation::Prune).boxed()),
         (1, Just(Operation::AdvanceHook).boxed()),
         (1, Just(Operation::Inspect).boxed()),

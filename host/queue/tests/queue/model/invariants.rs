@@ -10,7 +10,7 @@ use jobq_queue::{
     Retention, Status, StepRecord, Timestamp, TypeLimits,
 };
 
-use super::operation::{LEASE, START_WITHIN, Work};
+use super::operation::{START_WITHIN, Work};
 use super::stop::{Checked, ensure};
 use super::waits::Waits;
 
@@ -189,8 +189,6 @@ impl Oracle {
             }
             Fact::Rescued(ids) => {
                 for old in ids.iter().map(|id| find(before, id).unwrap()) {
-                    let until = old.lease_until.unwrap();
-                    ensure!(until <= now || until > now.after(LEASE), "I3: {} lost a valid lease", old.id);
                     self.known.get_mut(&old.id).unwrap().ended.push(old.lease);
                 }
             }

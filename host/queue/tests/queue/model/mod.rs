@@ -6,6 +6,7 @@
 //! `JOBQ_MODEL_SEEDS=7` replays one seed, and `JOBQ_MODEL_SEEDS=0..10000` runs a range.
 
 pub(crate) mod backend;
+mod daemons;
 mod generate;
 mod invariants;
 mod liveness;

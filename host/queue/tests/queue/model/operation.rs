@@ -8,10 +8,6 @@ use jobq_queue::{Due, Next, Outcome, Quota, Rate, Status, Timestamp};
 pub(super) const TYPES: [&str; 2] = ["work", "mail"];
 pub(super) const MINUTE: Duration = Duration::from_secs(60);
 
-/// The clock moves in whole minutes plus a few milliseconds, so a lease of 2.5 minutes is never close to expiring. A
-/// close call would make runs differ, because a rescue allows for the real time that it waited for the database.
-pub(super) const LEASE: Duration = Duration::from_secs(150);
-
 /// The start deadline of every job and type that has one.
 pub(super) const START_WITHIN: Duration = Duration::from_secs(330);
 
@@ -95,7 +91,14 @@ pub(super) enum Operation {
     Expire {
         by_type: bool,
     },
-    Rescue,
+    Rescue {
+        daemon: u8,
+    },
+    /// A daemon loads other settings.
+    Reload {
+        daemon: u8,
+        settings: u8,
+    },
     /// The retention of completed, cancelled and dead jobs in minutes.
     Prune([Option<u32>; 3]),
     Activate {

@@ -7,16 +7,17 @@ use std::time::Duration;
 
 use jobq_harness::Backend;
 use jobq_queue::{
-    AttemptFailure, AttemptWrite, Cancelled, Claim, Claimed, Claims, Dependency, Digest, DropSteps, Edit, Edited,
-    Filter, Group, HookAdvance, HookState, Id, Job, JobRef, JobType, Key, KeyedResponse, ManualClock, NewJob,
-    OnDuplicate, PauseScope, Payload, Progress, Receipt, Recipient, RequestKey, Retention, Retried, ScheduleSpec,
-    Signal, Status, StepBegin, StepFinish, StepWait, StepWrite, Store, StoreError, Tags, Tick, Ticked, Timestamp,
-    TrialAttempt, TrialRules, TypeLimits, WaitCondition, WaitReply, Want, WorkerName,
+    AttemptFailure, AttemptWrite, Cancelled, Claimed, Claims, Dependency, Digest, DropSteps, Edit, Edited, Filter,
+    Group, HookAdvance, HookState, Id, Job, JobRef, JobType, Key, KeyedResponse, ManualClock, NewJob, OnDuplicate,
+    PauseScope, Payload, Progress, Receipt, Recipient, RequestKey, Retention, Retried, ScheduleSpec, Signal, Status,
+    StepBegin, StepFinish, StepWait, StepWrite, Store, StoreError, Tags, Tick, Ticked, Timestamp, TrialAttempt,
+    TrialRules, TypeLimits, WaitCondition, WaitReply, Want,
 };
 
 use super::backend::{self, Application};
+use super::daemons::Daemons;
 use super::invariants::{Fact, Oracle};
-use super::operation::{Bulk, Condition, LEASE, MINUTE, Operation, Pick, Route, START_WITHIN, Spec, TYPES, Work};
+use super::operation::{Bulk, Condition, MINUTE, Operation, Pick, Route, START_WITHIN, Spec, TYPES, Work};
 use super::reads;
 use super::stop::{Checked, Stop, ensure};
 use crate::store::{job_type, line, policies, receipt};
@@ -28,6 +29,7 @@ pub(super) struct Run {
     pub(super) store: Arc<dyn Store>,
     pub(super) clock: ManualClock,
     pub(super) oracle: Oracle,
+    daemons: Daemons,
     application: Application,
     /// The number of ids and payloads that have been generated.
     serial: usize,
@@ -47,7 +49,8 @@ impl Run {
         let (store, application) = backend::open(backend, clock.clone()).await;
         let (oracle, leases, lines) = Default::default();
         let (versions, ids) = Default::default();
-        let mut run = Self { store, clock, oracle, application, serial: 0, leases, versions, ids, lines };
+        let daemons = Daemons::new();
+        let mut run = Self { store, clock, oracle, daemons, application, serial: 0, leases, versions, ids, lines };
         let result = run.all(history).await;
         run.store.close().await;
         run.application.drop_queue().await;
@@ -82,6 +85,7 @@ impl Run {
         let changed: Vec<&Job> = jobs.iter().filter(|job| self.oracle.job(&job.id) != Some(job)).collect();
         changed.into_iter().for_each(|job| self.note(job));
         self.note(&jobs.iter().map(|job| job.id.as_str()).collect::<Vec<_>>().join(" "));
+        self.daemons.check_leases(&fact, &jobs, self.clock.now())?;
         self.oracle.check(&fact, jobs, self.clock.now())?;
         Ok(fact)
     }
@@ -126,8 +130,7 @@ impl Run {
             Operation::Claim { worker, slots, per_type, ahead } => {
                 let wants =
                     (0..TYPES.len()).map(|index| Want { job_type: named(index), slots: per_type[index], ahead });
-                let worker = WorkerName::new(format!("worker{worker}"));
-                let claims = store.claim(Claim { wants: wants.collect(), slots, lease: LEASE, worker }).await?;
+                let claims = store.claim(self.daemons.claim(worker, wants.collect(), slots)).await?;
                 return Ok(self.claimed(claims));
             }
             Operation::Work { lease, is_valid, ref work } => return self.work(lease, is_valid, work).await,
@@ -171,10 +174,8 @@ impl Run {
                 let expired = store.expire(deadlines, 999).await?;
                 return Ok(Fact::Expired(self.noted(expired.into_iter().map(|job| job.id).collect())));
             }
-            Operation::Rescue => {
-                let rescued = self.noted(store.rescue(policies(), Some(2 * LEASE), 999).await?);
-                return Ok(Fact::Rescued(rescued.into_iter().map(|job| job.id).collect()));
-            }
+            Operation::Rescue { daemon } => return self.rescue(daemon).await,
+            Operation::Reload { daemon, settings } => self.daemons.reload(daemon, settings),
             Operation::Prune(minutes) => return self.prune(minutes).await,
             Operation::Activate { job_type, version } => {
                 self.versions.insert(named(job_type), Digest([version; 32]));
@@ -210,6 +211,20 @@ impl Run {
             Operation::Inspect => self.inspect().await?,
         }
         Ok(Fact::Nothing)
+    }
+
+    /// Does what a daemon's reaper does: looks for overdue attempts, and rescues the lost ones.
+    async fn rescue(&mut self, daemon: u8) -> Checked<Fact> {
+        let store = self.store.clone();
+        let now = self.clock.now();
+        let attempts = self.noted(store.running_attempts().await?);
+        self.daemons.check_deadlines(&attempts, self.oracle.jobs(), now)?;
+
+        let asked = Daemons::time_of(daemon, now);
+        let rescued = self.noted(store.rescue(Some(asked), 999).await?);
+        let after = store.list(Filter::default()).await?.jobs;
+        self.daemons.check_rescue(self.oracle.jobs(), &after, asked, now)?;
+        Ok(Fact::Rescued(rescued.into_iter().map(|job| job.id).collect()))
     }
 
     async fn inspect(&mut self) -> Checked {
@@ -317,7 +332,7 @@ impl Run {
                 let progress = Some((50, "half".to_owned()));
                 store.save_progress(vec![Progress { lease: lease.clone(), lines: vec![line("hi")], progress }]).await?;
                 self.note(&store.lease_states(vec![lease.clone()]).await?);
-                self.noted(store.renew(vec![lease], LEASE).await?).is_empty()
+                self.noted(store.renew(vec![lease]).await?).is_empty()
             }
             Work::Step { name, finishes, follow_ups: ref specs } => {
                 let is_written = self.begin_step(&job, name).await? == StepWrite::Done;
@@ -327,7 +342,7 @@ impl Run {
                     let stored = store.steps(&job.id).await?;
                     let is_first = stored.iter().any(|step| step.name == name && step.finished_at.is_none());
                     let jobs = self.new_jobs(specs, false);
-                    let finish = StepFinish { lease, name, value, hold: LEASE, follow_ups: jobs.clone() };
+                    let finish = StepFinish { lease, name, value, follow_ups: jobs.clone() };
                     if self.noted(unless_cycle(store.finish_step(finish).await)?).is_none() {
                         let work = Work::Step { name: 0, finishes: false, follow_ups: Vec::new() };
                         return Ok(Fact::Worked { job: Box::new(job), work, is_written, follow_ups });

@@ -1,7 +1,7 @@
 //! Locks of other transactions delay only the calls that need them.
 
 use std::sync::Arc;
-use std::time::Duration;
+use std::time::{Duration, SystemTime};
 
 use jobq_harness::TIMEOUT;
 use jobq_harness::postgres::Server;
@@ -91,7 +91,7 @@ async fn retried_parent(queue: &Queue, child: NewJob) -> (Id, Id) {
 async fn run_another_job(queue: &Queue) {
     queue.add(job("other")).await;
     let claimed = queue.store.claim(claim("other", 1)).await.unwrap().jobs.remove(0);
-    assert_eq!(queue.store.renew(vec![claimed.lease.clone()], DAY).await.unwrap(), []);
+    assert_eq!(queue.store.renew(vec![claimed.lease.clone()]).await.unwrap(), []);
     assert_eq!(queue.store.complete(receipt(&claimed), "1".into(), vec![]).await.unwrap(), AttemptWrite::Done);
 }
 
@@ -118,14 +118,16 @@ async fn a_locked_job_delays_no_heartbeat_and_catches_up() {
     let jobs = [queue.running().await, queue.running().await];
     let locked = &jobs[0].id;
     let free = &jobs[1].id;
+    let now = Timestamp::now();
+    application.execute("UPDATE jobs SET lease_until = $1", &[&SystemTime::from(now)]).await.unwrap();
     lock(&application, locked).await;
     let leases = jobs.each_ref().map(|job| job.lease.clone());
     let progress = leases.clone().map(|lease| Progress { lease, lines: vec![line("hello")], progress: None });
     queue.store.save_progress(progress.into()).await.unwrap();
-    assert_eq!(queue.store.renew(leases.into(), 2 * DAY).await.unwrap(), []);
+    assert_eq!(queue.store.renew(leases.into()).await.unwrap(), []);
 
     let is_updated = async |id| {
-        queue.job(id).await.lease_until > Some(Timestamp::now().after(DAY))
+        queue.job(id).await.lease_until > Some(now)
             && queue.store.logs(id, LogCursor::default()).await.unwrap().lines.len() == 1
     };
     assert!(is_updated(free).await && !is_updated(locked).await);

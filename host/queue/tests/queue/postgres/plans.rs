@@ -14,7 +14,7 @@ use jobq_queue::{
 
 use super::external::connect;
 use super::options_at;
-use crate::store::{DAY, HOUR, claim, failure, job, job_type, keyed, policies, receipt};
+use crate::store::{DAY, EXPIRED, HOUR, claim, failure, job, job_type, keyed, policies, receipt};
 
 /// Server options that log the plan of every statement.
 const EXPLAIN: &str = "-c session_preload_libraries=auto_explain -c auto_explain.log_min_duration=0 \
@@ -82,7 +82,7 @@ pub(super) async fn run_every_operation(store: &PostgresStore) {
     let added = store.enqueue(jobs).await.unwrap();
     store.enqueue(vec![keyed("k"), NewJob { due: Due::In(HOUR), ..job("work") }]).await.unwrap();
     let claimed = store.claim(claim("work", 7)).await.unwrap().jobs;
-    store.renew(claimed.iter().map(|job| job.lease.clone()).collect(), HOUR).await.unwrap();
+    store.renew(claimed.iter().map(|job| job.lease.clone()).collect()).await.unwrap();
     store.complete(receipt(&claimed[0]), "done".into(), vec![]).await.unwrap();
     store.complete(receipt(&claimed[1]), "done".into(), vec![job("work")]).await.unwrap();
     store.fail(receipt(&claimed[2]), failure(Next::Retry(Duration::ZERO))).await.unwrap();
@@ -95,7 +95,7 @@ pub(super) async fn run_every_operation(store: &PostgresStore) {
     store.edit(&claimed[3].id, Edit { priority: Some(5), ..Edit::default() }).await.unwrap();
     store.waits(&claimed[4].id).await.unwrap();
     store.cancel(&claimed[4].id).await.unwrap();
-    store.rescue(policies(), Some(DAY), 9).await.unwrap();
+    store.rescue(EXPIRED, 9).await.unwrap();
     store.expire([(job_type("late"), HOUR)].into(), 9).await.unwrap();
     store.prune(Retention { completed: Some(HOUR), ..Retention::default() }, 9).await.unwrap();
     store.pause(PauseScope::Type(job_type("work")), None, None).await.unwrap();

@@ -1,9 +1,7 @@
 //! Several daemons on one queue.
 
 use std::collections::BTreeSet;
-use std::future::poll_fn;
 use std::sync::Arc;
-use std::task::Poll;
 use std::thread;
 use std::time::Duration;
 
@@ -15,7 +13,7 @@ use jobq_queue::{
 use super::external::connect;
 use super::{options, url};
 use crate::store::limits::max_running;
-use crate::store::{DAY, HOUR, VOID_LEASE, claim, job, job_type, keyed, policies, receipt, schedules};
+use crate::store::{EXPIRED, VOID_LEASE, claim, job, job_type, keyed, receipt, schedules};
 
 /// Opens the same queue `count` times concurrently.
 pub(super) fn open(options: &PostgresOptions, count: usize) -> Vec<Arc<dyn Store>> {
@@ -177,32 +175,15 @@ async fn changes_are_reported_until_an_application_has_committed_its_insert() {
 }
 
 #[test]
-async fn a_lease_that_expires_while_a_rescue_waits_for_the_server_may_still_be_renewed() {
-    let options = options();
-    let stores = open(&options, 2);
-    stores[0].enqueue(vec![job("work")]).await.unwrap();
-    assert_eq!(stores[0].claim(claim_by(0, 1)).await.unwrap().jobs.len(), 1);
-
-    let mut rescue = stores[1].rescue(policies(), Some(DAY), 9);
-    assert!(poll_fn(|context| Poll::Ready(rescue.as_mut().poll(context).is_pending())).await);
-    // The sleeps are needed because times are rounded to milliseconds.
-    let expire = "SELECT pg_sleep(0.01); UPDATE queue.jobs SET lease_until = clock_timestamp(); SELECT pg_sleep(0.01)";
-    let admin = connect(url(), "jobq").await;
-    admin.batch_execute(&expire.replace("queue.", &format!("{}.", options.schema))).await.unwrap();
-    assert_eq!(rescue.await.unwrap(), []);
-    assert_eq!(stores[1].rescue(policies(), Some(DAY), 9).await.unwrap().len(), 1);
-}
-
-#[test]
 async fn a_lease_of_another_daemon_is_stale_once_it_was_rescued() {
     let stores = open(&options(), 2);
     stores[0].enqueue(vec![job("work")]).await.unwrap();
     let claim = Claim { lease: VOID_LEASE, ..claim_by(0, 1) };
     let lost: Claimed = stores[0].claim(claim).await.unwrap().jobs.remove(0);
-    let rescued = stores[1].rescue(policies(), Some(DAY), 9).await.unwrap();
+    let rescued = stores[1].rescue(EXPIRED, 9).await.unwrap();
     assert_eq!(rescued.len(), 1);
     let again = stores[1].claim(claim_by(1, 1)).await.unwrap().jobs.remove(0);
     assert_eq!((&again.id, again.attempt), (&lost.id, 2));
-    assert_eq!(stores[0].renew(vec![lost.lease.clone()], HOUR).await.unwrap().len(), 1);
-    assert_eq!(stores[1].renew(vec![again.lease], HOUR).await.unwrap(), []);
+    assert_eq!(stores[0].renew(vec![lost.lease.clone()]).await.unwrap().len(), 1);
+    assert_eq!(stores[1].renew(vec![again.lease]).await.unwrap(), []);
 }

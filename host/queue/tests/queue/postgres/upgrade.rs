@@ -13,6 +13,7 @@ use super::plans::run_every_operation;
 use super::{options, url};
 use crate::schema_outline;
 use crate::store::job;
+use crate::store::rules::check_attempt_from_before_the_upgrade;
 
 /// Describes every object in the schema `$1`, with one row for each.
 const DEFINITIONS: &str = "
@@ -274,4 +275,13 @@ async fn the_printed_sql_brings_an_older_queue_up_to_date() {
     admin.batch_execute(&format!("DELETE FROM {}.jobs", options.schema)).await.unwrap();
     let store = PostgresStore::open(options, OpenMode::Existing).unwrap();
     run_every_operation(&store).await;
+}
+
+#[test]
+async fn a_running_attempt_gets_the_rules_of_the_first_daemon_that_has_its_type() {
+    for has_type in [true, false] {
+        let (options, admin) = queue_of_0_1_0().await;
+        admin.batch_execute("UPDATE jobs SET lease_until = 'epoch' WHERE status = 'running'").await.unwrap();
+        check_attempt_from_before_the_upgrade(&open(&options).unwrap(), has_type).await;
+    }
 }

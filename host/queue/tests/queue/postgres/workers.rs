@@ -10,7 +10,7 @@ use jobq_queue::postgres::PostgresOptions;
 use jobq_queue::{Claim, Claimed, NewJob, Rescued, Status, Store, WorkerName};
 
 use super::{options, sharing};
-use crate::store::{DAY, claim, job, policies};
+use crate::store::{EXPIRED, claim, job};
 
 /// Registers a worker and lets it claim `jobs` jobs, with leases of an hour.
 async fn working(store: &dyn Store, name: &str, jobs: usize) -> Vec<Claimed> {
@@ -23,7 +23,7 @@ async fn working(store: &dyn Store, name: &str, jobs: usize) -> Vec<Claimed> {
 }
 
 async fn rescue(store: &dyn Store, limit: usize) -> Vec<Rescued> {
-    store.rescue(policies(), Some(DAY), limit).await.unwrap()
+    store.rescue(EXPIRED, limit).await.unwrap()
 }
 
 /// Returns the number of worker files that the queue has.

@@ -301,7 +301,7 @@ async fn a_running_job_without_lease_until_is_rescued() {
     let file = File::new();
     let store = file.store();
     file.external().execute("INSERT INTO jobs (type, status) VALUES ('work', 'running')", []).unwrap();
-    let rescued = store.rescue(crate::store::policies(), Some(crate::store::DAY), 9).await.unwrap();
+    let rescued = store.rescue(crate::store::EXPIRED, 9).await.unwrap();
     assert_eq!(rescued.iter().map(|job| job.status).collect::<Vec<_>>(), [Status::Failed]);
 }
 
@@ -319,7 +319,7 @@ async fn invalid_values_in_the_columns_of_jobq_harm_only_their_own_job() {
     let odd = store.find(&Id::parse("odd").unwrap()).await.unwrap().unwrap();
     assert_eq!(odd.progress, Some((100, String::new())));
     assert_eq!(store.list(Filter { limit: 9, ..Filter::default() }).await.unwrap().jobs.len(), 2);
-    let rescued = store.rescue(crate::store::policies(), Some(crate::store::DAY), 9).await.unwrap();
+    let rescued = store.rescue(crate::store::EXPIRED, 9).await.unwrap();
     assert_eq!(rescued.iter().map(|job| job.id.as_str()).collect::<Vec<_>>(), ["odd"]);
     let claimed = store.claim(claim("work", 9)).await.unwrap().jobs.remove(0);
     assert_eq!(claimed.id.as_str(), "sound");

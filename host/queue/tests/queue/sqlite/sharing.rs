@@ -181,7 +181,7 @@ async fn a_large_log_is_not_written_back_by_the_thread_that_renews_leases() {
     reader.execute_batch("COMMIT").unwrap();
     let renewals = async {
         while pages_left(&other) > 1000 {
-            assert!(store.renew(vec![claimed.lease.clone()], Duration::from_secs(15)).await.unwrap().is_empty());
+            assert!(store.renew(vec![claimed.lease.clone()]).await.unwrap().is_empty());
             tokio::time::sleep(Duration::from_millis(50)).await;
         }
     };

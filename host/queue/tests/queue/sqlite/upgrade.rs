@@ -10,6 +10,7 @@ use jobq_queue::{Id, Outcome};
 use super::File;
 use crate::schema_outline;
 use crate::store::job;
+use crate::store::rules::check_attempt_from_before_the_upgrade;
 
 /// Lists the tables, each followed by its columns, indexes and triggers.
 const OUTLINE: &str = r#"
@@ -171,4 +172,13 @@ fn the_upgrade_waits_until_older_daemons_have_stopped() {
     execute(&file, "DELETE FROM jobs__daemons");
     drop(file.store());
     assert!(number(&file, "SELECT version FROM jobq_queues") > 23);
+}
+
+#[test]
+async fn a_running_attempt_gets_the_rules_of_the_first_daemon_that_has_its_type() {
+    for has_type in [true, false] {
+        let file = queue_of_0_1_0();
+        execute(&file, "UPDATE jobs SET lease_until = 0 WHERE status = 'running'");
+        check_attempt_from_before_the_upgrade(&*file.store(), has_type).await;
+    }
 }

@@ -11,7 +11,7 @@ use jobq_queue::sqlite::{OpenMode, QueueOptions, SqliteStore, TableName};
 use jobq_queue::{AttemptWrite, Claim, Claimed, Daemon, NewJob, Rescued, Status, Timestamp, WorkerName};
 
 use super::File;
-use crate::store::{DAY, claim, job, policies, receipt};
+use crate::store::{EXPIRED, claim, job, receipt};
 
 impl File {
     /// Returns the sorted names of the worker files beside the database.
@@ -39,7 +39,7 @@ async fn working(store: &SqliteStore, name: &str, jobs: usize) -> Vec<Claimed> {
 }
 
 async fn rescue(store: &SqliteStore, limit: usize) -> Vec<Rescued> {
-    store.rescue(policies(), Some(DAY), limit).await.unwrap()
+    store.rescue(EXPIRED, limit).await.unwrap()
 }
 
 fn report(worker: &str) -> Daemon {

@@ -2,9 +2,11 @@
 
 use std::time::Duration;
 
-use jobq_queue::{Activity, AttemptFailure, Due, NewJob, Next, Outcome, Receipt, Retention, Timestamp, TypeOverview};
+use jobq_queue::{
+    Activity, AttemptFailure, Claim, Due, NewJob, Next, Outcome, Receipt, Retention, Timestamp, TypeOverview,
+};
 
-use super::{DAY, Queue, failure, job, keyed, policies, receipt};
+use super::{DAY, EXPIRED, Queue, VOID_LEASE, claim, failure, job, keyed, receipt};
 
 const MINUTE: Duration = Duration::from_secs(60);
 
@@ -82,10 +84,10 @@ async fn lost_and_cancelled_attempts_count_once() {
     let cancelled = queue.running().await;
     queue.store.cancel(&cancelled.id).await.unwrap();
     queue.store.complete(receipt(&cancelled), String::new(), vec![]).await.unwrap();
-    let lost = queue.running().await;
+    queue.add(job("work")).await;
+    let lost = queue.store.claim(Claim { lease: VOID_LEASE, ..claim("work", 1) }).await.unwrap().jobs.remove(0);
     queue.store.started(&lost.lease);
-    // The lease lasts an hour, which is longer than the maximum given here, so the rescue treats it as abandoned.
-    assert_eq!(queue.store.rescue(policies(), Some(MINUTE), 9).await.unwrap().len(), 1);
+    assert_eq!(queue.store.rescue(EXPIRED, 9).await.unwrap().len(), 1);
     queue.store.complete(receipt(&lost), String::new(), vec![]).await.unwrap();
     let activity = queue.activity("work", MINUTE).await;
     assert_eq!(activity.ended, [(Outcome::Cancelled, 1), (Outcome::Lost, 1)].into());

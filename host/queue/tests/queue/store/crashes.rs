@@ -1,14 +1,13 @@
 //! Rescue after a crash: which jobs become suspects, and which are blamed (I6).
 
-use std::sync::Arc;
 use std::time::Duration;
 
 use jobq_queue::{
-    Claim, Crash, Crashes, Digest, DropSteps, Id, NewJob, Next, Outcome, RetryPolicies, Status, Suspect, TrialRules,
-    VersionState, WorkerName,
+    Claim, Crash, Crashes, Digest, DropSteps, Id, NewJob, Next, Outcome, Status, Suspect, TypeRules, VersionState,
+    WorkerName,
 };
 
-use super::{DAY, Queue, claim, failure, job, job_type, policies, receipt};
+use super::{DAY, EXPIRED, Queue, claim_under, failure, job, job_type, policies, receipt};
 
 const VERSION: Digest = Digest([3; 32]);
 
@@ -23,11 +22,12 @@ enum Death {
 }
 
 /// Lets a new worker claim all due jobs and die, and then rescues the jobs.
-async fn die_under(queue: &Queue, death: Death, policies: RetryPolicies) {
+async fn die_under(queue: &Queue, death: Death, rules: TypeRules) {
     let worker = WorkerName::new(Id::generate().as_str());
     queue.store.register(&worker).await.unwrap();
     let record = queue.store.crash_recorder(&worker).unwrap();
-    let jobs = queue.store.claim(Claim { worker, lease: Duration::ZERO, ..claim("work", 9) }).await.unwrap().jobs;
+    let jobs =
+        queue.store.claim(Claim { worker, lease: Duration::ZERO, ..claim_under("work", 9, rules) }).await.unwrap().jobs;
     let is_alone = death == Death::CrashAlone;
     jobs.iter().take(if is_alone { 1 } else { jobs.len() }).for_each(|job| queue.store.started(&job.lease));
     if death != Death::Killed {
@@ -35,17 +35,16 @@ async fn die_under(queue: &Queue, death: Death, policies: RetryPolicies) {
         record(Crash { signal: 6, alone: is_alone.then_some(first) });
     }
     // Rescue one job per call, because the verdict must not depend on which jobs are still marked as running.
-    let policies = Arc::new(policies);
     let mut rescued = 0;
     while rescued < jobs.len() {
-        rescued += queue.store.rescue(policies.clone(), Some(DAY), 1).await.unwrap().len();
+        rescued += queue.store.rescue(EXPIRED, 1).await.unwrap().len();
     }
 }
 
 async fn die(queue: &Queue, deaths: &[Death]) {
     for death in deaths {
-        let policies = RetryPolicies { default_trial: Some(TrialRules::default()), ..(*policies()).clone() };
-        die_under(queue, *death, policies).await;
+        let rules = TypeRules { retry: policies().default.clone(), ..TypeRules::default() };
+        die_under(queue, *death, rules).await;
     }
 }
 
@@ -120,9 +119,9 @@ async fn an_attempt_that_ends_on_its_own_clears_a_suspect() {
 async fn dead_on_lost_still_forbids_a_second_run() {
     let queue = Queue::fresh();
     let id = queue.add(job("work")).await;
-    let mut policies = RetryPolicies::default();
-    policies.default.dead_on.insert(Outcome::Lost);
-    die_under(&queue, Death::Crash, policies).await;
+    let mut rules = TypeRules::default();
+    rules.retry.dead_on.insert(Outcome::Lost);
+    die_under(&queue, Death::Crash, rules).await;
     assert_eq!((queue.job(&id).await.status, queue.outcomes(&id).await), (Status::Dead, vec![Outcome::Lost]));
 }
 

@@ -1,6 +1,6 @@
 //! Looking up whether a lease is still held, or how it ended.
 
-use jobq_queue::{HeldJob, JobType, Lease, LeaseState, NewJob, Outcome, Progress, Status};
+use jobq_queue::{AttemptRules, HeldJob, JobType, Lease, LeaseState, NewJob, Outcome, Progress, Status};
 
 use super::{HOUR, Queue, claim, job, line, receipt, tester};
 
@@ -20,6 +20,7 @@ async fn a_lease_that_holds_names_its_job_and_attempt() {
         timeout: Some(HOUR),
         scheduled_at: claimed.scheduled_at,
         started_at: stored.started_at.unwrap(),
+        rules: AttemptRules { lease: HOUR, of_type: claim("work", 1).rules[&claimed.job_type].clone() },
         has_steps: false,
         group: None,
         tags: stored.tags,

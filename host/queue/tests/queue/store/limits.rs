@@ -7,7 +7,7 @@ use std::time::Duration;
 use jobq_queue::{Claim, Next, Quota, Rate, Status, TypeLimits, Want};
 
 use super::{
-    DAY, HOUR, MayHaveMore, Queue, VOID_LEASE, claim, failure, job, job_type, next_in, policies, receipt, want,
+    DAY, EXPIRED, HOUR, MayHaveMore, Queue, VOID_LEASE, claim, failure, job, job_type, next_in, receipt, want,
 };
 
 pub(crate) fn max_running(running: u32) -> Quota {
@@ -123,7 +123,7 @@ async fn a_lost_job_counts_until_it_is_rescued() {
     add(&queue, 2).await;
     let lost = queue.store.claim(Claim { lease: VOID_LEASE, ..claim("work", 1) }).await.unwrap().jobs.remove(0);
     assert!(queue.claim(9).await.is_empty());
-    assert_eq!(queue.store.rescue(policies(), Some(DAY), 9).await.unwrap().len(), 1);
+    assert_eq!(queue.store.rescue(EXPIRED, 9).await.unwrap().len(), 1);
     assert_eq!(
         queue.store.complete(receipt(&lost), "late".into(), vec![]).await.unwrap(),
         super::AttemptWrite::LeaseLost

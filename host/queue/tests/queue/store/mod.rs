@@ -39,6 +39,7 @@ mod requeue;
 mod rescue;
 mod retry;
 mod retry_many;
+pub(crate) mod rules;
 pub(crate) mod schedules;
 mod select;
 pub(crate) mod signals;
@@ -60,15 +61,17 @@ use jobq_queue::sqlite::{Durability, OpenMode, QueueOptions, SqliteStore};
 use jobq_queue::{
     AttemptFailure, AttemptRecord, AttemptWrite, Backoff, Claim, Claimed, Claims, Digest, Due, Enqueued, Filter, Id,
     Job, JobRef, JobType, Key, LogCursor, LogLine, LogSource, ManualClock, NewJob, Next, Outcome, Payload, Receipt,
-    RetryPolicies, RetryPolicy, Status, Store, StoreError, TableName, Timestamp, Want, WorkerName,
+    RetryPolicies, RetryPolicy, Status, Store, StoreError, TableName, Timestamp, TypeRules, Want, WorkerName,
 };
 
 pub(crate) const HOUR: Duration = Duration::from_secs(3600);
 pub(crate) const DAY: Duration = Duration::from_secs(86_400);
 
-/// A lease that any rescue with a `max_lease` of [`DAY`] treats as expired. One of zero length wouldn't do, because a
-/// rescue that is delayed deliberately spares the leases that ended just before it began.
-pub(crate) const VOID_LEASE: Duration = Duration::from_secs(2 * 86_400);
+/// A lease that has expired as soon as it is granted.
+pub(crate) const VOID_LEASE: Duration = Duration::ZERO;
+
+/// Makes a rescue end every attempt whose lease has expired by the database's clock.
+pub(crate) const EXPIRED: Option<Timestamp> = Some(Timestamp::LATEST_DUE);
 
 /// A new queue in the chosen backend.
 pub(crate) struct Queue {
@@ -241,8 +244,14 @@ pub(crate) fn want(name: &str, slots: usize) -> Want {
     Want { job_type: job_type(name), slots, ahead: 0 }
 }
 
+/// Returns a claim whose jobs are retried as [`policies`] says.
 pub(crate) fn claim(name: &str, slots: usize) -> Claim {
-    Claim { wants: vec![want(name, slots)], slots, lease: HOUR, worker: tester() }
+    claim_under(name, slots, TypeRules { retry: policies().default.clone(), ..TypeRules::default() })
+}
+
+pub(crate) fn claim_under(name: &str, slots: usize, rules: TypeRules) -> Claim {
+    let rules = Arc::new([(job_type(name), rules)].into());
+    Claim { wants: vec![want(name, slots)], slots, lease: HOUR, rules, worker: tester() }
 }
 
 /// Returns how long until the type `name` has another job, according to `claims`. Returns `Err` if the claim didn't

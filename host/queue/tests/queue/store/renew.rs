@@ -1,32 +1,30 @@
 //! Renew.
 
-use std::time::Duration;
+use jobq_queue::{Claim, Lease, StaleLease, Status};
 
-use jobq_queue::{Claim, Lease, StaleLease, Status, Timestamp};
-
-use super::{DAY, HOUR, Queue, claim, is_since, job, policies, tester};
+use super::{DAY, EXPIRED, HOUR, Queue, claim, job, tester};
 
 #[test]
 async fn renew_extends_a_lease() {
-    let queue = Queue::fresh();
+    let (queue, clock) = Queue::with_clock();
     let watch = queue.other_jobs().await;
-    let claimed = queue.running().await;
-    let start = Timestamp::now();
-    assert_eq!(queue.store.renew(vec![claimed.lease.clone()], HOUR * 5).await.unwrap(), []);
+    queue.add(job("work")).await;
+    let claimed = queue.store.claim(Claim { lease: HOUR * 5, ..claim("work", 1) }).await.unwrap().jobs.remove(0);
+    clock.set(clock.now().after(HOUR));
+    assert_eq!(queue.store.renew(vec![claimed.lease.clone()]).await.unwrap(), []);
     let stored = queue.job(&claimed.id).await;
-    assert!(is_since(stored.lease_until.unwrap().before(HOUR * 5), start));
+    assert_eq!(stored.lease_until, Some(clock.now().after(HOUR * 5)), "by the length of its claim");
     assert_eq!((stored.status, stored.lease), (Status::Running, claimed.lease.token));
     watch.are_unchanged(&queue).await;
 }
 
 #[test]
 async fn an_expired_lease_can_be_renewed_until_it_is_rescued() {
-    let queue = Queue::fresh();
-    queue.add(job("work")).await;
-    let claim = Claim { lease: Duration::ZERO, ..claim("work", 1) };
-    let lease = queue.store.claim(claim).await.unwrap().jobs.remove(0).lease;
-    assert_eq!(queue.store.renew(vec![lease.clone()], HOUR).await.unwrap(), []);
-    assert_eq!(queue.store.rescue(policies(), Some(DAY), 9).await.unwrap(), []);
+    let (queue, clock) = Queue::with_clock();
+    let lease = queue.running().await.lease;
+    clock.set(clock.now().after(DAY));
+    assert_eq!(queue.store.renew(vec![lease.clone()]).await.unwrap(), []);
+    assert_eq!(queue.store.rescue(EXPIRED, 9).await.unwrap(), []);
     assert_eq!(queue.store.stale(vec![lease]).await.unwrap(), []);
 }
 
@@ -45,7 +43,7 @@ async fn stale_leases_have_their_reason() {
         ];
         assert_eq!(queue.store.stale(all.clone()).await.unwrap(), expected, "{status}");
         assert_eq!(queue.all().await, before);
-        assert_eq!(queue.store.renew(all, HOUR).await.unwrap(), expected, "{status}");
+        assert_eq!(queue.store.renew(all).await.unwrap(), expected, "{status}");
     }
 }
 
@@ -55,7 +53,7 @@ async fn a_lease_is_stale_once_another_worker_runs_the_job() {
     let first = queue.in_state(Status::Pending).await;
     let second = queue.claim(1).await.remove(0);
     assert_eq!(first.lease.job, second.lease.job);
-    let stale = queue.store.renew(vec![first.lease.clone(), second.lease], HOUR).await.unwrap();
+    let stale = queue.store.renew(vec![first.lease.clone(), second.lease]).await.unwrap();
     assert_eq!(stale, [StaleLease { lease: first.lease, cancelled: false }]);
 }
 

@@ -1,15 +1,14 @@
 //! Rescue: workers that stopped renewing or are proved dead.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::sync::Arc;
 use std::time::Duration;
 
 use jobq_queue::{
-    AttemptWrite, Backoff, Claim, Claimed, DropSteps, Id, NewJob, Next, Outcome, OutcomePolicy, Rescued, RetryPolicies,
-    RetryPolicy, Status, Timestamp, WorkerName,
+    AttemptWrite, Backoff, Claim, Claimed, DropSteps, Id, NewJob, Next, Outcome, OutcomePolicy, Rescued, RetryPolicy,
+    Status, Timestamp, TypeRules, WorkerName,
 };
 
-use super::{DAY, Queue, VOID_LEASE, claim, failure, is_since, job, job_type, policies, receipt, tester};
+use super::{DAY, EXPIRED, Queue, VOID_LEASE, claim, claim_under, failure, is_since, job, policies, receipt, tester};
 
 impl Queue {
     /// Enqueues a job and claims it with a lease that counts as expired.
@@ -20,7 +19,7 @@ impl Queue {
     }
 
     async fn rescue(&self, limit: usize) -> Vec<Rescued> {
-        self.store.rescue(policies(), Some(DAY), limit).await.unwrap()
+        self.store.rescue(EXPIRED, limit).await.unwrap()
     }
 }
 
@@ -68,16 +67,26 @@ async fn a_valid_lease_is_never_touched() {
 }
 
 #[test]
-async fn a_lease_longer_than_any_daemon_grants_is_expired() {
-    let queue = Queue::fresh();
-    let id = queue.add(job("work")).await;
-    queue.store.claim(Claim { lease: DAY, ..claim("work", 1) }).await.unwrap();
-    let watch = queue.other_jobs().await;
-    assert_eq!(queue.store.rescue(policies(), Some(DAY), 9).await.unwrap(), [], "a lease as long as any can be");
-    let rescued = queue.store.rescue(policies(), Some(DAY / 2), 9).await.unwrap();
-    assert_eq!(rescued.iter().map(|job| (&job.id, job.status)).collect::<Vec<_>>(), [(&id, Status::Failed)]);
-    assert_eq!(queue.outcomes(&id).await, [Outcome::Lost]);
-    watch.are_unchanged(&queue).await;
+async fn a_lease_from_before_the_clock_was_set_back_is_judged_by_its_own_length() {
+    let (queue, clock) = Queue::with_clock();
+    let short = queue.running().await.id;
+    queue.add(job("work")).await;
+    queue.store.claim(Claim { lease: 30 * DAY, ..claim("work", 1) }).await.unwrap();
+    assert_eq!(queue.rescue(9).await, []);
+    clock.set(clock.now().before(DAY));
+    let rescued = queue.rescue(9).await;
+    assert_eq!(rescued.iter().map(|job| (&job.id, job.status)).collect::<Vec<_>>(), [(&short, Status::Failed)]);
+    assert_eq!(queue.outcomes(&short).await, [Outcome::Lost]);
+}
+
+#[test]
+async fn a_lease_that_expires_after_a_rescue_was_asked_for_may_still_be_renewed() {
+    let (queue, clock) = Queue::with_clock();
+    queue.running().await;
+    let asked = queue.store.now();
+    clock.set(asked.after(DAY));
+    assert_eq!(queue.store.rescue(Some(asked), 9).await.unwrap(), []);
+    assert_eq!(queue.store.rescue(Some(queue.store.now()), 9).await.unwrap().len(), 1);
 }
 
 #[test]
@@ -102,12 +111,12 @@ async fn a_job_that_keeps_killing_its_worker_is_dead_in_the_end() {
 async fn the_jobs_own_limit_and_dead_on_decide() {
     let queue = Queue::fresh();
     let dead_on = RetryPolicy { dead_on: BTreeSet::from([Outcome::Lost]), ..RetryPolicy::default() };
-    let by_type = BTreeMap::from([(job_type("fragile"), dead_on)]);
-    let policies = Arc::new(RetryPolicies { by_type, ..RetryPolicies::default() });
     queue.abandoned(NewJob { max_attempts: Some(1), ..job("once") }).await;
-    queue.abandoned(job("fragile")).await;
+    queue.add(job("fragile")).await;
+    let rules = TypeRules { retry: dead_on, ..TypeRules::default() };
+    queue.store.claim(Claim { lease: VOID_LEASE, ..claim_under("fragile", 1, rules) }).await.unwrap();
     queue.abandoned(job("work")).await;
-    let rescued = queue.store.rescue(policies, Some(DAY), 9).await.unwrap();
+    let rescued = queue.rescue(9).await;
     let ends: BTreeMap<&str, Status> = rescued.iter().map(|job| (job.job_type.as_str(), job.status)).collect();
     assert_eq!(ends, BTreeMap::from([("once", Status::Dead), ("fragile", Status::Dead), ("work", Status::Failed)]));
 }
@@ -117,19 +126,19 @@ async fn the_policy_for_lost_attempts_counts_only_those() {
     let queue = Queue::fresh();
     let lost_once =
         OutcomePolicy { max_attempts: Some(2), backoff: Some(Backoff { base: DAY, max: DAY, jitter: 0.0 }) };
-    let default = RetryPolicy {
+    let retry = RetryPolicy {
         by_outcome: BTreeMap::from([(Outcome::Lost, lost_once)]),
         max_attempts: 9,
         ..RetryPolicy::default()
     };
-    let policies = Arc::new(RetryPolicies { default, ..RetryPolicies::default() });
+    let rules = TypeRules { retry, ..TypeRules::default() };
     let id = queue.in_state(Status::Failed).await.id;
     for (status, waits) in [(Status::Failed, true), (Status::Dead, false)] {
-        queue.store.claim(Claim { lease: VOID_LEASE, ..claim("work", 1) }).await.unwrap();
+        queue.store.claim(Claim { lease: VOID_LEASE, ..claim_under("work", 1, rules.clone()) }).await.unwrap();
         let before = Timestamp::now();
-        assert_eq!(queue.store.rescue(policies.clone(), Some(DAY), 9).await.unwrap()[0].status, status);
+        assert_eq!(queue.rescue(9).await[0].status, status);
         assert_eq!(queue.job(&id).await.scheduled_at >= before.after(DAY), waits);
-        queue.store.retry(&id, policies.clone(), DropSteps::None).await.unwrap();
+        queue.store.retry(&id, policies(), DropSteps::None).await.unwrap();
     }
     assert_eq!(queue.outcomes(&id).await, [Outcome::Failed, Outcome::Lost, Outcome::Lost]);
 }

@@ -7,7 +7,7 @@ use jobq_queue::{
     Status, StepBegin, StepFinish, StepRecord, StepWrite, StoreError, Timestamp, WorkerName,
 };
 
-use super::{DAY, HOUR, Queue, failure, is_since, job, keyed, policies, receipt};
+use super::{DAY, EXPIRED, HOUR, Queue, failure, is_since, job, keyed, policies, receipt};
 
 pub(super) fn begun(claimed: &Claimed, name: &str, position: u32) -> StepBegin {
     let lease = claimed.lease.clone();
@@ -17,13 +17,7 @@ pub(super) fn begun(claimed: &Claimed, name: &str, position: u32) -> StepBegin {
 }
 
 pub(super) fn finished(claimed: &Claimed, name: &str, value: &[u8]) -> StepFinish {
-    StepFinish {
-        lease: claimed.lease.clone(),
-        name: name.to_owned(),
-        value: value.to_vec(),
-        hold: DAY,
-        follow_ups: Vec::new(),
-    }
+    StepFinish { lease: claimed.lease.clone(), name: name.to_owned(), value: value.to_vec(), follow_ups: Vec::new() }
 }
 
 pub(super) async fn begin(queue: &Queue, claimed: &Claimed, name: &str, position: u32) -> StepWrite {
@@ -173,12 +167,12 @@ async fn a_step_that_was_not_begun_or_was_deleted_cannot_be_finished() {
 
 #[test]
 async fn a_finished_step_extends_the_lease() {
-    let queue = Queue::fresh();
+    let (queue, clock) = Queue::with_clock();
     let claimed = queue.running().await;
     begin(&queue, &claimed, "s", 0).await;
-    let before = queue.job(&claimed.id).await.lease_until.unwrap();
+    clock.set(clock.now().after(DAY));
     finish(&queue, &claimed, "s", b"").await;
-    assert!(queue.job(&claimed.id).await.lease_until.unwrap() >= before.after(DAY - HOUR));
+    assert_eq!(queue.job(&claimed.id).await.lease_until, Some(clock.now().after(HOUR)));
 }
 
 #[test]
@@ -200,15 +194,16 @@ async fn a_completion_deletes_the_steps_if_the_receipt_says_so() {
 #[test]
 async fn steps_outlive_every_end_but_a_completion() {
     for end in ["fail", "snooze", "requeue", "rescue", "release"] {
-        let queue = Queue::fresh();
+        let (queue, clock) = Queue::with_clock();
         let claimed = queue.running().await;
         begin(&queue, &claimed, "s", 0).await;
+        clock.set(clock.now().after(DAY));
         let store = &queue.store;
         match end {
             "fail" => drop(store.fail(receipt(&claimed), failure(Next::Retry(Duration::ZERO))).await.unwrap()),
             "snooze" => drop(store.snooze(receipt(&claimed), Duration::ZERO).await.unwrap()),
             "requeue" => drop(store.requeue(receipt(&claimed)).await.unwrap()),
-            "rescue" => drop(store.rescue(policies(), Some(Duration::ZERO), 9).await.unwrap()),
+            "rescue" => drop(store.rescue(EXPIRED, 9).await.unwrap()),
             _ => store.unclaim(vec![claimed.lease.clone()]).await.unwrap(),
         }
         assert_eq!(names(&queue, &claimed).await, ["s"], "{end}");

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use jobq_queue::{DropSteps, Event, Id, Lease, LogCursor, Next, Progress, Receipt, StaleLease, Status, WorkerName};
 
-use super::{DAY, Queue, failure, line, policies, receipt};
+use super::{DAY, EXPIRED, Queue, failure, line, policies, receipt};
 
 #[test]
 async fn each_operation_follows_the_state_machine() {
@@ -31,8 +31,9 @@ async fn each_operation_follows_the_state_machine() {
 async fn bulk_operations_and_rescue_follow_the_state_machine() {
     for status in Status::ALL {
         for event in [Event::Requeue, Event::Cancel, Event::Retry, Event::FailRetryably] {
-            let queue = Queue::fresh();
+            let (queue, clock) = Queue::with_clock();
             let claimed = queue.in_state(status).await;
+            clock.set(clock.now().after(DAY));
             let before = queue.job(&claimed.id).await;
             let store = &queue.store;
             let one = vec![claimed.lease.job];
@@ -41,8 +42,7 @@ async fn bulk_operations_and_rescue_follow_the_state_machine() {
                 Event::Requeue => store.unclaim(vec![claimed.lease]).await.unwrap(),
                 Event::Cancel => drop(store.cancel_many(one, any).await.unwrap()),
                 Event::Retry => drop(store.retry_many(one, any, policies(), DropSteps::None).await.unwrap()),
-                // With a maximum lease of zero, the rescue treats the job's lease as abandoned.
-                _ => drop(store.rescue(policies(), Some(Duration::ZERO), 9).await.unwrap()),
+                _ => drop(store.rescue(EXPIRED, 9).await.unwrap()),
             }
             let after = queue.job(&claimed.id).await;
             match status.after(event) {
@@ -59,7 +59,7 @@ async fn only_a_running_job_can_be_renewed_or_save_progress() {
         let queue = Queue::fresh();
         let claimed = queue.in_state(status).await;
         let before = queue.job(&claimed.id).await;
-        queue.store.renew(vec![claimed.lease.clone()], DAY).await.unwrap();
+        queue.store.renew(vec![claimed.lease.clone()]).await.unwrap();
         let update = Progress { lease: claimed.lease, lines: vec![], progress: Some((7, "so far".into())) };
         queue.store.save_progress(vec![update]).await.unwrap();
         assert_eq!(queue.job(&claimed.id).await != before, status == Status::Running, "{status}");
@@ -95,7 +95,7 @@ async fn another_worker_cannot_use_a_valid_token() {
     queue.store.save_progress(vec![update]).await.unwrap();
     queue.store.unclaim(vec![other.clone()]).await.unwrap();
     let stale = [StaleLease { lease: other.clone(), cancelled: false }];
-    assert_eq!(queue.store.renew(vec![other.clone()], DAY).await.unwrap(), stale);
+    assert_eq!(queue.store.renew(vec![other.clone()]).await.unwrap(), stale);
     assert_eq!(queue.store.stale(vec![other]).await.unwrap(), stale);
     assert_eq!((queue.job(&held.id).await, queue.outcomes(&held.id).await), before);
     assert_eq!(queue.store.logs(&held.id, LogCursor::default()).await.unwrap().lines, []);
