@@ -83,6 +83,29 @@ fn a_type_keeps_its_concurrency_limit_while_others_run() {
 }
 
 #[test]
+fn idle_types_together_reserve_one_slot() {
+    let project = TestProject::new("[worker]\nconcurrency = 8\n[defaults]\ntimeout = \"1h\"\n");
+    project.plugin("sleep", "sleep");
+    let idle = ["a", "b", "c", "d", "e"];
+    for name in idle {
+        project.plugin(name, "echo");
+    }
+    let daemon = project.daemon();
+    for name in idle {
+        project.await_plugin(name, "serving");
+    }
+    project.enqueue_copies("sleep", r#"{"ms": 3000000}"#, 7);
+    let waiting = project.enqueue("sleep", r#"{"ms": 3000000}"#, &[]);
+    let running = || project.count("SELECT count(*) FROM jobs WHERE status = 'running'");
+    eventually("seven jobs to run", || (running() == 7).then_some(()));
+    let why = project.jobq(&["why", &waiting]).stdout;
+    assert!(why.contains("reserved so that other types can start"), "{why}");
+    project.await_status(&project.enqueue("a", "1", &[]), "completed");
+    assert_eq!(running(), 7);
+    daemon.kill();
+}
+
+#[test]
 fn two_daemons_on_one_file_run_each_job_once() {
     let project = TestProject::new("[worker]\nconcurrency = 2\n");
     project.plugin("sleep", "sleep");

@@ -97,7 +97,8 @@ impl Daemon {
         let types = TYPES.iter().map(|kind| (job_type(kind.name), kind.limit.unwrap_or(slots))).collect();
         let of_type = TypeRules { retry: retry_policy(), ..TypeRules::default() };
         let rules = Arc::new(TYPES.iter().map(|kind| (job_type(kind.name), of_type.clone())).collect());
-        let capacity = Capacity { slots, types, sharing: Default::default(), lease: LEASE, rules, poll: script.poll };
+        let sharing = TYPES.iter().filter(|kind| kind.limit.is_none()).map(|kind| job_type(kind.name)).collect();
+        let capacity = Capacity { slots, types, sharing, lease: LEASE, rules, poll: script.poll };
         Self {
             dispatch: Dispatch::new(name.clone(), capacity.clone(), 2, now),
             name,
@@ -135,6 +136,16 @@ impl Daemon {
     /// Returns how many slots a type uses, counting running guests and attempts that are about to start a guest.
     pub(super) fn taken_by(&self, kind: usize) -> usize {
         self.running_of(kind) + self.unpolled.values().filter(|other| **other == kind).count()
+    }
+
+    /// Returns how many slots a type has to leave free. However many types are idle, that is one slot in eight, and at
+    /// least one. A type's first job may take any slot, and so may a type with a limit of its own.
+    pub(super) fn reserve_against(&self, kind: usize) -> usize {
+        let is_idle = |kind: usize| self.capacity.types.contains_key(TYPES[kind].name) && self.taken_by(kind) == 0;
+        if TYPES[kind].limit.is_some() || is_idle(kind) || !(0..TYPES.len()).any(is_idle) {
+            return 0;
+        }
+        (self.capacity.slots / 8).max(1)
     }
 }
 

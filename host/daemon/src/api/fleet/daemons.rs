@@ -98,7 +98,7 @@ fn describe_one(daemon: &Daemon) -> String {
 
 /// Returns the plugins with which `daemon` can run jobs, including those that are still being compiled. Returns no
 /// plugins if the daemon is paused.
-fn served(daemon: &Daemon) -> impl Iterator<Item = &PluginReport> {
+pub(crate) fn served(daemon: &Daemon) -> impl Iterator<Item = &PluginReport> {
     let plugins: &[PluginReport] = if daemon.paused_at.is_some() { &[] } else { &daemon.plugins };
     plugins.iter().filter(|plugin| {
         // If a missing, broken, held or refused plugin still has a digest, an older version is serving its type.

@@ -123,6 +123,7 @@ pub(in crate::server) const WHY: &str = "\
 | `external_worker` | is waiting for an external worker |
 | `suspect`, `isolation` | is suspected of crashing a daemon, or is waiting while a suspect runs alone |
 | `type_full`, `slots_full` | is waiting for a free slot |
+| `slots_reserved` | is waiting because the free slots are reserved for other types |
 | `next` | is due, and nothing keeps it from starting |";
 
 pub(in crate::server) const CLAIM: &str = "\

@@ -489,11 +489,15 @@ impl Dispatch {
         let free = self.free();
         let load = self.load();
         let asked = || self.types.iter().filter(|(_, state)| state.limit > 0 && is_asked(state));
-        let sharers = asked().count();
+        let asked_types = asked().count();
+        let busy_types = asked().filter(|(_, state)| state.running > 0).count();
         let mut wants = Vec::new();
         for (job_type, state) in asked() {
             let limit = state.limit.min(self.capacity.slots);
             let slots = free.min(state.room(load).saturating_sub(state.ready.len()));
+            // Any change to the queue makes the idle types part of the claim too. They rarely have a job, so they don't
+            // reduce what the busy types may prefetch.
+            let sharers = if state.running > 0 { busy_types } else { asked_types };
             let max_prefetch = if state.is_limited { 0 } else { self.prefetch.of(job_type, limit, sharers) };
             let missing = max_prefetch.saturating_sub(state.ready.len());
             let ahead = if missing >= max_prefetch.div_ceil(2) { missing } else { 0 };

@@ -393,7 +393,7 @@ fn busy_types_leave_a_slot_to_one_that_runs_nothing() {
             pool.machine.capacity.types.iter().filter(|(_, limit)| **limit == 7).map(|(name, _)| name.clone());
         pool.take(Event::Capacity(Capacity { slots: 8, sharing: sharing.collect(), ..pool.machine.capacity.clone() }));
         let (number, claim) = pool.claims();
-        assert_eq!(want(&claim, "slow").map(|want| want.slots), Some(6));
+        assert_eq!(want(&claim, "slow").map(|want| want.slots), Some(7));
         let jobs = ["slow"; 6].into_iter().chain(["second"; 2]).map(|name| pool.job(name)).collect();
         pool.take(Event::Claimed(number, Some(Claims { jobs, ..Claims::default() })));
         let actions = pool.act();
@@ -401,6 +401,22 @@ fn busy_types_leave_a_slot_to_one_that_runs_nothing() {
         let Some(Action::Claim(_, claim)) = actions.last() else { panic!("{actions:?}") };
         assert_eq!(claim.wants, [Want { job_type: job_type("third"), slots: 1, ahead: 0 }]);
     }
+}
+
+#[test]
+fn idle_types_reduce_neither_the_slots_nor_the_prefetching_of_a_busy_type() {
+    let want_of_busy_type = |names: &[&str]| {
+        let mut pool = Pool::new(&names.iter().map(|name| (*name, 7)).collect::<Vec<_>>());
+        let sharing = pool.machine.capacity.types.keys().cloned().collect();
+        pool.take(Event::Capacity(Capacity { slots: 8, sharing, ..pool.machine.capacity.clone() }));
+        let (number, _) = pool.claims();
+        pool.reply(number, "busy", 2);
+        pool.end("busy", MS);
+        want(&pool.changed().1, "busy").cloned().unwrap()
+    };
+    let expected = Want { job_type: job_type("busy"), slots: 6, ahead: 40 };
+    assert_eq!(want_of_busy_type(&["busy", "a"]), expected);
+    assert_eq!(want_of_busy_type(&["busy", "a", "b", "c", "d", "e"]), expected);
 }
 
 #[test]

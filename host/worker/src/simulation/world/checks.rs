@@ -97,14 +97,15 @@ impl World<'_> {
         let timestamp = self.timestamp();
         let due = self.kinds.each_ref().map(|job_type| self.table.has_claimable(job_type, timestamp));
         for process in self.daemons.iter_mut().flatten() {
+            let taken = process.guests.len() + process.unpolled.len();
             let can_start = |kind: usize| {
                 let limit = process.capacity.types.get(TYPES[kind].name).copied().unwrap_or(0);
-                due[kind] && process.taken_by(kind) < limit
+                let has_slot = taken + process.reserve_against(kind) < process.capacity.slots;
+                due[kind] && has_slot && process.taken_by(kind) < limit
             };
             let is_able =
                 process.stopping.is_none() && process.frozen_until.is_none_or(|until| until + MAX_IDLE_SLOT < now);
-            let taken = process.guests.len() + process.unpolled.len();
-            let is_free = taken < process.capacity.slots && (0..TYPES.len()).any(can_start);
+            let is_free = (0..TYPES.len()).any(can_start);
             if !is_able || !is_free {
                 process.busy_since = now;
             } else if now - process.busy_since > MAX_IDLE_SLOT {

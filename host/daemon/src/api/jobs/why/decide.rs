@@ -107,7 +107,7 @@ mod tests {
 
     #[test]
     fn the_first_obstacle_is_named() {
-        let changes: [(&str, Change); 30] = [
+        let changes: [(&str, Change); 32] = [
             ("next", |_| ()),
             ("completed", |facts| facts.job.status = Status::Completed),
             ("dead", |facts| facts.job.status = Status::Dead),
@@ -175,6 +175,16 @@ mod tests {
             }),
             ("failing", |facts| facts.daemons[0].failure = Some("cannot claim".into())),
             ("slots_full", |facts| facts.daemons[0].busy = 2),
+            ("slots_reserved", |facts| {
+                facts.daemons[0].plugins.push(PluginReport { job_type: "idle".into(), ..plugin("serving", Some("1")) });
+                facts.running = 1;
+            }),
+            ("next", |facts| {
+                for state in ["broken", PluginReport::EXTERNAL] {
+                    facts.daemons[0].plugins.push(PluginReport { job_type: state.into(), ..plugin(state, None) });
+                }
+                facts.running = 1;
+            }),
             ("type_full", |facts| {
                 facts.concurrency = NonZeroU32::new(3);
                 facts.running = 3;

@@ -2,7 +2,7 @@
 //!
 //! Each check returns `None` if its reason doesn't apply.
 
-use jobq_queue::{Daemon, JobSummary};
+use jobq_queue::{Daemon, JobSummary, PluginReport};
 use jobq_worker::{default_share, reserved_slots};
 
 use super::facts::Facts;
@@ -89,25 +89,39 @@ pub(super) fn slots(Facts { job, daemons, concurrency, running, .. }: &Facts) ->
         return Some(Reason::new("slots_full", message));
     }
 
-    let share = |daemon: &&Daemon| match concurrency {
-        Some(limit) => limit.get() as usize,
-        None => default_share(daemon.slots as usize, daemon.plugins.len()),
-    };
-    let limit: usize = serving.iter().map(share).sum();
+    if let Some(limit) = concurrency {
+        if *running < limit.get() as usize * serving.len() {
+            return None;
+        }
+        let message = format!(
+            "{running} jobs of `{job_type}` are running, which is the most that this type may run: raise \
+             `jobs.{job_type}.concurrency`, or wait until one finishes"
+        );
+        return Some(Reason::new("type_full", message));
+    }
 
-    // A daemon reserves its last free slots for types that have no running job. A type that is already running jobs
-    // can't take those slots, unless it has a `concurrency` setting of its own.
-    let has_only_reserved = |daemon: &&Daemon| {
-        let idle_types = daemon.plugins.len().saturating_sub(1);
-        daemon.slots.saturating_sub(daemon.busy) as usize <= reserved_slots(daemon.slots as usize, idle_types)
-    };
-    let leaves_reserve = concurrency.is_none() && *running > 0 && serving.iter().all(has_only_reserved);
-    if *running < limit && !leaves_reserve {
+    // A type that runs no job may take any slot.
+    let share: usize = serving.iter().map(|daemon| default_share(daemon.slots as usize, local_types(daemon))).sum();
+    let is_reserved = *running >= share || serving.iter().copied().all(has_only_reserved_slots);
+    if *running == 0 || !is_reserved {
         return None;
     }
+    let slots = serving.iter().map(|daemon| daemon.slots).max()?;
     let message = format!(
-        "{running} jobs of `{job_type}` are running, which is the most that this type may run: raise \
-         `jobs.{job_type}.concurrency`, or wait until one finishes"
+        "{running} jobs of `{job_type}` are running, and the remaining slots are reserved so that other types can \
+         start: wait until one finishes, add slots, or set `jobs.{job_type}.concurrency = {slots}` to let this type \
+         use them all"
     );
-    Some(Reason::new("type_full", message))
+    Some(Reason::new("slots_reserved", message))
+}
+
+/// Returns how many types compete for a daemon's slots. External types use none.
+fn local_types(daemon: &Daemon) -> usize {
+    daemons::served(daemon).filter(|plugin| plugin.state != PluginReport::EXTERNAL).count()
+}
+
+/// Returns whether a daemon has no more free slots than it reserves if all types but one are idle.
+fn has_only_reserved_slots(daemon: &Daemon) -> bool {
+    let free = daemon.slots.saturating_sub(daemon.busy) as usize;
+    free <= reserved_slots(daemon.slots as usize, local_types(daemon).saturating_sub(1))
 }
