@@ -11,12 +11,13 @@ from waiting import wait
 
 
 class Daemon:
-    def __init__(self, jobq: str, home: pathlib.Path, database: str, number: int):
+    def __init__(self, jobq: str, home: pathlib.Path, database: str, number: int, settings: str = "jobq.toml"):
         with socket.create_server(("127.0.0.1", 0)) as free:
             self.port = free.getsockname()[1]
         self.jobq, self.home, self.log = jobq, home, home / f"daemon-{number}.log"
         # With a cache of its own, a daemon on PostgreSQL is as good as on another host.
         self.environment = os.environ | {
+            "JOBQ_CONFIG": settings,
             "JOBQ_QUEUE__DATABASE": database,
             "JOBQ_SERVER__LISTEN": f"127.0.0.1:{self.port}",
             "JOBQ_PLUGINS__CACHE_DIR": f"cache-{number}",
@@ -35,6 +36,9 @@ class Daemon:
     def kill(self) -> None:
         self.process.kill()
         self.process.wait()
+
+    def reload(self) -> None:
+        self.process.send_signal(signal.SIGHUP)
 
     def freeze(self, seconds: float) -> None:
         self.process.send_signal(signal.SIGSTOP)

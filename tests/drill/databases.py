@@ -7,6 +7,7 @@ import pathlib
 import sqlite3
 import subprocess
 import time
+import urllib.parse
 
 from waiting import TIMEOUT
 
@@ -44,6 +45,17 @@ class Postgres:
 
     def __init__(self, url: str):
         self.url = url
+
+    def address(self) -> tuple:
+        """Returns the host and port on which the server accepts TCP connections."""
+        return self.query("SELECT coalesce(host(inet_server_addr()), '127.0.0.1') AS host, current_setting('port')::int AS port")[0]
+
+    def url_through(self, port: int) -> str:
+        """Returns the URL that reaches the database through a proxy on this host."""
+        url = urllib.parse.urlsplit(self.url)
+        user, at, _ = url.netloc.rpartition("@")
+        options = [option for option in url.query.split("&") if not option.startswith(("host=", "port="))]
+        return url._replace(netloc=f"{user}{at}127.0.0.1:{port}", query="&".join(options)).geturl()
 
     def psql(self, sql: str) -> str:
         command = ["psql", "--no-psqlrc", "--no-align", "--tuples-only", "--quiet", "--set=ON_ERROR_STOP=1", self.url]

@@ -58,6 +58,10 @@ class Workload:
         self.latest = {}
         # The outcomes that the wait of each job may have, by job id.
         self.outcomes = {}
+        # Names by job id, of work that must never start twice, even if that leaves its job dead.
+        self.at_most_once = {}
+        # The ids of the jobs that crash their external worker.
+        self.poison = set()
         self.resent = 0
 
     def request(self, method: str, path: str, body, accepted=(200, 201)):
@@ -167,6 +171,24 @@ class Workload:
         self.enqueue({"type": "waiter", "payload": [spawn, {"op": "join", "name": "join"}, effect(name)]})
         self.required.update([name, *children])
         self.ordered += [(child, name) for child in children]
+
+    def once(self) -> None:
+        name = f"once-{next(self.numbers)}"
+        local = {"type": "once", "payload": [{**effect(name), "ms": 400}]}
+        remote = {"type": "remote_once", "payload": self.remote_payload(name)}
+        self.at_most_once[self.enqueue(self.random.choice([local, remote]))] = name
+
+    def remote(self) -> None:
+        name = f"remote-{next(self.numbers)}"
+        self.enqueue({"type": "remote", "payload": self.remote_payload(name)})
+        self.required.add(name)
+
+    def remote_payload(self, name: str) -> dict:
+        return {"name": name, "seconds": 3 * self.random.random() ** 3, "fails": self.random.random() < 0.2}
+
+    def crash_worker(self) -> None:
+        payload = {"name": f"poison-{next(self.numbers)}", "seconds": 0, "crashes": True}
+        self.poison.add(self.enqueue({"type": "remote", "payload": payload, "max_attempts": 2}))
 
     def debounce(self) -> None:
         key, name = self.random.choice("xyz"), f"debounce-{next(self.numbers)}"
