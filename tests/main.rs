@@ -25,6 +25,7 @@ fn main() -> std::process::ExitCode {
         ("daemon::auto_reload", &[Sqlite, Postgres]),
         ("daemon::awaited_jobs", &[Sqlite, Postgres]),
         ("daemon::cancel", &[Sqlite, Postgres]),
+        ("daemon::damage", &[Sqlite, Postgres]),
         ("daemon::denials", &[Sqlite, Postgres]),
         ("daemon::drain", &[Sqlite, Postgres]),
         ("daemon::hooks", &[Sqlite, Postgres]),

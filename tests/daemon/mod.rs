@@ -6,6 +6,7 @@ mod cache;
 mod cancel;
 mod compile;
 mod crash;
+mod damage;
 mod denials;
 mod drain;
 mod expiry;

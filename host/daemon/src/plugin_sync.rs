@@ -12,6 +12,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use jobq_queue::{Digest, Fleet, JobType, PushedPlugin, StoreError, Timestamp};
+use jobq_worker::Health;
 use tokio::task::spawn_blocking;
 
 /// How often the queue is polled for changes.
@@ -38,7 +39,7 @@ fn cannot(action: &'static str, file: &Path, error: io::Error) -> SyncError {
 
 /// Keeps `dir` in sync with the plugins that were pushed to the queue, until the task is aborted. A failed sync is
 /// retried, and a repeated error is logged only once.
-pub(crate) async fn run(store: Arc<dyn Fleet>, dir: PathBuf) {
+pub(crate) async fn run(store: Arc<dyn Fleet>, dir: PathBuf, health: Health) {
     let mut last_error = None;
     loop {
         let error = match store.pushed_plugins().await {
@@ -47,6 +48,9 @@ pub(crate) async fn run(store: Arc<dyn Fleet>, dir: PathBuf) {
             Err(StoreError::Unreachable(_)) => None,
             Err(error) => Some(error.into()),
         };
+        if let Some(SyncError::Store(error)) = &error {
+            health.give_up_if_damaged(error);
+        }
         let error = error.map(|error| error.to_string());
         if let Some(error) = &error
             && last_error.as_ref() != Some(error)

@@ -112,10 +112,14 @@ async fn serve(args: &Args, mut signals: Signals, context: &Context) -> anyhow::
     let job_types = &daemon.settings().worker.job_types.by_type;
     let has_rejected_type = job_types.values().any(|options| options.is_out_of_service);
     let force = CancellationToken::new();
+    let health = daemon.health();
     let stopped = daemon.stop(force.clone());
 
     match end {
         End::Drained => report_drained(&*store).await,
+        // No outcome can be recorded any more, so waiting for the running attempts would only let them do more work
+        // that is then repeated.
+        End::Failed(Some(_)) => force.cancel(),
         _ if grace.is_zero() => tracing::info!("stopping"),
         _ => tracing::info!(
             "stopping: running attempts have {} to finish; a second signal stops them immediately",
@@ -134,7 +138,7 @@ async fn serve(args: &Args, mut signals: Signals, context: &Context) -> anyhow::
         End::Drained if has_rejected_type => Err(Failure::usage("a job type was out of service")
             .hint("`jobq check` shows the problems in its settings")
             .into()),
-        End::Stopped | End::Drained => Ok(()),
+        End::Stopped | End::Drained => health.damage().map_or(Ok(()), |error| Err(error.into())),
     }
 }
 

@@ -80,7 +80,8 @@ impl Daemon {
             tracer: None,
         });
         let sync = if settings.plugins.fetches {
-            let task = pool.health().spawn(plugin_sync::run(store.clone(), settings.plugins.dir.clone()));
+            let task =
+                pool.health().spawn(plugin_sync::run(store.clone(), settings.plugins.dir.clone(), pool.health()));
             Some(AbortOnDropHandle::new(task))
         } else {
             None

@@ -10,6 +10,9 @@ pub(crate) enum Error {
     /// The request, or a row that it touches, is invalid. Other requests in the transaction may still succeed.
     #[error("{0}")]
     Refused(String),
+    /// A stored value isn't of the kind that its column holds. Another program wrote it, or the database is damaged.
+    #[error("a row has an invalid `{0}`")]
+    InvalidColumn(String),
     /// An error from the backend that ran the statement.
     #[error(transparent)]
     Database(Box<dyn std::error::Error + Send + Sync>),

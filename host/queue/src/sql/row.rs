@@ -25,7 +25,7 @@ impl dyn Row + '_ {
 }
 
 fn convert<T: FromValue>(value: Value<'_>, column: &str) -> Result<T> {
-    T::from_value(&value).ok_or_else(|| Error::Refused(format!("a row has an invalid `{column}`")))
+    T::from_value(&value).ok_or_else(|| Error::InvalidColumn(column.to_owned()))
 }
 
 pub(crate) trait FromValue: Sized {

@@ -16,6 +16,7 @@ use super::db::open;
 use super::db::session::Session;
 use super::files::db_files::DbFiles;
 use super::options::QueueOptions;
+use super::writer::checkpoint::Checkpointer;
 use crate::StoreError;
 use crate::sql::sql;
 
@@ -33,14 +34,23 @@ pub(super) struct Readers {
 }
 
 impl Readers {
-    pub(super) fn start(files: Arc<DbFiles>, options: &QueueOptions) -> io::Result<Self> {
+    pub(super) fn start(
+        files: Arc<DbFiles>,
+        checkpointer: Arc<Checkpointer>,
+        options: &QueueOptions,
+    ) -> io::Result<Self> {
         let (calls, waiting) = mpsc::channel();
         let (alive, ended) = tokio::sync::mpsc::channel(1);
         let waiting = Arc::new(Mutex::new(waiting));
         for _ in 0..THREADS {
             let waiting = Arc::clone(&waiting);
             let alive = alive.clone();
-            let reader = ReaderThread { files: files.clone(), options: options.clone(), connection: None };
+            let reader = ReaderThread {
+                files: files.clone(),
+                checkpointer: checkpointer.clone(),
+                options: options.clone(),
+                connection: None,
+            };
             thread::Builder::new().name("jobq-reader".to_owned()).spawn(move || {
                 // The writer's connection must close after the readers' connections: SQLite removes the log when the
                 // last connection closes, but a read-only connection can't do so. `close` therefore waits until
@@ -90,6 +100,7 @@ fn next(waiting: &Mutex<Receiver<Call>>) -> Option<Call> {
 /// A thread and its connection, which is opened on first use and again after an error.
 struct ReaderThread {
     files: Arc<DbFiles>,
+    checkpointer: Arc<Checkpointer>,
     options: QueueOptions,
     connection: Option<Connection>,
 }
@@ -101,6 +112,7 @@ impl ReaderThread {
             None => open::read_only(self.files.database()).map_err(|error| self.files.record_error(error.into()))?,
         };
         let result = snapshot(&Session::with_clock(&connection, &self.options.table, self.options.clock.clone()), read);
+        let result = result.inspect_err(|error| self.checkpointer.investigate(error));
         let result = result.map_err(|error| self.files.record_error(error.into()))?;
         self.connection = Some(connection);
         Ok(result)

@@ -54,9 +54,10 @@ impl SqliteStore {
         let connection = open::writer(&options, mode)?;
         let files = Arc::new(DbFiles::of(&options.database)?);
         let workers = Arc::new(Workers::of(files.database(), &options.table)?);
+        let writer = WriterThread::start(connection, options.clone(), files.clone())?;
         Ok(Self {
-            writer: WriterThread::start(connection, options.clone(), files.clone())?,
-            readers: Readers::start(files.clone(), &options)?,
+            readers: Readers::start(files.clone(), writer.checkpointer(), &options)?,
+            writer,
             watch: ChangeWatcher::start(files.clone())?,
             files,
             workers,

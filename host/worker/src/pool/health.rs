@@ -45,7 +45,14 @@ impl Health {
         self.pool.health.errors()
     }
 
-    /// Counts a client's request that the store has failed, and logs at most one each second.
+    /// Returns the first error that showed the database to be damaged, deleted or replaced, even if that was during the
+    /// shutdown.
+    pub fn damage(&self) -> Option<StoreError> {
+        self.pool.health.fatal_error().filter(|error| !matches!(error, StoreError::Closed))
+    }
+
+    /// Counts a client's request that the store has failed, and logs at most one each second. A
+    /// [fatal error](StoreError::is_fatal) makes the pool give up.
     pub fn request_failed(&self, error: &StoreError) {
         const WHAT: &str = "serve a request";
         match error {
@@ -58,6 +65,15 @@ impl Health {
         if logged_at.is_none_or(|at| at.elapsed() >= LOG_INTERVAL) && !matches!(error, StoreError::Unreachable(_)) {
             *logged_at = Some(Instant::now());
             tracing::warn!("cannot {WHAT}: {error}");
+        }
+        self.give_up_if_damaged(error);
+    }
+
+    /// Makes the pool give up if `error` shows the database to be damaged, deleted or replaced.
+    pub fn give_up_if_damaged(&self, error: &StoreError) {
+        // A closed store isn't damaged: the one that serves reads is closed whenever the server stops.
+        if !matches!(error, StoreError::Closed) {
+            self.pool.health.give_up_if_fatal(error);
         }
     }
 

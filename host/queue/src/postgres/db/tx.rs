@@ -108,6 +108,7 @@ impl From<sql::Error> for Error {
     fn from(error: sql::Error) -> Self {
         match error {
             sql::Error::Refused(reason) => Self::Refused(reason),
+            sql::Error::InvalidColumn(_) => Self::Refused(error.to_string()),
             sql::Error::Database(error) => {
                 error.downcast().map_or_else(|other| Self::Refused(other.to_string()), |error| *error)
             }

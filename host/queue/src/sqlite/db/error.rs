@@ -20,6 +20,13 @@ pub(crate) fn concerns_one_command(error: &rusqlite::Error) -> bool {
     is_about_the_rows(error) || error.sqlite_error_code() == Some(ErrorCode::Unknown) && missing_table(error).is_none()
 }
 
+/// Returns whether a stored value couldn't be read. SQLite has no checksums, so this may be the only sign of damage.
+pub(crate) fn is_invalid_value(error: &rusqlite::Error) -> bool {
+    use rusqlite::Error::{FromSqlConversionFailure, IntegralValueOutOfRange, InvalidColumnType};
+    matches!(error, InvalidColumnType(..) | FromSqlConversionFailure(..) | IntegralValueOutOfRange(..))
+        || error.sqlite_error_code() == Some(ErrorCode::TypeMismatch)
+}
+
 /// Returns whether the statement failed because another connection holds a lock that it needs.
 pub(crate) fn is_busy(error: &rusqlite::Error) -> bool {
     matches!(error.sqlite_error_code(), Some(ErrorCode::DatabaseBusy | ErrorCode::DatabaseLocked))

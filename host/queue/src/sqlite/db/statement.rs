@@ -136,6 +136,9 @@ impl From<sql::Error> for rusqlite::Error {
     fn from(error: sql::Error) -> Self {
         match error {
             sql::Error::Refused(reason) => Self::SqliteFailure(ffi::Error::new(ffi::SQLITE_CONSTRAINT), Some(reason)),
+            sql::Error::InvalidColumn(_) => {
+                Self::SqliteFailure(ffi::Error::new(ffi::SQLITE_MISMATCH), Some(error.to_string()))
+            }
             sql::Error::Database(error) => error.downcast().map_or_else(Self::ToSqlConversionFailure, |error| *error),
         }
     }

@@ -6,5 +6,6 @@ pub(crate) mod db_files;
 pub(crate) mod export;
 pub(crate) mod file_change;
 pub(crate) mod import;
+pub(crate) mod integrity;
 pub(crate) mod owner;
 pub(crate) mod wal;

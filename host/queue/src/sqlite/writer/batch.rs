@@ -110,7 +110,9 @@ impl<R: Send + 'static, T: Send + 'static> AnyCommand for Command<R, T> {
     }
 
     fn precheck(&mut self, session: &Session<'_>) -> bool {
-        self.result = self.precheck.and_then(|precheck| precheck(session, &self.request).transpose());
+        let Some(precheck) = self.precheck else { return false };
+        // After an error, the write runs instead. It meets the same error, and the writer then handles that as usual.
+        self.result = precheck(session, &self.request).ok().flatten().map(Ok);
         self.result.is_some()
     }
 

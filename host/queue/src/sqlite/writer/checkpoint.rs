@@ -15,18 +15,15 @@ use std::thread::{self, JoinHandle};
 use std::time::{Duration, Instant};
 
 use parking_lot::Mutex;
-use rusqlite::{Connection, InterruptHandle, OptionalExtension, Result};
+use rusqlite::{Connection, InterruptHandle, Result};
 use tokio::sync::oneshot;
 
-use crate::StoreError;
+use crate::sqlite::db::error::is_invalid_value;
 use crate::sqlite::db::open;
 use crate::sqlite::files::db_files::DbFiles;
+use crate::sqlite::files::integrity::find_damage;
 use crate::sqlite::files::wal::{CHECKPOINT, LogState, MEASURE, TRUNCATE, WalSize};
-
-/// Reads the whole file, and returns the first inconsistency or `ok`. Values that violate a constraint or a column's
-/// type don't count as damage, because they may be older than the constraint.
-const INTEGRITY_CHECK: &str = "SELECT integrity_check FROM pragma_integrity_check
-WHERE integrity_check NOT LIKE '% value in %' LIMIT 1";
+use crate::{StoreError, TableName};
 
 /// After an integrity check, the next one waits this many times as long as the check took.
 const COOLDOWN_FACTOR: u32 = 100;
@@ -45,7 +42,9 @@ pub(crate) enum CheckpointTask {
     /// Empty the log, and reply.
     Truncate(oneshot::Sender<()>),
     /// Check the integrity of a file that changed without a checkpoint. The value is the log's state at that time.
-    CheckIntegrity(LogState),
+    CheckChange(LogState),
+    /// Check the integrity of a file with a value that couldn't be read.
+    CheckInvalidValue,
 }
 
 impl CheckpointTask {
@@ -53,7 +52,7 @@ impl CheckpointTask {
     const fn what(&self) -> &'static str {
         match self {
             Self::Checkpoint | Self::Truncate(_) => "checkpoint the write-ahead log",
-            Self::CheckIntegrity(_) => "check the integrity of the database",
+            Self::CheckChange(_) | Self::CheckInvalidValue => "check the integrity of the database",
         }
     }
 }
@@ -69,7 +68,7 @@ pub(crate) struct Checkpointer {
 }
 
 impl Checkpointer {
-    pub(crate) fn start(files: Arc<DbFiles>) -> io::Result<Self> {
+    pub(crate) fn start(files: Arc<DbFiles>, table: TableName) -> io::Result<Self> {
         let (tasks, inbox) = mpsc::channel();
         let interrupt = Arc::<Mutex<Option<InterruptHandle>>>::default();
         let cooldown_until = Arc::<Mutex<Option<Instant>>>::default();
@@ -77,6 +76,7 @@ impl Checkpointer {
             inbox,
             postponed: RefCell::default(),
             files: files.clone(),
+            table,
             interrupt: interrupt.clone(),
             cooldown_until: cooldown_until.clone(),
         };
@@ -96,6 +96,14 @@ impl Checkpointer {
         if let Some(tasks) = &*self.tasks.lock() {
             // Sending fails only if the thread has panicked, which closes the store anyway.
             let _ = tasks.send(task);
+        }
+    }
+
+    /// Asks for an integrity check if `error` is about a value that can't be read. Only the check can tell whether an
+    /// application wrote that value or the file is damaged.
+    pub(crate) fn investigate(&self, error: &rusqlite::Error) {
+        if is_invalid_value(error) && !self.is_cooling_down(Instant::now()) {
+            self.submit(CheckpointTask::CheckInvalidValue);
         }
     }
 
@@ -132,6 +140,7 @@ struct CheckpointLoop {
     /// Tasks that arrived while another task was pausing.
     postponed: RefCell<VecDeque<CheckpointTask>>,
     files: Arc<DbFiles>,
+    table: TableName,
     interrupt: Arc<Mutex<Option<InterruptHandle>>>,
     cooldown_until: Arc<Mutex<Option<Instant>>>,
 }
@@ -173,7 +182,8 @@ impl CheckpointLoop {
                 let _ = reply.send(());
                 done
             }
-            CheckpointTask::CheckIntegrity(log) => self.check_integrity(&connection, log),
+            CheckpointTask::CheckChange(log) => self.check_change(&connection, log),
+            CheckpointTask::CheckInvalidValue => self.check_invalid_value(&connection),
         };
         self.interrupt.lock().take();
         done
@@ -213,7 +223,7 @@ impl CheckpointLoop {
     /// Checks the integrity of the database file, which has changed unexpectedly. `log` is the state of the log when
     /// the change was noticed. The check is skipped if the log shows a checkpoint since then, because another process's
     /// checkpoint explains the change.
-    fn check_integrity(&self, connection: &Connection, log: LogState) -> Result<(), StoreError> {
+    fn check_change(&self, connection: &Connection, log: LogState) -> Result<(), StoreError> {
         loop {
             if self.files.log_state(connection)?.shows_a_checkpoint_since(log) {
                 return Ok(());
@@ -228,11 +238,25 @@ impl CheckpointLoop {
             }
         }
         tracing::info!("the database file changed without a checkpoint: checking its integrity");
+        self.check_integrity(connection)
+    }
+
+    /// Checks the integrity of a database with a value that can't be read. Such a value is read again and again, so the
+    /// requests that have piled up during the previous check are dropped.
+    fn check_invalid_value(&self, connection: &Connection) -> Result<(), StoreError> {
+        if self.cooldown_until.lock().is_some_and(|until| Instant::now() < until) {
+            return Ok(());
+        }
+        tracing::info!("the database holds a value that can't be read: checking its integrity");
+        self.check_integrity(connection)
+    }
+
+    fn check_integrity(&self, connection: &Connection) -> Result<(), StoreError> {
         let begun = Instant::now();
-        let found: Option<String> = connection.query_row(INTEGRITY_CHECK, [], |row| row.get(0)).optional()?;
+        let found = find_damage(connection, &self.table);
         let ended = Instant::now();
         *self.cooldown_until.lock() = Some(ended + COOLDOWN_FACTOR * (ended - begun));
-        match found.filter(|found| found != "ok") {
+        match found? {
             Some(found) => Err(StoreError::Corrupt(format!("something other than SQLite wrote to it: {found}"))),
             None => {
                 tracing::info!("the database is intact");
@@ -308,6 +332,7 @@ mod tests {
             inbox,
             postponed: RefCell::default(),
             files,
+            table: options.table.clone(),
             interrupt: Arc::default(),
             cooldown_until: Arc::default(),
         };
@@ -323,7 +348,7 @@ mod tests {
         let options = QueueOptions::new(directory.path().join("queue.db"));
         let _connection = open::writer(&options, OpenMode::Create).unwrap();
         let files = Arc::new(DbFiles::of(&options.database).unwrap());
-        let checkpointer = Checkpointer::start(files.clone()).unwrap();
+        let checkpointer = Checkpointer::start(files.clone(), options.table.clone()).unwrap();
         let (reply, mut done) = oneshot::channel();
         assert!(Pin::new(&mut done).poll(&mut Context::from_waker(&Waker::from(Arc::new(Panics)))).is_pending());
         checkpointer.submit(CheckpointTask::Truncate(reply));

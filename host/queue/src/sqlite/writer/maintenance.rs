@@ -8,17 +8,22 @@ use rusqlite::config::DbConfig;
 use rusqlite::{Connection, MAIN_DB, Result};
 
 use super::checkpoint::{CheckpointTask, Checkpointer};
-use crate::StoreError;
 use crate::sql::{Sql, sql};
 use crate::sqlite::db::open;
 use crate::sqlite::db::session::Session;
 use crate::sqlite::files::db_files::DbFiles;
 use crate::sqlite::files::file_change::FileChangeDetector;
 use crate::sqlite::files::wal::{CHECKPOINT, CheckpointAdvice, MEASURE, WalSize};
+use crate::{StoreError, TableName};
 
 /// Reads three fields of the database header, which are likely to differ if the file is replaced by another database.
 const HEADER: &str = "SELECT page_count, freelist_count, schema_version
 FROM pragma_page_count, pragma_freelist_count, pragma_schema_version";
+
+/// Reads the highest number that the queue `?1` has ever given to a job.
+const LAST_SEQ: &str = r#"SELECT max(
+    coalesce((SELECT seq FROM sqlite_sequence WHERE name = ?1 COLLATE NOCASE), 0),
+    coalesce((SELECT max(seq) FROM "jobs"), 0))"#;
 
 /// The minimum time between measurements of the log. In this time, the log grows by only a few megabytes, or by one
 /// transaction.
@@ -27,8 +32,11 @@ const MEASURE_INTERVAL: Duration = Duration::from_millis(10);
 /// The state of the housekeeping, which the writer keeps between batches.
 pub(crate) struct Maintenance<'c> {
     files: &'c DbFiles,
+    table: &'c TableName,
     checkpointer: &'c Checkpointer,
     file_changes: RefCell<FileChangeDetector>,
+    /// The latest result of [`LAST_SEQ`].
+    last_seq: Cell<i64>,
     /// When the log was last measured.
     measured: Cell<Option<Instant>>,
     /// The size of the log when it was last measured. If the writer then ran a checkpoint, this is the size after the
@@ -37,8 +45,16 @@ pub(crate) struct Maintenance<'c> {
 }
 
 impl<'c> Maintenance<'c> {
-    pub(crate) fn new(files: &'c DbFiles, checkpointer: &'c Checkpointer) -> Self {
-        Self { files, checkpointer, file_changes: RefCell::default(), measured: Cell::new(None), size: Cell::new(None) }
+    pub(crate) fn new(files: &'c DbFiles, table: &'c TableName, checkpointer: &'c Checkpointer) -> Self {
+        Self {
+            files,
+            table,
+            checkpointer,
+            file_changes: RefCell::default(),
+            last_seq: Cell::new(0),
+            measured: Cell::new(None),
+            size: Cell::new(None),
+        }
     }
 
     /// Checks whether something other than SQLite has changed the database file, and checkpoints the log if needed.
@@ -52,11 +68,34 @@ impl<'c> Maintenance<'c> {
         if self.files.check().is_err() {
             return;
         }
-        let done = self.check_file(session, now).and_then(|()| self.checkpoint(session, now));
-        if let Err(error) = done {
+        if let Err(error) = self.check_and_checkpoint(session, now) {
             let error = self.files.record_error(error.into());
             tracing::warn!("cannot checkpoint the write-ahead log: {error}");
         }
+    }
+
+    fn check_and_checkpoint(&self, session: &Session<'_>, now: Instant) -> Result<()> {
+        self.check_file(session, now)?;
+        self.check_last_seq(session)?;
+        if self.files.check().is_err() {
+            // A checkpoint would mix the log into whatever is in the file now.
+            return Ok(());
+        }
+        self.checkpoint(session, now)
+    }
+
+    /// Detects that an older copy has replaced the database's content, by the jobs that it lacks. This works even if
+    /// the copy is intact, or if a checkpoint has hidden the change of the file.
+    fn check_last_seq(&self, session: &Session<'_>) -> Result<()> {
+        let found = session.first(Sql(LAST_SEQ), [self.table.as_str()], |row| row.get(0))?.unwrap_or(0);
+        let known = self.last_seq.replace(found);
+        if found < known {
+            self.files.record_error(StoreError::Corrupt(format!(
+                "an older copy was written over `{}`: its last job is number {found}, but was number {known}",
+                self.files.database().display()
+            )));
+        }
+        Ok(())
     }
 
     fn checkpoint(&self, session: &Session<'_>, now: Instant) -> Result<()> {
@@ -83,7 +122,9 @@ impl<'c> Maintenance<'c> {
         let Some(inspection) = self.files.inspect(session.connection())? else { return Ok(()) };
         if self.file_changes.borrow_mut().is_unexplained(inspection) {
             self.compare_headers(session)?;
-            self.checkpointer.submit(CheckpointTask::CheckIntegrity(inspection.after));
+            // The writer's connection may still have the pages of the overwritten file in its cache.
+            self.check_last_seq(&Session::new(&open::read_only(self.files.database())?, self.table))?;
+            self.checkpointer.submit(CheckpointTask::CheckChange(inspection.after));
         }
         Ok(())
     }

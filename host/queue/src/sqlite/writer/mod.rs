@@ -86,7 +86,7 @@ impl WriterThread {
         let (inbox, inbox_end) = mpsc::channel();
         let shared = Arc::<Shared>::default();
         let of_thread = shared.clone();
-        let checkpointer = Arc::new(Checkpointer::start(files.clone())?);
+        let checkpointer = Arc::new(Checkpointer::start(files.clone(), options.table.clone())?);
         let checkpoints = checkpointer.clone();
         let run = move || {
             WriterLoop::new(&connection, &options, inbox_end, of_thread, &files, &checkpoints).run();
@@ -95,6 +95,10 @@ impl WriterThread {
         };
         let thread = thread::Builder::new().name("jobq-writer".to_owned()).spawn(run)?;
         Ok(Self { inbox, thread: Mutex::new(Some(thread)), shared, checkpointer })
+    }
+
+    pub(super) fn checkpointer(&self) -> Arc<Checkpointer> {
+        self.checkpointer.clone()
     }
 
     /// Empties the write-ahead log, which may still contain deleted data.
@@ -202,6 +206,7 @@ struct WriterLoop<'c> {
     lock_wait: LockWait,
     shared: Arc<Shared>,
     files: &'c DbFiles,
+    checkpointer: &'c Checkpointer,
     maintenance: Maintenance<'c>,
     pacer: RefCell<Pacer>,
     /// The last value of `PRAGMA data_version`.
@@ -225,7 +230,8 @@ impl<'c> WriterLoop<'c> {
             lock_wait: LockWait::to_write(options.busy_timeout),
             shared,
             files,
-            maintenance: Maintenance::new(files, checkpointer),
+            checkpointer,
+            maintenance: Maintenance::new(files, &options.table, checkpointer),
             pacer: RefCell::default(),
             data_version: Cell::new(None),
             is_closing: Cell::new(false),
@@ -319,7 +325,10 @@ impl<'c> WriterLoop<'c> {
     fn write(&self, mut batch: Batch) {
         let changes = self.changes_if_failing();
         let committed = match self.transact(&mut batch, all_or_none) {
-            Err(BatchError::Command(_)) => self.isolate_failures(&mut batch),
+            Err(BatchError::Command(error)) => {
+                self.checkpointer.investigate(&error);
+                self.isolate_failures(&mut batch)
+            }
             ended => ended.map(drop),
         };
         self.session.rollbacks.take();

@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use jobq_queue::prelude::*;
 use jobq_queue::sqlite::{OpenMode, QueueOptions, SqliteStore};
-use jobq_queue::{ChangeCursor, StoreError};
+use jobq_queue::{ChangeCursor, Id, StoreError};
 use tokio::time::timeout;
 
 use super::File;
@@ -118,6 +118,82 @@ async fn a_copy_over_the_file_is_noticed() {
             .unwrap_or_else(|_| panic!("{before}, {checkpoint}: not noticed"));
         let error = store.health().await.unwrap_err();
         assert!(matches!(error, StoreError::Gone(_) | StoreError::Corrupt(_)), "{before}, {checkpoint}: {error:?}");
+    }
+}
+
+/// Waits until the store has given up, and returns why.
+async fn fatal_error(store: &SqliteStore) -> StoreError {
+    let noticed = async {
+        loop {
+            // The writer looks at the database after each call.
+            _ = store.claim(crate::store::claim("idle", 1)).await;
+            if let Err(error) = store.health().await {
+                return error;
+            }
+            tokio::time::sleep(Duration::from_millis(20)).await;
+        }
+    };
+    timeout(Duration::from_secs(60), noticed).await.expect("the store gives up")
+}
+
+/// The copy has the same size and schema and passes an integrity check, so only the missing job gives it away.
+#[test]
+async fn an_intact_older_copy_over_the_file_is_noticed() {
+    let file = File::new();
+    let store = file.store();
+    let backup = file.path().with_extension("backup");
+    let copy = |from: &Path, to: &Path| {
+        file.external().execute_batch("PRAGMA wal_checkpoint(TRUNCATE)").unwrap();
+        assert!(Command::new("cp").args([from, to]).status().unwrap().success());
+    };
+    store.enqueue(vec![job("work")]).await.unwrap();
+    copy(&file.path(), &backup);
+    store.enqueue(vec![job("work")]).await.unwrap();
+    // The writer looks at the database at most every 10 ms, and the second call shows that it has done so.
+    tokio::time::sleep(Duration::from_millis(20)).await;
+    for _ in 0..2 {
+        store.claim(crate::store::claim("idle", 1)).await.unwrap();
+    }
+    copy(&backup, &file.path());
+    let error = fatal_error(&store).await.to_string();
+    assert!(error.contains("an older copy was written over") && error.contains("restore a backup"), "{error}");
+}
+
+#[test]
+async fn a_value_that_a_table_of_the_queue_cannot_hold_is_a_fatal_error() {
+    let file = File::new();
+    file.store().close().await;
+    // SQLite writes such a value only while the table isn't strict.
+    let replace_in_schema = |from: &str, to: &str| {
+        let change = format!("UPDATE sqlite_schema SET sql = replace(sql, '{from}', '{to}') WHERE name = 'jobs'");
+        file.external().execute_batch(&format!("PRAGMA writable_schema = on; {change}")).unwrap();
+    };
+    replace_in_schema(") STRICT", "/* lax */)");
+    let insert = "PRAGMA ignore_check_constraints = on;
+        INSERT INTO jobs (id, type, payload, attempts) VALUES ('bad', 'work', '1', 'many')";
+    file.external().execute_batch(insert).unwrap();
+    replace_in_schema("/* lax */)", ") STRICT");
+
+    let store = file.store();
+    store.find(&Id::stored("bad")).await.unwrap_err();
+    let error = fatal_error(&store).await;
+    assert!(matches!(&error, StoreError::Corrupt(found) if found.contains("jobs.attempts")), "{error:?}");
+}
+
+#[test]
+async fn deleting_the_newest_jobs_is_not_taken_for_an_older_copy() {
+    let file = File::new();
+    let store = file.store();
+    for change in ["DELETE FROM jobs", "DELETE FROM jobs; VACUUM"] {
+        store.enqueue(vec![job("work")]).await.unwrap();
+        tokio::time::sleep(Duration::from_millis(20)).await;
+        store.claim(crate::store::claim("idle", 1)).await.unwrap();
+        file.external().execute_batch(change).unwrap();
+        tokio::time::sleep(Duration::from_millis(20)).await;
+        for _ in 0..2 {
+            store.claim(crate::store::claim("idle", 1)).await.unwrap();
+        }
+        assert_eq!(store.health().await.unwrap(), None, "{change}");
     }
 }
 
