@@ -25,10 +25,19 @@ class Daemon:
         self.start()
 
     def start(self) -> None:
+        while not self.try_start():
+            pass
+
+    def try_start(self) -> bool:
+        """Returns `False` if the drill cancelled one of the statements that open the queue, which ends a daemon."""
         with open(self.log, "a") as log, open(self.log) as news:
             news.seek(log.tell())
             self.process = subprocess.Popen([self.jobq, "run"], cwd=self.home, env=self.environment, stdout=log, stderr=log)
-            wait("a daemon to load the plugin", lambda: self.check() or "`steps.wasm` serves" in news.read())
+            wait("a daemon to load the plugin", lambda: self.process.poll() is not None or "`steps.wasm` serves" in news.read())
+        if self.process.poll() is not None and self.log.read_text().rstrip().endswith("canceling statement due to user request"):
+            return False
+        self.check()
+        return True
 
     def check(self) -> None:
         assert self.process.poll() is None, f"a daemon exited by itself; see {self.log}"
