@@ -49,6 +49,7 @@ fn main() -> std::process::ExitCode {
         ("server::signals", &[Sqlite, Postgres]),
         ("server::tokens", &[Sqlite, Postgres]),
         ("server::work", &[Sqlite, Postgres]),
+        ("server::work_crashes", &[Sqlite, Postgres]),
         ("server::work_steps", &[Sqlite, Postgres]),
         ("server::work_waits", &[Sqlite, Postgres]),
         ("server::writes", &[Sqlite, Postgres]),

@@ -23,6 +23,7 @@ mod shutdown;
 mod signals;
 mod tokens;
 mod work;
+mod work_crashes;
 mod work_steps;
 mod work_waits;
 mod writes;

@@ -24,6 +24,7 @@ pub use self::model::attempt::{AttemptFailure, AttemptPage, AttemptRecord, Attem
 pub use self::model::author::acting_for;
 pub use self::model::claim::{Claim, Claimed, Claims, Exhausted, Want};
 pub use self::model::daemon::{Daemon, DaemonRequests, ExternalWorker, PluginReport};
+pub use self::model::external_worker::{ExternalAttempt, ExternalName};
 pub use self::model::filter::{DigestError, DigestPrefix, Filter, JobTime, Moment, Order, Page, Position};
 pub use self::model::incident::{HookAdvance, HookState, Incident, IncidentKind, PendingHookEvents};
 pub use self::model::job::{Job, JobLink, JobSummary, Waiting};

@@ -1,6 +1,8 @@
 //! Renews the leases of running attempts, and saves their log lines and progress.
 
-use jobq_queue::{Job, Lease, Progress, RunningAttempt, StaleLease, Status, Timestamp, WorkerName};
+use jobq_queue::{
+    ExternalAttempt, ExternalName, Job, Lease, Progress, RunningAttempt, StaleLease, Status, Timestamp, WorkerName,
+};
 
 use crate::table::Table;
 
@@ -29,6 +31,20 @@ impl Table {
             attempts.push(RunningAttempt { lease, is_overdue });
         }
         attempts.sort_by_key(|attempt| attempt.lease.job);
+        attempts
+    }
+
+    /// Returns the running attempts of the external worker that made the claim named `claim`.
+    pub(crate) fn attempts_of_same_worker(&self, claim: &WorkerName, now: Timestamp) -> Vec<ExternalAttempt> {
+        let Some(worker) = ExternalName::parse(claim.as_str()) else { return Vec::new() };
+        let mut attempts = Vec::new();
+        for job in self.running() {
+            if job.worker.as_deref().and_then(ExternalName::parse) == Some(worker) {
+                let age = now.since(job.started_at.unwrap_or(now));
+                attempts.push(ExternalAttempt { job: job.reference, crashes: job.crashes, age });
+            }
+        }
+        attempts.sort_by_key(|attempt| attempt.job);
         attempts
     }
 

@@ -1,7 +1,8 @@
 //! Rescues jobs whose lease has expired or whose worker has died. They become failed or dead, or pending if their guest
 //! never started.
 
-use jobq_queue::policy::crash::Lost;
+use jobq_queue::policy::crash::{Lost, Verdict};
+use jobq_queue::policy::lost_together::{self, Abandoned, RunningLease};
 use jobq_queue::policy::retry::LossCause;
 use jobq_queue::{Crash, JobRef, Lease, Outcome, Rescued, Status, Timestamp, Tries, WorkerName};
 
@@ -34,7 +35,7 @@ impl Table {
         now: Timestamp,
     ) -> Vec<Rescued> {
         let mut rescued = Vec::new();
-        for job in self.lost(lost, now) {
+        for Abandoned { job, has_neighbours } in self.lost(lost, now) {
             let Some(row) = self.rows.get(&job) else { continue };
             let worker = row.job.worker.as_deref().map(WorkerName::new);
             let cause = match &worker {
@@ -46,7 +47,11 @@ impl Table {
             let is_started = lease.as_ref().is_none_or(&started);
             let result = match (lease, crash) {
                 (Some(lease), _) if !is_started => self.rescue_unstarted(&lease),
-                (_, Some((_, crash))) => self.rescue_crashed(job, crash, now),
+                (_, Some((_, crash))) => self.rescue_crashed(job, |lost| crash.verdict(lost, now), now),
+                (_, None) if has_neighbours => {
+                    let spared = self.rescue_crashed(job, |lost| lost.spare(now), now);
+                    spared.or_else(|| self.fail_as_lost(job, cause, chance(), now))
+                }
                 (_, None) => self.fail_as_lost(job, cause, chance(), now),
             };
             if let Some(result) = result {
@@ -56,18 +61,24 @@ impl Table {
         rescued
     }
 
-    fn lost(&self, lost: LostAttempts<'_>, now: Timestamp) -> Vec<JobRef> {
-        let mut expired = Vec::new();
+    fn lost(&self, lost: LostAttempts<'_>, now: Timestamp) -> Vec<Abandoned> {
+        let mut leases = Vec::new();
         let mut of_dead = Vec::new();
-        for (until, job) in &self.indexes.running {
-            let Some(row) = self.rows.get(job) else { continue };
-            if lost.expired_by.is_some_and(|expired_by| row.rules.is_expired(*until, expired_by, now)) {
-                expired.push(*job);
-            } else if lost.dead.iter().any(|dead| Some(dead.as_str()) == row.job.worker.as_deref()) {
-                of_dead.push(*job);
+        for &(until, job) in &self.indexes.running {
+            let Some(row) = self.rows.get(&job) else { continue };
+            let is_expired = lost.expired_by.is_some_and(|expired_by| row.rules.is_expired(until, expired_by, now));
+            if !is_expired && lost.dead.iter().any(|dead| Some(dead.as_str()) == row.job.worker.as_deref()) {
+                of_dead.push(Abandoned { job, has_neighbours: false });
             }
+            leases.push(RunningLease {
+                job,
+                worker: row.job.worker.clone(),
+                until,
+                length: row.rules.lease,
+                is_expired,
+            });
         }
-        expired.into_iter().chain(of_dead).take(lost.limit).collect()
+        lost_together::to_rescue(&leases, now).into_iter().chain(of_dead).take(lost.limit).collect()
     }
 
     fn rescue_unstarted(&mut self, lease: &Lease) -> Option<Rescued> {
@@ -79,7 +90,12 @@ impl Table {
         Some(Rescued { id, job_type, worker, status: Status::Pending, crash_error: None })
     }
 
-    fn rescue_crashed(&mut self, job: JobRef, crash: &Crash, now: Timestamp) -> Option<Rescued> {
+    fn rescue_crashed(
+        &mut self,
+        job: JobRef,
+        judge: impl FnOnce(&Lost) -> Option<Verdict>,
+        now: Timestamp,
+    ) -> Option<Rescued> {
         let Row { job: row, rules, .. } = self.rows.get(&job)?;
         let lost = Lost {
             job,
@@ -94,7 +110,7 @@ impl Table {
             crashes: row.crashes,
             rules: rules.clone(),
         };
-        let verdict = crash.verdict(&lost, now)?;
+        let verdict = judge(&lost)?;
         self.crashed(&verdict, now);
         Some(lost.rescued(verdict.status(), Some(verdict.error)))
     }

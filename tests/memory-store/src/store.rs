@@ -9,13 +9,13 @@ use jobq_queue::model::author::author;
 use jobq_queue::{
     Activities, Admin, AttemptFailure, AttemptPage, AttemptWrite, BulkResult, Cancelled, ChangeCursor, Claim, Claims,
     Counts, CrashRecorder, Daemon, DaemonRequests, Deleted, Delivery, Dependency, Digest, DropSteps, Edit, Edited, Enqueued, Executor,
-    Expired, Filter, Fleet, HookAdvance, Id, Inspector, Job, JobLink, JobRef, JobSummary, JobType, KeyedResponse,
-    Lease, LeaseState, LogCursor, LogPage, LongPoll, Maintenance, ManualChange, Monitor, NewJob, Obstacle, Outlook,
-    Overview, Page, Pause, PauseScope, Payload, PendingHookEvents, Producer, Progress, Pruned, PushedPlugin, Receipt,
-    Recipient, Refund, Relatives, RequestKey, Rescued, Resolved, Retention, Retried, RetryPolicies, RunningAttempt,
-    ScheduleChanges, ScheduleSpec, Scheduler, Schedules, Selected, Signal, StaleLease, Status, StepBegin, StepFinish,
-    StepRecord, StepWait, StepWrite, Store, StoreError, StoredStep, Tick, Ticked, Timestamp, TypeLimits, TypeOverview,
-    TypeStates, VersionRecord, WaitReply, Waits, WorkerName,
+    Expired, ExternalAttempt, Filter, Fleet, HookAdvance, Id, Inspector, Job, JobLink, JobRef, JobSummary, JobType,
+    KeyedResponse, Lease, LeaseState, LogCursor, LogPage, LongPoll, Maintenance, ManualChange, Monitor, NewJob,
+    Obstacle, Outlook, Overview, Page, Pause, PauseScope, Payload, PendingHookEvents, Producer, Progress, Pruned,
+    PushedPlugin, Receipt, Recipient, Refund, Relatives, RequestKey, Rescued, Resolved, Retention, Retried,
+    RetryPolicies, RunningAttempt, ScheduleChanges, ScheduleSpec, Scheduler, Schedules, Selected, Signal, StaleLease,
+    Status, StepBegin, StepFinish, StepRecord, StepWait, StepWrite, Store, StoreError, StoredStep, Tick, Ticked,
+    Timestamp, TypeLimits, TypeOverview, TypeStates, VersionRecord, WaitReply, Waits, WorkerName,
 };
 use parking_lot::{Mutex, MutexGuard};
 use tokio::sync::watch;
@@ -194,6 +194,10 @@ impl Executor for MemoryStore {
 
     async fn lease_states(&self, leases: Vec<Lease>) -> Result<Vec<LeaseState>, StoreError> {
         self.with_state(|state, _| state.table.lease_states(&leases))
+    }
+
+    async fn attempts_of_same_worker(&self, claim: WorkerName) -> Result<Vec<ExternalAttempt>, StoreError> {
+        self.with_state(|state, now| state.table.attempts_of_same_worker(&claim, now))
     }
 
     async fn save_progress(&self, progress: Vec<Progress>) -> Result<(), StoreError> {

@@ -101,7 +101,7 @@ fn fields(job: &Job, settings: &Settings, details: &JobDetails, quarantine: Opti
     }
     line("attempts", &list::attempts(&summary, settings));
     if job.crashes.is_suspect() && !job.status.is_terminal() {
-        line("suspect", &format!("it was running during {} crashes of the daemon", job.crashes.0));
+        line("suspect", &format!("it was running during {} crashes of a daemon or worker", job.crashes.0));
     }
     line("priority", &job.priority.to_string());
     line("timeout", &timeout(job, settings));

@@ -5,13 +5,13 @@ use std::time::Duration;
 use async_trait::async_trait;
 
 use super::backend::{BatchOrder, Engine};
-use crate::ops::lifecycle::{end_attempt, expire, heartbeat, lease_state, steps, waits};
+use crate::ops::lifecycle::{end_attempt, expire, heartbeat, lease_state, running, steps, waits};
 use crate::ops::set_aside;
 use crate::sql::Tx;
 use crate::{
-    AttemptFailure, AttemptWrite, Claim, Claims, CrashRecorder, Executor, Lease, LeaseState, LongPoll, NewJob,
-    Progress, Receipt, StaleLease, StepBegin, StepFinish, StepWait, StepWrite, StoreError, StoredStep, WaitReply,
-    WorkerName,
+    AttemptFailure, AttemptWrite, Claim, Claims, CrashRecorder, Executor, ExternalAttempt, Lease, LeaseState, LongPoll,
+    NewJob, Progress, Receipt, StaleLease, StepBegin, StepFinish, StepWait, StepWrite, StoreError, StoredStep,
+    WaitReply, WorkerName,
 };
 
 #[async_trait]
@@ -50,6 +50,10 @@ impl<E: Engine> Executor for E {
 
     async fn lease_states(&self, leases: Vec<Lease>) -> Result<Vec<LeaseState>, StoreError> {
         self.read(async move |tx| lease_state::states(tx, &leases).await).await
+    }
+
+    async fn attempts_of_same_worker(&self, claim: WorkerName) -> Result<Vec<ExternalAttempt>, StoreError> {
+        self.read(async move |tx| running::of_same_worker(tx, &claim).await).await
     }
 
     async fn save_progress(&self, progress: Vec<Progress>) -> Result<(), StoreError> {

@@ -4,6 +4,7 @@ pub(crate) mod attempt;
 pub mod author;
 pub(crate) mod claim;
 pub(crate) mod daemon;
+pub(crate) mod external_worker;
 pub(crate) mod filter;
 pub(crate) mod incident;
 pub mod job;

@@ -2,12 +2,15 @@
 //!
 //! Each job counts the crashes that interrupted it. After two it is a suspect, and workers isolate it. A suspect is
 //! guilty if its worker crashes while running nothing else. Every other job is requeued without using an attempt.
+//!
+//! An external worker counts as crashed if it [loses several attempts together](super::lost_together). Nothing shows that
+//! a job was the cause, so an attempt that it loses alone only counts towards the job's retry policy.
 
 use rustix::process::Signal;
 
 use crate::{
     AttemptFailure, AttemptRules, Crashes, Digest, Id, JobRef, JobType, Lease, Next, Outcome, Receipt, Rescued, Status,
-    Timestamp, TrialAttempt, WorkerName,
+    Timestamp, TrialAttempt, Tries, WorkerName,
 };
 
 /// What a worker records when it dies from an abort or a fault. A worker that is killed records nothing.
@@ -62,6 +65,42 @@ impl Lost {
     pub fn rescued(self, status: Status, crash_error: Option<String>) -> Rescued {
         Rescued { id: self.id, job_type: self.job_type, worker: self.worker, status, crash_error }
     }
+
+    /// Requeues a job that an external worker lost together with others, without counting the attempt.
+    ///
+    /// Returns `None` if the attempt must count, because even a first lost attempt would make the job dead. That is how
+    /// `max_attempts = 1` and `dead_on = ["lost"]` promise that it never runs twice.
+    pub fn spare(&self, now: Timestamp) -> Option<Verdict> {
+        let first_try = Tries { attempt: 1, max_attempts: self.max_attempts, earlier: &[] };
+        if self.rules.of_type.retry.after_failure(Outcome::Lost, first_try, None, 0.0) == Next::Dead {
+            return None;
+        }
+        let receipt = self.receipt(now)?;
+        let error = format!(
+            "worker `{}` stopped renewing the leases of several jobs, so this attempt doesn't count",
+            receipt.lease.worker
+        );
+        Some(Verdict { receipt, error, crashes: self.crashes.and_one_more(), outcome: Outcome::Requeued })
+    }
+
+    /// Returns the receipt that the worker couldn't write, or `None` if no worker can have claimed the row.
+    fn receipt(&self, now: Timestamp) -> Option<Receipt> {
+        Some(Receipt {
+            lease: Lease { job: self.job, token: self.token, worker: WorkerName::new(self.worker.as_deref()?) },
+            job_type: JobType::parse(&self.job_type).ok()?,
+            scheduled_at: self.scheduled_at,
+            attempt: self.attempts.saturating_add(1),
+            duration: now.since(self.started_at.unwrap_or(now)),
+            fuel: None,
+            peak_memory: None,
+            digest: None,
+            lines: Vec::new(),
+            drops_steps: false,
+            trial: None,
+            group_hold: None,
+            trace_parent: None,
+        })
+    }
 }
 
 /// How a store must end an interrupted attempt.
@@ -96,9 +135,8 @@ impl Crash {
     ///
     /// Returns `None` for a row that no worker can have claimed, such as one with an invalid type.
     pub fn verdict(&self, lost: &Lost, now: Timestamp) -> Option<Verdict> {
-        let Lost { job, token, attempts, crashes, scheduled_at, started_at, .. } = *lost;
-        let job_type = JobType::parse(&lost.job_type).ok()?;
-        let lease = Lease { job, token, worker: WorkerName::new(lost.worker.as_deref()?) };
+        let Lost { job, token, crashes, scheduled_at, .. } = *lost;
+        let receipt = lost.receipt(now)?;
 
         let ran_alone = self.alone.filter(|suspect| suspect.job == job && suspect.token == token);
         let guilty = if crashes.is_suspect() { ran_alone } else { None };
@@ -111,8 +149,8 @@ impl Crash {
         } else {
             Outcome::Requeued
         };
-        let crashes = Crashes(crashes.0.saturating_add(1));
-        let error = self.error(outcome, &lease, crashes);
+        let crashes = crashes.and_one_more();
+        let error = self.error(outcome, &receipt.lease, crashes);
 
         // The attempt counts against its plugin version's trial only if this job is known to have caused the crash.
         let digest = guilty.and_then(|suspect| suspect.digest);
@@ -120,7 +158,7 @@ impl Crash {
             && let Some(rules) = &lost.rules.of_type.trial
         {
             Some(Box::new(TrialAttempt {
-                job_type: job_type.clone(),
+                job_type: receipt.job_type.clone(),
                 digest,
                 scheduled_at,
                 rules: rules.clone(),
@@ -130,21 +168,7 @@ impl Crash {
             None
         };
 
-        let receipt = Receipt {
-            lease,
-            job_type,
-            scheduled_at,
-            attempt: attempts.saturating_add(1),
-            duration: now.since(started_at.unwrap_or(now)),
-            fuel: None,
-            peak_memory: None,
-            digest,
-            lines: Vec::new(),
-            drops_steps: false,
-            trial,
-            group_hold: None,
-            trace_parent: None,
-        };
+        let receipt = Receipt { digest, trial, ..receipt };
         Some(Verdict { receipt, error, crashes, outcome })
     }
 

@@ -4,6 +4,7 @@ pub mod crash;
 pub mod dependency;
 pub mod expiry;
 pub mod limits;
+pub mod lost_together;
 pub mod replace;
 pub mod retry;
 pub mod round_robin;

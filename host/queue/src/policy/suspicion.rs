@@ -21,6 +21,11 @@ impl Crashes {
         self.0 >= SUSPECT_AFTER
     }
 
+    /// Counts another crash.
+    pub(crate) const fn and_one_more(self) -> Self {
+        Self(self.0.saturating_add(1))
+    }
+
     /// Returns how long a suspect may have a worker to itself: 2 s, multiplied by four after each inconclusive crash.
     pub fn head_start(self) -> Duration {
         let factor = 4_u32.saturating_pow(self.0.saturating_sub(SUSPECT_AFTER));

@@ -5,8 +5,8 @@ use std::time::Duration;
 use async_trait::async_trait;
 
 use crate::{
-    AttemptFailure, AttemptWrite, Claim, Claims, Crash, Lease, LeaseState, LongPoll, NewJob, Progress, Receipt,
-    StaleLease, StepBegin, StepFinish, StepWait, StepWrite, StoreError, StoredStep, WaitReply, WorkerName,
+    AttemptFailure, AttemptWrite, Claim, Claims, Crash, ExternalAttempt, Lease, LeaseState, LongPoll, NewJob, Progress,
+    Receipt, StaleLease, StepBegin, StepFinish, StepWait, StepWrite, StoreError, StoredStep, WaitReply, WorkerName,
 };
 
 /// Records a worker's crash. It neither allocates nor locks, so a signal handler can call it.
@@ -66,6 +66,10 @@ pub trait Executor: Send + Sync + 'static {
 
     /// Returns the state of each lease, in input order. Never writes.
     async fn lease_states(&self, leases: Vec<Lease>) -> Result<Vec<LeaseState>, StoreError>;
+
+    /// Returns the running attempts of the [external worker](crate::ExternalName) that claimed jobs under the name
+    /// `claim`, in the order in which their jobs were enqueued. Returns none for a daemon's name. Never writes.
+    async fn attempts_of_same_worker(&self, claim: WorkerName) -> Result<Vec<ExternalAttempt>, StoreError>;
 
     /// Writes the log lines and progress of running attempts.
     ///

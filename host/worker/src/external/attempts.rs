@@ -3,7 +3,7 @@
 
 use std::sync::Arc;
 
-use jobq_queue::{AttemptWrite, HeldJob, Lease, LeaseState, NewJob, Receipt, RunningAttempt, StoreError, WorkerName};
+use jobq_queue::{AttemptWrite, ExternalName, HeldJob, Lease, LeaseState, NewJob, Receipt, RunningAttempt, StoreError};
 use jobq_sandbox::GuestOutcome;
 
 use crate::JobTypeOptions;
@@ -11,37 +11,22 @@ use crate::attempt::end::timed_out;
 use crate::attempt::record;
 use crate::state::PoolState;
 
-/// Separates a worker's self-chosen name from its incarnation, the random suffix that makes the name unique. Daemon
-/// names never contain this character.
-const MARK: char = '~';
-
-/// Separates the owner from the rest of a worker's name, as in `name~incarnation@owner`. The owner identifies who
-/// claimed the worker's leases, for example by the name of an API token.
-const OWNER_MARK: char = '@';
-
-/// Returns a unique name for a worker in the queue, since two workers may choose the same name.
-pub(crate) fn incarnation(name: &str, owner: Option<&str>) -> WorkerName {
-    let owner = owner.map(|owner| format!("{OWNER_MARK}{owner}")).unwrap_or_default();
-    WorkerName::new(format!("{name}{MARK}{:08x}{owner}", fastrand::u32(..)))
-}
-
 /// Returns the [owner](crate::Wanted::owner) that an external worker's lease was claimed for.
 ///
 /// The owner is part of the worker's name, which the store compares on every write. A lease with a forged owner is
 /// stale.
 pub fn lease_owner(lease: &Lease) -> Option<&str> {
-    let (_, incarnation) = lease.worker.as_str().rsplit_once(MARK)?;
-    incarnation.split_once(OWNER_MARK).map(|(_, owner)| owner)
+    ExternalName::parse(lease.worker.as_str())?.owner
 }
 
 /// Returns the name that an external worker gave itself, from its name in the queue. `None` for a daemon.
 pub fn external_name(worker: &str) -> Option<&str> {
-    worker.rsplit_once(MARK).map(|(name, _)| name)
+    ExternalName::parse(worker).map(|external| external.name)
 }
 
 /// Returns whether this lease belongs to an external worker.
 pub fn is_external(lease: &Lease) -> bool {
-    lease.worker.as_str().contains(MARK)
+    ExternalName::parse(lease.worker.as_str()).is_some()
 }
 
 /// Decides from `outcome` what becomes of an external worker's job, and records that. The write is tried only once.

@@ -3,15 +3,19 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use jobq_queue::{Claim, Claimed, Claims, HeldJob, JobType, Lease, LeaseState, StoreError, Want};
+use jobq_queue::{
+    Claim, Claimed, Claims, Crashes, ExternalAttempt, ExternalName, HeldJob, JobType, Lease, LeaseState, StoreError,
+    Want, WorkerName,
+};
 use tokio::runtime::Handle;
 use tokio::sync::{Semaphore, oneshot, watch};
 use tokio::time::Instant;
 
-use super::attempts::{end, incarnation};
+use super::attempts::end;
 use super::wait_queue::{Line, Lines};
 use crate::attempt::end::unreadable_payload;
 use crate::attempt::record;
+use crate::machine::external_isolation::{self, Handover};
 use crate::state::PoolState;
 use crate::{JobTypeOptions, WorkerOptions};
 
@@ -21,6 +25,10 @@ const RECHECK: Duration = Duration::from_secs(5);
 
 /// The pause before the next poll if a claim returned nothing although jobs may still be due.
 const REPOLL_DELAY: Duration = Duration::from_millis(10);
+
+/// The longest random pause before a worker claims again after its jobs were withheld. Concurrent claims under one name
+/// would otherwise keep seeing each other's jobs as running.
+const MAX_JITTER: Duration = Duration::from_millis(50);
 
 /// The maximum number of jobs that the claims in progress may ask for together. A claim reads the payloads of all its
 /// jobs, so hundreds of simultaneous claims could otherwise take gigabytes.
@@ -39,6 +47,12 @@ pub struct Wanted {
     pub owner: Option<String>,
     /// How long to wait for a job.
     pub wait: Duration,
+}
+
+impl Wanted {
+    fn name_for_claim(&self) -> WorkerName {
+        ExternalName { name: &self.worker, owner: self.owner.as_deref() }.for_claim()
+    }
 }
 
 /// A job that was claimed for an external worker.
@@ -67,6 +81,22 @@ impl Granted {
     fn take(mut self) -> Vec<ExternalJob> {
         std::mem::take(&mut self.jobs)
     }
+
+    /// Unclaims the jobs that mustn't run beside each other or beside the worker's `other` attempts.
+    async fn isolate_suspects(&mut self, other: &[ExternalAttempt]) -> Handover {
+        let crashes: Vec<Crashes> = self.jobs.iter().map(|job| job.claimed.crashes).collect();
+        let handover = external_isolation::handover(&crashes, other);
+        let kept = match handover {
+            Handover::All => return handover,
+            Handover::Only(index) => vec![self.jobs.remove(index)],
+            Handover::Withheld(_) => Vec::new(),
+        };
+        let withheld = std::mem::replace(&mut self.jobs, kept);
+        if !withheld.is_empty() {
+            record::unclaim(&self.pool, withheld.into_iter().map(|job| job.claimed.lease).collect()).await;
+        }
+        handover
+    }
 }
 
 impl Drop for Granted {
@@ -82,6 +112,8 @@ impl Drop for Granted {
 /// The result of one claim for a worker.
 enum Polled {
     Jobs(Granted),
+    /// The next job has these crashes, and can't run beside the worker's other attempts yet.
+    Withheld(Crashes),
     /// No job may run now. The worker polls again after `pause`, or when the queue changes.
     Empty {
         pause: Duration,
@@ -111,35 +143,75 @@ impl ExternalClaims {
     pub(crate) async fn wait(
         &self,
         wanted: &Wanted,
-        changes: watch::Receiver<u64>,
+        mut changes: watch::Receiver<u64>,
     ) -> Result<Vec<ExternalJob>, StoreError> {
-        Ok(self.granted(wanted, changes).await?.map(Granted::take).unwrap_or_default())
+        let deadline = Instant::now() + wanted.wait;
+        loop {
+            match self.wait_in_line(wanted, &mut changes, deadline).await? {
+                Polled::Jobs(granted) => return Ok(granted.take()),
+                Polled::Empty { .. } => return Ok(Vec::new()),
+                // The worker leaves the line meanwhile, so that other workers get the jobs.
+                Polled::Withheld(next) => self.wait_for_isolation(wanted, next, &mut changes, deadline).await?,
+            }
+            if Instant::now() >= deadline {
+                return Ok(Vec::new());
+            }
+        }
     }
 
-    async fn granted(&self, wanted: &Wanted, mut changes: watch::Receiver<u64>) -> Result<Option<Granted>, StoreError> {
+    /// Polls until a claim finds jobs. Returns [`Polled::Empty`] at the `deadline`.
+    async fn wait_in_line(
+        &self,
+        wanted: &Wanted,
+        changes: &mut watch::Receiver<u64>,
+        deadline: Instant,
+    ) -> Result<Polled, StoreError> {
         let line = self.lines.of(&wanted.types);
-        let deadline = Instant::now() + wanted.wait;
         if wanted.wait.is_zero() || line.has_more() {
-            match self.poll(wanted, &line).await? {
-                Polled::Jobs(granted) => return Ok(Some(granted)),
-                Polled::Empty { .. } if wanted.wait.is_zero() => return Ok(None),
-                Polled::Empty { .. } => {}
+            let polled = self.poll(wanted, &line).await?;
+            if wanted.wait.is_zero() || !matches!(polled, Polled::Empty { .. }) {
+                return Ok(polled);
             }
         }
 
-        let Ok(_guard) = tokio::time::timeout_at(deadline, line.acquire()).await else { return Ok(None) };
+        let Ok(_guard) = tokio::time::timeout_at(deadline, line.acquire()).await else {
+            return Ok(Polled::Empty { pause: Duration::ZERO });
+        };
         loop {
             changes.mark_unchanged();
-            let pause = match self.poll(wanted, &line).await? {
-                Polled::Jobs(granted) => return Ok(Some(granted)),
-                Polled::Empty { pause } => pause,
-            };
+            let polled = self.poll(wanted, &line).await?;
+            let Polled::Empty { pause } = polled else { return Ok(polled) };
             tokio::select! {
                 Ok(()) = changes.changed() => {}
                 () = tokio::time::sleep(pause) => {}
-                () = tokio::time::sleep_until(deadline) => return Ok(None),
+                () = tokio::time::sleep_until(deadline) => return Ok(polled),
             }
         }
+    }
+
+    /// Waits until the worker may start a job with the crashes `next`, or until the `deadline`. This only reads.
+    async fn wait_for_isolation(
+        &self,
+        wanted: &Wanted,
+        next: Crashes,
+        changes: &mut watch::Receiver<u64>,
+        deadline: Instant,
+    ) -> Result<(), StoreError> {
+        while Instant::now() < deadline {
+            tokio::time::sleep(MAX_JITTER.mul_f64(fastrand::f64())).await;
+            changes.mark_unchanged();
+            let running = self.pool.store.attempts_of_same_worker(wanted.name_for_claim()).await?;
+            let wait = external_isolation::wait(next, &running);
+            if wait.is_zero() {
+                break;
+            }
+            tokio::select! {
+                Ok(()) = changes.changed() => {}
+                () = tokio::time::sleep(wait.min(RECHECK)) => {}
+                () = tokio::time::sleep_until(deadline) => {}
+            }
+        }
+        Ok(())
     }
 
     /// Claims the jobs that may run now, without waiting.
@@ -155,7 +227,7 @@ impl ExternalClaims {
             slots: wanted.limit,
             lease: options.lease,
             rules: Arc::new(options.job_types.rules(&wanted.types)),
-            worker: incarnation(&wanted.worker, wanted.owner.as_deref()),
+            worker: wanted.name_for_claim(),
         };
 
         let jobs = wanted.limit.min(MAX_JOBS_IN_PROGRESS) as u32;
@@ -168,12 +240,15 @@ impl ExternalClaims {
             let _permit = permit;
             reply.send(grant(pool, claim).await)
         });
-        let (granted, claims) = reply_rx.await.unwrap_or(Err(StoreError::Closed)).inspect_err(|error| {
+        let (granted, claims, handover) = reply_rx.await.unwrap_or(Err(StoreError::Closed)).inspect_err(|error| {
             self.pool.health.give_up_if_fatal(error);
         })?;
 
         let has_more = claims.exhausted.len() < asked_for;
         line.set_more(has_more);
+        if let Handover::Withheld(next) = handover {
+            return Ok(Polled::Withheld(next));
+        }
         if !granted.jobs.is_empty() {
             return Ok(Polled::Jobs(granted));
         }
@@ -185,20 +260,24 @@ impl ExternalClaims {
 }
 
 /// Claims jobs for a worker. Two kinds of claimed jobs aren't passed on to the worker: a job that has missed its start
-/// deadline is cancelled, and a job whose payload isn't UTF-8 has its attempt recorded as failed.
-async fn grant(pool: Arc<PoolState>, claim: Claim) -> Result<(Granted, Claims), StoreError> {
+/// deadline is cancelled, and a job whose payload isn't UTF-8 has its attempt recorded as failed. Others may be
+/// withheld to isolate a suspect.
+async fn grant(pool: Arc<PoolState>, claim: Claim) -> Result<(Granted, Claims, Handover), StoreError> {
+    let worker = claim.worker.clone();
     let mut claims = pool.store.claim(claim).await?;
     pool.health.claimed(&claims);
     let mut granted = Granted { pool: pool.clone(), jobs: Vec::new() };
     if claims.jobs.is_empty() {
-        return Ok((granted, claims));
+        return Ok((granted, claims, Handover::All));
     }
 
     let job_types = pool.job_types.load_full();
     let jobs = std::mem::take(&mut claims.jobs);
     let leases: Vec<Lease> = jobs.iter().map(|job| job.lease.clone()).collect();
-    let states = match pool.store.lease_states(leases.clone()).await {
-        Ok(states) => states,
+    // The worker's attempts are read after the claim, so that of two concurrent claims at least one sees the other.
+    let read = tokio::try_join!(pool.store.lease_states(leases.clone()), pool.store.attempts_of_same_worker(worker));
+    let (states, mut other) = match read {
+        Ok(read) => read,
         Err(error) => {
             record::unclaim(&pool, leases).await;
             return Err(error);
@@ -224,7 +303,10 @@ async fn grant(pool: Arc<PoolState>, claim: Claim) -> Result<(Granted, Claims), 
             Err(error) => _ = end(&pool, &claimed.lease, &held, unreadable_payload(&error), &[]).await?,
         }
     }
-    Ok((granted, claims))
+
+    other.retain(|attempt| leases.iter().all(|lease| lease.job != attempt.job));
+    let handover = granted.isolate_suspects(&other).await;
+    Ok((granted, claims, handover))
 }
 
 #[cfg(test)]

@@ -7,6 +7,7 @@ pub(crate) mod clock_jump;
 pub(crate) mod declared_schedules;
 pub(crate) mod dispatch;
 pub(crate) mod drain;
+pub(crate) mod external_isolation;
 pub(crate) mod health;
 pub(crate) mod heartbeat;
 pub(crate) mod hooks;

@@ -16,6 +16,7 @@ use crate::ops::fleet::daemons;
 use crate::ops::indexes::from_index;
 use crate::ops::set_aside::{self, not_set_aside};
 use crate::policy::crash::Lost;
+use crate::policy::lost_together::{self, RunningLease};
 use crate::policy::retry::LossCause;
 use crate::sql::{Result, Row, Sql, Tx, sql};
 use crate::{AttemptWrite, Daemon, JobRef, Lease, Outcome, Rescued, Status, Timestamp, Tries, WorkerName};
@@ -56,6 +57,8 @@ pub(crate) struct Evidence {
     expired_by: Option<Timestamp>,
     /// The jobs whose lease had expired, in the order in which the leases ended.
     expired: Vec<JobRef>,
+    /// Those of `expired` that an external worker has lost together with others.
+    with_neighbours: BTreeSet<JobRef>,
     /// The stopped workers that still have running jobs or a row in the daemons table. The value is `true` if the
     /// worker is known to be dead.
     stopped: BTreeMap<String, bool>,
@@ -72,7 +75,13 @@ impl Evidence {
         stopped: &[StoppedWorker],
         expired_by: Option<Timestamp>,
     ) -> Result<Option<Self>> {
-        let mut evidence = Self { expired_by, expired: Vec::new(), stopped: BTreeMap::new(), notes: HashMap::new() };
+        let mut evidence = Self {
+            expired_by,
+            expired: Vec::new(),
+            with_neighbours: BTreeSet::new(),
+            stopped: BTreeMap::new(),
+            notes: HashMap::new(),
+        };
         for worker in stopped {
             match leftover(tx, worker.name(), worker.is_dead).await? {
                 Leftover::Nothing => worker.remove_file(),
@@ -108,16 +117,15 @@ impl Evidence {
 
     /// Adds the jobs whose lease has expired, and the notes of their workers.
     async fn add_expired(&mut self, tx: &dyn Tx, workers: &Workers) -> Result<()> {
-        let read_if_expired = |row: &dyn Row| {
-            if !self.is_expired(row, tx.now())? {
-                return Ok(None);
+        let leases = tx.all(LEASES, &[], |row| self.read_lease(row, tx.now())).await?;
+        for abandoned in lost_together::to_rescue(&leases, tx.now()) {
+            self.expired.push(abandoned.job);
+            if abandoned.has_neighbours {
+                self.with_neighbours.insert(abandoned.job);
             }
-            Ok(Some((row.get("seq")?, row.get::<Option<String>>("worker")?)))
-        };
-        let found = tx.all(LEASES, &[], read_if_expired).await?;
-        for (job, worker) in found.into_iter().flatten() {
-            self.expired.push(job);
-            if let Some(worker) = worker
+        }
+        for lease in leases.into_iter().filter(|lease| lease.is_expired) {
+            if let Some(worker) = lease.worker
                 && !self.notes.contains_key(&worker)
                 && let Some(notes) = workers.notes_of(&worker)
             {
@@ -127,16 +135,18 @@ impl Evidence {
         Ok(())
     }
 
+    fn read_lease(&self, row: &dyn Row, now: Timestamp) -> Result<RunningLease> {
+        let rules = rules_column::read(row)?;
+        let until = row.get("lease_until")?;
+        let is_expired = self.expired_by.is_some_and(|expired_by| rules.is_expired(until, expired_by, now));
+        Ok(RunningLease { job: row.get("seq")?, worker: row.get("worker")?, until, length: rules.lease, is_expired })
+    }
+
     /// Locks those of `jobs` whose lease is still expired. The others have been renewed or ended since they were read.
     async fn lock_expired(&self, tx: &dyn Tx, jobs: &[JobRef]) -> Result<Vec<Lost>> {
         let read_if_expired =
-            |row: &dyn Row| if self.is_expired(row, tx.now())? { read(row).map(Some) } else { Ok(None) };
+            |row: &dyn Row| if self.read_lease(row, tx.now())?.is_expired { read(row).map(Some) } else { Ok(None) };
         Ok(tx.all(LOCK_RUNNING, &[&jobs], read_if_expired).await?.into_iter().flatten().collect())
-    }
-
-    fn is_expired(&self, row: &dyn Row, now: Timestamp) -> Result<bool> {
-        let Some(expired_by) = self.expired_by else { return Ok(false) };
-        Ok(rules_column::read(row)?.is_expired(row.get("lease_until")?, expired_by, now))
     }
 }
 
@@ -219,9 +229,12 @@ async fn end(tx: &dyn Tx, evidence: &Evidence, lost: Lost) -> Result<Option<Resc
         return Ok(Some(lost.rescued(Status::Pending, None)));
     }
 
-    if let Some(crash) = notes.and_then(|notes| notes.crash)
-        && let Some(verdict) = crash.verdict(&lost, tx.now())
-    {
+    let verdict = match notes.and_then(|notes| notes.crash) {
+        Some(crash) => crash.verdict(&lost, tx.now()),
+        None if evidence.with_neighbours.contains(&lost.job) => lost.spare(tx.now()),
+        None => None,
+    };
+    if let Some(verdict) = verdict {
         if end_attempt::crashed(tx, &verdict).await? != AttemptWrite::Done {
             return Ok(None);
         }

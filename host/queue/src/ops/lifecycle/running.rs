@@ -6,10 +6,17 @@ use super::rules_column;
 use crate::ops::indexes::from_index;
 use crate::ops::set_aside;
 use crate::sql::{Result, Row, Sql, Tx, sql};
-use crate::{JobRef, Lease, RulesByType, RunningAttempt, Timestamp, WorkerName};
+use crate::{ExternalAttempt, ExternalName, JobRef, Lease, RulesByType, RunningAttempt, Timestamp, WorkerName};
 
 const ALL: Sql =
     sql!("SELECT seq, lease, worker, started_at, timeout_ms, rules", from_index!(running), "AND worker IS NOT NULL");
+
+/// Reads the attempts of the workers whose name starts with `$1`.
+const OF_WORKERS: Sql = sql!(
+    "SELECT seq, worker, started_at, crashes",
+    from_index!(running),
+    "AND substr(worker, 1, length($1::text)) = $1::text"
+);
 
 /// Finds the attempts that still have the provisional rules from the migration that added the column.
 const PROVISIONAL: Sql = sql!("SELECT seq, type", from_index!(running), "AND rules LIKE '%provisional\":true%'");
@@ -29,6 +36,23 @@ fn read(row: &dyn Row, now: Timestamp) -> Result<RunningAttempt> {
     let started_at = row.get::<Option<Timestamp>>("started_at")?.unwrap_or(now);
     let is_overdue = rules_column::read(row)?.is_overdue(started_at, row.get("timeout_ms")?, now);
     Ok(RunningAttempt { lease, is_overdue })
+}
+
+/// Returns the attempts of the external worker that made the claim named `claim`, in the order of their jobs.
+pub(crate) async fn of_same_worker(tx: &dyn Tx, claim: &WorkerName) -> Result<Vec<ExternalAttempt>> {
+    let Some(worker) = ExternalName::parse(claim.as_str()) else { return Ok(Vec::new()) };
+    let read = |row: &dyn Row| {
+        if ExternalName::parse(&row.get::<String>("worker")?) != Some(worker) {
+            return Ok(None);
+        }
+        let started_at = row.get::<Option<Timestamp>>("started_at")?.unwrap_or(tx.now());
+        let age = tx.now().since(started_at);
+        Ok(Some(ExternalAttempt { job: row.get("seq")?, crashes: row.get("crashes")?, age }))
+    };
+    let found = tx.all(OF_WORKERS, &[&worker.prefix()], read).await?;
+    let mut attempts: Vec<ExternalAttempt> = found.into_iter().flatten().collect();
+    attempts.sort_by_key(|attempt| attempt.job);
+    Ok(attempts)
 }
 
 /// An attempt with provisional rules, and the text of the rules that it is to get.

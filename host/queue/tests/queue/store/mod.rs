@@ -18,6 +18,7 @@ mod dependencies;
 mod edit;
 mod enqueue;
 mod expire;
+mod external_crashes;
 mod fail;
 mod filter;
 mod groups;

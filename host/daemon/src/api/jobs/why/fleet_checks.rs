@@ -47,6 +47,8 @@ pub(super) fn external(Facts { now, job, daemons, .. }: &Facts) -> Option<Reason
     let waits = format!("it is waiting for an external worker for `{}`", cell(&job.job_type, 64));
     let message = if let Some(warning) = no_worker_warning(&job.job_type, daemons, *now) {
         warning
+    } else if job.crashes.is_suspect() {
+        format!("{waits} to finish its other jobs, because it was running during {} crashes of a worker", job.crashes.0)
     } else if was_polled(&job.job_type, daemons) {
         format!("{waits} with free capacity: the last poll for jobs was {}", when::relative(polled_at, *now))
     } else {
