@@ -220,7 +220,7 @@ fn busy_types_leave_a_slot_to_a_third() {
     project.plugin("sleep", "sleep").plugin("echo", "echo");
     let daemon = project.daemon();
     ["sleep", "single", "echo"].into_iter().for_each(|job_type| _ = project.await_plugin(job_type, "serving"));
-    for (job_type, running) in [("sleep", 6), ("single", 7)] {
+    for (job_type, running) in [("single", 1), ("sleep", 7)] {
         let line = format!("{{\"type\": \"{job_type}\", \"payload\": {{\"ms\": 3000000}}}}\n");
         assert_eq!(project.jobq_with_input(&["enqueue", "--bulk", "-"], line.repeat(20).as_bytes()).code, 0);
         let is_busy = || project.count("SELECT count(*) FROM jobs WHERE status = 'running'") >= running;
