@@ -15,6 +15,7 @@ use proptest::strategy::{Union, ValueTree};
 use proptest::test_runner::{Config, RngSeed, TestRunner};
 
 use super::daemons::DAEMONS;
+use super::key_scenarios;
 use super::operation::{Bulk, Condition, Limit, MINUTE, Operation, Pick, Route, Spec, When, Work};
 
 pub(super) fn history(seed: u64) -> Vec<Operation> {
@@ -34,7 +35,8 @@ pub(super) fn history(seed: u64) -> Vec<Operation> {
         operations.extend(swarm.some([feature]));
     }
     let single = operations.into_iter().map(|(weight, one)| (weight, one.prop_map(|one| vec![one]).boxed()));
-    let sequences: Vec<_> = single.chain(swarm.some([signals(), children(spec)]).into_iter().flatten()).collect();
+    let mut sequences: Vec<_> = single.chain(swarm.some([signals(), children(spec)]).into_iter().flatten()).collect();
+    sequences.extend(swarm.some([(2, key_scenarios::replacements()), (2, key_scenarios::revivals())]));
     let mut runner = TestRunner::new(Config { rng_seed: RngSeed::Fixed(seed), ..Config::default() });
     vec(Union::new_weighted(sequences), 40..100).new_tree(&mut runner).unwrap().current().concat()
 }

@@ -10,7 +10,9 @@ use jobq_queue::{
     Retention, Status, StepRecord, Timestamp, TypeLimits,
 };
 
+use super::keys::Keys;
 use super::operation::{START_WITHIN, Work};
+use super::revivals::Revivals;
 use super::stop::{Checked, ensure};
 use super::waits::Waits;
 
@@ -39,6 +41,8 @@ pub(super) struct Oracle {
     /// The rows after the latest operation, oldest first.
     jobs: Vec<Job>,
     known: BTreeMap<Id, Known>,
+    pub(super) keys: Keys,
+    pub(super) revivals: Revivals,
     pauses: BTreeMap<String, Pause>,
     limits: BTreeMap<String, TypeLimits>,
     /// The type, group and time of each start since the limits changed or the clock was set back.
@@ -86,6 +90,10 @@ impl Oracle {
         &mut self.known.get_mut(id).unwrap().waits
     }
 
+    pub(super) fn waits_for_signal(&self, id: &Id, name: &str) -> bool {
+        self.known[id].waits.is_open(name)
+    }
+
     pub(super) fn is_dependency(&self, parent: &Id, of: &Id) -> bool {
         self.known[of].parents.contains_key(parent)
     }
@@ -102,7 +110,9 @@ impl Oracle {
             self.known.entry(job.id.clone()).or_insert_with(|| Known { ready_at: Some(now), ..Known::default() });
         }
         self.release_former_creators(&before);
+        self.check_keys(fact, &before, now)?;
         self.check_fact(fact, &before, now)?;
+        self.check_revivals(fact)?;
         for old in &before {
             match self.job(&old.id) {
                 Some(new) => check_change(fact, old, new)?,
@@ -123,6 +133,31 @@ impl Oracle {
             }
         }
         Ok(())
+    }
+
+    fn check_keys(&mut self, fact: &Fact, before: &[Job], now: Timestamp) -> Checked {
+        if let Fact::Deleted(ids) = fact {
+            ids.iter().filter(|id| find(&self.jobs, id).is_none()).for_each(|id| self.keys.deleted(id));
+        }
+        self.keys.check(before, &self.jobs, matches!(fact, Fact::Inserted(_)), now)
+    }
+
+    fn check_revivals(&mut self, fact: &Fact) -> Checked {
+        match fact {
+            Fact::Claimed(claims) => {
+                for claimed in &claims.jobs {
+                    for parent in self.known[&claimed.id].parents.keys().filter_map(|id| find(&self.jobs, id)) {
+                        self.revivals.acted_on(parent, &claimed.id, claimed.lease.token);
+                    }
+                }
+            }
+            Fact::Worked { job, work: Work::Unclaim | Work::ExpireClaimed, is_written: true, .. } => {
+                self.revivals.unclaimed(&job.id, job.lease.token);
+            }
+            Fact::Retried { ids, .. } => return self.revivals.check(&self.jobs, ids),
+            _ => {}
+        }
+        self.revivals.check(&self.jobs, &[])
     }
 
     /// Ends the wait of each job that has lost an awaited child, because someone else has overwritten it.
@@ -192,7 +227,11 @@ impl Oracle {
                     self.known.get_mut(&old.id).unwrap().ended.push(old.lease);
                 }
             }
-            Fact::Paused(scope, Some(pause)) => _ = self.pauses.insert(scope.as_str().to_owned(), pause.clone()),
+            Fact::Paused(scope, Some(pause)) => {
+                let earlier = self.pauses.insert(scope.as_str().to_owned(), pause.clone());
+                let outlasts = |earlier: &Pause| pause.until.is_some_and(|end| earlier.until.is_none_or(|it| it > end));
+                ensure!(!earlier.as_ref().is_some_and(outlasts), "{pause:?} has shortened {earlier:?}");
+            }
             Fact::Paused(scope, None) => _ = self.pauses.remove(scope.as_str()),
             Fact::Limited(job_type, limits) => {
                 if self.limits.insert(job_type.as_str().to_owned(), *limits) != Some(*limits) {
@@ -238,9 +277,16 @@ impl Oracle {
                 let key = job.key.as_ref().map(|key| key.as_str());
                 key.is_some() && old.key.as_deref() == key && old.job_type == job.job_type.as_str()
             };
-            let old_holder = before.iter().filter(has_key).find(|old| !old.status.is_terminal());
+            let old_holder = before.iter().filter(has_key).rfind(|old| !old.status.is_terminal());
             let new_holder = added.iter().rfind(|earlier| earlier.shares_key_with(job)).map(|earlier| &earlier.id);
-            let holder = new_holder.or(old_holder.map(|old| &old.id)).cloned();
+            let mut holder = new_holder.or(old_holder.map(|old| &old.id)).cloned();
+            // If the holder has a successor, a replacement goes to the successor, but a duplicate to the holder.
+            let goes_on = |old: &&Job| self.job(&old.id).is_some_and(|new| !new.status.is_terminal());
+            if job.on_duplicate == OnDuplicate::Keep
+                && let Some(oldest) = before.iter().filter(has_key).find(goes_on)
+            {
+                holder = Some(oldest.id.clone());
+            }
             let now = self.now;
             let completed =
                 self.jobs.iter().filter(has_key).find(|old| old.status == Status::Completed && old.unique_until > now);
@@ -430,12 +476,6 @@ impl Oracle {
         ensure!(job.result.is_some() == (status == Status::Completed), "{id} is {status} with {:?}", job.result);
         let is_kept = !self.known[id].is_cancelled_by_hand || status == Status::Cancelled;
         ensure!(is_kept, "I20: {id} was cancelled by hand, and is {status} again");
-        let holders = self.jobs.iter().filter(|other| {
-            job.key.is_some()
-                && (&other.job_type, &other.key) == (&job.job_type, &job.key)
-                && !other.status.is_terminal()
-        });
-        ensure!(holders.count() <= 1, "two unfinished jobs hold the key of {id}");
         Ok(())
     }
 

@@ -36,6 +36,11 @@ pub(super) async fn everything(store: &dyn Store, oracle: &Oracle) -> Checked<Ve
     found.push(Box::new((overview, store.due_within(5 * MINUTE).await?, store.types().await?)));
     found.push(Box::new((store.versions().await?, store.schedules().await?)));
     found.push(Box::new(store.holder(&job_type(TYPES[0]), "key0", None).await?));
+    let states = vec![Status::Pending, Status::Running, Status::Failed];
+    for states in [states, Vec::new()] {
+        let listed = store.list(Filter { key: Some("key0".into()), states, ..Filter::default() }).await?;
+        oracle.keys.check_list("key0", &listed.jobs, oracle.jobs())?;
+    }
     for filter in filters() {
         let listed: Vec<_> = store.summaries(filter.clone()).await?.jobs.into_iter().map(|job| job.id).collect();
         found.push(Box::new((listed, store.matching(filter.clone(), 99).await?, store.select(filter).await?.first)));

@@ -412,6 +412,9 @@ impl Run {
         let ids = jobs.iter().map(|other| other.id.clone()).collect();
         let readable = if may_read { (0..TYPES.len()).map(named).collect() } else { Default::default() };
         let reply = self.request(job, &name, WaitCondition::Jobs { ids, readable }).await?;
+        if matches!(reply, WaitReply::Done(_)) && !self.oracle.waits(&job.id).has_ended(&name) {
+            jobs.iter().for_each(|other| self.oracle.revivals.acted_on(other, &job.id, job.lease.token));
+        }
         let waits = self.oracle.waits(&job.id);
         match &reply {
             WaitReply::LeaseLost => {}
@@ -439,13 +442,19 @@ impl Run {
         let Some(job) = job.of(&started.cloned().collect::<Vec<_>>()) else { return Ok(Fact::Nothing) };
         let signal = Signal::new(signal_name(name), self.payload().into_text()).unwrap();
         let now = self.clock.now();
-        let sent = match (route, &job.key) {
+        let sent = match (route, self.oracle.keys.of(&job.id)) {
             (Route::Sql, _) => {
                 Some((job.id.clone(), self.application.signal(&job.id, job.status, signal.clone(), now).await))
             }
             (Route::ByKey, Some(key)) => {
                 let recipient = Recipient::Key(job_type(&job.job_type), Key::parse(key).unwrap());
-                self.store.signal(recipient, signal.clone()).await?
+                let sent = self.store.signal(recipient, signal.clone()).await?;
+                let is_waiting = |id: &Id| self.oracle.waits_for_signal(id, signal.name());
+                if self.oracle.keys.check_signal(&job.id, sent.as_ref(), self.oracle.jobs(), is_waiting)? {
+                    self.note(&sent);
+                    return Ok(Fact::Nothing);
+                }
+                sent
             }
             _ => self.store.signal(Recipient::Id(job.id), signal.clone()).await?,
         };

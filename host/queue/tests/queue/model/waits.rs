@@ -102,6 +102,11 @@ impl Waits {
         self.record(job, name, expected, reply, None)
     }
 
+    /// Returns whether a wait for this signal has begun, and hasn't ended.
+    pub(super) fn is_open(&self, signal: &str) -> bool {
+        self.deadlines.contains_key(signal) && !self.has_ended(signal)
+    }
+
     pub(super) fn has_ended(&self, name: &str) -> bool {
         self.outcomes.contains_key(name)
     }

@@ -1,0 +1,86 @@
+//! Generates sequences in which jobs compete for one unique key, or come back after they have finished. They take more
+//! operations than chance alone would line up.
+
+use jobq_queue::{Next, Outcome};
+use proptest::prelude::*;
+use proptest::sample::select;
+
+use super::operation::{Condition, Operation, Pick, Route, Spec, When, Work};
+
+const NEWEST: Pick = Pick::Recent(0);
+
+const CLAIM: Operation = Operation::Claim { worker: 0, slots: 9, per_type: [9; 2], ahead: 0 };
+
+/// Replaces a job that has started, and then addresses the key in some way.
+pub(super) fn replacements() -> BoxedStrategy<Vec<Operation>> {
+    let wait = work(Work::Wait { name: 0, condition: Condition::Signal(None), snoozes: true });
+    let progress = select(vec![wait.clone(), wait, work(Work::Heartbeat), work(Work::Snooze), work(Work::Unclaim)]);
+    let replace = Operation::Enqueue(vec![Spec { replace: Some(None), ..keyed(false) }]);
+    let signal = Operation::Signal { job: NEWEST, name: 0, route: Route::ByKey };
+    let then = select(vec![
+        vec![signal.clone()],
+        vec![signal.clone(), CLAIM, signal],
+        vec![Operation::Cancel(NEWEST), Operation::Enqueue(vec![keyed(false)]), CLAIM],
+        vec![Operation::Cancel(NEWEST), Operation::Insert(vec![keyed(false)]), CLAIM],
+        vec![Operation::Cancel(Pick::Recent(1)), Operation::Insert(vec![keyed(false)]), retry(NEWEST), CLAIM],
+        vec![complete(), replace.clone(), CLAIM],
+        vec![replace.clone(), Operation::Inspect],
+    ]);
+    (any::<bool>(), progress, then)
+        .prop_map(move |(unique_for, progress, then)| {
+            [vec![Operation::Enqueue(vec![keyed(unique_for)]), CLAIM, progress, replace.clone()], then].concat()
+        })
+        .boxed()
+}
+
+/// Lets a job die on a new plugin version, lets other jobs take its key or act on its end, and then brings it back.
+pub(super) fn revivals() -> BoxedStrategy<Vec<Operation>> {
+    let after = |any_end| Operation::Enqueue(vec![Spec { key: None, after: vec![(NEWEST, any_end)], ..keyed(false) }]);
+    let held = vec![Operation::Enqueue(vec![keyed(true)]), CLAIM, complete()];
+    let prune = Operation::Prune([Some(0), None, None]);
+    let meanwhile = select(vec![
+        held.clone(),
+        [held, vec![prune.clone(), Operation::Enqueue(vec![keyed(false)])]].concat(),
+        vec![after(true)],
+        vec![after(true), CLAIM],
+        vec![after(true), CLAIM, complete(), prune],
+        vec![after(false), after(true), CLAIM],
+    ]);
+    let back = select(vec![Operation::Refund { job_type: 0 }, retry(NEWEST), retry(Pick::Recent(1))]);
+    (3..u8::MAX, meanwhile, back)
+        .prop_map(|(version, meanwhile, back)| {
+            let activate = |version| Operation::Activate { job_type: 0, version };
+            let crash = work(Work::Fail { outcome: Outcome::Trapped, next: Next::Dead, holds_group: false });
+            // A job that completed on the new version would end its trial, so another version serves meanwhile.
+            let death = vec![activate(version), Operation::Enqueue(vec![keyed(false)]), CLAIM, crash, activate(0)];
+            [death, meanwhile, vec![activate(version), back, CLAIM, activate(0)]].concat()
+        })
+        .boxed()
+}
+
+fn keyed(unique_for: bool) -> Spec {
+    Spec {
+        job_type: 0,
+        priority: 0,
+        due: When(0),
+        max_attempts: None,
+        key: Some(0),
+        replace: None,
+        unique_for,
+        group: None,
+        start_within: false,
+        after: Vec::new(),
+    }
+}
+
+fn work(work: Work) -> Operation {
+    Operation::Work { lease: NEWEST, is_valid: true, work }
+}
+
+fn complete() -> Operation {
+    work(Work::Complete { follow_ups: Vec::new(), drops_steps: false })
+}
+
+fn retry(job: Pick) -> Operation {
+    Operation::Retry { job, drop_steps: None, new_payload: false }
+}
