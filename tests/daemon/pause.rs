@@ -20,3 +20,13 @@ fn jobs_of_a_paused_type_wait_for_its_resume_across_a_restart() {
     assert_eq!(project.jobq(&["wait", &waiting]).code, 0);
     daemon.stop();
 }
+
+#[test]
+fn a_shorter_pause_leaves_a_longer_one_in_effect_and_says_so() {
+    let project = TestProject::new("");
+    project.plugin("echo", "echo").enqueue("echo", "1", &[]);
+    assert_eq!(project.jobq(&["pause", "echo", "--reason", "outage"]).code, 0);
+    let output = project.jobq(&["pause", "echo", "--for", "2s"]);
+    assert!(output.stdout.contains("outage") && output.stderr.contains("stays in effect"), "{output:?}");
+    assert_eq!(project.count("SELECT count(*) FROM jobs__types WHERE resume_at IS NULL"), 1);
+}

@@ -10,7 +10,7 @@ use jobq_queue::{
 use crate::table::Table;
 
 impl Table {
-    /// Pauses `scope`, replacing any earlier pause of the same scope.
+    /// Pauses `scope`, unless it is already paused for longer. Returns the pause that is now in effect.
     pub fn pause(
         &mut self,
         scope: &PauseScope,
@@ -19,6 +19,11 @@ impl Table {
         now: Timestamp,
     ) -> Pause {
         let pause = Pause::begin(now, length, reason);
+        if let Some(earlier) = self.pauses.get(scope.as_str())
+            && !pause.may_replace(earlier)
+        {
+            return earlier.clone();
+        }
         self.pauses.insert(scope.as_str().to_owned(), pause.clone());
         pause
     }

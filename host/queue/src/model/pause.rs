@@ -59,6 +59,12 @@ impl Pause {
         self.until.is_none_or(|until| until > now)
     }
 
+    /// Returns whether this pause may take the place of the `earlier` pause of its scope. It may not end sooner,
+    /// because whoever began the earlier pause relies on it.
+    pub fn may_replace(&self, earlier: &Self) -> bool {
+        self.longer(earlier) == self
+    }
+
     /// Returns the pause that ends later. A pause without an end outlasts any other.
     pub fn longer<'p>(&'p self, other: &'p Self) -> &'p Self {
         match (self.until, other.until) {

@@ -9,7 +9,7 @@ pub(crate) const DEPENDENCIES_ARE_TAKEN: Sql =
     sql!("{postgres: SELECT 1 WHERE NOT pg_try_advisory_xact_lock(1785684594, hashtext('{schema}.{jobs}'))}");
 
 /// Makes claims run one at a time if they involve limits or groups, so that together they can't exceed a limit.
-/// Changing the limits takes this lock too.
+/// Changing the limits or beginning a pause takes this lock too.
 pub(crate) const LIMITS: Sql =
     sql!("{postgres: SELECT pg_advisory_xact_lock(1785684596, hashtext('{schema}.{jobs}'))}");
 

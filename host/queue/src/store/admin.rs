@@ -69,7 +69,8 @@ pub trait Admin: Send + Sync + 'static {
 
     /// Stops all workers from claiming jobs in `scope`, for `length` or until [`resume`](Self::resume).
     ///
-    /// Running attempts continue. Replaces any earlier pause of the same scope.
+    /// Running attempts continue. If the scope is already paused for longer, nothing changes. Returns the pause that is
+    /// now in effect.
     async fn pause(
         &self,
         scope: PauseScope,

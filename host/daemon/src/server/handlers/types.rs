@@ -68,7 +68,7 @@ pub(crate) struct PauseOptions {
 /// Pauses a job type.
 ///
 /// Running attempts finish as usual, and jobs can still be enqueued. The pause applies to every daemon and survives
-/// restarts.
+/// restarts. If an earlier pause lasts longer, it stays in effect, and the response describes that one.
 pub(crate) async fn pause(
     State(app): State<Arc<App>>,
     client: Client,

@@ -45,7 +45,7 @@ const ALL: Sql = sql!(
     FROM "jobs__types""#
 );
 
-/// Begins a pause, replacing any earlier one.
+/// Begins a pause, unless an earlier one of the same scope lasts longer. Returns the pause that is now in effect.
 pub(crate) async fn pause(
     tx: &dyn Tx,
     scope: &PauseScope,
@@ -53,6 +53,13 @@ pub(crate) async fn pause(
     reason: Option<&str>,
 ) -> Result<Pause> {
     let pause = Pause::begin(tx.now(), length, reason);
+    // The scope may have no row to lock yet, so this lock keeps two concurrent pauses from overlooking each other.
+    tx.execute(locks::LIMITS, &[]).await?;
+    if let Some(earlier) = tx.first(LOCKED_PAUSE, &[&scope.as_str()], read_pause).await?.flatten()
+        && !pause.may_replace(&earlier)
+    {
+        return Ok(earlier);
+    }
     tx.execute(PAUSE, &[&scope.as_str(), &pause.until, &reason.map(AnyText)]).await?;
     changes::add_to_queue(tx, "paused", &[format!("type {}", scope.as_str())]).await?;
     Ok(pause)

@@ -78,3 +78,19 @@ async fn the_states_of_types_are_listed() {
     assert_eq!((states.all.as_ref(), states.by_type["work"].pause.as_ref()), (Some(&all), Some(&own)));
     assert_eq!(states.pause_of("work"), Some(&all));
 }
+
+#[test]
+async fn a_pause_extends_another_but_never_shortens_it() {
+    for scope in [work(), PauseScope::AllTypes] {
+        let queue = Queue::fresh();
+        let pause = async |length| queue.store.pause(scope.clone(), length, Some(format!("{length:?}"))).await.unwrap();
+        let short = pause(Some(HOUR)).await;
+        let long = pause(Some(2 * HOUR)).await;
+        assert!(long.until > short.until);
+        assert_eq!(pause(Some(HOUR)).await, long);
+        let endless = pause(None).await;
+        assert_eq!(endless.until, None);
+        assert_eq!(pause(Some(HOUR)).await, endless);
+        assert_eq!(queue.store.types().await.unwrap().pause_of("work"), Some(&endless));
+    }
+}
