@@ -67,7 +67,7 @@ fn a_held_key_is_reported_and_stops_no_other_job() {
     project.sql().execute("UPDATE jobs SET unique_key = 'k' WHERE type = 'echo'", []).unwrap();
     let output = project.jobq(&["retry", "--all"]);
     assert_eq!((output.code, output.stdout.as_str()), (0, "retried 2 jobs\n"), "{output:?}");
-    assert!(output.stderr.contains("another unfinished job holds the key"), "{output:?}");
+    assert!(output.stderr.contains("another job holds the key"), "{output:?}");
 }
 
 /// The test's open connection keeps the write-ahead log from being deleted, so the log's size shows how many pages were

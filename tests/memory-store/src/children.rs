@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use jobq_queue::policy::dependency::{CYCLE, Consequence, broken_error};
+use jobq_queue::policy::dependency::{ACTED_ON, CYCLE, Consequence, broken_error};
 use jobq_queue::policy::expiry::Timing;
 use jobq_queue::policy::replace::superseded_error;
 use jobq_queue::{CancelledBy, Dependency, DependencyState, Id, Job, JobRef, Relative, Relatives, Status, Timestamp};
@@ -59,7 +59,7 @@ impl Table {
     fn update_child(&mut self, child: JobRef, error: &str, now: Timestamp) -> bool {
         let before = self.rows[&child].job.clone();
         let is_broken = self.dependencies.has(child, DependencyState::Broken);
-        match (Consequence::of(before.status, before.cancelled_by, is_broken), self.blocker(child)) {
+        match (Consequence::of(before.status, before.cancelled_by, is_broken), self.blocker(child, now)) {
             (Consequence::Nothing, _) => {}
             (Consequence::Cancel, _) => self.cancel_by(child, CancelledBy::Parent, error, now),
             (Consequence::Waive, _) => {
@@ -68,6 +68,9 @@ impl Table {
                         entry.state = DependencyState::Waived;
                     }
                 }
+            }
+            (Consequence::Revive, _) if self.is_acted_on(child) => {
+                self.cancel_by(child, CancelledBy::Queue, ACTED_ON, now)
             }
             (Consequence::Revive, Some(holder)) => {
                 self.cancel_by(child, CancelledBy::Replacement, &superseded_error(&holder.id), now);

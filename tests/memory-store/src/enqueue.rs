@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::collections::HashMap;
 
+use jobq_queue::policy::key::holds;
 use jobq_queue::policy::replace::{self, Replacement, cycle_refusal, superseded_error};
 use jobq_queue::{
     AttemptRules, CancelledBy, Crashes, Dependency, Due, Enqueued, Id, Job, JobRef, Key, Lease, NewJob, OnDuplicate,
@@ -70,11 +71,11 @@ impl Table {
         }
     }
 
-    /// Returns the id of the job that holds `key`. The job leased as `except` is ignored if completing it would free
-    /// the key.
+    /// Returns the id of the job that holds `key`, or of its successor. The job leased as `except` is ignored if
+    /// completing it would free the key.
     pub fn holder(&self, job_type: &str, key: &str, except: Option<&Lease>, now: Timestamp) -> Option<&Id> {
-        let Some(row) = self.indexes.of_key(job_type, key).and_then(|job| self.rows.get(&job)) else {
-            return self.completed_holder(job_type, key, now);
+        let Some(row) = self.replaceable(job_type, key) else {
+            return self.completed_holder(job_type, key, now).map(|job| &job.id);
         };
         let is_excepted = |lease: &Lease| {
             let is_leased = row.job.reference == lease.job && row.job.status == Status::Running && row.holds(lease);
@@ -83,11 +84,22 @@ impl Table {
         if except.is_some_and(is_excepted) { None } else { Some(&row.job.id) }
     }
 
-    /// Returns the unfinished job that keeps the finished `job` from running again, because the two have the same
-    /// unique key or belong to a schedule whose jobs must not overlap.
-    pub(crate) fn blocker(&self, job: JobRef) -> Option<&Job> {
+    /// Returns the successor for `key` if there is one, and otherwise the unfinished holder.
+    fn replaceable(&self, job_type: &str, key: &str) -> Option<&Row> {
+        let job = self.indexes.successor(job_type, key).or_else(|| self.indexes.of_key(job_type, key))?;
+        self.rows.get(&job)
+    }
+
+    /// Returns the job that holds `key`, whether it is unfinished or has completed.
+    pub(crate) fn key_holder(&self, job_type: &str, key: &str, now: Timestamp) -> Option<&Job> {
+        self.unfinished_holder(job_type, key).or_else(|| self.completed_holder(job_type, key, now))
+    }
+
+    /// Returns the job that keeps the finished `job` from running again, because it holds the same unique key, or
+    /// because both belong to a schedule whose jobs must not overlap.
+    pub(crate) fn blocker(&self, job: JobRef, now: Timestamp) -> Option<&Job> {
         let row = self.rows.get(&job)?;
-        let by_key = row.job.key.as_deref().and_then(|key| self.unfinished_holder(&row.job.job_type, key));
+        let by_key = row.job.key.as_deref().and_then(|key| self.key_holder(&row.job.job_type, key, now));
         by_key.or_else(|| self.unfinished_of_schedule(row.exclusive_schedule.as_deref()?))
     }
 
@@ -101,14 +113,14 @@ impl Table {
     }
 
     /// Returns the completed job that still holds `key`, because its `unique_until` hasn't passed.
-    fn completed_holder(&self, job_type: &str, key: &str, now: Timestamp) -> Option<&Id> {
-        let holds = |job: &&Job| {
+    fn completed_holder(&self, job_type: &str, key: &str, now: Timestamp) -> Option<&Job> {
+        let is_holder = |job: &&Job| {
             job.status == Status::Completed
                 && job.job_type == job_type
                 && job.key.as_deref() == Some(key)
-                && job.unique_until > Some(now)
+                && holds(job.status, job.unique_until, now)
         };
-        self.jobs().filter(holds).max_by_key(|job| job.unique_until).map(|job| &job.id)
+        self.jobs().filter(is_holder).max_by_key(|job| job.unique_until)
     }
 
     /// Adds jobs in order, and stops at the first error without undoing anything.
@@ -179,7 +191,7 @@ impl Table {
         let job_type = new.job_type.as_str();
         let key = new.key.as_ref().map(Key::as_str);
         if let Some(completed) = key.and_then(|key| self.completed_holder(job_type, key, now)) {
-            return Ok((Enqueued::Duplicate(completed.clone()), None));
+            return Ok((Enqueued::Duplicate(completed.id.clone()), None));
         }
         let Some(holder) = key.and_then(|key| self.unfinished_holder(job_type, key)).cloned() else {
             return Ok((self.add_row(new, now)?, None));
@@ -187,6 +199,7 @@ impl Table {
         let OnDuplicate::Replace { max_wait } = new.on_duplicate else {
             return Ok((Enqueued::Duplicate(holder.id), None));
         };
+        let holder = key.and_then(|key| self.replaceable(job_type, key)).map_or(holder, |row| row.job.clone());
         let old = holder.reference;
         let successor = JobRef::from_seq(self.inserted + 1);
         let how = Replacement::of(holder.status, holder.started_at.is_some(), self.rows[&old].has_steps);
@@ -229,7 +242,6 @@ impl Table {
                 added
             }
             Replacement::Succeed => {
-                self.change(old, |row| row.job.key = None);
                 let added = self.add_row(new, now)?;
                 self.add_dependency(successor, &Dependency { parent: holder.id.clone(), any_end: true });
                 added
@@ -251,6 +263,7 @@ impl Table {
             signals: BTreeMap::new(),
             exclusive_schedule: new.exclusive_schedule.clone(),
             is_untrusted: new.is_untrusted,
+            is_acted_on: false,
             job: new_row(new, reference, now),
             rules: AttemptRules::default(),
             history: History::default(),

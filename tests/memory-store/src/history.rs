@@ -22,6 +22,8 @@ pub(crate) struct Row {
     pub(crate) has_steps: bool,
     /// Whether the job was enqueued, replaced or signalled by someone untrusted.
     pub(crate) is_untrusted: bool,
+    /// Whether another job has acted on this job's end, and left no dependency that shows it.
+    pub(crate) is_acted_on: bool,
     /// The signals that the job has received, with their values, by name.
     pub(crate) signals: BTreeMap<String, (SignalRecord, String)>,
 }

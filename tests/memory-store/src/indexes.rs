@@ -49,8 +49,8 @@ fn group_position(job: &Job) -> Option<GroupPosition> {
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Indexes {
     ids: BTreeMap<Id, JobRef>,
-    /// The unfinished job that holds each key, by type and key.
-    keys: BTreeMap<(String, String), JobRef>,
+    /// The unfinished jobs that have each key, by type and key: the holder, and then its successor.
+    keys: BTreeMap<(String, String), BTreeSet<JobRef>>,
     /// The pending and failed jobs that aren't blocked, by type. This includes jobs that aren't due yet.
     pub(crate) waiting: BTreeMap<String, BTreeSet<ClaimPosition>>,
     /// The jobs in `waiting` that have a group, by type.
@@ -74,7 +74,12 @@ impl Indexes {
 
     /// Returns the unfinished job that holds this unique key.
     pub(crate) fn of_key(&self, job_type: &str, key: &str) -> Option<JobRef> {
-        self.keys.get(&(job_type.to_owned(), key.to_owned())).copied()
+        self.keys.get(&(job_type.to_owned(), key.to_owned()))?.first().copied()
+    }
+
+    /// Returns the job that waits to take over this unique key.
+    pub(crate) fn successor(&self, job_type: &str, key: &str) -> Option<JobRef> {
+        self.keys.get(&(job_type.to_owned(), key.to_owned()))?.iter().nth(1).copied()
     }
 
     /// Adds the id of a new job. Returns `false` if another job already has that id.
@@ -110,7 +115,7 @@ impl Indexes {
         if !job.status.is_terminal()
             && let Some(key) = &job.key
         {
-            self.keys.insert((job.job_type.clone(), key.clone()), job.reference);
+            self.keys.entry((job.job_type.clone(), key.clone())).or_default().insert(job.reference);
         }
     }
 
@@ -133,8 +138,9 @@ impl Indexes {
         }
         if !job.status.is_terminal()
             && let Some(key) = &job.key
+            && let Some(jobs) = self.keys.get_mut(&(job.job_type.clone(), key.clone()))
         {
-            self.keys.remove(&(job.job_type.clone(), key.clone()));
+            jobs.remove(&job.reference);
         }
     }
 }

@@ -3,6 +3,7 @@
 //! Start with [`MemoryStore`], which implements [`Store`](jobq_queue::Store). It wraps a [`Table`], which uses no
 //! clock, randomness or I/O, so a simulation can drive it directly.
 
+mod acted_on;
 mod cancel;
 mod children;
 mod claim;

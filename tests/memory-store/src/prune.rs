@@ -1,5 +1,6 @@
 //! Deletes finished jobs that are older than their retention.
 
+use jobq_queue::policy::key::holds;
 use jobq_queue::{Activities, JobRef, Pruned, Retention, Selected, Status, Timestamp};
 
 use crate::table::Table;
@@ -34,5 +35,9 @@ impl Table {
                 self.indexes.ended.range(first..=last).map(|(.., job)| *job)
             })
             .filter(|job| !self.is_awaited(*job) && !self.is_revivable(*job) && !self.is_readable(*job))
+            .filter(move |job| {
+                let job = &self.rows[job].job;
+                job.key.is_none() || !holds(job.status, job.unique_until, now)
+            })
     }
 }

@@ -42,7 +42,7 @@ impl Table {
         let status = row.job.status;
         let Some(after) = status.after(Event::Retry) else { return Retried::Forbidden(status) };
         if status.is_terminal()
-            && let Some(holder) = self.blocker(job)
+            && let Some(holder) = self.blocker(job, now)
         {
             return Retried::KeyTaken(holder.id.clone());
         }
@@ -51,6 +51,7 @@ impl Table {
             Err(names) => return Retried::NoStep(names),
         };
         self.change(job, |row| {
+            row.is_acted_on = false;
             row.steps.truncate(kept);
             if *steps == DropSteps::All {
                 row.has_steps = false;

@@ -1,6 +1,7 @@
 //! Sends signals.
 
 use jobq_queue::model::author::author;
+use jobq_queue::policy::key::is_signal_ambiguous;
 use jobq_queue::policy::wait::Inbox;
 use jobq_queue::{Delivery, Id, Recipient, Signal, SignalRecord, Status, Timestamp};
 
@@ -12,12 +13,18 @@ impl Table {
     pub fn signal(&mut self, recipient: &Recipient, signal: &Signal, now: Timestamp) -> Option<(Id, Delivery)> {
         let id = match recipient {
             Recipient::Id(id) => id,
-            Recipient::Key(job_type, key) => self.holder(job_type.as_str(), key.as_str(), None, now)?,
+            Recipient::Key(job_type, key) => &self.key_holder(job_type.as_str(), key.as_str(), now)?.id,
         };
         let row = self.row(id)?;
         let name = signal.name();
         let value = signal.value();
         let wait = row.steps.iter().find(|step| step.record.name == name && step.signal_deadline.is_some());
+        if let Recipient::Key(job_type, key) = recipient {
+            let has_successor = self.indexes.successor(job_type.as_str(), key.as_str()).is_some();
+            if is_signal_ambiguous(has_successor, wait.is_some_and(|step| step.value.is_none())) {
+                return Some((id.clone(), Delivery::Ambiguous));
+            }
+        }
         let inbox = Inbox {
             status: row.job.status,
             count: row.signals.len(),

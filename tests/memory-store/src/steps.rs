@@ -86,9 +86,12 @@ impl Table {
         let Some(row) = self.held(&lease) else { return Ok(StepWrite::LeaseLost) };
         if row.steps.iter().any(|step| step.record.name == name && step.value.is_none()) {
             if row.job.unique_until <= Some(now)
-                && let Some(key) = &row.job.key
+                && let Some(key) = row.job.key.clone()
             {
-                replace::succeed_running(&mut follow_ups, &row.job.job_type, key);
+                let job_type = row.job.job_type.clone();
+                if self.indexes.successor(&job_type, &key).is_none() {
+                    replace::succeed_running(&mut follow_ups, &job_type, &key);
+                }
             }
             self.enqueue_follow_ups(lease.job, follow_ups, now)?;
         }

@@ -574,7 +574,7 @@ impl Fleet for MemoryStore {
     }
 
     async fn refund_attempts(&self, job_type: JobType, digest: Digest) -> Result<Refund, StoreError> {
-        self.write(|state, _| state.table.refund_attempts(&job_type, digest))
+        self.write(|state, now| state.table.refund_attempts(&job_type, digest, now))
     }
 
     async fn release_version(&self, job_type: JobType) -> Result<Option<Digest>, StoreError> {

@@ -109,6 +109,14 @@ impl Table {
         self.indexes.remove(&row.job);
         let before = row.job.status;
         let result = change(row);
+        // A holder that has a successor passes its key on, instead of holding it after it has completed.
+        if before != Status::Completed
+            && row.job.status == Status::Completed
+            && let Some(key) = &row.job.key
+            && self.indexes.of_key(&row.job.job_type, key).is_some()
+        {
+            row.job.unique_until = None;
+        }
         self.indexes.add(&row.job);
         if row.job.status != before && row.job.status == Status::Dead {
             self.incidents.job_died(&row.job);
@@ -125,6 +133,9 @@ impl Table {
         if let Some(row) = self.rows.remove(&job) {
             self.indexes.remove(&row.job);
             self.indexes.remove_id(&row.job.id);
+            if row.job.started_at.is_some() {
+                self.mark_parents_acted_on(job);
+            }
             self.dependencies.delete(job);
         }
     }

@@ -89,7 +89,7 @@ impl Table {
     }
 
     /// Refunds the attempts that jobs used on a quarantined version. Running jobs are left for a later call.
-    pub fn refund_attempts(&mut self, job_type: &JobType, digest: Digest) -> Refund {
+    pub fn refund_attempts(&mut self, job_type: &JobType, digest: Digest, now: Timestamp) -> Refund {
         let key = (job_type.as_str().to_owned(), digest);
         let mut refund = Refund::default();
         for (job, spent) in self.versions.spent.remove(&key).unwrap_or_default() {
@@ -99,8 +99,10 @@ impl Table {
             let is_dead = status == Status::Dead;
             match restore {
                 Restore::Later => _ = self.versions.spent.entry(key.clone()).or_default().insert(job, spent),
-                Restore::Position if is_dead && self.blocker(job).is_some() => {
-                    refund.key_taken += 1;
+                Restore::Position
+                    if is_dead && (self.blocker(job, now).is_some() || self.is_acted_on_with_dependents(job)) =>
+                {
+                    refund.still_dead += 1;
                 }
                 Restore::Position | Restore::Count => {
                     refund.attempts += u64::from(spent.attempts);

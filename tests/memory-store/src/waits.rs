@@ -64,6 +64,7 @@ impl Table {
         };
         let candidates = jobs.iter().map(|job| (job.id.clone(), candidate(job))).collect();
         let reply = wait::for_jobs(ids, &candidates, readable, max).unwrap_or_else(|| {
+            jobs.iter().for_each(|job| self.mark_acted_on(job.reference));
             let finished = |job: &Job| FinishedJob::new(&job.id, job.status, job.result.clone(), job.error.clone());
             wait::done(&WaitOutcome::Jobs(jobs.iter().map(finished).collect()), max)
         });

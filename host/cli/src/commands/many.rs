@@ -117,7 +117,7 @@ impl Selector {
         drop(line);
 
         if sum.key_taken > 0 {
-            print_stderr(format!("skipped {}: another unfinished job holds the key", jobs(sum.key_taken)));
+            print_stderr(format!("skipped {}: another job holds the key", jobs(sum.key_taken)));
         }
         if sum.no_step > 0 {
             print_stderr(format!("skipped {}: no such step", jobs(sum.no_step)));

@@ -90,6 +90,9 @@ pub enum Delivery {
     TimedOut,
     /// The job already has [`Signal::MAX_PER_JOB`] signals.
     TooMany,
+    /// The signal was addressed by key, and the key's holder has a [successor](crate::policy::key) and isn't waiting
+    /// for it.
+    Ambiguous,
 }
 
 /// A signal that a job has received.

@@ -75,7 +75,7 @@ pub enum Consequence {
     Cancel,
     /// The job is already running, so its broken dependencies are waived.
     Waive,
-    /// The job is pending again, unless another job has taken its key.
+    /// The job is pending again, unless another job has taken its key or has acted on its cancellation.
     Revive,
 }
 
@@ -101,6 +101,10 @@ pub fn broken_error(parent: Option<(&Id, Status)>) -> String {
 
 /// The error message for a job that was cancelled because its dependencies form a cycle.
 pub const CYCLE: &str = "it waits for itself: its dependencies form a cycle";
+
+/// The error message for a job that isn't revived with its parent, because another job has acted on its cancellation.
+pub const ACTED_ON: &str =
+    "not revived, because another job has already acted on its cancellation; retry it to run it anyway";
 
 /// The reason that is reported for not deleting a job whose children still wait for it.
 pub const CHILDREN_WAIT: &str = "dependent jobs are still waiting";

@@ -3,6 +3,7 @@
 pub mod crash;
 pub mod dependency;
 pub mod expiry;
+pub mod key;
 pub mod limits;
 pub mod lost_together;
 pub mod replace;

@@ -11,7 +11,8 @@ pub enum Replacement {
     Overwrite,
     /// The holder is cancelled. The new job inherits its parents and its children.
     Supersede,
-    /// The holder continues. The new job takes the key and waits until the holder has finished.
+    /// The holder continues. The new job becomes its [successor](super::key), and takes the key when the holder has
+    /// finished.
     Succeed,
 }
 
@@ -19,6 +20,8 @@ impl Replacement {
     /// Chooses how to replace a holder with the given status. Handlers use a job's id as an idempotency key, so a job's
     /// payload never changes once it has started. A holder with steps is partway through its work, and has to finish
     /// it.
+    ///
+    /// If the holder already has a successor, that job is the one to replace. It hasn't started, so it is overwritten.
     pub const fn of(holder: Status, has_started: bool, has_steps: bool) -> Self {
         match holder {
             Status::Pending if !has_started => Self::Overwrite,

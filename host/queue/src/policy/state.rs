@@ -85,7 +85,7 @@ pub enum CancelledBy {
     Expiry,
     /// Another job that took its unique key.
     Replacement,
-    /// The queue, because the job could never run. Its error says why.
+    /// The queue, because the job could never run or must not be revived. Its error says why.
     Queue,
 }
 

@@ -258,8 +258,8 @@ pub struct Refund {
     pub attempts: u64,
     /// Dead jobs that run again.
     pub revived: u64,
-    /// Jobs that stay dead because another unfinished job holds their key.
-    pub key_taken: u64,
+    /// Jobs that stay dead, because another job holds their key or has already acted on their death.
+    pub still_dead: u64,
 }
 
 #[cfg(test)]

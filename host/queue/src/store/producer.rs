@@ -26,7 +26,8 @@ pub trait Producer: Send + Sync + 'static {
     /// Returns the job's id and what became of the signal, or `None` if there is no such job.
     async fn signal(&self, recipient: Recipient, signal: Signal) -> Result<Option<(Id, Delivery)>, StoreError>;
 
-    /// Returns the id of the job of this type that holds the unique key `key`.
+    /// Returns the id of the job of this type that holds the unique key `key`, or of its
+    /// [successor](crate::policy::key) if it has one.
     ///
     /// The job that is leased as `except` is ignored if completing it would free the key. This lets a handler enqueue a
     /// follow-up job with its own key.

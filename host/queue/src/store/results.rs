@@ -42,7 +42,7 @@ pub enum Retried {
     From(Status),
     /// A job in this state can't be retried.
     Forbidden(Status),
-    /// The job wasn't retried, because the unfinished job with this id holds its unique key.
+    /// The job wasn't retried, because the job with this id holds its unique key.
     KeyTaken(Id),
     /// The job has no step with the given name. Contains the names of the steps that it has.
     NoStep(Vec<String>),
@@ -99,7 +99,7 @@ pub struct BulkResult {
     pub moved: usize,
     /// The number of jobs that were skipped because they had changed status or been deleted since they were selected.
     pub gone: usize,
-    /// The number of jobs that were skipped because another unfinished job holds their unique key.
+    /// The number of jobs that were skipped because another job holds their unique key.
     pub key_taken: usize,
     /// The number of jobs that were skipped because they don't have the step to retry from.
     pub no_step: usize,

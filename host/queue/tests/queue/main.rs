@@ -10,6 +10,7 @@ mod model;
 mod postgres;
 mod schema_outline;
 mod set_aside;
+mod sql_keys;
 mod sql_signals;
 mod sqlite;
 #[cfg(debug_assertions)]
@@ -22,6 +23,7 @@ fn main() -> std::process::ExitCode {
     let exit_code = jobq_harness::run(&[
         ("store", &[Sqlite, Postgres, Memory]),
         ("set_aside", &[Sqlite, Postgres]),
+        ("sql_keys", &[Sqlite, Postgres]),
         ("sql_signals", &[Sqlite, Postgres]),
         ("idle_groups", &[Sqlite, Postgres]),
     ]);

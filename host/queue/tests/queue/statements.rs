@@ -78,7 +78,8 @@ fn sqlite_counts_jobs_without_reading_their_rows() {
 fn every_set_of_states_in_the_sql_matches_the_state_machine() {
     let of = |is_in: fn(Status) -> bool| Status::ALL.into_iter().filter(|status| is_in(*status)).collect();
     let waiting: BTreeSet<Status> = of(|status| status.after(Event::Claim).is_some());
-    let known = [waiting, of(|status| !status.is_terminal()), of(Status::is_terminal)];
+    let revivable = of(|status| status.is_terminal() && status.after(Event::Retry).is_some());
+    let known = [waiting, of(|status| !status.is_terminal()), of(Status::is_terminal), revivable];
 
     let texts = [Dialect::Sqlite, Dialect::Postgres].into_iter().flat_map(statements::all).map(|(_, text)| text);
     let mut seen = BTreeSet::new();

@@ -139,17 +139,18 @@ fn evidence(record: &VersionRecord) -> String {
 }
 
 fn log_refund(job_type: &JobType, digest: Digest, refund: Refund) {
-    let Refund { attempts, revived, key_taken } = refund;
+    let Refund { attempts, revived, still_dead } = refund;
     if attempts > 0 {
         tracing::info!(
             "type" = %job_type, digest = short(digest),
             "{attempts} attempts of the quarantined version no longer count; {revived} dead jobs will run again"
         );
     }
-    if key_taken > 0 {
+    if still_dead > 0 {
         tracing::warn!(
             "type" = %job_type, digest = short(digest),
-            "{key_taken} jobs that died on the quarantined version stay dead: other jobs hold their keys"
+            "{still_dead} jobs that died on the quarantined version stay dead: other jobs hold their keys or have \
+             already acted on their death"
         );
     }
 }

@@ -140,7 +140,7 @@ impl World {
                         again = true;
                     }
                     Action::Admit(_, decision) => daemon.admitted = decision.versions,
-                    Action::Refund(job_type, digest) => _ = self.table.refund_attempts(&job_type, digest),
+                    Action::Refund(job_type, digest) => _ = self.table.refund_attempts(&job_type, digest, self.now),
                     Action::Passed(_, digest) => assert_eq!(digest, GOOD),
                     Action::Lifted(..) => {}
                     Action::Report(..) | Action::ReportUntrusted(..) => panic!("nobody asked for a report"),

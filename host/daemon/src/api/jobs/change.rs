@@ -89,7 +89,7 @@ pub struct Batch {
     pub changed: usize,
     /// Jobs that had left the given states or were deleted meanwhile.
     pub gone: usize,
-    /// Jobs whose key another unfinished job holds.
+    /// Jobs whose key another job holds.
     pub key_taken: usize,
     /// Jobs that do not have the given step.
     pub no_step: usize,
@@ -305,15 +305,17 @@ fn previous_status(retried: Retried, id: &Id, steps: &DropSteps, may_read: bool)
             Err(failure.hint("only failed, dead and cancelled jobs can be retried").into())
         }
         Retried::KeyTaken(_) if !may_read => {
-            let failure = Failure::new(Code::Conflict, format!("the key of job {id} is held by an unfinished job"));
-            Err(failure.hint("wait for that job to finish").into())
+            let failure = Failure::new(Code::Conflict, format!("the key of job {id} is held by another job"));
+            Err(failure.hint("wait for that job to finish, and for its `unique_for` to end").into())
         }
         Retried::NoStep(_) if !may_read => {
             Err(Failure::new(Code::NotFound, format!("job {id} has no such step")).into())
         }
         Retried::KeyTaken(holder) => {
-            let message = format!("the key or schedule of job {id} is held by unfinished job {holder}");
-            let hint = format!("wait for {holder} to finish, or cancel it");
+            let message = format!("the key or schedule of job {id} is held by job {holder}");
+            let hint = format!(
+                "wait for {holder} to finish, or cancel it; if it has completed, wait for its `unique_for` to end, or delete it"
+            );
             Err(Failure::new(Code::Conflict, message).hint(hint).into())
         }
         Retried::NoStep(names) => Err(no_such_step(id, steps, &names).into()),
@@ -403,7 +405,7 @@ pub enum ChangedJobs {
 pub struct RetriedJobs {
     /// The number of jobs retried.
     retried: usize,
-    /// The number of jobs skipped because another unfinished job holds their unique key.
+    /// The number of jobs skipped because another job holds their unique key.
     key_taken: usize,
     /// The number of jobs skipped because they don't have the given step.
     no_step: usize,

@@ -66,6 +66,12 @@ fn explain(id: &Id, name: String, delivery: Delivery) -> Result<SentSignal, Refu
             let hint = "the handler gets the timeout instead of this signal";
             Err(Refusal { code: "signal_timed_out", failure: conflict(message).hint(hint) })
         }
+        Delivery::Ambiguous => {
+            let name = cell(&name, Signal::MAX_NAME);
+            let message = format!("job {id} and its successor have this key, and neither is waiting for `{name}`");
+            let hint = "send the signal again later, or address the job by its id";
+            Err(Refusal { code: "ambiguous_signal", failure: conflict(message).hint(hint) })
+        }
         Delivery::TooMany => {
             let message = format!("job {id} has too many signals: the maximum is {}", Signal::MAX_PER_JOB);
             let hint = "send only signals that its handler waits for";

@@ -26,6 +26,7 @@ cross-site, or the `Host` isn't allowed. |
 | `wrong_state` | 409 | The current state doesn't allow this change. |
 | `job_finished` | 409 | The signal's job is completed, dead or cancelled. |
 | `signal_timed_out` | 409 | The job's wait for this signal has timed out. |
+| `ambiguous_signal` | 409 | The signal is addressed by key, and the key's holder has a successor and isn't waiting for it. |
 | `too_many_signals` | 409 | The job already has 100 signals. |
 | `lease_lost` | 409 | The job was cancelled, timed out or was claimed by another worker. |
 | `key_conflict` | 409 | The `Idempotency-Key` was used with a different body. |

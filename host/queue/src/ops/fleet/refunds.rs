@@ -1,10 +1,10 @@
 //! The attempts that jobs have spent on a version on trial. They are refunded if the version is quarantined.
 
-use crate::ops::lifecycle::{dependencies, holders};
+use crate::ops::lifecycle::{acted_on, dependencies, holders};
 use crate::ops::set_aside::{self, not_set_aside};
 use crate::policy::trial::{Restore, SpentAttempts};
 use crate::sql::{Result, Row, Sql, Tx, sql};
-use crate::{Digest, JobType, Lease, Refund, Status, TrialAttempt};
+use crate::{Digest, JobRef, JobType, Lease, Refund, Status, TrialAttempt};
 
 /// Records that the job `$3` has used an attempt on a plugin version, so that the attempt can be refunded if the
 /// version is quarantined. `$1` and `$2` are the version's job type and digest, and `$4` is the attempt's fencing
@@ -82,7 +82,7 @@ pub(crate) async fn refund(tx: &dyn Tx, job_type: &JobType, digest: Digest) -> R
         let Some(Some(of_job)) = set_aside::one(tx, "refund its attempts", spent.job, restore).await? else { continue };
         refund.attempts += of_job.attempts;
         refund.revived += of_job.revived;
-        refund.key_taken += of_job.key_taken;
+        refund.still_dead += of_job.still_dead;
         refunded.push(spent.job);
     }
     tx.execute(REFUNDED, &[job_type, &digest, &refunded]).await?;
@@ -98,8 +98,8 @@ async fn restore(tx: &dyn Tx, spent: &SpentAttempts, status: Status, token: i64)
     let refund = Refund { attempts: u64::from(*attempts), ..Refund::default() };
     Ok(Some(match spent.restore(status, token) {
         Restore::Later => return Ok(None),
-        Restore::Position if is_dead && holders::rival(tx, *job).await?.is_some() => {
-            Refund { key_taken: 1, ..Refund::default() }
+        Restore::Position if is_dead && must_stay_dead(tx, *job).await? => {
+            Refund { still_dead: 1, ..Refund::default() }
         }
         Restore::Position => {
             tx.execute_on(1, RESTORE, &[job, attempts, scheduled_at]).await?;
@@ -114,6 +114,10 @@ async fn restore(tx: &dyn Tx, spent: &SpentAttempts, status: Status, token: i64)
         }
         Restore::Nothing => Refund::default(),
     }))
+}
+
+async fn must_stay_dead(tx: &dyn Tx, job: JobRef) -> Result<bool> {
+    Ok(holders::rival(tx, job).await?.is_some() || acted_on::includes_dependents(tx, job).await?)
 }
 
 /// Reads the attempts that a job has spent, followed by the job's current status and current fencing token.

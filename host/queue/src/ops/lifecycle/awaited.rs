@@ -5,6 +5,7 @@
 
 use std::collections::{BTreeSet, HashMap, HashSet};
 
+use super::acted_on;
 use crate::ops::query::origins;
 use crate::policy::wait::{self, BLOCKED, Candidate};
 use crate::sql::{Result, Row, Sql, Tx, sql};
@@ -132,6 +133,8 @@ pub(super) async fn wait(
 /// Reads the results of the awaited jobs. Returns `None` if a concurrent transaction has just retried or deleted any of
 /// them.
 async fn results(tx: &dyn Tx, ids: &[Id], distinct: &[&Id]) -> Result<Option<WaitOutcome>> {
+    // Marking comes first, so that a concurrent revival either sees the mark or has committed before the read.
+    acted_on::mark(tx, distinct).await?;
     let read = |row: &dyn Row| {
         let id: Id = row.get("id")?;
         let status: Status = row.get("status")?;

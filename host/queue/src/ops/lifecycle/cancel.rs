@@ -8,9 +8,11 @@ use crate::policy::wait::abandoned_error;
 use crate::sql::{Result, Sql, Tx, column, sql};
 use crate::{BulkResult, Cancelled, CancelledBy, Event, Id, JobRef, Outcome, Status};
 
+/// Cancels the job `$1`. If it is a [successor](super::successors), it stops being one.
 const CANCEL: Sql = sql!(
     r#"UPDATE "jobs" SET status = 'cancelled', cancelled_by = 'operator', completed_at = coalesce(completed_at, $now),
-           lease_until = NULL, error = CASE WHEN status <> 'cancelled' THEN error END
+           lease_until = NULL, error = CASE WHEN status <> 'cancelled' THEN error END,
+           unique_key = coalesce(unique_key, next_key), next_key = NULL
        WHERE seq = $1"#
 );
 

@@ -2,11 +2,11 @@
 //!
 //! Each claim does a bounded amount of this work. The result depends only on stored state, so a crash loses nothing.
 
-use super::{dependencies, holders};
+use super::{acted_on, dependencies, holders};
 use crate::ops::locks;
 use crate::ops::query::job_row::timing;
 use crate::ops::set_aside::{self, not_set_aside};
-use crate::policy::dependency::{CYCLE, Consequence, broken_error};
+use crate::policy::dependency::{ACTED_ON, CYCLE, Consequence, broken_error};
 use crate::policy::expiry::Timing;
 use crate::policy::replace::superseded_error;
 use crate::sql::{Params, Result, Row, Sql, Tx, column, sql};
@@ -57,9 +57,11 @@ const CHILDREN: Sql = sql!(
     FROM "jobs" AS job WHERE seq = ANY ($1)"#
 );
 
+/// Cancels the jobs `$1`. A [successor](super::successors) among them stops being one.
 const CANCEL: Sql = sql!(
     r#"
-    UPDATE "jobs" SET status = 'cancelled', completed_at = coalesce(completed_at, $now), cancelled_by = $2, error = $3
+    UPDATE "jobs" SET status = 'cancelled', completed_at = coalesce(completed_at, $now), cancelled_by = $2, error = $3,
+        unique_key = coalesce(unique_key, next_key), next_key = NULL
     WHERE seq = ANY ($1)"#
 );
 
@@ -206,6 +208,8 @@ struct Child {
 async fn reconcile(tx: &dyn Tx, jobs: &[JobRef], error: &str) -> Result<()> {
     let mut children = tx.all(CHILDREN, &[&jobs], read_child).await?;
     children.sort_by_key(|child| child.job);
+    let revivable = children.iter().filter(|child| child.consequence == Consequence::Revive);
+    let acted_on = acted_on::among(tx, &revivable.map(|child| child.job).collect::<Vec<_>>()).await?;
     let mut cancelled = Vec::new();
     let mut revived = Vec::new();
     let mut to_revive = Vec::new();
@@ -218,6 +222,7 @@ async fn reconcile(tx: &dyn Tx, jobs: &[JobRef], error: &str) -> Result<()> {
             Consequence::Waive => {
                 tx.execute(WAIVE, &[&job]).await?;
             }
+            Consequence::Revive if acted_on.contains(&job) => cancel(tx, &[job], CancelledBy::Queue, ACTED_ON).await?,
             Consequence::Revive if child.is_exclusive => {
                 is_revived = take_key(tx, job).await?;
                 if is_revived {

@@ -4,6 +4,7 @@
 //! in the transaction that adds a dependency or makes a parent unfinished again. Everything else happens later:
 //! [`parents_changed`] records the parent, and the next claim updates its [`children`](super::children).
 
+use super::successors;
 use crate::ops::query::origins;
 use crate::sql::{Result, Row, Sql, Tx, sql};
 use crate::{DependencyState, Id, JobRef, Relative, Relatives};
@@ -31,10 +32,11 @@ const REMOVE: Sql = sql!(
 const CHILDLESS: Sql =
     sql!(r#"{sqlite: SELECT 1 WHERE NOT EXISTS (SELECT 1 FROM "jobs__after" WHERE parent BETWEEN $1 AND $2)}"#);
 
-/// Adds those of the jobs `$1` that have children to `jobs__changed_parents`.
+/// Adds those of the jobs `$1` that have children to `jobs__changed_parents`. The row count includes the jobs that were
+/// there already.
 const RECORD_CHANGES: Sql = sql!(
     r#"
-    {sqlite: INSERT OR IGNORE INTO "jobs__changed_parents" (parent) SELECT parent FROM "jobs__after" WHERE parent = $1 LIMIT 1}
+    {sqlite: INSERT OR REPLACE INTO "jobs__changed_parents" (parent) SELECT parent FROM "jobs__after" WHERE parent = $1 LIMIT 1}
     {postgres: INSERT INTO "jobs__changed_parents" (parent) SELECT parent FROM unnest($1::bigint[]) AS changed (parent)
                WHERE EXISTS (SELECT 1 FROM "jobs__after" WHERE parent = changed.parent)}"#
 );
@@ -108,11 +110,16 @@ pub(super) async fn add(tx: &dyn Tx, child: &Id, parent: &Id, any_end: bool) -> 
 
 /// Adds those of `jobs` that have children to `jobs__changed_parents`, so that a claim will update the children. Call
 /// this after changing the status of `jobs`.
+///
+/// A [successor](successors) is a child that can't wait for that claim, because its key must never be free in between.
 pub(crate) async fn parents_changed(tx: &dyn Tx, jobs: &[JobRef]) -> Result<()> {
     if jobs.len() > 1 && tx.exists(CHILDLESS, &[&jobs.iter().min(), &jobs.iter().max()]).await? {
         return Ok(());
     }
-    tx.execute(RECORD_CHANGES, &[&jobs]).await.map(drop)
+    if tx.execute(RECORD_CHANGES, &[&jobs]).await? > 0 {
+        successors::pass_keys(tx, jobs).await?;
+    }
+    Ok(())
 }
 
 /// Blocks the children of `jobs` again. Call this when `jobs` had finished, but have now been retried or revived.

@@ -1,5 +1,6 @@
 //! Finds a conflicting job: one with the same type and unique key, or from the same non-overlapping schedule.
 
+use super::successors;
 use crate::sql::{Result, Sql, Tx, sql};
 use crate::{Id, JobRef, JobType, Lease};
 
@@ -38,17 +39,26 @@ const RIVAL: Sql = sql!(
     WHERE unique_key = (SELECT unique_key FROM "jobs" WHERE seq = $1) AND type = (SELECT type FROM "jobs" WHERE seq = $1)
       AND unique_key IS NOT NULL AND status IN ('pending', 'running', 'failed')
     UNION ALL
+    SELECT id FROM (
+        SELECT id FROM "jobs" {sqlite: INDEXED BY "jobs__unique_until"}
+        WHERE unique_key = (SELECT unique_key FROM "jobs" WHERE seq = $1) AND type = (SELECT type FROM "jobs" WHERE seq = $1)
+          AND unique_until > $now AND unique_until IS NOT NULL AND status = 'completed'
+        ORDER BY unique_until DESC, seq DESC LIMIT 1) AS completed
+    UNION ALL
     SELECT id FROM "jobs" {sqlite: INDEXED BY "jobs__exclusive"}
     WHERE exclusive_schedule = (SELECT exclusive_schedule FROM "jobs" WHERE seq = $1)
       AND exclusive_schedule IS NOT NULL AND status IN ('pending', 'running', 'failed')"#
 );
 
-/// Returns the job that holds `key`, if any.
+/// Returns the job that holds `key`, or its successor if it has one.
 ///
 /// If the holder is running under the lease `except`, and completing it would free the key, this returns `None`
 /// instead. That lets a handler enqueue a follow-up job with its own key.
 pub(crate) async fn of_key(tx: &dyn Tx, job_type: &JobType, key: &str, except: Option<&Lease>) -> Result<Option<Id>> {
     let Some(id) = unfinished(tx, job_type, key).await? else { return completed(tx, job_type, key).await };
+    if let Some(successor) = successors::of_key(tx, job_type.as_str(), key).await? {
+        return Ok(Some(successor));
+    }
     let Some(Lease { job, token, worker }) = except else { return Ok(Some(id)) };
     if tx.exists(FREES_KEY, &[job, token, worker, &id]).await? {
         return Ok(None);
@@ -71,8 +81,8 @@ pub(super) async fn of_schedule(tx: &dyn Tx, name: &str) -> Result<Option<Id>> {
     tx.first(OF_SCHEDULE, &[&name], |row| row.get("id")).await
 }
 
-/// Returns the unfinished job that has taken over the unique key or the non-overlapping schedule of `job`. While such a
-/// job exists, the finished `job` can't be run again.
+/// Returns the job that now holds the unique key or the non-overlapping schedule of `job`. While such a job
+/// exists, the finished `job` can't be run again.
 pub(crate) async fn rival(tx: &dyn Tx, job: JobRef) -> Result<Option<Id>> {
     tx.first(RIVAL, &[&job], |row| row.get("id")).await
 }

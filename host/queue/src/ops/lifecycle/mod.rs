@@ -1,5 +1,6 @@
 //! The SQL that moves a job between states and records its history.
 
+pub(crate) mod acted_on;
 mod assignment;
 pub(crate) mod attempts;
 mod awaited;
@@ -25,6 +26,7 @@ pub(crate) mod rules_column;
 pub(crate) mod running;
 pub(crate) mod signals;
 pub(crate) mod steps;
+mod successors;
 mod target;
 pub(crate) mod untrusted;
 pub(crate) mod waits;

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use super::assignment::Assignment;
-use super::{awaited, children, dependencies, insert, signals, untrusted};
+use super::{awaited, children, dependencies, insert, signals, successors, untrusted};
 use crate::policy::replace::{self, Replacement};
 use crate::sql::{Error, Params, Result, Row, Sql, Tx, sql};
 use crate::{CancelledBy, Id, JobRef, Key, NewJob, Timestamp};
@@ -16,7 +16,13 @@ const HOLDER: Sql = sql!(
     {postgres: FOR NO KEY UPDATE}"#
 );
 
-/// Overwrites the job `$1`, which holds the unique key, with the values of the new job. The job keeps its id, its
+const SUCCESSOR: Sql = sql!(
+    r#"
+    SELECT seq, id, status, started_at IS NOT NULL AS has_started, has_steps, created_at, enqueued_by, untrusted
+    FROM "jobs" WHERE type = $1 AND next_key = $2 {postgres: FOR NO KEY UPDATE}"#
+);
+
+/// Overwrites the job `$1` with the values of the new job. The job keeps its id, its
 /// creation time and its dependencies.
 const OVERWRITE: Assignment = Assignment {
     update: sql!(
@@ -38,8 +44,6 @@ const OVERWRITE: Assignment = Assignment {
                $11::timestamptz, NULL {sqlite: , $11 > $now}){postgres: ::text}"#
     ),
 };
-
-const FREE_KEY: Sql = sql!(r#"UPDATE "jobs" SET unique_key = NULL WHERE seq = $1"#);
 
 const SEQ: Sql = sql!(r#"SELECT seq FROM "jobs" WHERE id = $1"#);
 
@@ -64,7 +68,7 @@ pub(super) struct Replaced {
     pub(super) job: JobRef,
 }
 
-/// The unfinished job that holds a key.
+/// The job to replace: the unfinished holder of a key, or its successor.
 struct Holder {
     job: JobRef,
     id: Id,
@@ -87,7 +91,8 @@ impl Holder {
     }
 }
 
-/// Replaces the holder of `key` with `new`. Returns `None` if a concurrent transaction has finished the holder.
+/// Replaces the holder of `key` with `new`, or its successor if it has one. Returns `None` if a concurrent transaction
+/// has finished the holder.
 pub(super) async fn replace(
     tx: &dyn Tx,
     new: &NewJob,
@@ -95,6 +100,7 @@ pub(super) async fn replace(
     max_wait: Option<Duration>,
 ) -> Result<Option<Replaced>> {
     let Some(holder) = tx.first(HOLDER, &[&new.job_type, key], Holder::read).await? else { return Ok(None) };
+    let holder = tx.first(SUCCESSOR, &[&new.job_type, key], Holder::read).await?.unwrap_or(holder);
     let old = holder.job;
     let job = match holder.how {
         Replacement::Overwrite => {
@@ -121,8 +127,8 @@ pub(super) async fn replace(
             job
         }
         Replacement::Succeed => {
-            tx.execute_on(1, FREE_KEY, &[&old]).await?;
-            let job = insert(tx, new).await?;
+            let job = insert(tx, &NewJob { key: None, ..new.clone() }).await?;
+            successors::appoint(tx, job, key).await?;
             dependencies::add(tx, &new.id, &holder.id, true).await?;
             job
         }
@@ -147,8 +153,8 @@ async fn overwrite(tx: &dyn Tx, job: JobRef, new: &NewJob, due: Timestamp) -> Re
     OVERWRITE.apply(tx, row).await
 }
 
-/// Inserts the job that takes over the unique key, and returns its row. The insert can't conflict: this transaction has
-/// freed the key, and no other transaction can take the key until this one has committed.
+/// Inserts a job, and returns its row. The insert can't conflict: either the job has no key yet, or this transaction
+/// has freed the key, and no other transaction can take it until this one has committed.
 async fn insert(tx: &dyn Tx, new: &NewJob) -> Result<JobRef> {
     insert::all(tx, &[new]).await?;
     let job = tx.first(SEQ, &[&new.id], |row| row.get("seq")).await?;

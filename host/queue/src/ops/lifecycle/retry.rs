@@ -10,7 +10,7 @@ use crate::{BulkResult, DropSteps, Event, Id, JobRef, Retried, RetryPolicies, St
 const RETRY: Sql = sql!(
     r#"
     UPDATE "jobs" SET status = 'pending', scheduled_at = $now, max_attempts = $2, completed_at = NULL, start_by = NULL,
-        cancelled_by = NULL, deferred = false
+        cancelled_by = NULL, acted_on = false, deferred = false
     WHERE seq = $1"#
 );
 

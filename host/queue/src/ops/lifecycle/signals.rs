@@ -4,7 +4,8 @@
 //! due, so a plain `INSERT` works too. The sender and the waiter both lock the job's row, so no wake-up is lost.
 
 use super::target::Target;
-use super::{holders, untrusted};
+use super::{holders, successors, untrusted};
+use crate::policy::key::is_signal_ambiguous;
 use crate::policy::wait::Inbox;
 use crate::sql::{AnyText, Result, Row, Sql, Tx, sql};
 use crate::{Delivery, Id, JobRef, Recipient, Signal, SignalRecord};
@@ -18,6 +19,11 @@ const INBOX: Sql = sql!(
         EXISTS (SELECT 1 FROM "jobs__signals" WHERE seq = $1 AND name = $2) AS has_name,
         EXISTS (SELECT 1 FROM "jobs__steps" WHERE seq = $1 AND name = $2 AND waits_for = 'signal'
                 AND (finished_at IS NOT NULL OR deadline <= $now)) AS is_closed"#
+);
+
+/// Returns a row if the job `$1` has begun to wait for the signal `$2`, and hasn't been given an outcome.
+const IS_WAITING: Sql = sql!(
+    r#"SELECT 1 FROM "jobs__steps" WHERE seq = $1 AND name = $2 AND waits_for = 'signal' AND finished_at IS NULL"#
 );
 
 const INSERT: Sql =
@@ -39,12 +45,22 @@ const OF_JOB: Sql = sql!(
 pub(crate) async fn send(tx: &dyn Tx, recipient: &Recipient, signal: &Signal) -> Result<Option<(Id, Delivery)>> {
     let id = match recipient {
         Recipient::Id(id) => Some(id.clone()),
-        Recipient::Key(job_type, key) => holders::of_key(tx, job_type, key.as_str(), None).await?,
+        Recipient::Key(job_type, key) => match holders::unfinished(tx, job_type, key.as_str()).await? {
+            Some(holder) => Some(holder),
+            None => holders::completed(tx, job_type, key.as_str()).await?,
+        },
     };
     let Some(id) = id else { return Ok(None) };
     let Some(Target { job, status, .. }) = Target::by_id(tx, &id).await? else { return Ok(None) };
 
     let name = AnyText(signal.name());
+    if let Recipient::Key(job_type, key) = recipient {
+        let has_successor = successors::of_key(tx, job_type.as_str(), key.as_str()).await?.is_some();
+        if is_signal_ambiguous(has_successor, tx.exists(IS_WAITING, &[&job, &name]).await?) {
+            return Ok(Some((id, Delivery::Ambiguous)));
+        }
+    }
+
     let read = |row: &dyn Row| {
         Ok(Inbox { status, count: row.get("count")?, has_name: row.get("has_name")?, is_closed: row.get("is_closed")? })
     };

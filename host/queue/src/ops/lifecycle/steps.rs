@@ -40,7 +40,9 @@ const EXISTS: Sql = sql!(r#"SELECT 1 FROM "jobs__steps" WHERE seq = $1 AND name 
 /// Finds the job's unique key, if completing the job would free that key.
 const OWN_KEY: Sql = sql!(
     r#"
-    SELECT type, unique_key FROM "jobs" WHERE seq = $1 AND unique_key IS NOT NULL AND (unique_until IS NULL OR unique_until <= $now)"#
+    SELECT type, unique_key FROM "jobs" AS job
+    WHERE seq = $1 AND unique_key IS NOT NULL AND (unique_until IS NULL OR unique_until <= $now)
+      AND NOT EXISTS (SELECT 1 FROM "jobs" WHERE next_key = job.unique_key AND type = job.type)"#
 );
 
 const FORGET: Sql = sql!(r#"DELETE FROM "jobs__steps" WHERE seq = $1 AND name = ANY ($2)"#);

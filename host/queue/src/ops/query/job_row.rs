@@ -24,8 +24,9 @@ macro_rules! select_job {
     ($large:expr) => {
         concat!(
             "SELECT seq, id, type, status, priority, attempts, max_attempts, timeout_ms, scheduled_at, started_at, \
-             completed_at, created_at, unique_key, lease, lease_until, worker, progress_percent, progress_message, \
-             group_key, tags, start_by, unique_until, traceparent, crashes, blocked, cancelled_by, enqueued_by, ",
+             completed_at, created_at, coalesce(unique_key, next_key) AS unique_key, lease, lease_until, worker, \
+             progress_percent, progress_message, group_key, tags, start_by, unique_until, traceparent, crashes, \
+             blocked, cancelled_by, enqueued_by, ",
             $large,
             r#" FROM "jobs" "#
         )

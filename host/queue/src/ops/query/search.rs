@@ -19,7 +19,7 @@ const MAX_CANDIDATES: usize = 10_000;
 const MATCHING: Sql = sql!(
     r#"
     SELECT seq FROM "jobs" AS job WHERE seq = ANY ($1)
-      AND ($2::text IS NULL OR unique_key = $2)
+      AND ($2::text IS NULL OR coalesce(unique_key, next_key) = $2)
       AND ($3::text IS NULL OR {sqlite: instr(lower(error), $3)} {postgres: strpos(lower(error COLLATE "C"), $3)} > 0)
       AND ($4::jsonb IS NULL OR {postgres: tags @> $4} {sqlite: NOT EXISTS (
               SELECT 1 FROM json_each($4) AS tag WHERE json_extract(job.tags, '$."' || tag.key || '"') IS NOT tag.value)})
@@ -47,6 +47,7 @@ const IN_ANY_FIELD: Sql = sql!(
          {sqlite: instr(lower(payload), $2)} {postgres: strpos(lower(payload::text COLLATE "C"), $2)} > 0
       OR {sqlite: instr(lower(id), $2)} {postgres: strpos(lower(id COLLATE "C"), $2)} > 0
       OR {sqlite: instr(lower(unique_key), $2)} {postgres: strpos(lower(unique_key COLLATE "C"), $2)} > 0
+      OR {sqlite: instr(lower(next_key), $2)} {postgres: strpos(lower(next_key COLLATE "C"), $2)} > 0
       OR {sqlite: instr(lower(group_key), $2)} {postgres: strpos(lower(group_key COLLATE "C"), $2)} > 0
       OR {sqlite: instr(lower(error), $2)} {postgres: strpos(lower(error COLLATE "C"), $2)} > 0
       OR tags IS NOT NULL AND EXISTS (SELECT 1 FROM
@@ -63,7 +64,9 @@ const BY_ID: Sql = sql!(r#"SELECT seq FROM "jobs" WHERE id >= $1 AND id < $2 LIM
 const BY_KEY: Sql = sql!(
     r#"
     SELECT seq FROM "jobs" {sqlite: INDEXED BY "jobs__key"}
-    WHERE unique_key = $1 AND unique_key IS NOT NULL AND status IN ('pending', 'running', 'failed')"#
+    WHERE unique_key = $1 AND unique_key IS NOT NULL AND status IN ('pending', 'running', 'failed')
+    UNION ALL
+    SELECT seq FROM "jobs" WHERE next_key = $1"#
 );
 
 const CANDIDATES: Sql = sql!(

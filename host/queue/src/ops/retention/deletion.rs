@@ -4,6 +4,7 @@ use std::collections::{BTreeSet, HashSet};
 
 use crate::JobRef;
 use crate::policy::dependency::{CHILDREN_WAIT, PARENT_REMAINS};
+use crate::policy::key::KEY_IS_HELD;
 use crate::policy::wait::CREATOR_REMAINS;
 use crate::sql::{Error, Result, Sql, Tx, sql};
 
@@ -37,6 +38,12 @@ const READABLE: Sql = sql!(
     WHERE job.seq = ANY ($1) AND creator.id = job.enqueued_by AND creator.seq < job.seq AND creator.status <> 'completed'"#
 );
 
+/// Finds those of the jobs `$1` that have completed, but still hold their unique key.
+const HOLDERS: Sql = sql!(
+    r#"
+    SELECT seq FROM "jobs" WHERE seq = ANY ($1) AND status = 'completed' AND unique_key IS NOT NULL AND unique_until > $now"#
+);
+
 const REMAINING: Sql = sql!(r#"SELECT seq FROM "jobs" WHERE seq = ANY ($1)"#);
 
 #[derive(Default)]
@@ -53,10 +60,11 @@ impl Deletion {
     }
 
     /// Returns those of `jobs` that retention may delete. A job is kept while a child needs it, while the job that
-    /// enqueued it could wait for it, or while retrying its parent would revive it.
+    /// enqueued it could wait for it, while it holds its unique key, or while retrying its parent would revive it.
     pub(crate) async fn prunable(&mut self, tx: &dyn Tx, jobs: &[JobRef]) -> Result<Vec<JobRef>> {
         let unneeded = self.unneeded(tx, jobs).await?;
         let unneeded = self.keep(tx, &unneeded, READABLE, CREATOR_REMAINS).await?;
+        let unneeded = self.keep(tx, &unneeded, HOLDERS, KEY_IS_HELD).await?;
         self.keep(tx, &unneeded, REVIVABLE, PARENT_REMAINS).await
     }
 

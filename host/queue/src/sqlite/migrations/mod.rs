@@ -20,6 +20,7 @@ const MIGRATIONS: &[&str] = &[
     include_str!("0025_untrusted.sql"),
     include_str!("0026_reloads.sql"),
     include_str!("0027_rules.sql"),
+    include_str!("0028_keys.sql"),
 ];
 
 /// The schema version of jobq 0.1.0, which the first script creates. Older queues are refused.

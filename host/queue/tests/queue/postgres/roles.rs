@@ -140,7 +140,11 @@ async fn an_application_enqueues_but_neither_reads_payloads_nor_forges_state() {
         app.may("INSERT INTO jobs__signals (seq, name, value) SELECT seq, 'go', '1' FROM jobs WHERE unique_key = 'k'")
             .await
     );
-    assert_eq!(app.columns("SELECT $column FROM $table").await.join(" "), "id seq status type unique_key unique_until");
+    assert_eq!(
+        app.columns("SELECT $column FROM $table").await.join(" "),
+        "id next_key seq status type unique_key unique_until \
+         jobs__steps.finished_at jobs__steps.name jobs__steps.seq jobs__steps.waits_for"
+    );
     assert_eq!(
         app.columns(INSERT).await.join(" "),
         "group_key max_attempts payload priority scheduled_at start_by tags timeout_ms traceparent type unique_key unique_until \

@@ -124,7 +124,7 @@ async fn a_running_holder_is_left_alone_and_one_job_waits_behind_it() {
     let running = queue.claim(1).await.remove(0);
     let Enqueued::Added(behind) = enqueue(&queue, replacing("2", Duration::ZERO)).await else { panic!("not added") };
     assert_eq!(enqueue(&queue, replacing("3", Duration::ZERO)).await, Enqueued::Replaced(behind.clone()));
-    assert_eq!(enqueue(&queue, keyed("k")).await, Enqueued::Duplicate(behind.clone()));
+    assert_eq!(enqueue(&queue, keyed("k")).await, Enqueued::Duplicate(running.id.clone()));
     assert!(queue.claim(9).await.is_empty(), "it waits");
     assert_eq!(queue.job(&running.id).await.payload, r#"{"to":"ada"}"#);
     queue.store.fail(receipt(&running), failure(Next::Retry(Duration::ZERO))).await.unwrap();

@@ -24,6 +24,7 @@ mod filter;
 mod groups;
 mod hooks;
 mod key_scope;
+mod keys;
 mod lease_states;
 pub(crate) mod limits;
 mod long_poll;

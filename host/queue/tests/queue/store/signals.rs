@@ -15,7 +15,7 @@ pub(crate) async fn send(queue: &Queue, id: &Id, name: &str, value: &str) -> Del
     queue.store.signal(Recipient::Id(id.clone()), signal).await.unwrap().unwrap().1
 }
 
-fn request(job: &Claimed, name: &str, timeout: Option<Duration>) -> StepWait {
+pub(super) fn request(job: &Claimed, name: &str, timeout: Option<Duration>) -> StepWait {
     StepWait { step: begun(job, name, 0), condition: WaitCondition::Signal { timeout }, max_size: 1 << 20 }
 }
 

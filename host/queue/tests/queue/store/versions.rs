@@ -4,11 +4,12 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use jobq_queue::{
-    AfterTrip, AttemptFailure, Claimed, Dependency, Digest, DropSteps, Id, NewJob, Next, OnDuplicate, Outcome, Receipt,
-    Recipient, Refund, Signal, Status, Timestamp, TrialAttempt, TrialRules, VersionRecord, VersionState,
+    AfterTrip, AttemptFailure, CancelledBy, Claimed, Dependency, Digest, DropSteps, Id, NewJob, Next, OnDuplicate,
+    Outcome, Receipt, Recipient, Refund, Signal, Status, Timestamp, TrialAttempt, TrialRules, VersionRecord,
+    VersionState,
 };
 
-use super::{Queue, claim, job, job_type, keyed, policies, receipt};
+use super::{HOUR, Queue, claim, job, job_type, keyed, policies, receipt};
 
 const BAD: Digest = Digest([7; 32]);
 const RETRY: Next = Next::Retry(Duration::ZERO);
@@ -104,7 +105,7 @@ async fn failed_and_dead_jobs_run_again_at_their_old_position() {
         let watch = queue.other_jobs().await;
         let jobs = queue.quarantined(next).await;
         let revived = if next == Next::Dead { 3 } else { 0 };
-        assert_eq!(queue.refund_attempts().await, Refund { attempts: 3, revived, key_taken: 0 });
+        assert_eq!(queue.refund_attempts().await, Refund { attempts: 3, revived, still_dead: 0 });
         for claimed in &jobs {
             let job = queue.job(&claimed.id).await;
             assert_eq!((job.status, job.attempts, job.completed_at), (Status::Pending, 0, None));
@@ -126,7 +127,7 @@ async fn attempts_that_end_after_the_quarantine_are_refunded_too() {
     queue.refund_attempts().await;
     queue.crash(&late, Outcome::Trapped, Next::Dead).await;
     assert!(queue.version().await.has_pending_refund);
-    assert_eq!(queue.refund_attempts().await, Refund { attempts: 1, revived: 1, key_taken: 0 });
+    assert_eq!(queue.refund_attempts().await, Refund { attempts: 1, revived: 1, still_dead: 0 });
     assert_eq!(queue.attempts_of(&late.id).await, (Status::Pending, 0));
 }
 
@@ -185,8 +186,62 @@ async fn a_dead_job_whose_key_is_taken_stays_dead() {
         queue.crash(&other, Outcome::Trapped, Next::Dead).await;
     }
     queue.add(keyed("k")).await;
-    assert_eq!(queue.refund_attempts().await, Refund { attempts: 2, revived: 2, key_taken: 1 });
+    assert_eq!(queue.refund_attempts().await, Refund { attempts: 2, revived: 2, still_dead: 1 });
     assert_eq!(queue.attempts_of(&held.id).await, (Status::Dead, 1));
+}
+
+#[test]
+async fn a_dead_job_whose_key_a_completed_job_holds_stays_dead() {
+    let queue = Queue::fresh();
+    queue.store.activate_version(job_type("work"), BAD).await.unwrap();
+    let dead = queue.added(keyed("k")).await;
+    queue.crash(&dead, Outcome::Trapped, Next::Dead).await;
+    let holder = queue.added(NewJob { unique_for: Some(HOUR), ..keyed("k") }).await;
+    queue.store.complete(receipt(&holder), String::new(), vec![]).await.unwrap();
+    assert_eq!(queue.refund_attempts().await, Refund { attempts: 0, revived: 0, still_dead: 1 });
+}
+
+fn after(parent: &Id, any_end: bool) -> NewJob {
+    NewJob { after: vec![Dependency { parent: parent.clone(), any_end }], ..job("work") }
+}
+
+#[test]
+async fn a_dead_job_stays_dead_once_its_clean_up_has_started() {
+    for (is_indirect, is_deleted) in [(false, false), (false, true), (true, false), (true, true)] {
+        let queue = Queue::fresh();
+        let jobs = queue.quarantined(Next::Dead).await;
+        let mut last = jobs[0].id.clone();
+        if is_indirect {
+            last = queue.add(after(&last, false)).await;
+        }
+        let clean_up = queue.added(after(&last, true)).await;
+        if is_deleted {
+            queue.store.complete(receipt(&clean_up), String::new(), vec![]).await.unwrap();
+            queue.store.delete_many(vec![clean_up.lease.job], vec![Status::Completed]).await.unwrap();
+        }
+        // This clean-up hasn't started, so it waits for its parent again.
+        queue.add(after(&jobs[1].id, true)).await;
+
+        assert_eq!(queue.refund_attempts().await, Refund { attempts: 2, revived: 2, still_dead: 1 });
+        let claimed: Vec<Id> = queue.claim(9).await.into_iter().map(|job| job.id).collect();
+        assert_eq!(claimed, [jobs[1].id.clone(), jobs[2].id.clone()]);
+    }
+}
+
+#[test]
+async fn a_retried_parent_revives_no_job_whose_clean_up_has_started() {
+    let queue = Queue::fresh();
+    let parent = queue.in_state(Status::Dead).await;
+    let child = queue.add(after(&parent.id, false)).await;
+    let sibling = queue.add(after(&parent.id, false)).await;
+    queue.added(after(&child, true)).await;
+
+    queue.store.retry(&parent.id, policies(), DropSteps::None).await.unwrap();
+    queue.claim(9).await;
+    assert_eq!(queue.job(&sibling).await.status, Status::Pending);
+    assert_eq!(queue.job(&child).await.cancelled_by, Some(CancelledBy::Queue));
+    queue.store.retry(&child, policies(), DropSteps::None).await.unwrap();
+    assert_eq!(queue.job(&child).await.status, Status::Pending);
 }
 
 #[test]
@@ -199,7 +254,7 @@ async fn a_refund_ignores_keys_of_other_types_and_lets_no_schedule_overlap() {
         queue.crash(&claimed, Outcome::Trapped, Next::Dead).await;
     }
     queue.add(NewJob { job_type: job_type("pay"), ..keyed("k") }).await;
-    assert_eq!(queue.refund_attempts().await, Refund { attempts: 2, revived: 2, key_taken: 1 });
+    assert_eq!(queue.refund_attempts().await, Refund { attempts: 2, revived: 2, still_dead: 1 });
 }
 
 #[test]
@@ -208,7 +263,7 @@ async fn a_job_that_was_retried_manually_meanwhile_keeps_its_time() {
     let jobs = queue.quarantined(Next::Dead).await;
     queue.store.retry(&jobs[0].id, policies(), DropSteps::None).await.unwrap();
     let retried = queue.job(&jobs[0].id).await;
-    assert_eq!(queue.refund_attempts().await, Refund { attempts: 3, revived: 2, key_taken: 0 });
+    assert_eq!(queue.refund_attempts().await, Refund { attempts: 3, revived: 2, still_dead: 0 });
     let job = queue.job(&jobs[0].id).await;
     assert_eq!((job.status, job.attempts, job.scheduled_at), (Status::Pending, 0, retried.scheduled_at));
 }
@@ -329,7 +384,7 @@ async fn untrusted_jobs_fail_no_trial_and_stay_dead_after_a_quarantine() {
     assert_eq!((version.state, version.trial.bad_attempts, version.trial.bad_untrusted), (VersionState::Trial, 0, 5));
 
     queue.quarantined(Next::Dead).await;
-    assert_eq!(queue.refund_attempts().await, Refund { attempts: 3, revived: 3, key_taken: 0 });
+    assert_eq!(queue.refund_attempts().await, Refund { attempts: 3, revived: 3, still_dead: 0 });
     for claimed in &untrusted {
         assert_eq!(queue.attempts_of(&claimed.id).await, (Status::Dead, 1));
     }

@@ -1,0 +1,33 @@
+//! The rule for unique keys.
+//!
+//! 1. A job holds its key, among the jobs of its type, until it finishes, or until its `unique_for` ends if it
+//!    completes before then.
+//! 2. While a key is held, no other job with that key is added, retried or revived, except that replacing a holder that
+//!    has started adds one successor, which takes over the key when the holder finishes and can't start before.
+//! 3. Listing and cancelling by key find both jobs, and a signal by key goes to the holder, but is refused if the
+//!    holder has a successor and isn't waiting for that signal.
+//!
+//! Only a holder can be claimed, and a unique index allows one unfinished holder per key. Two jobs with one key can
+//! therefore never be leased at once, whichever program inserted them.
+
+use crate::{Status, Timestamp};
+
+/// The reason that pruning reports for keeping completed jobs whose `unique_for` hasn't ended.
+pub const KEY_IS_HELD: &str = "they still hold their unique keys";
+
+/// Returns whether a job that has a key, and isn't a successor, holds that key at `now`.
+///
+/// The indexes `jobs__key` and `jobs__unique_until` contain the unfinished and the completed holders.
+pub fn holds(status: Status, unique_until: Option<Timestamp>, now: Timestamp) -> bool {
+    match status {
+        Status::Pending | Status::Running | Status::Failed => true,
+        Status::Completed => unique_until.is_some_and(|until| until > now),
+        Status::Dead | Status::Cancelled => false,
+    }
+}
+
+/// Returns whether a signal by key must be refused, because it could be meant for the holder or for its successor.
+/// Guessing wrong would leave one of them waiting for a signal that its sender believes to be delivered.
+pub const fn is_signal_ambiguous(has_successor: bool, is_holder_waiting: bool) -> bool {
+    has_successor && !is_holder_waiting
+}
