@@ -133,6 +133,7 @@ const BY_CODE = {
   job_finished: JobFinished,
   signal_timed_out: SignalTooLate,
   too_many_signals: TooManySignals,
+  ambiguous_signal: WrongState,
   key_conflict: KeyConflict,
   lease_lost: LeaseLost,
   database_locked: DatabaseLocked,

@@ -156,6 +156,21 @@ function commonTests(fixture) {
     assert.deepEqual(await signalsOf(kept.id), [['go', 1]])
   })
 
+  test('a signal by key goes to a replaced job only if that waits for it', async (t) => {
+    const { daemon: { client }, connection } = fixture()
+    const key = { type: 'other', key: 'replaced' }
+    const holder = await client.enqueue(key.type, 'holder', { key: key.key })
+    const worker = new Worker(client, { logger: { ...console, info() {} } })
+    worker.handle('other', (job) => job.waitForSignal('go'))
+    const running = worker.run()
+    t.after(() => (worker.stop(), running))
+    await waitUntil('the job waits', async () => (await client.get(holder.id)).raw.steps.length === 1)
+    await client.enqueue(key.type, 'successor', { key: key.key, replace: true })
+    await assert.rejects(client.sendSignal(key, 'stop'), WrongState)
+    await assert.rejects(async () => offline.sendSignal(key, 'stop', 1, { connection }), WrongState)
+    assert.equal((await offline.sendSignal(key, 'go', 1, { connection })).id, holder.id)
+  })
+
   test('a missing table is explained', async () => {
     const client = new Client({ table: 'other' })
     const adding = transaction((connection) => client.enqueue('work', {}, { connection }))

@@ -139,6 +139,7 @@ _BY_CODE: dict[str, type[ApiError]] = {
     "job_finished": JobFinished,
     "signal_timed_out": SignalTooLate,
     "too_many_signals": TooManySignals,
+    "ambiguous_signal": WrongState,
     "key_conflict": KeyConflict,
     "lease_lost": LeaseLost,
     "database_locked": DatabaseLocked,

@@ -147,6 +147,17 @@ class SqliteTest(DaemonTest):
                 db.end("commit")
         self.assertCountEqual(self.signals(kept), self.libraries)
 
+    def test_a_signal_by_key_goes_to_a_replaced_job_only_if_that_waits_for_it(self) -> None:
+        holder = self.client.enqueue("work", key="k").id
+        self.start(lambda job: job.wait_for_signal("go"))
+        wait_until("the job waits", lambda: len(self.client.get(holder).raw["steps"]) == 1)
+        self.client.enqueue("work", key="k", replace=True)
+        key = JobKey("work", "k")
+        for connection in (None, self.autocommit()):
+            with self.assertRaisesRegex(WrongState, "neither is waiting for `stop`"):
+                self.client.send_signal(key, "stop", connection=connection)
+        self.assertEqual(self.client.send_signal(key, "go", connection=self.autocommit()).id, holder)
+
     def test_a_missing_table_is_explained(self) -> None:
         for name in self.libraries:
             with self.subTest(name), connect(name, self.database, table="missing") as db:

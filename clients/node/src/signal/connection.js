@@ -22,10 +22,11 @@ const REFUSALS = /** @type {const} */ ([
  * @returns {SentSignal}
  */
 export function signalOnSqlite(database, { table }, { job, name, value }) {
-  const [jobs, signals] = [`"${table}"`, `"${table}__signals"`]
+  const jobs = `"${table}"`
+  const signals = `"${table}__signals"`
+  const holder = holderOf(jobs, `"${table}__steps"`, ['?', '?', '?'])
   const run = () => {
-    const id =
-      typeof job === 'string' ? job : idOf(job, database.prepare(holderOf(jobs, '?', '?')).all(job.type, job.key))
+    const id = typeof job === 'string' ? job : idOf(job, name, database.prepare(holder).all(name, job.type, job.key))
     const rows = database.prepare(insertOf(jobs, signals, ['?', '?', '?'])).all(id, name, value)
     return { id, name, duplicate: rows.length === 0 }
   }
@@ -43,17 +44,20 @@ export function signalOnSqlite(database, { table }, { job, name, value }) {
  * @returns {Promise<SentSignal>}
  */
 export async function signalOnPostgres(client, { schema, table }, { job, name, value }) {
-  const [jobs, signals] = [`"${schema}"."${table}"`, `"${schema}"."${table}__signals"`]
+  const jobs = `"${schema}"."${table}"`
+  const signals = `"${schema}"."${table}__signals"`
+  const steps = `"${schema}"."${table}__steps"`
+  const holder = holderOf(jobs, steps, ['$1', '$2', '$3'])
   try {
     const id =
-      typeof job === 'string'
-        ? job
-        : idOf(job, (await client.query(holderOf(jobs, '$1', '$2'), [job.type, job.key])).rows)
+      typeof job === 'string' ? job : idOf(job, name, (await client.query(holder, [name, job.type, job.key])).rows)
     const literals = [id, name, value].map((text) => client.escapeLiteral(text))
     const rows = await insertOnPostgres(client, insertOf(jobs, signals, literals), name)
     return { id, name, duplicate: rows.length === 0 }
   } catch (error) {
-    const grants = `SELECT (seq, id, type, status, unique_key) on ${jobs} and INSERT (seq, name, value) on ${signals}`
+    const grants =
+      `SELECT (seq, id, type, status, unique_key, next_key) on ${jobs}, ` +
+      `SELECT (seq, name, waits_for, finished_at) on ${steps} and INSERT (seq, name, value) on ${signals}`
     throw refusalOf(error, name) ?? explainPostgresError(error, jobs, grants)
   }
 }
@@ -78,9 +82,15 @@ async function insertOnPostgres(client, insert, name) {
   }
 }
 
-/** @type {(jobs: string, type: string, key: string) => string} */
-const holderOf = (jobs, type, key) =>
-  `SELECT id FROM ${jobs} WHERE type = ${type} AND unique_key = ${key} AND ${UNFINISHED}`
+/**
+ * Finds the holder of a key, and whether the signal could also be meant for the holder's successor.
+ * @type {(jobs: string, steps: string, values: string[]) => string}
+ */
+const holderOf = (jobs, steps, [name, type, key]) =>
+  `SELECT id, EXISTS (SELECT 1 FROM ${jobs} WHERE type = job.type AND next_key = job.unique_key)
+      AND NOT EXISTS (SELECT 1 FROM ${steps}
+        WHERE seq = job.seq AND name = ${name} AND waits_for = 'signal' AND finished_at IS NULL) AS is_ambiguous
+    FROM ${jobs} AS job WHERE type = ${type} AND unique_key = ${key} AND ${UNFINISHED}`
 
 /** Returns no row for a duplicate. @type {(jobs: string, signals: string, values: string[]) => string} */
 const insertOf = (jobs, signals, [id, name, value]) =>
@@ -89,10 +99,15 @@ const insertOf = (jobs, signals, [id, name, value]) =>
 
 /**
  * @param {{ type: string, key: string }} job
- * @param {{ id: string }[]} holders
+ * @param {string} name of the signal
+ * @param {{ id: string, is_ambiguous: boolean | number }[]} holders
  */
-function idOf({ type, key }, [holder]) {
+function idOf({ type, key }, name, [holder]) {
   if (!holder) throw refusal(404, 'not_found', `no unfinished job of type \`${type}\` has the key \`${key}\``)
+  if (holder.is_ambiguous) {
+    const detail = `job ${holder.id} and its successor have this key, and neither is waiting for \`${name}\``
+    throw refusal(409, 'ambiguous_signal', `${detail} (send the signal again later, or address the job by its id)`)
+  }
   return holder.id
 }
 

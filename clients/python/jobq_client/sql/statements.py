@@ -61,6 +61,7 @@ class Statements:
         prefix = "" if self._is_sqlite else f'"{table.schema}".'
         self._jobs, self._after = f'{prefix}"{table.name}"', f'{prefix}"{table.name}__after"'
         self._signals = f'{prefix}"{table.name}__signals"'
+        self._steps = f'{prefix}"{table.name}__steps"'
         # Times come from the database's clock, in milliseconds since 1970.
         self._now = (
             "CAST(round((julianday('now') - 2440587.5) * 86400000) AS INTEGER)"
@@ -201,7 +202,7 @@ class Statements:
         )
 
     def _add_signal(self, signal: NewSignal) -> Script[SentSignal]:
-        id = signal.target.get("id") or (yield from self._find_holder(signal.target["type"], signal.target["key"]))
+        id = signal.target.get("id") or (yield from self._find_recipient(signal))
         sql = (
             f"INSERT INTO {self._signals} (seq, name, value)"
             f" VALUES ((SELECT seq FROM {self._jobs} WHERE id = :id), :name, {self._json(':value', 'json')})"
@@ -215,12 +216,26 @@ class Statements:
             raise
         return SentSignal(id, signal.name, duplicate=not rows)
 
-    def _find_holder(self, type: str, key: str) -> Script[str]:
-        rows = yield f"SELECT id FROM {self._jobs} WHERE {_SAME_KEY} AND {_UNFINISHED}", {"type": type, "key": key}
+    def _find_recipient(self, signal: NewSignal) -> Script[str]:
+        """Returns the holder of the signal's key, unless the signal could also be meant for the holder's successor."""
+        type = signal.target["type"]
+        key = signal.target["key"]
+        sql = (
+            f"SELECT id, EXISTS (SELECT 1 FROM {self._jobs} WHERE type = job.type AND next_key = job.unique_key)"
+            f" AND NOT EXISTS (SELECT 1 FROM {self._steps}"
+            " WHERE seq = job.seq AND name = :name AND waits_for = 'signal' AND finished_at IS NULL)"
+            f" FROM {self._jobs} AS job WHERE {_SAME_KEY} AND {_UNFINISHED}"
+        )
+        rows = yield sql, {"type": type, "key": key, "name": signal.name}
         if not rows:
             detail = f"no unfinished job of type `{type}` has the key `{key}`"
             raise api_error(404, {"code": "not_found", "detail": detail})
-        return str(rows[0][0])
+        holder, is_ambiguous = rows[0]
+        if is_ambiguous:
+            detail = f"job {holder} and its successor have this key, and neither is waiting for `{signal.name}`"
+            hint = "send the signal again later, or address the job by its id"
+            raise api_error(409, {"code": "ambiguous_signal", "detail": detail, "hint": hint})
+        return str(holder)
 
     def _time(self, milliseconds: str) -> str:
         if self._is_sqlite:
