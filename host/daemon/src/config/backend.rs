@@ -27,6 +27,7 @@ impl Settings {
     pub fn server_options(&self, url: PostgresUrl) -> PostgresOptions {
         let Queue { schema, table, durability, .. } = self.queue.clone();
         let worker_files = Some(self.plugins.cache.dir.join("workers"));
-        PostgresOptions { schema, table, durability, worker_files, ..PostgresOptions::at(url) }
+        let silence_timeout = PostgresOptions::silence_timeout_for(self.worker.lease);
+        PostgresOptions { schema, table, durability, worker_files, silence_timeout, ..PostgresOptions::at(url) }
     }
 }

@@ -14,6 +14,7 @@ use super::db::connection::Connection;
 use super::db::copy_text;
 use super::db::copy_text::ColumnKind;
 use super::db::error::Error;
+use super::db::sequences;
 use super::migrations;
 use super::open_error::OpenError;
 use super::options::PostgresOptions;
@@ -60,12 +61,6 @@ ALTER TABLE "jobs__signals" ENABLE TRIGGER USER; COMMIT; ANALYZE "jobs""#;
 /// doesn't tell, because an application can set `seq` itself.
 const IS_USED: &str = r#"
 SELECT pg_sequence_last_value(pg_get_serial_sequence('"jobs"', 'seq')::regclass) IS NOT NULL OR EXISTS (SELECT 1 FROM "jobs")"#;
-
-/// Advances the sequences past the numbers of the imported jobs, changes and incidents.
-const ADVANCE_SEQUENCES: &str = r#"
-SELECT setval(pg_get_serial_sequence('"jobs"', 'seq'), greatest((SELECT max(seq) FROM "jobs"), 1));
-SELECT setval(pg_get_serial_sequence('"jobs__changes"', 'number'), (SELECT coalesce(max(number), 0) + 1 FROM "jobs__changes"));
-SELECT setval(pg_get_serial_sequence('"jobs__incidents"', 'number'), (SELECT coalesce(max(number), 0) + 1 FROM "jobs__incidents"))"#;
 
 /// How many bytes of rows are collected before they are sent to the server.
 const CHUNK: usize = 1 << 20;
@@ -154,7 +149,7 @@ pub fn import(
                 return Err(ImportError::Differs { table, found, expected });
             }
         }
-        target.batch(ADVANCE_SEQUENCES).await?;
+        sequences::advance(&target).await?;
         target.batch_without_timeout(COMMIT).await?;
         Ok(source.count("jobs")?)
     };

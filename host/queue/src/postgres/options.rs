@@ -23,9 +23,13 @@ pub struct PostgresOptions {
     /// detect immediately that one of them was killed, and which of its jobs had started. Default: `None`, so the jobs
     /// of a killed worker wait for their leases to expire.
     pub worker_files: Option<PathBuf>,
-    /// How long the server may take to respond to a statement before the connection is replaced. Migrations are exempt.
+    /// How long the server may work on a statement before the connection is replaced. Migrations are exempt.
     /// Default: 60 seconds.
     pub response_timeout: Duration,
+    /// How long a response may be overdue before the store asks the server, on a new connection, whether it is still
+    /// working on the statement. If it isn't, the connection is replaced. [`Self::silence_timeout_for`] gives a value
+    /// that suits a lease. Default: 1.5 seconds.
+    pub silence_timeout: Duration,
     /// Replaces the server's clock, for tests. Default: `None`.
     pub clock: Option<ManualClock>,
 }
@@ -49,8 +53,15 @@ impl PostgresOptions {
             durability: Durability::Full,
             worker_files: None,
             response_timeout: Duration::from_secs(60),
+            silence_timeout: Duration::from_millis(1500),
             clock: None,
         }
+    }
+
+    /// Returns the [`silence_timeout`](Self::silence_timeout) for leases of this length: a tenth of it, but between
+    /// 250 milliseconds and 5 seconds. That leaves time to replace each of the connections that a heartbeat uses in turn.
+    pub fn silence_timeout_for(lease: Duration) -> Duration {
+        (lease / 10).clamp(Duration::from_millis(250), Duration::from_secs(5))
     }
 
     /// Returns the prefix for the names of the lock files that this queue's workers keep in `worker_files`. The prefix

@@ -17,7 +17,9 @@ use tokio_postgres::{AsyncMessage, Client, CopyInSink, Row, SimpleQueryMessage, 
 
 use super::copy_text::ColumnKind;
 use super::error::{Error, Result};
+use super::handshake::{self, Transport};
 use super::session_key::SessionKey;
+use super::watchdog::Watchdog;
 use crate::postgres::options::PostgresOptions;
 use crate::sql::dialect::{Dialect, Translated};
 use crate::{Durability, ManualClock, TableName};
@@ -101,6 +103,7 @@ pub(crate) struct Connection {
     response_timeout: Duration,
     /// Notifying this closes the socket, even if a response is outstanding.
     close: Rc<Notify>,
+    watchdog: Rc<Watchdog>,
 }
 
 impl Connection {
@@ -108,51 +111,37 @@ impl Connection {
     /// goes through a connection pooler. Must be called in a `LocalSet`.
     pub(crate) async fn open(options: &PostgresOptions, listener: Option<Rc<Listener>>) -> Result<Self> {
         let server = options.url.server();
-        let connector = server.tls.connector().map_err(|error| Error::Refused(error.to_string()))?;
-        let response_timeout = options.response_timeout;
-        let connected = timeout(response_timeout, server.config.connect(connector)).await;
-        let (client, mut connection) = connected.map_err(|_| Error::Timeout(response_timeout))??;
+        let (client, transport) = handshake::connect(options).await?;
         let session_key = match &listener {
             Some(listener) if !server.is_pooled => Some(listener.session_key),
             _ => None,
         };
         let close = Rc::<Notify>::default();
-        let closed = close.clone();
-        tokio::task::spawn_local(async move {
-            let receive = async {
-                while let Some(message) = poll_fn(|context| connection.poll_message(context)).await {
-                    match (message, &listener) {
-                        (Ok(AsyncMessage::Notification(notification)), Some(listener)) => {
-                            (listener.on_notification)(notification.payload());
-                        }
-                        (Ok(_), _) => {}
-                        (Err(error), _) => return tracing::debug!(%error, "a connection to PostgreSQL was lost"),
-                    }
-                }
-            };
-            select(pin!(receive), pin!(closed.notified())).await;
-            drop(connection);
-            if let Some(listener) = listener {
-                listener.ended.notify_one();
-            }
-        });
+        let watchdog = Rc::new(Watchdog::new(options.clone()));
+        tokio::task::spawn_local(drive(transport, listener, watchdog.clone(), close.clone()));
 
         let mut settings = SETTINGS.to_vec();
         if options.durability == Durability::Normal {
             settings.push("synchronous_commit = off");
         }
-        let prelude = if server.is_pooled {
-            Some(settings.iter().map(|setting| format!("; SET LOCAL {setting}")).collect::<String>())
-        } else {
-            None
-        };
+        let set = if server.is_pooled { "SET LOCAL" } else { "SET" };
+        let mut setup: String = settings.iter().map(|setting| format!("; {set} {setting}")).collect();
+        setup.push_str(&format!("; {}", watchdog.identify_session()));
 
-        let names = Names { schema: options.schema.clone(), table: options.table.clone() };
-        let clock = options.clock.clone();
-        let connection =
-            Self { client, names, statements: RefCell::default(), prelude, clock, response_timeout, close };
-        if !server.is_pooled {
-            connection.batch(&settings.iter().map(|setting| format!("SET {setting}; ")).collect::<String>()).await?;
+        let mut connection = Self {
+            client,
+            names: Names { schema: options.schema.clone(), table: options.table.clone() },
+            statements: RefCell::default(),
+            prelude: None,
+            clock: options.clock.clone(),
+            response_timeout: options.response_timeout,
+            close,
+            watchdog,
+        };
+        if server.is_pooled {
+            connection.prelude = Some(setup);
+        } else {
+            connection.batch(&setup).await?;
         }
         if let Some(key) = session_key {
             connection.batch(&format!("{LISTEN}; {}", key.lock())).await?;
@@ -174,6 +163,7 @@ impl Connection {
 
     /// Waits for the server's response. After a timeout, closes the connection, because its state is then unknown.
     async fn response<T>(&self, request: impl Future<Output = Result<T, tokio_postgres::Error>>) -> Result<T> {
+        let _waiting = self.watchdog.begin_request();
         let Ok(response) = timeout(self.response_timeout, request).await else {
             self.close.notify_one();
             return Err(Error::Timeout(self.response_timeout));
@@ -206,6 +196,7 @@ impl Connection {
     /// Runs statements without parameters, and waits for as long as they take. This is for work that grows with the
     /// size of the queue, such as a migration.
     pub(crate) async fn batch_without_timeout(&self, sql: &str) -> Result<()> {
+        let _waiting = self.watchdog.begin_request();
         Ok(self.client.batch_execute(&self.names.put_into(sql)).await?)
     }
 
@@ -281,5 +272,42 @@ impl Connection {
             self.statements.borrow_mut().insert(key, statement.clone());
         }
         Ok(statement)
+    }
+}
+
+/// Sends and receives a connection's messages until it is lost, goes silent or is closed.
+async fn drive(transport: Transport, listener: Option<Rc<Listener>>, watchdog: Rc<Watchdog>, close: Rc<Notify>) {
+    // The watchdog has its own task, because `receive` would count its timers as activity.
+    let watch = tokio::task::spawn_local({
+        let watchdog = watchdog.clone();
+        let close = close.clone();
+        async move {
+            watchdog.until_silent().await;
+            tracing::warn!("a connection to PostgreSQL has gone silent, and is being replaced");
+            close.notify_one();
+        }
+    });
+    select(pin!(receive(transport, listener.as_deref(), &watchdog)), pin!(close.notified())).await;
+    watch.abort();
+    if let Some(listener) = listener {
+        listener.ended.notify_one();
+    }
+}
+
+async fn receive(mut transport: Transport, listener: Option<&Listener>, watchdog: &Watchdog) {
+    loop {
+        // This task is polled only when the socket is ready or the client has done something.
+        let message = poll_fn(|context| {
+            watchdog.record_activity();
+            transport.poll_message(context)
+        });
+        match (message.await, listener) {
+            (Some(Ok(AsyncMessage::Notification(notification))), Some(listener)) => {
+                (listener.on_notification)(notification.payload());
+            }
+            (Some(Ok(_)), _) => {}
+            (Some(Err(error)), _) => return tracing::debug!(%error, "a connection to PostgreSQL was lost"),
+            (None, _) => return,
+        }
     }
 }

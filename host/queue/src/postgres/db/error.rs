@@ -18,7 +18,10 @@ pub(crate) enum Error {
     /// jobq itself refused the operation, for the given reason.
     #[error("{0}")]
     Refused(String),
-    /// The server is connected but silent.
+    /// A sequence was behind its table and has been advanced, so a retry may succeed.
+    #[error("a sequence was behind its table")]
+    SequenceWasBehind,
+    /// The server took too long to respond.
     #[error("no response within {0:?}")]
     Timeout(Duration),
 }
@@ -29,7 +32,7 @@ impl Error {
     pub(crate) fn is_about_the_rows(&self) -> bool {
         match self {
             Self::Refused(_) => true,
-            Self::Timeout(_) => false,
+            Self::SequenceWasBehind | Self::Timeout(_) => false,
             // An error without a code is either a lost connection or a value that couldn't be converted.
             Self::Database(error) => match error.code() {
                 Some(code) => matches!(code.code().get(..2), Some("22" | "23" | "54" | "P0")),
@@ -63,7 +66,18 @@ impl Error {
             SqlState::LOCK_NOT_AVAILABLE,
             SqlState::QUERY_CANCELED,
         ];
-        matches!(self, Self::Database(error) if error.code().is_some_and(|code| conflicts.contains(code)))
+        match self {
+            Self::Database(error) => error.code().is_some_and(|code| conflicts.contains(code)),
+            Self::SequenceWasBehind => true,
+            Self::Refused(_) | Self::Timeout(_) => false,
+        }
+    }
+
+    /// Returns whether a new row had the same primary key as an existing one.
+    pub(crate) fn is_duplicate_primary_key(&self) -> bool {
+        let Self::Database(error) = self else { return false };
+        let Some(error) = error.as_db_error() else { return false };
+        *error.code() == SqlState::UNIQUE_VIOLATION && error.constraint().is_some_and(|name| name.ends_with("_pkey"))
     }
 
     /// Returns whether the connection is unusable, because it is lost or the server is read-only.
@@ -155,6 +169,7 @@ impl From<Error> for StoreError {
         }
         let database = match &error {
             Error::Refused(_) => return Self::Refused(text),
+            Error::SequenceWasBehind => return Self::Busy,
             Error::Timeout(_) => return Self::Unreachable(text),
             Error::Database(database) => database,
         };

@@ -16,6 +16,7 @@ use super::watch::Changes;
 use super::writer::{Inbox, WriterTask};
 use crate::postgres::db::connection::Connection;
 use crate::postgres::db::link::{Link, Outage};
+use crate::postgres::db::sequences;
 use crate::postgres::db::session::{Shared, read_clock};
 use crate::postgres::db::session_key::SessionKey;
 use crate::postgres::migrations;
@@ -65,6 +66,9 @@ impl Thread {
                     _ => {}
                 }
                 migrations::migrate(&connection, mode).await?;
+                if mode != OpenMode::ReadOnly {
+                    sequences::repair(&connection).await?;
+                }
                 let changes = Rc::new(changes);
                 let watch = changes.clone().watch(options.clone(), outage.clone(), session_key, is_standby).await?;
                 let now = read_clock(&connection).await?;

@@ -9,8 +9,9 @@ use futures_util::future::join_all;
 use super::batch::{AnyCommand, Batch};
 use super::commit;
 use crate::engine::backend::BatchOrder;
-use crate::postgres::db::error::Result;
+use crate::postgres::db::error::{Error, Result};
 use crate::postgres::db::link::Link;
+use crate::postgres::db::sequences;
 use crate::postgres::db::session::{Session, Shared};
 use crate::postgres::stats::activity;
 
@@ -42,6 +43,9 @@ impl Transaction<'_> {
         self.shared.take_tally();
         if written.is_err() {
             connection.roll_back().await;
+        }
+        if written.as_ref().is_err_and(Error::is_duplicate_primary_key) && sequences::repair(&connection).await? {
+            return Err(Error::SequenceWasBehind);
         }
         written
     }

@@ -156,6 +156,7 @@ impl Changes {
         // reopened promptly. `ended` therefore requests a poll, and the poll reconnects.
         let listener =
             Listener { on_notification: Box::new(on_notification), ended: self.poll_requested.clone(), session_key };
+        let ping_interval = options.silence_timeout * 3;
         let mut link = if is_standby {
             Link::new(options, outage, None)
         } else {
@@ -186,7 +187,9 @@ impl Changes {
         let poll_requested = async move {
             let mut may_commit_later = false;
             loop {
-                self.poll_requested.notified().await;
+                while timeout(ping_interval, self.poll_requested.notified()).await.is_err() {
+                    ping(&mut *link.lock().await).await;
+                }
                 let found = match link.lock().await.connection().await {
                     Ok(connection) => {
                         // A new connection counts as a change, because notifications were lost while there was none.
@@ -223,6 +226,14 @@ impl Changes {
         Ok(async move {
             select(pin!(send_notification), pin!(poll_requested)).await;
         })
+    }
+}
+
+/// Uses the connection, because one that has gone silent is noticed only while it waits for a response.
+async fn ping(link: &mut Link) {
+    if let Ok(connection) = link.connection().await {
+        // If the connection is lost, its listener requests a poll, which reconnects.
+        _ = connection.batch("SELECT 1").await;
     }
 }
 

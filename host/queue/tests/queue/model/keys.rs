@@ -1,4 +1,4 @@
-//! Checks unique keys from outside (I26), using the key that each job had when it was added.
+//! Checks unique keys from outside (I27), using the key that each job had when it was added.
 
 use std::collections::BTreeMap;
 
@@ -42,19 +42,19 @@ impl Keys {
             let id = &job.id;
             let sharing = self.unfinished_with_key_of(id, after);
             let running = sharing.iter().filter(|other| other.status == Status::Running).count();
-            ensure!(running <= 1, "I26: two jobs with the key of {id} hold leases");
-            ensure!(sharing.len() <= 2, "I26: {} unfinished jobs have the key of {id}", sharing.len());
+            ensure!(running <= 1, "I27: two jobs with the key of {id} hold leases");
+            ensure!(sharing.len() <= 2, "I27: {} unfinished jobs have the key of {id}", sharing.len());
             if let [first, second] = sharing[..] {
                 let is_behind = second.lease == 0 && second.blocked;
-                ensure!(is_behind, "I26: {} has the key of {}, but doesn't wait for it", second.id, first.id);
+                ensure!(is_behind, "I27: {} has the key of {}, but doesn't wait for it", second.id, first.id);
             }
 
             let old = before.iter().find(|old| old.id == *id);
             let is_revived = old.is_some_and(|old| old.status.is_terminal());
-            ensure!(!is_revived || sharing.len() <= 1, "I26: {id} runs again while an unfinished job has its key");
+            ensure!(!is_revived || sharing.len() <= 1, "I27: {id} runs again while an unfinished job has its key");
             if is_revived || (old.is_none() && !is_sql) {
                 let holder = self.holds.keys().find(|holder| self.keys.get(*holder) == self.keys.get(id));
-                ensure!(holder.is_none(), "I26: {id} will run, although the completed {holder:?} holds its key");
+                ensure!(holder.is_none(), "I27: {id} will run, although the completed {holder:?} holds its key");
             }
         }
         Ok(())
@@ -93,11 +93,11 @@ impl Keys {
         match recipient {
             Some(recipient) => {
                 let is_addressed = reply.is_some_and(|(id, _)| id == recipient);
-                ensure!(is_addressed, "I26: the signal that was meant for {recipient} got the reply {reply:?}");
+                ensure!(is_addressed, "I27: the signal that was meant for {recipient} got the reply {reply:?}");
             }
             None => {
                 let is_accepted = matches!(reply, Some((_, Delivery::Delivered | Delivery::Duplicate)));
-                ensure!(!is_accepted, "I26: two jobs have the key and neither waits, but the reply is {reply:?}");
+                ensure!(!is_accepted, "I27: two jobs have the key and neither waits, but the reply is {reply:?}");
             }
         }
         Ok(recipient.is_none())
@@ -106,7 +106,7 @@ impl Keys {
     /// Checks that a list by `key` has found every unfinished job with that key.
     pub(super) fn check_list(&self, key: &str, listed: &[Job], jobs: &[Job]) -> Checked {
         for job in jobs.iter().filter(|job| !job.status.is_terminal() && self.of(&job.id) == Some(key)) {
-            ensure!(listed.iter().any(|found| found.id == job.id), "I26: the list for {key} misses {}", job.id);
+            ensure!(listed.iter().any(|found| found.id == job.id), "I27: the list for {key} misses {}", job.id);
         }
         Ok(())
     }

@@ -21,17 +21,17 @@ use crate::store::signals::wait;
 use crate::store::{DAY, Queue, claim, job, keyed, line, policies, receipt};
 
 /// Returns a queue, and an application's connection that has the queue's schema as its search path.
-async fn with_application() -> (Queue, Client) {
+pub(super) async fn with_application() -> (Queue, Client) {
     open(options()).await
 }
 
-async fn open(options: PostgresOptions) -> (Queue, Client) {
+pub(super) async fn open(options: PostgresOptions) -> (Queue, Client) {
     let application = connect(url(), "jobq").await;
     application.batch_execute(&format!("SET search_path = {}", options.schema)).await.unwrap();
     (Queue::of(Arc::new(PostgresStore::open(options, OpenMode::Create).unwrap())), application)
 }
 
-async fn until(condition: impl AsyncFn() -> bool) {
+pub(super) async fn until(condition: impl AsyncFn() -> bool) {
     let wait = async {
         while !condition().await {
             sleep(Duration::from_millis(5)).await;
@@ -46,12 +46,12 @@ async fn until_it_blocks(application: &Client) {
     until(async || !application.query(blocked, &[]).await.unwrap().is_empty()).await;
 }
 
-async fn lock(application: &Client, id: &Id) {
+pub(super) async fn lock(application: &Client, id: &Id) {
     application.batch_execute(&format!("BEGIN; SELECT FROM jobs WHERE id = '{id}' FOR UPDATE")).await.unwrap();
 }
 
 /// Pauses any transaction that inserts a matching row into `table`, without making it wait for a lock.
-async fn close_gate(application: &Client, table: &str, condition: &str) {
+pub(super) async fn close_gate(application: &Client, table: &str, condition: &str) {
     let gate = format!(
         "CREATE TABLE gate (is_open boolean);
          CREATE FUNCTION pass_gate() RETURNS trigger LANGUAGE plpgsql SET search_path FROM CURRENT AS $$ BEGIN
@@ -64,16 +64,16 @@ async fn close_gate(application: &Client, table: &str, condition: &str) {
     application.batch_execute(&gate).await.unwrap();
 }
 
-async fn until_at_gate(application: &Client) {
+pub(super) async fn until_at_gate(application: &Client) {
     let at_gate = "SELECT FROM pg_locks WHERE locktype = 'advisory' AND objid = 'gate'::regclass";
     until(async || !application.query(at_gate, &[]).await.unwrap().is_empty()).await;
 }
 
-async fn open_gate(application: &Client) {
+pub(super) async fn open_gate(application: &Client) {
     application.batch_execute("INSERT INTO gate VALUES (true)").await.unwrap();
 }
 
-fn child_of(parent: &Id) -> NewJob {
+pub(super) fn child_of(parent: &Id) -> NewJob {
     NewJob { after: vec![Dependency { parent: parent.clone(), any_end: false }], ..job("work") }
 }
 
@@ -88,7 +88,7 @@ async fn retried_parent(queue: &Queue, child: NewJob) -> (Id, Id) {
     (parent, child)
 }
 
-async fn run_another_job(queue: &Queue) {
+pub(super) async fn run_another_job(queue: &Queue) {
     queue.add(job("other")).await;
     let claimed = queue.store.claim(claim("other", 1)).await.unwrap().jobs.remove(0);
     assert_eq!(queue.store.renew(vec![claimed.lease.clone()]).await.unwrap(), []);

@@ -1,9 +1,9 @@
-//! A proxy that can cut a connection to the server during a commit.
+//! A proxy that counts requests, and can cut a connection to the server or make it go silent.
 
 use std::io::{Read, Write};
 use std::net::Shutdown;
 use std::os::unix::net::{UnixListener, UnixStream};
-use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex};
 use std::thread;
 
@@ -12,6 +12,9 @@ use jobq_harness::postgres;
 /// The message that asks for a commit.
 const COMMIT: &[u8] = b"Q\0\0\0\x0bCOMMIT\0";
 
+/// The message that runs a prepared statement.
+const EXECUTE: &[u8] = b"E\0\0\0\x09\0\0\0\0\0";
+
 /// Where a commit is interrupted.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Cut {
@@ -19,12 +22,23 @@ pub(super) enum Cut {
     Request,
     /// The server commits, and the connection is lost before its response arrives.
     Reply,
+    /// The commit never reaches the server, and the connection stays open.
+    Silence,
+}
+
+#[derive(Default)]
+struct State {
+    cut: Mutex<Option<Cut>>,
+    /// For each connection, whether its traffic is dropped.
+    is_silent: Mutex<Vec<Arc<AtomicBool>>>,
+    is_next_silent: AtomicBool,
+    statements: AtomicUsize,
 }
 
 /// Forwards connections from its own Unix socket to the server's, until this process ends.
 pub(super) struct Proxy {
     directory: tempfile::TempDir,
-    cut: Arc<Mutex<Option<Cut>>>,
+    state: Arc<State>,
 }
 
 impl Proxy {
@@ -33,15 +47,15 @@ impl Proxy {
         let server = postgres::socket_directory(url).unwrap().join(".s.PGSQL.5432");
         let directory = tempfile::tempdir().unwrap();
         let listener = UnixListener::bind(directory.path().join(".s.PGSQL.5432")).unwrap();
-        let cut = Arc::<Mutex<Option<Cut>>>::default();
-        let next = cut.clone();
+        let state = Arc::<State>::default();
+        let shared = state.clone();
         thread::spawn(move || {
             for client in listener.incoming().flatten() {
                 let Ok(server) = UnixStream::connect(&server) else { continue };
-                serve(client, server, &next);
+                serve(client, server, shared.clone());
             }
         });
-        Self { directory, cut }
+        Self { directory, state }
     }
 
     pub(super) fn url(&self) -> String {
@@ -50,38 +64,68 @@ impl Proxy {
 
     /// Cuts the connection of the next commit.
     pub(super) fn cut_next(&self, cut: Cut) {
-        *self.cut.lock().unwrap() = Some(cut);
+        *self.state.cut.lock().unwrap() = Some(cut);
     }
 
     /// Returns whether the requested cut has happened.
     pub(super) fn has_cut(&self) -> bool {
-        self.cut.lock().unwrap().is_none()
+        self.state.cut.lock().unwrap().is_none()
+    }
+
+    /// Drops all further traffic of the open connections, without closing them.
+    pub(super) fn silence_all(&self) {
+        for is_silent in self.state.is_silent.lock().unwrap().iter() {
+            is_silent.store(true, Ordering::SeqCst);
+        }
+    }
+
+    /// Makes the next connection silent from its start.
+    pub(super) fn silence_next(&self) {
+        self.state.is_next_silent.store(true, Ordering::SeqCst);
+    }
+
+    /// Returns how many prepared statements the clients have run. Each costs at most one round trip.
+    pub(super) fn statements(&self) -> usize {
+        self.state.statements.load(Ordering::SeqCst)
     }
 }
 
-fn serve(client: UnixStream, server: UnixStream, next: &Arc<Mutex<Option<Cut>>>) {
-    let next = next.clone();
+fn serve(client: UnixStream, server: UnixStream, state: Arc<State>) {
+    let is_silent = Arc::new(AtomicBool::new(state.is_next_silent.swap(false, Ordering::SeqCst)));
+    state.is_silent.lock().unwrap().push(is_silent.clone());
     let is_cut = Arc::<AtomicBool>::default();
     let requests = (client.try_clone().unwrap(), server.try_clone().unwrap());
     let replies = (server, client);
     let before_reply = is_cut.clone();
+    let are_replies_silent = is_silent.clone();
     thread::spawn(move || {
-        forward(requests, |bytes| {
-            let cut = if bytes.ends_with(COMMIT) { next.lock().unwrap().take() } else { None };
+        forward(requests, &is_silent, |bytes| {
+            let statements = bytes.windows(EXECUTE.len()).filter(|window| *window == EXECUTE).count();
+            state.statements.fetch_add(statements, Ordering::SeqCst);
+            let cut = if bytes.ends_with(COMMIT) { state.cut.lock().unwrap().take() } else { None };
             is_cut.store(cut == Some(Cut::Reply), Ordering::SeqCst);
+            is_silent.fetch_or(cut == Some(Cut::Silence), Ordering::SeqCst);
             cut != Some(Cut::Request)
         });
     });
-    thread::spawn(move || forward(replies, |_| !before_reply.load(Ordering::SeqCst)));
+    thread::spawn(move || forward(replies, &are_replies_silent, |_| !before_reply.load(Ordering::SeqCst)));
 }
 
-/// Forwards bytes until `may_pass` returns `false`, and then closes both sockets.
-fn forward((mut from, mut to): (UnixStream, UnixStream), may_pass: impl Fn(&[u8]) -> bool) {
+/// Forwards bytes until `may_pass` returns `false`, and then closes both sockets. Once `is_silent` is set, neither
+/// side learns anything more about the other, not even that it has disconnected.
+fn forward((mut from, mut to): (UnixStream, UnixStream), is_silent: &AtomicBool, may_pass: impl Fn(&[u8]) -> bool) {
     let mut buffer = vec![0; 1 << 16];
     while let Ok(length @ 1..) = from.read(&mut buffer) {
-        if !may_pass(&buffer[..length]) || to.write_all(&buffer[..length]).is_err() {
+        if !may_pass(&buffer[..length]) {
+            break;
+        }
+        if !is_silent.load(Ordering::SeqCst) && to.write_all(&buffer[..length]).is_err() {
             break;
         }
     }
-    _ = (from.shutdown(Shutdown::Both), to.shutdown(Shutdown::Both));
+    if is_silent.load(Ordering::SeqCst) {
+        std::mem::forget(to);
+    } else {
+        _ = (from.shutdown(Shutdown::Both), to.shutdown(Shutdown::Both));
+    }
 }
