@@ -31,7 +31,8 @@ impl<E: Engine> Admin for E {
         policies: Arc<RetryPolicies>,
         steps: DropSteps,
     ) -> Result<Vec<Retried>, StoreError> {
-        self.write(BatchOrder::First, async move |tx| retry::each(tx, &ids, &policies, &steps).await).await
+        let order = BatchOrder::to_change(ids.len());
+        self.write(order, async move |tx| retry::each(tx, &ids, &policies, &steps).await).await
     }
 
     async fn retry_with(
@@ -59,7 +60,8 @@ impl<E: Engine> Admin for E {
     }
 
     async fn cancel_many(&self, jobs: Vec<JobRef>, from: Vec<Status>) -> Result<BulkResult, StoreError> {
-        self.write(BatchOrder::First, async move |tx| cancel::many(tx, &jobs, &from).await).await
+        let order = BatchOrder::to_change(jobs.len());
+        self.write(order, async move |tx| cancel::many(tx, &jobs, &from).await).await
     }
 
     async fn retry_many(
@@ -69,7 +71,8 @@ impl<E: Engine> Admin for E {
         policies: Arc<RetryPolicies>,
         steps: DropSteps,
     ) -> Result<BulkResult, StoreError> {
-        self.write(BatchOrder::First, async move |tx| retry::many(tx, &jobs, &from, &policies, &steps).await).await
+        let order = BatchOrder::to_change(jobs.len());
+        self.write(order, async move |tx| retry::many(tx, &jobs, &from, &policies, &steps).await).await
     }
 
     async fn delete_many(&self, jobs: Vec<JobRef>, from: Vec<Status>) -> Result<Deleted, StoreError> {

@@ -35,9 +35,17 @@ pub(crate) enum BatchOrder {
 }
 
 impl BatchOrder {
-    /// A job with a unique key or parents takes several statements to insert. An enqueue with more than this many such
-    /// jobs would delay the rest of the batch, so it runs `Alone`.
+    /// A job with a unique key or parents is several times as much work for the database as a plain one. An enqueue
+    /// with more than this many such jobs would delay the rest of the batch, so it runs `Alone`.
     const MAX_BATCHED_JOBS: usize = 500;
+
+    /// A write that takes several round trips for each job runs `Alone` if it changes more than this many.
+    const MAX_JOBS_IN_TURN: usize = 8;
+
+    /// Returns the position for a write that changes up to `jobs` jobs, one after the other.
+    pub(crate) fn to_change(jobs: usize) -> Self {
+        if jobs > Self::MAX_JOBS_IN_TURN { Self::Alone } else { Self::First }
+    }
 
     pub(crate) fn to_enqueue(jobs: &[NewJob]) -> Self {
         let slow_jobs = jobs.iter().filter(|job| !enqueue::is_plain(job)).count();

@@ -109,10 +109,8 @@ impl<E: Engine> Executor for E {
 
     async fn unclaim(&self, leases: Vec<Lease>) -> Result<(), StoreError> {
         self.write(BatchOrder::First, async move |tx| {
-            for lease in &leases {
-                set_aside::one(tx, "unclaim it", lease.job, end_attempt::unclaim(tx, lease)).await?;
-            }
-            Ok(())
+            let unclaim = async |lease: &Lease| end_attempt::unclaim(tx, lease).await;
+            set_aside::pipelined(tx, "unclaim it", &leases, |lease| lease.job, unclaim).await
         })
         .await
     }

@@ -88,7 +88,7 @@ impl<E: Engine> Fleet for E {
         if !self.read(async move |tx| refunds::is_due(tx, &name, digest).await).await? {
             return Ok(Refund::default());
         }
-        self.write(BatchOrder::First, async move |tx| refunds::refund(tx, &job_type, digest).await).await
+        self.write(BatchOrder::Alone, async move |tx| refunds::refund(tx, &job_type, digest).await).await
     }
 
     async fn release_version(&self, job_type: JobType) -> Result<Option<Digest>, StoreError> {

@@ -39,7 +39,9 @@ impl<E: Engine> Maintenance for E {
         let evidence = self.read(async move |tx| Evidence::gather(tx, &workers, &locked, expired_by).await);
         let Some(evidence) = evidence.await? else { return Ok(Vec::new()) };
 
-        let rescue = self.write(BatchOrder::First, async move |tx| rescue::rescue(tx, &evidence, limit).await).await?;
+        let rescue = self
+            .write(BatchOrder::to_change(limit), async move |tx| rescue::rescue(tx, &evidence, limit).await)
+            .await?;
         for worker in stopped.iter() {
             if rescue.finished.contains(worker.name()) {
                 worker.remove_file();

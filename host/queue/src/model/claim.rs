@@ -77,7 +77,7 @@ pub struct Exhausted {
     pub job_type: JobType,
     /// The delay until the type's next job is due, or `None` if only a write to the queue can make one available.
     pub next_in: Option<Duration>,
-    /// Whether jobs are already due, and the delay is caused only by a rate limit.
+    /// Whether jobs are already due, and the delay is caused only by a rate limit or by locked rows.
     pub is_throttled: bool,
 }
 

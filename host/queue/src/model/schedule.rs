@@ -102,7 +102,8 @@ pub struct Tick {
 pub enum Ticked {
     /// The schedule was advanced and its jobs were enqueued.
     Done(Vec<Enqueued>),
-    /// Since it was read, the schedule was advanced by another daemon, changed, paused or deleted. Nothing was written.
+    /// Since it was read, the schedule was advanced by another daemon, changed, paused or deleted, or another
+    /// transaction has locked it. Nothing was written.
     Outdated,
 }
 

@@ -9,7 +9,7 @@
 use std::time::Duration;
 
 use super::lifecycle::dependencies;
-use crate::sql::{AnyText, Error, Result, Row, Sql, Tx, column, sql};
+use crate::sql::{AnyText, Error, LocalFuture, Result, Row, Sql, Tx, column, sql};
 use crate::{Id, JobRef, Obstacle, Timestamp};
 
 /// A condition that excludes the jobs that are set aside. The table of jobs must have the alias `job`.
@@ -120,6 +120,22 @@ pub(crate) async fn each<I, T>(
         }
     }
     Ok(done)
+}
+
+/// Runs `work` for each of `items` like [`one`], but [pipelines](Tx::pipeline) the statements. The items must concern
+/// different jobs.
+pub(crate) async fn pipelined<I>(
+    tx: &dyn Tx,
+    action: &str,
+    items: &[I],
+    job_of: impl Fn(&I) -> JobRef,
+    work: impl AsyncFn(&I) -> Result<()>,
+) -> Result<()> {
+    let run = async |items: &[I]| {
+        let pieces = items.iter().map(|item| Box::pin(work(item)) as LocalFuture<'_, _>).collect();
+        tx.pipeline(pieces).await.map(|()| Vec::<()>::new())
+    };
+    each(tx, action, items, job_of, run).await.map(drop)
 }
 
 /// Runs `work` and adds the job's id to the error if it is refused, so that a bulk change reports which job failed.

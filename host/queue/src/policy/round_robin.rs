@@ -171,6 +171,16 @@ impl RoundRobin {
         Some(taken)
     }
 
+    /// Replaces the next job, which can't be leased, with a later job of its group. If there is none, the group loses
+    /// its turn.
+    pub fn replace_first(&mut self, later: Option<Head>) {
+        if let Some(member) = self.first.take()
+            && let Some(head) = later
+        {
+            self.visit(Member { head, next: VecDeque::new(), usage: member.usage });
+        }
+    }
+
     /// Searches for the next job that may start. Call it again after answering each lookup, until it returns `None`.
     ///
     /// The job that was taken last must no longer be waiting. `limit` is how many more jobs the claim can take.

@@ -59,7 +59,8 @@ impl PostgresOptions {
     }
 
     /// Returns the [`silence_timeout`](Self::silence_timeout) for leases of this length: a tenth of it, but between
-    /// 250 milliseconds and 5 seconds. That leaves time to replace each of the connections that a heartbeat uses in turn.
+    /// 250 milliseconds and 5 seconds. That leaves time to replace each of the connections that a heartbeat uses
+    /// in turn.
     pub fn silence_timeout_for(lease: Duration) -> Duration {
         (lease / 10).clamp(Duration::from_millis(250), Duration::from_secs(5))
     }

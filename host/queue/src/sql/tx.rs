@@ -25,6 +25,10 @@ pub(crate) trait Tx {
     /// The transaction's timestamp, from the database's clock. Statements refer to it as `$now`.
     fn now(&self) -> Timestamp;
 
+    /// Returns whether the database is a server. Each statement then costs a round trip, and other transactions may
+    /// hold locks on rows.
+    fn is_remote(&self) -> bool;
+
     /// Returns who requested the operation, for the audit log.
     fn author(&self) -> Arc<str>;
 
@@ -41,6 +45,10 @@ pub(crate) trait Tx {
     /// Runs `work`, but doesn't let it wait for other transactions. If `work` is blocked by a lock, its changes are
     /// undone and the result is still `Ok`.
     fn unless_blocked<'a>(&'a self, work: LocalFuture<'a, Result<()>>) -> LocalFuture<'a, Result<()>>;
+
+    /// Runs independent pieces of `work`, which must not use savepoints, and fails if any of them fails. On PostgreSQL
+    /// their statements are interleaved, so that together they take as many round trips as the longest.
+    fn pipeline<'a>(&'a self, work: Vec<LocalFuture<'a, Result<()>>>) -> LocalFuture<'a, Result<()>>;
 
     /// Returns whether this transaction repeats a failed one with savepoints, to find the rows that caused the failure.
     fn is_isolating(&self) -> bool;

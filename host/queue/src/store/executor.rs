@@ -20,7 +20,8 @@ pub trait Executor: Send + Sync + 'static {
     /// Leases due jobs. `claim` says which types to take, and how many jobs of each.
     ///
     /// Jobs are ordered by priority (highest first), then `scheduled_at`, then insertion. Within a priority, the groups
-    /// of a type are served round-robin. Pauses and limits apply across all workers.
+    /// of a type are served round-robin. The manual lists the other exceptions, under "Ordering". Pauses and limits
+    /// apply across all workers.
     ///
     /// The cost depends on the jobs claimed, not on those that are finished, due later or of other types.
     async fn claim(&self, claim: Claim) -> Result<Claims, StoreError>;

@@ -120,23 +120,28 @@ async fn poll(
     // Wait for every schedule's write, even after one has failed. Dropping `ticks` would abort the rest.
     let mut result = Ok(pause);
     while let Some(ticked) = ticks.join_next().await {
-        if let Err(error) = ticked.unwrap_or(Err(StoreError::Closed)) {
-            result = Err(error);
+        match ticked.unwrap_or(Err(StoreError::Closed)) {
+            Ok(true) => {}
+            // The schedule may only have been locked, and nothing announces that a lock has been released.
+            Ok(false) => result = result.map(|pause| pause.min(COOLDOWN)),
+            Err(error) => result = Err(error),
         }
     }
     result
 }
 
-async fn tick(pool: Arc<PoolState>, schedule: Schedule, due: DueOccurrences) -> Result<(), StoreError> {
+/// Enqueues a schedule's due occurrences. Returns `false` if the schedule has changed since it was read, or is locked.
+async fn tick(pool: Arc<PoolState>, schedule: Schedule, due: DueOccurrences) -> Result<bool, StoreError> {
     let DueOccurrences { plan, occurrences, missed_since, last_at, next_at } = due;
     let priority = pool.job_types.load().of(plan.job_type().as_str()).priority;
     let jobs = occurrences.into_iter().map(|occurrence| plan.job(Due::At(plan.due(occurrence)), priority)).collect();
     let name = schedule.spec.name.clone();
     let jobs = match pool.store.tick(Tick { schedule, next_at, last_at, jobs }).await {
         Ok(Ticked::Done(jobs)) => jobs,
-        Ok(Ticked::Outdated) => return Ok(()),
+        Ok(Ticked::Outdated) => return Ok(false),
         Err(StoreError::Refused(reason)) => {
-            return record_error(&pool, &name, &format!("the table refuses its job: {reason}")).await;
+            record_error(&pool, &name, &format!("the table refuses its job: {reason}")).await?;
+            return Ok(true);
         }
         Err(error) => return Err(error),
     };
@@ -155,7 +160,7 @@ async fn tick(pool: Arc<PoolState>, schedule: Schedule, due: DueOccurrences) -> 
             }
         }
     }
-    Ok(())
+    Ok(true)
 }
 
 /// Stores why a schedule can't be used. Only the first daemon to store the error logs it.

@@ -62,6 +62,10 @@ pub(crate) trait ClaimBackend {
         Ok(Vec::new())
     }
 
+    /// Notes that locked rows have kept this claim from leasing or releasing any job. Its commit must then not count as
+    /// a change to the queue, or it would cause the next claim at once.
+    fn note_stalled(&self) {}
+
     /// Returns where the previous claim left the round-robin over the type's groups.
     fn round_robin_position(&self, job_type: &JobType) -> Cursor;
 
@@ -114,6 +118,9 @@ pub(crate) struct Scan<S> {
     pub(crate) due: VecDeque<ClaimPosition>,
     /// Whether the type has no due job beyond those that were read.
     pub(crate) is_complete: bool,
+    /// Whether the scan leaves out the jobs that other transactions have locked. It then has to lock the jobs that it
+    /// reads, so this is set only after a locked job has been met.
+    pub(crate) skips_locked: bool,
     /// The earliest due time among the future jobs that the scan has met.
     pub(crate) next_due: Option<Timestamp>,
     /// The future jobs that the scan has met, if deferring them would speed up later scans.

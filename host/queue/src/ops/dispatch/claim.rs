@@ -3,7 +3,7 @@
 //! This is the planner, which decides what to lease on both databases. [`ClaimBackend`] has the statements that differ.
 //! `docs/design/queue.md` follows an example through the stages of [`claim`].
 
-use super::backend::{ClaimBackend, ClaimPosition, Pick, Survey};
+use super::backend::{ClaimBackend, ClaimPosition, Pick, Scan, Survey};
 use super::gates::Admission;
 use super::type_claim::{self, TypeClaim};
 use super::{deferred, rates};
@@ -19,14 +19,17 @@ const MAX_MISSES: usize = 100;
 pub(crate) async fn claim(mut db: impl ClaimBackend, claim: &Claim) -> Result<Claims> {
     // 1. Survey the queue, and release the children of parents that have finished.
     let mut survey = take_survey(&mut db, claim).await?;
-    let mut has_more_children = false;
+    let mut children = children::Update::default();
     if survey.has_changed_parents {
-        has_more_children = children::update(db.tx()).await?;
+        children = children::update(db.tx()).await?;
         survey = take_survey(&mut db, claim).await?;
     }
 
     // 2. Admit the types that are neither paused nor throttled.
     let mut plan = Plan::admit(&db, claim, survey).await?;
+    for of_type in &mut plan.types {
+        of_type.has_locked = children.has_locked;
+    }
 
     // 3. Make the deferred jobs of those types claimable again, if they have become due.
     if plan.promote(&db).await? {
@@ -38,15 +41,22 @@ pub(crate) async fn claim(mut db: impl ClaimBackend, claim: &Claim) -> Result<Cl
     type_claim::read_first_jobs(&db, &mut plan.types, claim.slots, survey).await?;
 
     // 5. Lease jobs in claim order, and count the leased jobs against the rate limits.
-    let jobs = plan.lease(&db, claim).await?;
+    let mut jobs = plan.lease(&db, claim, claim.slots).await?;
+    while let Some(free_slots) = plan.rescan_past_locked(&db, claim, &jobs).await? {
+        jobs.extend(plan.lease(&db, claim, free_slots).await?);
+    }
     for of_type in &mut plan.types {
         deferred::defer(db.tx(), of_type.jobs_to_defer()).await?;
         of_type.record_starts(db.tx(), &jobs).await?;
     }
 
     // 6. Report which types have nothing more to claim, and until when.
+    let has_locked = children.has_locked || plan.types.iter().any(|of_type| of_type.has_locked);
+    if has_locked && jobs.is_empty() && !children.has_changed {
+        db.note_stalled();
+    }
     let mut claims = plan.report(&db, jobs, survey).await?;
-    if has_more_children {
+    if children.has_more {
         // Some children remain to be updated, and they may be of any type. No type is reported as exhausted, so that
         // the worker claims again.
         claims.exhausted.clear();
@@ -93,6 +103,8 @@ struct Plan<B: ClaimBackend> {
     /// The types that have limits and aren't paused. The worker is told about them, because their jobs are never
     /// prefetched.
     limited: Vec<JobType>,
+    /// The types for which the latest batch leased fewer jobs than were picked.
+    missed: Vec<JobType>,
 }
 
 impl<B: ClaimBackend> Plan<B> {
@@ -109,16 +121,22 @@ impl<B: ClaimBackend> Plan<B> {
             let next_deferred = db.next_deferred(&want.job_type).await?;
             types.push(TypeClaim::new(want, limited, next_deferred));
         }
-        Ok(Self { types, exhausted, limited: admission.limited })
+        Ok(Self { types, exhausted, limited: admission.limited, missed: Vec::new() })
     }
 
     /// Makes the deferred jobs that have become due claimable again. Returns whether there were any.
-    async fn promote(&self, db: &B) -> Result<bool> {
+    async fn promote(&mut self, db: &B) -> Result<bool> {
+        let types = self.types.len();
         let mut has_promoted = false;
-        for of_type in &self.types {
-            if of_type.has_job_to_promote(db.tx().now()) {
-                deferred::promote(db.tx(), &of_type.want.job_type, self.types.len()).await?;
+        for of_type in &mut self.types {
+            if !of_type.has_job_to_promote(db.tx().now()) {
+                continue;
+            }
+            if deferred::promote(db.tx(), &of_type.want.job_type, types).await? {
                 has_promoted = true;
+            } else {
+                of_type.has_locked = true;
+                of_type.next_deferred = None;
             }
         }
         Ok(has_promoted)
@@ -136,8 +154,7 @@ impl<B: ClaimBackend> Plan<B> {
 
     /// Repeatedly leases the job that comes first in claim order across all types, until no type has both a due job and
     /// room for it.
-    async fn lease(&mut self, db: &B, claim: &Claim) -> Result<Vec<Claimed>> {
-        let mut free_slots = claim.slots;
+    async fn lease(&mut self, db: &B, claim: &Claim, mut free_slots: usize) -> Result<Vec<Claimed>> {
         let mut jobs = Vec::new();
         let mut picks = Vec::new();
         let mut misses = 0;
@@ -187,8 +204,7 @@ impl<B: ClaimBackend> Plan<B> {
             let picked = picks.iter().filter(|pick| pick.job_type == *job_type).count();
             let leased = batch.iter().filter(|job| job.job_type == *job_type).count();
             if leased < picked {
-                // A job that another transaction has locked may soon be free again, so the worker must ask again (I14).
-                of_type.scan.is_complete = false;
+                self.missed.push(job_type.clone());
             }
         }
 
@@ -198,9 +214,54 @@ impl<B: ClaimBackend> Plan<B> {
         Ok(())
     }
 
+    /// Prepares to fill the slots that were meant for locked jobs, which would otherwise hold up the jobs behind them
+    /// (I22). `leased` has the jobs that the claim has leased so far. Returns how many slots are still free, or `None`
+    /// if no job was missed.
+    async fn rescan_past_locked(&mut self, db: &B, claim: &Claim, leased: &[Claimed]) -> Result<Option<usize>> {
+        let missed = std::mem::take(&mut self.missed);
+        if missed.is_empty() {
+            return Ok(None);
+        }
+        let free_slots = self.count_again(claim, leased);
+
+        let mut scans = Vec::new();
+        for of_type in &mut self.types {
+            if let Some(groups) = &mut of_type.groups {
+                groups.advance(db.tx(), of_type.want.limit(free_slots)).await?;
+            }
+            if !missed.contains(&of_type.want.job_type) {
+                continue;
+            }
+            if of_type.scan.skips_locked {
+                // The claim had locked this job itself, so it was set aside or cancelled. The next claim continues.
+                of_type.scan.is_complete = false;
+            } else {
+                of_type.has_locked = true;
+                of_type.scan = Scan { skips_locked: true, ..Scan::default() };
+                scans.push((&of_type.want, &mut of_type.scan));
+            }
+        }
+        db.start_scans(scans.into_iter(), free_slots).await?;
+        Ok(Some(free_slots))
+    }
+
+    /// Counts only the `leased` jobs against each type's `want`, and returns how many slots are free.
+    fn count_again(&mut self, claim: &Claim, leased: &[Claimed]) -> usize {
+        let mut free_slots = claim.slots;
+        for of_type in &mut self.types {
+            of_type.want = of_type.admitted.clone();
+        }
+        for job in leased {
+            if let Some(of_type) = self.types.iter_mut().find(|of_type| of_type.want.job_type == job.job_type) {
+                of_type.want.take_one(&mut free_slots);
+            }
+        }
+        free_slots
+    }
+
     /// Builds the result, and saves each type's round-robin position for the next claim.
     async fn report(self, db: &B, jobs: Vec<Claimed>, survey: Survey) -> Result<Claims> {
-        let Self { types, mut exhausted, limited } = self;
+        let Self { types, mut exhausted, limited, .. } = self;
         for of_type in types {
             if let Some(entry) = of_type.exhausted(db, survey).await? {
                 exhausted.push(entry);

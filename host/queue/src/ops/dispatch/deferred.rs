@@ -26,28 +26,34 @@ const DUE: Sql = sql!(
     "SELECT seq",
     from_index!(deferred),
     not_set_aside!(),
-    "AND type = $1 AND scheduled_at <= $now ORDER BY scheduled_at, seq LIMIT $2"
+    "AND type = $1 AND scheduled_at <= $now ORDER BY scheduled_at, seq LIMIT $2
+     {postgres: FOR NO KEY UPDATE SKIP LOCKED}"
 );
 
 /// Sets or clears the `deferred` mark. The row keeps its size, so SQLite overwrites it in place.
 const MARK: Sql = sql!(r#"UPDATE "jobs" SET deferred = $2 WHERE seq = ANY ($1)"#);
 
 /// Makes a type's deferred jobs claimable if they are due. `types` is the number of types in the claim, each of which
-/// gets an equal share of [`MAX_MOVED`].
-pub(crate) async fn promote(tx: &dyn Tx, job_type: &JobType, types: usize) -> Result<()> {
+/// gets an equal share of [`MAX_MOVED`]. Returns `false` if there is no such job that isn't locked.
+pub(crate) async fn promote(tx: &dyn Tx, job_type: &JobType, types: usize) -> Result<bool> {
     let due = tx.all(DUE, &[job_type, &MAX_MOVED.div_ceil(types.max(1))], |row| row.get("seq")).await?;
-    mark(tx, due, false).await
+    mark(tx, &due, false).await?;
+    Ok(!due.is_empty())
 }
 
 /// Defers the future jobs that a type's scans have met, if there are more than [`TOLERATED`].
 pub(crate) async fn defer(tx: &dyn Tx, not_due: impl Iterator<Item = JobRef>) -> Result<()> {
-    let jobs: Vec<JobRef> = not_due.take(MAX_MOVED).collect();
-    if jobs.len() > TOLERATED { mark(tx, jobs, true).await } else { Ok(()) }
-}
-
-async fn mark(tx: &dyn Tx, mut jobs: Vec<JobRef>, is_deferred: bool) -> Result<()> {
+    let mut jobs: Vec<JobRef> = not_due.take(MAX_MOVED).collect();
+    if jobs.len() <= TOLERATED {
+        return Ok(());
+    }
     let locked = locks::try_lock_jobs(tx, &jobs).await?;
     jobs.retain(|job| !locked.contains(job));
+    mark(tx, &jobs, true).await
+}
+
+/// Sets or clears the mark of `jobs`, which the caller has locked.
+async fn mark(tx: &dyn Tx, jobs: &[JobRef], is_deferred: bool) -> Result<()> {
     let mark = async |jobs: &[JobRef]| tx.execute_on(jobs.len(), MARK, &[&jobs, &is_deferred]).await.map(|()| vec![()]);
-    set_aside::each(tx, "schedule it", &jobs, |job| *job, mark).await.map(drop)
+    set_aside::each(tx, "schedule it", jobs, |job| *job, mark).await.map(drop)
 }

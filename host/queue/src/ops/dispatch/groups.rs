@@ -29,30 +29,46 @@ const NEXT_PRIORITY: Sql = sql!(
 /// The row also shows whether the group may start a job. `running` counts its running jobs, `arrival` is the state of
 /// its rate limit (see `rates`), and `held_until` is a time before which none of its jobs may start. These three are
 /// read only if `$1`, `$2` and `$3` respectively are true, so that a limit that isn't set costs nothing.
-const NEXT_GROUP: Sql = sql!(
-    r#"
-    SELECT priority, scheduled_at, seq,
-        CASE WHEN $1 THEN (
-            SELECT count(*) FROM "jobs" {sqlite: INDEXED BY "jobs__group_running"}
-            WHERE status = 'running' {postgres: AND lease >= 0} AND group_key IS NOT NULL
-              AND type = job.type AND group_key = job.group_key) ELSE 0 END AS running,
-        CASE WHEN $2 THEN (SELECT arrival FROM "jobs__rates" WHERE type = job.type AND group_key = job.group_key) END AS arrival,
-        CASE WHEN $3 THEN (SELECT held_until FROM "jobs__holds" WHERE type = job.type AND group_key = job.group_key) END
-            AS held_until"#,
-    from_index!(grouped),
-    not_set_aside!(),
-    r#"AND type = $4 AND priority = $5 AND group_key > coalesce((SELECT group_key FROM "jobs" WHERE seq = $6), '')
-       ORDER BY group_key, scheduled_at, seq LIMIT 1"#
-);
+macro_rules! next_group {
+    () => {
+        concat!(
+            r#"
+            SELECT priority, scheduled_at, seq,
+                CASE WHEN $1 THEN (
+                    SELECT count(*) FROM "jobs" {sqlite: INDEXED BY "jobs__group_running"}
+                    WHERE status = 'running' {postgres: AND lease >= 0} AND group_key IS NOT NULL
+                      AND type = job.type AND group_key = job.group_key) ELSE 0 END AS running,
+                CASE WHEN $2 THEN (SELECT arrival FROM "jobs__rates" WHERE type = job.type AND group_key = job.group_key) END AS arrival,
+                CASE WHEN $3 THEN (SELECT held_until FROM "jobs__holds" WHERE type = job.type AND group_key = job.group_key) END
+                    AS held_until"#,
+            from_index!(grouped),
+            not_set_aside!(),
+            r#"AND type = $4 AND priority = $5 AND group_key > coalesce((SELECT group_key FROM "jobs" WHERE seq = $6), '')
+               ORDER BY group_key, scheduled_at, seq LIMIT 1"#
+        )
+    };
+}
+
+const NEXT_GROUP: Sql = sql!(next_group!());
+
+const NEXT_UNLOCKED_GROUP: Sql = sql!("{postgres:", next_group!(), " FOR NO KEY UPDATE SKIP LOCKED}");
 
 /// Lists the earliest `$4` jobs with the type `$1` and the priority `$2` that are in the same group as the job `$3`.
-const FIRST_OF_GROUP: Sql = sql!(
-    "SELECT priority, scheduled_at, seq",
-    from_index!(grouped),
-    not_set_aside!(),
-    r#"AND type = $1 AND priority = $2 AND group_key = (SELECT group_key FROM "jobs" WHERE seq = $3)
-       ORDER BY scheduled_at, seq LIMIT $4"#
-);
+macro_rules! first_of_group {
+    () => {
+        concat!(
+            "SELECT priority, scheduled_at, seq",
+            from_index!(grouped),
+            not_set_aside!(),
+            r#"AND type = $1 AND priority = $2 AND group_key = (SELECT group_key FROM "jobs" WHERE seq = $3)
+               ORDER BY scheduled_at, seq LIMIT $4"#
+        )
+    };
+}
+
+const FIRST_OF_GROUP: Sql = sql!(first_of_group!());
+
+const FIRST_UNLOCKED_OF_GROUP: Sql = sql!("{postgres:", first_of_group!(), " FOR NO KEY UPDATE SKIP LOCKED}");
 
 /// Reads how much of its limits the group of the job `$4` uses. Returns no row if the job has no group.
 ///
@@ -94,12 +110,24 @@ pub(super) struct GroupScan {
     /// The limits of each group.
     quota: Quota,
     has_holds: bool,
+    /// Whether the queries leave out the jobs that other transactions have locked. They then have to lock the jobs that
+    /// they read, so this is set only after a locked job has been met.
+    skips_locked: bool,
     pub(super) round_robin: RoundRobin,
 }
 
 impl GroupScan {
     pub(super) fn new(job_type: JobType, quota: Quota, survey: Survey, cursor: Cursor, now: Timestamp) -> Self {
-        Self { job_type, quota, has_holds: survey.has_group_holds, round_robin: RoundRobin::new(quota, cursor, now) }
+        let round_robin = RoundRobin::new(quota, cursor, now);
+        Self { job_type, quota, has_holds: survey.has_group_holds, skips_locked: false, round_robin }
+    }
+
+    /// Passes over the next job, `locked`, and from now on over every job that another transaction has locked.
+    pub(super) async fn skip_locked(&mut self, tx: &dyn Tx, locked: Head) -> Result<()> {
+        self.skips_locked = true;
+        let later = self.first_of_group(tx, locked.priority, locked.job, 1).await?.pop();
+        self.round_robin.replace_first(later);
+        Ok(())
     }
 
     /// Finds the next job that may start. `limit` is how many more jobs the type can take.
@@ -124,7 +152,7 @@ impl GroupScan {
                     }
                 }
                 Lookup::FirstOfGroup { priority, job, limit } => {
-                    let found = tx.all(FIRST_OF_GROUP, &[&self.job_type, &priority, &job, &limit], head).await?;
+                    let found = self.first_of_group(tx, priority, job, limit).await?;
                     self.round_robin.found_jobs(found);
                 }
             }
@@ -136,7 +164,13 @@ impl GroupScan {
         let has_max = self.quota.max_running.is_some();
         let has_rate = self.quota.rate.is_some();
         let params: Params<'_> = &[&has_max, &has_rate, &self.has_holds, &self.job_type, &priority, &after];
-        tx.first(NEXT_GROUP, params, |row| Ok((head(row)?, usage(row)?))).await
+        let sql = if self.skips_locked { NEXT_UNLOCKED_GROUP } else { NEXT_GROUP };
+        tx.first(sql, params, |row| Ok((head(row)?, usage(row)?))).await
+    }
+
+    async fn first_of_group(&self, tx: &dyn Tx, priority: i64, job: JobRef, limit: usize) -> Result<Vec<Head>> {
+        let sql = if self.skips_locked { FIRST_UNLOCKED_OF_GROUP } else { FIRST_OF_GROUP };
+        tx.all(sql, &[&self.job_type, &priority, &job, &limit], head).await
     }
 
     /// Counts a leased job against its group's rate limit. `usage` is the group's usage before this job.

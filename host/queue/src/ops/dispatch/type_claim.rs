@@ -3,6 +3,8 @@
 //! A type's due jobs come from two sources. A [`Scan`] reads those without a group in claim order, and a [`GroupScan`]
 //! serves those with a group round-robin. The type's next job is whichever of the two candidates comes first.
 
+use std::time::Duration;
+
 use super::backend::{ClaimBackend, ClaimPosition, Scan, Survey};
 use super::gates::Limited;
 use super::groups::GroupScan;
@@ -11,15 +13,23 @@ use crate::policy::limits::Gate;
 use crate::sql::{Result, Tx};
 use crate::{Claim, Claimed, Exhausted, JobRef, JobType, Timestamp, Want};
 
+/// How long a worker waits before it claims again, if locked rows may hide due jobs. Nothing announces that a lock has
+/// been released.
+const LOCKED_DELAY: Duration = Duration::from_millis(250);
+
 pub(super) struct TypeClaim<B: ClaimBackend> {
     /// How many more jobs the type may take, after its limits have been applied.
     pub(super) want: Want,
+    /// The value of `want` before any job was taken.
+    pub(super) admitted: Want,
     limited: Option<Limited>,
     /// When the type's earliest deferred job is due.
     pub(super) next_deferred: Option<Timestamp>,
     pub(super) scan: Scan<B::ScanState>,
     /// `None` if the type is known to have no claimable job with a group.
     pub(super) groups: Option<GroupScan>,
+    /// Whether rows that another transaction has locked may hide due jobs of this type.
+    pub(super) has_locked: bool,
 }
 
 /// Starts the scans of `types`, so that each type knows its [first](TypeClaim::first) job.
@@ -70,7 +80,8 @@ async fn has_due_job(db: &impl ClaimBackend, job_type: &JobType, survey: Survey)
 
 impl<B: ClaimBackend> TypeClaim<B> {
     pub(super) fn new(want: Want, limited: Option<Limited>, next_deferred: Option<Timestamp>) -> Self {
-        Self { want, limited, next_deferred, scan: Scan::default(), groups: None }
+        let admitted = want.clone();
+        Self { want, admitted, limited, next_deferred, scan: Scan::default(), groups: None, has_locked: false }
     }
 
     pub(super) fn has_job_to_promote(&self, now: Timestamp) -> bool {
@@ -120,10 +131,17 @@ impl<B: ClaimBackend> TypeClaim<B> {
         free_slots: &mut usize,
     ) -> Result<Option<Claimed>> {
         let Some(groups) = &mut self.groups else { return Ok(None) };
-        let Some((head, usage)) = groups.round_robin.take() else { return Ok(None) };
+        let Some(head) = groups.round_robin.first() else { return Ok(None) };
         let lease = db.lease_one(claim, &self.want.job_type, head.job);
-        let leased = set_aside::one(db.tx(), "claim it", head.job, lease).await?.flatten();
-        if leased.is_some() {
+        let leased = set_aside::one(db.tx(), "claim it", head.job, lease).await?;
+        let is_locked = db.tx().is_remote() && matches!(leased, Some(None));
+        let leased = leased.flatten();
+        if is_locked {
+            self.has_locked = true;
+            groups.skip_locked(db.tx(), head).await?;
+        } else if let Some((_, usage)) = groups.round_robin.take()
+            && leased.is_some()
+        {
             self.want.take_one(free_slots);
             groups.record_start(db.tx(), head.job, usage).await?;
         }
@@ -169,14 +187,15 @@ impl<B: ClaimBackend> TypeClaim<B> {
             Some(Gate::Closed(until)) => until,
             None => None,
         };
+        let next_unlocked = if self.has_locked { Some(now.after(LOCKED_DELAY)) } else { None };
         // `next` can be in the past, because a claim promotes only a limited number of the deferred jobs that are due.
         // The type isn't exhausted in that case.
-        let next = [self.scan.next_due, next_grouped, self.next_deferred].into_iter().flatten().min();
+        let next = [self.scan.next_due, next_grouped, self.next_deferred, next_unlocked].into_iter().flatten().min();
         if next.is_some_and(|next| next <= now) {
             return Ok(None);
         }
 
-        let is_throttled = round_robin.is_some_and(|round_robin| round_robin.is_throttled());
+        let is_throttled = self.has_locked || round_robin.is_some_and(|round_robin| round_robin.is_throttled());
         Ok(Some(Exhausted::until(job_type, next, now, is_throttled)))
     }
 }

@@ -27,11 +27,13 @@ const REMOVE: Sql = sql!(r#"DELETE FROM "jobs__schedules" WHERE name = ANY ($1)"
 
 /// Advances the schedule `$1` to its next occurrence, `$6`. `$2` to `$5` are the timing and the `next_at` that the
 /// caller has read. No row changes if the schedule has since been paused, retimed or advanced by another daemon, which
-/// keeps an occurrence from being enqueued twice.
+/// keeps an occurrence from being enqueued twice. Nor does a locked row change, because waiting for it would delay the
+/// other schedules.
 const TICK: Sql = sql!(
     r#"
     UPDATE "jobs__schedules" SET next_at = $6, last_at = $7, error = NULL
-    WHERE name = $1 AND (cron, every_ms, zone, next_at) IS NOT DISTINCT FROM ($2, $3, $4, $5) AND paused_at IS NULL"#
+    WHERE name = $1 AND (cron, every_ms, zone, next_at) IS NOT DISTINCT FROM ($2, $3, $4, $5) AND paused_at IS NULL
+      {postgres: AND EXISTS (SELECT 1 FROM "jobs__schedules" WHERE name = $1 FOR NO KEY UPDATE SKIP LOCKED)}"#
 );
 
 const RECORD_ERROR: Sql =

@@ -3,12 +3,12 @@
 //! Each becomes a [dependency](super::dependencies) of the waiting job until the wait is over, marked as `awaited`.
 //! The rules for dependencies then block the job, release it once, and keep the awaited jobs from being deleted.
 
-use std::collections::{BTreeSet, HashMap, HashSet};
+use std::collections::{BTreeMap, BTreeSet, HashMap, HashSet};
 
 use super::acted_on;
 use crate::ops::query::origins;
 use crate::policy::wait::{self, BLOCKED, Candidate};
-use crate::sql::{Result, Row, Sql, Tx, sql};
+use crate::sql::{LocalFuture, Result, Row, Sql, Tx, sql};
 use crate::{FinishedJob, Id, JobRef, JobType, Relatives, Status, WaitOutcome, WaitReply, WaitTarget};
 
 /// Reads the jobs with the ids `$2`, which the handler of the job `$1` wants to wait for.
@@ -31,14 +31,18 @@ const CANDIDATES: Sql = sql!(
 ///
 /// The search stops at 10,000 jobs, including `$1`, so it can miss a cycle. A later claim checks for cycles again, but
 /// with the same limit: it catches only a cycle within the job's nearest 10,000 ancestors.
+///
+/// `OFFSET 0` keeps PostgreSQL from reading all dependencies, as it would with a plan that was made while there were
+/// few.
 const DEPENDENTS: Sql = sql!(
     r#"
     WITH RECURSIVE dependents (seq) AS (
         SELECT $1::bigint
         UNION
-        SELECT after.seq FROM dependents JOIN "jobs__after" AS after ON after.parent = dependents.seq
-          AND after.state = 'waiting'
-          AND (SELECT status FROM "jobs" WHERE seq = after.seq) IN ('pending', 'running', 'failed'))
+        SELECT after.seq FROM dependents
+        {sqlite: JOIN "jobs__after" AS after ON after.parent = dependents.seq AND after.state = 'waiting'}
+        {postgres: , LATERAL (SELECT seq FROM "jobs__after" WHERE parent = dependents.seq AND state = 'waiting' OFFSET 0) AS after}
+        WHERE (SELECT status FROM "jobs" WHERE seq = after.seq) IN ('pending', 'running', 'failed'))
     SELECT seq FROM dependents LIMIT 10000"#
 );
 
@@ -54,11 +58,11 @@ const ADD: Sql = sql!(
 
 const REMOVE: Sql = sql!(r#"DELETE FROM "jobs__after" WHERE seq = $1 AND awaited"#);
 
-const LOCK_CREATOR: Sql = sql!(r#"SELECT seq FROM "jobs" WHERE id = $1 {postgres: FOR NO KEY UPDATE}"#);
+const LOCK_CREATORS: Sql = sql!(r#"SELECT seq, id FROM "jobs" WHERE id = ANY ($1) {postgres: FOR NO KEY UPDATE}"#);
 
-const FORGET_CREATOR: Sql = sql!(r#"UPDATE "jobs" SET enqueued_by = NULL WHERE seq = $1"#);
+const FORGET_CREATORS: Sql = sql!(r#"UPDATE "jobs" SET enqueued_by = NULL WHERE seq = ANY ($1)"#);
 
-const IS_AWAITED: Sql = sql!(r#"SELECT 1 FROM "jobs__after" WHERE seq = $1 AND parent = $2 AND awaited"#);
+const WAITERS: Sql = sql!(r#"SELECT seq, parent FROM "jobs__after" WHERE parent = ANY ($1) AND awaited"#);
 
 const UPDATE_BLOCKED: Sql = sql!(
     r#"UPDATE "jobs" SET blocked = EXISTS (SELECT 1 FROM "jobs__after" WHERE seq = $1 AND state = 'waiting') WHERE seq = $1"#
@@ -156,19 +160,23 @@ pub(super) async fn release(tx: &dyn Tx, job: JobRef) -> Result<()> {
     Ok(())
 }
 
-/// Detaches `child` from `creator`, the job that enqueued it. If `creator` is waiting for `child`, it is woken, and its
-/// wait is refused when the handler repeats it.
-pub(super) async fn disown(tx: &dyn Tx, child: JobRef, creator: &Id) -> Result<()> {
+/// Detaches each job in `creators` from the job that enqueued it. If that creator is waiting for the job, it is woken,
+/// and its wait is refused when the handler repeats it.
+pub(super) async fn disown(tx: &dyn Tx, creators: &BTreeMap<JobRef, &Id>) -> Result<()> {
+    let (children, ids): (Vec<JobRef>, Vec<&Id>) = creators.iter().unzip();
     // Starting a wait takes this lock too, so a concurrent wait has either committed, and is found below, or will see
     // the change.
-    let creator: Option<JobRef> = tx.first(LOCK_CREATOR, &[creator], |row| row.get("seq")).await?;
-    tx.execute_on(1, FORGET_CREATOR, &[&child]).await?;
-    if let Some(creator) = creator
-        && tx.exists(IS_AWAITED, &[&creator, &child]).await?
-    {
-        release(tx, creator).await?;
+    let locked = tx.all(LOCK_CREATORS, &[&ids], |row| Ok((row.get("seq")?, row.get("id")?))).await?;
+    let locked: HashMap<JobRef, Id> = locked.into_iter().collect();
+    tx.execute_on(children.len(), FORGET_CREATORS, &[&children]).await?;
+
+    let mut waiting = BTreeSet::new();
+    for (waiter, child) in tx.all(WAITERS, &[&children], |row| Ok((row.get("seq")?, row.get("parent")?))).await? {
+        if locked.get(&waiter) == creators.get(&child).copied() {
+            waiting.insert(waiter);
+        }
     }
-    Ok(())
+    tx.pipeline(waiting.into_iter().map(|creator| Box::pin(release(tx, creator)) as LocalFuture<'_, _>).collect()).await
 }
 
 /// An awaited job that is cancelled together with the job that waits for it.

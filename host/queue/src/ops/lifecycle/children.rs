@@ -15,20 +15,42 @@ use crate::{CancelledBy, DependencyState, Id, JobRef, Status};
 /// The maximum number of parents and children, combined, that one claim processes.
 const BUDGET: usize = 500;
 
-const NEXT_CHANGED: Sql = sql!(r#"SELECT min(parent) AS parent FROM "jobs__changed_parents" WHERE parent > $1"#);
+/// How much of [`BUDGET`] a job uses on PostgreSQL if it needs round trips of its own. Lease renewals wait for the
+/// claim, so it must stay short even if the server is far away.
+const REMOTE_COST: usize = 16;
 
-/// Reads the parent `$1` and locks it against changes. Returns no row if it is deleted or another transaction has
-/// locked it.
+/// Finds and locks the first changed parent after `$1`. Skips the parents that another transaction has locked, but not
+/// those that have been deleted.
 ///
 /// The lock ensures that no change to the parent's status is missed. If the change has already committed, this claim
 /// sees it. Otherwise, the transaction that makes the change has to wait for this claim. It then sees all the children
 /// that the claim saw, and so adds the parent to `jobs__changed_parents` again.
-const LOCK_PARENT: Sql =
-    sql!(r#"SELECT id, status, blocked FROM "jobs" WHERE seq = $1 {postgres: FOR SHARE SKIP LOCKED}"#);
+const NEXT_CHANGED: Sql = sql!(
+    r#"
+    SELECT parent FROM "jobs__changed_parents" AS changed WHERE parent > $1
+    {postgres: AND (EXISTS (SELECT 1 FROM "jobs" WHERE seq = changed.parent FOR SHARE SKIP LOCKED)
+                    OR (SELECT seq FROM "jobs" WHERE seq = changed.parent) IS NULL)}
+    ORDER BY parent LIMIT 1"#
+);
 
-/// Tells why `LOCK_PARENT` returned no row for the job `$1`. If this query returns a row, the job exists, so another
-/// transaction has locked it. Otherwise, the job has been deleted.
-const IS_LOCKED: Sql = sql!(r#"{postgres: SELECT 1 FROM "jobs" WHERE seq = $1}"#);
+/// Removes many changed parents at once if they need no work, because they are unfinished, their children are all
+/// waiting, and they can't be in a cycle. Every new dependency on an unfinished job leaves such a parent. They are
+/// locked for the same reason as in [`NEXT_CHANGED`].
+const DROP_UNCHANGED: Sql = sql!(
+    r#"
+    {postgres: DELETE FROM "jobs__changed_parents" WHERE parent = ANY (ARRAY(
+        SELECT seq FROM "jobs" AS job
+        WHERE seq = ANY (ARRAY(SELECT parent FROM "jobs__changed_parents" ORDER BY parent LIMIT 2000))
+          AND completed_at IS NULL
+          AND NOT EXISTS (SELECT 1 FROM "jobs__after" WHERE parent = job.seq AND state IN ('met', 'broken', 'waived'))
+          AND NOT (blocked AND "#,
+    dependencies::may_be_in_cycle!(),
+    ") FOR SHARE SKIP LOCKED))}"
+);
+
+const ANY_CHANGED: Sql = sql!(r#"{postgres: SELECT 1 FROM "jobs__changed_parents" LIMIT 1}"#);
+
+const PARENT: Sql = sql!(r#"SELECT id, status, blocked FROM "jobs" WHERE seq = $1"#);
 
 const CHANGE_DONE: Sql = sql!(r#"DELETE FROM "jobs__changed_parents" WHERE parent = $1"#);
 
@@ -48,12 +70,14 @@ const UPDATE_STATES: Sql = sql!(
     UPDATE "jobs__after" SET state = CASE WHEN any_end THEN $4 ELSE $5 END WHERE seq = ANY ($1) AND parent = $2 AND state = $3"#
 );
 
+/// `OFFSET 0` keeps PostgreSQL from reading all dependencies into a hash table, as it would with a plan that was made
+/// while there were few.
 const CHILDREN: Sql = sql!(
     r#"
     SELECT seq, status, cancelled_by, blocked, created_at, scheduled_at, start_by,
         coalesce(unique_key, exclusive_schedule) IS NOT NULL AS is_exclusive,
-        EXISTS (SELECT 1 FROM "jobs__after" WHERE seq = job.seq AND state = 'waiting') AS is_waiting,
-        EXISTS (SELECT 1 FROM "jobs__after" WHERE seq = job.seq AND state = 'broken') AS is_broken
+        EXISTS (SELECT 1 FROM "jobs__after" WHERE seq = job.seq AND state = 'waiting' {postgres: OFFSET 0}) AS is_waiting,
+        EXISTS (SELECT 1 FROM "jobs__after" WHERE seq = job.seq AND state = 'broken' {postgres: OFFSET 0}) AS is_broken
     FROM "jobs" AS job WHERE seq = ANY ($1)"#
 );
 
@@ -69,7 +93,7 @@ const REVIVE: Sql = sql!(
     r#"UPDATE "jobs" SET status = 'pending', completed_at = NULL, cancelled_by = NULL, error = NULL WHERE seq = ANY ($1)"#
 );
 
-const WAIVE: Sql = sql!(r#"UPDATE "jobs__after" SET state = 'waived' WHERE seq = $1 AND state = 'broken'"#);
+const WAIVE: Sql = sql!(r#"UPDATE "jobs__after" SET state = 'waived' WHERE seq = ANY ($1) AND state = 'broken'"#);
 
 /// Sets whether each of the jobs `$1` is blocked, when it is due, and its start deadline. The four parameters are lists
 /// with one element per job.
@@ -82,58 +106,76 @@ const SET_BLOCKED: Sql = sql!(
                WHERE job.seq = new.seq}"#
 );
 
-/// Updates the children of the parents in `jobs__changed_parents`, starting with the oldest parent. Returns `true` if
-/// it stopped after processing `BUDGET` jobs, so that more work may remain.
-pub(crate) async fn update(tx: &dyn Tx) -> Result<bool> {
+/// What [`update`] has achieved.
+#[derive(Debug, Default)]
+pub(crate) struct Update {
+    /// Whether any child was updated.
+    pub(crate) has_changed: bool,
+    /// Whether the budget ran out, so that more work may remain.
+    pub(crate) has_more: bool,
+    /// Whether work remains because another transaction has locked a parent or a child.
+    pub(crate) has_locked: bool,
+}
+
+/// Updates the children of the parents in `jobs__changed_parents`, starting with the oldest parent.
+pub(crate) async fn update(tx: &dyn Tx) -> Result<Update> {
+    let mut done = Update::default();
     if tx.exists(locks::DEPENDENCIES_ARE_TAKEN, &[]).await? {
-        return Ok(false);
+        return Ok(done);
     }
+    tx.execute(DROP_UNCHANGED, &[]).await?;
+
+    let cost = if tx.is_remote() { REMOTE_COST } else { 1 };
     let mut left = BUDGET;
     let mut skipped = JobRef::from_seq(i64::MIN);
     while left > 0 {
-        let Some(Some(job)) = tx.first(NEXT_CHANGED, &[&skipped], |row| row.get("parent")).await? else {
-            return Ok(false);
+        let Some(job) = tx.first(NEXT_CHANGED, &[&skipped], |row| row.get("parent")).await? else {
+            done.has_locked = tx.exists(ANY_CHANGED, &[]).await?;
+            return Ok(done);
         };
-        let read = |row: &dyn Row| {
-            Ok(Parent { id: row.get("id")?, status: row.get("status")?, is_blocked: row.get("blocked")? })
-        };
-        let parent = tx.first(LOCK_PARENT, &[&job], read).await?;
-        if parent.is_none() && tx.exists(IS_LOCKED, &[&job]).await? {
-            skipped = job;
-            continue;
-        }
+        let parent = tx.first(PARENT, &[&job], Parent::read).await?;
+        let revives = may_revive(tx, job, parent.as_ref()).await?;
+        let cost_of_child = if revives { cost } else { 1 };
 
         // If the update below is abandoned to avoid waiting for a lock, `progress` keeps this initial value, and the
         // parent is skipped.
         let mut progress = Progress { updated: 0, has_locked: true };
         let update = async {
-            progress = update_children(tx, job, parent.as_ref(), left).await?;
+            progress = update_children(tx, job, parent.as_ref(), left.div_ceil(cost_of_child)).await?;
             Ok(())
         };
         // Reviving a child may have to wait for a transaction that has taken the child's unique key, or has locked the
         // child's own children. A claim must never wait (I22), so the update is abandoned in that case.
-        if may_revive(tx, job, parent.as_ref()).await? {
+        if revives {
             tx.unless_blocked(Box::pin(update)).await?;
         } else {
             update.await?;
         }
 
-        left = left.saturating_sub(progress.updated);
+        done.has_changed |= progress.updated > 0;
+        left = left.saturating_sub(progress.updated * cost_of_child);
         if progress.has_locked {
             // Skip this parent without counting it against the budget. Otherwise, many locked jobs could use up the
             // budget of every claim, and the parents after them would never be reached.
             skipped = job;
         } else {
-            left = left.saturating_sub(1);
+            left = left.saturating_sub(cost);
         }
     }
-    Ok(true)
+    done.has_more = true;
+    Ok(done)
 }
 
 struct Parent {
     id: Id,
     status: Status,
     is_blocked: bool,
+}
+
+impl Parent {
+    fn read(row: &dyn Row) -> Result<Self> {
+        Ok(Self { id: row.get("id")?, status: row.get("status")?, is_blocked: row.get("blocked")? })
+    }
 }
 
 async fn may_revive(tx: &dyn Tx, job: JobRef, parent: Option<&Parent>) -> Result<bool> {
@@ -184,7 +226,7 @@ async fn update_children(tx: &dyn Tx, job: JobRef, parent: Option<&Parent>, limi
     set_aside::each(tx, "update it after its parent changed", &children, |(child, _)| *child, update).await?;
 
     let waits = |parent: &Parent| parent.is_blocked && parent.status.is_waiting();
-    if parent.is_some_and(waits) && dependencies::is_in_cycle(tx, job).await? {
+    if parent.is_some_and(waits) && !dependencies::in_cycles(tx, &[job]).await?.is_empty() {
         set_aside::one(tx, "cancel it", job, cancel(tx, &[job], CancelledBy::Queue, CYCLE)).await?;
     }
     if has_locked || children.len() == limit {
@@ -211,6 +253,7 @@ async fn reconcile(tx: &dyn Tx, jobs: &[JobRef], error: &str) -> Result<()> {
     let revivable = children.iter().filter(|child| child.consequence == Consequence::Revive);
     let acted_on = acted_on::among(tx, &revivable.map(|child| child.job).collect::<Vec<_>>()).await?;
     let mut cancelled = Vec::new();
+    let mut waived = Vec::new();
     let mut revived = Vec::new();
     let mut to_revive = Vec::new();
     let mut changed = Vec::new();
@@ -219,9 +262,7 @@ async fn reconcile(tx: &dyn Tx, jobs: &[JobRef], error: &str) -> Result<()> {
         let mut is_revived = false;
         match consequence {
             Consequence::Cancel => cancelled.push(job),
-            Consequence::Waive => {
-                tx.execute(WAIVE, &[&job]).await?;
-            }
+            Consequence::Waive => waived.push(job),
             Consequence::Revive if acted_on.contains(&job) => cancel(tx, &[job], CancelledBy::Queue, ACTED_ON).await?,
             Consequence::Revive if child.is_exclusive => {
                 is_revived = take_key(tx, job).await?;
@@ -250,6 +291,7 @@ async fn reconcile(tx: &dyn Tx, jobs: &[JobRef], error: &str) -> Result<()> {
         &column(&changed, |(.., timing)| timing.scheduled_at),
         &column(&changed, |(.., timing)| timing.start_by),
     ];
+    tx.execute(WAIVE, &[&waived]).await?;
     tx.execute_on(changed.len(), SET_BLOCKED, rows).await?;
     cancel(tx, &cancelled, CancelledBy::Parent, error).await?;
     tx.execute_on(to_revive.len(), REVIVE, &[&to_revive]).await?;

@@ -4,27 +4,38 @@
 //! in the transaction that adds a dependency or makes a parent unfinished again. Everything else happens later:
 //! [`parents_changed`] records the parent, and the next claim updates its [`children`](super::children).
 
+use std::collections::{BTreeMap, HashSet};
+
 use super::successors;
 use crate::ops::query::origins;
-use crate::sql::{Result, Row, Sql, Tx, sql};
+use crate::sql::{Error, Result, Row, Sql, Tx, column, sql};
 use crate::{DependencyState, Id, JobRef, Relative, Relatives};
 
-/// Makes the job with the id `$1` wait for the job with the id `$2`, unless it already does. If `$3` is true, a dead or
-/// cancelled parent also meets the dependency.
+/// Makes each job with an id in `$1` wait for the corresponding job in `$2`. If `$3` is true, a dead or cancelled
+/// parent also meets the dependency.
 ///
 /// The insert fires a trigger that blocks the child. A later claim releases it if the parent has already finished.
 const ADD: Sql = sql!(
     r#"
     INSERT INTO "jobs__after" (seq, parent, any_end)
-    SELECT child.seq, parent.seq, $3 FROM "jobs" AS child, "jobs" AS parent WHERE child.id = $1 AND parent.id = $2
-      AND NOT EXISTS (SELECT 1 FROM "jobs__after" WHERE seq = child.seq AND parent = parent.seq)"#
+    {sqlite: SELECT child.seq, parent.seq, $3 FROM "jobs" AS child, "jobs" AS parent WHERE child.id = $1 AND parent.id = $2}
+    {postgres: SELECT (SELECT seq FROM "jobs" WHERE id = new.child), (SELECT seq FROM "jobs" WHERE id = new.parent), any_end
+               FROM unnest($1::text[], $2::text[], $3::boolean[]) AS new (child, parent, any_end)
+               WHERE (SELECT seq FROM "jobs" WHERE id = new.parent) IS NOT NULL}"#
 );
 
+/// Removes the dependency of each job with an id in `$1` on the corresponding job in `$2`.
 const REMOVE: Sql = sql!(
     r#"
-    DELETE FROM "jobs__after" WHERE seq = (SELECT seq FROM "jobs" WHERE id = $1) AND parent = (SELECT seq FROM "jobs" WHERE id = $2)
-    RETURNING any_end"#
+    DELETE FROM "jobs__after"
+    {sqlite: WHERE seq = (SELECT seq FROM "jobs" WHERE id = $1) AND parent = (SELECT seq FROM "jobs" WHERE id = $2)
+             RETURNING $1 AS child_id, $2 AS parent_id, any_end}
+    {postgres: USING unnest($1::text[], $2::text[]) AS old (child_id, parent_id)
+               WHERE seq = (SELECT seq FROM "jobs" WHERE id = child_id) AND parent = (SELECT seq FROM "jobs" WHERE id = parent_id)
+               RETURNING child_id, parent_id, any_end}"#
 );
+
+const EXISTING: Sql = sql!(r#"SELECT id FROM "jobs" WHERE id = ANY ($1)"#);
 
 /// Returns a row if no job with a `seq` from `$1` to `$2` has children, in which case `RECORD_CHANGES` can be skipped.
 /// This helps on SQLite, which runs `RECORD_CHANGES` once for each job in a list. PostgreSQL handles the whole list in
@@ -55,31 +66,37 @@ const OF_CHILD: Sql = sql!(
 
 const SET_STATE: Sql = sql!(r#"UPDATE "jobs__after" SET state = $3 WHERE seq = $1 AND parent = $2"#);
 
-/// Returns a row if the job `$1` might be part of a cycle. This is much cheaper than searching the job's ancestors.
+/// A condition that holds if `job` might be part of a cycle. This is much cheaper than searching the job's ancestors.
 ///
 /// A parent is normally inserted before its child, so going from child to parent leads to ever lower values of `seq`.
-/// To come back to `$1`, a cycle needs a dependency that goes the other way, with `child <= $1 <= parent`. Such
+/// To come back to `job`, a cycle needs a dependency that goes the other way, with `child <= job <= parent`. Such
 /// dependencies are rare, and have an index of their own.
-const MAY_BE_IN_CYCLE: Sql = sql!(
-    r#"
-    SELECT 1 FROM "jobs__after" {sqlite: INDEXED BY "jobs__backward"}
-    WHERE seq <= parent AND state = 'waiting' AND parent >= $1 AND seq + 0 <= $1 LIMIT 1"#
-);
+macro_rules! may_be_in_cycle {
+    () => {
+        r#"EXISTS (SELECT 1 FROM "jobs__after" {sqlite: INDEXED BY "jobs__backward"}
+                   WHERE seq <= parent AND state = 'waiting' AND parent >= job.seq AND seq + 0 <= job.seq)"#
+    };
+}
+pub(super) use may_be_in_cycle;
 
-/// Returns a row if the job `$1` waits for itself, directly or indirectly. Only its nearest 10,000 ancestors are
-/// searched.
+/// Lists those of the jobs `$1` that wait for themselves, directly or indirectly. Only the nearest 10,000 ancestors of
+/// each are searched.
 ///
 /// The search follows only the dependencies of unfinished jobs, because a cancelled job keeps its `waiting`
-/// dependencies in case it is retried.
-const IS_OWN_ANCESTOR: Sql = sql!(
-    r#"
-    WITH RECURSIVE ancestors (seq) AS (
-        SELECT parent FROM "jobs__after" WHERE seq = $1 AND state = 'waiting'
-        UNION
-        SELECT after.parent FROM ancestors JOIN "jobs__after" AS after ON after.seq = ancestors.seq
-          AND after.state = 'waiting'
-          AND (SELECT status FROM "jobs" WHERE seq = after.seq) IN ('pending', 'running', 'failed'))
-    SELECT 1 FROM (SELECT seq FROM ancestors LIMIT 10000) AS nearest WHERE seq = $1"#
+/// dependencies in case it is retried. `OFFSET 0` keeps PostgreSQL from reading all dependencies for each ancestor, as
+/// it would with a plan that was made while there were few.
+const IN_CYCLES: Sql = sql!(
+    r#"SELECT seq FROM "jobs" AS job WHERE seq = ANY ($1) AND CASE WHEN "#,
+    may_be_in_cycle!(),
+    r#" THEN EXISTS (
+        WITH RECURSIVE ancestors (seq) AS (
+            SELECT parent FROM "jobs__after" WHERE seq = job.seq AND state = 'waiting'
+            UNION
+            SELECT after.parent FROM ancestors
+            {sqlite: JOIN "jobs__after" AS after ON after.seq = ancestors.seq AND after.state = 'waiting'}
+            {postgres: , LATERAL (SELECT parent FROM "jobs__after" WHERE seq = ancestors.seq AND state = 'waiting' OFFSET 0) AS after}
+            WHERE (SELECT status FROM "jobs" WHERE seq = ancestors.seq) IN ('pending', 'running', 'failed'))
+        SELECT 1 FROM (SELECT seq FROM ancestors LIMIT 10000) AS nearest WHERE nearest.seq = job.seq) END"#
 );
 
 const PARENTS: Sql = sql!(
@@ -95,17 +112,41 @@ const CHILDREN: Sql = sql!(
     ORDER BY after.seq LIMIT $3"#
 );
 
-/// Makes a job wait for another. Returns `false` if the parent doesn't exist.
-pub(super) async fn add(tx: &dyn Tx, child: &Id, parent: &Id, any_end: bool) -> Result<bool> {
-    if tx.execute(ADD, &[child, parent, &any_end]).await? > 0 {
-        return Ok(true);
+/// A dependency to add.
+pub(super) struct NewDependency<'a> {
+    pub(super) child: &'a Id,
+    pub(super) parent: &'a Id,
+    pub(super) any_end: bool,
+}
+
+/// Makes jobs wait for others. If a child already depends on the same parent, the stricter of the two conditions
+/// applies. Fails if a parent doesn't exist.
+pub(super) async fn add(tx: &dyn Tx, new: &[NewDependency<'_>]) -> Result<()> {
+    let read = |row: &dyn Row| Ok((row.get::<Id>("child_id")?, row.get::<Id>("parent_id")?, row.get("any_end")?));
+    let children = column(new, |new| new.child);
+    let parents = column(new, |new| new.parent);
+    let removed = tx.all(REMOVE, &[&children, &parents], read).await?;
+
+    let mut strictest: BTreeMap<(&Id, &Id), bool> = BTreeMap::new();
+    let old = removed.iter().map(|(child, parent, any_end)| (child, parent, *any_end));
+    for (child, parent, any_end) in new.iter().map(|new| (new.child, new.parent, new.any_end)).chain(old) {
+        *strictest.entry((child, parent)).or_insert(true) &= any_end;
     }
-    // Nothing was inserted, so either the parent doesn't exist or the child already depends on it. An existing
-    // dependency is replaced by one with the stricter of the two conditions.
-    let Some(earlier) = tx.first(REMOVE, &[child, parent], |row| row.get::<bool>("any_end")).await? else {
-        return Ok(false);
-    };
-    Ok(tx.execute(ADD, &[child, parent, &(any_end && earlier)]).await? > 0)
+    let (pairs, any_ends): (Vec<(&Id, &Id)>, Vec<bool>) = strictest.into_iter().unzip();
+    let added = tx.execute(ADD, &[&column(&pairs, |pair| pair.0), &column(&pairs, |pair| pair.1), &any_ends]).await?;
+    if added == pairs.len() {
+        return Ok(());
+    }
+
+    let existing: HashSet<Id> = tx.all(EXISTING, &[&parents], |row| row.get("id")).await?.into_iter().collect();
+    match parents.iter().find(|parent| !existing.contains(*parent)) {
+        Some(parent) => Err(no_such_parent(parent)),
+        None => Err(Error::skipped_by_trigger()),
+    }
+}
+
+pub(super) fn no_such_parent(parent: &Id) -> Error {
+    Error::Refused(format!("there is no job `{parent}` to wait for"))
 }
 
 /// Adds those of `jobs` that have children to `jobs__changed_parents`, so that a claim will update the children. Call
@@ -149,9 +190,9 @@ pub(crate) async fn rejoin(tx: &dyn Tx, job: JobRef) -> Result<()> {
     parents_reopened(tx, &[job]).await
 }
 
-/// Returns whether a job waits for itself. Checks only its nearest 10,000 ancestors.
-pub(super) async fn is_in_cycle(tx: &dyn Tx, job: JobRef) -> Result<bool> {
-    Ok(tx.exists(MAY_BE_IN_CYCLE, &[&job]).await? && tx.exists(IS_OWN_ANCESTOR, &[&job]).await?)
+/// Returns those of `jobs` that wait for themselves. Checks only the nearest 10,000 ancestors of each.
+pub(super) async fn in_cycles(tx: &dyn Tx, jobs: &[JobRef]) -> Result<Vec<JobRef>> {
+    tx.all(IN_CYCLES, &[&jobs], |row| row.get("seq")).await
 }
 
 pub(crate) async fn relatives(tx: &dyn Tx, id: &Id) -> Result<Relatives> {

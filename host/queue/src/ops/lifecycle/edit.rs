@@ -39,7 +39,7 @@ pub(crate) async fn edit(tx: &dyn Tx, id: &Id, edit: &Edit) -> Result<Edited> {
     let Timing { scheduled_at, start_by, .. } =
         edit.due.map_or(timing, |due| timing.rescheduled(due.instant(now), now));
     let timeout = edit.timeout.map(|timeout| timeout.max(Duration::from_millis(1)));
-    EDIT.apply(tx, &[&job, payload, priority, max_attempts, &timeout, group, &scheduled_at, &start_by]).await?;
+    EDIT.apply(tx, 1, &[&job, payload, priority, max_attempts, &timeout, group, &scheduled_at, &start_by]).await?;
     changes::add(tx, job, "edited", &edit.detail(now)).await?;
     Ok(Edited::Done)
 }

@@ -76,10 +76,8 @@ pub(crate) async fn stale(tx: &dyn Tx, leases: &[Lease]) -> Result<Vec<StaleLeas
 /// Stores log lines and progress. An entry with a stale lease is skipped, except that a cancelled job's log lines are
 /// still stored until its guest has ended.
 pub(crate) async fn save_progress(tx: &dyn Tx, entries: &[Progress]) -> Result<()> {
-    for entry in entries {
-        set_aside::one(tx, "store its progress", entry.lease.job, save_entry(tx, entry)).await?;
-    }
-    Ok(())
+    let save = async |entry: &Progress| save_entry(tx, entry).await;
+    set_aside::pipelined(tx, "store its progress", entries, |entry| entry.lease.job, save).await
 }
 
 async fn save_entry(tx: &dyn Tx, Progress { lease, lines, progress }: &Progress) -> Result<()> {

@@ -1,6 +1,7 @@
 //! The SQL that moves a job between states and records its history.
 
 pub(crate) mod acted_on;
+mod add;
 mod assignment;
 pub(crate) mod attempts;
 mod awaited;

@@ -1,63 +1,104 @@
 //! Debouncing: a new job takes the place of the unfinished job that holds its key. [`Replacement`] decides how.
 
-use std::time::Duration;
+use std::collections::{BTreeMap, BTreeSet};
 
 use super::assignment::Assignment;
-use super::{awaited, children, dependencies, insert, signals, successors, untrusted};
+use super::dependencies::{self, NewDependency};
+use super::holders::{ByKey, TypedKey, for_each_key};
+use super::{awaited, signals, successors, untrusted};
 use crate::policy::replace::{self, Replacement};
-use crate::sql::{Error, Params, Result, Row, Sql, Tx, sql};
-use crate::{CancelledBy, Id, JobRef, Key, NewJob, Timestamp};
+use crate::sql::{Params, Result, Row, Sql, Tx, column, sql};
+use crate::{Id, JobRef, NewJob, OnDuplicate, Timestamp};
 
-const HOLDER: Sql = sql!(
-    r#"
-    SELECT seq, id, status, started_at IS NOT NULL AS has_started, has_steps, created_at, enqueued_by, untrusted
-    FROM "jobs" {sqlite: INDEXED BY "jobs__key"}
-    WHERE type = $1 AND unique_key = $2 AND unique_key IS NOT NULL AND status IN ('pending', 'running', 'failed')
-    {postgres: FOR NO KEY UPDATE}"#
+macro_rules! holder_columns {
+    () => {
+        "seq, id, status, started_at IS NOT NULL AS has_started, has_steps, created_at, enqueued_by, untrusted"
+    };
+}
+
+const LOCK_HOLDERS: Sql = for_each_key!(
+    holder_columns!(),
+    "jobs__key",
+    "unique_key",
+    "AND unique_key IS NOT NULL AND status IN ('pending', 'running', 'failed') {postgres: FOR NO KEY UPDATE}"
 );
 
-const SUCCESSOR: Sql = sql!(
-    r#"
-    SELECT seq, id, status, started_at IS NOT NULL AS has_started, has_steps, created_at, enqueued_by, untrusted
-    FROM "jobs" WHERE type = $1 AND next_key = $2 {postgres: FOR NO KEY UPDATE}"#
-);
+const LOCK_SUCCESSORS: Sql =
+    for_each_key!(holder_columns!(), "jobs__next_key", "next_key", "{postgres: FOR NO KEY UPDATE}");
 
-/// Overwrites the job `$1` with the values of the new job. The job keeps its id, its
-/// creation time and its dependencies.
+/// The columns that [`OVERWRITE`] sets.
+macro_rules! overwritten {
+    () => {
+        "(payload, priority, max_attempts, timeout_ms, tags, start_by, unique_until, group_key, traceparent, scheduled_at,
+          error {sqlite: , deferred})"
+    };
+}
+
+/// The new values of those columns. On PostgreSQL they come from `new_rows`.
+macro_rules! new_values {
+    () => {
+        "{sqlite: ($2, $3, $4, $5, $6, $7, $8, $9, $10, $11, NULL, $11 > $now)}
+         {postgres: (p2, p3, p4, p5, p6, p7, p8, p9, p10, p11, NULL)}"
+    };
+}
+
+macro_rules! new_rows {
+    () => {
+        "unnest($1::bigint[], $2::json[], $3::bigint[], $4::bigint[], $5::bigint[], $6::jsonb[], $7::timestamptz[],
+            $8::timestamptz[], $9::text[], $10::text[], $11::timestamptz[]) AS new (p1, p2, p3, p4, p5, p6, p7, p8, p9, p10, p11)"
+    };
+}
+
+/// Overwrites the jobs `$1` with the values of new jobs. A job keeps its id, its creation time
+/// and its dependencies.
 const OVERWRITE: Assignment = Assignment {
     update: sql!(
-        r#"
-        UPDATE "jobs"
-        SET (payload, priority, max_attempts, timeout_ms, tags, start_by, unique_until, group_key, traceparent, scheduled_at, error
-               {sqlite: , deferred})
-          = ($2::json, $3::bigint, $4::bigint, $5::bigint, $6::jsonb, $7::timestamptz, $8::timestamptz, $9::text, $10::text,
-               $11::timestamptz, NULL {sqlite: , $11 > $now})
-        WHERE seq = $1"#
+        r#"UPDATE "jobs" SET "#,
+        overwritten!(),
+        " = ",
+        new_values!(),
+        "{postgres: FROM ",
+        new_rows!(),
+        "} WHERE seq = {sqlite: $1} {postgres: p1}"
     ),
     is_in_effect: sql!(
-        r#"
-        SELECT 1 FROM "jobs" WHERE seq = $1
-          AND (payload, priority, max_attempts, timeout_ms, tags, start_by, unique_until, group_key, traceparent, scheduled_at, error
-               {sqlite: , deferred})
-              {postgres: ::text =} {sqlite: IS}
-              ($2::json, $3::bigint, $4::bigint, $5::bigint, $6::jsonb, $7::timestamptz, $8::timestamptz, $9::text, $10::text,
-               $11::timestamptz, NULL {sqlite: , $11 > $now}){postgres: ::text}"#
+        r#"SELECT 1 FROM "jobs" {postgres: CROSS JOIN "#,
+        new_rows!(),
+        "} WHERE seq = {sqlite: $1} {postgres: p1} AND ",
+        overwritten!(),
+        "{postgres: ::text =} {sqlite: IS}",
+        new_values!(),
+        "{postgres: ::text}"
     ),
 };
 
-const SEQ: Sql = sql!(r#"SELECT seq FROM "jobs" WHERE id = $1"#);
+/// Cancels each of the jobs `$1` with the corresponding error in `$2`.
+const SUPERSEDE: Sql = sql!(
+    r#"
+    UPDATE "jobs" SET status = 'cancelled', completed_at = $now, cancelled_by = 'replacement',
+    {sqlite: error = $2 WHERE seq = $1}
+    {postgres: error = why FROM unnest($1::bigint[], $2::text[]) AS old (job, why) WHERE seq = old.job}"#
+);
 
-/// Makes the jobs that depend on the old job `$1` depend on its successor `$2` instead.
+/// Makes the jobs that depend on each old job in `$1` depend on its successor in `$2` instead.
 ///
 /// A dependency that a handler's wait has added stays with the old job. A handler may read the results of certain jobs
 /// only, and the successor might not be one of them.
-const INHERIT_CHILDREN: Sql = sql!(r#"UPDATE "jobs__after" SET parent = $2 WHERE parent = $1 AND NOT awaited"#);
+const INHERIT_CHILDREN: Sql = sql!(
+    r#"
+    UPDATE "jobs__after" {sqlite: SET parent = $2 WHERE parent = $1}
+    {postgres: SET parent = moved.new FROM unnest($1::bigint[], $2::bigint[]) AS moved (old, new) WHERE parent = moved.old}
+      AND NOT awaited"#
+);
 
-/// Makes the successor `$2` wait for the unfinished parents of the old job `$1`.
+/// Makes each successor in `$2` wait for the unfinished parents of its old job in `$1`.
 const INHERIT_PARENTS: Sql = sql!(
     r#"
-    INSERT INTO "jobs__after" (seq, parent, any_end) SELECT $2, parent, any_end FROM "jobs__after" AS after
-    WHERE seq = $1 AND EXISTS (SELECT 1 FROM "jobs" WHERE seq = after.parent AND completed_at IS NULL)"#
+    INSERT INTO "jobs__after" (seq, parent, any_end)
+    {sqlite: SELECT $2, parent, any_end FROM "jobs__after" AS after WHERE seq = $1}
+    {postgres: SELECT moved.new, parent, any_end
+               FROM unnest($1::bigint[], $2::bigint[]) AS moved (old, new), "jobs__after" AS after WHERE seq = moved.old}
+      AND EXISTS (SELECT 1 FROM "jobs" WHERE seq = after.parent AND completed_at IS NULL)"#
 );
 
 /// Describes how a new job has replaced the job that held its unique key.
@@ -69,10 +110,10 @@ pub(super) struct Replaced {
 }
 
 /// The job to replace: the unfinished holder of a key, or its successor.
-struct Holder {
-    job: JobRef,
+pub(super) struct Holder {
+    pub(super) job: JobRef,
     id: Id,
-    how: Replacement,
+    pub(super) how: Replacement,
     created_at: Timestamp,
     enqueued_by: Option<Id>,
     is_untrusted: bool,
@@ -89,74 +130,103 @@ impl Holder {
             is_untrusted: row.get("untrusted")?,
         })
     }
+
+    /// Describes this holder's replacement by a payload that is now in the row `job`.
+    pub(super) fn replaced_in(&self, job: JobRef) -> Replaced {
+        Replaced { how: self.how, holder: self.id.clone(), job }
+    }
 }
 
-/// Replaces the holder of `key` with `new`, or its successor if it has one. Returns `None` if a concurrent transaction
-/// has finished the holder.
-pub(super) async fn replace(
-    tx: &dyn Tx,
-    new: &NewJob,
-    key: &Key,
-    max_wait: Option<Duration>,
-) -> Result<Option<Replaced>> {
-    let Some(holder) = tx.first(HOLDER, &[&new.job_type, key], Holder::read).await? else { return Ok(None) };
-    let holder = tx.first(SUCCESSOR, &[&new.job_type, key], Holder::read).await?.unwrap_or(holder);
-    let old = holder.job;
-    let job = match holder.how {
-        Replacement::Overwrite => {
-            let due = replace::due(new, holder.created_at, max_wait, tx.now());
-            overwrite(tx, old, new, due).await?;
-            if let Some(creator) = replace::former_creator(holder.enqueued_by.as_ref(), new) {
-                awaited::disown(tx, old, creator).await?;
-            }
-            if new.is_untrusted {
-                untrusted::mark(tx, old).await?;
-            }
-            old
-        }
-        Replacement::Supersede => {
-            children::cancel(tx, &[old], CancelledBy::Replacement, &replace::superseded_error(&new.id)).await?;
-            let job = insert(tx, new).await?;
-            tx.execute(INHERIT_CHILDREN, &[&old, &job]).await?;
-            tx.execute(INHERIT_PARENTS, &[&old, &job]).await?;
-            signals::inherit(tx, old, job).await?;
-            if holder.is_untrusted {
-                untrusted::mark(tx, job).await?;
-            }
-            dependencies::parents_changed(tx, &[job]).await?;
-            job
-        }
-        Replacement::Succeed => {
-            let job = insert(tx, &NewJob { key: None, ..new.clone() }).await?;
-            successors::appoint(tx, job, key).await?;
-            dependencies::add(tx, &new.id, &holder.id, true).await?;
-            job
-        }
-    };
-    Ok(Some(Replaced { how: holder.how, holder: holder.id, job }))
+/// A job that has been inserted to replace `holder`.
+pub(super) struct Inserted<'a> {
+    pub(super) holder: &'a Holder,
+    pub(super) new: &'a NewJob,
+    pub(super) job: JobRef,
 }
 
-async fn overwrite(tx: &dyn Tx, job: JobRef, new: &NewJob, due: Timestamp) -> Result<()> {
-    let row: Params<'_> = &[
-        &job,
-        &new.payload,
-        &new.priority,
-        &new.max_attempts,
-        &new.timeout_millis(),
-        &new.tags.to_json(),
-        &new.start_by(due, tx.now()),
-        &new.unique_until(tx.now()),
-        &new.group,
-        &new.trace_parent,
-        &due,
+/// The locked jobs that new jobs want to replace.
+pub(super) struct Replaceable {
+    holders: ByKey<Holder>,
+    successors: ByKey<Holder>,
+}
+
+impl Replaceable {
+    pub(super) async fn lock(tx: &dyn Tx, keys: &BTreeSet<TypedKey<'_>>) -> Result<Self> {
+        let holders = ByKey::read(tx, LOCK_HOLDERS, keys, Holder::read).await?;
+        let successors = ByKey::read(tx, LOCK_SUCCESSORS, keys, Holder::read).await?;
+        Ok(Self { holders, successors })
+    }
+
+    /// Returns the unfinished holder of `key`, or its successor if it has one.
+    pub(super) fn get(&self, key: TypedKey<'_>) -> Option<&Holder> {
+        let holder = self.holders.get(key)?;
+        Some(self.successors.get(key).unwrap_or(holder))
+    }
+}
+
+/// Overwrites each holder with the job next to it. A holder that occurs several times gets the values of the last job.
+pub(super) async fn overwrite(tx: &dyn Tx, overwrites: &[(&Holder, &NewJob)]) -> Result<()> {
+    let now = tx.now();
+    let mut last = BTreeMap::new();
+    let mut former_creators = BTreeMap::new();
+    let mut now_untrusted = Vec::new();
+    for &(holder, new) in overwrites {
+        let OnDuplicate::Replace { max_wait } = new.on_duplicate else { continue };
+        last.insert(holder.job, (new, replace::due(new, holder.created_at, max_wait, now)));
+        if let Some(creator) = replace::former_creator(holder.enqueued_by.as_ref(), new) {
+            former_creators.insert(holder.job, creator);
+        }
+        if new.is_untrusted {
+            now_untrusted.push(holder.job);
+        }
+    }
+
+    let (jobs, values): (Vec<JobRef>, Vec<(&NewJob, Timestamp)>) = last.into_iter().unzip();
+    let rows: Params<'_> = &[
+        &jobs,
+        &column(&values, |(new, _)| &new.payload),
+        &column(&values, |(new, _)| new.priority),
+        &column(&values, |(new, _)| new.max_attempts),
+        &column(&values, |(new, _)| new.timeout_millis()),
+        &column(&values, |(new, _)| new.tags.to_json()),
+        &column(&values, |(new, due)| new.start_by(*due, now)),
+        &column(&values, |(new, _)| new.unique_until(now)),
+        &column(&values, |(new, _)| &new.group),
+        &column(&values, |(new, _)| &new.trace_parent),
+        &column(&values, |(_, due)| due),
     ];
-    OVERWRITE.apply(tx, row).await
+    OVERWRITE.apply(tx, jobs.len(), rows).await?;
+    awaited::disown(tx, &former_creators).await?;
+    untrusted::mark(tx, &now_untrusted).await
 }
 
-/// Inserts a job, and returns its row. The insert can't conflict: either the job has no key yet, or this transaction
-/// has freed the key, and no other transaction can take it until this one has committed.
-async fn insert(tx: &dyn Tx, new: &NewJob) -> Result<JobRef> {
-    insert::all(tx, &[new]).await?;
-    let job = tx.first(SEQ, &[&new.id], |row| row.get("seq")).await?;
-    job.ok_or_else(|| Error::Refused("a trigger on the table deleted the job".to_owned()))
+/// Cancels those holders that the job next to them supersedes, so that it can be inserted with their key. Call
+/// [`hand_over`] after that.
+pub(super) async fn free_keys(tx: &dyn Tx, replaced: &[(&Holder, &NewJob)]) -> Result<()> {
+    let superseded: Vec<_> = replaced.iter().filter(|(holder, _)| holder.how == Replacement::Supersede).collect();
+    let cancelled = column(&superseded, |(holder, _)| holder.job);
+    let errors = column(&superseded, |(_, new)| replace::superseded_error(&new.id));
+    tx.execute_on(cancelled.len(), SUPERSEDE, &[&cancelled, &errors]).await?;
+    dependencies::parents_changed(tx, &cancelled).await
+}
+
+/// Makes each job inherit from its holder if that was superseded, and otherwise become its successor.
+pub(super) async fn hand_over(tx: &dyn Tx, inserted: &[Inserted<'_>]) -> Result<()> {
+    let (heirs, waiting): (Vec<&Inserted<'_>>, Vec<&Inserted<'_>>) =
+        inserted.iter().partition(|inserted| inserted.holder.how == Replacement::Supersede);
+    let old = column(&heirs, |heir| heir.holder.job);
+    let new = column(&heirs, |heir| heir.job);
+    // Children move first. If one superseded job waited for another, its successor then waits for the other's.
+    tx.execute(INHERIT_CHILDREN, &[&old, &new]).await?;
+    tx.execute(INHERIT_PARENTS, &[&old, &new]).await?;
+    signals::inherit(tx, &old, &new).await?;
+    let now_untrusted: Vec<JobRef> =
+        heirs.iter().filter(|heir| heir.holder.is_untrusted).map(|heir| heir.job).collect();
+    untrusted::mark(tx, &now_untrusted).await?;
+    dependencies::parents_changed(tx, &new).await?;
+
+    let keys: Vec<_> = waiting.iter().filter_map(|next| Some((next.job, next.new.key.as_ref()?))).collect();
+    successors::appoint(tx, &keys).await?;
+    let waits = column(&waiting, |next| NewDependency { child: &next.new.id, parent: &next.holder.id, any_end: true });
+    dependencies::add(tx, &waits).await
 }

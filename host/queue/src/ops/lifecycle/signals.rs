@@ -31,7 +31,11 @@ const INSERT: Sql =
 
 const VALUE: Sql = sql!(r#"SELECT value FROM "jobs__signals" WHERE seq = $1 AND name = $2"#);
 
-const INHERIT: Sql = sql!(r#"UPDATE "jobs__signals" SET seq = $2 WHERE seq = $1"#);
+const INHERIT: Sql = sql!(
+    r#"
+    UPDATE "jobs__signals" {sqlite: SET seq = $2 WHERE seq = $1}
+    {postgres: SET seq = moved.new FROM unnest($1::bigint[], $2::bigint[]) AS moved (old, new) WHERE seq = moved.old}"#
+);
 
 /// Lists the signals of the job with the id `$1`, with the first `$2` characters of each value.
 const OF_JOB: Sql = sql!(
@@ -45,10 +49,7 @@ const OF_JOB: Sql = sql!(
 pub(crate) async fn send(tx: &dyn Tx, recipient: &Recipient, signal: &Signal) -> Result<Option<(Id, Delivery)>> {
     let id = match recipient {
         Recipient::Id(id) => Some(id.clone()),
-        Recipient::Key(job_type, key) => match holders::unfinished(tx, job_type, key.as_str()).await? {
-            Some(holder) => Some(holder),
-            None => holders::completed(tx, job_type, key.as_str()).await?,
-        },
+        Recipient::Key(job_type, key) => holders::current(tx, job_type, key.as_str()).await?,
     };
     let Some(id) = id else { return Ok(None) };
     let Some(Target { job, status, .. }) = Target::by_id(tx, &id).await? else { return Ok(None) };
@@ -69,7 +70,7 @@ pub(crate) async fn send(tx: &dyn Tx, recipient: &Recipient, signal: &Signal) ->
     if delivery == Delivery::Delivered {
         tx.execute_on(1, INSERT, &[&job, &name, &signal.value(), &tx.author()]).await?;
         if signal.is_untrusted {
-            untrusted::mark(tx, job).await?;
+            untrusted::mark(tx, &[job]).await?;
         }
     }
     Ok(Some((id, delivery)))
@@ -80,8 +81,8 @@ pub(super) async fn value(tx: &dyn Tx, job: JobRef, name: &str) -> Result<Option
     tx.first(VALUE, &[&job, &AnyText(name)], |row| row.get("value")).await
 }
 
-/// Moves the signals of a superseded job to its successor.
-pub(super) async fn inherit(tx: &dyn Tx, old: JobRef, new: JobRef) -> Result<()> {
+/// Moves the signals of each superseded job in `old` to its successor in `new`.
+pub(super) async fn inherit(tx: &dyn Tx, old: &[JobRef], new: &[JobRef]) -> Result<()> {
     tx.execute(INHERIT, &[&old, &new]).await.map(drop)
 }
 

@@ -3,12 +3,16 @@
 //! A successor depends on the holder, and keeps its key in `next_key`, outside the unique index. The key moves to
 //! `unique_key` in the transaction that finishes the holder, or that cancels the successor.
 
-use crate::sql::{Result, Row, Sql, Tx, sql};
+use crate::sql::{LocalFuture, Result, Row, Sql, Tx, column, sql};
 use crate::{Id, JobRef, Key};
 
 const OF_KEY: Sql = sql!(r#"SELECT id FROM "jobs" WHERE next_key = $2 AND type = $1"#);
 
-const SET_NEXT_KEY: Sql = sql!(r#"UPDATE "jobs" SET next_key = $2 WHERE seq = $1"#);
+const SET_NEXT_KEYS: Sql = sql!(
+    r#"
+    UPDATE "jobs" {sqlite: SET next_key = $2 WHERE seq = $1}
+    {postgres: SET next_key = new.key FROM unnest($1::bigint[], $2::text[]) AS new (job, key) WHERE seq = new.job}"#
+);
 
 /// Finds the successors that wait for the keys of the finished jobs among `$1`. A job that finished long ago may have
 /// the same key as the current holder, so the key must also be free.
@@ -33,18 +37,25 @@ pub(super) async fn of_key(tx: &dyn Tx, job_type: &str, key: &str) -> Result<Opt
     tx.first(OF_KEY, &[&job_type, &key], |row| row.get("id")).await
 }
 
-/// Makes `job`, which was inserted without a key, the successor for `key`. The caller must have locked the holder.
-pub(super) async fn appoint(tx: &dyn Tx, job: JobRef, key: &Key) -> Result<()> {
-    tx.execute_on(1, SET_NEXT_KEY, &[&job, key]).await
+/// Makes each job, which was inserted without a key, the successor for the key next to it. The caller must have locked
+/// the holders.
+pub(super) async fn appoint(tx: &dyn Tx, successors: &[(JobRef, &Key)]) -> Result<()> {
+    let jobs = column(successors, |(job, _)| job);
+    let keys = column(successors, |(_, key)| key);
+    tx.execute_on(jobs.len(), SET_NEXT_KEYS, &[&jobs, &keys]).await
 }
 
 /// Passes the keys of those `jobs` that have finished to their successors, which ends their `unique_for`.
 pub(super) async fn pass_keys(tx: &dyn Tx, jobs: &[JobRef]) -> Result<()> {
     let read = |row: &dyn Row| Ok((row.get::<JobRef>("seq")?, row.get::<JobRef>("successor")?));
-    for (holder, successor) in tx.all(READY, &[&jobs], read).await? {
-        if tx.execute(TAKE_KEY, &[&successor]).await? > 0 {
-            tx.execute(END_HOLD, &[&holder]).await?;
-        }
+    let ready = tx.all(READY, &[&jobs], read).await?;
+    let pass = |(holder, successor)| Box::pin(pass_key(tx, holder, successor)) as LocalFuture<'_, _>;
+    tx.pipeline(ready.into_iter().map(pass).collect()).await
+}
+
+async fn pass_key(tx: &dyn Tx, holder: JobRef, successor: JobRef) -> Result<()> {
+    if tx.execute(TAKE_KEY, &[&successor]).await? > 0 {
+        tx.execute(END_HOLD, &[&holder]).await?;
     }
     Ok(())
 }

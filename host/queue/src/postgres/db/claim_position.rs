@@ -37,7 +37,8 @@ pub(crate) fn columns(positions: &[ClaimPosition]) -> (Vec<i64>, Vec<Timestamp>,
 /// become slow, most searches resume where the previous one found a job.
 ///
 /// A job that is inserted before that position waits for the next search from the start. Those searches are spaced out
-/// so that they take up at most a twentieth of the time.
+/// so that they take up at most a twentieth of the time. `docs/reference/jobs.md` states this exception to the claim
+/// order (I7), with the numbers below.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct SearchStart {
     found: ClaimPosition,

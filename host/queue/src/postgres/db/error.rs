@@ -126,8 +126,15 @@ impl Error {
         if is_reference { error.table() } else { None }
     }
 
+    /// Combines the results of statements that were pipelined in one transaction. If any failed, returns the error that
+    /// aborted the transaction.
+    pub(crate) fn first_cause(results: impl IntoIterator<Item = Result<()>>) -> Result<()> {
+        let errors = results.into_iter().filter_map(Result::err);
+        errors.reduce(|first, next| if first.is_consequence() { next } else { first }).map_or(Ok(()), Err)
+    }
+
     /// Returns whether this error only says that an earlier statement has aborted the transaction.
-    pub(crate) fn is_consequence(&self) -> bool {
+    fn is_consequence(&self) -> bool {
         matches!(self, Self::Database(error) if error.code() == Some(&SqlState::IN_FAILED_SQL_TRANSACTION))
     }
 }

@@ -41,9 +41,15 @@ pub(crate) struct Shared {
     search_starts: RefCell<HashMap<JobType, SearchStart>>,
     /// Whether this transaction repeats a failed one with savepoints, to find the rows that caused the failure.
     is_isolating: Cell<bool>,
+    /// How many claims in this transaction have achieved nothing because of locked rows.
+    stalled_claims: Cell<usize>,
 }
 
 impl Shared {
+    pub(crate) fn stalled_claims(&self) -> usize {
+        self.stalled_claims.get()
+    }
+
     pub(crate) fn take_tally(&self) -> Tally {
         self.tally.take()
     }
@@ -58,6 +64,7 @@ impl Session {
         author: Arc<str>,
     ) -> Result<Self> {
         shared.is_isolating.set(false);
+        shared.stalled_claims.set(0);
         let server_time = connection.begin(&format!("{begin}; {NOW}")).await?;
         let now = Cell::new(time_of(&connection, server_time));
         Ok(Self { connection, now, author, shared })
@@ -86,6 +93,10 @@ impl Session {
 
     pub(crate) fn is_isolating(&self) -> bool {
         self.shared.is_isolating.get()
+    }
+
+    pub(crate) fn note_stalled_claim(&self) {
+        self.shared.stalled_claims.update(|claims| claims + 1);
     }
 
     /// The user who sent the current command.

@@ -3,6 +3,7 @@
 use std::cell::RefMut;
 use std::sync::Arc;
 
+use futures_util::future::join_all;
 use tokio_postgres::types::ToSql;
 
 use super::error::Error;
@@ -18,6 +19,10 @@ const LOCK_TIMEOUT: Sql = sql!("SELECT current_setting('lock_timeout')");
 impl Tx for Session {
     fn now(&self) -> Timestamp {
         self.now()
+    }
+
+    fn is_remote(&self) -> bool {
+        true
     }
 
     fn author(&self) -> Arc<str> {
@@ -60,6 +65,13 @@ impl Tx for Session {
                 Err(error) => return Err(error.into()),
             };
             Ok(connection.batch(&format!("{end}; RELEASE unless_blocked")).await?)
+        })
+    }
+
+    fn pipeline<'a>(&'a self, work: Vec<LocalFuture<'a, Result<()>>>) -> LocalFuture<'a, Result<()>> {
+        Box::pin(async {
+            let results = join_all(work).await;
+            Ok(Error::first_cause(results.into_iter().map(|result| result.map_err(Error::from)))?)
         })
     }
 

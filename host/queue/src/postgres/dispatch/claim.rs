@@ -119,6 +119,10 @@ impl ClaimBackend for PostgresClaim<'_> {
         lease::batch(self.db, claim, picks).await
     }
 
+    fn note_stalled(&self) {
+        self.db.note_stalled_claim();
+    }
+
     fn round_robin_position(&self, job_type: &JobType) -> Cursor {
         self.db.round_robin_position(job_type)
     }

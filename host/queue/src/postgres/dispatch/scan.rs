@@ -12,7 +12,6 @@ use crate::postgres::db::session::Session;
 use crate::sql::{Sql, sql};
 
 /// Returns the first due jobs and the first future job of each lane. A lane is the jobs of one type with one priority.
-/// The statement takes no locks, so concurrent claims may see the same jobs.
 ///
 /// `$3` is the current time. The other parameters are arrays with one element for each type: its name (`$1`), the
 /// maximum number of due jobs per lane (`$2`), and the position at which its search resumes, given as a priority
@@ -22,8 +21,12 @@ use crate::sql::{Sql, sql};
 /// type's first lane: at a higher priority than the given position, at the same priority from the position onwards, and
 /// at a lower priority. The final `SELECT` continues from each lane's first job, so that the obsolete index entries
 /// before that job are read only once.
-const FIRST_JOBS: Sql = sql!(
-    r#"
+///
+/// `$lock` is a locking clause for the due jobs.
+macro_rules! first_jobs {
+    ($lock:literal) => {
+        sql!(
+            r#"
 WITH RECURSIVE lanes AS (
   SELECT wanted.type COLLATE "C" AS type, wanted.most, first.priority, first.scheduled_at, first.seq
   FROM unnest($1::text[], $2::bigint[], $4::bigint[], $5::timestamptz[], $6::bigint[])
@@ -48,18 +51,26 @@ WITH RECURSIVE lanes AS (
     WHERE status IN ('pending', 'failed') AND group_key IS NULL AND NOT blocked AND type = lanes.type AND priority < lanes.priority
     ORDER BY priority DESC, scheduled_at, seq LIMIT 1) AS next)
 SELECT lanes.type, lanes.priority, job.scheduled_at, job.seq FROM lanes CROSS JOIN LATERAL (
-  (SELECT scheduled_at, seq FROM "jobs"
+  SELECT * FROM (SELECT scheduled_at, seq FROM "jobs"
    WHERE status IN ('pending', 'failed') AND group_key IS NULL AND NOT blocked AND type = lanes.type AND priority = lanes.priority
      AND (scheduled_at, seq) >= (lanes.scheduled_at, lanes.seq) AND scheduled_at <= $3"#,
-    not_set_aside!(postgres),
-    r#"
-   ORDER BY scheduled_at, seq LIMIT lanes.most)
+            not_set_aside!(postgres),
+            "ORDER BY scheduled_at, seq LIMIT lanes.most ",
+            $lock,
+            r#") AS due
   UNION ALL
   (SELECT scheduled_at, seq FROM "jobs"
    WHERE status IN ('pending', 'failed') AND group_key IS NULL AND NOT blocked AND type = lanes.type AND priority = lanes.priority
      AND scheduled_at > $3
    ORDER BY scheduled_at, seq LIMIT 1)) AS job"#
-);
+        )
+    };
+}
+
+/// Takes no locks, so concurrent claims may see the same jobs.
+const FIRST_JOBS: Sql = first_jobs!("");
+
+const FIRST_UNLOCKED_JOBS: Sql = first_jobs!("FOR NO KEY UPDATE SKIP LOCKED");
 
 /// The search for the jobs of one type.
 struct Search<'a> {
@@ -87,7 +98,7 @@ pub(super) async fn fill<'a>(
     searches.retain(|search| search.start.is_some() && search.scan.due.is_empty());
     for search in &mut searches {
         search.start = None;
-        *search.scan = Scan::default();
+        *search.scan = Scan { skips_locked: search.scan.skips_locked, ..Scan::default() };
     }
     run(db, &mut searches, free_slots).await
 }
@@ -103,9 +114,10 @@ async fn run(db: &Session, searches: &mut [Search<'_>], free_slots: usize) -> Re
     let starts: Vec<_> = searches.iter().map(|search| search.start.unwrap_or(ClaimPosition::START)).collect();
     let (priorities, times, seqs) = claim_position::columns(&starts);
 
+    let sql = if searches.iter().any(|search| search.scan.skips_locked) { FIRST_UNLOCKED_JOBS } else { FIRST_JOBS };
     let begun = Instant::now();
     let read = |row: &tokio_postgres::Row| Ok((row.try_get::<_, String>(0)?, ClaimPosition::read(row)?));
-    let found = db.all(FIRST_JOBS, &[&names, &limits, &db.now(), &priorities, &times, &seqs], read).await?;
+    let found = db.all(sql, &[&names, &limits, &db.now(), &priorities, &times, &seqs], read).await?;
     let took = begun.elapsed();
 
     let mut by_type: HashMap<String, Vec<ClaimPosition>> = HashMap::new();

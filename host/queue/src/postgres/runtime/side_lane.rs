@@ -18,6 +18,7 @@ use super::transaction::Transaction;
 use super::watch::Changes;
 use crate::StoreError;
 use crate::postgres::db::link::Link;
+use crate::postgres::db::session::Session;
 
 /// The maximum number of extra connections. They are opened on first use.
 const CONNECTIONS: usize = 3;
@@ -104,9 +105,21 @@ impl SideLane {
         let shared = &Rc::default();
         let is_read_only = self.is_read_only;
         let mut retries = Retries::default();
+        let mut is_isolating = false;
         let written = loop {
             let transaction = Transaction { link: &mut link, shared, is_read_only, lock_timeout };
-            let error = match transaction.run(async |db| command.write(db).await).await {
+            let write = async |db: &Session| {
+                if is_isolating {
+                    db.begin_isolating();
+                }
+                command.write(db).await
+            };
+            let error = match transaction.run(write).await {
+                // As in the writer, a second try with savepoints finds the rows that the database refuses.
+                Err(error) if error.concerns_one_command() && !is_isolating => {
+                    is_isolating = true;
+                    continue;
+                }
                 Err(error) if error.is_connection_lost() => error,
                 written => break written,
             };

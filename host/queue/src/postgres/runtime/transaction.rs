@@ -69,11 +69,7 @@ pub(super) async fn run_together(db: &Session, batch: &mut Batch) -> Result<()> 
         while !wave.is_empty() {
             let mut jobs = HashSet::new();
             let (now, later): (Vec<_>, Vec<_>) = wave.into_iter().partition(|command| jobs.insert(command.order()));
-            let done = join_all(now.into_iter().map(|command| command.write(db))).await;
-            let errors = done.into_iter().filter_map(Result::err);
-            if let Some(error) = errors.reduce(|first, next| if first.is_consequence() { next } else { first }) {
-                return Err(error);
-            }
+            Error::first_cause(join_all(now.into_iter().map(|command| command.write(db))).await)?;
             wave = later;
         }
     }

@@ -241,7 +241,8 @@ impl WriterTask {
             Mode::Together => run_together(db, batch).await,
             Mode::Isolated => run_isolated(db, batch, |command| side_lane.add(command)).await,
         };
-        if (Transaction { link, shared, is_read_only: *is_read_only, lock_timeout }).run(run).await? {
+        let has_written = Transaction { link, shared, is_read_only: *is_read_only, lock_timeout }.run(run).await?;
+        if has_written && shared.stalled_claims() < batch.len() {
             self.changes.written();
         }
         Ok(())

@@ -17,6 +17,10 @@ impl Tx for Session<'_> {
         self.now()
     }
 
+    fn is_remote(&self) -> bool {
+        false
+    }
+
     fn author(&self) -> Arc<str> {
         self.author()
     }
@@ -31,6 +35,15 @@ impl Tx for Session<'_> {
 
     fn unless_blocked<'a>(&'a self, work: LocalFuture<'a, Result<()>>) -> LocalFuture<'a, Result<()>> {
         work
+    }
+
+    fn pipeline<'a>(&'a self, work: Vec<LocalFuture<'a, Result<()>>>) -> LocalFuture<'a, Result<()>> {
+        Box::pin(async {
+            for piece in work {
+                piece.await?;
+            }
+            Ok(())
+        })
     }
 
     fn is_isolating(&self) -> bool {

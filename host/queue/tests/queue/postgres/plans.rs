@@ -8,11 +8,12 @@ use jobq_harness::postgres::{Server, encode};
 use jobq_queue::postgres::{PostgresStore, PostgresUrl};
 use jobq_queue::prelude::*;
 use jobq_queue::{
-    ChangeCursor, Claimed, DropSteps, Due, Edit, Filter, LogCursor, NewJob, Next, OpenMode, Order, PauseScope,
-    Recipient, Retention, Signal, Status, StepBegin, StepWait, WaitCondition,
+    ChangeCursor, Claimed, DropSteps, Due, Edit, Filter, Id, LogCursor, NewJob, Next, OnDuplicate, OpenMode, Order,
+    PauseScope, Recipient, Retention, Signal, Status, StepBegin, StepWait, WaitCondition,
 };
 
 use super::external::connect;
+use super::locks::child_of;
 use super::options_at;
 use crate::store::{DAY, EXPIRED, HOUR, claim, failure, job, job_type, keyed, policies, receipt};
 
@@ -27,6 +28,10 @@ const FILL: &str = "
 INSERT INTO queue.jobs (type, priority, scheduled_at) SELECT 'work', n % 3, now() + interval '1 day' FROM generate_series(1, ROWS) n;
 INSERT INTO queue.jobs (type, group_key, deferred, scheduled_at) SELECT 'work', n, true, now() + interval '1 day' FROM generate_series(1, ROWS) n;
 INSERT INTO queue.jobs (type) SELECT 'other' FROM generate_series(1, ROWS);
+INSERT INTO queue.jobs (type, unique_key, blocked) SELECT 'chained', n, true FROM generate_series(1, ROWS) n;
+INSERT INTO queue.jobs__after (seq, parent) SELECT seq, seq - 1 FROM queue.jobs WHERE type = 'chained';
+INSERT INTO queue.jobs__signals (seq, name) SELECT seq, 'go' FROM queue.jobs WHERE type = 'chained';
+TRUNCATE queue.jobs__changed_parents;
 INSERT INTO queue.jobs (type, status, completed_at) SELECT 'work', 'completed', now() - n * interval '1 s' FROM generate_series(1, 2 * ROWS) n;
 INSERT INTO queue.jobs (type, status, completed_at) SELECT 'work', 'dead', now() - n * interval '1 s' FROM generate_series(1, ROWS / 2) n;
 INSERT INTO queue.jobs (type, status, completed_at) SELECT 'work', 'cancelled', now() - n * interval '1 s' FROM generate_series(1, ROWS / 2) n";
@@ -95,6 +100,7 @@ pub(super) async fn run_every_operation(store: &PostgresStore) {
     store.edit(&claimed[3].id, Edit { priority: Some(5), ..Edit::default() }).await.unwrap();
     store.waits(&claimed[4].id).await.unwrap();
     store.cancel(&claimed[4].id).await.unwrap();
+    replace_holders_in_every_state(store).await;
     store.rescue(EXPIRED, 9).await.unwrap();
     store.expire([(job_type("late"), HOUR)].into(), 9).await.unwrap();
     store.prune(Retention { completed: Some(HOUR), ..Retention::default() }, 9).await.unwrap();
@@ -123,6 +129,21 @@ pub(super) async fn run_every_operation(store: &PostgresStore) {
         store.summaries(Filter { job_type: Some("work".into()), ..filter.clone() }).await.unwrap();
         store.list(Filter { order: Order::Ended, ..filter }).await.unwrap();
     }
+}
+
+async fn replace_holders_in_every_state(store: &PostgresStore) {
+    let parent = job("parent");
+    let keys = [(); 3].map(|()| Id::generate());
+    let with_key = |key: &Id| NewJob { job_type: job_type("debounced"), ..keyed(key.as_str()) };
+    let holders = keys.iter().map(|key| NewJob { enqueued_by: Some(parent.id.clone()), ..with_key(key) });
+    store.enqueue(holders.chain([parent.clone()]).collect()).await.unwrap();
+    let claimed = store.claim(claim("debounced", 2)).await.unwrap().jobs;
+    store.fail(receipt(&claimed[0]), failure(Next::Retry(DAY))).await.unwrap();
+
+    let on_duplicate = OnDuplicate::Replace { max_wait: None };
+    let replacing = |key| NewJob { on_duplicate, after: child_of(&parent.id).after, ..with_key(key) };
+    store.enqueue(keys.iter().map(replacing).collect()).await.unwrap();
+    store.claim(claim("debounced", 9)).await.unwrap();
 }
 
 async fn wait_for_a_child_and_a_signal(store: &PostgresStore, parent: &Claimed) {
