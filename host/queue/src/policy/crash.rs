@@ -3,8 +3,8 @@
 //! Each job counts the crashes that interrupted it. After two it is a suspect, and workers isolate it. A suspect is
 //! guilty if its worker crashes while running nothing else. Every other job is requeued without using an attempt.
 //!
-//! An external worker counts as crashed if it [loses several attempts together](super::lost_together). Nothing shows that
-//! a job was the cause, so an attempt that it loses alone only counts towards the job's retry policy.
+//! An external worker counts as crashed if it [loses several attempts together](super::lost_together). Nothing shows
+//! that a job was the cause, so an attempt that it loses alone only counts towards the job's retry policy.
 
 use rustix::process::Signal;
 
