@@ -8,14 +8,14 @@ use async_trait::async_trait;
 use jobq_queue::model::author::author;
 use jobq_queue::{
     Activities, Admin, AttemptFailure, AttemptPage, AttemptWrite, BulkResult, Cancelled, ChangeCursor, Claim, Claims,
-    Counts, CrashRecorder, Daemon, DaemonRequests, Deleted, Delivery, Dependency, Digest, DropSteps, Edit, Edited, Enqueued, Executor,
-    Expired, ExternalAttempt, Filter, Fleet, HookAdvance, Id, Inspector, Job, JobLink, JobRef, JobSummary, JobType,
-    KeyedResponse, Lease, LeaseState, LogCursor, LogPage, LongPoll, Maintenance, ManualChange, Monitor, NewJob,
-    Obstacle, Outlook, Overview, Page, Pause, PauseScope, Payload, PendingHookEvents, Producer, Progress, Pruned,
-    PushedPlugin, Receipt, Recipient, Refund, Relatives, RequestKey, Rescued, Resolved, Retention, Retried,
-    RetryPolicies, RunningAttempt, ScheduleChanges, ScheduleSpec, Scheduler, Schedules, Selected, Signal, StaleLease,
-    Status, StepBegin, StepFinish, StepRecord, StepWait, StepWrite, Store, StoreError, StoredStep, Tick, Ticked,
-    Timestamp, TypeLimits, TypeOverview, TypeStates, VersionRecord, WaitReply, Waits, WorkerName,
+    Counts, CrashRecorder, Daemon, DaemonRequests, Deleted, Delivery, Dependency, Digest, DropSteps, Edit, Edited,
+    Enqueued, Executor, Expired, ExternalAttempt, Filter, Fleet, HookAdvance, Id, Inspector, Job, JobLink, JobRef,
+    JobSummary, JobType, KeyedResponse, Lease, LeaseState, LogCursor, LogPage, LongPoll, Maintenance, ManualChange,
+    Monitor, NewJob, Obstacle, Outlook, Overview, Page, Pause, PauseScope, Payload, PendingHookEvents, Producer,
+    Progress, Pruned, PushedPlugin, Receipt, Recipient, Refund, Relatives, RequestKey, Rescued, Resolved, Retention,
+    Retried, RetryPolicies, RunningAttempt, ScheduleChanges, ScheduleSpec, Scheduler, Schedules, Selected, Signal,
+    StaleLease, Status, StepBegin, StepFinish, StepRecord, StepWait, StepWrite, Store, StoreError, StoredStep, Tick,
+    Ticked, Timestamp, TypeLimits, TypeOverview, TypeStates, VersionRecord, WaitReply, Waits, WorkerName,
 };
 use parking_lot::{Mutex, MutexGuard};
 use tokio::sync::watch;

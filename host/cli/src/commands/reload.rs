@@ -4,7 +4,7 @@ use std::time::{Duration, Instant};
 
 use jobq_daemon::api::fleet::daemons;
 use jobq_daemon::api::fleet::settings::SettingsProblemObject;
-use jobq_queue::{Fleet, OpenMode, Remedy, SettingsReport, WorkerName};
+use jobq_queue::{OpenMode, Remedy, SettingsReport, Store, WorkerName};
 use serde::Serialize;
 
 use crate::context::Context;
@@ -68,7 +68,7 @@ pub(crate) fn run(context: &Context) -> anyhow::Result<Code> {
     Ok(exit_code(&requests))
 }
 
-async fn ask_all(store: &dyn Fleet) -> anyhow::Result<Vec<Request>> {
+async fn ask_all(store: &dyn Store) -> anyhow::Result<Vec<Request>> {
     let mut requests = Vec::new();
     for daemon in daemons::running(store).await? {
         if let Some(number) = store.request_reload(&WorkerName::new(daemon.worker.clone())).await? {
@@ -79,7 +79,7 @@ async fn ask_all(store: &dyn Fleet) -> anyhow::Result<Vec<Request>> {
 }
 
 /// Waits until every daemon has answered or stopped, or the time is up.
-async fn await_answers(store: &dyn Fleet, requests: &mut [Request]) -> anyhow::Result<()> {
+async fn await_answers(store: &dyn Store, requests: &mut [Request]) -> anyhow::Result<()> {
     let deadline = Instant::now() + TIMEOUT;
     loop {
         let running = store.daemons().await?;

@@ -491,7 +491,7 @@ mod tests {
         let directory = tempfile::tempdir().unwrap();
         let (connection, files) = fresh(&directory);
         let (inbox, inbox_end) = mpsc::channel();
-        let checkpointer = Arc::new(Checkpointer::start(files.clone()).unwrap());
+        let checkpointer = Arc::new(Checkpointer::start(files.clone(), crate::TableName::default()).unwrap());
         let writer = WriterThread {
             inbox,
             thread: Mutex::new(None),

@@ -33,7 +33,7 @@ async fn the_writer_the_readers_and_the_side_lane_replace_silent_connections() {
         let (queue, _) = open(options(&format!("{}{parameters}", proxy.url()))).await;
         let running = queue.running().await;
         let use_every_connection = async |round: usize| {
-            assert_eq!(queue.store.renew(vec![running.lease.clone()], DAY).await.unwrap(), []);
+            assert_eq!(queue.store.renew(vec![running.lease.clone()]).await.unwrap(), []);
             let large = (0..501).map(|key| keyed(&format!("{round}-{key}"))).collect();
             queue.store.enqueue(large).await.unwrap();
             for _ in 0..4 {

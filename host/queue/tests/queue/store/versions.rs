@@ -193,7 +193,7 @@ async fn a_dead_job_whose_key_is_taken_stays_dead() {
 #[test]
 async fn a_dead_job_whose_key_a_completed_job_holds_stays_dead() {
     let queue = Queue::fresh();
-    queue.store.activate_version(job_type("work"), BAD).await.unwrap();
+    queue.store.activate_versions(vec![(job_type("work"), BAD)]).await.unwrap();
     let dead = queue.added(keyed("k")).await;
     queue.crash(&dead, Outcome::Trapped, Next::Dead).await;
     let holder = queue.added(NewJob { unique_for: Some(HOUR), ..keyed("k") }).await;
