@@ -254,6 +254,11 @@ impl TestProject {
         daemon
     }
 
+    /// Starts a daemon that ignores changes to the settings until it is asked to reload them.
+    pub(crate) fn daemon_without_auto_reload(&self) -> Daemon {
+        self.daemon_with(&[("JOBQ_WORKER__AUTO_RELOAD", "false")])
+    }
+
     /// Starts a daemon with these variables in its environment, and waits until it is ready.
     pub(crate) fn daemon_with(&self, variables: &[(&str, &str)]) -> Daemon {
         let mut daemon = self.spawn_with(variables);

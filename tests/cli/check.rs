@@ -82,7 +82,7 @@ fn check_goes_on_after_an_invalid_setting_and_exits_like_other_commands() {
         assert!(captured.stdout.contains(problem), "{problem}: {}", captured.stdout);
     }
     assert!(captured.stdout.ends_with("types that can be served: echo\n"), "{}", captured.stdout);
-    assert_eq!((captured.code, project.jobq(&["run"]).code, project.jobq(&["status"]).code), (2, 2, 2));
+    assert_eq!((captured.code, project.jobq(&["run"]).code, project.jobq(&["cleanup"]).code), (2, 2, 2));
 }
 
 #[test]

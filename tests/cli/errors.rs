@@ -59,10 +59,10 @@ fn a_file_that_is_not_a_database_is_reported() {
 }
 
 #[test]
-fn settings_with_problems_stop_every_command_and_show_them_all() {
+fn settings_with_problems_stop_the_commands_that_need_them_and_show_them_all() {
     let project = TestProject::new("");
     project.configure("[worker]\nleese = \"15s\"\nconcurrency = -1\n");
-    for args in [&["run"][..], &["status"], &["enqueue", "x", "{}"]] {
+    for args in [&["run"][..], &["cleanup"], &["plugin", "add", "flaky"]] {
         refused(&project, args, 2, &["leese", "did you mean", "concurrency", "jobq.toml"]);
     }
     let captured = project.jobq(&["check"]);

@@ -126,7 +126,7 @@ fn a_daemon_leaves_the_schedules_of_others_alone() {
     let count = |condition: &str| project.count(&format!("SELECT count(*) FROM {condition}"));
     let await_count =
         |condition: &str, expected| eventually(condition, || (count(condition) == expected).then_some(()));
-    let owner = project.daemon();
+    let owner = project.daemon_without_auto_reload();
     await_count("jobs__daemons WHERE schedules = 'active paused'", 1);
     await_count("jobs__schedules WHERE next_at IS NOT NULL", 2);
     assert_eq!(project.jobq(&["schedule", "pause", "paused"]).code, 0);
@@ -165,7 +165,7 @@ fn a_missed_slot_survives_another_daemon_starting_first() {
     let missed = project.instant(jiff::Timestamp::now().as_millisecond() - 3_600_000);
     project.execute(&format!("UPDATE jobs__schedules SET next_at = {missed}"));
     project.configure(&settings.replace("yearly", "other"));
-    let mut other = project.daemon();
+    let mut other = project.daemon_without_auto_reload();
     other.await_line("configured schedules added: other");
     assert!(other.log().contains("schedule `yearly` enqueues nothing"), "{}", other.log());
     project.configure(settings);

@@ -11,7 +11,7 @@ use crate::project::TestProject;
 fn valid_settings_are_applied_and_invalid_ones_change_nothing() {
     let project = TestProject::new("[defaults]\nmax_attempts = 1\n");
     project.plugin("answers", "answers");
-    let mut daemon = project.daemon();
+    let mut daemon = project.daemon_without_auto_reload();
     let fail = r#"{"do": "retry", "message": "m"}"#;
     assert_eq!(project.jobq(&["enqueue", "answers", fail, "--wait=5m"]).code, 100);
 
@@ -33,7 +33,7 @@ fn valid_settings_are_applied_and_invalid_ones_change_nothing() {
 fn a_missing_settings_file_changes_nothing() {
     let project = TestProject::new("[worker]\nshutdown_grace = \"1h\"\n[jobs.mail]\nplugin = \"e.wasm\"\n");
     project.plugin("e", "echo");
-    let mut daemon = project.daemon();
+    let mut daemon = project.daemon_without_auto_reload();
     fs::rename(project.path("jobq.toml"), project.path("away.toml")).unwrap();
     daemon.signal("HUP");
     daemon.await_line("nothing was changed: `jobq.toml` no longer exists");
@@ -48,7 +48,7 @@ fn a_missing_settings_file_changes_nothing() {
 #[test]
 fn a_settings_file_that_becomes_a_pipe_changes_nothing_and_blocks_nothing() {
     let project = TestProject::new("");
-    let mut daemon = project.daemon();
+    let mut daemon = project.daemon_without_auto_reload();
     fs::remove_file(project.path("jobq.toml")).unwrap();
     assert!(Command::new("mkfifo").arg(project.path("jobq.toml")).status().unwrap().success());
     daemon.signal("HUP");
@@ -59,7 +59,7 @@ fn a_settings_file_that_becomes_a_pipe_changes_nothing_and_blocks_nothing() {
 #[test]
 fn a_stop_after_a_reload_uses_the_new_grace_period() {
     let project = TestProject::new("[worker]\nshutdown_grace = \"1h\"\n");
-    let mut daemon = project.daemon();
+    let mut daemon = project.daemon_without_auto_reload();
     project.configure("[worker]\nshutdown_grace = \"2h\"\n");
     daemon.signal("HUP");
     daemon.await_line("settings reloaded; changed: [worker]");

@@ -23,12 +23,21 @@ fn grant(job_type: &str, dir: &str, write: bool) -> String {
     format!("[jobs.{job_type}]\ndirs = [{{ host = '{dir}', guest = '/d', write = {write} }}]\n")
 }
 
-fn assert_refused(project: &TestProject, expected: &str) {
-    for command in [&["check", "--settings-only"][..], &["run", "--drain"], &["plugin", "run", "plugins/a.wasm"]] {
+/// Asserts that the grant of `job_type` is refused. A daemon takes the type out of service, and its exit code also
+/// depends on whether the database in the settings exists.
+fn assert_refused_for(job_type: &str, project: &TestProject, expected: &str) {
+    let plugin = format!("plugins/{job_type}.wasm");
+    for command in [&["check", "--settings-only"][..], &["run", "--drain"], &["plugin", "run", &plugin]] {
         let output = project.jobq(command);
         let text = format!("{}{}", output.stdout, output.stderr);
-        assert!(output.code == 2 && text.contains(expected) && text.contains("help: move"), "{expected}: {output:?}");
+        let is_out_of_service = output.code != 0 && text.contains(&format!("type `{job_type}` is out of service"));
+        let is_refused = if command[0] == "run" { is_out_of_service } else { output.code == 2 };
+        assert!(is_refused && text.contains(expected) && text.contains("help: move"), "{expected}: {output:?}");
     }
+}
+
+fn assert_refused(project: &TestProject, expected: &str) {
+    assert_refused_for("a", project, expected);
 }
 
 #[test]
@@ -72,7 +81,7 @@ fn a_writable_grant_of_code_or_settings_is_refused() {
 fn a_grant_that_is_reached_through_a_writable_one_is_refused() {
     for dir in ["up/tpl", "up/later", "up/out", "via", "up/tpl/../../data"] {
         let project = project(&(grant("a", "up", true) + &grant("b", dir, false)));
-        assert_refused(&project, "which `a` could replace with a symbolic link");
+        assert_refused_for("b", &project, "which `a` could replace with a symbolic link");
     }
 }
 
@@ -88,7 +97,7 @@ fn harmless_overlaps_are_accepted() {
 fn a_reload_is_checked_against_what_the_daemon_still_uses() {
     let database = "[queue]\ndatabase = 'state/jobq.db'\n";
     let project = project(&(grant("a", "up", true) + database));
-    let mut daemon = project.daemon();
+    let mut daemon = project.daemon_without_auto_reload();
     for (settings, expected) in [
         (grant("a", "plugins", true) + database, "replace the plugins"),
         // These settings move the database, but the daemon keeps using the old one until it restarts.
@@ -97,11 +106,10 @@ fn a_reload_is_checked_against_what_the_daemon_still_uses() {
         (grant("b", "up/tpl", false) + database, "could replace with a symbolic link"),
     ] {
         fs::write(project.path("jobq.toml"), settings).unwrap();
-        daemon.signal("HUP");
-        daemon.await_line(expected);
+        let output = project.reload();
+        assert!(output.code == 2 && output.stdout.contains(expected), "{output:?}");
     }
-    assert!(!daemon.log().contains("settings reloaded"), "{}", daemon.log());
     fs::write(project.path("jobq.toml"), grant("a", "data", true) + database).unwrap();
-    daemon.signal("HUP");
-    daemon.await_line("settings reloaded");
+    assert_eq!(project.reload().code, 0);
+    daemon.await_line("settings reloaded; changed");
 }

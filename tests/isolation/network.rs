@@ -21,7 +21,7 @@ fn result(project: &TestProject, job_type: &str, payload: &Value) -> String {
 
 #[test]
 fn the_daemons_own_address_is_refused_while_it_has_no_tokens() {
-    let Served { project, daemon, address } = Served::with("", &["http", "http_send", "tcp"]);
+    let Served { project, mut daemon, address } = Served::with("", &["http", "http_send", "tcp"]);
     let peers =
         ["127.0.0.1", "localhost", "0.0.0.0", "[::ffff:127.0.0.1]"].map(|host| format!("{host}:{}", address.port()));
     let origins = peers.clone().map(|peer| format!("http://{peer}"));
@@ -29,10 +29,9 @@ fn the_daemons_own_address_is_refused_while_it_has_no_tokens() {
         format!("[jobs.http]\nhttp = {origins:?}\n[jobs.http_send]\nhttp = {origins:?}\n[jobs.tcp]\ntcp = {peers:?}\n");
     let token = format!("[server.tokens.app]\nsha256 = '{}'\nroles = ['read']", "0".repeat(64));
     // In the last round, the pool still has a connection from the previous round.
-    for (round, tokens) in ["", &token, ""].into_iter().enumerate() {
+    for tokens in ["", &token, ""] {
         project.configure(&format!("{grants}{tokens}"));
-        daemon.signal("HUP");
-        jobq_harness::eventually("the reload", || daemon.log().matches("settings reloaded").nth(round).map(drop));
+        assert_eq!(project.reload().code, 0);
         let requests = origins.iter().map(|origin| json!({ "url": format!("{origin}/livez") }));
         let requests =
             requests.flat_map(|request| [("http_send", json!({ "requests": [request] })), ("http", request)]);
@@ -43,7 +42,7 @@ fn the_daemons_own_address_is_refused_while_it_has_no_tokens() {
             assert!(!tokens.is_empty() || !result.contains("\"status\""), "{payload}: {result}");
         }
     }
-    assert!(daemon.log().contains("the last token was removed"));
+    daemon.await_line("the last token was removed");
 }
 
 #[test]

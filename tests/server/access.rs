@@ -54,7 +54,7 @@ fn with_tokens_other_machines_can_be_served() {
 }
 
 #[test]
-fn tls_with_a_certificate_that_is_renewed_by_sighup() {
+fn tls_with_a_certificate_that_is_renewed() {
     let project = TestProject::new("[server]\ntls = { cert = \"cert.pem\", key = \"key.pem\" }\n");
     let renew = || {
         let made = generate_simple_self_signed(["localhost".to_owned()]).unwrap();
@@ -81,8 +81,6 @@ fn tls_with_a_certificate_that_is_renewed_by_sighup() {
     assert!(get(&first).unwrap().ends_with("ok\n"));
     assert_eq!(health(&project, &address).stdout, "ready\n");
     let second = renew();
-    assert!(get(&second).is_err(), "the files are read at a signal only");
-    daemon.signal("HUP");
     daemon.await_line("settings reloaded; changed: the certificate of the HTTP API (valid until 4096-");
     assert!(get(&second).unwrap().ends_with("ok\n"));
     assert!(get(&first).is_err());

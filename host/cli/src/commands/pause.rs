@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use jobq_daemon::api::fleet::pauses::{PauseObject, check_reason, describe, require_known_to_pause};
-use jobq_queue::{JobType, OpenMode, PauseScope, Timestamp};
+use jobq_queue::{JobType, OpenMode, PauseScope};
 
 use crate::args::parse;
 use crate::context::Context;
@@ -61,7 +61,7 @@ pub(crate) fn run(args: Args, context: &Context) -> anyhow::Result<Code> {
         }
         let pause = store.pause(scope.clone(), args.length, args.reason).await?;
         let is_unchanged = args.length.is_some_and(|length| pause.until != Some(pause.since.after(length)));
-        let now = if is_unchanged { Timestamp::now() } else { pause.since };
+        let now = if is_unchanged { store.now() } else { pause.since };
         output::one(context.format(), &PauseObject::of(&scope, &pause), || describe(&scope.to_string(), &pause, now))?;
         if is_unchanged {
             output::print_stderr(

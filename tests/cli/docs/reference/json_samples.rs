@@ -64,7 +64,7 @@ pub(super) fn shared() -> Vec<Shared> {
 }
 
 pub(super) fn examples() -> Vec<Example> {
-    let mut examples: Vec<Example> = [setup(), database(), plugins(), runs()].into_iter().flatten().collect();
+    let mut examples: Vec<Example> = [setup(), reload(), database(), plugins(), runs()].into_iter().flatten().collect();
     examples.sort_by_key(|example| example.usages[0]);
     examples
 }
@@ -85,6 +85,20 @@ fn setup() -> Vec<Example> {
         example(&["init", "plugin new"], one(&project, &["init", "queue"]), ""),
         example(&["token new"], one(&project, &["token", "new", "shop", "--role", "work", "--type", "report"]), ""),
     ]
+}
+
+fn reload() -> Vec<Example> {
+    let project = TestProject::new("");
+    let daemon = project.daemon_without_auto_reload();
+    project.configure("[worker]\nlease = '1m'\n");
+    let mut reloaded = jobq_harness::eventually("the daemon", || {
+        let results: Value = serde_json::from_str(&project.jobq(&["reload", "-o", "json"]).stdout).ok()?;
+        results.get(0).cloned()
+    });
+    daemon.stop();
+    reloaded["worker"] = json!("web-1-4711-5f3a9c2e");
+    let note = "One object for each daemon. `problems` is a list of [SettingsProblem](http.md#settingsproblem).";
+    vec![example(&["reload"], reloaded, note)]
 }
 
 fn database() -> Vec<Example> {
