@@ -64,9 +64,10 @@ pub(crate) fn decide(schedule: &Schedule, now: Timestamp) -> Decision {
         return Decision::Tick(due(plan, stored, now));
     }
 
-    // A stored occurrence that lies beyond the next one was computed while the clock was ahead.
+    // A stored occurrence that lies far beyond the next one was computed while the clock was ahead.
     let next_at = plan.recurrence().next_after(last_at.map_or(now, |last| last.max(now)));
-    if !was_clock_set_back && schedule.next_at.is_some() && schedule.next_at <= next_at {
+    let latest_plausible = next_at.map(|next_at| next_at.after(MAX_CLOCK_JUMP));
+    if !was_clock_set_back && schedule.next_at.is_some() && schedule.next_at <= latest_plausible {
         return Decision::Wait(schedule.next_at);
     }
 
