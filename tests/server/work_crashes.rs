@@ -35,6 +35,16 @@ fn only_the_job_that_crashes_its_worker_dies() {
 }
 
 #[test]
+fn a_crash_is_not_taken_for_a_timeout_if_the_worker_was_silent_before() {
+    let served = Served::external("[worker]\nlease = \"4s\"\n[defaults]\ntimeout = \"2100ms\"");
+    let jobs = [served.add(&json!({})), served.add(&json!({}))];
+    assert_eq!(served.claim("60s", 8).len(), 2);
+    for id in &jobs {
+        assert_eq!(eventually("the attempt to end", || served.outcomes(id).first().cloned()), "requeued");
+    }
+}
+
+#[test]
 fn a_suspect_has_its_worker_to_itself_but_stops_no_other_worker() {
     let served = Served::external("[worker]\nlease = \"5m\"\n[defaults]\ntimeout = \"1h\"");
     let first = served.add(&json!({}));

@@ -27,8 +27,10 @@ impl Table {
             let Some(worker) = &job.worker else { continue };
             let Some(row) = self.rows.get(&job.reference) else { continue };
             let lease = Lease { job: job.reference, token: job.lease, worker: WorkerName::new(worker.as_str()) };
-            let is_overdue = row.rules.is_overdue(job.started_at.unwrap_or(now), job.timeout, now);
-            attempts.push(RunningAttempt { lease, is_overdue });
+            let started_at = job.started_at.unwrap_or(now);
+            let is_overdue = row.rules.is_overdue(started_at, job.timeout, now);
+            let is_abandoned = is_overdue && row.rules.was_silent_at_deadline(started_at, job.timeout, job.lease_until);
+            attempts.push(RunningAttempt { lease, is_overdue, is_abandoned });
         }
         attempts.sort_by_key(|attempt| attempt.lease.job);
         attempts

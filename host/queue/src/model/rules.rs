@@ -104,6 +104,19 @@ impl AttemptRules {
         let Some(external) = &self.of_type.external else { return false };
         now.since(started_at) >= attempt_timeout(own, external.timeout, external.max_timeout)
     }
+
+    /// Returns whether the worker of such an attempt had already missed a renewal when the deadline came. Its lease
+    /// lasts `until`, and workers renew leases when a third of them has passed.
+    pub fn was_silent_at_deadline(
+        &self,
+        started_at: Timestamp,
+        own: Option<Duration>,
+        until: Option<Timestamp>,
+    ) -> bool {
+        let Some(external) = &self.of_type.external else { return false };
+        let deadline = started_at.after(attempt_timeout(own, external.timeout, external.max_timeout));
+        until.is_none_or(|until| until.since(deadline) < self.lease / 2)
+    }
 }
 
 /// An attempt that is running on any worker.
@@ -113,4 +126,6 @@ pub struct RunningAttempt {
     pub lease: Lease,
     /// Whether the attempt has [reached its deadline](AttemptRules::is_overdue), by the database's clock.
     pub is_overdue: bool,
+    /// Whether it is overdue, and its worker [was silent](AttemptRules::was_silent_at_deadline) before that.
+    pub is_abandoned: bool,
 }

@@ -1,6 +1,7 @@
 //! The running attempts of external workers. All their state is in the queue, so any daemon can end them. It
 //! follows the rules that the claim stored, even if it has no settings for their type.
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use jobq_queue::{AttemptWrite, ExternalName, HeldJob, Lease, LeaseState, NewJob, Receipt, RunningAttempt, StoreError};
@@ -79,8 +80,7 @@ pub(crate) async fn renew_all(pool: &PoolState) {
 ///
 /// Returns any error from the store.
 pub(crate) async fn time_out(pool: &Arc<PoolState>) -> Result<(), StoreError> {
-    let overdue = running(pool).await?.into_iter().filter(|attempt| attempt.is_overdue);
-    let late: Vec<Lease> = overdue.map(|attempt| attempt.lease).collect();
+    let late = to_time_out(&running(pool).await?);
     if late.is_empty() {
         return Ok(());
     }
@@ -97,6 +97,28 @@ pub(crate) async fn time_out(pool: &Arc<PoolState>) -> Result<(), StoreError> {
         });
     }
     Ok(())
+}
+
+/// Returns the leases of the overdue `attempts`, except those whose worker seems to have crashed with several jobs.
+/// Those leases are about to expire, and a rescue then spares the attempts, whereas a timeout would count against each.
+fn to_time_out(attempts: &[RunningAttempt]) -> Vec<Lease> {
+    fn worker(attempt: &RunningAttempt) -> Option<ExternalName<'_>> {
+        ExternalName::parse(attempt.lease.worker.as_str())
+    }
+    let mut held: BTreeMap<Option<ExternalName<'_>>, usize> = BTreeMap::new();
+    for attempt in attempts {
+        *held.entry(worker(attempt)).or_default() += 1;
+    }
+
+    let mut late = Vec::new();
+    for attempt in attempts.iter().filter(|attempt| attempt.is_overdue) {
+        let has_neighbours = held.get(&worker(attempt)).is_some_and(|count| *count > 1);
+        let is_left_to_rescue = attempt.is_abandoned && has_neighbours;
+        if !is_left_to_rescue {
+            late.push(attempt.lease.clone());
+        }
+    }
+    late
 }
 
 /// Returns the running attempts of all external workers.

@@ -8,8 +8,11 @@ use crate::ops::set_aside;
 use crate::sql::{Result, Row, Sql, Tx, sql};
 use crate::{ExternalAttempt, ExternalName, JobRef, Lease, RulesByType, RunningAttempt, Timestamp, WorkerName};
 
-const ALL: Sql =
-    sql!("SELECT seq, lease, worker, started_at, timeout_ms, rules", from_index!(running), "AND worker IS NOT NULL");
+const ALL: Sql = sql!(
+    "SELECT seq, lease, worker, started_at, timeout_ms, lease_until, rules",
+    from_index!(running),
+    "AND worker IS NOT NULL"
+);
 
 /// Reads the attempts of the workers whose name starts with `$1`.
 const OF_WORKERS: Sql = sql!(
@@ -34,8 +37,11 @@ fn read(row: &dyn Row, now: Timestamp) -> Result<RunningAttempt> {
     let worker = WorkerName::new(row.get::<String>("worker")?);
     let lease = Lease { job: row.get("seq")?, token: row.get("lease")?, worker };
     let started_at = row.get::<Option<Timestamp>>("started_at")?.unwrap_or(now);
-    let is_overdue = rules_column::read(row)?.is_overdue(started_at, row.get("timeout_ms")?, now);
-    Ok(RunningAttempt { lease, is_overdue })
+    let rules = rules_column::read(row)?;
+    let timeout = row.get("timeout_ms")?;
+    let is_overdue = rules.is_overdue(started_at, timeout, now);
+    let is_abandoned = is_overdue && rules.was_silent_at_deadline(started_at, timeout, row.get("lease_until")?);
+    Ok(RunningAttempt { lease, is_overdue, is_abandoned })
 }
 
 /// Returns the attempts of the external worker that made the claim named `claim`, in the order of their jobs.
