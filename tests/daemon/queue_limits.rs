@@ -60,3 +60,21 @@ fn a_reload_changes_the_limits_and_reports_it() {
     assert_eq!(project.count("SELECT count(*) FROM jobs WHERE status = 'pending'"), 3);
     daemon.stop();
 }
+
+#[test]
+fn a_daemon_without_the_settings_removes_no_limit_of_a_running_daemon() {
+    let project = TestProject::new("[jobs.echo]\nmax_running = 3\n");
+    project.plugin("echo", "echo");
+    let mut owner = project.daemon_without_auto_reload();
+    owner.await_line("`echo` has new limits");
+    project.await_plugin("echo", "serving");
+    let limited = "SELECT count(*) FROM jobs__types WHERE max_running = 3";
+
+    project.configure("");
+    assert_eq!(project.jobq(&["run", "--drain"]).code, 0);
+    assert_eq!(project.count(limited), 1);
+
+    owner.stop();
+    assert_eq!(project.jobq(&["run", "--drain"]).code, 0);
+    assert_eq!(project.count(limited), 0);
+}

@@ -3,10 +3,12 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
+use serde::{Deserialize, Serialize};
+
 use crate::{JobRef, Status, Timestamp};
 
 /// How long finished jobs are kept; `None` keeps them forever.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Retention {
     /// Completed jobs.
     pub completed: Option<Duration>,
@@ -17,6 +19,17 @@ pub struct Retention {
 }
 
 impl Retention {
+    /// Returns the longer of the two periods for each status.
+    #[must_use]
+    pub fn longest(self, other: Self) -> Self {
+        let longer = |one: Option<Duration>, other: Option<Duration>| Some(one?.max(other?));
+        Self {
+            completed: longer(self.completed, other.completed),
+            cancelled: longer(self.cancelled, other.cancelled),
+            dead: longer(self.dead, other.dead),
+        }
+    }
+
     /// Returns each finished status with its retention period, in the order in which they are pruned.
     const fn by_status(&self) -> [(Status, Option<Duration>); 3] {
         [(Status::Completed, self.completed), (Status::Cancelled, self.cancelled), (Status::Dead, self.dead)]

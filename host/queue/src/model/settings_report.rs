@@ -2,7 +2,9 @@
 
 use serde::{Deserialize, Serialize};
 
-/// The outcome of a daemon's latest reload.
+use crate::Retention;
+
+/// The outcome of a daemon's latest reload, and the settings that other daemons must respect.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
 pub struct SettingsReport {
@@ -12,6 +14,8 @@ pub struct SettingsReport {
     pub changes: Vec<String>,
     /// Why saved settings aren't in effect. Empty if they all are.
     pub problems: Vec<SettingsProblem>,
+    /// How long the daemon keeps finished jobs. No other daemon deletes them sooner. Set by the worker pool.
+    pub retention: Option<Retention>,
 }
 
 /// A reason why saved settings aren't in effect.

@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Instant;
 
+use jobq_queue::{Pruned, StoreError};
 use tokio::sync::watch;
 
 use crate::WorkerOptions;
@@ -23,7 +24,7 @@ pub(crate) async fn run(pool: Arc<PoolState>, options: watch::Receiver<Arc<Worke
             continue;
         }
         let retention = options.borrow().retention;
-        let more = match pool.store.prune(retention, BATCH).await {
+        let more = match prune(&pool, retention).await {
             Ok(pruned) => {
                 pool.events.pruned(&pruned);
                 for obstacle in pruned.obstacles {
@@ -40,4 +41,17 @@ pub(crate) async fn run(pool: Arc<PoolState>, options: watch::Receiver<Arc<Worke
         };
         machine.deleted(more, Instant::now());
     }
+}
+
+/// Deletes a batch of the jobs that neither this daemon nor any other running one would keep.
+async fn prune(pool: &PoolState, own: jobq_queue::Retention) -> Result<Pruned, StoreError> {
+    let mut retention = own;
+    for daemon in pool.store.daemons().await? {
+        if daemon.worker != pool.worker.as_str()
+            && let Some(theirs) = daemon.settings.retention
+        {
+            retention = retention.longest(theirs);
+        }
+    }
+    pool.store.prune(retention, BATCH).await
 }

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use jobq_queue::{Daemon, JobType, PluginReport, Timestamp};
+use jobq_queue::{Daemon, JobType, PluginReport, SettingsReport, Timestamp};
 use tokio::sync::watch;
 use tokio::time::{sleep, timeout_at};
 
@@ -134,7 +134,7 @@ fn current_status(pool: &PoolState, options: &WorkerOptions, started_at: Timesta
         schedules: options.schedules.iter().flatten().map(|spec| spec.name.clone()).collect(),
         plugins,
         external_workers: pool.demand.workers_to_publish(pool.store.now()),
-        settings: pool.reloads.report().borrow().clone(),
+        settings: SettingsReport { retention: Some(options.retention), ..pool.reloads.report().borrow().clone() },
     }
 }
 
@@ -176,7 +176,7 @@ mod tests {
             paused_at: None,
             failure: None,
             external_workers: Vec::new(),
-            settings: jobq_queue::SettingsReport::default(),
+            settings: SettingsReport::default(),
             schedules: Vec::new(),
             plugins: Vec::new(),
         };

@@ -18,15 +18,28 @@ use crate::state::PoolState;
 const INTERVAL: Duration = Duration::from_secs(10);
 
 /// Writes the configured limits that differ from the queue's, retrying transient errors. The daemon that started or
-/// reloaded last therefore determines the limits.
-pub(crate) async fn publish(pool: &PoolState, options: &WorkerOptions) {
+/// reloaded last therefore determines the limits. `previous` are the options before a reload.
+pub(crate) async fn publish(pool: &PoolState, options: &WorkerOptions, previous: Option<&WorkerOptions>) {
     let mut errors = RepeatedError::default();
     let report = |error: &StoreError| errors.failed(pool, "write the limits of job types to the queue", error);
-    _ = retry_transient(|| try_to_publish(pool, options), report).await;
+    _ = retry_transient(|| try_to_publish(pool, options, previous), report).await;
 }
 
-async fn try_to_publish(pool: &PoolState, options: &WorkerOptions) -> Result<(), StoreError> {
-    let changed = different(pool, options).await?;
+async fn try_to_publish(
+    pool: &PoolState,
+    options: &WorkerOptions,
+    previous: Option<&WorkerOptions>,
+) -> Result<(), StoreError> {
+    let mut changed = different(pool, options).await?;
+    // Having no table for a type says nothing about the limits that another daemon's table has set.
+    let has_table = |options: &WorkerOptions, job_type: &JobType| options.job_types.by_type.contains_key(job_type);
+    let is_own =
+        |job_type: &JobType| has_table(options, job_type) || previous.is_some_and(|old| has_table(old, job_type));
+    if !changed.keys().all(is_own) {
+        let elsewhere = types_of_other_daemons(pool).await?;
+        changed.retain(|job_type, _| is_own(job_type) || !elsewhere.contains(job_type.as_str()));
+    }
+
     if !changed.is_empty() {
         let limits = changed.iter().map(|(job_type, difference)| (job_type.clone(), difference.here)).collect();
         pool.store.set_limits(limits).await?;
@@ -35,6 +48,12 @@ async fn try_to_publish(pool: &PoolState, options: &WorkerOptions) -> Result<(),
         tracing::info!("`{job_type}` has new limits on this queue: {here} (previously: {queue})");
     }
     Ok(())
+}
+
+async fn types_of_other_daemons(pool: &PoolState) -> Result<BTreeSet<String>, StoreError> {
+    let daemons = pool.store.daemons().await?;
+    let others = daemons.into_iter().filter(|daemon| daemon.worker != pool.worker.as_str());
+    Ok(others.flat_map(|daemon| daemon.plugins).map(|plugin| plugin.job_type).collect())
 }
 
 /// Writes the configured limits to the queue after each reload, and warns when another daemon has overwritten them.
@@ -53,7 +72,8 @@ pub(crate) async fn watch(
                     return;
                 }
                 let options = options.borrow_and_update().clone();
-                publish(&pool, &options).await;
+                let previous = written.borrow().clone();
+                publish(&pool, &options, Some(&previous)).await;
                 written.send_replace(options);
                 reported.clear();
             }

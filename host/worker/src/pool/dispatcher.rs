@@ -65,7 +65,7 @@ impl Dispatcher {
         stopping.run_until_cancelled(pool.lifecycle.recovered()).await;
         let options = self.options.borrow().clone();
         // The limits must be in the queue before the first claim, which could otherwise exceed them.
-        stopping.run_until_cancelled(type_limits::publish(&pool, &options)).await;
+        stopping.run_until_cancelled(type_limits::publish(&pool, &options, None)).await;
 
         let mut messages = Vec::new();
         loop {

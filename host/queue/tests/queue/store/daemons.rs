@@ -17,6 +17,7 @@ fn daemon(worker: &str) -> Daemon {
         paused_at: None,
         settings: SettingsReport {
             finished_reloads: 1,
+            retention: Some(jobq_queue::Retention::default()),
             changes: vec!["[worker]".into()],
             problems: vec![SettingsProblem { remedy: Remedy::Fix, job_type: None, message: "a \0 b".into() }],
         },
