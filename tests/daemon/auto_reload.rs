@@ -107,10 +107,10 @@ fn a_plugin_whose_settings_are_rejected_waits_and_no_other_does() {
         project.plugin("a", "env").plugin("b", "version_two");
         assert_eq!(project.await_plugin("a", "held")["digest"], digest("version_one"), "{mistake}");
         assert_eq!(project.await_settings_problem("")["remedy"], remedy, "{mistake}");
-        assert_eq!(run(&project), old);
         if holds_all {
             project.await_plugin("b", "held");
         } else {
+            assert_eq!(run(&project), old);
             await_version(&project, "b", "version_two");
         }
 
@@ -147,6 +147,56 @@ fn a_change_that_a_truncated_file_could_make_needs_a_request() {
         assert!(!project.jobq(&["status"]).stdout.contains("jobq reload"));
         daemon.stop();
     }
+}
+
+#[test]
+fn a_token_that_was_removed_automatically_cannot_return_wider() {
+    let other = token("").replace("ana", "bo").replace('1', "2");
+    let project = TestProject::new(&(other.clone() + &token("types = ['a']")));
+    let mut daemon = project.daemon();
+    project.configure(&other);
+    daemon.await_line("settings reloaded; changed: [server]");
+    project.configure(&(other + &token("")));
+    project.await_settings_problem("widens the token `ana`");
+    daemon.stop();
+}
+
+#[test]
+fn a_secret_that_is_being_written_delays_only_its_own_type() {
+    let secret = "[jobs.s]\nsecrets = { KEY = { file = 'key' } }\n";
+    let project = TestProject::new(&(colour("red") + secret));
+    fs::write(project.path("key"), "the first value").unwrap();
+    project.plugin("a", "env").plugin("s", "env");
+    let mut daemon = project.daemon();
+    run(&project);
+
+    let mut key = File::create(project.path("key")).unwrap();
+    key.write_all(b"half of the").unwrap();
+    project.configure(&(colour("blue") + secret));
+    assert_eq!(project.await_settings_problem("is still being written")["type"], "s");
+    assert!(run(&project).contains("blue"));
+
+    drop(key);
+    daemon.await_line("settings reloaded; changed: type `s`");
+    daemon.stop();
+}
+
+#[test]
+fn the_old_plugin_keeps_its_grants_while_the_new_one_does_not_load() {
+    let project = TestProject::new(&colour("red"));
+    project.plugin("a", "env");
+    let daemon = project.daemon();
+    run(&project);
+
+    project.plugin_bytes("a", b"\0asm");
+    project.await_plugin("a", "broken");
+    project.configure(&colour("blue"));
+    project.await_settings_problem("until its new plugin serves");
+    assert!(run(&project).contains("red"));
+
+    assert_eq!(project.reload().code, 0);
+    assert!(run(&project).contains("blue"));
+    daemon.stop();
 }
 
 #[test]

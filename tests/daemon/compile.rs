@@ -55,16 +55,11 @@ fn the_old_version_keeps_its_settings_while_the_new_one_compiles() {
     let compiler = compiling(daemon.pid());
     send("STOP", compiler);
     configure("green");
-    project.await_settings_problem("until its new plugin is loaded");
+    project.await_settings_problem("until its new plugin serves");
     assert!(run().contains("red"));
 
-    assert_eq!(project.reload().code, 0);
-    assert!(run().contains("green"), "an operator doesn't have to wait");
-
-    configure("blue");
-    project.await_settings_problem("until its new plugin is loaded");
-    send("KILL", compiler);
-    eventually("the settings to apply without the new version", || run().contains("blue").then_some(()));
+    project.plugin("e", "env");
+    eventually("the settings to apply with the restored version", || run().contains("green").then_some(()));
     daemon.stop();
 }
 

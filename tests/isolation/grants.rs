@@ -106,10 +106,10 @@ fn a_reload_is_checked_against_what_the_daemon_still_uses() {
         (grant("b", "up/tpl", false) + database, "could replace with a symbolic link"),
     ] {
         fs::write(project.path("jobq.toml"), settings).unwrap();
-        let output = project.reload();
-        assert!(output.code == 2 && output.stdout.contains(expected), "{output:?}");
+        daemon.signal("HUP");
+        let line = daemon.await_line(expected);
+        assert!(line.contains("keeps its previous settings"), "{line}");
     }
     fs::write(project.path("jobq.toml"), grant("a", "data", true) + database).unwrap();
     assert_eq!(project.reload().code, 0);
-    daemon.await_line("settings reloaded; changed");
 }

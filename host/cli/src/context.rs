@@ -111,6 +111,17 @@ impl Context {
         Ok(settings)
     }
 
+    /// Like [`queue_settings`](Self::queue_settings), but also fails on a syntax error, which would hide the settings
+    /// of job types.
+    pub(crate) fn settings_of_types(&self) -> anyhow::Result<Settings> {
+        let (settings, problems) = self.load_valid_parts()?;
+        if problems.iter().any(|problem| *problem.scope() == Scope::Queue) {
+            ConfigError::unless_empty(problems.clone())?;
+        }
+        warn(&problems);
+        Ok(settings)
+    }
+
     /// Like [`queue_settings`](Self::queue_settings), without the warnings.
     pub(crate) fn queue_settings_quietly(&self) -> anyhow::Result<Settings> {
         let (settings, _) = config::load_for_queue(&self.location(), &Environment::of_process())?;

@@ -65,7 +65,7 @@ impl Args {
 }
 
 pub(crate) fn run(args: &Args, context: &Context) -> anyhow::Result<Code> {
-    let settings = context.queue_settings()?;
+    let settings = context.settings_of_types()?;
     let store = context.open(&settings, OpenMode::Existing)?;
     let payload = args.payload.as_ref().map(|text| read_payload(text, settings.queue.max_payload)).transpose()?;
     context.block_on(async {

@@ -66,7 +66,7 @@ pub(crate) struct Name {
 }
 
 pub(crate) fn run(command: &Command, context: &Context) -> anyhow::Result<Code> {
-    let settings = context.queue_settings()?;
+    let settings = context.settings_of_types()?;
     match command {
         Command::List => list(&settings, context),
         Command::Run(Name { name }) => enqueue_now(name, &settings, context),

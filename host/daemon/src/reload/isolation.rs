@@ -7,7 +7,7 @@ use std::sync::Arc;
 use jobq_queue::{JobType, Remedy, SettingsProblem};
 use jobq_sandbox::Grants;
 
-use crate::config::{Problem, Scope, Settings};
+use crate::config::{AccessToken, Problem, Scope, Settings};
 
 /// Problems, sorted by what they affect.
 #[derive(Debug, Default)]
@@ -36,6 +36,8 @@ pub(super) struct LastGood<'a> {
     pub(super) settings: &'a Settings,
     /// The types that a plugin serves. Those without a table of their own are served with the defaults.
     pub(super) served: &'a BTreeSet<String>,
+    /// Every token that has been in effect since an operator last asked for a reload, in its latest form.
+    pub(super) known_tokens: &'a BTreeMap<String, AccessToken>,
 }
 
 /// Replaces the settings of the types in `rejected`. `last_good` is `None` at start-up.
@@ -54,7 +56,7 @@ pub(super) fn isolate(
     for job_type in rejected.keys().filter_map(|name| JobType::parse(name).ok()) {
         let name = job_type.as_str();
         match last_good {
-            Some(LastGood { settings: old, served }) if old.names(name) || served.contains(name) => {
+            Some(LastGood { settings: old, served, .. }) if old.names(name) || served.contains(name) => {
                 copy_options(settings, old, &job_type);
                 match old.plugins.types.get(name) {
                     Some(source) => settings.plugins.types.insert(name.to_owned(), source.clone()),

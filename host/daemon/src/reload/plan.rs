@@ -84,7 +84,7 @@ impl Plan {
         }
 
         if trigger == Trigger::Saved
-            && let Some(reason) = why_not_automatically(&settings, current, is_empty)
+            && let Some(reason) = why_not_automatically(&settings, last_good, is_empty)
         {
             let message =
                 format!("the saved settings aren't in effect, because {reason}; run `jobq reload` to apply them");
@@ -95,8 +95,9 @@ impl Plan {
     }
 }
 
-/// Returns why an operator has to ask for the change from `current` to `new`, if so.
-fn why_not_automatically(new: &Settings, current: &Settings, is_empty: bool) -> Option<String> {
+/// Returns why an operator has to ask for the change to `new`, if so.
+fn why_not_automatically(new: &Settings, last_good: LastGood<'_>, is_empty: bool) -> Option<String> {
+    let current = last_good.settings;
     if current.changes(new).is_empty() {
         return None;
     }
@@ -106,7 +107,7 @@ fn why_not_automatically(new: &Settings, current: &Settings, is_empty: bool) -> 
     if is_empty {
         return Some("the file is empty".to_owned());
     }
-    let weakenings = weakenings(current, new);
+    let weakenings = weakenings(current, new, last_good.known_tokens);
     match &weakenings[..] {
         [] => None,
         [only] => Some(format!("the change {only}")),

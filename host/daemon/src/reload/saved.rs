@@ -1,5 +1,8 @@
 //! Reads the settings file and the secrets as they are now.
 
+use std::collections::BTreeSet;
+use std::path::PathBuf;
+
 use super::stamps::Stamps;
 use crate::config::{self, ConfigError, Environment, Exposure, Location, Problem, Settings};
 
@@ -30,8 +33,9 @@ pub(super) struct Parsed {
 }
 
 impl Sources {
-    /// Reads and checks the files. This blocks for as long as the file system does.
-    pub(super) fn read(&self, exposure: &Exposure) -> Saved {
+    /// Reads and checks the files. This blocks for as long as the file system does. A secret in one of the `busy`
+    /// files counts as a problem of its job type.
+    pub(super) fn read(&self, exposure: &Exposure, busy: &BTreeSet<PathBuf>) -> Saved {
         let mut stamps = Stamps::default();
         stamps.add(self.location.path());
         let (mut settings, mut problems) = match config::load_valid_parts(&self.location, &self.environment) {
@@ -39,8 +43,12 @@ impl Sources {
             Err(error) => return Saved { stamps, parsed: Err(error) },
         };
 
-        for file in settings.secrets.iter().filter_map(|secret| secret.file()) {
+        for secret in &settings.secrets {
+            let Some(file) = secret.file() else { continue };
             stamps.add(file);
+            if busy.contains(file) {
+                problems.push(secret.problem("is still being written", format!("this is `{}`", file.display())));
+            }
         }
         if let Some(tls) = &settings.server.tls {
             stamps.add(&tls.cert);

@@ -43,6 +43,24 @@ impl Stamps {
         self.0.keys().map(PathBuf::as_path)
     }
 
+    pub(super) fn includes(&self, path: &Path) -> bool {
+        self.0.contains_key(path)
+    }
+
+    pub(super) fn agrees_with(&self, other: &Self, path: &Path) -> bool {
+        self.0.get(path) == other.0.get(path)
+    }
+
+    /// Returns the files for which `other` has different metadata, or none.
+    pub(super) fn differences<'a>(&'a self, other: &'a Self) -> impl Iterator<Item = &'a Path> {
+        self.paths().filter(move |path| !self.agrees_with(other, path))
+    }
+
+    /// Makes `path` differ from whatever metadata it will have.
+    pub(super) fn mark_unread(&mut self, path: &Path) {
+        self.0.remove(path);
+    }
+
     pub(super) fn is_empty_file(&self, path: &Path) -> bool {
         matches!(self.0.get(path), Some(Some(stamp)) if stamp.len == 0)
     }

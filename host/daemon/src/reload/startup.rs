@@ -31,7 +31,7 @@ impl StartupSettings {
     pub fn load(location: Location, environment: Environment) -> Result<Self, ConfigError> {
         let sources = Sources { location, environment };
         let mut exposure = Exposure::default();
-        let saved = sources.read(&exposure);
+        let saved = sources.read(&exposure, &BTreeSet::new());
         let Parsed { mut settings, problems, .. } = saved.parsed?;
         let sorted = Sorted::new(problems.clone());
         if !sorted.of_file.is_empty() {

@@ -1,6 +1,6 @@
 //! The task that reloads the settings and approves new plugins.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
@@ -11,21 +11,15 @@ use jobq_worker::Reloads;
 use parking_lot::Mutex;
 use tokio::sync::{Notify, mpsc, oneshot};
 
+use super::files::{Files, Writing};
 use super::isolation::{self, LastGood};
 use super::plan::{self, Held, Plan, Trigger};
-use super::saved::{Saved, Sources};
-use super::stamps::Stamps;
+use super::saved::Saved;
+use super::settling::DEBOUNCE;
 use super::startup::StartupSettings;
-use super::watch::Watch;
-use crate::config::{self, Exposure, RenderStyle, Settings};
+use super::switch;
+use crate::config::{self, AccessToken, Exposure, RenderStyle, Settings};
 use crate::preflight;
-
-/// How long the files must be unchanged before they are read.
-const DEBOUNCE: Duration = Duration::from_millis(200);
-
-/// How long a reload waits for the files to be closed and stable. A secret file may be rewritten all the time, and some
-/// changes, such as `link(2)` and `truncate(2)`, look like writes but are never followed by a close.
-const LONGEST_WAIT: Duration = Duration::from_secs(60);
 
 /// How often the files are checked even without an event, because not every file system sends events.
 const CHECK_INTERVAL: Duration = Duration::from_secs(5);
@@ -59,71 +53,57 @@ pub(crate) struct Links {
     pub(crate) updates: mpsc::Sender<Update>,
 }
 
-/// The state that touches the file system, and is therefore used only on a blocking thread.
-struct Disk {
-    sources: Sources,
-    exposure: Exposure,
-    watch: Watch,
-}
-
-impl Disk {
-    fn read(&self) -> Saved {
-        self.sources.read(&self.exposure)
-    }
-}
-
-/// A change to the files that hasn't been read yet.
-struct Changing {
-    began: Instant,
-    /// The files as they were last seen.
-    stamps: Stamps,
-    /// Since when the files have been closed, and have matched `stamps`.
-    stable_since: Instant,
+/// An operator's request to reload, until all accepted settings are in effect.
+struct Request {
+    at: Instant,
+    /// The number of the latest request through the queue. A signal has no number of its own.
+    number: u64,
+    changes: Vec<String>,
 }
 
 /// Reloads a daemon's settings.
 pub(crate) struct Reloader {
     links: Links,
-    disk: Arc<Mutex<Disk>>,
+    files: Arc<Mutex<Files>>,
     hints: Arc<Notify>,
-    /// The files as they were when they were last read.
-    read: Stamps,
-    changing: Option<Changing>,
     started_with: Settings,
     /// The latest settings that were accepted.
     accepted: Settings,
+    /// Whether `accepted` has yet to be compared with `in_effect`.
+    is_newly_accepted: bool,
     /// `accepted`, except for the types in `postponed`.
     in_effect: Settings,
-    /// The types that keep their previous settings until their new plugin is loaded. The old plugin may need a grant
-    /// that the new one doesn't.
+    /// The types that keep their previous settings until their new plugin serves.
     postponed: Vec<JobType>,
+    /// See [`LastGood::known_tokens`].
+    known_tokens: BTreeMap<String, AccessToken>,
     held: Held,
     /// Why saved settings weren't accepted.
     rejections: Vec<SettingsProblem>,
     certificate_error: Option<String>,
-    /// The number of the latest request through the queue that has been answered, and what it changed.
-    answered: (u64, Vec<String>),
+    open_request: Option<Request>,
+    finished_request: Option<Request>,
 }
 
 impl Reloader {
     pub(crate) fn new(startup: StartupSettings, links: Links) -> Self {
         let StartupSettings { settings, sources, exposure, stamps, rejected, reports } = startup;
         let hints = Arc::new(Notify::new());
-        let disk = Disk { sources, exposure, watch: Watch::new(&hints) };
         let reloader = Self {
             links,
-            disk: Arc::new(Mutex::new(disk)),
+            files: Arc::new(Mutex::new(Files::new(sources, exposure, stamps, &hints))),
             hints,
-            read: stamps,
-            changing: None,
             started_with: settings.clone(),
             accepted: settings.clone(),
+            is_newly_accepted: false,
+            known_tokens: settings.server.tokens.clone(),
             in_effect: settings,
             postponed: Vec::new(),
             held: Held::Types(rejected),
             rejections: reports,
             certificate_error: None,
-            answered: (0, Vec::new()),
+            open_request: None,
+            finished_request: None,
         };
         reloader.publish();
         reloader
@@ -133,168 +113,133 @@ impl Reloader {
     pub(crate) async fn run(mut self) {
         let mut requested = self.links.reloads.requested();
         // A request may have arrived before this task started.
-        requested.mark_changed();
+        if *requested.borrow() > 0 {
+            requested.mark_changed();
+        }
         let mut plugins = self.links.registry.changes();
         loop {
             // List the candidates before looking at the files. Whatever was saved before a candidate was ready is then
             // applied before the candidate is approved.
             let candidates = self.candidates();
-            self.reload_if_saved().await;
-            if self.changing.is_none() {
-                self.apply_postponed().await;
-                self.approve(candidates);
+            let poll = self.with_files(Files::poll).await;
+            if let Some(saved) = poll.saved {
+                self.accept(saved, Trigger::Saved).await;
             }
+            let approvals = self.approvals(candidates, &poll.writing);
+            self.switch(approvals).await;
+            self.finish_request();
             self.publish();
 
-            let pause = if self.changing.is_some() { DEBOUNCE } else { CHECK_INTERVAL };
+            let is_quiet = matches!(poll.writing, Writing::Nothing);
+            let pause = if is_quiet { CHECK_INTERVAL } else { DEBOUNCE };
             tokio::select! {
-                () = self.links.signal.notified() => {
-                    self.reload_on_request().await;
-                }
-                Ok(()) = requested.changed() => {
-                    let number = *requested.borrow_and_update();
-                    self.answer(number).await;
-                }
-                Ok(()) = plugins.changed() => {}
-                () = self.hints.notified(), if self.changing.is_none() => {}
-                () = tokio::time::sleep(pause) => {}
+                () = self.links.signal.notified() => {}
+                Ok(()) = requested.changed() => {}
+                Ok(()) = plugins.changed() => continue,
+                () = self.hints.notified(), if is_quiet => continue,
+                () = tokio::time::sleep(pause) => continue,
             }
+            let number = *requested.borrow_and_update();
+            self.begin_request(number).await;
         }
     }
 
-    async fn answer(&mut self, number: u64) {
-        let changes = if number == 0 { Vec::new() } else { self.reload_on_request().await };
-        self.answered = (number, changes);
+    async fn begin_request(&mut self, number: u64) {
+        let request =
+            self.open_request.get_or_insert_with(|| Request { at: Instant::now(), number, changes: Vec::new() });
+        request.number = number;
+        let saved = self.with_files(Files::read_now).await;
+        self.accept(saved, Trigger::Requested).await;
     }
 
-    /// Reloads the files as they are, and returns what has changed.
-    async fn reload_on_request(&mut self) -> Vec<String> {
-        let saved = self.on_disk(|disk| disk.read()).await;
-        self.reload(saved, Trigger::Requested).await
-    }
-
-    /// Reloads the files if they have changed, and are closed and stable.
-    async fn reload_if_saved(&mut self) {
-        let known = self.changing.as_ref().map_or(&self.read, |changing| &changing.stamps).clone();
-        let (stamps, is_being_written) = self.look_at(known).await;
-        if stamps == self.read {
-            self.changing = None;
-            return;
-        }
-
-        let now = Instant::now();
-        let changing =
-            self.changing.get_or_insert_with(|| Changing { began: now, stamps: stamps.clone(), stable_since: now });
-        if changing.stamps != stamps || is_being_written {
-            changing.stamps = stamps.clone();
-            changing.stable_since = now;
-        }
-        let began = changing.began;
-        let is_overdue = now - began >= LONGEST_WAIT;
-        if now - changing.stable_since < DEBOUNCE && !is_overdue {
-            return;
-        }
-
-        // The stamps also differ if the settings name a new secret file, which must be found stable too.
-        let saved = self.on_disk(|disk| disk.read()).await;
-        let (after, _) = self.look_at(saved.stamps.clone()).await;
-        if after == stamps || is_overdue {
-            self.reload(saved, Trigger::Saved).await;
-        } else {
-            self.changing = Some(Changing { began, stamps: after, stable_since: Instant::now() });
-        }
-        if is_overdue {
-            self.on_disk(|disk| disk.watch.forget_writes()).await;
+    fn finish_request(&mut self) {
+        if self.postponed.is_empty()
+            && let Some(request) = self.open_request.take()
+        {
+            if request.changes.is_empty() && self.rejections.iter().all(|problem| problem.remedy != Remedy::Fix) {
+                tracing::info!("settings reloaded; nothing has changed");
+            }
+            self.finished_request = Some(request);
         }
     }
 
-    /// Watches the files in `known`. Returns their current stamps, and whether any of them is being written.
-    async fn look_at(&self, known: Stamps) -> (Stamps, bool) {
-        self.on_disk(move |disk| {
-            disk.watch.renew(known.paths());
-            (known.renewed(), disk.watch.is_being_written())
-        })
-        .await
-    }
-
-    /// Accepts or rejects `saved`, and returns what has changed.
-    async fn reload(&mut self, saved: Saved, trigger: Trigger) -> Vec<String> {
-        self.read = saved.stamps;
-        self.changing = None;
+    /// Accepts or rejects `saved`. Of what is accepted, only the plugin files take effect here.
+    async fn accept(&mut self, saved: Saved, trigger: Trigger) {
         let served: BTreeSet<String> = self.links.registry.serving().into_iter().collect();
-        let last_good = LastGood { settings: &self.accepted, served: &served };
+        let last_good = LastGood { settings: &self.accepted, served: &served, known_tokens: &self.known_tokens };
         let plan = match saved.parsed {
             Ok(parsed) => Plan::new(parsed, last_good, trigger),
             Err(error) => Plan::reject(error.problems().to_vec()),
         };
-        let plan = self.on_disk(|disk| admit_grants(plan, &mut disk.exposure)).await;
+        let plan = self.with_files(|files| admit_grants(plan, &mut files.exposure)).await;
         log_rejections(&plan);
         self.held = plan.held;
         self.rejections = plan.reports;
 
-        let Some(settings) = plan.accepted else { return Vec::new() };
-        let is_wanted = trigger == Trigger::Requested || self.accepted.auto_reload;
-        if !is_wanted {
-            return Vec::new();
+        let Some(settings) = plan.accepted else { return };
+        match trigger {
+            Trigger::Saved if !self.accepted.auto_reload => return,
+            Trigger::Saved => self.known_tokens.extend(settings.server.tokens.clone()),
+            Trigger::Requested => self.known_tokens = settings.server.tokens.clone(),
         }
         for report in plan::restarts(&self.started_with, &settings) {
             tracing::warn!("{}", report.message);
         }
-        self.accepted = settings;
-        self.links.registry.reconfigure(self.accepted.plugins.clone());
-
-        // An operator's request takes effect at once, so that nothing can delay the revocation of a grant.
-        let upgrading = match trigger {
-            Trigger::Saved => self.links.registry.upgrading().await,
-            Trigger::Requested => BTreeSet::new(),
-        };
-        let changes = self.apply_except(&upgrading).await;
-        if trigger == Trigger::Requested && changes.is_empty() {
-            tracing::info!("settings reloaded; nothing has changed");
-        }
-        let settings = self.accepted.clone();
-        self.on_disk(move |_| preflight::log_warnings(&settings)).await;
-        changes
+        self.links.registry.reconfigure(settings.plugins.clone());
+        self.accepted = settings.clone();
+        self.is_newly_accepted = true;
+        self.with_files(move |_| preflight::log_warnings(&settings)).await;
     }
 
-    /// Applies the settings of the postponed types whose new plugin has been loaded, or has failed to load.
-    async fn apply_postponed(&mut self) {
-        if self.postponed.is_empty() {
-            return;
+    /// Puts the accepted settings into effect as far as the plugins allow, and passes on `approvals`.
+    async fn switch(&mut self, approvals: Vec<(String, Approval)>) {
+        if !self.is_newly_accepted && self.postponed.is_empty() {
+            return self.links.registry.approve(approvals).await;
         }
-        let upgrading = self.links.registry.upgrading().await;
-        if self.postponed.iter().any(|job_type| !upgrading.contains(job_type.as_str())) {
-            self.apply_except(&upgrading).await;
+
+        let mut upgrades = self.links.registry.upgrades().await;
+        let mut is_replacing_plugin = false;
+        for (job_type, _) in approvals.iter().filter(|(_, approval)| approval.objection.is_none()) {
+            is_replacing_plugin |= upgrades.remove(job_type).is_some();
         }
+        let requested_at = self.open_request.as_ref().map(|request| request.at);
+        let postponed = switch::postponed(&self.in_effect, &self.accepted, &upgrades, requested_at, Instant::now());
+        let has_news = self.is_newly_accepted || postponed != self.postponed;
+        self.is_newly_accepted = false;
+        self.postponed = postponed;
+
+        // No attempt may start with the old plugin and the new settings.
+        let reloads = self.links.reloads.clone();
+        let _no_starts = if has_news && is_replacing_plugin { Some(reloads.hold_starts().await) } else { None };
+        if has_news {
+            self.apply().await;
+        }
+        self.links.registry.approve(approvals).await;
     }
 
-    /// Puts the accepted settings into effect, except those of the types in `upgrading`. Returns what has changed.
-    async fn apply_except(&mut self, upgrading: &BTreeSet<String>) -> Vec<String> {
+    /// Puts the accepted settings into effect, except those of the postponed types.
+    async fn apply(&mut self) {
         let mut settings = self.accepted.clone();
-        self.postponed.clear();
-        for job_type in self.in_effect.changed_types(&self.accepted) {
-            let name = job_type.as_str();
-            let has_new_options = settings.worker.job_types.of(name) != self.in_effect.worker.job_types.of(name);
-            if has_new_options && upgrading.contains(name) {
-                isolation::copy_options(&mut settings, &self.in_effect, &job_type);
-                self.postponed.push(job_type);
-            }
+        for job_type in &self.postponed {
+            isolation::copy_options(&mut settings, &self.in_effect, job_type);
         }
 
         let has_new_limits = has_new_limits(&self.in_effect, &settings);
         let (reply, response) = oneshot::channel();
         _ = self.links.updates.send(Update { settings: settings.clone(), reply }).await;
         // There is no response if the daemon is stopping.
-        let Ok(applied) = response.await else { return Vec::new() };
+        let Ok(applied) = response.await else { return };
         self.in_effect = settings;
         self.certificate_error = applied.certificate_error;
         if !applied.changes.is_empty() {
             tracing::info!("settings reloaded; changed: {}", applied.changes.join(", "));
         }
+        if let Some(request) = &mut self.open_request {
+            request.changes.extend(applied.changes);
+        }
         if has_new_limits {
             _ = tokio::time::timeout(LIMITS_TIMEOUT, applied.limits_written).await;
         }
-        applied.changes
     }
 
     /// Returns the types that have a plugin version waiting for approval, each with the version's digest.
@@ -303,10 +248,19 @@ impl Reloader {
         entries.filter_map(|(job_type, entry)| Some((job_type, entry.candidate?))).collect()
     }
 
-    fn approve(&self, candidates: Vec<(String, [u8; 32])>) {
-        if candidates.is_empty() {
-            return;
+    /// Answers the `candidates`, except those whose settings are still being written.
+    fn approvals(&self, mut candidates: Vec<(String, [u8; 32])>, writing: &Writing) -> Vec<(String, Approval)> {
+        match writing {
+            Writing::Nothing => {}
+            Writing::Settings => candidates.clear(),
+            Writing::Secrets(files) => {
+                let secrets = self.accepted.secrets.iter();
+                let busy = secrets.filter(|secret| secret.file().is_some_and(|file| files.contains(file)));
+                let busy: BTreeSet<&str> = busy.map(|secret| secret.job_type().as_str()).collect();
+                candidates.retain(|(job_type, _)| !busy.contains(job_type.as_str()));
+            }
         }
+
         let max_memory = self.started_with.max_memory();
         let mut approvals = Vec::new();
         for (job_type, candidate) in candidates {
@@ -320,7 +274,7 @@ impl Reloader {
             };
             approvals.push((job_type, Approval { candidate, objection: objection.map(str::to_owned) }));
         }
-        self.links.registry.approve(approvals);
+        approvals
     }
 
     fn publish(&self) {
@@ -329,18 +283,20 @@ impl Reloader {
         problems.extend(plan::restarts(&self.started_with, &self.accepted));
         for job_type in &self.postponed {
             let message = format!(
-                "type `{job_type}` keeps its previous settings until its new plugin is loaded, or you run `jobq reload`"
+                "type `{job_type}` keeps its previous settings until its new plugin serves, or you run `jobq reload`"
             );
             problems.push(SettingsProblem { remedy: Remedy::Reload, job_type: Some(job_type.to_string()), message });
         }
-        let (finished_reloads, changes) = self.answered.clone();
-        self.links.reloads.publish(SettingsReport { finished_reloads, changes, problems });
+        let finished = self.finished_request.as_ref();
+        let finished_reloads = finished.map_or(0, |request| request.number);
+        let changes = finished.map(|request| request.changes.clone()).unwrap_or_default();
+        self.links.reloads.publish(SettingsReport { finished_reloads, changes, problems, retention: None });
     }
 
     /// Runs `work` on another thread, because an unresponsive file system may block forever.
-    async fn on_disk<T: Send + 'static>(&self, work: impl FnOnce(&mut Disk) -> T + Send + 'static) -> T {
-        let disk = self.disk.clone();
-        match tokio::task::spawn_blocking(move || work(&mut disk.lock())).await {
+    async fn with_files<T: Send + 'static>(&self, work: impl FnOnce(&mut Files) -> T + Send + 'static) -> T {
+        let files = self.files.clone();
+        match tokio::task::spawn_blocking(move || work(&mut files.lock())).await {
             Ok(value) => value,
             Err(error) if error.is_panic() => std::panic::resume_unwind(error.into_panic()),
             // The runtime is shutting down.

@@ -2,7 +2,7 @@
 //!
 //! Events are only hints, because not every file system sends them. The files' metadata says whether they have changed.
 
-use std::collections::{BTreeMap, HashMap};
+use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -21,6 +21,8 @@ pub(super) struct Watch {
     files: Events,
     /// Watches their directories for files that are created, removed or replaced.
     directories: Events,
+    /// The file that each path refers to.
+    resolved: BTreeMap<PathBuf, PathBuf>,
 }
 
 impl Watch {
@@ -29,26 +31,34 @@ impl Watch {
         let of_files = EventKindMask::CORE | EventKindMask::ACCESS_CLOSE;
         let of_directories =
             EventKindMask::CREATE | EventKindMask::REMOVE | EventKindMask::MODIFY_NAME | EventKindMask::ACCESS_CLOSE;
-        Self { files: Events::new(of_files, hints.clone()), directories: Events::new(of_directories, hints.clone()) }
+        Self {
+            files: Events::new(of_files, hints.clone()),
+            directories: Events::new(of_directories, hints.clone()),
+            resolved: BTreeMap::new(),
+        }
     }
 
     /// Watches what `paths` refer to now, and nothing else.
     pub(super) fn renew<'a>(&mut self, paths: impl Iterator<Item = &'a Path>) {
-        let files: Vec<PathBuf> = paths.filter_map(resolve).collect();
+        self.resolved = paths.filter_map(|path| Some((path.to_owned(), resolve(path)?))).collect();
+        let files: Vec<PathBuf> = self.resolved.values().cloned().collect();
         let directories = files.iter().filter_map(|file| file.parent());
         self.directories.renew(directories, &files);
         self.files.renew(files.iter().map(PathBuf::as_path), &files);
     }
 
-    /// Returns whether a file has been created or written, and not yet closed.
-    pub(super) fn is_being_written(&self) -> bool {
-        self.files.is_being_written() || self.directories.is_being_written()
+    /// Returns the paths whose file has been created or written, and not yet closed.
+    pub(super) fn open_files(&self) -> BTreeSet<PathBuf> {
+        let open = self.resolved.iter().filter(|(_, file)| self.files.is_open(file) || self.directories.is_open(file));
+        open.map(|(path, _)| path.clone()).collect()
     }
 
-    /// Counts every file as closed until it is written again.
-    pub(super) fn forget_writes(&self) {
-        self.files.forget_writes();
-        self.directories.forget_writes();
+    /// Counts every file as closed until it is written again, except for those at `paths`.
+    pub(super) fn close_all_but(&self, paths: &BTreeSet<PathBuf>) {
+        for (_, file) in self.resolved.iter().filter(|(path, _)| !paths.contains(*path)) {
+            self.files.close(file);
+            self.directories.close(file);
+        }
     }
 }
 
@@ -116,12 +126,12 @@ impl Events {
         }
     }
 
-    fn is_being_written(&self) -> bool {
-        self.writes.lock().values().any(|is_open| *is_open)
+    fn is_open(&self, file: &Path) -> bool {
+        self.writes.lock().get(file) == Some(&true)
     }
 
-    fn forget_writes(&self) {
-        for is_open in self.writes.lock().values_mut() {
+    fn close(&self, file: &Path) {
+        if let Some(is_open) = self.writes.lock().get_mut(file) {
             *is_open = false;
         }
     }

@@ -11,12 +11,15 @@ use jobq_sandbox::plugins::{Admission, Source};
 use crate::config::{AccessToken, DEFAULT_RETENTION, Settings};
 
 /// Describes each way in which `new` protects less than `old`, such as "turns authentication off".
-pub(super) fn weakenings(old: &Settings, new: &Settings) -> Vec<String> {
+///
+/// `known_tokens` are those of `old`, and those that earlier automatic reloads have removed. A file that is written in
+/// pieces can lose a token and then regain it without its last line.
+pub(super) fn weakenings(old: &Settings, new: &Settings, known_tokens: &BTreeMap<String, AccessToken>) -> Vec<String> {
     let mut found = Vec::new();
     if new.server.tokens.is_empty() && !old.server.tokens.is_empty() {
         found.push("turns authentication off".to_owned());
     }
-    for name in widened_tokens(&old.server.tokens, &new.server.tokens) {
+    for name in widened_tokens(known_tokens, &new.server.tokens) {
         found.push(format!("widens the token `{name}`"));
     }
     for (name, source) in &old.plugins.types {
@@ -77,7 +80,8 @@ mod tests {
 
     fn found(old: &str, new: &str) -> Vec<String> {
         let parse = |text| config::check(text, "jobq.toml", Path::new(""), &Environment::default()).unwrap();
-        weakenings(&parse(old), &parse(new))
+        let old = parse(old);
+        weakenings(&old, &parse(new), &old.server.tokens)
     }
 
     fn token(name: &str, digit: &str, rest: &str) -> String {

@@ -22,6 +22,15 @@ pub struct Approval {
     pub objection: Option<String>,
 }
 
+/// Why a type is still served by another version than the one in its file.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Upgrade {
+    /// The file is being written or loaded, or is waiting for approval.
+    Loading,
+    /// The file doesn't load, or has been objected to.
+    Stalled,
+}
+
 /// Whether a type switches to the version that its admission has chosen.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) enum Switch {

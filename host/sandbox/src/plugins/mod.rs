@@ -21,7 +21,7 @@ mod version;
 mod watch;
 
 pub use self::admission::{Admission, Admitted, not_pinned};
-pub use self::approval::{Approval, Approvals};
+pub use self::approval::{Approval, Approvals, Upgrade};
 pub use self::cache::{Cache, CacheOptions};
 pub use self::compiler::child::compile_as_child;
 pub use self::compiler::request::CompileLimits;

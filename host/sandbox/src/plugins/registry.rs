@@ -12,7 +12,7 @@ use parking_lot::Mutex;
 use tokio::sync::{oneshot, watch};
 
 use super::admission::{Admission, Admitted, Digest, Newest};
-use super::approval::{Approval, Approvals, Switch, switch};
+use super::approval::{Approval, Approvals, Switch, Upgrade, switch};
 use super::cache::Cache;
 use super::compiler::Compiler;
 use super::earlier::EarlierVersions;
@@ -65,8 +65,8 @@ enum Message {
     Loaded(Box<Loaded>),
     Reconfigure(Box<PluginOptions>),
     Admit(String, Admitted),
-    Approve(Vec<(String, Approval)>),
-    ListUpgrading(oneshot::Sender<BTreeSet<String>>),
+    Approve(Vec<(String, Approval)>, oneshot::Sender<()>),
+    ListUpgrades(oneshot::Sender<BTreeMap<String, Upgrade>>),
     Stop,
 }
 
@@ -181,15 +181,21 @@ impl Registry {
         _ = self.messages.send(Message::Admit(job_type.to_owned(), admitted));
     }
 
-    /// Answers the [candidates](Entry::candidate) of job types. An answer to an outdated candidate is ignored.
-    pub fn approve(&self, approvals: Vec<(String, Approval)>) {
-        _ = self.messages.send(Message::Approve(approvals));
+    /// Answers the [candidates](Entry::candidate) of job types, and waits until the approved ones serve. An answer to an
+    /// outdated candidate is ignored.
+    pub async fn approve(&self, approvals: Vec<(String, Approval)>) {
+        if approvals.is_empty() {
+            return;
+        }
+        let (reply, response) = oneshot::channel();
+        _ = self.messages.send(Message::Approve(approvals, reply));
+        _ = response.await;
     }
 
-    /// Scans the directory, and returns the types that are served while a new file for them is being written or loaded.
-    pub async fn upgrading(&self) -> BTreeSet<String> {
+    /// Scans the directory, and returns the types that an earlier version serves while their file can't yet.
+    pub async fn upgrades(&self) -> BTreeMap<String, Upgrade> {
         let (reply, response) = oneshot::channel();
-        _ = self.messages.send(Message::ListUpgrading(reply));
+        _ = self.messages.send(Message::ListUpgrades(reply));
         response.await.unwrap_or_default()
     }
 
@@ -289,7 +295,8 @@ impl RegistryThread {
             // Publishing takes time in proportion to the number of types, and so does the number of messages at
             // start-up. So handle all waiting messages, and publish once.
             let messages: Vec<Message> = first.into_iter().chain(inbox.try_iter()).collect();
-            let mut replies = Vec::new();
+            let mut approvers = Vec::new();
+            let mut listers = Vec::new();
             for message in messages {
                 match message {
                     Message::Stop => return,
@@ -303,7 +310,10 @@ impl RegistryThread {
                             wanted.admitted = Some(admitted);
                         }
                     }
-                    Message::Approve(approvals) => self.record_approvals(approvals),
+                    Message::Approve(approvals, reply) => {
+                        self.record_approvals(approvals);
+                        approvers.push(reply);
+                    }
                     Message::Scan => {
                         scan_requested.store(false, Ordering::Release);
                         next_scan = Instant::now();
@@ -312,8 +322,8 @@ impl RegistryThread {
                         self.options = PluginOptions { dir: self.options.dir, ..*options };
                         next_scan = Instant::now();
                     }
-                    Message::ListUpgrading(reply) => {
-                        replies.push(reply);
+                    Message::ListUpgrades(reply) => {
+                        listers.push(reply);
                         next_scan = Instant::now();
                     }
                 }
@@ -324,8 +334,11 @@ impl RegistryThread {
                 next_scan = Instant::now() + pause;
             }
             self.publish();
-            for reply in replies {
-                _ = reply.send(self.upgrading());
+            for reply in approvers {
+                _ = reply.send(());
+            }
+            for reply in listers {
+                _ = reply.send(self.upgrades());
             }
         }
     }
@@ -338,20 +351,20 @@ impl RegistryThread {
         }
     }
 
-    /// Returns the types that are served, and whose file is being written or loaded.
-    fn upgrading(&self) -> BTreeSet<String> {
+    fn upgrades(&self) -> BTreeMap<String, Upgrade> {
         let table = self.table.load();
-        let mut upgrading = BTreeSet::new();
+        let mut upgrades = BTreeMap::new();
         for (name, wanted) in &self.types {
-            let Some(entry) = table.get(name) else { continue };
+            let Some(entry) = table.get(name).filter(|entry| entry.version.is_some()) else { continue };
             let Some(Ok(fingerprint)) = self.files.get(&entry.file) else { continue };
             let loaded = self.units.get(&unit_of(&wanted.source)).and_then(|unit| unit.fingerprint.as_ref());
-            let is_changing = loaded != Some(fingerprint) || entry.state == State::Compiling;
-            if is_changing && entry.version.is_some() && entry.candidate.is_none() {
-                upgrading.insert(name.clone());
+            if loaded != Some(fingerprint) || entry.state == State::Compiling {
+                upgrades.insert(name.clone(), Upgrade::Loading);
+            } else if matches!(entry.state, State::Broken(_) | State::Held(_)) {
+                upgrades.insert(name.clone(), Upgrade::Stalled);
             }
         }
-        upgrading
+        upgrades
     }
 
     /// Whether every version has finished loading, and none is waiting for `Registry::admit` to say whether it may

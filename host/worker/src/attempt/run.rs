@@ -17,6 +17,8 @@ const SHORTAGE_PAUSE: Duration = Duration::from_secs(1);
 
 /// Runs the handler of a claimed job and records the outcome. If the guest computes for long, the attempt moves to the
 /// low-priority threads of `CpuRuntime`.
+///
+/// If `handler` has been replaced by the time that the attempt starts, its replacement runs.
 pub(crate) async fn attempt(pool: Arc<PoolState>, job: Claimed, handler: Arc<dyn Handler>) {
     let handle = Arc::new(AttemptHandle::default());
     // Box the future at once, because it is large and would be copied with each move.
@@ -33,7 +35,10 @@ async fn run_and_record(pool: Arc<PoolState>, job: Claimed, handler: Arc<dyn Han
     let _turn = SuspectTurn::begin_if_suspect(&pool, &job).await;
     let mut slot = Slot::new(&pool, &job);
     let lease = LeaseGuard::new(&pool, &job);
+    let starting = pool.reloads.begin_start().await;
+    let handler = pool.handlers.current(job.job_type.as_str()).unwrap_or(handler);
     let job_types = pool.job_types.load_full();
+    drop(starting);
     let type_options = job_types.of(job.job_type.as_str());
     match lease.admit(type_options, &handle) {
         Admission::Start => slot.start_timing(),

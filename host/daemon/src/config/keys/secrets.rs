@@ -258,10 +258,10 @@ impl SecretSource {
         let bytes = match &self.from {
             Store::Env(name) => {
                 let Some(value) = variable(name) else {
-                    let hint = format!(
-                        "start jobq with {name} in its environment; a reload does not change the environment of a \
-                         running daemon"
-                    );
+                    // The hint is published with the daemon's status. It omits the name, in case the secret itself was
+                    // written in its place.
+                    let hint = "start jobq with this variable in its environment; a reload does not change the \
+                                environment of a running daemon";
                     return Err(self.problem("is not set", "no such variable in the environment").with_help(hint));
                 };
                 value.into_encoded_bytes()
@@ -294,7 +294,7 @@ impl SecretSource {
         Ok(value)
     }
 
-    pub(super) fn problem(&self, what: &str, expected: impl Into<String>) -> Problem {
+    pub(crate) fn problem(&self, what: &str, expected: impl Into<String>) -> Problem {
         Problem::new(format!("the secret `{}` of `{}` {what}", shown(&self.name), self.job_type))
             .at(&self.span, expected)
             .with_scope(Scope::Type(self.job_type.to_string()))

@@ -1,0 +1,80 @@
+//! A daemon's settings file and secret files: whether they have been saved, and what they hold.
+
+use std::collections::BTreeSet;
+use std::path::PathBuf;
+use std::sync::Arc;
+use std::time::Instant;
+
+use tokio::sync::Notify;
+
+use super::saved::{Saved, Sources};
+use super::settling::{Settling, Verdict};
+use super::stamps::Stamps;
+use super::watch::Watch;
+use crate::config::Exposure;
+
+/// The methods block for as long as the file system does.
+pub(super) struct Files {
+    sources: Sources,
+    pub(super) exposure: Exposure,
+    watch: Watch,
+    settling: Settling,
+}
+
+/// The state of the files at one time.
+pub(super) struct Poll {
+    /// The new content, if a change has settled.
+    pub(super) saved: Option<Saved>,
+    pub(super) writing: Writing,
+}
+
+/// What is still being written.
+#[derive(Debug)]
+pub(super) enum Writing {
+    Nothing,
+    /// Only these secret files, which concern only the job types that use them.
+    Secrets(BTreeSet<PathBuf>),
+    /// Something that may concern any job type.
+    Settings,
+}
+
+impl Files {
+    /// `read` are the stamps of the files that the daemon has started with. `hints` is notified when one may have
+    /// changed.
+    pub(super) fn new(sources: Sources, exposure: Exposure, read: Stamps, hints: &Arc<Notify>) -> Self {
+        let settling = Settling::new(sources.location.path().to_owned(), read);
+        Self { sources, exposure, watch: Watch::new(hints), settling }
+    }
+
+    /// Reads the files as they are, even if they are being written.
+    pub(super) fn read_now(&mut self) -> Saved {
+        let saved = self.sources.read(&self.exposure, &BTreeSet::new());
+        self.settling.record_read(saved.stamps.clone(), &BTreeSet::new());
+        saved
+    }
+
+    /// Reads the files if any have changed, and are closed and stable.
+    pub(super) fn poll(&mut self) -> Poll {
+        self.watch.renew(self.settling.seen().paths());
+        let stamps = self.settling.seen().renewed();
+        let verdict = self.settling.observe(stamps, &self.watch.open_files(), Instant::now());
+        let Verdict::Proceed { must_read, busy } = verdict else {
+            return Poll { saved: None, writing: Writing::Settings };
+        };
+
+        let mut saved = None;
+        if must_read {
+            // A file that has run out of time may never be closed.
+            self.watch.close_all_but(&busy);
+            let read = self.sources.read(&self.exposure, &busy);
+            if self.settling.was_disturbed(&read.stamps.renewed(), &busy, Instant::now()) {
+                return Poll { saved: None, writing: Writing::Settings };
+            }
+            self.settling.record_read(read.stamps.clone(), &busy);
+            self.watch.renew(read.stamps.paths());
+            saved = Some(read);
+        }
+        let writing = if self.settling.has_changes() { Writing::Secrets(busy) } else { Writing::Nothing };
+        Poll { saved, writing }
+    }
+}
