@@ -205,6 +205,8 @@ export interface components {
             pid: number;
             /** @description When it last reported its status. */
             seen_at: components["schemas"]["Instant"];
+            /** @description Why its saved settings aren't in effect. Empty if they all are. */
+            settings_problems: components["schemas"]["SettingsProblem"][];
             /**
              * Format: uint32
              * @description The number of attempts that it can run concurrently.
@@ -1005,8 +1007,8 @@ export interface components {
              */
             since: components["schemas"]["Instant"] | null;
             /**
-             * @description `compiling`, `serving`, `refused`, `broken`, `missing` or `external`. If no daemon is running: `present`,
-             *     `missing` or `external`.
+             * @description `compiling`, `serving`, `held`, `refused`, `broken`, `missing` or `external`. If no daemon is running:
+             *     `present`, `missing` or `external`.
              */
             state: string;
             /** @description The progress of the active version's trial; `null` if it isn't on trial. */
@@ -1110,7 +1112,7 @@ export interface components {
             changed_meanwhile: number;
             /**
              * Format: uint
-             * @description The number of jobs skipped because another unfinished job holds their unique key.
+             * @description The number of jobs skipped because another job holds their unique key.
              */
             key_taken: number;
             /**
@@ -1266,7 +1268,7 @@ export interface components {
         };
         /** @description The caller's identity and permissions. */
         Session: {
-            /** @description The daemon's current time. */
+            /** @description The current time, by the database's clock. */
             now: components["schemas"]["Instant"];
             /** @description Any of `read`, `enqueue`, `signal`, `work` and `operate`. */
             roles: string[];
@@ -1274,6 +1276,18 @@ export interface components {
             token: string | null;
             /** @description The job types that the roles apply to; `null` for all types. */
             types: string[] | null;
+        };
+        /** @description A reason why a daemon's saved settings aren't in effect. */
+        SettingsProblem: {
+            /** @description One line that describes the problem and its remedy. */
+            message: string;
+            /**
+             * @description What it takes to put them into effect: `fix` if they were rejected, `reload` if they aren't applied
+             *     automatically, or `restart`.
+             */
+            remedy: string;
+            /** @description The only job type that is affected; `null` if there is none. */
+            type: string | null;
         };
         /** @description A signal that a job has received. */
         Signal: {
@@ -1523,6 +1537,8 @@ export interface components {
             id: string;
             /** @description A human-readable explanation, including what to do about it. */
             message: string;
+            /** @description Why saved settings that may concern the job aren't in effect. Empty for a token that is limited to job types. */
+            notes: string[];
             /** @description A machine-readable code for the reason. */
             reason: string;
             /** @description The job's current state. */
@@ -1817,6 +1833,7 @@ export type Schedules = components['schemas']['Schedules'];
 export type Selection = components['schemas']['Selection'];
 export type SentSignal = components['schemas']['SentSignal'];
 export type Session = components['schemas']['Session'];
+export type SettingsProblem = components['schemas']['SettingsProblem'];
 export type Signal = components['schemas']['Signal'];
 export type Status = components['schemas']['Status'];
 export type Step = components['schemas']['Step'];
