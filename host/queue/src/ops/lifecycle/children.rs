@@ -2,7 +2,8 @@
 //!
 //! Each claim does a bounded amount of this work. The result depends only on stored state, so a crash loses nothing.
 
-use super::{acted_on, dependencies, holders};
+use super::dependencies::{self, NewDependency};
+use super::{acted_on, holders, successors};
 use crate::ops::locks;
 use crate::ops::query::job_row::timing;
 use crate::ops::set_aside::{self, not_set_aside};
@@ -50,7 +51,13 @@ const DROP_UNCHANGED: Sql = sql!(
 
 const ANY_CHANGED: Sql = sql!(r#"{postgres: SELECT 1 FROM "jobs__changed_parents" LIMIT 1}"#);
 
-const PARENT: Sql = sql!(r#"SELECT id, status, blocked FROM "jobs" WHERE seq = $1"#);
+const PARENT: Sql = sql!(
+    r#"
+    SELECT id, status, blocked,
+        completed_at IS NOT NULL
+            AND (SELECT seq FROM "jobs" WHERE next_key = job.unique_key AND type = job.type) IS NOT NULL AS owes_key
+    FROM "jobs" AS job WHERE seq = $1"#
+);
 
 const CHANGE_DONE: Sql = sql!(r#"DELETE FROM "jobs__changed_parents" WHERE parent = $1"#);
 
@@ -75,7 +82,7 @@ const UPDATE_STATES: Sql = sql!(
 const CHILDREN: Sql = sql!(
     r#"
     SELECT seq, status, cancelled_by, blocked, created_at, scheduled_at, start_by,
-        coalesce(unique_key, exclusive_schedule) IS NOT NULL AS is_exclusive,
+        coalesce(unique_key, exclusive_schedule) IS NOT NULL AS is_exclusive, next_key IS NOT NULL AS is_successor,
         EXISTS (SELECT 1 FROM "jobs__after" WHERE seq = job.seq AND state = 'waiting' {postgres: OFFSET 0}) AS is_waiting,
         EXISTS (SELECT 1 FROM "jobs__after" WHERE seq = job.seq AND state = 'broken' {postgres: OFFSET 0}) AS is_broken
     FROM "jobs" AS job WHERE seq = ANY ($1)"#
@@ -146,7 +153,8 @@ pub(crate) async fn update(tx: &dyn Tx) -> Result<Update> {
         };
         // Reviving a child may have to wait for a transaction that has taken the child's unique key, or has locked the
         // child's own children. A claim must never wait (I22), so the update is abandoned in that case.
-        if revives {
+        // The same goes for giving a successor its key.
+        if revives || parent.as_ref().is_some_and(|parent| parent.owes_key) {
             tx.unless_blocked(Box::pin(update)).await?;
         } else {
             update.await?;
@@ -170,11 +178,18 @@ struct Parent {
     id: Id,
     status: Status,
     is_blocked: bool,
+    /// Whether the parent has finished, and a successor still waits for its key.
+    owes_key: bool,
 }
 
 impl Parent {
     fn read(row: &dyn Row) -> Result<Self> {
-        Ok(Self { id: row.get("id")?, status: row.get("status")?, is_blocked: row.get("blocked")? })
+        Ok(Self {
+            id: row.get("id")?,
+            status: row.get("status")?,
+            is_blocked: row.get("blocked")?,
+            owes_key: row.get("owes_key")?,
+        })
     }
 }
 
@@ -243,6 +258,7 @@ struct Child {
     is_blocked: bool,
     /// Whether the child has a unique key or a non-overlapping schedule, which another job may have taken meanwhile.
     is_exclusive: bool,
+    is_successor: bool,
     timing: Timing,
 }
 
@@ -258,7 +274,7 @@ async fn reconcile(tx: &dyn Tx, jobs: &[JobRef], error: &str) -> Result<()> {
     let mut to_revive = Vec::new();
     let mut changed = Vec::new();
     for child in children {
-        let Child { job, consequence, was_blocked, is_blocked, timing, .. } = child;
+        let Child { job, consequence, was_blocked, mut is_blocked, timing, .. } = child;
         let mut is_revived = false;
         match consequence {
             Consequence::Cancel => cancelled.push(job),
@@ -278,6 +294,9 @@ async fn reconcile(tx: &dyn Tx, jobs: &[JobRef], error: &str) -> Result<()> {
         }
 
         let waits = consequence == Consequence::Nothing && child.status.is_waiting();
+        if child.is_successor && waits && !is_blocked {
+            is_blocked = must_wait_for_key(tx, job).await?;
+        }
         let is_released = !is_blocked && (is_revived || (waits && was_blocked));
         let new_timing = if is_released { timing.released(tx.now()) } else { timing };
         if is_blocked != was_blocked || new_timing != timing {
@@ -311,6 +330,14 @@ async fn take_key(tx: &dyn Tx, job: JobRef) -> Result<bool> {
     Ok(true)
 }
 
+/// Gives a successor the key that its holder hasn't passed on, because an application finished the holder with an
+/// `UPDATE`. If another job has taken the key since, makes the successor wait for that job instead, and returns `true`.
+async fn must_wait_for_key(tx: &dyn Tx, job: JobRef) -> Result<bool> {
+    let Some(held) = successors::take_key_unless_held(tx, job).await? else { return Ok(false) };
+    dependencies::add(tx, &[NewDependency { child: &held.successor, parent: &held.holder, any_end: true }]).await?;
+    Ok(true)
+}
+
 /// Cancels jobs that aren't running. The caller must have locked them.
 pub(super) async fn cancel(tx: &dyn Tx, jobs: &[JobRef], by: CancelledBy, error: &str) -> Result<()> {
     tx.execute_on(jobs.len(), CANCEL, &[&jobs, &by, &error]).await?;
@@ -326,6 +353,7 @@ fn read_child(row: &dyn Row) -> Result<Child> {
         was_blocked: row.get("blocked")?,
         is_blocked: row.get("is_waiting")?,
         is_exclusive: row.get("is_exclusive")?,
+        is_successor: row.get("is_successor")?,
         timing: timing(row)?,
     })
 }

@@ -1,7 +1,8 @@
 //! Successors: jobs that replace the holder of a [unique key](crate::policy::key) after that holder has started.
 //!
 //! A successor depends on the holder, and keeps its key in `next_key`, outside the unique index. The key moves to
-//! `unique_key` in the transaction that finishes the holder, or that cancels the successor.
+//! `unique_key` in the transaction that finishes the holder, or that cancels the successor. If an application has
+//! finished the holder with an `UPDATE`, the key moves when the successor is released.
 
 use crate::sql::{LocalFuture, Result, Row, Sql, Tx, column, sql};
 use crate::{Id, JobRef, Key};
@@ -30,6 +31,15 @@ const READY: Sql = sql!(
 const TAKE_KEY: Sql =
     sql!(r#"UPDATE "jobs" SET unique_key = next_key, next_key = NULL WHERE seq = $1 AND next_key IS NOT NULL"#);
 
+/// Finds the ids of the successor `$1` and of the unfinished job that holds its key.
+const HOLDER: Sql = sql!(
+    r#"
+    SELECT successor.id AS successor, holder.id AS holder
+    FROM "jobs" AS successor CROSS JOIN "jobs" AS holder {sqlite: INDEXED BY "jobs__key"}
+    WHERE successor.seq = $1 AND holder.type = successor.type AND holder.unique_key = successor.next_key
+      AND holder.unique_key IS NOT NULL AND holder.status IN ('pending', 'running', 'failed')"#
+);
+
 const END_HOLD: Sql = sql!(r#"UPDATE "jobs" SET unique_until = NULL WHERE seq = $1 AND status = 'completed'"#);
 
 /// Returns the job that waits to take over `key`.
@@ -51,6 +61,22 @@ pub(super) async fn pass_keys(tx: &dyn Tx, jobs: &[JobRef]) -> Result<()> {
     let ready = tx.all(READY, &[&jobs], read).await?;
     let pass = |(holder, successor)| Box::pin(pass_key(tx, holder, successor)) as LocalFuture<'_, _>;
     tx.pipeline(ready.into_iter().map(pass).collect()).await
+}
+
+/// A successor whose key another job holds.
+pub(super) struct Held {
+    pub(super) successor: Id,
+    pub(super) holder: Id,
+}
+
+/// Gives the locked `successor` its key, unless an unfinished job holds it.
+pub(super) async fn take_key_unless_held(tx: &dyn Tx, successor: JobRef) -> Result<Option<Held>> {
+    let read = |row: &dyn Row| Ok(Held { successor: row.get("successor")?, holder: row.get("holder")? });
+    let held = tx.first(HOLDER, &[&successor], read).await?;
+    if held.is_none() {
+        tx.execute_on(1, TAKE_KEY, &[&successor]).await?;
+    }
+    Ok(held)
 }
 
 async fn pass_key(tx: &dyn Tx, holder: JobRef, successor: JobRef) -> Result<()> {
