@@ -168,7 +168,10 @@ function commonTests(fixture) {
     await client.enqueue(key.type, 'successor', { key: key.key, replace: true })
     await assert.rejects(client.sendSignal(key, 'stop'), WrongState)
     await assert.rejects(async () => offline.sendSignal(key, 'stop', 1, { connection }), WrongState)
-    assert.equal((await offline.sendSignal(key, 'go', 1, { connection })).id, holder.id)
+    await transaction(async (connection) => {
+      assert.equal((await offline.sendSignal(key, 'go', 1, { connection })).id, holder.id)
+      await assert.rejects(async () => offline.sendSignal(key, 'go', 2, { connection }), WrongState)
+    })
   })
 
   test('a missing table is explained', async () => {

@@ -156,7 +156,11 @@ class SqliteTest(DaemonTest):
         for connection in (None, self.autocommit()):
             with self.assertRaisesRegex(WrongState, "neither is waiting for `stop`"):
                 self.client.send_signal(key, "stop", connection=connection)
-        self.assertEqual(self.client.send_signal(key, "go", connection=self.autocommit()).id, holder)
+        for name in self.libraries:
+            with self.subTest(name), connect(name, self.database) as db:
+                self.assertEqual(db.send_signal(key, "go").id, holder)
+                self.assertRaisesRegex(WrongState, "neither is waiting for `go`", db.send_signal, key, "go")
+                db.end("rollback")
 
     def test_a_missing_table_is_explained(self) -> None:
         for name in self.libraries:

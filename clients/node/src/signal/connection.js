@@ -24,7 +24,7 @@ const REFUSALS = /** @type {const} */ ([
 export function signalOnSqlite(database, { table }, { job, name, value }) {
   const jobs = `"${table}"`
   const signals = `"${table}__signals"`
-  const holder = holderOf(jobs, `"${table}__steps"`, ['?', '?', '?'])
+  const holder = holderOf(jobs, `"${table}__steps"`, signals, ['?', '?', '?', `${Date.now()}`])
   const run = () => {
     const id = typeof job === 'string' ? job : idOf(job, name, database.prepare(holder).all(name, job.type, job.key))
     const rows = database.prepare(insertOf(jobs, signals, ['?', '?', '?'])).all(id, name, value)
@@ -47,7 +47,7 @@ export async function signalOnPostgres(client, { schema, table }, { job, name, v
   const jobs = `"${schema}"."${table}"`
   const signals = `"${schema}"."${table}__signals"`
   const steps = `"${schema}"."${table}__steps"`
-  const holder = holderOf(jobs, steps, ['$1', '$2', '$3'])
+  const holder = holderOf(jobs, steps, signals, ['$1', '$2', '$3', 'statement_timestamp()'])
   try {
     const id =
       typeof job === 'string' ? job : idOf(job, name, (await client.query(holder, [name, job.type, job.key])).rows)
@@ -57,7 +57,8 @@ export async function signalOnPostgres(client, { schema, table }, { job, name, v
   } catch (error) {
     const grants =
       `SELECT (seq, id, type, status, unique_key, next_key) on ${jobs}, ` +
-      `SELECT (seq, name, waits_for, finished_at) on ${steps} and INSERT (seq, name, value) on ${signals}`
+      `SELECT (seq, name, waits_for, deadline, finished_at) on ${steps}, ` +
+      `and SELECT (seq, name) and INSERT (seq, name, value) on ${signals}`
     throw refusalOf(error, name) ?? explainPostgresError(error, jobs, grants)
   }
 }
@@ -84,12 +85,14 @@ async function insertOnPostgres(client, insert, name) {
 
 /**
  * Finds the holder of a key, and whether the signal could also be meant for the holder's successor.
- * @type {(jobs: string, steps: string, values: string[]) => string}
+ * @type {(jobs: string, steps: string, signals: string, values: string[]) => string}
  */
-const holderOf = (jobs, steps, [name, type, key]) =>
+const holderOf = (jobs, steps, signals, [name, type, key, now]) =>
   `SELECT id, EXISTS (SELECT 1 FROM ${jobs} WHERE type = job.type AND next_key = job.unique_key)
-      AND NOT EXISTS (SELECT 1 FROM ${steps}
-        WHERE seq = job.seq AND name = ${name} AND waits_for = 'signal' AND finished_at IS NULL) AS is_ambiguous
+      AND NOT EXISTS (SELECT 1 FROM ${steps} AS step
+        WHERE seq = job.seq AND name = ${name} AND waits_for = 'signal' AND finished_at IS NULL
+          AND (deadline IS NULL OR deadline > ${now})
+          AND NOT EXISTS (SELECT 1 FROM ${signals} WHERE seq = step.seq AND name = step.name)) AS is_ambiguous
     FROM ${jobs} AS job WHERE type = ${type} AND unique_key = ${key} AND ${UNFINISHED}`
 
 /** Returns no row for a duplicate. @type {(jobs: string, signals: string, values: string[]) => string} */

@@ -223,7 +223,9 @@ class Statements:
         sql = (
             f"SELECT id, EXISTS (SELECT 1 FROM {self._jobs} WHERE type = job.type AND next_key = job.unique_key)"
             f" AND NOT EXISTS (SELECT 1 FROM {self._steps}"
-            " WHERE seq = job.seq AND name = :name AND waits_for = 'signal' AND finished_at IS NULL)"
+            " WHERE seq = job.seq AND name = :name AND waits_for = 'signal' AND finished_at IS NULL"
+            f" AND (deadline IS NULL OR deadline > {self._time(self._now)})"
+            f" AND NOT EXISTS (SELECT 1 FROM {self._signals} WHERE seq = job.seq AND name = :name))"
             f" FROM {self._jobs} AS job WHERE {_SAME_KEY} AND {_UNFINISHED}"
         )
         rows = yield sql, {"type": type, "key": key, "name": signal.name}

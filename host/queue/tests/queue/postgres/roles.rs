@@ -143,7 +143,8 @@ async fn an_application_enqueues_but_neither_reads_payloads_nor_forges_state() {
     assert_eq!(
         app.columns("SELECT $column FROM $table").await.join(" "),
         "id next_key seq status type unique_key unique_until \
-         jobs__steps.finished_at jobs__steps.name jobs__steps.seq jobs__steps.waits_for"
+         jobs__signals.name jobs__signals.seq \
+         jobs__steps.deadline jobs__steps.finished_at jobs__steps.name jobs__steps.seq jobs__steps.waits_for"
     );
     assert_eq!(
         app.columns(INSERT).await.join(" "),
