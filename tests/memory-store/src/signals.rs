@@ -19,12 +19,6 @@ impl Table {
         let name = signal.name();
         let value = signal.value();
         let wait = row.steps.iter().find(|step| step.record.name == name && step.signal_deadline.is_some());
-        if let Recipient::Key(job_type, key) = recipient {
-            let has_successor = self.indexes.successor(job_type.as_str(), key.as_str()).is_some();
-            if is_signal_ambiguous(has_successor, wait.is_some_and(|step| step.value.is_none())) {
-                return Some((id.clone(), Delivery::Ambiguous));
-            }
-        }
         let inbox = Inbox {
             status: row.job.status,
             count: row.signals.len(),
@@ -33,6 +27,12 @@ impl Table {
                 step.value.is_some() || step.signal_deadline.flatten().is_some_and(|deadline| deadline <= now)
             }),
         };
+        if let Recipient::Key(job_type, key) = recipient {
+            let has_successor = self.indexes.successor(job_type.as_str(), key.as_str()).is_some();
+            if is_signal_ambiguous(has_successor, wait.is_some(), inbox) {
+                return Some((id.clone(), Delivery::Ambiguous));
+            }
+        }
         let id = id.clone();
         let delivery = inbox.accept();
         if delivery == Delivery::Delivered {

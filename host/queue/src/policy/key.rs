@@ -10,6 +10,7 @@
 //! Only a holder can be claimed, and a unique index allows one unfinished holder per key. Two jobs with one key can
 //! therefore never be leased at once, whichever program inserted them.
 
+use super::wait::Inbox;
 use crate::{Status, Timestamp};
 
 /// The reason that pruning reports for keeping completed jobs whose `unique_for` hasn't ended.
@@ -28,6 +29,10 @@ pub fn holds(status: Status, unique_until: Option<Timestamp>, now: Timestamp) ->
 
 /// Returns whether a signal by key must be refused, because it could be meant for the holder or for its successor.
 /// Guessing wrong would leave one of them waiting for a signal that its sender believes to be delivered.
-pub const fn is_signal_ambiguous(has_successor: bool, is_holder_waiting: bool) -> bool {
+///
+/// `has_begun_wait` and `inbox` describe the holder. Its wait is over as soon as the signal arrives or the deadline
+/// passes, even if it hasn't run since.
+pub const fn is_signal_ambiguous(has_successor: bool, has_begun_wait: bool, inbox: Inbox) -> bool {
+    let is_holder_waiting = has_begun_wait && !inbox.has_name && !inbox.is_closed;
     has_successor && !is_holder_waiting
 }

@@ -21,10 +21,9 @@ const INBOX: Sql = sql!(
                 AND (finished_at IS NOT NULL OR deadline <= $now)) AS is_closed"#
 );
 
-/// Returns a row if the job `$1` has begun to wait for the signal `$2`, and hasn't been given an outcome.
-const IS_WAITING: Sql = sql!(
-    r#"SELECT 1 FROM "jobs__steps" WHERE seq = $1 AND name = $2 AND waits_for = 'signal' AND finished_at IS NULL"#
-);
+/// Returns a row if the job `$1` has begun to wait for the signal `$2`.
+const HAS_BEGUN_WAIT: Sql =
+    sql!(r#"SELECT 1 FROM "jobs__steps" WHERE seq = $1 AND name = $2 AND waits_for = 'signal'"#);
 
 const INSERT: Sql =
     sql!(r#"INSERT INTO "jobs__signals" (seq, name, value, sent_at, sent_by) VALUES ($1, $2, $3::json, $now, $4)"#);
@@ -55,17 +54,18 @@ pub(crate) async fn send(tx: &dyn Tx, recipient: &Recipient, signal: &Signal) ->
     let Some(Target { job, status, .. }) = Target::by_id(tx, &id).await? else { return Ok(None) };
 
     let name = AnyText(signal.name());
-    if let Recipient::Key(job_type, key) = recipient {
-        let has_successor = successors::of_key(tx, job_type.as_str(), key.as_str()).await?.is_some();
-        if is_signal_ambiguous(has_successor, tx.exists(IS_WAITING, &[&job, &name]).await?) {
-            return Ok(Some((id, Delivery::Ambiguous)));
-        }
-    }
-
     let read = |row: &dyn Row| {
         Ok(Inbox { status, count: row.get("count")?, has_name: row.get("has_name")?, is_closed: row.get("is_closed")? })
     };
     let Some(inbox) = tx.first(INBOX, &[&job, &name], read).await? else { return Ok(None) };
+    if let Recipient::Key(job_type, key) = recipient {
+        let has_successor = successors::of_key(tx, job_type.as_str(), key.as_str()).await?.is_some();
+        let has_begun_wait = tx.exists(HAS_BEGUN_WAIT, &[&job, &name]).await?;
+        if is_signal_ambiguous(has_successor, has_begun_wait, inbox) {
+            return Ok(Some((id, Delivery::Ambiguous)));
+        }
+    }
+
     let delivery = inbox.accept();
     if delivery == Delivery::Delivered {
         tx.execute_on(1, INSERT, &[&job, &name, &signal.value(), &tx.author()]).await?;

@@ -90,8 +90,8 @@ impl Oracle {
         &mut self.known.get_mut(id).unwrap().waits
     }
 
-    pub(super) fn waits_for_signal(&self, id: &Id, name: &str) -> bool {
-        self.known[id].waits.is_open(name)
+    pub(super) fn waits_for_signal(&self, id: &Id, name: &str, now: Timestamp) -> bool {
+        self.known[id].waits.is_open(name, now)
     }
 
     pub(super) fn is_dependency(&self, parent: &Id, of: &Id) -> bool {

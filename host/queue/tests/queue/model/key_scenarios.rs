@@ -19,6 +19,7 @@ pub(super) fn replacements() -> BoxedStrategy<Vec<Operation>> {
     let signal = Operation::Signal { job: NEWEST, name: 0, route: Route::ByKey };
     let then = select(vec![
         vec![signal.clone()],
+        vec![signal.clone(), signal.clone()],
         vec![signal.clone(), CLAIM, signal],
         vec![Operation::Cancel(NEWEST), Operation::Enqueue(vec![keyed(false)]), CLAIM],
         vec![Operation::Cancel(NEWEST), Operation::Insert(vec![keyed(false)]), CLAIM],

@@ -75,8 +75,8 @@ impl Keys {
         self.holds.retain(|_, until| *until > now);
     }
 
-    /// Checks the reply to a signal that was sent to the key of the job `id`. `is_waiting` tells whether a job has
-    /// begun to wait for the signal. Returns whether the signal had to be refused.
+    /// Checks the reply to a signal that was sent to the key of the job `id`. `is_waiting` tells whether a job still
+    /// needs the signal to end a wait. Returns whether the signal had to be refused.
     pub(super) fn check_signal(
         &self,
         id: &Id,

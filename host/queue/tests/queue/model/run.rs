@@ -449,7 +449,7 @@ impl Run {
             (Route::ByKey, Some(key)) => {
                 let recipient = Recipient::Key(job_type(&job.job_type), Key::parse(key).unwrap());
                 let sent = self.store.signal(recipient, signal.clone()).await?;
-                let is_waiting = |id: &Id| self.oracle.waits_for_signal(id, signal.name());
+                let is_waiting = |id: &Id| self.oracle.waits_for_signal(id, signal.name(), now);
                 if self.oracle.keys.check_signal(&job.id, sent.as_ref(), self.oracle.jobs(), is_waiting)? {
                     self.note(&sent);
                     return Ok(Fact::Nothing);

@@ -102,9 +102,11 @@ impl Waits {
         self.record(job, name, expected, reply, None)
     }
 
-    /// Returns whether a wait for this signal has begun, and hasn't ended.
-    pub(super) fn is_open(&self, signal: &str) -> bool {
-        self.deadlines.contains_key(signal) && !self.has_ended(signal)
+    /// Returns whether a wait for this signal has begun, and its outcome isn't decided yet.
+    pub(super) fn is_open(&self, signal: &str, now: Timestamp) -> bool {
+        let is_decided =
+            self.has_ended(signal) || self.delivered.contains_key(signal) || self.is_past_deadline(signal, now);
+        self.deadlines.contains_key(signal) && !is_decided
     }
 
     pub(super) fn has_ended(&self, name: &str) -> bool {

@@ -45,12 +45,23 @@ async fn a_signal_by_key_goes_to_the_waiting_holder_or_is_refused() {
     queue.store.wait(signals::request(&holder, "go", None)).await.unwrap();
     queue.store.snooze(receipt(&holder), DAY).await.unwrap();
     assert_eq!(queue.signal_by_key().await, (holder.id.clone(), Delivery::Delivered));
+    assert_eq!(queue.signal_by_key().await, (holder.id.clone(), Delivery::Ambiguous), "the holder has its signal");
     let [woken] = &queue.claim(9).await[..] else { panic!("only the holder runs") };
     queue.store.wait(signals::request(woken, "go", None)).await.unwrap();
     assert_eq!(queue.signal_by_key().await, (holder.id, Delivery::Ambiguous));
 
     queue.store.complete(receipt(woken), String::new(), vec![]).await.unwrap();
     assert_eq!(queue.signal_by_key().await, (successor, Delivery::Delivered));
+}
+
+#[test]
+async fn a_signal_by_key_is_ambiguous_once_the_wait_of_the_holder_has_timed_out() {
+    let (queue, clock) = Queue::with_clock();
+    let (holder, _) = queue.replaced_while_running(keyed("k")).await;
+    signals::wait(&queue, &holder, Some(HOUR)).await;
+    queue.store.snooze(receipt(&holder), HOUR).await.unwrap();
+    clock.set(clock.now().after(HOUR));
+    assert_eq!(queue.signal_by_key().await, (holder.id, Delivery::Ambiguous));
 }
 
 #[test]
