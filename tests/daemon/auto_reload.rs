@@ -150,6 +150,18 @@ fn a_change_that_a_truncated_file_could_make_needs_a_request() {
 }
 
 #[test]
+fn a_misspelt_table_does_not_take_a_plugins_grants_away() {
+    let project = TestProject::new("[jobs.webhook]\nenv = { COLOUR = 'red' }\n");
+    project.plugin("webhook", "env");
+    let daemon = project.daemon();
+    project.await_plugin("webhook", "serving");
+    project.configure("[jobs.webhok]\nenv = { COLOUR = 'red' }\n");
+    project.await_settings_problem("a misspelling of [jobs.webhook]");
+    assert!(project.jobq(&["enqueue", "webhook", "{}", "--wait=5m"]).stdout.contains("red"));
+    daemon.stop();
+}
+
+#[test]
 fn a_token_that_was_removed_automatically_cannot_return_wider() {
     let other = token("").replace("ana", "bo").replace('1', "2");
     let project = TestProject::new(&(other.clone() + &token("types = ['a']")));

@@ -173,13 +173,14 @@ impl Daemon {
     }
 
     fn apply(&mut self, new: Settings) -> Applied {
+        let mut changes = self.settings.changes(&new);
         if new.server.tokens.is_empty() && !self.settings.server.tokens.is_empty() {
+            changes.push("authentication (now off)".to_owned());
             tracing::warn!("the last token was removed, so every local process now has full access to the HTTP API");
         }
         let concurrency = new.worker.concurrency.min(self.slots);
         self.pool.reconfigure(WorkerOptions { concurrency, keeps_schedules: self.is_one_off, ..new.worker.clone() });
 
-        let mut changes = self.settings.changes(&new);
         let mut certificate_error = None;
         match self.http.reconfigure(&new) {
             Ok(renewed) => changes.extend(renewed),

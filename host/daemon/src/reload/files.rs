@@ -34,7 +34,9 @@ pub(super) enum Writing {
     Nothing,
     /// Only these secret files, which concern only the job types that use them.
     Secrets(BTreeSet<PathBuf>),
-    /// Something that may concern any job type.
+    /// A secret file that is about to settle. The settings file may be about to change with it.
+    Briefly,
+    /// The settings file.
     Settings,
 }
 
@@ -59,12 +61,13 @@ impl Files {
         let stamps = self.settling.seen().renewed();
         let verdict = self.settling.observe(stamps, &self.watch.open_files(), Instant::now());
         let Verdict::Proceed { must_read, busy } = verdict else {
-            return Poll { saved: None, writing: Writing::Settings };
+            let writing = if self.settling.has_settings_file_changed() { Writing::Settings } else { Writing::Briefly };
+            return Poll { saved: None, writing };
         };
 
         let mut saved = None;
         if must_read {
-            // A file that has run out of time may never be closed.
+            // Treat a file as closed once the wait for its writer has timed out.
             self.watch.close_all_but(&busy);
             let read = self.sources.read(&self.exposure, &busy);
             if self.settling.was_disturbed(&read.stamps.renewed(), &busy, Instant::now()) {

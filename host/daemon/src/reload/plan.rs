@@ -7,7 +7,7 @@ use jobq_queue::{Remedy, SettingsProblem};
 use super::isolation::{self, LastGood, Sorted};
 use super::saved::Parsed;
 use super::weakening::weakenings;
-use crate::config::{Problem, Settings};
+use crate::config::{Problem, Settings, suggest};
 
 /// Why the settings were read.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -107,12 +107,29 @@ fn why_not_automatically(new: &Settings, last_good: LastGood<'_>, is_empty: bool
     if is_empty {
         return Some("the file is empty".to_owned());
     }
+    if let Some((name, typo)) = misspelt_type(new, last_good) {
+        return Some(format!(
+            "[jobs.{typo}] looks like a misspelling of [jobs.{name}], whose plugin would lose its settings"
+        ));
+    }
     let weakenings = weakenings(current, new, last_good.known_tokens);
     match &weakenings[..] {
         [] => None,
         [only] => Some(format!("the change {only}")),
         [first, others @ ..] => Some(format!("the change {first} (and {} more like it)", others.len())),
     }
+}
+
+/// Finds a served type whose table is replaced in `new` by one with a similar name. Returns both names.
+fn misspelt_type(new: &Settings, last_good: LastGood<'_>) -> Option<(String, String)> {
+    let current = last_good.settings;
+    let is_dropped = |name: &&String| current.names(name) && !new.names(name);
+    let mut dropped = last_good.served.iter().filter(is_dropped);
+    let added: Vec<&str> = new.plugins.types.keys().map(String::as_str).filter(|name| !current.names(name)).collect();
+    // Only a single new table is considered, because comparing many with many would take quadratic time.
+    let [typo] = added[..] else { return None };
+    let name = dropped.find(|name| suggest::closest(typo, [name.as_str()]).is_some())?;
+    Some((name.clone(), typo.to_owned()))
 }
 
 /// Returns the types that are held if a daemon keeps `current` instead of `saved`: those that differ, and those in

@@ -62,6 +62,10 @@ impl Settling {
         !self.changes.is_empty()
     }
 
+    pub(super) fn has_settings_file_changed(&self) -> bool {
+        self.changes.contains_key(&self.settings_file)
+    }
+
     /// Takes the current `stamps` of the files, and those that are `open` for writing.
     pub(super) fn observe(&mut self, stamps: Stamps, open: &BTreeSet<PathBuf>, now: Instant) -> Verdict {
         let mut changes = BTreeMap::new();

@@ -10,6 +10,7 @@ use jobq_sandbox::plugins::{Approval, Registry};
 use jobq_worker::Reloads;
 use parking_lot::Mutex;
 use tokio::sync::{Notify, mpsc, oneshot};
+use tokio_util::task::AbortOnDropHandle;
 
 use super::files::{Files, Writing};
 use super::isolation::{self, LastGood};
@@ -27,6 +28,10 @@ const CHECK_INTERVAL: Duration = Duration::from_secs(5);
 /// How long new plugins wait for their types' limits to reach the queue. If the database is down for longer, reloads
 /// must still go on.
 const LIMITS_TIMEOUT: Duration = Duration::from_secs(5);
+
+/// How long attempts wait for a settings file that is being saved, so that a job that is enqueued right after the save
+/// gets the new settings.
+const SAVE_PAUSE: Duration = Duration::from_secs(1);
 
 /// A request to the daemon to put settings into effect.
 pub(crate) struct Update {
@@ -81,6 +86,8 @@ pub(crate) struct Reloader {
     /// Why saved settings weren't accepted.
     rejections: Vec<SettingsProblem>,
     certificate_error: Option<String>,
+    /// Set while the settings file is being saved. The task keeps attempts from starting, for at most [`SAVE_PAUSE`].
+    save_pause: Option<AbortOnDropHandle<()>>,
     open_request: Option<Request>,
     finished_request: Option<Request>,
 }
@@ -102,6 +109,7 @@ impl Reloader {
             held: Held::Types(rejected),
             rejections: reports,
             certificate_error: None,
+            save_pause: None,
             open_request: None,
             finished_request: None,
         };
@@ -127,6 +135,7 @@ impl Reloader {
             }
             let approvals = self.approvals(candidates, &poll.writing);
             self.switch(approvals).await;
+            self.pause_starts_during_save(&poll.writing);
             self.finish_request();
             self.publish();
 
@@ -141,6 +150,20 @@ impl Reloader {
             }
             let number = *requested.borrow_and_update();
             self.begin_request(number).await;
+        }
+    }
+
+    fn pause_starts_during_save(&mut self, writing: &Writing) {
+        let is_saving = matches!(writing, Writing::Settings) && self.accepted.auto_reload;
+        if !is_saving {
+            self.save_pause = None;
+        } else if self.save_pause.is_none() {
+            // The pause has its own task, so that it ends even if the file system blocks this one.
+            let reloads = self.links.reloads.clone();
+            self.save_pause = Some(AbortOnDropHandle::new(tokio::spawn(async move {
+                let _no_starts = reloads.hold_starts().await;
+                tokio::time::sleep(SAVE_PAUSE).await;
+            })));
         }
     }
 
@@ -173,6 +196,9 @@ impl Reloader {
         };
         let plan = self.with_files(|files| admit_grants(plan, &mut files.exposure)).await;
         log_rejections(&plan);
+        if plan.reports.is_empty() && !self.rejections.is_empty() {
+            tracing::info!("the saved settings no longer have problems");
+        }
         self.held = plan.held;
         self.rejections = plan.reports;
 
@@ -210,7 +236,11 @@ impl Reloader {
 
         // No attempt may start with the old plugin and the new settings.
         let reloads = self.links.reloads.clone();
-        let _no_starts = if has_news && is_replacing_plugin { Some(reloads.hold_starts().await) } else { None };
+        let mut _no_starts = None;
+        if has_news && is_replacing_plugin {
+            self.save_pause = None;
+            _no_starts = Some(reloads.hold_starts().await);
+        }
         if has_news {
             self.apply().await;
         }
@@ -252,7 +282,7 @@ impl Reloader {
     fn approvals(&self, mut candidates: Vec<(String, [u8; 32])>, writing: &Writing) -> Vec<(String, Approval)> {
         match writing {
             Writing::Nothing => {}
-            Writing::Settings => candidates.clear(),
+            Writing::Briefly | Writing::Settings => candidates.clear(),
             Writing::Secrets(files) => {
                 let secrets = self.accepted.secrets.iter();
                 let busy = secrets.filter(|secret| secret.file().is_some_and(|file| files.contains(file)));

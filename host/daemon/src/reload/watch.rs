@@ -110,7 +110,7 @@ impl Events {
                 self.watched.insert(path, watched);
             } else {
                 _ = watcher.unwatch(&path);
-                // Whoever is still writing has a file that the path no longer refers to.
+                // The path no longer refers to the file that was being written.
                 self.writes.lock().remove(&path);
             }
         }

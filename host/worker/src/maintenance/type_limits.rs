@@ -31,7 +31,7 @@ async fn try_to_publish(
     previous: Option<&WorkerOptions>,
 ) -> Result<(), StoreError> {
     let mut changed = different(pool, options).await?;
-    // Having no table for a type says nothing about the limits that another daemon's table has set.
+    // Without a table for a type, keep the limits that another daemon may have set.
     let has_table = |options: &WorkerOptions, job_type: &JobType| options.job_types.by_type.contains_key(job_type);
     let is_own =
         |job_type: &JobType| has_table(options, job_type) || previous.is_some_and(|old| has_table(old, job_type));

@@ -95,7 +95,7 @@ impl Exposure {
         let earlier: HashSet<&Grant> = self.earlier_grants.iter().collect();
         let mut problems = Vec::new();
         for (grant, Conflict { message, help, other_type }) in conflicts {
-            // A grant that has been in effect isn't what has changed, so rejecting its type wouldn't end the conflict.
+            // A grant that is already in effect didn't cause the conflict, so reject the other type.
             let culprit = if earlier.contains(grant) { other_type.as_ref() } else { Some(&grant.job_type) };
             let scope = culprit.map_or(Scope::Daemon, |job_type| Scope::Type(job_type.to_string()));
             let problem = written.problem(&["jobs", grant.job_type.as_str(), "dirs"], message, "granted here", &help);

@@ -216,7 +216,7 @@ pub(super) async fn hand_over(tx: &dyn Tx, inserted: &[Inserted<'_>]) -> Result<
         inserted.iter().partition(|inserted| inserted.holder.how == Replacement::Supersede);
     let old = column(&heirs, |heir| heir.holder.job);
     let new = column(&heirs, |heir| heir.job);
-    // Children move first. If one superseded job waited for another, its successor then waits for the other's.
+    // Children move first. If one superseded job waited for another, its replacement then waits for the other's.
     tx.execute(INHERIT_CHILDREN, &[&old, &new]).await?;
     tx.execute(INHERIT_PARENTS, &[&old, &new]).await?;
     signals::inherit(tx, &old, &new).await?;
