@@ -148,11 +148,11 @@ class SqliteTest(DaemonTest):
         self.assertCountEqual(self.signals(kept), self.libraries)
 
     def test_a_signal_by_key_goes_to_a_replaced_job_only_if_that_waits_for_it(self) -> None:
-        holder = self.client.enqueue("work", key="k").id
+        holder = self.client.enqueue("work", key="replaced").id
         self.start(lambda job: job.wait_for_signal("go"))
         wait_until("the job waits", lambda: len(self.client.get(holder).raw["steps"]) == 1)
-        self.client.enqueue("work", key="k", replace=True)
-        key = JobKey("work", "k")
+        self.client.enqueue("work", key="replaced", replace=True)
+        key = JobKey("work", "replaced")
         for connection in (None, self.autocommit()):
             with self.assertRaisesRegex(WrongState, "neither is waiting for `stop`"):
                 self.client.send_signal(key, "stop", connection=connection)
