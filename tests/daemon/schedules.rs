@@ -154,6 +154,24 @@ fn a_daemon_leaves_the_schedules_of_others_alone() {
 }
 
 #[test]
+fn a_slot_that_is_due_soon_survives_another_daemon_starting_first() {
+    let project = TestProject::new("[schedules.hourly]\ntype = 'echo'\nevery = '1h'\n");
+    project.plugin("echo", "echo");
+    assert_eq!(project.jobq(&["run", "--drain"]).code, 0);
+    let soon = project.instant(jiff::Timestamp::now().as_millisecond() + 1_800_000);
+    project.execute(&format!("UPDATE jobs__schedules SET next_at = {soon}"));
+
+    project.configure("[schedules.other]\ntype = 'echo'\nevery = '1h'\n");
+    let mut other = project.daemon();
+    other.await_line("configured schedules added: other");
+    assert_eq!(
+        project.count(&format!("SELECT count(*) FROM jobs__schedules WHERE name = 'hourly' AND next_at = {soon}")),
+        1
+    );
+    other.stop();
+}
+
+#[test]
 fn a_missed_slot_survives_another_daemon_starting_first() {
     let settings = "[schedules.yearly]\ntype = 'echo'\ncron = '0 0 1 1 *'\n";
     let project = TestProject::new(settings);

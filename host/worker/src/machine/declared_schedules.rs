@@ -11,6 +11,10 @@ use jobq_queue::{Daemon, Schedule, ScheduleSpec, Timestamp};
 /// overdue for this long, that is no longer a reason to keep it.
 const GRACE: Duration = Duration::from_secs(7 * 24 * 3600);
 
+/// A schedule that is due within this time is kept like an overdue one, because its daemon may return too late to
+/// recreate it for that occurrence.
+const SOON: Duration = Duration::from_secs(3600);
+
 /// Returns whether a daemon enqueues the jobs of `schedule`. `settings` lists the daemon's configured schedules. If it
 /// is `None`, the daemon enqueues the jobs of every schedule. A schedule that was added through SQL is served by every
 /// daemon.
@@ -27,15 +31,16 @@ pub(crate) fn is_any_missing(queue: &[Schedule], settings: &[ScheduleSpec]) -> b
 ///
 /// A schedule is kept if one of the `others`, the other daemons, is running and declares it.
 ///
-/// A paused or overdue schedule is kept too, because it may belong to a daemon that is restarting. This second rule
-/// doesn't apply to a schedule in `before`, this daemon's previous settings, because such a schedule was removed from
-/// the settings on purpose.
+/// A schedule that is paused, overdue or due soon is kept too, because it may belong to a daemon that is restarting.
+/// This second rule doesn't apply to a schedule in `before`, this daemon's previous settings, because such a schedule
+/// was removed from the settings on purpose.
 pub(crate) fn to_keep(queue: &[Schedule], before: &[ScheduleSpec], others: &[Daemon], now: Timestamp) -> Vec<String> {
     let running = || others.iter().filter(|daemon| now.since(daemon.seen_at) < Daemon::SILENT);
-    let is_overdue = |schedule: &Schedule| schedule.next_at.is_some_and(|at| at <= now && now.since(at) < GRACE);
+    let is_near =
+        |schedule: &Schedule| schedule.next_at.is_some_and(|at| at.since(now) < SOON && now.since(at) < GRACE);
     let is_kept = |schedule: &&Schedule| {
         let is_declared_elsewhere = running().any(|daemon| daemon.schedules.contains(&schedule.spec.name));
-        let has_state = schedule.paused_at.is_some() || is_overdue(schedule);
+        let has_state = schedule.paused_at.is_some() || is_near(schedule);
         is_declared_elsewhere || (has_state && !declares(before, schedule))
     };
     queue.iter().filter(is_kept).map(|schedule| schedule.spec.name.clone()).collect()

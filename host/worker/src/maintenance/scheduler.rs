@@ -75,8 +75,7 @@ async fn synchronise(
             if keep.contains(name) && !others.iter().any(|daemon| daemon.schedules.contains(name)) {
                 tracing::warn!(
                     "schedule `{name}` enqueues nothing, because no running daemon defines it; it is kept in case its \
-                     daemon \
-                     returns. To remove it, delete its row from the schedules table"
+                     daemon returns. To remove it, delete its row from the schedules table"
                 );
             }
         }
