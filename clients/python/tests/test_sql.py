@@ -287,7 +287,12 @@ class PostgresTest(SqliteTest):
             admin.execute("GRANT SELECT (seq) ON jobq.jobs TO app; GRANT INSERT ON jobq.jobs__after TO app")
             child = db.enqueue("other", after=[first.id])
             db.end("commit")
-            admin.execute("GRANT INSERT (seq, name, value) ON jobq.jobs__signals TO app")
+            admin.execute("""
+                GRANT SELECT (seq, next_key) ON jobq.jobs TO app;
+                GRANT SELECT (seq, name, waits_for, deadline, finished_at) ON jobq.jobs__steps TO app;
+                GRANT SELECT (seq, name) ON jobq.jobs__signals TO app;
+                GRANT INSERT (seq, name, value) ON jobq.jobs__signals TO app;
+            """)
             self.assertEqual([db.send_signal(JobKey("other", "role"), "go").duplicate for _ in range(2)], [False, True])
         self.assertEqual((second.id, self.client.get(child.id).raw["waiting"]), (first.id, "blocked"))
 
