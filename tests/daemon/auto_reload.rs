@@ -150,6 +150,18 @@ fn a_change_that_a_truncated_file_could_make_needs_a_request() {
 }
 
 #[test]
+fn an_empty_file_is_not_applied_automatically() {
+    let project = TestProject::new(&colour("red"));
+    project.plugin("a", "env");
+    let daemon = project.daemon();
+    run(&project);
+    fs::write(project.path("jobq.toml"), "").unwrap();
+    project.await_settings_problem("the file is empty");
+    assert!(run(&project).contains("red"));
+    daemon.stop();
+}
+
+#[test]
 fn a_misspelt_table_does_not_take_a_plugins_grants_away() {
     let project = TestProject::new("[jobs.webhook]\nenv = { COLOUR = 'red' }\n");
     project.plugin("webhook", "env");
