@@ -18,7 +18,7 @@ use tokio_postgres::Client;
 use super::external::connect;
 use super::{options, options_at, sharing, url};
 use crate::store::signals::wait;
-use crate::store::{DAY, Queue, claim, job, keyed, line, policies, receipt};
+use crate::store::{Queue, claim, job, keyed, line, policies, receipt};
 
 /// Returns a queue, and an application's connection that has the queue's schema as its search path.
 pub(super) async fn with_application() -> (Queue, Client) {
@@ -242,13 +242,19 @@ async fn a_locked_parent_delays_only_its_children() {
 #[test]
 async fn a_holder_that_completes_during_an_enqueue_keeps_its_key() {
     let (queue, application) = with_application().await;
-    let holder = queue.add(NewJob { unique_for: Some(DAY), ..keyed("k") }).await;
-    // The trigger completes the key's holder between two statements of the enqueue, as another daemon could.
-    let complete = "CREATE FUNCTION complete() RETURNS trigger LANGUAGE plpgsql SET search_path FROM CURRENT
-            AS $$ BEGIN UPDATE jobs SET status = 'completed', completed_at = now(); RETURN new; END $$;
-        CREATE TRIGGER complete BEFORE INSERT ON jobs FOR EACH ROW EXECUTE FUNCTION complete()";
-    application.batch_execute(complete).await.unwrap();
-    assert_eq!(queue.store.enqueue(vec![keyed("k")]).await.unwrap(), [Enqueued::Duplicate(holder)]);
+    // The key is free when the enqueue looks it up. The trigger adds a completed holder before the insert, as other
+    // daemons could by enqueueing and running a job.
+    let add_holder = "CREATE FUNCTION add_holder() RETURNS trigger LANGUAGE plpgsql SET search_path FROM CURRENT AS $$
+        BEGIN
+            INSERT INTO jobs (id, type, status, completed_at, unique_key, unique_until)
+            VALUES ('holder', new.type, 'completed', now(), new.unique_key, now() + interval '1 day');
+            RETURN new;
+        END $$;
+        CREATE TRIGGER add_holder BEFORE INSERT ON jobs FOR EACH ROW WHEN (new.id <> 'holder')
+        EXECUTE FUNCTION add_holder()";
+    application.batch_execute(add_holder).await.unwrap();
+    let enqueued = queue.store.enqueue(vec![keyed("k")]).await.unwrap();
+    assert_eq!(enqueued, [Enqueued::Duplicate(Id::parse("holder").unwrap())]);
     assert_eq!(queue.all().await.len(), 1);
 }
 
