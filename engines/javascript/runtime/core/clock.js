@@ -1,20 +1,19 @@
-// The monotonic clock, and `performance`.
+// The monotonic clock.
 
-import { now as nanoseconds } from 'wasi:clocks/monotonic-clock@0.2.12'
+import { io } from '#native'
+import { hasHost } from './effects.js'
 
 let origin
 
-const start = () => (origin ??= { monotonic: nanoseconds(), wall: Date.now() })
+const read = (effect) => (hasHost(effect) ? io.now() : Date.now())
+
+const start = (effect) => (origin ??= { monotonic: read(effect), wall: Date.now() })
 
 /** Milliseconds since the attempt first read this clock. */
-export function now() {
-  const { monotonic } = start()
-  return Number(nanoseconds() - monotonic) / 1e6
+export function now(effect = 'reads the clock') {
+  const { monotonic } = start(effect)
+  return read(effect) - monotonic
 }
 
-export const performance = {
-  now,
-  get timeOrigin() {
-    return start().wall
-  },
-}
+/** When the attempt first read this clock, in milliseconds since the Unix epoch. */
+export const timeOrigin = () => start('reads the clock').wall

@@ -4,8 +4,7 @@
 import { currentContext, runInContext } from './async-context.js'
 import { now } from './clock.js'
 import { waitForIo, watchers } from './io.js'
-import { reportError, runCallback, runMicrotasks, uncaught } from './microtasks.js'
-import { unhandledRejections } from './promise.js'
+import { reportError, runCallback, runMicrotasks, uncaught, unhandledRejections } from './microtasks.js'
 import { immediates, timers } from './timers.js'
 
 /** The number of calls of `finishOtherWork` on the stack. */
@@ -31,7 +30,7 @@ export function runEventLoop() {
 export function finishOtherWork(isBusy) {
   const shouldContinue = () => isAlive() && (hasIo() || hasImmediates() || isBusy(timers.filter(hasRef)))
   nesting++
-  runInContext(currentContext, () => {
+  runInContext(currentContext(), () => {
     checkpoint()
     while (shouldContinue()) turn(shouldContinue)
   })
@@ -53,6 +52,11 @@ function turn(shouldContinue) {
     dispatch(watcher)
   }
 
+  runImmediates()
+}
+
+/** Runs the immediates that are scheduled now. */
+export function runImmediates() {
   for (const immediate of [...immediates]) {
     if (immediates.delete(immediate)) dispatch(immediate)
   }
@@ -64,7 +68,8 @@ function dispatch({ callback, context }) {
   checkpoint()
 }
 
-function checkpoint() {
+/** Runs the microtasks, and fails the attempt if they leave a rejection unhandled. */
+export function checkpoint() {
   runMicrotasks()
   // Code that is blocked by a nested loop may still attach a handler.
   if (unhandledRejections.size > 0 && nesting === 0) reportUnhandledRejection()

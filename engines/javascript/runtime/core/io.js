@@ -1,23 +1,25 @@
-// Waits for WASI resources to become ready.
+// Waits for the resources of src/native/io.rs to become ready.
 
-import { subscribeDuration } from 'wasi:clocks/monotonic-clock@0.2.12'
-import { poll } from 'wasi:io/poll@0.2.12'
+import { io } from '#native'
+import { currentContext } from './async-context.js'
 
 /** The watchers whose resource isn't ready yet. */
 export const watchers = new Set()
 
-/** Calls `callback` once, when `resource` is ready. Cancel it before dropping the resource. */
+/** Calls `callback` once, when `resource` is ready. Cancel it before closing the resource. */
 export class Watcher {
+  context = currentContext()
+
   /** @param {() => boolean} hasRef whether the attempt must wait for it */
   constructor(resource, callback, hasRef = () => true) {
-    this.pollable = resource.subscribe()
+    this.resource = resource
     this.callback = callback
     this.hasRef = hasRef
     watchers.add(this)
   }
 
   cancel() {
-    if (watchers.delete(this)) this.pollable[Symbol.dispose]()
+    watchers.delete(this)
   }
 }
 
@@ -25,9 +27,6 @@ export class Watcher {
 export function waitForIo(timeout) {
   if (timeout <= 0 && watchers.size === 0) return []
   const waiting = [...watchers]
-  const pollables = waiting.map(({ pollable }) => pollable)
-  const deadline = timeout === Infinity ? undefined : subscribeDuration(BigInt(Math.ceil(Math.max(timeout, 0) * 1e6)))
-  const ready = poll(deadline === undefined ? pollables : [...pollables, deadline])
-  deadline?.[Symbol.dispose]()
-  return ready.filter((index) => index < waiting.length).map((index) => waiting[index])
+  const resources = waiting.map(({ resource }) => resource)
+  return io.wait(resources, Math.max(timeout, 0)).map((index) => waiting[index])
 }

@@ -1,38 +1,29 @@
-// The queues of `process.nextTick` and of microtasks, and the errors that nothing catches.
+// The queue of `process.nextTick`, the job queue of QuickJS, and the errors that nothing catches.
 
+import { interpreter } from '#native'
 import { currentContext, enterContext } from './async-context.js'
 
-/** A first-in, first-out queue of callbacks with their async contexts. */
-class TaskQueue {
-  first
-  last
+const { hasJobs, runJob } = interpreter
 
-  push(callback, context) {
-    const task = { callback, context, next: undefined }
-    if (this.first === undefined) this.first = task
-    else this.last.next = task
-    this.last = task
-  }
-
-  drain() {
-    while (this.first !== undefined && uncaught === undefined) {
-      const { callback, context, next } = this.first
-      this.first = next
-      if (next === undefined) this.last = undefined
-      runCallback(callback, context)
-    }
-  }
-}
-
-const ticks = new TaskQueue()
-export const microtasks = new TaskQueue()
+/** The callbacks of `nextTick` with their async contexts, as a linked list. */
+let firstTick
+let lastTick
 
 /** The first error that nothing has caught, as `{ error, context }`. No more callbacks run once it is set. */
 export let uncaught
 
+/** For each rejected promise without a handler, `{ reason, context }`. */
+export const unhandledRejections = new Map()
+
+/** QuickJS calls this when a promise without a handler is rejected, and again if it gets one. */
+export function trackRejection(promise, reason, isHandled) {
+  if (isHandled) unhandledRejections.delete(promise)
+  else unhandledRejections.set(promise, { reason, context: currentContext() })
+}
+
 /** Fails the attempt with `error`, whatever the calling code does next. */
 export function reportError(error) {
-  uncaught ??= { error, context: currentContext }
+  uncaught ??= { error, context: currentContext() }
 }
 
 /** Throws `error`, and fails the attempt even if it is caught. */
@@ -56,24 +47,44 @@ export function runCallback(callback, context) {
   }
 }
 
+export const hasMicrotasks = () => firstTick !== undefined || hasJobs()
+
 /** Runs both queues until they are empty, ticks first, as Node does after each callback. */
 export function runMicrotasks() {
-  while ((ticks.first !== undefined || microtasks.first !== undefined) && uncaught === undefined) {
-    ticks.drain()
-    microtasks.drain()
+  while (hasMicrotasks() && uncaught === undefined) {
+    runTicks()
+    runJobs()
   }
 }
 
-export function queueMicrotask(callback) {
-  microtasks.push(checkCallback(callback), currentContext)
+function runTicks() {
+  while (firstTick !== undefined && uncaught === undefined) {
+    const { callback, context, next } = firstTick
+    firstTick = next
+    if (next === undefined) lastTick = undefined
+    runCallback(callback, context)
+  }
+}
+
+/** Runs promise reactions and the callbacks of `queueMicrotask`. */
+export function runJobs() {
+  try {
+    while (uncaught === undefined && runJob());
+  } catch (error) {
+    reportError(error)
+  }
 }
 
 export function nextTick(callback, ...args) {
   checkCallback(callback)
-  ticks.push(() => callback(...args), currentContext)
+  const tick = { callback: () => callback(...args), context: currentContext(), next: undefined }
+  if (firstTick === undefined) firstTick = tick
+  else lastTick.next = tick
+  lastTick = tick
 }
 
 export function checkCallback(callback) {
-  if (typeof callback !== 'function') throw new TypeError(`the callback must be a function, not ${typeof callback}`)
-  return callback
+  if (typeof callback === 'function') return
+  const error = new TypeError(`the callback must be a function, not ${typeof callback}`)
+  throw Object.assign(error, { code: 'ERR_INVALID_ARG_TYPE' })
 }

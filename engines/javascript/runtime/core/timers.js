@@ -19,7 +19,7 @@ let lastId = 0
 
 class Handle {
   #hasRef = true
-  context = currentContext
+  context = currentContext()
 
   constructor(callback, args) {
     checkCallback(callback)
@@ -60,7 +60,7 @@ class Timeout extends Handle {
   refresh() {
     if (this.#isCleared) return this
     this.#unschedule()
-    this.due = now() + this.#delay
+    this.due = now('sets a timer') + this.#delay
     timers.splice(indexAfter(this.due), 0, this)
     return this
   }
@@ -82,6 +82,10 @@ class Timeout extends Handle {
   #unschedule() {
     if (this.due !== undefined) timers.splice(timers.lastIndexOf(this, indexAfter(this.due) - 1), 1)
     this.due = undefined
+  }
+
+  [Symbol.dispose]() {
+    this.close()
   }
 
   [Symbol.toPrimitive]() {
@@ -115,4 +119,11 @@ export function setImmediate(callback, ...args) {
 
 export function clearImmediate(immediate) {
   immediates.delete(immediate)
+}
+
+// `util.promisify` looks for these.
+for (const schedule of [setTimeout, setImmediate]) {
+  const name = schedule === setTimeout ? 'setTimeout' : 'setImmediate'
+  const get = () => require('../node/timers-promises.js')[name]
+  Object.defineProperty(schedule, Symbol.for('nodejs.util.promisify.custom'), { get })
 }

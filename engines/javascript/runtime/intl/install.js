@@ -1,26 +1,33 @@
 // Makes everything that depends on a locale either correct or an error. QuickJS ignores the locale and the options, and
 // the polyfills fall back to another locale when they lack data.
 
-import { failAttempt } from '../runtime/microtasks.js'
-import { checkTimeZone } from '../runtime/time-zone.js'
-import { Collator } from './collator.js'
+import './intl-object.js'
+import './polyfills.js'
+import { failAttempt } from '../core/microtasks.js'
+import { Collator, localeCompare } from './collator.js'
 import { requestedLocale } from './locale.js'
+import { Segmenter } from './segmenter.js'
+import { checkTimeZone } from './time-zone.js'
 
 const FORMATTERS = ['ListFormat', 'NumberFormat', 'PluralRules', 'RelativeTimeFormat']
-const UNSUPPORTED = ['DisplayNames', 'DurationFormat', 'Segmenter']
+const UNSUPPORTED = ['DisplayNames', 'DurationFormat']
 
 /** The languages with their own rules for upper and lower case. */
 const SPECIAL_CASING = /^(az|el|lt|tr)\b/i
 
-/** @param {string[]} available the tags that have data, in lower case; none if the polyfills aren't included */
-export function installIntl(available) {
-  const intl = (globalThis.Intl ??= {})
-  const guard = (target) => guarded(target, (locales, options) => checkLocale(available, locales, options))
+/** The tags that have data, in lower case. A bundle adds those of `jobq.locales`. */
+const available = ['en', 'en-us', 'en-latn-us']
+
+Object.defineProperty(globalThis, Symbol.for('jobq.addLocales'), { value: (tags) => available.push(...tags) })
+
+install(Intl)
+
+function install(intl) {
+  const guard = (target) => guarded(target, checkLocale)
   const guardDates = (target) => guard(guarded(target, (_, options) => options?.timeZone ?? checkTimeZone()))
 
-  intl.DateTimeFormat = guardDates(intl.DateTimeFormat ?? function () {})
-  for (const name of FORMATTERS) intl[name] = guard(intl[name] ?? function () {})
-  for (const name of ['Locale', 'getCanonicalLocales']) intl[name] ??= guard(function () {})
+  intl.DateTimeFormat = guardDates(intl.DateTimeFormat)
+  for (const name of FORMATTERS) intl[name] = guard(intl[name])
   for (const name of UNSUPPORTED) {
     intl[name] = guarded(
       function () {},
@@ -30,6 +37,7 @@ export function installIntl(available) {
     )
   }
   intl.Collator = guarded(Collator, () => {})
+  intl.Segmenter = Segmenter
 
   for (const name of ['toLocaleString', 'toLocaleDateString', 'toLocaleTimeString']) {
     define(Date.prototype, name, guardDates(Date.prototype[name]))
@@ -44,9 +52,7 @@ export function installIntl(available) {
       return Array.from(this, (item) => item?.toLocaleString(locales, options)).join()
     })
   }
-  define(String.prototype, 'localeCompare', function (other, locales, options) {
-    return new Collator(locales, options).compare(this, other)
-  })
+  define(String.prototype, 'localeCompare', localeCompare)
   for (const name of ['toLocaleLowerCase', 'toLocaleUpperCase']) {
     define(String.prototype, name, guarded(String.prototype[name], checkCasing))
   }
@@ -70,13 +76,12 @@ function guarded(target, check) {
   })
 }
 
-function checkLocale(available, locales, options) {
+function checkLocale(locales, options) {
   const tag = requestedLocale(locales)
   const [base] = tag.split(/-[a-z]-/i, 1)
   if (!available.includes(base.toLowerCase())) {
-    fail(
-      `Intl and toLocaleString have no data for ${base}: list it in package.json as "jobq": { "locales": ["${base}"] }`,
-    )
+    const remedy = `list it in package.json as "jobq": { "locales": ["${base}"] }, and bundle with \`jobq plugin build\``
+    fail(`Intl and toLocaleString have no data for ${base}: ${remedy}`)
   }
   const calendar = options?.calendar ?? /-ca-([a-z0-9]+)/i.exec(tag)?.[1] ?? 'gregory'
   if (calendar !== 'gregory' && calendar !== 'iso8601') fail(`the calendar ${calendar} is not available in a handler`)

@@ -1,6 +1,6 @@
 // `node:async_hooks`: the parts that carry a context.
 
-import { currentContext, enterContext, runInContext } from '../runtime/async-context.js'
+import { currentContext, enterContext, runInContext } from '../core/async-context.js'
 
 export class AsyncLocalStorage {
   static bind(callback) {
@@ -12,11 +12,11 @@ export class AsyncLocalStorage {
   }
 
   getStore() {
-    return currentContext?.get(this)
+    return currentContext()?.get(this)
   }
 
   run(store, callback, ...args) {
-    return runInContext(new Map(currentContext).set(this, store), () => callback(...args))
+    return runInContext(new Map(currentContext()).set(this, store), () => callback(...args))
   }
 
   exit(callback, ...args) {
@@ -24,12 +24,16 @@ export class AsyncLocalStorage {
   }
 
   enterWith(store) {
-    enterContext(new Map(currentContext).set(this, store))
+    enterContext(new Map(currentContext()).set(this, store))
+  }
+
+  disable() {
+    this.enterWith(undefined)
   }
 }
 
 export class AsyncResource {
-  #context = currentContext
+  #context = currentContext()
 
   static bind(callback) {
     return new AsyncResource().bind(callback)
@@ -44,5 +48,10 @@ export class AsyncResource {
 
   runInAsyncScope(callback, receiver, ...args) {
     return runInContext(this.#context, () => callback.apply(receiver, args))
+  }
+
+  /** There are no hooks to tell. */
+  emitDestroy() {
+    return this
   }
 }

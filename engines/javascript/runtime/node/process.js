@@ -1,12 +1,13 @@
-// `process`. It has no `versions.node`, so libraries choose their code for web runtimes.
+// `process`.
 
-import { getEnvironment } from 'wasi:cli/environment@0.2.12'
-import EventEmitter from 'events/events.js'
-import { now } from '../runtime/clock.js'
-import { console } from '../runtime/console.js'
-import { failAttempt, nextTick } from '../runtime/microtasks.js'
+import EventEmitter from 'node:events'
+import { now } from '../core/clock.js'
+import { failAttempt, nextTick } from '../core/microtasks.js'
+import { environment } from './environment.js'
+import { writeLog, writeOutput } from './output.js'
 
-let env
+/** The version that the modules of wasm-rquickjs follow. Libraries use it to choose their code. */
+const NODE_VERSION = '22.14.0'
 
 const nanoseconds = () => BigInt(Math.round(now() * 1e6))
 
@@ -19,37 +20,56 @@ function exit(code = 0) {
   failAttempt(new Error(`process.exit(${code}) was called: return from the handler or throw instead`))
 }
 
-/** Each write becomes one line of the log. */
-const output = (log) => ({
-  write(text, ...rest) {
-    log(String(text).replace(/\n$/, ''))
-    if (typeof rest.at(-1) === 'function') nextTick(rest.at(-1))
-    return true
-  },
-})
+function emitWarning(warning, options) {
+  const type = (typeof options === 'string' ? options : options?.type) ?? 'Warning'
+  writeLog('warn', warning instanceof Error ? String(warning) : `${type}: ${warning}`)
+}
+
+/** Defines a stream on first use, because `node:stream` itself needs `process`. */
+function defineOutput(name, fd) {
+  let stream
+  function write(bytes, _, callback) {
+    writeOutput(fd, bytes)
+    callback()
+  }
+  function get() {
+    const { Writable } = require('node:stream')
+    return (stream ??= Object.assign(new Writable({ write }), { fd, _isStdio: true }))
+  }
+  Object.defineProperty(process, name, { get, enumerable: true, configurable: true })
+}
 
 export const process = Object.assign(new EventEmitter(), {
+  [Symbol.toStringTag]: 'process',
   arch: 'wasm32',
-  argv: [],
+  argv: ['jobq'],
+  argv0: 'jobq',
+  config: { variables: {} },
   cwd: () => '/',
-  emitWarning: (warning) => console.warn(warning),
+  emitWarning,
+  env: environment,
+  execArgv: [],
+  execPath: 'jobq',
   exit,
   exitCode: undefined,
+  features: {},
   hrtime: Object.assign(hrtime, { bigint: nanoseconds }),
   nextTick,
-  platform: 'wasi',
-  stderr: output(console.warn),
-  stdout: output(console.info),
+  pid: 1,
+  platform: 'linux',
+  release: { name: 'node' },
+  title: 'jobq',
+  umask: () => 0o022,
   uptime: () => now() / 1000,
-  version: '',
-  versions: {},
+  version: `v${NODE_VERSION}`,
+  versions: { node: NODE_VERSION },
 })
 
-Object.defineProperty(process, 'env', {
-  enumerable: true,
-  get: () => (env ??= Object.fromEntries(getEnvironment())),
-  set: (value) => void (env = value),
-})
+defineOutput('stdout', 1)
+defineOutput('stderr', 2)
+
+export default process
+export { environment as env, nextTick }
 
 /** Whether a listener was ever added to `process`. Checking this is cheaper than emitting an event that has none. */
 export let hasListeners = false

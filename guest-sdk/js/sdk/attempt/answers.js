@@ -50,24 +50,13 @@ export function thrownAnswer(thrown) {
   return retry(text)
 }
 
-/** An answer as the bindings expect it: 64-bit integers are BigInts. */
-export function toJobError({ tag, val }) {
-  if (tag === 'snooze') return { tag, val: BigInt(val) }
-  return { tag, val: tag === 'retry-after' ? { ...val, afterMs: BigInt(val.afterMs) } : val }
-}
-
-/** Parses a payload. Throws a fatal answer unless it is a JSON object. */
+/** Parses a payload. Throws a fatal answer unless it is JSON. */
 export function parsePayload(json) {
-  let value
   try {
-    value = parseJson(json)
+    return parseJson(json)
   } catch (error) {
     throw fatal(`bad payload: ${error.message}`)
   }
-  if (value === null || typeof value !== 'object' || Array.isArray(value)) {
-    throw fatal('bad payload: it is not an object')
-  }
-  return value
 }
 
 /**

@@ -2,11 +2,18 @@
 
 import { fatal } from './answers.js'
 import { enqueue } from './enqueue.js'
-import { fileFunctions } from './files.js'
 import { format } from './inspect.js'
 
+/** What earlier versions had, and what to use instead. */
+const REMOVED = {
+  http: 'use `await fetch(url, options)`, and `ensureOk(response)` instead of `orThrow()`',
+  readDir: 'use `readdirSync` from `node:fs`',
+  readFile: 'use `readFileSync` from `node:fs`',
+  writeFile: 'use `writeFileSync` from `node:fs`',
+}
+
 /** The functions of a log. `write` is that of wit/handler.wit. */
-export function logger(write) {
+function logger(write) {
   const at =
     (level) =>
     (...values) =>
@@ -15,8 +22,8 @@ export function logger(write) {
 }
 
 /**
- * Creates the context of an attempt from the imports of wit/js.wit and its `Steps`. In WebAssembly this
- * happens once, at build time, and `startContext` adds the job.
+ * Creates the context of an attempt from the imports of wit/handler.wit and its `Steps`. In the engine this
+ * happens once, when it is built, and `startContext` adds the job.
  */
 export function createContext(host, steps) {
   const context = {
@@ -29,7 +36,6 @@ export function createContext(host, steps) {
     isCancelled: () => host.isCancelled(),
     progress: (percent, message = '') => host.progress(percentage(percent), format([message])),
     enqueue: (type, payload, options) => enqueue(host, steps.owner(), type, payload, options),
-    ...fileFunctions(host.getDirectories),
     ...steps.functions,
     stepKey: (name) => `${context.jobId}:${name}`,
   }
@@ -44,13 +50,14 @@ export function createContext(host, steps) {
   })) {
     Object.defineProperty(context, name, { get, enumerable: true })
   }
-  return Object.defineProperty(context, 'http', {
-    get() {
-      throw fatal(
-        '`ctx.http` was removed: use `await fetch(url, options)`, and `ensureOk(response)` instead of `orThrow()`',
-      )
-    },
-  })
+  for (const [name, remedy] of Object.entries(REMOVED)) {
+    Object.defineProperty(context, name, {
+      get() {
+        throw fatal(`\`ctx.${name}\` was removed: ${remedy}`)
+      },
+    })
+  }
+  return context
 }
 
 /** Gives a context its job: the record of wit/handler.wit. */

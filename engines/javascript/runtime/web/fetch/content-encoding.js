@@ -1,6 +1,7 @@
 // Decodes compressed responses.
 
-import { Decompress } from 'fflate'
+import { pipeline, Readable } from 'node:stream'
+import { createBrotliDecompress, createInflateRaw, createUnzip } from 'node:zlib'
 import { requestError, terminated } from './errors.js'
 
 /** Deflate expands its input at most 1,032 times, so slices of this size bound the memory of one step. */
@@ -22,26 +23,31 @@ export const decodeContent = (request, stream, codings) =>
   codings.reduce((encoded, coding) => ReadableStream.from(decompress(request, encoded, coding)), stream)
 
 async function* decompress(request, encoded, coding) {
-  if (coding === 'br') {
-    await encoded.cancel()
-    throw terminated(requestError(request, 'invalid', 'brotli is not supported: remove `br` from Accept-Encoding'))
+  const chunks = slices(encoded)
+  const first = await chunks.next()
+  if (first.done) return
+
+  const decompressor = createDecompressor(coding, first.value)
+  decompressor.write(first.value)
+  // The loop below gets the errors of both streams.
+  pipeline(Readable.from(chunks), decompressor, () => {})
+  try {
+    for await (const chunk of decompressor) yield new Uint8Array(chunk.buffer, chunk.byteOffset, chunk.length)
+  } catch (error) {
+    if (!/^(Z_|ERR_)/.test(error.code)) throw error
+    throw terminated(requestError(request, 'broken', `the ${coding} encoding is invalid: ${error.message}`))
   }
-  const output = []
-  const decompressor = new Decompress((chunk) => chunk.length > 0 && output.push(chunk))
-  const push = (bytes, isLast) => {
-    try {
-      decompressor.push(bytes, isLast)
-    } catch (error) {
-      throw terminated(requestError(request, 'broken', `the ${coding} encoding is invalid: ${error.message}`))
-    }
-    return output.splice(0)
+}
+
+function createDecompressor(coding, firstBytes) {
+  if (coding === 'br') return createBrotliDecompress()
+  // Some servers send `deflate` without its zlib header, whose compression method is 8.
+  const isRaw = coding === 'deflate' && (firstBytes[0] & 0x0f) !== 8
+  return isRaw ? createInflateRaw() : createUnzip()
+}
+
+async function* slices(stream) {
+  for await (const chunk of stream) {
+    for (let offset = 0; offset < chunk.length; offset += SLICE) yield chunk.subarray(offset, offset + SLICE)
   }
-  let isEmpty = true
-  for await (const chunk of encoded) {
-    isEmpty = false
-    for (let offset = 0; offset < chunk.length; offset += SLICE) {
-      yield* push(chunk.subarray(offset, offset + SLICE), false)
-    }
-  }
-  if (!isEmpty) yield* push(new Uint8Array(), true)
 }

@@ -1,7 +1,7 @@
 // Reads a response body from wasi:http.
 
-import { httpErrorCode } from 'wasi:http/types@0.2.12'
-import { Watcher } from '../../runtime/io.js'
+import { io } from '#native'
+import { Watcher } from '../../core/io.js'
 import { isCongested } from './connection-slots.js'
 
 /**
@@ -9,11 +9,10 @@ import { isCongested } from './connection-slots.js'
  */
 const READ_AHEAD = 256 << 10
 
-const CHUNK = 256n << 10n
+const CHUNK = 256 << 10
 
 /** A response body, offered as `readable`. */
 export class Download {
-  #body
   #stream
   #watcher
   #controller
@@ -24,9 +23,8 @@ export class Download {
   #onEnd
 
   /** @param onEnd called once the handles are no longer needed, with the `error-code` if reading failed */
-  constructor(incomingBody, onEnd) {
-    this.#body = incomingBody
-    this.#stream = incomingBody.stream()
+  constructor(stream, onEnd) {
+    this.#stream = stream
     this.#onEnd = onEnd
     const source = {
       start: (controller) => void (this.#controller = controller),
@@ -61,20 +59,19 @@ export class Download {
   /** Drops the handles. */
   close() {
     this.#watcher?.cancel()
-    this.#stream?.[Symbol.dispose]()
-    this.#body?.[Symbol.dispose]()
-    this.#stream = this.#body = undefined
+    io.close(this.#stream)
+    this.#stream = undefined
   }
 
   #read() {
     this.#watcher = undefined
     try {
-      const chunk = this.#stream.read(CHUNK)
+      const chunk = io.read(this.#stream, CHUNK)
       if (chunk.length > 0) this.#buffered.push(chunk)
       this.#bufferedBytes += chunk.length
     } catch (error) {
       if (error.payload === undefined) throw error
-      if (error.payload.tag !== 'closed') return this.#onEnd(takeErrorCode(error.payload.val))
+      if (error.payload.tag !== 'closed') return this.#onEnd(error.payload)
       this.#isComplete = true
       this.#onEnd()
     }
@@ -94,10 +91,4 @@ export class Download {
       this.#controller.close()
     }
   }
-}
-
-function takeErrorCode(ioError) {
-  const code = httpErrorCode(ioError) ?? { tag: 'connection-terminated' }
-  ioError[Symbol.dispose]()
-  return code
 }

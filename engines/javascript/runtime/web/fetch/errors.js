@@ -1,37 +1,40 @@
 // Turns the error codes of wasi:http into errors that name the origin and the remedy.
 
-import { HttpError } from '../../attempt/http-error.js'
+import { HttpError } from '#sdk/attempt/http-error.js'
 
 /** The `kind` and the explanation of each error code, and the `code` that Node has for it. */
 const ERROR_CODES = {
-  'HTTP-request-denied': [
+  HttpRequestDenied: [
     'denied',
     'denied: add the origin to `http` under `[jobs.TYPE]` in jobq.toml. An attempt is also limited to 1,000 requests',
   ],
-  'destination-IP-prohibited': [
+  DestinationIpProhibited: [
     'denied',
     'denied: the address is private; add it to `http` under `[jobs.TYPE]` in jobq.toml',
   ],
-  'HTTP-request-URI-invalid': ['invalid', 'the URL is invalid'],
-  'HTTP-request-method-invalid': ['invalid', 'the method is invalid'],
-  'HTTP-request-header-section-size': ['invalid', 'the headers exceed 64 KiB or 200 lines'],
-  'HTTP-request-body-size': ['too-large', 'the request body differs from its Content-Length or exceeds 256 MiB'],
-  'HTTP-response-body-size': [
+  HttpRequestUriInvalid: ['invalid', 'the URL is invalid'],
+  HttpRequestMethodInvalid: ['invalid', 'the method is invalid'],
+  HttpRequestHeaderSectionSize: ['invalid', 'the headers exceed 64 KiB or 200 lines'],
+  HttpRequestBodySize: ['too-large', 'the request body differs from its Content-Length or exceeds 256 MiB'],
+  HttpResponseBodySize: [
     'too-large',
     'the response is too large: raise `max_response` under `[jobs.TYPE]` in jobq.toml',
   ],
-  'DNS-error': ['connect', 'the name could not be resolved', 'ENOTFOUND'],
-  'DNS-timeout': ['connect', 'resolving the name timed out', 'EAI_AGAIN'],
-  'connection-refused': ['connect', 'the connection was refused', 'ECONNREFUSED'],
-  'connection-timeout': ['connect', 'connecting timed out', 'ETIMEDOUT'],
-  'destination-unavailable': ['connect', 'the host is unreachable', 'EHOSTUNREACH'],
-  'destination-IP-unroutable': ['connect', 'the network is unreachable', 'ENETUNREACH'],
-  'connection-read-timeout': ['timed-out', 'the server did not respond in time', 'ETIMEDOUT'],
-  'TLS-certificate-error': ['tls', "the server's certificate is not trusted; the attempt's log has the reason"],
-  'TLS-protocol-error': ['tls', 'the TLS handshake failed'],
-  'HTTP-response-incomplete': ['broken', 'the connection closed before the response was complete', 'ECONNRESET'],
-  'connection-terminated': ['broken', 'the connection broke', 'ECONNRESET'],
-  'HTTP-protocol-error': ['broken', 'the response is malformed'],
+  DnsError: ['connect', 'the name could not be resolved', 'ENOTFOUND'],
+  DnsTimeout: ['connect', 'resolving the name timed out', 'EAI_AGAIN'],
+  ConnectionRefused: ['connect', 'the connection was refused', 'ECONNREFUSED'],
+  ConnectionTimeout: ['connect', 'connecting timed out', 'ETIMEDOUT'],
+  DestinationUnavailable: ['connect', 'the host is unreachable', 'EHOSTUNREACH'],
+  DestinationIpUnroutable: ['connect', 'the network is unreachable', 'ENETUNREACH'],
+  ConnectionReadTimeout: ['timed-out', 'the server did not respond in time', 'ETIMEDOUT'],
+  TlsCertificateError: ['tls', "the server's certificate is not trusted; the attempt's log has the reason"],
+  TlsProtocolError: ['tls', 'the TLS handshake failed'],
+  HttpResponseIncomplete: ['broken', 'the connection closed before the response was complete', 'ECONNRESET'],
+  ConnectionTerminated: ['broken', 'the connection broke', 'ECONNRESET'],
+  HttpProtocolError: ['broken', 'the response is malformed'],
+  // These two come from src/native/ instead of wasi:http.
+  failed: ['broken', 'the connection broke', 'ECONNRESET'],
+  invalid: ['invalid', 'the URL or a header is too long or has an invalid character'],
 }
 
 /** An HttpError about a request. */

@@ -1,11 +1,10 @@
 // One request and its response over wasi:http, without redirects or decoding.
 
-import { handle } from 'wasi:http/outgoing-handler@0.2.12'
-import { Fields, OutgoingRequest } from 'wasi:http/types@0.2.12'
-import { Watcher } from '../../runtime/io.js'
+import { http, io } from '#native'
+import { Watcher } from '../../core/io.js'
 import { acquireSlot, releaseSlot } from './connection-slots.js'
 import { Download } from './download.js'
-import { fetchFailed, hostError, requestError, terminated } from './errors.js'
+import { fetchFailed, hostError, terminated } from './errors.js'
 import { Upload } from './upload.js'
 
 /** The host sets these headers itself, and refuses a request that has them. */
@@ -22,8 +21,8 @@ const CONNECTION_HEADERS = new Set([
 ])
 
 /**
- * Sends `{ method, url, headers, body, signal }`. Resolves to `{ status, headers, stream }` when the head of the
- * response has arrived.
+ * Sends `{ method, url, headers, body, signal }`, to `path` if it has one. Resolves to `{ status, headers, stream }`
+ * when the head of the response has arrived.
  */
 export const exchange = (request) =>
   new Promise((resolve, reject) => acquireSlot(new Exchange(request, resolve, reject)))
@@ -48,9 +47,9 @@ class Exchange {
 
   start() {
     try {
-      const outgoing = outgoingRequest(this.#request)
-      if (this.#request.body !== null) this.#upload = new Upload(outgoing.body())
-      this.#future = handle(outgoing, null)
+      const [future, body] = send(this.#request)
+      this.#future = future
+      if (body !== undefined) this.#upload = new Upload(body)
     } catch (error) {
       return this.#refused(error)
     }
@@ -63,24 +62,23 @@ class Exchange {
   }
 
   #refused(error) {
-    if (error.payload?.tag !== 'connection-limit-reached') return this.#fail(fetchFailed(this.#explain(error)))
+    if (error.payload?.tag !== 'ConnectionLimitReached') return this.#fail(fetchFailed(this.#explain(error)))
     // The host frees the connection of an aborted request a moment after its handles are dropped.
-    this.#upload?.cancel()
     this.#retry = setTimeout(() => this.start(), 1)
   }
 
   #receiveHead() {
-    const { tag, val } = this.#future.get().val
-    if (tag === 'err') return this.#fail(fetchFailed(hostError(this.#request, val)))
-    const fields = val.headers()
-    const headers = fields.entries().map(([name, value]) => [name, atob(value.toBase64())])
-    const status = val.status()
-    this.#download = new Download(val.consume(), (errorCode) => {
+    let head
+    try {
+      head = http.receive(this.#future)
+    } catch (error) {
+      return this.#fail(fetchFailed(this.#explain(error)))
+    }
+    const [status, headers, body] = head
+    this.#download = new Download(body, (errorCode) => {
       if (errorCode === undefined) this.#close()
       else this.#fail(terminated(hostError(this.#request, errorCode)))
     })
-    fields[Symbol.dispose]()
-    val[Symbol.dispose]()
     this.#download.resume()
     this.#resolve({ status, headers, stream: this.#download.readable })
   }
@@ -102,27 +100,12 @@ class Exchange {
     this.#retry?.close()
     this.#watcher?.cancel()
     this.#download?.close()
-    this.#future?.[Symbol.dispose]()
-    this.#future = undefined
+    io.close(this.#future)
     releaseSlot(this)
   }
 }
 
-function outgoingRequest(request) {
-  const { method, url, headers } = request
+function send({ method, url, path = url.pathname + url.search, headers, body }) {
   const entries = [...headers].filter(([name]) => !CONNECTION_HEADERS.has(name))
-  let outgoing
-  try {
-    outgoing = new OutgoingRequest(
-      Fields.fromList(entries.map(([name, value]) => [name, Uint8Array.fromBase64(btoa(value))])),
-    )
-    outgoing.setMethod({ tag: 'other', val: method })
-    outgoing.setScheme({ tag: url.protocol === 'https:' ? 'HTTPS' : 'HTTP' })
-    outgoing.setAuthority(url.host)
-    outgoing.setPathWithQuery(url.pathname + url.search)
-    return outgoing
-  } catch {
-    outgoing?.[Symbol.dispose]()
-    throw requestError(request, 'invalid', 'the URL or a header is too long or has an invalid character')
-  }
+  return http.send(method, [url.protocol === 'https:', url.host, path], entries, body !== null)
 }

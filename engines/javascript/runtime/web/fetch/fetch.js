@@ -1,8 +1,9 @@
 // `fetch`: default headers, redirects and decoding on top of single exchanges.
 
 import STATUS_TEXTS from '#status-codes'
-import { requestMethods } from '../../attempt/http-error.js'
-import { throwIfFailed } from '../../runtime/microtasks.js'
+import { requestMethods } from '#sdk/attempt/http-error.js'
+import { requireHost } from '../../core/effects.js'
+import { throwIfFailed } from '../../core/microtasks.js'
 import { Body } from './body.js'
 import { contentCodings, decodeContent } from './content-encoding.js'
 import { fetchFailed, requestError } from './errors.js'
@@ -14,13 +15,13 @@ import { createResponse, NULL_BODY_STATUSES, REDIRECT_STATUSES } from './respons
 
 const MAX_REDIRECTS = 20
 
-// Compression isn't requested, because decompressing in an interpreter takes longer than the transfer saves.
-const DEFAULT_HEADERS = { accept: '*/*', 'accept-encoding': 'identity', 'user-agent': 'jobq' }
+const DEFAULT_HEADERS = { accept: '*/*', 'accept-encoding': 'gzip, deflate', 'user-agent': 'jobq' }
 
 const BODY_HEADERS = ['content-encoding', 'content-language', 'content-length', 'content-location', 'content-type']
 const CREDENTIAL_HEADERS = ['authorization', 'cookie']
 
 export async function fetch(input, init) {
+  requireHost('uses the network')
   throwIfFailed()
   const original = new Request(input, init)
   let request = firstRequest(original)

@@ -1,18 +1,16 @@
 // Writes a request body to wasi:http.
 
-import { OutgoingBody } from 'wasi:http/types@0.2.12'
-import { Watcher } from '../../runtime/io.js'
+import { http, io } from '#native'
+import { Watcher } from '../../core/io.js'
 
 /** A request body on its way. It only pulls from its source as fast as the connection accepts it. */
 export class Upload {
-  #body
   #stream
   #watcher
   #wake
 
-  constructor(outgoingBody) {
-    this.#body = outgoingBody
-    this.#stream = outgoingBody.write()
+  constructor(stream) {
+    this.#stream = stream
   }
 
   /** Sends the chunks. Rejects if the source fails. If the connection does, the response tells why. */
@@ -22,7 +20,7 @@ export class Upload {
         await this.#write(typeof chunk === 'string' ? new TextEncoder().encode(chunk) : chunk)
         if (this.#stream === undefined) return
       }
-      this.#finish()
+      if (this.#stream !== undefined) http.finishBody(this.#stream)
     } finally {
       this.cancel()
     }
@@ -31,9 +29,8 @@ export class Upload {
   /** Drops the handles. Unless the body is complete, the server sees it end early. */
   cancel() {
     this.#watcher?.cancel()
-    this.#stream?.[Symbol.dispose]()
-    this.#body?.[Symbol.dispose]()
-    this.#stream = this.#body = undefined
+    io.close(this.#stream)
+    this.#stream = undefined
     this.#wake?.()
   }
 
@@ -48,12 +45,9 @@ export class Upload {
 
   #tryWrite(bytes) {
     try {
-      const part = bytes.subarray(0, Number(this.#stream.checkWrite()))
-      if (part.length > 0) this.#stream.write(part)
-      return part.length
+      return io.write(this.#stream, bytes)
     } catch (error) {
       if (error.payload === undefined) throw error
-      error.payload.val?.[Symbol.dispose]()
       this.cancel()
       return 0
     }
@@ -64,12 +58,5 @@ export class Upload {
       this.#wake = resolve
       this.#watcher = new Watcher(this.#stream, resolve)
     })
-  }
-
-  #finish() {
-    const body = this.#body
-    this.#body = undefined
-    this.cancel()
-    if (body !== undefined) OutgoingBody.finish(body, null)
   }
 }

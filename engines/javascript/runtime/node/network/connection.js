@@ -1,0 +1,121 @@
+// One TCP connection over wasi:sockets. A `net.Socket` owns it, until a `tls.TLSSocket` takes it over.
+
+import { io, sockets } from '#native'
+import { Watcher } from '../../core/io.js'
+import { throwIfFailed } from '../../core/microtasks.js'
+import { socketError } from './errors.js'
+
+const CHUNK = 64 << 10
+
+const NOTHING = new Uint8Array()
+
+export class Connection {
+  /** Whether the attempt waits for data from the peer. It always waits for a connection attempt or a write. */
+  hasRef = true
+  localAddress
+  localPort
+  #socket
+  #input
+  #output
+  #reading
+  #writing
+
+  constructor(address, port) {
+    this.address = address
+    this.port = port
+  }
+
+  /** Calls back with an error, or with nothing once connected. */
+  open(callback) {
+    const attempt = (step) => {
+      try {
+        step()
+        return true
+      } catch (error) {
+        this.close()
+        callback(Object.assign(this.#explain(error, 'connect'), { address: this.address, port: this.port }))
+        return false
+      }
+    }
+    const finish = () => {
+      ;[this.#input, this.#output, this.localAddress, this.localPort] = sockets.finishConnect(this.#socket)
+    }
+    if (attempt(() => (this.#socket = sockets.startConnect(this.address, this.port)))) {
+      this.#writing = new Watcher(this.#socket, () => attempt(finish) && callback())
+    }
+  }
+
+  /** Calls back with an error, or with the next bytes, which are null at the end. It replaces a pending read. */
+  read(callback) {
+    this.stopReading()
+    const onReady = () => {
+      let bytes
+      try {
+        bytes = io.read(this.#input, CHUNK)
+      } catch (error) {
+        return error.payload?.tag === 'closed' ? callback(undefined, null) : callback(this.#explain(error, 'read'))
+      }
+      if (bytes.length === 0) this.read(callback)
+      else callback(undefined, bytes)
+    }
+    this.#reading = new Watcher(this.#input, onReady, () => this.hasRef)
+  }
+
+  stopReading() {
+    this.#reading?.cancel()
+  }
+
+  /** Calls back with an error, or with nothing once the host has passed all bytes to the operating system. */
+  write(bytes, callback) {
+    throwIfFailed()
+    let rest = bytes
+    try {
+      for (let written = -1; written !== 0 && rest.length > 0; rest = rest.subarray(written)) {
+        written = io.write(this.#output, rest)
+      }
+    } catch (error) {
+      return callback(this.#explain(error, 'write'))
+    }
+    this.#writing = new Watcher(this.#output, () => (rest.length > 0 ? this.write(rest, callback) : this.#sent(callback)))
+  }
+
+  #sent(callback) {
+    try {
+      // Writing nothing reports the failure of the previous write.
+      io.write(this.#output, NOTHING)
+    } catch (error) {
+      return callback(this.#explain(error, 'write'))
+    }
+    callback()
+  }
+
+  stopSending() {
+    try {
+      sockets.stopSending(this.#socket)
+    } catch (error) {
+      // As in Node, it doesn't matter if the peer has already closed the connection.
+      if (error.payload === undefined) throw error
+    }
+  }
+
+  setKeepAlive(isEnabled, idleMs) {
+    sockets.setKeepAlive(this.#socket, isEnabled, idleMs)
+  }
+
+  /** Blocks until the handshake has ended. Throws the host's `tls-error`. */
+  startTls(serverName, trustedRoots) {
+    sockets.startTls(this.#socket, serverName, trustedRoots)
+  }
+
+  close() {
+    this.#reading?.cancel()
+    this.#writing?.cancel()
+    io.close(this.#input)
+    io.close(this.#output)
+    io.close(this.#socket)
+  }
+
+  #explain(error, syscall) {
+    return socketError(error, syscall, `${this.address}:${this.port}`)
+  }
+}

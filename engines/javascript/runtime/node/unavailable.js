@@ -1,0 +1,28 @@
+// Stand-ins for the parts of Node that the engine lacks. They can be imported, and throw when they are used.
+
+const REMEDIES = [
+  [/^(child_process|cluster|worker_threads)\b/, 'the sandbox has no processes or threads'],
+  [/^http2\b/, 'use fetch'],
+  [/^readline\b/, "split the text at '\\n' instead"],
+  [/\.(createServer|Server)$/, "the sandbox can't accept connections"],
+]
+
+/** The message for a module such as `vm`, or a member such as `net.createServer`. */
+export function unavailable(name) {
+  const remedy = REMEDIES.find(([pattern]) => pattern.test(name))?.[1] ?? 'use a pure JavaScript package'
+  return `node:${name} is not available in a handler: ${remedy}, or run this job in an external worker`
+}
+
+export function placeholder(name) {
+  function refuse() {
+    throw Object.assign(new Error(unavailable(name)), { code: 'ERR_FEATURE_UNAVAILABLE_ON_PLATFORM' })
+  }
+  // A class can extend it and `promisify` can wrap it, as libraries do when they load. Its members are placeholders
+  // too.
+  return new Proxy(refuse, {
+    get(target, key) {
+      if (key === Symbol.toPrimitive) return refuse
+      return typeof key === 'symbol' || key === 'then' || key in target ? target[key] : placeholder(`${name}.${key}`)
+    },
+  })
+}

@@ -1,0 +1,63 @@
+// Stack traces that show the script's source files, and none of the runtime's frames.
+
+import { interpreter } from '#native'
+
+/** The most frames that QuickJS collects. */
+const MAX_FRAMES = 64
+
+/** The frames that the host shows for a timeout. */
+const REPORTED_FRAMES = 10
+
+const NativeError = Error
+
+let scriptName
+
+export function useScript(fileName) {
+  scriptName = fileName
+}
+
+/** An `Error.prepareStackTrace` that writes stacks as Node does: the error, then positions such as `hello.ts:12`. */
+export function prepareStackTrace(error, sites) {
+  return [NativeError.prototype.toString.call(error), ...formatFrames(sites)].join('\n')
+}
+
+/** The frames of the running code, one on each line. */
+export function currentFrames() {
+  return formatFrames(currentSites()).slice(0, REPORTED_FRAMES).join('\n')
+}
+
+/** Returns the `file:line` of the running code, and the line and column of the outermost call that led there. */
+export function currentPlace() {
+  const sites = currentSites().filter(isInScript)
+  const place = sites.map(locate).find((found) => found !== undefined)
+  if (place === undefined) return undefined
+  const outermost = sites.at(-1)
+  return [place, outermost.getLineNumber(), outermost.getColumnNumber()]
+}
+
+const isInScript = (site) => site.getFileName() === scriptName
+
+const locate = (site) => interpreter.locate(site.getLineNumber(), site.getColumnNumber())
+
+function formatFrames(sites) {
+  const frames = []
+  for (const site of sites) {
+    const place = isInScript(site) ? locate(site) : undefined
+    if (place !== undefined) frames.push(`    at ${site.getFunctionName() || '<anonymous>'} (${place})`)
+  }
+  return frames
+}
+
+function currentSites() {
+  const { prepareStackTrace: prepare, stackTraceLimit } = NativeError
+  NativeError.prepareStackTrace = (_, sites) => sites
+  NativeError.stackTraceLimit = MAX_FRAMES
+  try {
+    // There is no stack while QuickJS is building another one.
+    const { stack } = new NativeError()
+    return Array.isArray(stack) ? stack : []
+  } finally {
+    NativeError.prepareStackTrace = prepare
+    NativeError.stackTraceLimit = stackTraceLimit
+  }
+}

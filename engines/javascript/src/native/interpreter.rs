@@ -1,0 +1,80 @@
+//! The job queue, the async context and the modules of QuickJS, and the state of loading a script.
+
+use rquickjs::qjs;
+
+// patches/quickjs/1-async-context.patch adds these.
+unsafe extern "C" {
+    fn JS_GetAsyncContext(runtime: *mut qjs::JSRuntime) -> qjs::JSValue;
+    fn JS_SetAsyncContext(runtime: *mut qjs::JSRuntime, value: qjs::JSValue);
+}
+
+#[rquickjs::module(rename_vars = "camelCase")]
+pub(super) mod functions {
+    use rquickjs::{Ctx, Error, Module, Object, Result, Value, qjs};
+
+    use crate::script::phase::{self, Phase};
+    use crate::{runtime, script};
+
+    /// Runs the next promise reaction or microtask. Returns false if there is none.
+    #[rquickjs::function]
+    pub fn run_job(ctx: Ctx<'_>) -> Result<bool> {
+        let mut job_context = std::ptr::null_mut();
+        // SAFETY: the runtime is valid, and QuickJS only writes to the pointer.
+        match unsafe { qjs::JS_ExecutePendingJob(runtime::raw(&ctx), &raw mut job_context) } {
+            ..0 => Err(Error::Exception),
+            ran => Ok(ran > 0),
+        }
+    }
+
+    #[rquickjs::function]
+    pub fn has_jobs(ctx: Ctx<'_>) -> bool {
+        // SAFETY: the runtime is valid.
+        unsafe { qjs::JS_IsJobPending(runtime::raw(&ctx)) }
+    }
+
+    #[rquickjs::function]
+    pub fn get_async_context(ctx: Ctx<'_>) -> Value<'_> {
+        // SAFETY: the function returns a new reference, which the `Value` takes over.
+        unsafe { Value::from_raw(ctx.clone(), super::JS_GetAsyncContext(runtime::raw(&ctx))) }
+    }
+
+    #[rquickjs::function]
+    pub fn set_async_context(ctx: Ctx<'_>, value: Value<'_>) {
+        // SAFETY: the function takes over the new reference.
+        unsafe {
+            let reference = qjs::JS_DupValue(ctx.as_raw().as_ptr(), value.as_raw());
+            super::JS_SetAsyncContext(runtime::raw(&ctx), reference);
+        }
+    }
+
+    /// Declares and runs a module whose code finds `exports` in `import.meta`.
+    #[rquickjs::function]
+    pub fn define_module<'js>(ctx: Ctx<'js>, name: String, code: String, exports: Value<'js>) -> Result<()> {
+        let module = Module::declare(ctx, name, code)?;
+        let meta: Object = module.meta()?;
+        meta.set("exports", exports)?;
+        module.eval()?.1.finish()
+    }
+
+    /// Returns the `file:line` of a position in the script, if it has one.
+    #[rquickjs::function]
+    pub fn locate(line: i32, column: i32) -> Option<String> {
+        script::locate(line.try_into().ok()?, column.try_into().unwrap_or(0))
+    }
+
+    /// Returns whether there is a host to call.
+    #[rquickjs::function]
+    pub fn is_attempt() -> bool {
+        phase::current() == Phase::Attempt
+    }
+
+    #[rquickjs::function]
+    pub fn record_effect(what: String) {
+        phase::record_effect(&what);
+    }
+
+    #[rquickjs::function]
+    pub fn stop_loading() {
+        phase::stop();
+    }
+}
