@@ -34,6 +34,15 @@ describe() {
       )
       rebuild=tools/bindings.sh
       ;;
+    javascript-engine)
+      sources=(
+        wit engines/{engine.wit,memory.wat} tools/wasi-rust.sh tools/componentize
+        engines/javascript/{Cargo.*,package*.json,build.sh,bundle.js,patches,runtime,src}
+        guest-sdk/js/sdk/{index.js,attempt} guest-sdk/js/bundler/node-modules.js
+      )
+      outputs=(host/sandbox/engines/javascript.wasm.br)
+      rebuild=engines/javascript/build.sh
+      ;;
     dashboard)
       sources=(dashboard/{src,public,index.html,package.json,package-lock.json,tsconfig.json,vite.config.ts})
       outputs=(dashboard/dist)
@@ -70,7 +79,7 @@ digest() {
 }
 
 usage() {
-  echo "usage: tools/products.sh check|record [plugins|test-guests|bindings|dashboard|api-types]..." >&2
+  echo "usage: tools/products.sh check|record [plugins|test-guests|bindings|javascript-engine|dashboard|api-types]..." >&2
   exit 2
 }
 
@@ -85,7 +94,7 @@ command -v sha256sum >/dev/null || sha256=(shasum -a 256)
 action=${1-}
 [[ $action == check || ($action == record && $# -gt 1) ]] || usage
 shift
-[[ $# -gt 0 ]] || set -- plugins test-guests bindings dashboard
+[[ $# -gt 0 ]] || set -- plugins test-guests bindings javascript-engine dashboard
 
 status=0
 for name; do

@@ -3,6 +3,7 @@
 #
 #   engines/javascript/build.sh           over the committed file
 #   engines/javascript/build.sh OUT       an uncompressed component in OUT, which is faster
+#   engines/javascript/build.sh --sources only unpacks and patches the crates in vendor/
 #
 # It needs Node, and on Debian it installs clang and Rust's toolchain for WebAssembly. Whatever it builds on the way
 # lies in JOBQ_CI_CACHE, by default ~/.cache/jobq-ci.
@@ -16,22 +17,23 @@ cargo_home=${CARGO_HOME:-$HOME/.cargo}
 stack_size=$(sed -n 's/.*global $stack-size i32 (i32.const \([0-9]*\)).*/\1/p' ../memory.wat)
 
 main() {
-    mkdir -p "$cache"
-    wasi_rust_packages+=(clang-22)
-    install_wasi_rust
-    [[ -d node_modules ]] || npm ci --silent
-
     say "sources"
     vendor rquickjs-sys 0.15.0 a0204d8d85764c3e52c58764a91cfcd962d4f3eeb7cba6f37f570e86d4c3a940 quickjs quickjs
     vendor wasm-rquickjs 0.4.14 29216875b0cb88b95f03503ebcf9402e3a2b8926242761e277dbf02379b5289d wasm-rquickjs skeleton/src
+    [[ ${1-} != --sources ]] || return 0
+
+    mkdir -p "$cache"
+    wasi_rust_packages+=(clang-22)
+    install_wasi_rust
+    [[ node_modules/.package-lock.json -nt package-lock.json ]] || npm ci --silent
 
     say "native code"
     (build_module)
 
     say "runtime"
     node --no-warnings bundle.js >"$cache/runtime.js"
-    npx wizer --allow-wasi --inherit-stdio=true --init-func=initialize \
-        -o "$cache/initialized.wasm" "$cache/target/wasm32-wasip1/release/jobq_javascript.wasm" <"$cache/runtime.js"
+    wizer precompile /dev/null <"$cache/runtime.js" >"$cache/runtime.bytecode"
+    wizer initialize "$cache/initialized.wasm" <"$cache/runtime.bytecode"
 
     say "component"
     local component=${1-$cache/javascript.wasm}
@@ -94,6 +96,12 @@ build_module() {
     export CFLAGS_wasm32_wasip1="--target=wasm32-wasi -O2 -w -ffile-prefix-map=$cache=target"
     unset CARGO_UNSTABLE_BUILD_STD_FEATURES
     cargo build --locked --release --target wasm32-wasip1 --target-dir "$cache/target"
+}
+
+# wizer FUNCTION OUT: calls a function of the core module, and writes a module with the resulting memory to OUT.
+wizer() {
+    npx wizer --allow-wasi --inherit-stdio=true --init-func="$1" -o "$2" \
+        "$cache/target/wasm32-wasip1/release/jobq_javascript.wasm"
 }
 
 say() {

@@ -2,6 +2,7 @@
 
 import './core/eager-builtins.js'
 import './core/globals.js'
+import './core/last-match.js'
 import './web/base-globals.js'
 import './intl/install.js'
 import { Buffer } from 'node:buffer'

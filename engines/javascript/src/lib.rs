@@ -1,11 +1,14 @@
 //! The engine that runs JavaScript and TypeScript handlers. README.md explains how its parts fit together.
 
 mod bindings;
+mod heap;
 mod libc_hooks;
 mod native;
 mod runtime;
 mod script;
 mod upstream;
+
+use std::io::{self, Read, Write};
 
 use bindings::exports::jobq::engine::script::{self as script_exports, Effect, Position, Variable};
 use bindings::exports::jobq::handler::handler::{self as handler_exports, Job, JobError};
@@ -16,11 +19,21 @@ struct Engine;
 
 bindings::export!(Engine with_types_in bindings);
 
-/// Starts the runtime, whose bundle is on stdin. Only Wizer calls this, at build time.
+/// Compiles the runtime's bundle on stdin to bytecode on stdout. Only the build calls this.
+#[unsafe(no_mangle)]
+extern "C" fn precompile() {
+    let bundle = io::read_to_string(io::stdin()).expect("the bundle is on stdin");
+    let mut stdout = io::stdout();
+    stdout.write_all(&runtime::precompile(bundle)).and_then(|()| stdout.flush()).expect("stdout is writable");
+}
+
+/// Starts the runtime, whose bytecode is on stdin. Only the build calls this, and saves the resulting memory.
 #[unsafe(no_mangle)]
 extern "C" fn initialize() {
-    let bundle = std::io::read_to_string(std::io::stdin()).expect("the runtime's bundle is on stdin");
-    runtime::start(bundle);
+    let mut bytecode = Vec::new();
+    io::stdin().read_to_end(&mut bytecode).expect("the bytecode is on stdin");
+    runtime::start(bytecode);
+    heap::prepare_for_snapshot();
 }
 
 impl script_exports::Guest for Engine {

@@ -31,8 +31,21 @@ thread_local! {
     static HAS_REPORTED: Cell<bool> = const { Cell::new(false) };
 }
 
-/// Creates the context and runs `bundle`, a module whose default export takes the native functions.
-pub(crate) fn start(bundle: String) {
+/// Compiles the runtime, a module whose default export takes the native functions.
+///
+/// This is a step of its own so that the parser's garbage and the source text stay out of the engine's memory.
+pub(crate) fn precompile(bundle: String) -> Vec<u8> {
+    let runtime = Runtime::new().expect("there is memory for a runtime");
+    let context = Context::full(&runtime).expect("there is memory for a context");
+    context.with(|ctx| {
+        let options = WriteOptions { strip_source: true, ..WriteOptions::default() };
+        let bytecode = Module::declare(ctx.clone(), "jobq:runtime", bundle).and_then(|module| module.write(options));
+        bytecode.catch(&ctx).unwrap_or_else(|error| panic!("the runtime doesn't compile: {error}"))
+    })
+}
+
+/// Creates the context, and runs what `precompile` has returned.
+pub(crate) fn start(bytecode: Vec<u8>) {
     let runtime = Runtime::new().expect("there is memory for a runtime");
     runtime.set_max_stack_size(MAX_STACK);
     runtime.set_loader(ModuleNames, BuiltinLoader::default());
@@ -47,7 +60,7 @@ pub(crate) fn start(bundle: String) {
 
     let ctx = ctx();
     phase::enter(Phase::Building);
-    if let Err(error) = run_bundle(&ctx, bundle).catch(&ctx) {
+    if let Err(error) = run_bundle(&ctx, bytecode).catch(&ctx) {
         panic!("the runtime failed to start: {error}");
     }
     collect_garbage(&ctx);
@@ -56,14 +69,11 @@ pub(crate) fn start(bundle: String) {
     phase::enter(Phase::Attempt);
 }
 
-fn run_bundle(ctx: &Ctx<'static>, bundle: String) -> Result<()> {
-    // A function keeps its source text in memory unless it is loaded from bytecode that has none.
-    let options = WriteOptions { strip_source: true, ..WriteOptions::default() };
-    let scratch = Context::full(&Runtime::new()?)?;
-    let bytecode = scratch.with(|ctx| Module::declare(ctx, "jobq:runtime", bundle)?.write(options))?;
-    drop(scratch);
-    // SAFETY: this build of QuickJS has just written the bytecode.
-    let (module, promise) = unsafe { Module::load(ctx.clone(), &bytecode) }?.eval()?;
+fn run_bundle(ctx: &Ctx<'static>, bytecode: Vec<u8>) -> Result<()> {
+    // SAFETY: the build passes what `precompile` of the same module has written.
+    let module = unsafe { Module::load(ctx.clone(), &bytecode) }?;
+    drop(bytecode);
+    let (module, promise) = module.eval()?;
     promise.finish::<()>()?;
 
     let functions = native::functions(ctx)?;
@@ -141,7 +151,13 @@ unsafe extern "C" fn on_interrupt(_: *mut qjs::JSContext, _: *mut c_void) -> c_i
 struct ModuleNames;
 
 impl Resolver for ModuleNames {
-    fn resolve<'js>(&mut self, ctx: &Ctx<'js>, base: &str, name: &str, _: Option<ImportAttributes<'js>>) -> Result<String> {
+    fn resolve<'js>(
+        &mut self,
+        ctx: &Ctx<'js>,
+        base: &str,
+        name: &str,
+        _: Option<ImportAttributes<'js>>,
+    ) -> Result<String> {
         if base == script::LINK_CHECK {
             return Ok(name.to_owned());
         }

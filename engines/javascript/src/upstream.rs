@@ -6,6 +6,7 @@ use self::internal::runtime_services::RuntimeServices;
 use crate::native::add;
 
 #[allow(warnings, reason = "these files also serve the parts of wasm-rquickjs that the engine doesn't use")]
+#[rustfmt::skip]
 #[path = "../vendor/wasm-rquickjs/skeleton/src/builtin"]
 mod builtin {
     pub(super) mod base64;

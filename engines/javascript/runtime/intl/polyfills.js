@@ -15,5 +15,16 @@ import '@formatjs/intl-listformat/locale-data/en.js'
 import './lazy-zones.js'
 import '@formatjs/intl-datetimeformat/add-all-tz.js'
 
-// The first formatter of a locale parses its patterns, which would take every attempt a second.
-new Intl.DateTimeFormat('en-US', { timeZone: 'UTC' })
+const { DateTimeFormat } = Intl
+const addLocaleData = DateTimeFormat.__addLocaleData
+
+/** The first formatter of a locale parses its patterns. Creating it now saves every attempt a second. */
+const warmUp = (locale) => new DateTimeFormat(locale, { timeZone: 'UTC' })
+
+// A bundle calls this with the data of `jobq.locales`.
+DateTimeFormat.__addLocaleData = (...entries) => {
+  addLocaleData(...entries)
+  for (const { locale } of entries) warmUp(locale)
+}
+
+warmUp('en-US')

@@ -11,7 +11,15 @@ import { placeholder, unavailable } from './unavailable.js'
 const FEATURE_TESTED = ['buffer', 'constants', 'crypto', 'events', 'process', 'util', 'util/types', 'zlib']
 
 /** Members that wasm-rquickjs only imitates. */
-const IMITATIONS = { perf_hooks: ['PerformanceObserver'], worker_threads: ['Worker', 'BroadcastChannel'] }
+const IMITATIONS = {
+  dns: ['Resolver', 'setServers'],
+  'dns/promises': ['Resolver', 'setServers'],
+  fs: ['statfs', 'statfsSync'],
+  'fs/promises': ['statfs'],
+  os: ['setPriority'],
+  perf_hooks: ['PerformanceObserver'],
+  worker_threads: ['BroadcastChannel', 'moveMessagePortToContext', 'Worker'],
+}
 
 const nodeModule = {
   builtinModules: Object.keys(NODE_EXPORTS),

@@ -23,6 +23,19 @@ function guard(functions, names, check) {
   return guarded
 }
 
+const O_CREAT = 64
+
+/** The sandbox can't set a file's mode or owner, which wasm-rquickjs would only pretend to do. */
+const noPermissions = (syscall) => ({
+  code: 'ENOSYS',
+  errno: -38,
+  syscall,
+  message: `ENOSYS: a handler can't set the permissions or the owner of a file, ${syscall}`,
+})
+
+/** Whether ignoring `mode` would let other users read a new file. They can't enter the attempt's own /tmp. */
+const wouldExpose = (path, mode) => (mode & 0o004) === 0 && !/^\/tmp\/(?!.*\.\.\/)/.test(path)
+
 function fileFunctions() {
   const files = guard(upstream.fs_native, /./, () => {
     requireHost('uses files')
@@ -43,6 +56,15 @@ function fileFunctions() {
     fs_write_string: (fd, text, position) =>
       isOutput(fd) ? writeToOutput(fd, new TextEncoder().encode(text)) : files.fs_write_string(fd, text, position),
     fs_fsync: (fd) => (isOutput(fd) ? undefined : files.fs_fsync(fd)),
+    fs_chmod: () => noPermissions('chmod'),
+    fs_chown: () => noPermissions('chown'),
+    fs_fchmod: () => noPermissions('fchmod'),
+    fs_fchown: () => noPermissions('fchown'),
+    fs_lchown: () => noPermissions('lchown'),
+    fs_mkdir: (path, recursive, mode) =>
+      wouldExpose(path, mode) ? noPermissions('mkdir') : files.fs_mkdir(path, recursive, mode),
+    fs_open: (path, flags, mode) =>
+      flags & O_CREAT && wouldExpose(path, mode) ? { error: noPermissions('open') } : files.fs_open(path, flags, mode),
   }
 }
 

@@ -1,7 +1,7 @@
 // Runs the top-level code of the script: as much as possible while it is loaded, and the rest in the attempt.
 
 import { interpreter } from '#native'
-import { describe } from '#sdk/attempt/inspect.js'
+import { describe } from '#sdk/attempt/describe.js'
 import { checkpoint, runImmediates } from '../core/event-loop.js'
 import { hasMicrotasks, reportError, runJobs, uncaught, unhandledRejections } from '../core/microtasks.js'
 import { immediates, timers } from '../core/timers.js'

@@ -5,7 +5,7 @@ use rquickjs::{Ctx, Error};
 use super::throw;
 use crate::bindings::jobq::handler::steps::StepError;
 
-#[rquickjs::module(rename_vars = "camelCase")]
+#[rquickjs::module(rename_types = "camelCase")]
 pub(super) mod functions {
     use rquickjs::convert::List;
     use rquickjs::{Ctx, IntoJs, Null, Object, Result, TypedArray, Value};

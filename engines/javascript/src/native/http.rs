@@ -5,7 +5,7 @@ use wasip2::http::types::{ErrorCode, Fields, Method, OutgoingRequest, Scheme};
 
 use super::throw;
 
-#[rquickjs::module(rename_vars = "camelCase")]
+#[rquickjs::module(rename_types = "camelCase")]
 pub(super) mod functions {
     use std::rc::Rc;
 

@@ -1,15 +1,17 @@
-//! The job queue, the async context and the modules of QuickJS, and the state of loading a script.
+//! The internals of QuickJS that JavaScript can't reach, and the state of loading a script.
 
 use rquickjs::qjs;
 
-// patches/quickjs/1-async-context.patch adds these.
+// patches/quickjs/ adds these.
 unsafe extern "C" {
     fn JS_GetAsyncContext(runtime: *mut qjs::JSRuntime) -> qjs::JSValue;
     fn JS_SetAsyncContext(runtime: *mut qjs::JSRuntime, value: qjs::JSValue);
+    fn JS_GetLastRegExpMatch(runtime: *mut qjs::JSRuntime, offsets: &mut [i32; 22]) -> qjs::JSValue;
 }
 
-#[rquickjs::module(rename_vars = "camelCase")]
+#[rquickjs::module(rename_types = "camelCase")]
 pub(super) mod functions {
+    use rquickjs::convert::List;
     use rquickjs::{Ctx, Error, Module, Object, Result, Value, qjs};
 
     use crate::script::phase::{self, Phase};
@@ -45,6 +47,16 @@ pub(super) mod functions {
             let reference = qjs::JS_DupValue(ctx.as_raw().as_ptr(), value.as_raw());
             super::JS_SetAsyncContext(runtime::raw(&ctx), reference);
         }
+    }
+
+    /// Returns the input of the last match of a regular expression, and the start and end of its parts.
+    #[rquickjs::function]
+    pub fn last_match(ctx: Ctx<'_>) -> List<(Value<'_>, Vec<i32>)> {
+        let mut offsets = [0; 22];
+        // SAFETY: the function returns a new reference, which the `Value` takes over.
+        let input =
+            unsafe { Value::from_raw(ctx.clone(), super::JS_GetLastRegExpMatch(runtime::raw(&ctx), &mut offsets)) };
+        List((input, offsets.to_vec()))
     }
 
     /// Declares and runs a module whose code finds `exports` in `import.meta`.

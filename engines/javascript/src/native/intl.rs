@@ -5,7 +5,7 @@ use icu_collator::options::{AlternateHandling, CaseLevel, CollatorOptions, Stren
 use icu_collator::preferences::{CollationCaseFirst, CollationNumericOrdering};
 use rquickjs::{Object, Result};
 
-#[rquickjs::module(rename_vars = "camelCase")]
+#[rquickjs::module(rename_types = "camelCase")]
 pub(super) mod functions {
     use icu_collator::Collator;
     use icu_locale_core::Locale;

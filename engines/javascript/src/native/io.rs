@@ -75,7 +75,7 @@ fn stream_error(ctx: &Ctx<'_>, error: StreamError) -> Error {
     }
 }
 
-#[rquickjs::module(rename_vars = "camelCase")]
+#[rquickjs::module(rename_types = "camelCase")]
 pub(super) mod functions {
     use rquickjs::{Ctx, Result, TypedArray};
     use wasip2::clocks::monotonic_clock;
@@ -127,7 +127,9 @@ pub(super) mod functions {
     pub fn write(ctx: Ctx<'_>, id: u32, bytes: TypedArray<'_, u8>) -> Result<usize> {
         let bytes = bytes_of(&bytes);
         let written = with(id, |resource| {
-            let (Resource::Output { stream, .. } | Resource::RequestBody { stream, .. }) = resource else { return None };
+            let (Resource::Output { stream, .. } | Resource::RequestBody { stream, .. }) = resource else {
+                return None;
+            };
             Some(stream.check_write().and_then(|room| {
                 let part = &bytes[..room.min(bytes.len() as u64) as usize];
                 if !part.is_empty() {

@@ -1,7 +1,7 @@
 //! The functions that the JavaScript half of the engine calls.
 //!
 //! A function of the host that fails throws an `Error` whose `payload` is `{ tag, val }`, after the case of its WIT
-//! variant.
+//! variant. rquickjs applies `rename_types` to the names of functions too.
 
 mod attempt;
 mod http;

@@ -10,7 +10,7 @@ use wasip2::sockets::tcp::TcpSocket;
 use super::io::{self, Resource};
 use super::throw;
 
-#[rquickjs::module(rename_vars = "camelCase")]
+#[rquickjs::module(rename_types = "camelCase")]
 pub(super) mod functions {
     use std::net::{IpAddr, SocketAddr};
     use std::rc::Rc;
@@ -97,8 +97,11 @@ pub(super) mod functions {
         let socket = socket(id)?;
         let local = from_wasi(socket.local_address().map_err(|code| error(&ctx, code))?);
         let remote = from_wasi(socket.remote_address().map_err(|code| error(&ctx, code))?);
-        let connection =
-            Connection { local_port: local.port(), remote_address: remote.ip().to_string(), remote_port: remote.port() };
+        let connection = Connection {
+            local_port: local.port(),
+            remote_address: remote.ip().to_string(),
+            remote_port: remote.port(),
+        };
         tls::start(&connection, &Options { server_name, trusted_roots }).map_err(|error| match error {
             TlsError::Invalid(reason) => throw(&ctx, "invalid", reason),
             TlsError::Certificate(reason) => throw(&ctx, "certificate", reason),

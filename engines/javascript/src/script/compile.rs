@@ -46,7 +46,8 @@ fn to_bytecode(ctx: &Ctx<'_>, file_name: &str, code: &str) -> rquickjs::Result<V
     // QuickJS links modules only as part of running them. It links all before it runs any, so an earlier module that
     // throws keeps the script from running.
     Module::declare(ctx.clone(), "jobq:throw", "throw null")?;
-    Module::declare(ctx.clone(), LINK_CHECK, format!("import 'jobq:throw'; import {{ handle }} from {file_name:?}"))?.eval()?;
+    Module::declare(ctx.clone(), LINK_CHECK, format!("import 'jobq:throw'; import {{ handle }} from {file_name:?}"))?
+        .eval()?;
     Ok(bytecode)
 }
 

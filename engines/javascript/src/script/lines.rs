@@ -49,10 +49,10 @@ impl Lines {
 
     /// Returns the source of a position as `file:line`. Lines and columns count from 1.
     pub(crate) fn locate(&self, line: u32, column: u32) -> Option<String> {
+        let position = (line.checked_sub(1)?, column.saturating_sub(1));
         match self {
             Self::Unchanged(file) => Some(format!("{file}:{line}")),
             Self::Mapped { files, starts } => {
-                let position = (line.checked_sub(1)?, column.saturating_sub(1));
                 let mut index = starts.partition_point(|start| start.generated <= position);
                 // Indentation belongs to the code that follows it.
                 let is_indentation = starts.get(index).is_some_and(|next| next.generated.0 == position.0)

@@ -96,7 +96,10 @@ fn answer(ctx: &Ctx<'static>, job: Job) -> Result<std::result::Result<String, Jo
         "snooze" => JobError::Snooze(error.get("val")?),
         "retry-after" => {
             let delayed: Object = error.get("val")?;
-            JobError::RetryAfter(DelayedRetry { message: text(&delayed, "message")?, after_ms: delayed.get("afterMs")? })
+            JobError::RetryAfter(DelayedRetry {
+                message: text(&delayed, "message")?,
+                after_ms: delayed.get("afterMs")?,
+            })
         }
         _ => JobError::Retry(text(&error, "val")?),
     }))

@@ -1,7 +1,7 @@
 // The answers other than a result. Throw them. Their shape is that of `job-error` in wit/handler.wit.
 
 import { milliseconds } from './duration.js'
-import { describe } from './inspect.js'
+import { describe } from './describe.js'
 import { parseJson, stringifyJson } from './json.js'
 
 /** Tells answers from data of the same shape. */

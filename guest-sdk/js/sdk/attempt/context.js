@@ -1,8 +1,8 @@
 // The running attempt, as a handler sees it.
 
+import { format } from 'node:util'
 import { fatal } from './answers.js'
 import { enqueue } from './enqueue.js'
-import { format } from './inspect.js'
 
 /** What earlier versions had, and what to use instead. */
 const REMOVED = {
@@ -17,7 +17,7 @@ function logger(write) {
   const at =
     (level) =>
     (...values) =>
-      write(level, format(values))
+      write(level, format(...values))
   return { debug: at('debug'), info: at('info'), warn: at('warn'), error: at('error') }
 }
 
@@ -34,7 +34,7 @@ export function createContext(host, steps) {
     log: logger(host.write),
     remainingMs: () => Number(host.remainingMs()),
     isCancelled: () => host.isCancelled(),
-    progress: (percent, message = '') => host.progress(percentage(percent), format([message])),
+    progress: (percent, message = '') => host.progress(percentage(percent), format(message)),
     enqueue: (type, payload, options) => enqueue(host, steps.owner(), type, payload, options),
     ...steps.functions,
     stepKey: (name) => `${context.jobId}:${name}`,

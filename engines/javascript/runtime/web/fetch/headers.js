@@ -65,6 +65,10 @@ export class Headers {
     return this.entries()
   }
 
+  [Symbol.for('nodejs.util.inspect.custom')](_, options, inspect) {
+    return `Headers ${inspect(Object.fromEntries(this), options)}`
+  }
+
   get [Symbol.toStringTag]() {
     return 'Headers'
   }

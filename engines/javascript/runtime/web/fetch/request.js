@@ -60,6 +60,11 @@ export class Request extends Message {
     return copy
   }
 
+  [Symbol.for('nodejs.util.inspect.custom')](_, options, inspect) {
+    const { method, url, headers } = this
+    return `Request ${inspect({ method, url, headers }, options)}`
+  }
+
   get [Symbol.toStringTag]() {
     return 'Request'
   }

@@ -60,6 +60,11 @@ export class Response extends Message {
     return createResponse(this.#fields, this.headers, this[BODY]?.clone() ?? null)
   }
 
+  [Symbol.for('nodejs.util.inspect.custom')](_, options, inspect) {
+    const { status, statusText, headers, url } = this
+    return `Response ${inspect({ status, statusText, headers, url }, options)}`
+  }
+
   get [Symbol.toStringTag]() {
     return 'Response'
   }

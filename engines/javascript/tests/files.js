@@ -1,0 +1,71 @@
+import assert from 'node:assert/strict'
+import { once } from 'node:events'
+import fs from 'node:fs'
+import { pathToFileURL } from 'node:url'
+
+const read = (path) => fs.readFileSync(path, 'utf8')
+
+async function positions(path) {
+  const file = await fs.promises.open(path, 'w+')
+  await file.write('abc')
+  await file.write('X', 0)
+  await file.read(Buffer.alloc(1), 0, 1, 1)
+  await file.write('d')
+  fs.writeSync(file.fd, Buffer.from('e'), 0, 1, -1)
+  await file.close()
+  assert.equal(fs.readFileSync(path, { encoding: 'utf8', flag: 'a+' }), 'Xbcde')
+}
+
+async function encodings(path) {
+  await once(fs.createWriteStream(path, 'hex').end('61'), 'close')
+  await fs.promises.appendFile(path, '62', 'hex')
+  const file = await fs.promises.open(path, 'a')
+  await file.appendFile('63', 'hex')
+  fs.writeSync(file.fd, '64', null, 'hex')
+  fs.writeFileSync(file.fd, '65', 'hex')
+  await once(file.createWriteStream().end('f'), 'close')
+  assert.throws(() => fs.writeFileSync(path, {}), { code: 'ERR_INVALID_ARG_TYPE' })
+  assert.equal(read(path), 'abcdef')
+  assert.ok(fs.existsSync(pathToFileURL(path)))
+}
+
+async function copies(from, to) {
+  for (const directory of [from, to]) fs.mkdirSync(directory)
+  for (const name of ['new', 'old', 'skipped']) fs.writeFileSync(`${from}/${name}`, 'copied')
+  fs.writeFileSync(`${to}/old`, 'kept')
+  await assert.rejects(fs.promises.cp(from, to), { code: 'ERR_FS_EISDIR' })
+  await fs.promises.cp(from, to, { recursive: true, force: false, filter: (path) => !path.endsWith('skipped') })
+  await assert.rejects(fs.promises.copyFile(`${to}/new`, `${to}/old`, fs.constants.COPYFILE_EXCL), { code: 'EEXIST' })
+  fs.copyFileSync(`${to}/old`, `${to}/old`)
+  assert.deepEqual(fs.readdirSync(to).map((name) => read(`${to}/${name}`)), ['copied', 'kept'])
+}
+
+/** A callback that runs from the event loop is outside the `try` that would catch its exception. */
+async function callbacks(path) {
+  let isCalled = false
+  const done = new Promise((resolve) => fs.writeFile(path, '', () => resolve((isCalled = true))))
+  await null
+  assert.ok(!isCalled)
+  await done
+}
+
+function permissions(path) {
+  fs.writeFileSync(path, '', { mode: 0o600 })
+  if (process.title !== 'jobq') return
+  assert.throws(() => fs.chmodSync(path, 0o600), { code: 'ENOSYS' })
+  assert.throws(() => fs.chownSync(path, 1, 1), { code: 'ENOSYS' })
+  assert.throws(() => fs.writeFileSync('/data/secret', '', { mode: 0o600 }), { code: 'ENOSYS' })
+}
+
+export async function handle() {
+  const directory = fs.mkdtempSync('/tmp/files-')
+  await positions(`${directory}/positions`)
+  await encodings(`${directory}/encodings`)
+  await copies(`${directory}/from`, `${directory}/to`)
+  await callbacks(`${directory}/callbacks`)
+  permissions(`${directory}/permissions`)
+  for (const name of ['from/new', 'from/old', 'from/skipped', 'to/new', 'to/old']) fs.unlinkSync(`${directory}/${name}`)
+  for (const name of ['from', 'to']) fs.rmdirSync(`${directory}/${name}`)
+  for (const name of fs.readdirSync(directory)) fs.unlinkSync(`${directory}/${name}`)
+  fs.rmdirSync(directory)
+}
