@@ -17,6 +17,7 @@ const UNSUPPORTED = [
   () => crypto.generatePrimeSync(32, { add: 12n, rem: 11n }),
   () => crypto.sign(null, Buffer.alloc(1), ed448()),
   () => crypto.verify(null, Buffer.alloc(1), ed448(), Buffer.alloc(114)),
+  () => crypto.getDiffieHellman('modp18'),
   () => cipher('aes-128-ccm'),
   () => cipher('aes-128-ocb'),
 ]
@@ -26,6 +27,9 @@ export function handle() {
     if (process.title === 'jobq') assert.throws(operation, /is not supported/, String(operation))
     else operation()
   }
+
+  // The first twelve primes are no witnesses for this product.
+  assert.ok(!crypto.checkPrimeSync(1287836182261n * 2575672364521n))
 
   const [signer, other] = [1, 2].map(() => crypto.generateKeyPairSync('rsa', { modulusLength: 512 }))
   const signed = crypto.privateEncrypt(signer.privateKey, Buffer.from('message'))

@@ -1,7 +1,21 @@
 import assert from 'node:assert/strict'
 import { text } from 'node:stream/consumers'
 
+function buffers() {
+  const bytes = Buffer.from([0, 0xfb, 0xff, 0xfe, 1])
+  const texts = { base64: '+//+AQ==', base64url: '-__-AQ', hex: 'fbfffe01', latin1: 'ûÿþ\x01' }
+  for (const [encoding, expected] of Object.entries(texts)) {
+    assert.equal(bytes.toString(encoding, 1), expected)
+    assert.deepEqual(Buffer.from(expected, encoding), bytes.subarray(1))
+    const short = Buffer.alloc(3)
+    assert.equal(short.write(expected, 1, encoding), 2)
+    assert.deepEqual(short, bytes.subarray(0, 3))
+  }
+  for (const lax of ['YWJj', 'YW\nJj', 'YW*Jj=', 'YWJjZ']) assert.equal(Buffer.from(lax, 'base64').toString(), 'abc')
+}
+
 export async function handle() {
+  buffers()
   assert.deepEqual([...new TextEncoder().encode('\ud800')], [0xef, 0xbf, 0xbd])
   const halves = ReadableStream.from(['\ud83d', '\ude00', '\ud83d'])
   assert.equal(await text(halves.pipeThrough(new TextEncoderStream())), '😀\ufffd')

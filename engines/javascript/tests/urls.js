@@ -1,4 +1,5 @@
 import assert from 'node:assert/strict'
+import { format, parse, urlToHttpOptions } from 'node:url'
 
 const CHANGES = [
   ['port', 'x', 'http://a:81/'],
@@ -8,7 +9,17 @@ const CHANGES = [
   ['pathname', 'a b?', 'http://b:82/a%20b%3F'],
 ]
 
+function escapes() {
+  const parts = { protocol: 'http', host: 'a', auth: 'u@:p/', pathname: 'b?', search: 'c', hash: 'd' }
+  assert.equal(format(parts), 'http://u%40:p%2F@a/b%3F?c#d')
+  assert.equal(parse('http://a/b c?{').path, '/b%20c?%7B')
+  assert.equal(parse('//a/b').pathname, '//a/b')
+  assert.equal(urlToHttpOptions(new URL('http://u:p%40@a')).auth, 'u:p@')
+  assert.equal(new URLSearchParams('a=%E2+b').get('a'), '\ufffd b')
+}
+
 export function handle() {
+  escapes()
   const url = new URL('http://a:81/')
   for (const [property, value, expected] of CHANGES) {
     url[property] = value

@@ -29,7 +29,8 @@ const hex = (buffer) => Buffer.from(buffer).toString('hex')
 
 async function ecdsa() {
   const algorithm = { name: 'ECDSA', namedCurve: 'P-256', hash: 'SHA-256' }
-  const jwk = createPublicKey(createPrivateKey({ key: bytes(P256), format: 'der', type: 'pkcs8' })).export({ format: 'jwk' })
+  const keyObject = createPrivateKey({ key: bytes(P256), format: 'der', type: 'pkcs8' })
+  const jwk = createPublicKey(keyObject).export({ format: 'jwk' })
   const publicKey = await subtle.importKey('jwk', jwk, algorithm, true, ['verify'])
   const privateKey = await subtle.importKey('pkcs8', bytes(P256), algorithm, false, ['sign'])
   assert.ok(await subtle.verify(algorithm, publicKey, bytes(ECDSA_SIGNATURE), message))
@@ -51,8 +52,8 @@ async function ecdh() {
 
 async function rsa() {
   const key = await subtle.importKey('pkcs8', bytes(RSA), { name: 'RSA-OAEP', hash: 'SHA-256' }, true, ['decrypt'])
-  const expected = { name: 'RSA-OAEP', modulusLength: 1024, publicExponent: Uint8Array.of(1, 0, 1), hash: { name: 'SHA-256' } }
-  assert.deepEqual(key.algorithm, expected)
+  const publicExponent = Uint8Array.of(1, 0, 1)
+  assert.deepEqual(key.algorithm, { name: 'RSA-OAEP', modulusLength: 1024, publicExponent, hash: { name: 'SHA-256' } })
   assert.equal((await subtle.exportKey('jwk', key)).alg, 'RSA-OAEP-256')
   assert.equal(hex(await subtle.decrypt('RSA-OAEP', key, bytes(OAEP_CIPHERTEXT))), hex(message))
 }
