@@ -1,51 +1,33 @@
-// Builds NAME.wasm from the handler in the parent directory.
-// `jobq plugin build` runs this as `node jobq/build.js NAME`.
+// Bundles each handler of an application into a script. jobq copies this directory to its cache, and runs:
+//
+//     node build.js HANDLER_DIR PLUGIN_DIR [--watch]
+//
+// The application is the nearest directory above HANDLER_DIR with a package.json. Messages go to stderr. The
+// bundles go to stdout as a JSON array, and the exit status is 1 if a handler failed. With `--watch`, it
+// rebuilds on every change until stdin is closed. The first run installs esbuild next to this file.
 
-import { existsSync, mkdirSync, renameSync, writeFileSync } from 'node:fs'
-import { fileURLToPath } from 'node:url'
-import { BuildError } from './toolchain/build-error.js'
-import { install } from './toolchain/install.js'
-import { readSettings } from './toolchain/settings.js'
-import { typeCheck } from './toolchain/type-check.js'
+import { parseArgs } from 'node:util'
+import { Application } from './application.js'
+import { BuildError } from './build-error.js'
+import { install } from './install.js'
 
-async function build(name) {
-  if (name === undefined) throw new BuildError('the name of the plugin is missing: run `jobq plugin build`')
-  process.chdir(fileURLToPath(new URL('..', import.meta.url)))
-  mkdirSync('.jobq', { recursive: true })
-
-  const settings = readSettings()
-  install('jobq', { pinned: true })
-  if (settings.locales.length > 0) install('jobq/intl', { pinned: true })
-  if (settings.hasDependencies) install('.', { pinned: false })
-
-  const isTypeScript = existsSync('handler.ts')
-  const [, component] = await Promise.all([
-    isTypeScript && typeCheck(),
-    compile(isTypeScript ? 'handler.ts' : 'handler.js', settings),
-  ])
-  writeFileSync(`.jobq/${name}.tmp`, component)
-  renameSync(`.jobq/${name}.tmp`, `${name}.wasm`)
-  console.log(`${name}.wasm: ${(component.length / 1e6).toFixed(1)} MB`)
-}
-
-async function compile(entry, settings) {
-  // These modules import the tools that have just been installed.
-  const { buildEngine } = await import('./toolchain/engine.js')
-  const { bundleHandler } = await import('./toolchain/handler-bundle.js')
-  const { snapshot } = await import('./toolchain/snapshot.js')
-
-  const [script, engine] = await Promise.all([bundleHandler(entry), buildEngine(settings)])
-  const { component, deferredBecause } = snapshot(engine, script)
-  if (deferredBecause !== undefined) {
-    console.log(`note: top-level code ${deferredBecause}, so it runs in every attempt instead of once at build time`)
-  }
-  return component
-}
+const { values, positionals } = parseArgs({ options: { watch: { type: 'boolean' } }, allowPositionals: true })
+const [handlerDir, pluginDir] = positionals
 
 try {
-  await build(process.argv[2])
+  const application = new Application(handlerDir, pluginDir)
+  install('.', 'esbuild')
+  // These modules import esbuild, which may only just have been installed.
+  if (values.watch) {
+    const { watch } = await import('./watch.js')
+    await watch(application)
+  } else {
+    const { buildAll } = await import('./build-handler.js')
+    const bundles = await buildAll(application)
+    console.log(JSON.stringify(bundles.filter(Boolean)))
+    if (bundles.includes(undefined)) process.exitCode = 1
+  }
 } catch (error) {
-  if (!(error instanceof BuildError)) throw error
-  console.error(`error: ${error.message}`)
+  BuildError.report(error)
   process.exitCode = 1
 }

@@ -1,0 +1,73 @@
+// An application: its handlers, and the settings in its package.json.
+
+import { existsSync, readdirSync, readFileSync, realpathSync } from 'node:fs'
+import { dirname, join, parse, relative, resolve } from 'node:path'
+import { BuildError } from './build-error.js'
+
+const SOURCE = /\.([cm]?[jt]s|[jt]sx)$/
+
+/** Hidden files, shared modules, tests and type declarations. */
+const NOT_A_HANDLER = /^[._]|\.(test|spec|d)\.\w+$/
+
+export class Application {
+  constructor(handlerDir, pluginDir) {
+    checkExists(handlerDir)
+    // esbuild resolves symbolic links, so the paths that it reports are only comparable with real ones.
+    this.handlerDir = realpathSync(handlerDir)
+    this.pluginDir = existsSync(pluginDir) ? realpathSync(pluginDir) : resolve(pluginDir)
+    this.root = findRoot(this.handlerDir)
+    this.manifest = join(this.root, 'package.json')
+    if (this.handlerDir === this.pluginDir) {
+      throw new BuildError(`${handlerDir} is the plugin directory: move the handlers that need bundling to jobs/`)
+    }
+  }
+
+  /** Returns each handler's job type, and its source file relative to the application. */
+  handlers() {
+    checkExists(this.handlerDir)
+    const files = readdirSync(this.handlerDir).filter((file) => SOURCE.test(file) && !NOT_A_HANDLER.test(file))
+    const sources = new Map()
+    for (const file of files.sort()) {
+      const { name } = parse(file)
+      const source = relative(this.root, join(this.handlerDir, file))
+      if (sources.has(name)) {
+        throw new BuildError(`${sources.get(name)} and ${source} both handle \`${name}\`: rename or delete one`)
+      }
+      sources.set(name, source)
+    }
+    return Array.from(sources, ([name, source]) => ({ name, source }))
+  }
+
+  /** Returns the locales of `jobq.locales` in canonical form. */
+  locales() {
+    try {
+      const { locales = [], ...unknown } = JSON.parse(readFileSync(this.manifest, 'utf8')).jobq ?? {}
+      const [unknownName] = Object.keys(unknown)
+      if (unknownName !== undefined) {
+        throw new Error(`\`jobq.${unknownName}\` is not a setting; expected \`jobq.locales\``)
+      }
+      return Intl.getCanonicalLocales(locales)
+    } catch (error) {
+      throw new BuildError(`package.json is invalid: ${error.message}`)
+    }
+  }
+}
+
+function checkExists(directory) {
+  if (!existsSync(directory)) throw new BuildError(`there is no directory ${shown(directory)}`)
+}
+
+function findRoot(handlerDir) {
+  for (let directory = handlerDir; ; directory = dirname(directory)) {
+    if (existsSync(join(directory, 'package.json'))) return directory
+    if (directory === dirname(directory)) {
+      throw new BuildError(`there is no package.json in or above ${handlerDir}: create one with \`npm init\``)
+    }
+  }
+}
+
+/** Returns a path as messages show it: relative to the current directory. */
+export const shown = (path) => relative('.', path)
+
+/** Returns the name of the installed package that contains a file, or undefined for the application's own code. */
+export const packageOf = (path) => /^(?:.*\/)?node_modules\/((?:@[^/]+\/)?[^/]+)/.exec(path)?.[1]

@@ -1,0 +1,43 @@
+// Takes handlers from their sources to the plugin directory, and prints what goes wrong.
+
+import { shown } from './application.js'
+import { BuildError } from './build-error.js'
+import { bundle } from './bundle.js'
+import { warnAboutStaleBundles, writeBundle } from './plugin-dir.js'
+
+/** Builds every handler, and returns the result of `buildHandler` for each. */
+export async function buildAll(application) {
+  const handlers = application.handlers()
+  const locales = application.locales()
+  warnAboutStaleBundles(application)
+  if (handlers.length === 0) {
+    throw new BuildError(
+      `there are no handlers in ${shown(application.handlerDir)}: create one with \`jobq plugin new NAME --lang ts\``,
+    )
+  }
+
+  const warn = warnOnce()
+  const bundles = []
+  // esbuild uses every core for one bundle, so building several at once would only take more memory.
+  for (const handler of handlers) bundles.push(await buildHandler(application, handler, { locales, warn }))
+  return bundles
+}
+
+/** Returns the bundle's `file` and whether it `changed`, or undefined after an error. `bundle` describes `options`. */
+export async function buildHandler(application, handler, options) {
+  try {
+    return writeBundle(application, handler, await bundle(application.root, handler, options))
+  } catch (error) {
+    BuildError.report(error)
+    return undefined
+  }
+}
+
+/** Returns a function that prints each warning once, because handlers share their dependencies. */
+export function warnOnce() {
+  const printed = new Set()
+  return (message) => {
+    if (!printed.has(message)) console.error(`warning: ${message}`)
+    printed.add(message)
+  }
+}

@@ -1,0 +1,58 @@
+// Writes bundles to the plugin directory, which may also hold hand-written scripts and compiled plugins.
+
+import { existsSync, mkdirSync, readdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs'
+import { dirname, join } from 'node:path'
+import { shown } from './application.js'
+import { BuildError } from './build-error.js'
+
+const MARKER = /^\/\/ Bundled by jobq from (.+)\. Do not edit\.\r?\n/
+
+/** The first line of a bundle, which distinguishes it from a hand-written script. */
+export const markerFor = (source) => `// Bundled by jobq from ${source}. Do not edit.`
+
+/** Replaces a handler's bundle in one step, so that a daemon never reads half of it. */
+export function writeBundle({ root, pluginDir }, { name, source }, text) {
+  const file = join(pluginDir, `${name}.js`)
+  for (const rival of ['wasm', 'ts'].map((extension) => join(pluginDir, `${name}.${extension}`))) {
+    if (existsSync(rival)) {
+      throw new BuildError(`${shown(rival)} already handles \`${name}\`: delete it, or rename ${source}`)
+    }
+  }
+  if (existsSync(file)) {
+    const old = readFileSync(file, 'utf8')
+    if (old === text) return { file, changed: false }
+    const oldSource = MARKER.exec(old)?.[1]
+    if (oldSource === undefined) {
+      throw new BuildError(`${shown(file)} is not a bundle, so it was kept: delete it, or rename ${source}`)
+    }
+    if (oldSource !== source && existsSync(join(root, oldSource))) {
+      throw new BuildError(`${shown(file)} is the bundle of ${oldSource}: delete it, or rename ${source}`)
+    }
+  }
+
+  // A daemon ignores hidden files.
+  const temporary = join(pluginDir, `.${name}.${process.pid}.tmp`)
+  try {
+    mkdirSync(pluginDir, { recursive: true })
+    writeFileSync(temporary, text)
+    renameSync(temporary, file)
+  } catch (error) {
+    throw new BuildError(`cannot write ${shown(file)}: ${error.message}`)
+  }
+  return { file, changed: true }
+}
+
+/** Warns about the bundles of deleted handlers. They are kept, because jobs of their types may still be waiting. */
+export function warnAboutStaleBundles(application) {
+  const { root, handlerDir, pluginDir } = application
+  if (!existsSync(pluginDir)) return
+  const current = application.handlers().map(({ name }) => `${name}.js`)
+  for (const entry of readdirSync(pluginDir, { withFileTypes: true })) {
+    if (!entry.isFile() || !entry.name.endsWith('.js') || current.includes(entry.name)) continue
+    const file = join(pluginDir, entry.name)
+    const source = MARKER.exec(readFileSync(file, 'utf8'))?.[1]
+    if (source !== undefined && dirname(join(root, source)) === handlerDir) {
+      console.error(`warning: ${source} is gone, but its bundle still serves jobs: delete ${shown(file)} to stop that`)
+    }
+  }
+}
