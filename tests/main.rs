@@ -9,6 +9,7 @@ mod cli;
 mod daemon;
 mod isolation;
 mod project;
+mod scripts;
 mod server;
 mod tidy;
 

@@ -20,7 +20,7 @@ const TYPE: &str = "first-word";
 /// Returns the workload of timed jobs. Its guest logs a line as soon as it starts.
 pub(super) fn timed_workload() -> anyhow::Result<Workload> {
     let payload = Payload::parse("0".to_owned(), 1)?;
-    Ok(Workload { job_type: JobType::parse(TYPE)?, wasm: FIRST_WORD.to_vec(), payload })
+    Ok(Workload { job_type: JobType::parse(TYPE)?, extension: "wasm", plugin: FIRST_WORD.to_vec(), payload })
 }
 
 /// A job whose payload is the time of its creation, by the wall clock that all processes share.

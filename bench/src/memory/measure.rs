@@ -42,7 +42,7 @@ pub(crate) struct MemorySettings {
 pub(crate) async fn measure(load: Load, mut plugins: Vec<Plugin>, workspace: &Path) -> anyhow::Result<Report> {
     let machine = Machine::detect(workspace);
     let noop = Workload::noop(filler(100)?)?;
-    plugins.push((noop.job_type.to_string(), noop.wasm.clone()));
+    plugins.push((noop.job_type.to_string(), noop.plugin.clone()));
     let daemon_dir = DaemonDir::create(workspace, "daemon", &plugins).await?;
     let daemon = daemon_dir.start_cached().await?;
     tokio::time::sleep(SETTLE).await;

@@ -96,7 +96,7 @@ pub(crate) async fn measure(
 
 /// Returns a workload without a plugin, for a type that a native handler serves.
 fn workload(name: &str) -> anyhow::Result<Workload> {
-    Ok(Workload { job_type: JobType::parse(name)?, wasm: Vec::new(), payload: filler(2)? })
+    Ok(Workload { job_type: JobType::parse(name)?, extension: "wasm", plugin: Vec::new(), payload: filler(2)? })
 }
 
 struct Bench<'a> {

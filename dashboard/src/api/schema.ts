@@ -14,7 +14,7 @@ export interface components {
              *     have left work undone. The attempt's log has the details, at the level `denial`.
              */
             denied: boolean;
-            /** @description The SHA-256 of the `.wasm` file that ran. */
+            /** @description The SHA-256 of the plugin file that ran. */
             digest: string | null;
             /**
              * Format: uint64
@@ -1086,7 +1086,7 @@ export interface components {
         };
         /** @description A plugin version that was released from quarantine for a new trial. */
         Released: {
-            /** @description The SHA-256 of the `.wasm` file. */
+            /** @description The SHA-256 of the plugin file. */
             digest: string;
             /** @description The job type. */
             type: string;
@@ -1364,7 +1364,7 @@ export interface components {
             attempts: number;
             /** @description When the step began. */
             begun_at: components["schemas"]["Instant"];
-            /** @description The SHA-256 of the `.wasm` file that began it. */
+            /** @description The SHA-256 of the plugin file that began it. */
             digest: string | null;
             /** @description When the step finished; `null` if it hasn't. */
             finished_at: components["schemas"]["Instant"] | null;
@@ -1496,7 +1496,7 @@ export interface components {
         };
         /** @description A version of a plugin. */
         Version: {
-            /** @description The SHA-256 of the `.wasm` file. */
+            /** @description The SHA-256 of the plugin file. */
             digest: string;
             /** @description When it entered that state. */
             since: components["schemas"]["Instant"];

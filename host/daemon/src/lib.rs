@@ -10,11 +10,13 @@ mod daemon;
 mod otlp;
 mod plugin_sync;
 pub mod preflight;
+mod pushed_file;
 mod reload;
 pub mod server;
 
 pub use self::daemon::{Daemon, DaemonOptions, StartError, open_queue, start_plugins};
 #[cfg(feature = "otlp")]
 pub use self::otlp::OtlpError;
+pub use self::pushed_file::PushedFile;
 pub use self::reload::StartupSettings;
 pub use self::server::Certificate;

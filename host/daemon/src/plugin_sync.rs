@@ -12,8 +12,11 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use jobq_queue::{Digest, Fleet, JobType, PushedPlugin, StoreError, Timestamp};
+use jobq_sandbox::plugins::{WASM, extensions};
 use jobq_worker::Health;
 use tokio::task::spawn_blocking;
+
+use crate::pushed_file::PushedFile;
 
 /// How often the queue is polled for changes.
 const INTERVAL: Duration = Duration::from_secs(2);
@@ -88,7 +91,14 @@ async fn follow(store: &dyn Fleet, dir: &Path, pushed: Vec<PushedPlugin>) -> Res
 /// The plugins that were fetched into a directory, as recorded in its `.fetched` file.
 struct Fetched {
     dir: PathBuf,
-    plugins: BTreeMap<JobType, (Digest, Timestamp)>,
+    plugins: BTreeMap<JobType, Installed>,
+}
+
+/// The pushed version that was written to a file.
+struct Installed {
+    digest: Digest,
+    pushed_at: Timestamp,
+    extension: &'static str,
 }
 
 impl Fetched {
@@ -99,10 +109,13 @@ impl Fetched {
             let name = words.next()?;
             let digest = words.next()?;
             let pushed_at = words.next()?;
+            // jobq 0.1.0 wrote no extension.
+            let extension = words.next().unwrap_or(WASM);
+            let extension = extensions().find(|known| *known == extension)?;
             let mut bytes = [0; 32];
             hex::decode_to_slice(digest, &mut bytes).ok()?;
             let pushed_at = Timestamp::from_millis(pushed_at.parse().ok()?);
-            Some((JobType::parse(name).ok()?, (Digest(bytes), pushed_at)))
+            Some((JobType::parse(name).ok()?, Installed { digest: Digest(bytes), pushed_at, extension }))
         };
         let text = fs::read(dir.join(".fetched")).unwrap_or_default();
         let text = String::from_utf8_lossy(&text);
@@ -110,8 +123,8 @@ impl Fetched {
     }
 
     fn write(&self) -> Result<(), SyncError> {
-        let line = |(name, (digest, pushed_at)): (&JobType, &(Digest, Timestamp))| {
-            format!("{name} {digest} {}\n", pushed_at.as_millis())
+        let line = |(name, Installed { digest, pushed_at, extension }): (&JobType, &Installed)| {
+            format!("{name} {digest} {} {extension}\n", pushed_at.as_millis())
         };
         put(&self.dir.join(".fetched"), self.plugins.iter().map(line).collect::<String>().as_bytes())
     }
@@ -119,25 +132,44 @@ impl Fetched {
     /// Returns whether this pushed version has been installed and its file still exists. The content isn't compared, so
     /// that a later manual change to the file isn't overwritten.
     fn has(&self, plugin: &PushedPlugin) -> bool {
-        self.plugins.get(&plugin.name) == Some(&(plugin.digest, plugin.pushed_at)) && self.file(&plugin.name).exists()
+        self.plugins.get(&plugin.name).is_some_and(|installed| {
+            installed.digest == plugin.digest
+                && installed.pushed_at == plugin.pushed_at
+                && self.file(&plugin.name, installed.extension).exists()
+        })
     }
 
-    fn install(&mut self, plugin: &PushedPlugin, content: &[u8]) -> Result<(), SyncError> {
+    /// Writes the plugin's file. It also replaces the files that have its name and another extension, because one of
+    /// them could otherwise keep serving the type.
+    fn install(&mut self, plugin: &PushedPlugin, stored: &[u8]) -> Result<(), SyncError> {
         let name = &plugin.name;
-        let file = self.file(&plugin.name);
-        if Digest::of(content) != plugin.digest {
+        let PushedFile { extension, bytes } = PushedFile::decode(stored);
+        if Digest::of(bytes) != plugin.digest {
             return Err(SyncError::Damaged(name.clone()));
         }
-        if !self.is_ours(name)? {
-            // The backup is a hard link instead of a rename, so that the plugin's file is never missing.
-            remove(&self.replaced(name))?;
-            fs::hard_link(&file, self.replaced(name)).map_err(|error| cannot("keep", &file, error))?;
-            tracing::warn!("`{name}.wasm` was added manually: it is replaced until the pushed plugin is removed");
+        for extension in extensions() {
+            self.back_up_if_manual(name, extension)?;
         }
-        put(&file, content)?;
+        put(&self.file(name, extension), bytes)?;
+        for other in extensions().filter(|other| *other != extension) {
+            remove(&self.file(name, other))?;
+        }
         tracing::info!("fetched `{name}`, which was pushed by {}", plugin.pushed_by);
-        self.plugins.insert(name.clone(), (plugin.digest, plugin.pushed_at));
+        self.plugins.insert(name.clone(), Installed { digest: plugin.digest, pushed_at: plugin.pushed_at, extension });
         self.write()
+    }
+
+    fn back_up_if_manual(&self, name: &JobType, extension: &str) -> Result<(), SyncError> {
+        if self.is_ours(name, extension)? {
+            return Ok(());
+        }
+        // The backup is a hard link instead of a rename, so that the plugin's file is never missing.
+        let file = self.file(name, extension);
+        let backup = self.replaced(name, extension);
+        remove(&backup)?;
+        fs::hard_link(&file, backup).map_err(|error| cannot("keep", &file, error))?;
+        tracing::warn!("`{name}.{extension}` was added manually: it is replaced until the pushed plugin is removed");
+        Ok(())
     }
 
     /// Uninstalls each fetched plugin that isn't in `pushed`, the list of plugins that the queue now holds.
@@ -153,39 +185,52 @@ impl Fetched {
     }
 
     fn remove(&mut self, name: &JobType) -> Result<(), SyncError> {
-        if self.is_ours(name)? {
-            match fs::rename(self.replaced(name), self.file(name)) {
-                Ok(()) => tracing::info!("`{name}` was removed from the queue: restored the previous file"),
-                Err(error) if error.kind() == ErrorKind::NotFound => {
-                    remove(&self.file(name))?;
-                    tracing::info!("deleted `{name}.wasm`: the plugin was removed from the queue");
-                }
-                Err(error) => return Err(cannot("restore", &self.file(name), error)),
-            }
-        } else {
-            remove(&self.replaced(name))?;
+        // The fetched file goes last, so that a file is there to serve the type at every moment.
+        let fetched = self.plugins.get(name).map_or(WASM, |installed| installed.extension);
+        for extension in extensions().filter(|other| *other != fetched).chain([fetched]) {
+            self.restore(name, extension)?;
         }
         self.plugins.remove(name);
         self.write()
     }
 
-    /// Returns whether the plugin's file can be replaced without loss: it is missing, or unchanged since it was
-    /// fetched.
-    fn is_ours(&self, name: &JobType) -> Result<bool, SyncError> {
-        match fs::read(self.file(name)) {
-            Ok(content) => Ok(self.plugins.get(name).is_some_and(|(fetched, _)| *fetched == Digest::of(&content))),
+    /// Undoes what fetching has done to one file, unless the file has been changed manually since.
+    fn restore(&self, name: &JobType, extension: &str) -> Result<(), SyncError> {
+        let file = self.file(name, extension);
+        let backup = self.replaced(name, extension);
+        if !self.is_ours(name, extension)? {
+            return remove(&backup);
+        }
+        match fs::rename(backup, &file) {
+            Ok(()) => tracing::info!("`{name}` was removed from the queue: restored the previous file"),
+            Err(error) if error.kind() != ErrorKind::NotFound => return Err(cannot("restore", &file, error)),
+            Err(_) if file.exists() => {
+                remove(&file)?;
+                tracing::info!("deleted `{name}.{extension}`: the plugin was removed from the queue");
+            }
+            Err(_) => {}
+        }
+        Ok(())
+    }
+
+    /// Returns whether a file can be replaced without loss: it is missing, or unchanged since it was fetched.
+    fn is_ours(&self, name: &JobType, extension: &str) -> Result<bool, SyncError> {
+        let file = self.file(name, extension);
+        let installed = self.plugins.get(name).filter(|installed| installed.extension == extension);
+        match fs::read(&file) {
+            Ok(content) => Ok(installed.is_some_and(|installed| installed.digest == Digest::of(&content))),
             Err(error) if error.kind() == ErrorKind::NotFound => Ok(true),
-            Err(error) => Err(cannot("read", &self.file(name), error)),
+            Err(error) => Err(cannot("read", &file, error)),
         }
     }
 
-    fn file(&self, name: &JobType) -> PathBuf {
-        self.dir.join(format!("{name}.wasm"))
+    fn file(&self, name: &JobType, extension: &str) -> PathBuf {
+        self.dir.join(format!("{name}.{extension}"))
     }
 
     /// The backup path of a file that a pushed plugin has replaced.
-    fn replaced(&self, name: &JobType) -> PathBuf {
-        self.dir.join(format!(".{name}.wasm.replaced"))
+    fn replaced(&self, name: &JobType, extension: &str) -> PathBuf {
+        self.dir.join(format!(".{name}.{extension}.replaced"))
     }
 }
 

@@ -1,8 +1,7 @@
 //! Compares valid settings with the files that they refer to. A daemon logs these findings, and `jobq check` reports
 //! them.
 
-use jobq_queue::JobType;
-use jobq_sandbox::plugins::{NotServed, PluginTypes};
+use jobq_sandbox::plugins::{NotServed, PluginTypes, files_named_after};
 use jobq_worker::ServedTypes;
 
 use crate::api::fleet::external::is_external;
@@ -10,7 +9,7 @@ use crate::config::{Settings, suggest};
 
 /// The remedy for a type without a working plugin.
 pub const HELP_WITH_PLUGIN: &str =
-    "put a working .wasm file in the plugin directory, or remove the type from the settings";
+    "put a working .js, .ts or .wasm file in the plugin directory, or remove the type from the settings";
 
 /// A type that the settings need and that nothing serves.
 pub struct Unserved<'a> {
@@ -56,11 +55,14 @@ pub fn unserved<'a>(settings: &'a Settings, types: &PluginTypes) -> Vec<Unserved
 
 /// Returns the external types that also have a plugin file, each with a message.
 pub fn unused_plugins(settings: &Settings) -> Vec<(&str, String)> {
-    let file = |name: &JobType| format!("{name}.wasm");
-    let is_there = |name: &&JobType| settings.plugins.dir.join(file(name)).is_file();
-    let message =
-        |name: &JobType| format!("`{}` serves nothing: [jobs.{name}] has `handler = \"external\"`", file(name));
-    settings.worker.job_types.external().filter(is_there).map(|name| (name.as_str(), message(name))).collect()
+    let mut unused = Vec::new();
+    for name in settings.worker.job_types.external() {
+        for file in files_named_after(name.as_str()).filter(|file| settings.plugins.dir.join(file).is_file()) {
+            unused
+                .push((name.as_str(), format!("`{file}` serves nothing: [jobs.{name}] has `handler = \"external\"`")));
+        }
+    }
+    unused
 }
 
 /// Returns the job type and a message for each granted directory that doesn't exist. Every attempt of such a type

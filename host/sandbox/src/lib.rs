@@ -7,7 +7,7 @@
 //! [`Sandbox::engine`], and pass it to [`Sandbox::link`] to get a [`Plugin`]. [`Sandbox::run`] then takes a [`Call`]
 //! and returns an [`AttemptReport`]. Use an [`AttemptHandle`] to observe or stop a running guest.
 //!
-//! [`plugins`] loads a whole directory, with caching and hot reloading.
+//! [`plugins`] loads a whole directory, with caching and hot reloading. It also loads scripts, such as `hello.ts`.
 
 mod attempt;
 mod attempt_handle;
@@ -21,6 +21,7 @@ mod limits;
 mod load;
 mod output;
 pub mod plugins;
+mod script;
 mod services;
 
 pub use self::attempt::call::{Call, Kind};
@@ -48,6 +49,9 @@ pub use self::load::missing_imports::MissingImports;
 pub use self::load::options::{LoadOptions, UnknownImports};
 pub use self::load::plugin::{Interface, Plugin};
 pub use self::output::denials::table_of;
+pub use self::script::error::ScriptError;
+pub use self::script::language::Language;
+pub use self::script::variables::Variables;
 pub use self::services::Services;
 pub use self::services::follow_ups::{FollowUp, FollowUpError, FollowUps, Owner};
 pub use self::services::step_gate::StepGate;

@@ -9,10 +9,11 @@ use std::time::{Duration, Instant, SystemTime};
 use async_trait::async_trait;
 use jobq_queue::Id;
 use jobq_sandbox::plugins::{
-    Admission, Cache, CacheOptions, Compiler, PluginOptions, Registry, Source, State, Version, load_file,
+    Admission, Cache, CacheOptions, Compiler, PluginOptions, Registry, State, TypeOptions, Version, load_file,
 };
 use jobq_sandbox::{
-    AttemptHandle, Call, FollowUp, FollowUpError, FollowUps, GuestOutcome, Metering, Owner, Sandbox, Services,
+    AttemptHandle, Call, FollowUp, FollowUpError, FollowUps, GuestOutcome, LoadOptions, Owner, Sandbox, Services,
+    Variables,
 };
 use jobq_worker::{Handlers, JobTypeOptions, PluginHandlers, WorkerOptions};
 use tokio::task::JoinSet;
@@ -47,12 +48,23 @@ impl Guests {
         let cache = CacheOptions::new(workspace.join("cache"), Some(workspace.join("cache.key")));
         let mut types = BTreeMap::new();
         for workload in workloads {
-            let file = format!("{}.wasm", workload.job_type);
+            let file = format!("{}.{}", workload.job_type, workload.extension);
             let path = dir.join(&file);
-            std::fs::write(&path, &workload.wasm)?;
-            let metering = options.job_types.of(workload.job_type.as_str()).limits.metering();
-            compile(path, metering, sandbox.clone(), Cache::open(&cache)).await?;
-            types.insert(workload.job_type.to_string(), Source::new(file, metering, Admission::Every));
+            std::fs::write(&path, &workload.plugin)?;
+            let of_type = options.job_types.of(workload.job_type.as_str());
+            let metering = of_type.limits.metering();
+            let variables = Variables::of(&of_type.grants);
+            compile(
+                path,
+                LoadOptions { variables: variables.clone(), ..metering.into() },
+                sandbox.clone(),
+                Cache::open(&cache),
+            )
+            .await?;
+            types.insert(
+                workload.job_type.to_string(),
+                TypeOptions { variables, ..TypeOptions::new(metering, Admission::Every) },
+            );
         }
 
         let metering = options.job_types.default.limits.metering();
@@ -151,9 +163,9 @@ impl Guests {
 
 /// Compiles a plugin into the cache. This runs before the plugin `Registry` starts, so that a broken plugin is returned
 /// as an error without the registry also logging it.
-async fn compile(path: PathBuf, metering: Metering, sandbox: Arc<Sandbox>, cache: Cache) -> anyhow::Result<()> {
+async fn compile(path: PathBuf, options: LoadOptions, sandbox: Arc<Sandbox>, cache: Cache) -> anyhow::Result<()> {
     let job_type = path.file_stem().unwrap_or_default().display().to_string();
-    let load = move || load_file(&path, metering, &sandbox, &cache, &Compiler::in_process()).map(drop);
+    let load = move || load_file(&path, options, &sandbox, &cache, &Compiler::in_process()).map(drop);
     let loaded = tokio::task::spawn_blocking(load).await?;
     loaded.map_err(|error| BenchError::BrokenPlugin { job_type, reason: error.to_string() }.into())
 }

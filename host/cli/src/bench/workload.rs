@@ -2,6 +2,7 @@
 
 use anyhow::Context as _;
 use jobq_queue::{JobType, NewJob, Payload};
+use jobq_sandbox::plugins::WASM;
 use serde::Serialize;
 
 /// A component whose handler returns at once (source: `tests/guests/wat/noop.wat`).
@@ -11,7 +12,10 @@ const NOOP: &[u8] = include_bytes!("../../embedded/bench/noop.wasm");
 #[derive(Clone, Debug)]
 pub struct Workload {
     pub job_type: JobType,
-    pub wasm: Vec<u8>,
+    /// The extension of the plugin's file, without the dot.
+    pub extension: &'static str,
+    /// The content of the plugin's file.
+    pub plugin: Vec<u8>,
     pub payload: Payload,
 }
 
@@ -30,7 +34,7 @@ pub fn filler(bytes: usize) -> anyhow::Result<Payload> {
 impl Workload {
     /// The built-in no-op handler.
     pub fn noop(payload: Payload) -> anyhow::Result<Self> {
-        Ok(Self { job_type: JobType::parse("noop")?, wasm: NOOP.to_vec(), payload })
+        Ok(Self { job_type: JobType::parse("noop")?, extension: WASM, plugin: NOOP.to_vec(), payload })
     }
 
     /// A job with one attempt, so that no retry hides a failure from the report.

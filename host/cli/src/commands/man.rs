@@ -32,7 +32,7 @@ const FILES: &str = "\
 jobq.toml            the settings; relative paths are resolved from its directory
 jobq.db              the queue, with jobq.db-wal and jobq.db-shm while it is open
 jobq.db-jobq-*       a lock file for each running daemon
-plugins/             the handlers; NAME.wasm serves the job type NAME
+plugins/             the handlers; NAME.js, .ts or .wasm serves the type NAME
 ~/.cache/jobq/       compiled handlers, which are safe to delete
 ~/.local/state/jobq/ the key that authenticates compiled handlers";
 

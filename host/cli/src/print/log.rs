@@ -15,6 +15,7 @@ use clap::ValueEnum;
 use jobq_daemon::api::format::cell::escape;
 use jobq_queue::Timestamp;
 use jobq_sandbox::LOG_BOUNDS;
+use jobq_sandbox::plugins::ENGINE_LOG_TARGET;
 use parking_lot::{Condvar, Mutex, MutexGuard};
 use serde_json::json;
 use tracing::Level;
@@ -67,10 +68,10 @@ pub(crate) struct LogArgs {
     pub(crate) log_format: LogFormat,
 }
 
-/// Starts the log of an ordinary command, which writes warnings and errors straight to stderr. `JOBQ_LOG` overrides the
-/// filter with a level, or with comma-separated `target=level` pairs.
+/// Starts the log of an ordinary command, which writes warnings and errors straight to stderr, and explains the wait
+/// for a script engine. `JOBQ_LOG` overrides the filter with a level, or with comma-separated `target=level` pairs.
 pub(crate) fn start() {
-    init("warn", LogFormat::Text, io::stderr);
+    init(&format!("{ENGINE_LOG_TARGET}=info,warn"), LogFormat::Text, io::stderr);
 }
 
 /// Starts the log of the demo. It shows only errors, because the demo's jobs fail on purpose.

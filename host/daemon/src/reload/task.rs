@@ -218,12 +218,16 @@ impl Reloader {
     }
 
     /// Puts the accepted settings into effect as far as the plugins allow, and passes on `approvals`.
-    async fn switch(&mut self, approvals: Vec<(String, Approval)>) {
+    async fn switch(&mut self, mut approvals: Vec<(String, Approval)>) {
         if !self.is_newly_accepted && self.postponed.is_empty() {
             return self.links.registry.approve(approvals).await;
         }
 
         let mut upgrades = self.links.registry.upgrades().await;
+        // The new settings may have made the registry load a candidate again, such as a script for its new variables.
+        // An approval can't put that candidate into service yet, so its type's settings have to wait too.
+        let candidates = BTreeMap::from_iter(self.candidates());
+        approvals.retain(|(job_type, approval)| candidates.get(job_type) == Some(&approval.candidate));
         let mut is_replacing_plugin = false;
         for (job_type, _) in approvals.iter().filter(|(_, approval)| approval.objection.is_none()) {
             is_replacing_plugin |= upgrades.remove(job_type).is_some();

@@ -6,7 +6,7 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use jobq_sandbox::plugins::{Admission, Source};
+use jobq_sandbox::plugins::{Admission, TypeOptions};
 
 use crate::config::{AccessToken, DEFAULT_RETENTION, Settings};
 
@@ -67,7 +67,7 @@ fn allows_more(token: &AccessToken, before: &AccessToken) -> bool {
     has_new_role || has_new_type
 }
 
-fn is_pinned(source: &Source) -> bool {
+fn is_pinned(source: &TypeOptions) -> bool {
     matches!(source.admission, Admission::Pinned(_))
 }
 

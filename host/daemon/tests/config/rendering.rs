@@ -17,7 +17,10 @@ pub(super) fn render(settings: &Settings) -> String {
     lines.extend(rule(default).iter().map(|line| format!("{line}\n")));
     for (name, own) in &settings.worker.job_types.by_type {
         let _ = match settings.plugins.types.get(name.as_str()) {
-            Some(source) => writeln!(lines, "\n[jobs.{name}]\nplugin = {} {:?}", source.file, source.metering),
+            Some(source) => {
+                let file = source.file.as_deref().unwrap_or("by name");
+                writeln!(lines, "\n[jobs.{name}]\nplugin = {file} {:?}", source.metering)
+            }
             None => writeln!(lines, "\n[jobs.{name}]\nno plugin; external = {}", own.is_external),
         };
         if settings.plugins.types.get(name.as_str()).is_some_and(|it| it.unknown_imports == UnknownImports::Trap) {

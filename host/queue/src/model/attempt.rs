@@ -34,7 +34,7 @@ pub struct AttemptRecord {
     pub fuel: Option<u64>,
     /// Peak memory in bytes; `None` if unknown.
     pub peak_memory: Option<u64>,
-    /// The digest of the `.wasm` file that ran.
+    /// The digest of the plugin file that ran.
     pub digest: Option<Digest>,
     /// The worker that ran the attempt, or `None` if it is unknown.
     pub worker: Option<String>,
@@ -64,7 +64,7 @@ pub struct Receipt {
     pub fuel: Option<u64>,
     /// The peak combined size of the guest's memories and tables in bytes, or `None` if no guest ran.
     pub peak_memory: Option<u64>,
-    /// The digest of the `.wasm` file that ran, if any.
+    /// The digest of the plugin file that ran, if any.
     pub digest: Option<Digest>,
     /// Log lines since the last `Executor::save_progress`.
     pub lines: Vec<LogLine>,

@@ -164,7 +164,7 @@ pub enum JobTime {
     Latest,
 }
 
-/// A prefix of the SHA-256 digest of a `.wasm` file, in hex.
+/// A prefix of the SHA-256 digest of a plugin file, in hex.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct DigestPrefix(String);
 

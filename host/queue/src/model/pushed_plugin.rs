@@ -5,7 +5,7 @@ use crate::{Digest, JobType, Timestamp};
 /// A plugin in the queue, without its content.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct PushedPlugin {
-    /// The name of the plugin's file, without `.wasm`.
+    /// The name of the plugin's file, without its extension.
     pub name: JobType,
     /// SHA-256 of the plugin's content.
     pub digest: Digest,

@@ -17,7 +17,7 @@ pub struct StepRecord {
     pub begun_at: Timestamp,
     /// When the step's value was stored; `None` if it isn't finished.
     pub finished_at: Option<Timestamp>,
-    /// The digest of the `.wasm` file that began the step.
+    /// The digest of the plugin file that began the step.
     pub digest: Option<Digest>,
     /// The size of the step's value in bytes.
     pub size: Option<u64>,
@@ -46,7 +46,7 @@ pub struct StoredStep {
     pub position: u32,
     /// The number of attempts that began the step.
     pub begun: u32,
-    /// The digest of the `.wasm` file that began the step.
+    /// The digest of the plugin file that began the step.
     pub digest: Option<Digest>,
     /// The step's value, once it is finished.
     pub value: Option<Vec<u8>>,
@@ -59,7 +59,7 @@ pub struct StepBegin {
     pub lease: Lease,
     /// Number of the attempt.
     pub attempt: u32,
-    /// The digest of the `.wasm` file that is running.
+    /// The digest of the plugin file that is running.
     pub digest: Option<Digest>,
     /// Name of the step.
     pub name: String,

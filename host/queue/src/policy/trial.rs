@@ -140,7 +140,7 @@ impl TrialAttempt {
 pub struct VersionRecord {
     /// The job type.
     pub job_type: String,
-    /// SHA-256 of the `.wasm`.
+    /// SHA-256 of the plugin file.
     pub digest: Digest,
     /// When a daemon last found the version in its plugin directory as the new version.
     pub activated_at: Timestamp,

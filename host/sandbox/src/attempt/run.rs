@@ -85,7 +85,7 @@ impl Sandbox {
         let mut store = new_store(plugin, host, limits);
         let command = Arc::clone(&call.command);
         let result = {
-            let run = pin!(plugin.enter(&mut store, call));
+            let run = pin!(plugin.enter(&mut store, call, grants));
             match until(deadline + GRACE, output.handle(), run).await {
                 Ok(result) => result,
                 Err(interrupt) => Err(interrupt.into()),
@@ -106,6 +106,7 @@ impl Sandbox {
         let duration = start.elapsed();
         let frames = match &result {
             Ok(_) => String::new(),
+            Err(error) if plugin.language().is_some() => trace::script_frames(error, &store.data().script_frames),
             Err(error) => trace::frames(error, plugin.debug_info(), output.handle()).await,
         };
         let mut report = report(plugin, &command, duration, &store, self.max_handles(limits), result, &frames);

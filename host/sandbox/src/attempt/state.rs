@@ -49,6 +49,8 @@ pub(crate) struct Host {
     pub(crate) output: Arc<Output>,
     pub(crate) follow_ups: FollowUpGate,
     pub(crate) steps: StepGate,
+    /// The frames that the engine of a script last reported.
+    pub(crate) script_frames: String,
     pub(crate) times: Times,
     pub(crate) limits: Limits,
     /// When the attempt reaches its time limit.
@@ -102,6 +104,7 @@ impl Host {
             output,
             follow_ups,
             steps,
+            script_frames: String::new(),
             times,
             limits: limits.clone(),
             deadline,

@@ -5,9 +5,10 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use tokio::sync::oneshot;
-use wasmtime::{Error, FrameInfo, WasmBacktrace};
+use wasmtime::{Error, FrameInfo, Trap, WasmBacktrace};
 
 use super::debug_info::{Address, DebugInfo};
+use super::halt::Interrupt;
 use crate::attempt_handle::AttemptHandle;
 
 /// The time limit for looking up the source lines of a backtrace. The attempt still occupies its slot during the
@@ -45,6 +46,25 @@ pub(crate) async fn frames(error: &Error, debug_info: Option<&Arc<DebugInfo>>, h
     let machinery = frames.iter().take_while(|frame| frame.is_machinery()).count();
     let shown = if machinery < frames.len() { &frames[machinery..] } else { &frames[..] };
     lines(shown)
+}
+
+/// Formats the stack of a script that `error` has ended. Its WebAssembly frames would show only the engine, so this
+/// uses the frames that the engine last `reported`. Those may be milliseconds old, which is good enough to find a long
+/// computation, but would mislead about any other trap.
+pub(crate) fn script_frames(error: &Error, reported: &str) -> String {
+    let is_exhausted = error.is::<Interrupt>() || error.downcast_ref() == Some(&Trap::OutOfFuel);
+    if !is_exhausted {
+        String::new()
+    } else if reported.is_empty() && error.is::<WasmBacktrace>() {
+        "\n    at <native code>".to_owned()
+    } else {
+        script_lines(reported)
+    }
+}
+
+/// Puts a line break in front of each frame that an engine has reported.
+pub(crate) fn script_lines(reported: &str) -> String {
+    reported.lines().take(MAX_FRAMES).map(|line| format!("\n{}", on_one_line(line))).collect()
 }
 
 /// Formats one line per frame. Three or more equal frames in a row, as in a recursion, become one line with a count.

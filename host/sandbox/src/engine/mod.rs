@@ -25,6 +25,8 @@ use crate::imports::files::tmp::TmpDirs;
 use crate::imports::network::{Network, NetworkOptions};
 use crate::imports::preview1::builtin_dirs::Placeholders;
 use crate::limits::{Limits, Metering};
+use crate::script::engine::ScriptEngine;
+use crate::script::shared::SharedEngines;
 use crate::{imports, limits};
 
 /// The maximum number of memories in a component. QuickJS has two, and other languages have one.
@@ -48,6 +50,10 @@ const LARGEST_MEMORY: usize = 4 << 30;
 
 /// The total bytes of guest memory that stay resident between attempts, divided among the slots. See [`keep_resident`].
 const RESIDENT_BUDGET: usize = 256 << 20;
+
+/// The number of scripts that can be loaded at once. They have slots of their own, so that loading never waits for
+/// attempts or delays them.
+const LOAD_SLOTS: u32 = 2;
 
 /// The capacity and features of a [`Sandbox`].
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -109,6 +115,9 @@ pub(crate) struct EnginePool {
     pub(crate) preview1: wasmtime::Linker<Host>,
     /// One permit for each slot, so that wasmtime's instance pool never runs out.
     pub(crate) slots: Arc<Semaphore>,
+    /// One permit for each of the [`LOAD_SLOTS`].
+    pub(crate) load_slots: Semaphore,
+    pub(crate) script_engines: SharedEngines<ScriptEngine>,
 }
 
 impl Sandbox {
@@ -221,7 +230,9 @@ impl EnginePool {
         let (engine, code) = engine(options, metering)?;
         let linker = imports::linker(&engine).map_err(setup)?;
         let preview1 = imports::preview1::linker(&engine).map_err(setup)?;
-        Ok(Self { engine, code, linker, preview1, slots: Arc::new(Semaphore::new(options.slots as usize)) })
+        let slots = Arc::new(Semaphore::new(options.slots as usize));
+        let load_slots = Semaphore::new(LOAD_SLOTS as usize);
+        Ok(Self { engine, code, linker, preview1, slots, load_slots, script_engines: SharedEngines::new() })
     }
 }
 
@@ -273,7 +284,7 @@ fn engine(options: &SandboxOptions, metering: Metering) -> Result<(Engine, CodeS
 /// Sizes wasmtime's instance pool. Every total is the number of slots times the maximum per component, so that a guest
 /// with a slot has everything it needs.
 fn pooling(options: &SandboxOptions) -> PoolingAllocationConfig {
-    let slots = options.slots;
+    let slots = options.slots.saturating_add(LOAD_SLOTS);
     // Don't downgrade wasmtime. In 48.0.8 the page scan misses written pages that are swapped out, so the next guest
     // can read them. See https://github.com/bytecodealliance/wasmtime/pull/14357.
     let scan = PoolingAllocationConfig::is_pagemap_scan_available();

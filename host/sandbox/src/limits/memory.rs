@@ -80,6 +80,10 @@ impl Memory {
         self.peak as u64
     }
 
+    pub(crate) fn has_refused(&self) -> bool {
+        self.refused.is_some()
+    }
+
     /// Returns why a limit refused an allocation, if one did. `table` is the header of the job type's section in
     /// jobq.toml, such as `[jobs.resize]`, and has nothing to do with WebAssembly tables.
     pub(crate) fn refusal(&self, table: &str) -> Option<String> {

@@ -38,7 +38,7 @@ impl Sandbox {
         wasm: &[u8],
         options: impl Into<LoadOptions>,
     ) -> Result<Plugin, LoadError> {
-        let LoadOptions { metering, unknown_imports } = options.into();
+        let LoadOptions { metering, unknown_imports, .. } = options.into();
         let pool = self.pool(metering)?;
         let program = core_program::carried(component, wasm)?;
         let required = match &program {

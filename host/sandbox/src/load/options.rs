@@ -3,19 +3,23 @@
 use serde::{Deserialize, Serialize};
 
 use crate::limits::Metering;
+use crate::script::variables::Variables;
 
-/// How a plugin is loaded. A [`Metering`] converts to options that refuse unknown imports.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+/// How a plugin is loaded. A [`Metering`] converts to options that refuse unknown imports and have no
+/// variables.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct LoadOptions {
     /// The engine to compile for.
     pub metering: Metering,
     /// What happens if the plugin imports functions that jobq doesn't provide.
     pub unknown_imports: UnknownImports,
+    /// The environment variables that a script's top-level code is evaluated for. Other plugins ignore them.
+    pub variables: Variables,
 }
 
 impl From<Metering> for LoadOptions {
     fn from(metering: Metering) -> Self {
-        Self { metering, unknown_imports: UnknownImports::Refuse }
+        Self { metering, unknown_imports: UnknownImports::Refuse, variables: Variables::default() }
     }
 }
 

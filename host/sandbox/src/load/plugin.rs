@@ -18,7 +18,10 @@ use crate::attempt::request;
 use crate::attempt::state::Host;
 use crate::bindings::JobHandlerPre;
 use crate::bindings::jobq::handler::types::Job;
+use crate::grants::Grants;
 use crate::limits::Metering;
+use crate::script::language::Language;
+use crate::script::restore::Script;
 
 /// A handler or program that can run. Cheap to clone.
 #[derive(Clone)]
@@ -48,6 +51,8 @@ pub(crate) struct Linked {
 /// A linked guest that is ready to be instantiated. The variant decides which of its exports is called.
 pub(crate) enum Entry {
     Handler(JobHandlerPre<Host>),
+    /// A handler that is a script.
+    Script(Script),
     Http(ProxyPre<Host>),
     Program(CommandPre<Host>),
     /// A program that is a core module for WASI preview 1.
@@ -59,10 +64,28 @@ impl Plugin {
         Self(Arc::new(linked))
     }
 
+    pub(crate) fn linked(&self) -> &Linked {
+        &self.0
+    }
+
+    /// Returns the plugin's language if it is a script.
+    pub fn language(&self) -> Option<&'static Language> {
+        self.script().map(Script::language)
+    }
+
+    /// Returns why each attempt has to run top-level code, if the plugin is a script for which that is so.
+    pub fn note(&self) -> Option<&str> {
+        self.script()?.note()
+    }
+
+    fn script(&self) -> Option<&Script> {
+        if let Entry::Script(script) = &self.0.entry { Some(script) } else { None }
+    }
+
     /// Returns how the plugin is called.
     pub fn kind(&self) -> Kind {
         match self.0.entry {
-            Entry::Handler(_) => Kind::Handler,
+            Entry::Handler(_) | Entry::Script(_) => Kind::Handler,
             Entry::Http(_) => Kind::Http,
             Entry::Program(_) | Entry::CoreProgram(_) => Kind::Program,
         }
@@ -78,10 +101,12 @@ impl Plugin {
         &self.0.imports
     }
 
-    /// Returns the interfaces that the plugin imports, with their functions.
+    /// Returns the interfaces that the plugin imports, with their functions. A script has none, because the imports of
+    /// its engine don't say what the script uses.
     pub fn interfaces(&self) -> Vec<Interface> {
         match &self.0.entry {
             Entry::Handler(handler) => interfaces(handler.instance_pre().component()),
+            Entry::Script(_) => Vec::new(),
             Entry::Http(handler) => interfaces(handler.instance_pre().component()),
             Entry::Program(program) => interfaces(program.instance_pre().component()),
             Entry::CoreProgram(program) => {
@@ -97,6 +122,7 @@ impl Plugin {
     pub fn contract(&self) -> Option<String> {
         let component = match &self.0.entry {
             Entry::Handler(handler) => handler.instance_pre().component(),
+            Entry::Script(script) => script.component(),
             Entry::Http(handler) => handler.instance_pre().component(),
             Entry::Program(program) => program.instance_pre().component(),
             Entry::CoreProgram(_) => return None,
@@ -137,10 +163,19 @@ impl Plugin {
     }
 
     /// Runs guest code: its start functions, then its entry point.
-    pub(crate) async fn enter(&self, store: &mut Store<Host>, call: Call) -> wasmtime::Result<GuestReturn> {
+    pub(crate) async fn enter(
+        &self,
+        store: &mut Store<Host>,
+        call: Call,
+        grants: &Grants,
+    ) -> wasmtime::Result<GuestReturn> {
         match &self.0.entry {
             Entry::Handler(handler) => {
                 let instance = handler.instantiate_async(&mut *store).await?;
+                instance.jobq_handler_handler().call_handle(store, &Job::from(call)).await.map(GuestReturn::Handler)
+            }
+            Entry::Script(script) => {
+                let instance = script.instantiate(store, grants).await?;
                 instance.jobq_handler_handler().call_handle(store, &Job::from(call)).await.map(GuestReturn::Handler)
             }
             Entry::Http(handler) => Box::pin(request::send(handler, store, call)).await.map(GuestReturn::Http),

@@ -14,6 +14,7 @@ use crate::attempt::state::Host;
 use crate::bindings::CONTRACT;
 use crate::imports::bounds::{self, WASI_VERSION};
 use crate::imports::{config, logging};
+use crate::script::bindings::TRACE;
 
 /// The maximum number of imported resources to track. WASI has about 30.
 const MAX_RESOURCES: usize = 200;
@@ -153,13 +154,13 @@ fn name_in_linker(interface: &str) -> String {
 /// Whether this host provides the package of `interface`, in a version that its linker would match.
 fn is_served(interface: &str) -> bool {
     if has_fixed_names(interface) {
-        return config::NAMES.contains(&interface) || logging::NAMES.contains(&interface);
+        return config::NAMES.contains(&interface) || logging::NAMES.contains(&interface) || interface == TRACE;
     }
     let minor = if interface.starts_with("jobq:") { "@0.1." } else { "@0.2." };
     bounds::has_package_of(interface) && patch(interface, minor).is_some()
 }
 
-/// Whether `interface` belongs to a package that has only drafts, whose versions must match exactly.
+/// Whether `interface` belongs to a package that has only drafts or no versions, whose names must match exactly.
 fn has_fixed_names(interface: &str) -> bool {
-    interface.starts_with("wasi:config/") || interface.starts_with("wasi:logging/")
+    interface.starts_with("wasi:config/") || interface.starts_with("wasi:logging/") || interface == TRACE
 }

@@ -1,7 +1,7 @@
 //! Decides which versions of a plugin may serve a type: any version, a pinned one, or those that are passed to
 //! `Registry::admit`.
 
-/// SHA-256 of a `.wasm`.
+/// SHA-256 of a plugin file.
 pub(super) type Digest = [u8; 32];
 
 /// Which versions of its file may serve a type.

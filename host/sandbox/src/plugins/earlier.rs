@@ -27,7 +27,7 @@ enum Earlier {
 impl EarlierVersions {
     /// Keeps a version that has just been replaced, so that a rollback needn't load it again.
     pub(super) fn add(&mut self, version: Arc<Version>) {
-        let key = (version.digest(), version.options());
+        let key = (version.digest(), version.options().clone());
         self.versions.insert(key, Earlier::Loaded(version));
     }
 
@@ -38,8 +38,8 @@ impl EarlierVersions {
     }
 
     /// Returns the loaded version with this digest, preferably one that was loaded with `options`.
-    pub(super) fn get(&self, digest: Digest, options: LoadOptions) -> Option<&Arc<Version>> {
-        if let Some(Earlier::Loaded(version)) = self.versions.get(&(digest, options)) {
+    pub(super) fn get(&self, digest: Digest, options: &LoadOptions) -> Option<&Arc<Version>> {
+        if let Some(Earlier::Loaded(version)) = self.versions.get(&(digest, options.clone())) {
             return Some(version);
         }
         let mut others = self.versions.iter().filter(|((other, _), _)| *other == digest);
@@ -54,14 +54,17 @@ impl EarlierVersions {
     pub(super) fn prepare(
         &mut self,
         digests: &[Digest],
-        options: LoadOptions,
+        options: &LoadOptions,
         count: usize,
         load: impl Fn(Digest) -> Ticket,
     ) {
-        let is_missing = |digest: &&Digest| matches!(self.versions.get(&(**digest, options)), Some(Earlier::Missing));
+        let is_missing =
+            |digest: &&Digest| matches!(self.versions.get(&(**digest, options.clone())), Some(Earlier::Missing));
         let wanted: Vec<Digest> = digests.iter().filter(|digest| !is_missing(digest)).take(count).copied().collect();
         for digest in wanted {
-            self.versions.entry((digest, options)).or_insert_with(|| Earlier::Loading { _ticket: load(digest) });
+            self.versions
+                .entry((digest, options.clone()))
+                .or_insert_with(|| Earlier::Loading { _ticket: load(digest) });
         }
     }
 

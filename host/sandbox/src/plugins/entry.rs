@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::time::SystemTime;
 
 use super::admission::Digest;
-use super::scan::FileName;
+use super::names::FileName;
 use super::state::State;
 use super::version::Version;
 

@@ -5,20 +5,22 @@ use std::borrow::Cow;
 use std::fs::File;
 use std::io::{self, Read};
 use std::path::{Path, PathBuf};
-use std::time::Duration;
+use std::sync::Arc;
+use std::time::{Duration, Instant};
 
 use sha2::{Digest as _, Sha256};
 use thiserror::Error;
 
 use super::admission::Digest;
-use super::cache::Cache;
 use super::cache::code::Compiled;
+use super::cache::{Cache, entry_name};
 use super::compiler::stop::Stop;
 use super::compiler::{Compilation, CompileError, Compiler};
 use super::scan::Fingerprint;
+use super::script::ScriptLoader;
 use super::version::Version;
 use crate::load::componentize::prepare;
-use crate::{LoadError, LoadOptions, Metering, Sandbox};
+use crate::{Language, LoadError, LoadOptions, Metering, Sandbox, ScriptError};
 
 /// The maximum size of a plugin file, in bytes.
 pub(super) const MAX_FILE: u64 = 256 << 20;
@@ -59,6 +61,9 @@ pub enum LoadFileError {
     /// The file isn't a handler that this host can run.
     #[error(transparent)]
     Invalid(#[from] LoadError),
+    /// The file is a script that can't be loaded.
+    #[error(transparent)]
+    Script(#[from] ScriptError),
     /// The file can't be compiled.
     #[error(transparent)]
     NotCompiled(#[from] CompileError),
@@ -67,7 +72,7 @@ pub enum LoadFileError {
     Panicked(String),
 }
 
-/// Loads one file on the calling thread.
+/// Loads one file on the calling thread. The file's extension says whether it is a script.
 ///
 /// # Errors
 ///
@@ -80,18 +85,25 @@ pub fn load_file(
     compiler: &Compiler,
 ) -> Result<Version, LoadFileError> {
     let bytes = read(path)?;
-    let file = PluginFile::new(&bytes, options.into(), sandbox, cache)?;
+    let options = options.into();
+    let name = path.file_name().unwrap_or_default().to_string_lossy();
+    if let Some(language) = Language::of(&name) {
+        let loader = ScriptLoader { language, options: &options, sandbox, cache, compiler };
+        return Ok(loader.load(&name, &bytes, Instant::now(), Arc::default())?);
+    }
+
+    let file = PluginFile::new(&bytes, &options, sandbox, cache)?;
     match file.load_cached()? {
         Some(version) => Ok(version),
         None => file.compile(compiler, Duration::MAX, &Stop::default()),
     }
 }
 
-/// The content of a plugin file, ready to be loaded.
+/// The content of a WebAssembly file, ready to be loaded.
 pub(super) struct PluginFile<'a> {
     pub(super) digest: Digest,
     wasm: Cow<'a, [u8]>,
-    options: LoadOptions,
+    options: &'a LoadOptions,
     /// The name of the file's compiled code in the cache.
     entry: String,
     sandbox: &'a Sandbox,
@@ -102,7 +114,7 @@ impl<'a> PluginFile<'a> {
     /// Makes the checks that need no compiler.
     pub(super) fn new(
         bytes: &'a [u8],
-        options: LoadOptions,
+        options: &'a LoadOptions,
         sandbox: &'a Sandbox,
         cache: &'a Cache,
     ) -> Result<Self, LoadError> {
@@ -133,24 +145,28 @@ impl<'a> PluginFile<'a> {
     fn link(&self, mut code: Compiled) -> Result<Version, LoadFileError> {
         let engine = self.sandbox.engine(self.options.metering).map_err(LoadError::from)?;
         let component = code.load(engine).map_err(|error| LoadError::from_compile(&error))?;
-        let plugin = self.sandbox.link(&component, &self.wasm, self.options)?;
-        Ok(Version::new(self.digest, self.options, plugin, code.into_file()))
+        let plugin = self.sandbox.link(&component, &self.wasm, self.options.clone())?;
+        let mut version = Version::new(self.digest, self.options.clone(), plugin);
+        version.hold(code.into_file());
+        Ok(version)
     }
 }
 
-/// Returns whether the cache has compiled code for the file with this SHA-256.
+/// Returns whether the cache has compiled code for the file with this name and SHA-256. The code of a script is that of
+/// its engine.
 ///
 /// # Errors
 ///
 /// Fails if WebAssembly can't run on this machine.
-pub fn is_compiled(digest: [u8; 32], metering: Metering, sandbox: &Sandbox, cache: &Cache) -> Result<bool, LoadError> {
+pub fn is_compiled(
+    name: &str,
+    digest: [u8; 32],
+    metering: Metering,
+    sandbox: &Sandbox,
+    cache: &Cache,
+) -> Result<bool, LoadError> {
+    let digest = Language::of(name).map_or(digest, Language::engine_digest);
     Ok(cache.get(&entry_name(digest, metering, sandbox)?).is_some())
-}
-
-/// Returns the name of compiled code in the cache: the SHA-256 of the plugin file, a hyphen, and the hash of the
-/// engine's settings.
-fn entry_name(digest: [u8; 32], metering: Metering, sandbox: &Sandbox) -> Result<String, LoadError> {
-    Ok(format!("{}-{}", hex::encode(digest), sandbox.settings_hash(metering)?))
 }
 
 /// Reads a plugin file.

@@ -5,46 +5,77 @@ use std::path::PathBuf;
 
 use super::admission::Admission;
 use super::cache::CacheOptions;
-use crate::{LoadOptions, Metering, UnknownImports};
+use super::names::FileName;
+use crate::{Language, LoadOptions, Metering, UnknownImports, Variables};
 
 /// Where plugins are, and which file serves which type.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct PluginOptions {
-    /// The directory of `.wasm` files. Default `plugins`.
+    /// The directory of plugin files. Default `plugins`.
     pub dir: PathBuf,
     /// Whether plugins that were pushed to the queue are fetched into the directory. Default `false`.
     pub fetches: bool,
     /// Where compiled code is kept.
     pub cache: CacheOptions,
     /// The types that the settings name.
-    pub types: BTreeMap<String, Source>,
+    pub types: BTreeMap<String, TypeOptions>,
     /// The engine for types that the settings don't name.
     pub metering: Metering,
     /// Which versions may serve the types that the settings don't name.
     pub admission: Admission,
 }
 
-/// The file that serves a type.
+impl PluginOptions {
+    /// Returns `file` as the source of `job_type`, whether or not the settings name the type.
+    pub fn source(&self, job_type: &str, file: FileName) -> Source {
+        match self.types.get(job_type) {
+            Some(options) => options.source(file),
+            None => TypeOptions::new(self.metering, self.admission).source(file),
+        }
+    }
+}
+
+/// What the settings say about the plugin of one type.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Source {
-    /// A file name in the plugin directory, without a path.
-    pub file: String,
+pub struct TypeOptions {
+    /// A file name in the plugin directory, without a path. `None` selects the file that is named after the type,
+    /// whichever extension it has.
+    pub file: Option<FileName>,
     /// The engine that the type's limits need.
     pub metering: Metering,
     /// What happens if the file imports functions that jobq doesn't provide.
     pub unknown_imports: UnknownImports,
     /// Which versions of the file may serve.
     pub admission: Admission,
+    /// The type's environment variables.
+    pub variables: Variables,
 }
 
-impl Source {
-    /// Returns a source that refuses unknown imports.
-    pub fn new(file: String, metering: Metering, admission: Admission) -> Self {
-        Self { file, metering, unknown_imports: UnknownImports::Refuse, admission }
+impl TypeOptions {
+    /// Returns options that select the file by the type's name, refuse unknown imports and have no variables.
+    pub fn new(metering: Metering, admission: Admission) -> Self {
+        let variables = Variables::default();
+        Self { file: None, metering, unknown_imports: UnknownImports::Refuse, admission, variables }
     }
 
-    /// Returns how the file is loaded.
-    pub fn load_options(&self) -> LoadOptions {
-        LoadOptions { metering: self.metering, unknown_imports: self.unknown_imports }
+    fn source(&self, file: FileName) -> Source {
+        // A plugin is loaded again when its options change, so they hold only the variables that affect it.
+        let variables = match Language::of(&file) {
+            Some(language) => self.variables.clone().visible_to(language),
+            None => Variables::default(),
+        };
+        let options = LoadOptions { metering: self.metering, unknown_imports: self.unknown_imports, variables };
+        Source { file, options, admission: self.admission }
     }
+}
+
+/// The file that serves a type.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Source {
+    /// A file name in the plugin directory, without a path.
+    pub file: FileName,
+    /// How the file is loaded.
+    pub options: LoadOptions,
+    /// Which versions of the file may serve.
+    pub admission: Admission,
 }

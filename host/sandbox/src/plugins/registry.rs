@@ -20,14 +20,15 @@ use super::entry::{Entry, Table, differs, log_change};
 use super::file::LoadFileError;
 use super::loader::{LoadFrom, Loaded, Loader, Ticket};
 use super::loads::{LoadCounts, LoadResult};
+use super::names::{FileName, Ignored, stem};
 use super::options::{PluginOptions, Source};
-use super::scan::{FileName, Fingerprint, Ignored, ignored, scan, stem};
+use super::removals::Removals;
+use super::scan::{Fingerprint, scan};
 use super::state::{State, reason};
 use super::types;
-use super::types::is_type;
 use super::version::Version;
 use super::watch::Watch;
-use crate::{LoadOptions, Sandbox};
+use crate::{Language, LoadOptions, Sandbox};
 
 /// How often the directory is scanned even without an event, because not every file system sends events.
 const SCAN_INTERVAL: Duration = Duration::from_secs(5);
@@ -120,6 +121,8 @@ impl Registry {
             loader,
             watch,
             files: BTreeMap::new(),
+            removals: Removals::default(),
+            loaded_scripts: BTreeMap::new(),
             ignored: BTreeSet::new(),
             units: BTreeMap::new(),
             types: BTreeMap::new(),
@@ -266,8 +269,10 @@ struct RegistryThread {
     loader: Loader,
     watch: Watch,
     files: BTreeMap<FileName, Result<Fingerprint, String>>,
-    /// Files that look like plugins but are never loaded, such as `.wat` files. They are remembered so that each is
-    /// logged only once.
+    removals: Removals,
+    /// The fingerprint and the SHA-256 that each script had when it last loaded.
+    loaded_scripts: BTreeMap<FileName, (Fingerprint, Digest)>,
+    /// Files that serve no type, such as `.wat` files. They are remembered so that each is logged only once.
     ignored: BTreeSet<Ignored>,
     units: BTreeMap<Unit, UnitState>,
     types: BTreeMap<String, TypeSource>,
@@ -355,8 +360,16 @@ impl RegistryThread {
         let table = self.table.load();
         let mut upgrades = BTreeMap::new();
         for (name, wanted) in &self.types {
-            let Some(entry) = table.get(name).filter(|entry| entry.version.is_some()) else { continue };
+            let Some(entry) = table.get(name) else { continue };
+            let Some(version) = &entry.version else { continue };
             let Some(Ok(fingerprint)) = self.files.get(&entry.file) else { continue };
+            // A script that is only loaded again for its new variables is no new version, and can run with them already.
+            // If its settings waited for that load, top-level code could prevent the removal of a secret by failing.
+            let is_same_script = self.loaded_scripts.get(&entry.file) == Some(&(fingerprint.clone(), version.digest()));
+            if is_same_script && version.options().metering == wanted.source.options.metering {
+                continue;
+            }
+
             let loaded = self.units.get(&unit_of(&wanted.source)).and_then(|unit| unit.fingerprint.as_ref());
             if loaded != Some(fingerprint) || entry.state == State::Compiling {
                 upgrades.insert(name.clone(), Upgrade::Loading);
@@ -376,7 +389,7 @@ impl RegistryThread {
     /// Scans the directory and requests changed files to be loaded. Returns false while a file is being written.
     fn scan(&mut self) -> bool {
         self.watch.renew();
-        let found = match scan(&self.options.dir) {
+        let mut found = match scan(&self.options.dir) {
             Ok(found) => found,
             Err(error) => {
                 tracing::error!("cannot read the plugin directory `{}`: {error}", self.options.dir.display());
@@ -384,28 +397,22 @@ impl RegistryThread {
             }
         };
 
-        let known = std::mem::replace(&mut self.files, found);
-        for name in self.files.keys().filter(|name| !known.contains_key(*name)) {
-            if stem(name).is_some_and(|stem| !is_type(stem)) {
-                tracing::warn!(
-                    "`{}` serves nothing unless a `[jobs.*]` table names it: its name is not a job type",
-                    name.escape_debug()
-                );
-            }
-        }
-        let ignored = ignored(&self.options.dir).into_iter().collect();
-        let known_ignored = std::mem::replace(&mut self.ignored, ignored);
-        for file in self.ignored.difference(&known_ignored) {
+        let ignored = types::unused(&self.options, &found.keys().cloned().collect());
+        for file in ignored.difference(&self.ignored) {
             tracing::warn!("{file}");
         }
+        self.ignored = ignored;
 
+        let is_removing = self.removals.delay(&self.files, &mut found, Instant::now());
+        let known = std::mem::replace(&mut self.files, found);
+        self.loaded_scripts.retain(|name, _| self.files.contains_key(name));
         self.update_types(&known);
         let mut wanted: BTreeMap<Unit, Vec<String>> = BTreeMap::new();
         for (name, type_source) in &self.types {
             wanted.entry(unit_of(&type_source.source)).or_default().push(name.clone());
         }
         self.units.retain(|unit, _| wanted.contains_key(unit));
-        let mut is_settled = true;
+        let mut is_settled = !is_removing;
         for (unit, job_types) in wanted {
             self.units.entry(unit.clone()).or_default().job_types = job_types;
             is_settled &= self.check_file(unit, &known);
@@ -428,7 +435,7 @@ impl RegistryThread {
 
     /// Updates which file should serve each type. `known` holds the files of the previous scan.
     ///
-    /// If the settings switch a type to another file or turn its fuel counting on or off, the active version keeps
+    /// If the settings switch a type to another file or change how its file is loaded, the active version keeps
     /// serving until the new version is loaded. If the file that should serve a type has been removed, nothing serves
     /// the type.
     fn update_types(&mut self, known: &BTreeMap<FileName, Result<Fingerprint, String>>) {
@@ -507,6 +514,10 @@ impl RegistryThread {
                 if !unchanged && !fingerprint.is_unchanged_for(DEBOUNCE) {
                     return false;
                 }
+                // Unlike truncated WebAssembly, the first half of a script can be valid.
+                if Language::of(&name).is_some() && self.watch.is_being_written(&name) {
+                    return false;
+                }
                 state.fingerprint = Some(fingerprint.clone());
                 state.set(State::Compiling);
                 let ticket = self.loader.request(name, LoadFrom::File { keeps_copy }, options);
@@ -541,12 +552,21 @@ impl RegistryThread {
         let name = unit.0.clone();
         let Some(unit) = self.units.get_mut(&unit) else { return true };
         unit.load = None;
+        if let Ok(version) = &result
+            && let Some(fingerprint) = &unit.fingerprint
+            && version.plugin().language().is_some()
+        {
+            self.loaded_scripts.insert(name.clone(), (fingerprint.clone(), version.digest()));
+        }
 
         match result {
             Ok(version) if unit.version.as_ref().is_some_and(|old| old.digest() == version.digest()) => {
                 unit.set(State::Serving);
             }
             Ok(version) => {
+                if let Some(note) = version.plugin().note() {
+                    tracing::info!("plugin `{name}`: {note}");
+                }
                 if let Some(replaced) = unit.version.replace(Arc::new(version)) {
                     self.earlier.add(replaced);
                 }
@@ -570,7 +590,19 @@ impl RegistryThread {
     /// Returns the file that should serve each type. The types are those in the settings, plus one named after each
     /// file that the settings don't mention.
     fn sources(&self) -> BTreeMap<String, Source> {
-        types::sources(&self.options, self.files.keys().map(String::as_str))
+        let mut sources = types::sources(&self.options, &self.files.keys().cloned().collect());
+        // If no file is named after a type any more, the type keeps expecting the one that it had.
+        for (name, source) in &mut sources {
+            let is_by_name = self.options.types.get(name).is_some_and(|options| options.file.is_none());
+            if is_by_name
+                && !self.files.contains_key(&source.file)
+                && let Some(before) = self.types.get(name)
+                && stem(&before.source.file) == Some(name)
+            {
+                *source = self.options.source(name, before.source.file.clone());
+            }
+        }
+        sources
     }
 
     /// Publishes which version serves each type, and starts loading the earlier versions that a rollback would need.
@@ -620,7 +652,7 @@ impl RegistryThread {
 
         let choice = source.admission.choose(newest.digest(), wanted.admitted.as_ref());
         let find = |digest: &Digest| {
-            if *digest == newest.digest() { Some(newest) } else { self.earlier.get(*digest, source.load_options()) }
+            if *digest == newest.digest() { Some(newest) } else { self.earlier.get(*digest, &source.options) }
         };
         let chosen = choice.versions.iter().find_map(find);
         let switch = match chosen {
@@ -657,8 +689,9 @@ impl RegistryThread {
             let count = if versions.contains(&newest) { VERSIONS - 1 } else { VERSIONS };
             versions.retain(|digest| *digest != newest);
 
-            let options = wanted.source.load_options();
-            let load = |digest| self.loader.request(wanted.source.file.clone(), LoadFrom::Copy(digest), options);
+            let options = &wanted.source.options;
+            let load =
+                |digest| self.loader.request(wanted.source.file.clone(), LoadFrom::Copy(digest), options.clone());
             self.earlier.prepare(&versions, options, count, load);
             needed.extend(versions);
         }
@@ -667,5 +700,5 @@ impl RegistryThread {
 }
 
 fn unit_of(source: &Source) -> Unit {
-    (source.file.clone(), source.load_options())
+    (source.file.clone(), source.options.clone())
 }

@@ -1,15 +1,13 @@
 //! The files in the plugin directory: names and fingerprints, no contents.
 
 use std::collections::BTreeMap;
-use std::ffi::OsStr;
 use std::fs::{self, Metadata};
+use std::io;
 use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 use std::time::{Duration, SystemTime};
-use std::{fmt, io};
 
-/// A file name in the plugin directory, without a path.
-pub type FileName = String;
+use super::names::{FileName, Ignored, stem};
 
 /// The metadata that identifies a file's content. A file whose fingerprint is unchanged is assumed to have the same
 /// content.
@@ -58,7 +56,7 @@ impl Fingerprint {
     }
 }
 
-/// Returns the `.wasm` files in `dir`, each with its fingerprint or the error from reading its metadata. A missing
+/// Returns the plugin files in `dir`, each with its fingerprint or the error from reading its metadata. A missing
 /// directory counts as empty.
 ///
 /// # Errors
@@ -84,90 +82,16 @@ pub(super) fn scan(dir: &Path) -> io::Result<BTreeMap<FileName, Result<Fingerpri
     Ok(files)
 }
 
-/// Returns the part of a plugin's file name that can be a job type, or `None` for hidden files and other extensions.
-pub fn stem(name: &str) -> Option<&str> {
-    name.strip_suffix(".wasm").filter(|stem| !stem.is_empty() && !stem.starts_with('.'))
-}
-
-/// A file in the plugin directory that looks like a plugin and is never loaded.
-#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub struct Ignored {
-    /// The file's name, with bytes outside printable ASCII escaped.
-    pub name: String,
-    /// Why the file is ignored, and what to do about it.
-    pub reason: &'static str,
-}
-
-impl fmt::Display for Ignored {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "`{}` serves nothing: {}", self.name, self.reason)
-    }
-}
-
-/// Returns the files in `dir` that look like plugins but are never loaded, sorted by name.
-pub fn ignored(dir: &Path) -> Vec<Ignored> {
+/// Returns the files in `dir` that are never loaded and deserve a warning.
+pub(super) fn ignored(dir: &Path) -> Vec<Ignored> {
     let entries = fs::read_dir(dir).into_iter().flatten().flatten();
-    let mut ignored: Vec<_> = entries.filter_map(|entry| ignored_name(&entry.file_name())).collect();
-    ignored.sort();
-    ignored
-}
-
-/// File extensions that are probably typos of `wasm`.
-const MISTYPED: [&str; 4] = ["wsm", "wam", "was", "wams"];
-
-fn ignored_name(name: &OsStr) -> Option<Ignored> {
-    let extension = Path::new(name).extension()?;
-    if name.as_encoded_bytes().starts_with(b".") {
-        return None;
-    }
-    let reason = if extension == "cwasm" {
-        "native code is never loaded from the plugin directory, only the .wasm it was built from"
-    } else if extension == "wat" {
-        "it is WebAssembly in text form; build a component from it"
-    } else if MISTYPED.iter().any(|mistyped| extension == *mistyped) {
-        "its name has to end in `.wasm`; rename it"
-    } else if !extension.eq_ignore_ascii_case("wasm") {
-        return None;
-    } else if name.to_str().is_none() {
-        "its name is not UTF-8; rename it"
-    } else if extension != "wasm" {
-        "its name has to end in `.wasm`, in lower case; rename it"
-    } else {
-        return None;
-    };
-    Some(Ignored { name: name.as_encoded_bytes().escape_ascii().to_string(), reason })
+    let files = entries.filter(|entry| !entry.path().is_dir());
+    files.filter_map(|entry| Ignored::by_name(entry.file_name().as_encoded_bytes())).collect()
 }
 
 #[cfg(test)]
 mod tests {
-    use std::os::unix::ffi::OsStrExt;
-
     use super::*;
-
-    #[test]
-    fn only_visible_wasm_files_are_plugins() {
-        assert_eq!(stem("send_email.wasm"), Some("send_email"));
-        for other in [".wasm", ".hidden.wasm", "a.cwasm", "a.wasm.tmp", "wasm"] {
-            assert_eq!(stem(other), None, "{other}");
-        }
-    }
-
-    #[test]
-    fn files_that_look_like_plugins_and_are_ignored_are_listed() {
-        let dir = tempfile::tempdir().unwrap();
-        let not_utf8 = OsStr::from_bytes(b"caf\xe9.wasm");
-        for name in ["a.wasm", "b.WASM", "c.cwasm", ".d.WASM", "e.txt", "f", "g.wsm", "h.wat"] {
-            fs::write(dir.path().join(name), b"").unwrap();
-        }
-        fs::write(dir.path().join(not_utf8), b"").unwrap();
-        let names: Vec<_> = ignored(dir.path()).into_iter().map(|ignored| ignored.to_string()).collect();
-        assert_eq!(names.len(), 5, "{names:?}");
-        assert!(names[0].starts_with("`b.WASM` serves nothing: its name has to end in `.wasm`"), "{names:?}");
-        assert!(names[1].starts_with("`c.cwasm` serves nothing: native code"), "{names:?}");
-        assert!(names[3].starts_with("`g.wsm` serves nothing: its name has to end in `.wasm`"), "{names:?}");
-        assert!(names[4].starts_with("`h.wat` serves nothing: it is WebAssembly in text form"), "{names:?}");
-        assert!(names[2].starts_with("`caf\\xe9.wasm` serves nothing: its name is not UTF-8"), "{names:?}");
-    }
 
     #[test]
     fn a_directory_named_like_a_plugin_has_a_reason() {

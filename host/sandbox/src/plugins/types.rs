@@ -3,8 +3,13 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
 
+use super::names::{FileName, Ignored, WASM, files_named_after, stem};
 use super::options::{PluginOptions, Source};
-use super::scan::{scan, stem};
+use super::scan::{ignored, scan};
+
+/// Why a file whose name isn't a job type is ignored.
+const NOT_A_TYPE: &str = "a job type has 1 to 64 of the characters A-Z a-z 0-9 _ . -; rename the file, or set it as the \
+                          `plugin` in `[jobs.NAME]`";
 
 /// Returns whether `text` is a valid job type, `[A-Za-z0-9_.-]{1,64}`. The queue has its own copy of this rule, which
 /// this module must not import; a test compares them.
@@ -14,18 +19,44 @@ pub fn is_type(text: &str) -> bool {
 
 /// Returns the file that should serve each type. The types are those in `options`, plus one named after each of `files`
 /// that `options` doesn't mention.
-pub(super) fn sources<'a>(
-    options: &PluginOptions,
-    files: impl IntoIterator<Item = &'a str>,
-) -> BTreeMap<String, Source> {
-    let mut types = options.types.clone();
-    let named: BTreeSet<&str> = options.types.values().map(|source| source.file.as_str()).collect();
-    for file in files.into_iter().filter(|file| !named.contains(file)) {
-        let Some(stem) = stem(file).filter(|stem| is_type(stem)) else { continue };
-        let source = || Source::new(file.to_owned(), options.metering, options.admission);
-        types.entry(stem.to_owned()).or_insert_with(source);
+pub(super) fn sources(options: &PluginOptions, files: &BTreeSet<FileName>) -> BTreeMap<String, Source> {
+    let mut sources = BTreeMap::new();
+    for (name, of_type) in &options.types {
+        let file = of_type.file.clone().or_else(|| files_named_after(name).find(|file| files.contains(file)));
+        sources.insert(name.clone(), options.source(name, file.unwrap_or_else(|| format!("{name}.{WASM}"))));
     }
-    types
+
+    let named: BTreeSet<&FileName> = options.types.values().filter_map(|of_type| of_type.file.as_ref()).collect();
+    let is_free = |file: &FileName| files.contains(file) && !named.contains(file);
+    for name in files.iter().filter_map(|file| stem(file)).filter(|stem| is_type(stem)) {
+        if !sources.contains_key(name)
+            && let Some(file) = files_named_after(name).find(is_free)
+        {
+            sources.insert(name.to_owned(), options.source(name, file));
+        }
+    }
+    sources
+}
+
+/// Returns a warning for each file in the plugin directory that serves no type. `files` are the plugins among them.
+pub(super) fn unused(options: &PluginOptions, files: &BTreeSet<FileName>) -> BTreeSet<Ignored> {
+    let sources = sources(options, files);
+    let used: BTreeSet<&FileName> = sources.values().map(|source| &source.file).collect();
+    let mut unused = BTreeSet::from_iter(ignored(&options.dir));
+    for file in files.iter().filter(|file| !used.contains(file)) {
+        let name = stem(file).unwrap_or_default();
+        let is_configured = options.types.get(name).is_some_and(|of_type| of_type.file.is_some());
+        let reason = match sources.get(name).map(|source| &source.file) {
+            Some(other) if is_configured => format!("`[jobs.{name}]` uses `{other}` instead"),
+            Some(other) => format!(
+                "`{other}` has the same name, and serves the type `{name}`; delete one of the two, or set `plugin` in \
+                 `[jobs.{name}]`"
+            ),
+            None => NOT_A_TYPE.to_owned(),
+        };
+        unused.insert(Ignored::new(file.as_bytes(), reason));
+    }
+    unused
 }
 
 /// The job types that a daemon with these options knows, from one scan of the plugin directory.
@@ -43,7 +74,7 @@ pub struct PluginTypes {
 pub enum NotServed {
     /// Neither the settings nor a file names the type.
     Unknown,
-    /// `TYPE.wasm` is there, but serves only the types whose settings name it.
+    /// A file is named after the type, but serves only the types whose settings name it.
     ServesOthers {
         /// The name of the file.
         file: String,
@@ -76,17 +107,21 @@ impl PluginTypes {
     /// Reads the plugin directory. A directory that is missing or unreadable holds no files.
     pub fn read(options: &PluginOptions) -> Self {
         let files: BTreeSet<String> = scan(&options.dir).unwrap_or_default().into_keys().collect();
-        let sources = sources(options, files.iter().map(String::as_str));
+        let sources = sources(options, &files);
         Self { options: options.clone(), sources, files, to_be_fetched: BTreeSet::new() }
     }
 
     /// Adds the plugins with these names, which a daemon will fetch when it starts.
     #[must_use]
     pub fn with_fetched(mut self, names: &[String]) -> Self {
-        let files: BTreeSet<String> = names.iter().map(|name| format!("{name}.wasm")).collect();
+        // A plugin's extension is only known once it has been fetched, so assume the one that is expected here.
+        let expected = self.sources.values().map(|source| &source.file);
+        let expected: BTreeMap<&str, &FileName> = expected.filter_map(|file| Some((stem(file)?, file))).collect();
+        let file = |name: &String| expected.get(name.as_str()).map_or(format!("{name}.{WASM}"), ToString::to_string);
+        let files: BTreeSet<FileName> = names.iter().map(file).collect();
         self.to_be_fetched = files.difference(&self.files).cloned().collect();
         self.files.extend(files);
-        self.sources = sources(&self.options, self.files.iter().map(String::as_str));
+        self.sources = sources(&self.options, &self.files);
         self
     }
 
@@ -98,6 +133,16 @@ impl PluginTypes {
     /// Returns every known type, sorted: the types that the settings name and those that a file serves by its name.
     pub fn names(&self) -> impl Iterator<Item = &str> {
         self.sources.keys().map(String::as_str)
+    }
+
+    /// Returns the name of the file that should serve a type, whether or not that file exists.
+    pub fn file(&self, job_type: &str) -> FileName {
+        self.sources.get(job_type).map_or_else(|| format!("{job_type}.{WASM}"), |source| source.file.clone())
+    }
+
+    /// Returns a warning for each file that serves no type, sorted by name.
+    pub fn unused(&self) -> BTreeSet<Ignored> {
+        unused(&self.options, &self.files)
     }
 
     /// Returns the source that serves a type. Its file exists, but may still fail to load.
@@ -113,13 +158,12 @@ impl PluginTypes {
             return Ok(source);
         }
 
-        let file = format!("{job_type}.wasm");
+        let Some(file) = files_named_after(job_type).find(|file| self.files.contains(file)) else {
+            return Err(NotServed::Unknown);
+        };
         let served_by_file = self.sources.iter().filter(|(_, source)| source.file == file);
         let types: Vec<String> = served_by_file.map(|(name, _)| name.clone()).collect();
-        if self.files.contains(&file) && !types.is_empty() {
-            return Err(NotServed::ServesOthers { file, types });
-        }
-        Err(NotServed::Unknown)
+        if types.is_empty() { Err(NotServed::Unknown) } else { Err(NotServed::ServesOthers { file, types }) }
     }
 }
 
@@ -129,14 +173,18 @@ mod tests {
 
     use super::*;
     use crate::Metering;
-    use crate::plugins::admission::Admission;
+    use crate::plugins::{Admission, TypeOptions};
 
+    /// An empty file name in `types` stands for a table without `plugin`.
     fn read(files: &[&str], types: &[(&str, &str)]) -> PluginTypes {
         let dir = tempfile::tempdir().unwrap();
         for file in files {
             fs::write(dir.path().join(file), b"").unwrap();
         }
-        let source = |file: &str| Source::new(file.to_owned(), Metering::Fuel, Admission::Every);
+        let source = |file: &str| TypeOptions {
+            file: (!file.is_empty()).then(|| file.to_owned()),
+            ..TypeOptions::new(Metering::Fuel, Admission::Every)
+        };
         PluginTypes::read(&PluginOptions {
             dir: dir.path().to_owned(),
             fetches: false,
@@ -153,6 +201,18 @@ mod tests {
         assert_eq!(types.names().collect::<Vec<_>>(), ["a"]);
         assert_eq!(types.serving("a").unwrap().file, "a.wasm");
         assert_eq!(types.serving("c"), Err(NotServed::Unknown));
+    }
+
+    #[test]
+    fn a_script_is_preferred_and_the_other_file_gets_a_warning() {
+        for tables in [&[][..], &[("a", "")]] {
+            assert_eq!(read(&["a.ts"], tables).serving("a").unwrap().file, "a.ts");
+            let types = read(&["a.wasm", "a.js"], tables);
+            assert_eq!(types.serving("a").unwrap().file, "a.js");
+            let warning = types.unused().pop_first().unwrap().to_string();
+            assert!(warning.starts_with("`a.wasm` serves nothing: `a.js` has the same name"), "{warning}");
+        }
+        assert_eq!(read(&["a.wasm", "a.js"], &[("a", "a.wasm")]).serving("a").unwrap().file, "a.wasm");
     }
 
     #[test]

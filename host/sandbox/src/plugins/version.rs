@@ -20,22 +20,22 @@ pub struct Version {
 }
 
 impl Version {
-    pub(super) fn new(digest: [u8; 32], options: LoadOptions, plugin: Plugin, code: File) -> Self {
-        Self { digest, options, plugin, cache_files: vec![code], attempts: Mutex::default() }
+    pub(super) fn new(digest: [u8; 32], options: LoadOptions, plugin: Plugin) -> Self {
+        Self { digest, options, plugin, cache_files: Vec::new(), attempts: Mutex::default() }
     }
 
-    /// Returns the SHA-256 of the `.wasm` file.
+    /// Returns the SHA-256 of the plugin file.
     pub fn digest(&self) -> [u8; 32] {
         self.digest
     }
 
-    pub(super) fn options(&self) -> LoadOptions {
-        self.options
+    pub(super) fn options(&self) -> &LoadOptions {
+        &self.options
     }
 
-    /// Keeps the cache's copy of the plugin file from being evicted while this version is loaded.
-    pub(super) fn hold_copy(&mut self, copy: File) {
-        self.cache_files.push(copy);
+    /// Keeps a file in the cache from being evicted while this version is loaded.
+    pub(super) fn hold(&mut self, cache_file: File) {
+        self.cache_files.push(cache_file);
     }
 
     /// Counts an attempt of `job_type`, and returns the plugin to run it with.

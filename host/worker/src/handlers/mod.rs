@@ -52,7 +52,7 @@ pub trait Handler: Send + Sync {
         services: Services,
     ) -> AttemptReport;
 
-    /// The SHA-256 of its `.wasm` file, or `None` for a function.
+    /// The SHA-256 of its plugin file, or `None` for a function.
     fn digest(&self) -> Option<Digest>;
 }
 

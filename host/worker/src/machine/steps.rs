@@ -53,7 +53,7 @@ pub enum StepReuse {
     /// Values that any version of the handler stored.
     #[default]
     AnyVersion,
-    /// Only values that the same `.wasm` file stored.
+    /// Only values that the same plugin file stored.
     SameVersion,
 }
 

@@ -4,6 +4,7 @@ use std::path::PathBuf;
 
 use jobq_daemon::config::Settings;
 use jobq_queue::{JobType, Payload};
+use jobq_sandbox::plugins::extension_of;
 
 use crate::args::input::read_payload;
 use crate::bench::{Workload, filler};
@@ -16,7 +17,7 @@ pub(super) struct WorkloadArgs {
     /// built-in no-op]
     #[arg(long, value_name = "FILE")]
     plugin: Option<PathBuf>,
-    /// The job type whose limits and grants apply to `--plugin` [default: the file name without `.wasm`]
+    /// The job type whose limits and grants apply to `--plugin` [default: the file name without its extension]
     #[arg(long = "type", value_name = "TYPE", requires = "plugin")]
     job_type: Option<String>,
     /// The payload of each job, as JSON text or `@FILE`
@@ -35,13 +36,14 @@ impl WorkloadArgs {
     pub(super) fn read(&self, settings: &Settings) -> anyhow::Result<Workload> {
         let payload = self.payload(settings)?;
         let Some(path) = &self.plugin else { return Workload::noop(payload) };
-        let wasm = std::fs::read(path).map_err(|error| {
+        let plugin = std::fs::read(path).map_err(|error| {
             Failure::new(Code::NotFound, format!("cannot read the plugin `{}`: {error}", path.display()))
         })?;
         let stem = path.file_stem().unwrap_or_default().to_string_lossy();
         let job_type = JobType::parse(self.job_type.as_deref().unwrap_or(&stem))
             .map_err(|error| Failure::usage(error.to_string()).hint("set it with `--type`"))?;
-        Ok(Workload { job_type, wasm, payload })
+        let extension = extension_of(&path.to_string_lossy());
+        Ok(Workload { job_type, extension, plugin, payload })
     }
 
     fn payload(&self, settings: &Settings) -> anyhow::Result<Payload> {

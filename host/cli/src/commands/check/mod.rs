@@ -3,7 +3,7 @@
 pub(crate) mod memory_limit;
 pub(crate) mod requirements;
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
 use jobq_daemon::api::fleet::external::is_external;
 use jobq_daemon::api::format::when;
@@ -11,8 +11,8 @@ use jobq_daemon::api::schedules;
 use jobq_daemon::config;
 use jobq_daemon::config::{Database, Problem, RenderStyle, Settings, Written};
 use jobq_daemon::preflight::{HELP_WITH_PLUGIN, Unserved, missing_directories, unserved, unused_plugins};
-use jobq_queue::{JobType, ScheduleSpec, Timestamp};
-use jobq_sandbox::plugins::{Admission, Cache, PluginTypes, Source, Version, ignored, load_file, not_pinned};
+use jobq_queue::{ScheduleSpec, Timestamp};
+use jobq_sandbox::plugins::{Admission, Cache, PluginTypes, Source, Version, load_file, not_pinned};
 use jobq_sandbox::{Kind, Plugin};
 use jobq_worker::Plan;
 use serde::Serialize;
@@ -187,8 +187,7 @@ fn inspect(settings: &Settings, pushed: &[String]) -> anyhow::Result<Findings> {
     check_machine(settings, &written, &types, &mut findings);
     check_directories(settings, &written, &mut findings);
     check_plugins(settings, &written, &types, &mut findings)?;
-    note_unused_files(settings, &written, &mut findings);
-    note_ignored_files(settings, &mut findings);
+    note_unused_files(settings, &written, &types, &mut findings);
     check_named_types(settings, &written, &types, &mut findings);
     findings.external = settings.worker.job_types.external().map(ToString::to_string).collect();
     findings.schedules = settings.worker.schedules.iter().flatten().filter_map(next_occurrences).collect();
@@ -265,11 +264,11 @@ fn check_plugins(
 
         let file = &source.file;
         if !types.is_to_be_fetched(file) {
-            let key = (file.clone(), source.load_options());
+            let key = (file.clone(), source.options.clone());
             if !loaded.contains_key(&key) {
                 let path = settings.plugins.dir.join(file);
                 let result =
-                    while_loading(&path, || load_file(&path, source.load_options(), &sandbox, &cache, &compiler));
+                    while_loading(&path, || load_file(&path, source.options.clone(), &sandbox, &cache, &compiler));
                 if let Err(error) = &result {
                     let message = format!("plugin `{file}` of type `{name}`: {error}");
                     findings.problems.push(unservable(name, message, HELP_WITH_PLUGIN));
@@ -310,9 +309,8 @@ fn help_for(name: &str, types: &PluginTypes, settings: &Settings) -> String {
     let unnamed = types.names().filter(|other| !settings.names(other));
     match config::suggest::closest(name, unnamed) {
         Some(near) if settings.names(name) => {
-            format!(
-                "did you mean `[jobs.{near}]`? Without it, {near}.wasm runs with the defaults and without these grants"
-            )
+            let file = types.file(near);
+            format!("did you mean `[jobs.{near}]`? Without it, {file} runs with the defaults and without these grants")
         }
         _ => HELP_WITH_PLUGIN.to_owned(),
     }
@@ -385,53 +383,19 @@ fn check_named_types(settings: &Settings, written: &Written, types: &PluginTypes
     }
 }
 
-/// Adds a note for each plugin file that is unused because the settings give its type another handler.
-fn note_unused_files(settings: &Settings, written: &Written, findings: &mut Findings) {
+/// Adds a note for each file in the plugin directory that serves no type.
+fn note_unused_files(settings: &Settings, written: &Written, types: &PluginTypes, findings: &mut Findings) {
     for (name, message) in unused_plugins(settings) {
         findings.notes.push(written.note(&["jobs", name, "handler"], &message));
     }
-
-    let named: BTreeSet<&str> = settings.plugins.types.values().map(|source| source.file.as_str()).collect();
-    for (name, source) in &settings.plugins.types {
-        let own = format!("{name}.wasm");
-        if source.file != own && !named.contains(own.as_str()) && settings.plugins.dir.join(&own).is_file() {
-            let note = format!("`{own}` serves nothing: `[jobs.{name}]` uses `{}` instead", source.file);
-            findings.notes.push(written.note(&["jobs", name, "plugin"], &note));
-        }
-    }
-}
-
-/// Adds a note for each file that looks like a plugin but that a daemon would never load.
-fn note_ignored_files(settings: &Settings, findings: &mut Findings) {
-    findings.notes.extend(ignored(&settings.plugins.dir).iter().map(ToString::to_string));
-
-    let Ok(entries) = std::fs::read_dir(&settings.plugins.dir) else { return };
-    for entry in entries.flatten() {
-        let Ok(name) = entry.file_name().into_string() else { continue };
-        let is_configured = settings.plugins.types.values().any(|source| source.file == name);
-        if !is_configured && let Some(reason) = name_problem(&name) {
-            findings.notes.push(format!("`{}` serves nothing: {reason}", output::cell(&name, 255)));
-        }
-    }
-}
-
-/// Returns an explanation if the name of a `.wasm` file isn't a valid job type.
-fn name_problem(file: &str) -> Option<&'static str> {
-    let stem = file.strip_suffix(".wasm")?;
-    if stem.starts_with('.') || JobType::parse(stem).is_ok() {
-        return None;
-    }
-    Some(
-        "a job type has 1 to 64 of the characters A-Z a-z 0-9 _ . -; rename the file, \
-         or set it as the `plugin` in `[jobs.NAME]`",
-    )
+    findings.notes.extend(types.unused().iter().map(ToString::to_string));
 }
 
 fn check_directories(settings: &Settings, written: &Written, findings: &mut Findings) {
     let plugins = &settings.plugins.dir;
     if !plugins.is_dir() && !settings.plugins.fetches {
         let message = format!("there is no plugin directory `{}`", plugins.display());
-        let help = "create it and add your plugins: NAME.wasm serves the type NAME";
+        let help = "create it and add your plugins: NAME.js, NAME.ts or NAME.wasm serves the type NAME";
         findings.problems.push(written.problem(&["plugins", "dir"], message, "does not exist", help));
     }
 

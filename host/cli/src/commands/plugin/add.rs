@@ -8,6 +8,7 @@ use std::path::{Path, PathBuf};
 use anyhow::Context as _;
 use clap::builder::{PossibleValuesParser, TypedValueParser};
 use jobq_daemon::config::{self, Environment, Exposure, Settings};
+use jobq_sandbox::plugins::PluginTypes;
 use serde::Serialize;
 
 use crate::bundled::{Bundled, PLUGINS};
@@ -81,14 +82,24 @@ pub(super) fn run(args: &Args, context: &Context) -> anyhow::Result<Code> {
     Ok(Code::Ok)
 }
 
-/// Returns the path to install the plugin at. Fails if the settings assign its type to another handler.
+/// Returns the path to install the plugin at. Fails if its type has another handler.
 fn destination(name: &str, settings: &Settings) -> Result<PathBuf, Failure> {
     let file = format!("{name}.wasm");
     let is_taken = settings.worker.job_types.of(name).is_external
-        || settings.plugins.types.get(name).is_some_and(|source| source.file != file);
+        || settings
+            .plugins
+            .types
+            .get(name)
+            .and_then(|options| options.file.as_ref())
+            .is_some_and(|named| *named != file);
     if is_taken {
         let failure = Failure::new(Code::Conflict, format!("the settings assign the type `{name}` to another handler"));
         return Err(failure.hint(format!("remove `handler` or `plugin` from [jobs.{name}]")));
+    }
+    let serving = PluginTypes::read(&settings.plugins).file(name);
+    if serving != file {
+        let failure = Failure::new(Code::Conflict, format!("`{serving}` already serves the type `{name}`"));
+        return Err(failure.hint("rename or delete it"));
     }
     Ok(settings.plugins.dir.join(file))
 }

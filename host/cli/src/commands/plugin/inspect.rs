@@ -4,7 +4,7 @@ use std::time::Instant;
 
 use bytesize::ByteSize;
 use jobq_sandbox::plugins::{Version, is_compiled, read};
-use jobq_sandbox::{Form, Kind, Metadata, Plugin};
+use jobq_sandbox::{Form, Kind, Language, Metadata, Plugin};
 use serde::Serialize;
 use sha2::{Digest, Sha256};
 
@@ -21,7 +21,7 @@ const SHOWN: usize = 60;
 
 /// The text that follows the options in `--help`.
 pub(super) const HELP: &str = "\
-Describes the plugin without running it. If the file can't be loaded, the
+Describes the plugin without running a job. If the file can't be loaded, the
 command shows as much as it can read and exits with 5.
 
 Examples:
@@ -44,12 +44,14 @@ struct Report {
     configured: bool,
     size_bytes: usize,
     digest: String,
-    /// `component` or `core module`; null if the file isn't WebAssembly.
+    /// `component`, `core module` or `script`; null if the file is none of these.
     form: Option<&'static str>,
     /// `handler`, `http handler` or `program`; null if the plugin can't be loaded.
     kind: Option<&'static str>,
     /// Why the plugin can't be loaded.
     problem: Option<String>,
+    /// Why each attempt runs top-level code of the script, if it does.
+    note: Option<String>,
     contract: Option<String>,
     made_by: Vec<Producer>,
     trace: Option<Trace>,
@@ -92,7 +94,7 @@ pub(super) fn run(args: &Args, context: &Context) -> anyhow::Result<Code> {
     let digest: [u8; 32] = Sha256::digest(&bytes).into();
     let sandbox = file.sandbox()?;
     let cache = file.cache();
-    let cached = is_compiled(digest, file.metering(), &sandbox, &cache)?;
+    let cached = is_compiled(&file.name(), digest, file.metering(), &sandbox, &cache)?;
 
     let started = Instant::now();
     let loaded = file.load(&sandbox, &cache);
@@ -112,6 +114,7 @@ pub(super) fn run(args: &Args, context: &Context) -> anyhow::Result<Code> {
 }
 
 fn report(file: &PluginFile, bytes: &[u8], digest: [u8; 32], loaded: Option<&Version>, compiled: Compiled) -> Report {
+    let is_script = Language::of(&file.name()).is_some();
     let metadata = Metadata::of(bytes);
     let plugin = loaded.map(Version::plugin);
     let limits = &file.type_options.limits;
@@ -122,9 +125,10 @@ fn report(file: &PluginFile, bytes: &[u8], digest: [u8; 32], loaded: Option<&Ver
         configured: file.settings.names(file.job_type.as_str()),
         size_bytes: bytes.len(),
         digest: hex::encode(digest),
-        form: metadata.as_ref().map(|metadata| form(metadata.form)),
+        form: if is_script { Some("script") } else { metadata.as_ref().map(|metadata| form(metadata.form)) },
         kind: plugin.map(|plugin| kind(plugin.kind())),
         problem: None,
+        note: plugin.and_then(Plugin::note).map(str::to_owned),
         contract: plugin.and_then(Plugin::contract).map(|version| format!("jobq:handler@{version}")),
         made_by: tools.map(|tool| Producer { role: tool.role, name: tool.name, version: tool.version }).collect(),
         trace: metadata.map(|metadata| Trace { names: metadata.has_names, lines: metadata.has_lines }),
@@ -190,6 +194,10 @@ fn facts(report: &Report) -> Vec<(&'static str, String)> {
             (false, false) => "function numbers only: its names were stripped",
         };
         facts.push(("traps show", shows.to_owned()));
+    }
+
+    if let Some(note) = &report.note {
+        facts.push(("note", note.clone()));
     }
 
     let limit = bytes(report.memory.limit_bytes as u64);

@@ -6,6 +6,7 @@ use jobq_daemon::api::fleet::plugins::{PluginFacts, PluginObject};
 use jobq_daemon::api::format::when;
 use jobq_daemon::config::Settings;
 use jobq_queue::{PluginReport, Timestamp, TypeStates};
+use jobq_sandbox::plugins::PluginTypes;
 
 use crate::context::Context;
 use crate::exit;
@@ -31,8 +32,9 @@ pub(super) fn run(context: &Context) -> anyhow::Result<Code> {
             "{}; with these settings, a daemon would serve:",
             daemons::describe(&facts.daemons)
         ));
+        let types = PluginTypes::read(&settings.plugins);
         let known = known_types(&settings).into_iter();
-        rows = known.map(|name| PluginObject::without_daemon(name, &facts.states, &settings)).collect();
+        rows = known.map(|name| PluginObject::without_daemon(name, &types, &facts.states, &settings)).collect();
     }
     output::many(context.format(), &rows, || render_text(&rows, &facts.states, now))?;
     for note in daemons::mixed_versions(&facts.daemons, now) {

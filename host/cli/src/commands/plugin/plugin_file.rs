@@ -4,9 +4,10 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use anyhow::Context as _;
+use jobq_daemon::PushedFile;
 use jobq_daemon::config::{Settings, suggest};
 use jobq_queue::JobType;
-use jobq_sandbox::plugins::{Cache, LoadFileError, Source, Version, load_file, stem};
+use jobq_sandbox::plugins::{Cache, LoadFileError, PluginTypes, Version, load_file, stem};
 use jobq_sandbox::{EngineError, Metering, Sandbox};
 use jobq_worker::JobTypeOptions;
 use tempfile::TempDir;
@@ -20,9 +21,9 @@ use crate::print::output::print_stderr;
 /// The arguments that name a plugin file and its job type.
 #[derive(Debug, clap::Args)]
 pub(crate) struct FileArgs {
-    /// The plugin's `.wasm` file
+    /// The plugin's `.js`, `.ts` or `.wasm` file
     pub(super) file: PathBuf,
-    /// The job type that the plugin serves [default: the file name without `.wasm`]
+    /// The job type that the plugin serves [default: the file name without its extension]
     #[arg(long = "type", value_name = "TYPE")]
     pub(super) job_type: Option<String>,
 }
@@ -64,6 +65,11 @@ impl PluginFile {
         Ok(Self { settings, type_options, ..self })
     }
 
+    /// Returns the file's name, without its directory.
+    pub(super) fn name(&self) -> String {
+        self.file.file_name().unwrap_or_default().to_string_lossy().into_owned()
+    }
+
     /// Returns whether the plugin's job type counts fuel. The plugin is compiled differently if it does.
     pub(super) fn metering(&self) -> Metering {
         self.type_options.limits.metering()
@@ -81,8 +87,7 @@ impl PluginFile {
 
     /// Loads the file as the daemon would.
     pub(super) fn load(&self, sandbox: &Sandbox, cache: &Cache) -> Result<Version, LoadFileError> {
-        let source = self.settings.plugins.types.get(self.job_type.as_str());
-        let options = source.map_or(self.metering().into(), Source::load_options);
+        let options = self.settings.plugins.source(self.job_type.as_str(), self.name()).options;
         let compiler = compiler::child_process(&self.settings);
         while_loading(&self.file, || load_file(&self.file, options, sandbox, cache, &compiler))
     }
@@ -115,8 +120,7 @@ impl PluginFile {
 
 /// The path of the file that serves `job_type`.
 fn served_by(job_type: &str, settings: &Settings) -> PathBuf {
-    let file = settings.plugins.types.get(job_type).map(|source| source.file.clone());
-    settings.plugins.dir.join(file.unwrap_or_else(|| format!("{job_type}.wasm")))
+    settings.plugins.dir.join(PluginTypes::read(&settings.plugins).file(job_type))
 }
 
 /// Returns the type from `--type`, or else from the file's name. Prints a note if the user probably meant another type.
@@ -138,7 +142,7 @@ fn job_type(args: &FileArgs, settings: &Settings) -> Result<JobType, Failure> {
             .hint("choose the type whose limits and grants apply with `--type NAME`")
     })?;
 
-    let served = settings.plugins.types.iter().filter(|(_, source)| *source.file == *name);
+    let served = settings.plugins.types.iter().filter(|(_, options)| options.file.as_deref() == Some(&*name));
     let served: Vec<_> = served.map(|(other, _)| format!("`{other}`")).collect();
     if !settings.names(job_type.as_str()) && !served.is_empty() {
         let types = served.join(", ");
@@ -164,7 +168,8 @@ fn deployed(file: PathBuf, settings: &Settings, context: &Context) -> anyhow::Re
     };
 
     let dir = tempfile::tempdir().context("cannot create a temporary directory")?;
-    let copy = dir.path().join(format!("{name}.wasm"));
-    std::fs::write(&copy, content).with_context(|| format!("cannot write `{}`", copy.display()))?;
+    let PushedFile { extension, bytes } = PushedFile::decode(&content);
+    let copy = dir.path().join(format!("{name}.{extension}"));
+    std::fs::write(&copy, bytes).with_context(|| format!("cannot write `{}`", copy.display()))?;
     Ok((copy, Some(dir)))
 }

@@ -2,8 +2,10 @@
 
 use std::fs;
 
+use jobq_daemon::PushedFile;
 use jobq_daemon::api::fleet::daemons;
 use jobq_queue::{Digest, OpenMode};
+use jobq_sandbox::plugins::{extension_of, stem};
 use serde::Serialize;
 
 use super::plugin_file::{FileArgs, PluginFile};
@@ -20,6 +22,7 @@ version keeps serving until the new one is ready. A file that can't be loaded is
 rejected.
 
 Examples:
+  jobq plugin push plugins/hello.ts
   jobq plugin push target/wasm32-wasip2/release/resize.wasm
   jobq plugin push build/handler.wasm --type resize";
 
@@ -37,8 +40,11 @@ struct Pushed {
 
 pub(super) fn run(args: &Args, context: &Context) -> anyhow::Result<Code> {
     let plugin = PluginFile::of(&args.file, context)?;
-    if plugin.job_type.as_str().starts_with('.') {
-        let failure = Failure::usage(format!("`{}` would never be served: its file would be hidden", plugin.job_type));
+    let extension = extension_of(&plugin.name());
+    let job_type = &plugin.job_type;
+    if stem(&format!("{job_type}.{extension}")).is_none() {
+        let why = if job_type.as_str().starts_with('.') { "be hidden" } else { "count as a test or as declarations" };
+        let failure = Failure::usage(format!("`{job_type}` would never be served: its file would {why}"));
         return Err(failure.hint("choose another type with `--type`").into());
     }
 
@@ -47,6 +53,7 @@ pub(super) fn run(args: &Args, context: &Context) -> anyhow::Result<Code> {
     let digest = Digest::of(&content);
     anyhow::ensure!(version.digest() == digest.0, "`{}` changed during the push; try again", plugin.file.display());
 
+    let content = PushedFile { extension, bytes: &content }.encode();
     let store = context.open(&plugin.settings, OpenMode::Create)?;
     let running = context.block_on(async {
         store.push_plugin(plugin.job_type.clone(), digest, content).await?;

@@ -68,14 +68,14 @@ Examples:
 
 #[derive(Debug, clap::Args)]
 pub(crate) struct Args {
-    /// The plugin's `.wasm` file. With `--job`, it defaults to the plugin that serves the job's type
+    /// The plugin's `.js`, `.ts` or `.wasm` file. With `--job`, it defaults to the plugin that serves the job's type
     #[arg(required_unless_present = "job")]
     file: Option<PathBuf>,
     /// The payload: JSON text, `@FILE`, `-` for standard input, or `@FILE.ndjson` for one payload per line [default:
     /// {}]
     #[arg(value_name = "JSON")]
     payload: Option<String>,
-    /// The job type whose limits and grants apply [default: the file name without `.wasm`]
+    /// The job type whose limits and grants apply [default: the file name without its extension]
     #[arg(long = "type", value_name = "TYPE")]
     job_type: Option<String>,
     /// Rerun a copy of the job with this id or unique prefix
@@ -135,6 +135,9 @@ pub(super) fn run(args: &Args, context: &Context) -> anyhow::Result<Code> {
     let (file, work) = find_work(args, context)?;
     let sandbox = file.sandbox()?;
     let version = file.load(&sandbox, &file.cache()).map_err(|error| file.load_failure(&error))?;
+    if let Some(note) = version.plugin().note() {
+        print_stderr(format!("note: {note}"));
+    }
 
     let stored = if let Work::Stored(stored) = &work { Some(&stored.job) } else { None };
     let timeout = args.timeout.unwrap_or_else(|| file.type_options.timeout(stored.and_then(|job| job.timeout)));

@@ -1,6 +1,7 @@
 //! Plugins as JSON: what serves which type, in each daemon.
 
 use jobq_queue::{Daemon, JobType, PluginReport, Store, StoreError, TypeStates, VersionRecord, VersionState};
+use jobq_sandbox::plugins::PluginTypes;
 use schemars::JsonSchema;
 use serde::Serialize;
 
@@ -106,11 +107,8 @@ impl PluginObject {
     }
 
     /// Describes the plugin that a daemon with these settings would use for the type `name`.
-    pub fn without_daemon(name: String, states: &TypeStates, settings: &Settings) -> Self {
-        let file = match settings.plugins.types.get(&name) {
-            Some(source) => source.file.clone(),
-            None => format!("{name}.wasm"),
-        };
+    pub fn without_daemon(name: String, types: &PluginTypes, states: &TypeStates, settings: &Settings) -> Self {
+        let file = types.file(&name);
         let (file, state) = if is_external(&name, settings) {
             (PluginReport::NO_FILE.to_owned(), PluginReport::EXTERNAL)
         } else {
@@ -141,7 +139,7 @@ fn paused_at(job_type: &str, states: &TypeStates) -> Option<Instant> {
 pub struct Released {
     /// The job type.
     pub r#type: String,
-    /// The SHA-256 of the `.wasm` file.
+    /// The SHA-256 of the plugin file.
     pub digest: String,
 }
 

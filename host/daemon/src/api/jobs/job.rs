@@ -265,7 +265,7 @@ pub struct Attempt {
     pub fuel: Option<u64>,
     /// The handler's peak memory use in bytes, or `null` if it wasn't measured.
     pub peak_memory_bytes: Option<u64>,
-    /// The SHA-256 of the `.wasm` file that ran.
+    /// The SHA-256 of the plugin file that ran.
     pub digest: Option<String>,
     /// The daemon or external worker that ran it; `null` if unknown.
     worker: Option<String>,
@@ -310,7 +310,7 @@ pub struct Step {
     finished_at: Option<Instant>,
     /// The size of the stored value in bytes, or `null` if the step hasn't finished.
     pub size_bytes: Option<u64>,
-    /// The SHA-256 of the `.wasm` file that began it.
+    /// The SHA-256 of the plugin file that began it.
     digest: Option<String>,
 }
 

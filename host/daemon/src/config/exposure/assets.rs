@@ -6,6 +6,8 @@ use std::path::{Path, PathBuf};
 use jobq_queue::JobType;
 
 use super::route::Route;
+use jobq_sandbox::plugins::stem;
+
 use crate::config::keys::database::Database;
 use crate::config::settings::Settings;
 
@@ -91,7 +93,7 @@ fn of_daemon(settings: &Settings) -> Vec<Asset> {
     if let Ok(entries) = fs::read_dir(&settings.plugins.dir) {
         for entry in entries.flatten() {
             let path = entry.path();
-            if path.is_symlink() && path.extension().is_some_and(|suffix| suffix == "wasm") {
+            if path.is_symlink() && entry.file_name().to_str().and_then(stem).is_some() {
                 add("the plugin", &path, Access::Read, None);
             }
         }

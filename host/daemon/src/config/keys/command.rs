@@ -8,10 +8,10 @@ use crate::config::problem::Problem;
 use crate::config::section::Section;
 use crate::config::setting::Setting;
 
-/// Reads the arguments, streams and exit codes of a program. `file` is the plugin's file name, and `dirs` are the
+/// Reads the arguments, streams and exit codes of a program. `name` is the program's name, and `dirs` are the
 /// type's directory grants.
-pub(crate) fn read(section: &mut Section<'_, '_>, file: &str, dirs: &[DirGrant]) -> Command {
-    let mut command = Command { name: jobq_sandbox::plugins::stem(file).map(str::to_owned), ..Command::default() };
+pub(crate) fn read(section: &mut Section<'_, '_>, name: &str, dirs: &[DirGrant]) -> Command {
+    let mut command = Command { name: Some(name.to_owned()), ..Command::default() };
     section.key("args", list("a list such as [\"--width={payload.width}\"]", argument()), &mut command.args);
     if let Some(index) = command.unnamed_option() {
         section.refuse("args", |setting| {

@@ -7,8 +7,8 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use jobq_queue::JobType;
-use jobq_sandbox::UnknownImports;
-use jobq_sandbox::plugins::{Admission, Source};
+use jobq_sandbox::plugins::{Admission, TypeOptions, extensions, stem};
+use jobq_sandbox::{UnknownImports, Variables};
 use jobq_worker::JobTypeOptions;
 use serde_json::json;
 
@@ -63,7 +63,7 @@ const START_WITHIN: RangeInclusive<Duration> = Duration::from_secs(1)..=Duration
 #[derive(Debug, Default)]
 pub(crate) struct Jobs {
     pub(crate) by_type: BTreeMap<JobType, Arc<JobTypeOptions>>,
-    pub(crate) sources: BTreeMap<String, Source>,
+    pub(crate) sources: BTreeMap<String, TypeOptions>,
     pub(crate) secrets: Vec<SecretSource>,
     /// The keys that a `[jobs.NAME]` table may have. Empty if there are no such tables.
     pub(crate) keys: Vec<DeclaredKey>,
@@ -95,7 +95,7 @@ impl Jobs {
     ) {
         let mut section = Section::open(subtable_path("jobs", &entry.key), Some(&entry.value), findings);
         let is_external = section.optional("handler", kind::word(HANDLERS)).unwrap_or(false);
-        let file = section.optional("plugin", plugin()).unwrap_or_else(|| format!("{}.wasm", entry.key));
+        let file = section.optional("plugin", plugin());
         let slots =
             concurrency("a number of attempts").help("without this key, only worker.concurrency limits the type");
         let concurrency = section.optional("concurrency", slots);
@@ -105,8 +105,10 @@ impl Jobs {
         let unknown_imports = section.optional("unknown_imports", kind::word(UNKNOWN_IMPORTS)).unwrap_or_default();
         let (grants, headers) = grants::read(&mut section, &job_type, base);
         let read_results = section.optional("read_results", grants::job_types()).unwrap_or_default();
-        let secrets = section.optional("secrets", secrets::kind(&job_type, base, &grants.env));
-        let command = Arc::new(command::read(&mut section, &file, &grants.dirs));
+        let secrets = section.optional("secrets", secrets::kind(&job_type, base, &grants.env)).unwrap_or_default();
+        let variables = Variables::new(&grants.env, secrets.iter().map(SecretSource::name));
+        let program = file.as_deref().and_then(stem).unwrap_or(&entry.key);
+        let command = Arc::new(command::read(&mut section, program, &grants.dirs));
         let inherited = defaults::read(&mut section, default);
         if is_external {
             section.without_effect(FOR_PLUGINS, "with handler = \"external\", the jobs don't run in a plugin");
@@ -123,7 +125,7 @@ impl Jobs {
         };
         self.keys = section.close();
 
-        self.secrets.extend(secrets.unwrap_or_default());
+        self.secrets.extend(secrets);
         self.secrets.extend(headers);
         let admission = match pinned {
             Some(digest) => Admission::Pinned(digest),
@@ -131,7 +133,8 @@ impl Jobs {
         };
         if !is_external {
             let metering = options.limits.metering();
-            self.sources.insert(entry.key.clone(), Source { file, metering, unknown_imports, admission });
+            self.sources
+                .insert(entry.key.clone(), TypeOptions { file, metering, unknown_imports, admission, variables });
         }
         self.by_type.insert(job_type, Arc::new(options));
     }
@@ -155,7 +158,9 @@ fn bad_name(entry: &Entry) -> Problem {
 
 /// A file name in the plugin directory.
 fn plugin<'k>() -> Kind<'k, String> {
-    Kind::new(json!({ "type": "string", "pattern": r"^[^/\\]+\.wasm$" }), |setting| {
+    let extensions: Vec<&str> = extensions().collect();
+    let pattern = format!(r"^[^/\\]+\.({})$", extensions.join("|"));
+    Kind::new(json!({ "type": "string", "pattern": pattern }), |setting| {
         let expected = "a file name such as \"send_email.wasm\"";
         let file = setting.text(expected)?;
         let expected = format!("expected {expected}");
@@ -163,8 +168,8 @@ fn plugin<'k>() -> Kind<'k, String> {
             let problem = setting.problem("is a path", expected);
             return Err(problem.with_help("plugins must be directly in plugins.dir: write only the file name"));
         }
-        if file.chars().any(char::is_control) || file.strip_suffix(".wasm").is_none_or(str::is_empty) {
-            return Err(setting.problem("is not the name of a .wasm file", expected));
+        if file.chars().any(char::is_control) || stem(file).is_none() {
+            return Err(setting.problem("is not the name of a .js, .ts or .wasm plugin", expected));
         }
         Ok(file.to_owned())
     })

@@ -75,7 +75,7 @@ struct Limits {
 /// A version of a plugin.
 #[derive(Debug, Serialize, JsonSchema)]
 struct Version {
-    /// The SHA-256 of the `.wasm` file.
+    /// The SHA-256 of the plugin file.
     digest: String,
     /// The state of the version.
     state: PluginVersionState,

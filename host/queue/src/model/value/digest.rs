@@ -4,12 +4,12 @@ use std::fmt;
 
 use sha2::{Digest as _, Sha256};
 
-/// SHA-256 of the `.wasm` that ran an attempt.
+/// SHA-256 of the plugin file that ran an attempt.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Digest(pub [u8; 32]);
 
 impl Digest {
-    /// Hashes the contents of a `.wasm` file.
+    /// Hashes the contents of a plugin file.
     pub fn of(content: &[u8]) -> Self {
         Self(Sha256::digest(content).into())
     }

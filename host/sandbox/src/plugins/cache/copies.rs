@@ -12,18 +12,20 @@ use super::Cache;
 use super::files::{COPY, mark_in_use, open_regular};
 use crate::plugins::admission::Digest;
 use crate::plugins::file::MAX_FILE;
+use crate::plugins::names::{WASM, extensions};
 
 impl Cache {
     /// Stores a copy of a plugin file, unless an intact copy exists. A restarted daemon needs the copy to roll back to
     /// this version. The copy isn't evicted until the returned file is closed.
-    pub(crate) fn keep_copy(&self, digest: Digest, bytes: &[u8]) -> Option<File> {
+    pub(crate) fn keep_copy(&self, digest: Digest, extension: &str, bytes: &[u8]) -> Option<File> {
+        let name = copy_file(digest, extension);
         let dir = self.dir.as_ref()?;
-        if let Ok(file) = self.open_copy(digest)
+        if let Ok(file) = self.open_copy(&name)
             && has_digest(&file, digest)
         {
             return Some(file);
         }
-        match self.add(dir, &copy_file(digest), bytes.len() as u64, |copy| copy.write_all(bytes)) {
+        match self.add(dir, &name, bytes.len() as u64, |copy| copy.write_all(bytes)) {
             Ok(file) => Some(file),
             Err(error) => {
                 tracing::warn!(
@@ -36,34 +38,40 @@ impl Cache {
         }
     }
 
-    /// Reads the copy of the plugin file with this SHA-256.
+    /// Reads the copy of the plugin file with this SHA-256. Returns the extension of the file, and its content.
     ///
     /// # Errors
     ///
     /// Fails if there is no copy, or if the copy is damaged.
-    pub(crate) fn read_copy(&self, digest: Digest) -> io::Result<Vec<u8>> {
+    pub(crate) fn read_copy(&self, digest: Digest) -> io::Result<(&'static str, Vec<u8>)> {
+        let exists = |extension: &&str| self.open_copy(&copy_file(digest, extension)).is_ok();
+        let extension = extensions().find(exists).unwrap_or(WASM);
+        let name = copy_file(digest, extension);
+
         let mut bytes = Vec::new();
-        let file = self.open_copy(digest).or_else(|error| match &self.options.former_dir {
-            Some(dir) => open_regular(&dir.join(copy_file(digest))).map_err(|_| error),
+        let file = self.open_copy(&name).or_else(|error| match &self.options.former_dir {
+            Some(dir) => open_regular(&dir.join(&name)).map_err(|_| error),
             None => Err(error),
         })?;
         file.take(MAX_FILE).read_to_end(&mut bytes)?;
         if Sha256::digest(&bytes)[..] != digest {
             return Err(io::Error::new(io::ErrorKind::InvalidData, "it is damaged"));
         }
-        Ok(bytes)
+        Ok((extension, bytes))
     }
 
-    fn open_copy(&self, digest: Digest) -> io::Result<File> {
+    fn open_copy(&self, name: &str) -> io::Result<File> {
         let dir = self.dir.as_ref().ok_or_else(|| io::Error::new(io::ErrorKind::NotFound, "there is no cache"))?;
-        let file = open_regular(&dir.join(copy_file(digest)))?;
+        let file = open_regular(&dir.join(name))?;
         mark_in_use(&file);
         Ok(file)
     }
 }
 
-fn copy_file(digest: Digest) -> String {
-    format!("{}.{COPY}", hex::encode(digest))
+/// Returns the name of a copy. That of a script includes its extension, which says how to parse it.
+fn copy_file(digest: Digest, extension: &str) -> String {
+    let digest = hex::encode(digest);
+    if extension == WASM { format!("{digest}.{COPY}") } else { format!("{digest}.{extension}.{COPY}") }
 }
 
 fn has_digest(file: &File, digest: Digest) -> bool {
@@ -82,12 +90,12 @@ mod tests {
         let cache = Cache::open(&CacheOptions::new(dir.path(), None));
         let digest: Digest = Sha256::digest(b"a plugin").into();
         assert!(cache.read_copy(digest).is_err());
-        cache.keep_copy(digest, b"a plugin");
-        assert_eq!(cache.read_copy(digest).unwrap(), b"a plugin");
-        std::fs::write(dir.path().join(copy_file(digest)), b"a plug").unwrap();
+        cache.keep_copy(digest, "ts", b"a plugin");
+        assert_eq!(cache.read_copy(digest).unwrap(), ("ts", b"a plugin".to_vec()));
+        std::fs::write(dir.path().join(copy_file(digest, "ts")), b"a plug").unwrap();
         let error = cache.read_copy(digest).unwrap_err().to_string();
         assert_eq!(error, "it is damaged");
-        cache.keep_copy(digest, b"a plugin");
+        cache.keep_copy(digest, "ts", b"a plugin");
         assert!(cache.read_copy(digest).is_ok());
     }
 }

@@ -31,6 +31,7 @@ use self::function_store::Functions;
 use self::key::CacheKey;
 pub use self::options::CacheOptions;
 use self::private::private_dir;
+use crate::{EngineError, Metering, Sandbox};
 
 /// The bytes that are written to test whether the directory is writable and has room.
 static PROBE: [u8; 64 << 10] = [0; 64 << 10];
@@ -170,6 +171,12 @@ impl Cache {
         write(temporary.as_file_mut())?;
         Ok(temporary.persist(dir.join(name)).map_err(io::Error::from)?)
     }
+}
+
+/// Returns the name of compiled code in the cache: the SHA-256 of the file, a hyphen, and the hash of the engine's
+/// settings.
+pub(super) fn entry_name(digest: [u8; 32], metering: Metering, sandbox: &Sandbox) -> Result<String, EngineError> {
+    Ok(format!("{}-{}", hex::encode(digest), sandbox.settings_hash(metering)?))
 }
 
 fn code_file(name: &str, key: &CacheKey) -> String {

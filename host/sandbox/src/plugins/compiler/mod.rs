@@ -119,7 +119,7 @@ struct Program {
 pub(super) struct Compilation<'a> {
     /// A component, or a module that can be adapted to one.
     pub(super) wasm: &'a [u8],
-    pub(super) options: LoadOptions,
+    pub(super) options: &'a LoadOptions,
     /// A limit on CPU time that applies if it is lower than the compiler's own.
     pub(super) max_cpu_time: Duration,
     /// Kills the compiler process if its result is no longer needed.
@@ -182,7 +182,7 @@ impl Program {
         cache: &Cache,
         output: &File,
     ) -> Result<(), CompileError> {
-        let LoadOptions { metering, unknown_imports } = compilation.options;
+        let LoadOptions { metering, unknown_imports, .. } = *compilation.options;
         let len = compilation.wasm.len() as u64;
         let mut functions = None;
         if len >= MIN_COMPONENT_BYTES {

@@ -18,12 +18,14 @@ use super::admission::Digest;
 use super::cache::Cache;
 use super::compiler::{CompileError, Compiler};
 use super::file::{LoadFileError, PluginFile, read};
-use super::scan::FileName;
+use super::names::{FileName, extension_of, stem};
+use super::script::ScriptLoader;
 use super::version::Version;
-use crate::{LoadOptions, Sandbox};
+use crate::{Language, LoadOptions, Sandbox};
 
 /// The lane of each loader thread.
-const THREADS: [Lane; 6] = [Lane::Lookup, Lane::Lookup, Lane::Quick, Lane::Quick, Lane::Slow, Lane::Slow];
+const THREADS: [Lane; 8] =
+    [Lane::Lookup, Lane::Lookup, Lane::Quick, Lane::Quick, Lane::Slow, Lane::Slow, Lane::Script, Lane::Script];
 
 /// The CPU time after which a compilation leaves the quick lane. A small file of deeply nested loops can take minutes.
 const QUICK_CPU_TIME: Duration = Duration::from_secs(15);
@@ -38,6 +40,7 @@ enum Progress {
     Loaded(Version),
     NotCached { digest: Digest, len: u64 },
     NeedsMoreTime,
+    NeedsEngine { len: u64 },
 }
 
 type Run = dyn Fn(&Task) -> Result<Progress, LoadFileError> + Send + Sync;
@@ -101,11 +104,33 @@ impl Runner {
     /// Runs `task` in its lane. Each lane reads the file again, so that waiting tasks hold no memory.
     fn run(&self, task: &Task) -> Result<Progress, LoadFileError> {
         let request = &task.request;
-        let bytes = self.read(request)?;
-        let file = PluginFile::new(&bytes, request.options, &self.sandbox, &self.cache)?;
-        let mut version = match (file.load_cached()?, task.lane) {
+        let (name, bytes) = self.read(request)?;
+        let mut progress = match Language::of(&name) {
+            Some(language) => self.load_script(task, language, &name, &bytes)?,
+            None => self.load_wasm(task, &bytes)?,
+        };
+
+        let keeps_copy = match request.from {
+            LoadFrom::File { keeps_copy } => keeps_copy,
+            LoadFrom::Copy(_) => true,
+        };
+        if keeps_copy
+            && let Progress::Loaded(version) = &mut progress
+            && let Some(copy) = self.cache.keep_copy(version.digest(), extension_of(&name), &bytes)
+        {
+            version.hold(copy);
+        }
+        Ok(progress)
+    }
+
+    fn load_wasm(&self, task: &Task, bytes: &[u8]) -> Result<Progress, LoadFileError> {
+        let request = &task.request;
+        let file = PluginFile::new(bytes, &request.options, &self.sandbox, &self.cache)?;
+        let version = match (file.load_cached()?, task.lane) {
             (Some(version), _) => version,
-            (None, Lane::Lookup) => return Ok(Progress::NotCached { digest: file.digest, len: bytes.len() as u64 }),
+            (None, Lane::Lookup | Lane::Script) => {
+                return Ok(Progress::NotCached { digest: file.digest, len: bytes.len() as u64 });
+            }
             (None, Lane::Quick) => match file.compile(&self.compiler, QUICK_CPU_TIME, &request.stop) {
                 Err(LoadFileError::NotCompiled(CompileError::TooSlow(QUICK_CPU_TIME))) => {
                     return Ok(Progress::NeedsMoreTime);
@@ -114,22 +139,34 @@ impl Runner {
             },
             (None, Lane::Slow) => file.compile(&self.compiler, Duration::MAX, &request.stop)?,
         };
-
-        let keeps_copy = match request.from {
-            LoadFrom::File { keeps_copy } => keeps_copy,
-            LoadFrom::Copy(_) => true,
-        };
-        if keeps_copy && let Some(copy) = self.cache.keep_copy(file.digest, &bytes) {
-            version.hold_copy(copy);
-        }
         Ok(Progress::Loaded(version))
     }
 
-    fn read(&self, request: &LoadRequest) -> Result<Vec<u8>, LoadFileError> {
+    fn load_script(
+        &self,
+        task: &Task,
+        language: &'static Language,
+        name: &str,
+        source: &[u8],
+    ) -> Result<Progress, LoadFileError> {
+        if task.lane != Lane::Script {
+            return Ok(Progress::NeedsEngine { len: source.len() as u64 });
+        }
+        let LoadRequest { options, made_at, stop, .. } = &task.request;
+        let loader =
+            ScriptLoader { language, options, sandbox: &self.sandbox, cache: &self.cache, compiler: &self.compiler };
+        Ok(Progress::Loaded(loader.load(name, source, *made_at, Arc::clone(stop))?))
+    }
+
+    /// Returns the name and the content of the requested version. An earlier version keeps its own extension, because
+    /// it may be in another language than the current file.
+    fn read(&self, request: &LoadRequest) -> Result<(FileName, Vec<u8>), LoadFileError> {
         match request.from {
-            LoadFrom::File { .. } => read(&self.dir.join(&request.file)),
+            LoadFrom::File { .. } => Ok((request.file.clone(), read(&self.dir.join(&request.file))?)),
             LoadFrom::Copy(digest) => {
-                self.cache.read_copy(digest).map_err(|source| LoadFileError::NoCopy { digest, source })
+                let copy = self.cache.read_copy(digest);
+                let (extension, bytes) = copy.map_err(|source| LoadFileError::NoCopy { digest, source })?;
+                Ok((format!("{}.{extension}", stem(&request.file).unwrap_or_default()), bytes))
             }
         }
     }
@@ -183,6 +220,7 @@ fn work(shared: &Shared, lane: Lane, done: impl Fn(Loaded)) {
                 shared.change(|queue| queue.push(task.needs_compiler(digest, len)))
             }
             Ok(Progress::NeedsMoreTime) => shared.change(|queue| queue.push(task.needs_more_time())),
+            Ok(Progress::NeedsEngine { len }) => shared.change(|queue| queue.push(task.needs_engine(len))),
             Ok(Progress::Loaded(version)) => done(Loaded { request: task.request, result: Ok(version) }),
             Err(error) => done(Loaded { request: task.request, result: Err(error) }),
         }
@@ -193,7 +231,8 @@ fn work(shared: &Shared, lane: Lane, done: impl Fn(Loaded)) {
 /// 19, which on a busy machine stretched a few seconds of compiling to half a minute.
 fn lower_priority(lane: Lane) {
     let nice = match lane {
-        Lane::Lookup => return,
+        // Loading a script has a limit on wall-clock time, which it could miss at a lower priority.
+        Lane::Lookup | Lane::Script => return,
         Lane::Quick => 5,
         Lane::Slow => 10,
     };
@@ -245,7 +284,7 @@ mod tests {
         let (loader, results) = start(Box::new(|task| match task.lane {
             Lane::Lookup => Ok(Progress::NotCached { digest: [0; 32], len: 1 }),
             Lane::Quick => Ok(Progress::NeedsMoreTime),
-            Lane::Slow => Err(LoadFileError::Unsettled(PathBuf::from("in the slow lane"))),
+            Lane::Slow | Lane::Script => Err(LoadFileError::Unsettled(PathBuf::from("in the slow lane"))),
         }));
         let _ticket = request(&loader, "nested.wasm");
         let result = results.recv_timeout(TIMEOUT).unwrap().result;

@@ -5,7 +5,7 @@
 
 use super::request::LoadRequest;
 use crate::plugins::admission::Digest;
-use crate::plugins::scan::FileName;
+use crate::plugins::names::FileName;
 
 /// The size in bytes up to which a file is expected to compile quickly, in a second or two on a free core.
 const SMALL: u64 = 1 << 20;
@@ -19,6 +19,8 @@ pub(super) enum Lane {
     Quick,
     /// Compiles all other files.
     Slow,
+    /// Loads scripts, and compiles their engine. Its threads wait for the engine, which delays no other kind of file.
+    Script,
 }
 
 /// A request and the lane that it is in.
@@ -26,7 +28,7 @@ pub(super) enum Lane {
 pub(super) struct Task {
     pub(super) request: LoadRequest,
     pub(super) lane: Lane,
-    /// The SHA-256 of the file, once it has been read.
+    /// The SHA-256 of the file, once it is known to need a compiler.
     pub(super) digest: Option<Digest>,
     /// The size of the file in bytes, or 0 until it has been read.
     len: u64,
@@ -41,6 +43,10 @@ impl Task {
     pub(super) fn needs_compiler(self, digest: Digest, len: u64) -> Self {
         let lane = if len <= SMALL { Lane::Quick } else { Lane::Slow };
         Self { lane, digest: Some(digest), len, ..self }
+    }
+
+    pub(super) fn needs_engine(self, len: u64) -> Self {
+        Self { lane: Lane::Script, len, ..self }
     }
 
     pub(super) fn needs_more_time(self) -> Self {
@@ -82,8 +88,9 @@ impl Queue {
     /// A file gets one compiler at a time, however many of its versions are needed. A file with the same content as one
     /// that is being compiled waits too, because it will probably find its code in the cache afterwards.
     fn may_start(&self, task: &Task) -> bool {
-        let conflicts =
-            |(file, digest): &(FileName, Option<Digest>)| *file == task.request.file || *digest == task.digest;
+        let conflicts = |(file, digest): &(FileName, Option<Digest>)| {
+            *file == task.request.file || (digest.is_some() && *digest == task.digest)
+        };
         task.lane == Lane::Lookup || !self.compiling.iter().any(conflicts)
     }
 }

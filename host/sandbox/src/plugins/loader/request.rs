@@ -1,11 +1,12 @@
 //! A request to load one version of a plugin, and the ticket that cancels it.
 
 use std::sync::Arc;
+use std::time::Instant;
 
 use crate::LoadOptions;
 use crate::plugins::admission::Digest;
 use crate::plugins::compiler::stop::Stop;
-use crate::plugins::scan::FileName;
+use crate::plugins::names::FileName;
 
 /// A request to load a plugin version.
 #[derive(Debug)]
@@ -14,6 +15,7 @@ pub(crate) struct LoadRequest {
     pub(crate) file: FileName,
     pub(crate) from: LoadFrom,
     pub(crate) options: LoadOptions,
+    pub(super) made_at: Instant,
     pub(super) stop: Arc<Stop>,
 }
 
@@ -38,7 +40,7 @@ impl LoadRequest {
     pub(super) fn new(file: FileName, from: LoadFrom, options: LoadOptions) -> (Self, Ticket) {
         let stop = Arc::new(Stop::default());
         let ticket = Ticket(Arc::clone(&stop));
-        (Self { file, from, options, stop }, ticket)
+        (Self { file, from, options, made_at: Instant::now(), stop }, ticket)
     }
 
     /// Whether the request's ticket has been dropped, so that its result isn't wanted.

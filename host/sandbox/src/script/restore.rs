@@ -1,0 +1,74 @@
+//! A loaded script, and how an attempt starts it.
+
+use std::sync::Arc;
+
+use wasmtime::Store;
+use wasmtime::component::{Component, InstancePre};
+
+use super::exports::Exports;
+use super::language::Language;
+use super::snapshot::Snapshot;
+use super::variables::Variables;
+use crate::attempt::state::Host;
+use crate::bindings::{JobHandler, JobHandlerIndices};
+use crate::grants::Grants;
+
+/// An engine that is linked for attempts. Cheap to clone.
+#[derive(Clone)]
+pub(super) struct Runtime {
+    pub(super) language: &'static Language,
+    pub(super) linked: InstancePre<Host>,
+    pub(super) handler: Arc<JobHandlerIndices>,
+    pub(super) exports: Exports,
+}
+
+/// What loading has made of a script.
+pub(super) struct Image {
+    pub(super) snapshot: Snapshot,
+    /// Set if top-level code ran before the snapshot was taken.
+    pub(super) evaluated: Option<Evaluated>,
+    /// Why attempts have to run top-level code, if they do.
+    pub(super) note: Option<String>,
+}
+
+/// What top-level code has assumed, and what an attempt needs if that assumption is wrong.
+pub(super) struct Evaluated {
+    pub(super) variables: Variables,
+    /// The compiled script, without a pause.
+    pub(super) code: Vec<u8>,
+}
+
+/// A script that can run.
+pub(crate) struct Script {
+    pub(super) runtime: Runtime,
+    pub(super) image: Image,
+}
+
+impl Script {
+    pub(crate) fn language(&self) -> &'static Language {
+        self.runtime.language
+    }
+
+    pub(crate) fn note(&self) -> Option<&str> {
+        self.image.note.as_deref()
+    }
+
+    pub(crate) fn component(&self) -> &Component {
+        self.runtime.linked.component()
+    }
+
+    /// Creates an instance of the engine that handles jobs with this script.
+    pub(crate) async fn instantiate(&self, store: &mut Store<Host>, grants: &Grants) -> wasmtime::Result<JobHandler> {
+        let Runtime { language, linked, handler, exports } = &self.runtime;
+        let instance = linked.instantiate_async(&mut *store).await?;
+        match &self.image.evaluated {
+            // The settings have changed, and the script hasn't been loaded again yet. Its top-level code may have acted
+            // on the old variables, so the attempt runs that code itself.
+            Some(Evaluated { variables, code }) if *variables != Variables::of(grants).visible_to(language) => {
+                exports.script.load(&mut *store, &instance)?.call_install(&mut *store, code).await?;
+            }
+            _ => exports.write(store, instance, &self.image.snapshot).await?,
+        }
+        handler.load(store, &instance)
+    }
+}

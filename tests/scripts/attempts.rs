@@ -1,0 +1,68 @@
+//! A script has the outcomes, limits and grants of any other handler.
+
+use std::io::{Read, Write};
+use std::net::TcpListener;
+
+use super::support::{project, returning, run, run_with};
+
+#[test]
+fn typescript_may_have_an_enum() {
+    let source =
+        "enum Size { Small = 1, Large }\nexport const handle = ({ n }: { n: number }): number => n * Size.Large";
+    assert_eq!(run(source, r#"{"n": 21}"#).result(), 42);
+}
+
+#[test]
+fn a_script_imports_the_sdk() {
+    let attempt = run("import { fatal } from 'jobq'\nexport function handle() { throw fatal('no address') }", "{}");
+    assert!(attempt.error("failed").contains("no address"), "{attempt:?}");
+    assert_eq!(attempt.report()["fatal"], true);
+}
+
+#[test]
+fn a_timeout_shows_the_line_instead_of_the_engine() {
+    let source = "function spin() {\n  for (;;) {}\n}\nexport function handle() {\n  spin()\n}";
+    let error = run_with("timeout = \"1s\"", source, "{}").error("timed_out");
+    assert!(error.contains("at spin (") && error.contains("tested.ts:"), "{error}");
+    assert!(!error.contains("wasm function"), "{error}");
+}
+
+#[test]
+fn a_timeout_while_waiting_shows_no_frames() {
+    let source = returning("new Promise((resolve) => setTimeout(resolve, 60_000))");
+    let error = run_with("timeout = \"1s\"", &source, "{}").error("timed_out");
+    assert!(error.ends_with("while waiting in a host call"), "{error}");
+}
+
+#[test]
+fn a_script_that_keeps_allocating_reaches_its_memory_limit() {
+    let source = "export function handle() {\n  const all = []\n  for (;;) all.push(new Uint8Array(1 << 20))\n}";
+    let error = run_with("memory = \"48MiB\"", source, "{}").error("out_of_memory");
+    assert!(error.contains("memory limit of 48.0 MiB") && !error.contains("wasm function"), "{error}");
+}
+
+#[test]
+fn a_snapshot_that_exceeds_the_memory_limit_is_out_of_memory() {
+    let project = project("[jobs.small]\nmemory = \"48MiB\"\n");
+    project.script("small.js", &format!("const zeros = new Uint8Array(64 << 20)\n{}", returning("zeros.length")));
+    let error = project.attempt("small.js", "{}").error("out_of_memory");
+    assert!(error.contains("memory limit of 48.0 MiB"), "{error}");
+    let report = project.jobq(&["check"]).stdout;
+    assert!(report.contains("every attempt ends as out_of_memory"), "{report}");
+}
+
+#[test]
+fn fetch_needs_a_grant() {
+    let listener = TcpListener::bind("127.0.0.1:0").unwrap();
+    let origin = format!("http://{}", listener.local_addr().unwrap());
+    std::thread::spawn(move || {
+        let (mut stream, _) = listener.accept().unwrap();
+        _ = stream.read(&mut [0; 1024]);
+        stream.write_all(b"HTTP/1.1 200 OK\r\ncontent-length: 7\r\n\r\ngranted").unwrap();
+    });
+
+    let source = returning(&format!("(await fetch('{origin}/')).text()"));
+    let denied = run(&source, "{}").report();
+    assert!(denied["outcome"] == "failed" && denied.to_string().contains("http = ["), "{denied}");
+    assert_eq!(run_with(&format!("http = [\"{origin}\"]"), &source, "{}").result(), "granted");
+}

@@ -1,0 +1,80 @@
+//! Top-level code runs once, in an instance without grants, unless its result belongs to one attempt.
+
+use std::fs;
+
+use serde_json::json;
+
+use super::support::{project, returning, run, run_with};
+
+#[test]
+fn top_level_code_gets_a_secret_only_in_the_attempt() {
+    let project = project("[jobs.a]\nsecrets = { KEY = { file = \"key\" } }\n");
+    fs::write(project.path("key"), "correct horse").unwrap();
+    project.script("a.js", &format!("const key = process.env.KEY\n{}", returning("key.length")));
+    let attempt = project.attempt("a.js", "{}");
+    assert_eq!(attempt.result(), 13);
+    assert!(attempt.0.stderr.contains("runs in every attempt"), "{attempt:?}");
+
+    // If the load saw the secret, this script would fail to load instead of failing its attempt.
+    project.script("a.js", &format!("if (process.env.KEY?.length === 13) throw new Error('seen')\n{}", returning("1")));
+    assert!(project.attempt("a.js", "{}").report()["error"].as_str().unwrap().contains("seen"));
+}
+
+#[test]
+fn top_level_code_that_reads_only_node_env_and_unset_variables_runs_once() {
+    let source = format!("const seen = [process.env.NODE_ENV, process.env.UNSET ?? null]\n{}", returning("seen"));
+    let attempt = run_with("env = { NODE_ENV = \"test\" }", &source, "{}");
+    assert_eq!(attempt.result(), json!(["test", null]));
+    assert!(!attempt.0.stderr.contains("every attempt"), "{attempt:?}");
+}
+
+#[test]
+fn top_level_randomness_and_time_differ_between_attempts() {
+    let project = project("");
+    let sources = [("random", "Math.random()"), ("now", "Date.now()"), ("uuid", "crypto.randomUUID()")];
+    for (name, expression) in sources {
+        project.script(&format!("{name}.js"), &format!("const value = {expression}\n{}", returning("value")));
+    }
+    let mut daemon = project.daemon();
+    for (name, _) in sources {
+        assert_ne!(project.job_result(name), project.job_result(name), "{name}");
+        let note = daemon.await_line(&format!("plugin `{name}.js`: top-level code"));
+        assert!(note.ends_with("runs in every attempt"), "{note}");
+    }
+    let report = project.jobq(&["plugin", "inspect", "plugins/now.js"]).stdout;
+    assert!(report.contains("handler, a script") && report.contains("runs in every attempt"), "{report}");
+}
+
+#[test]
+fn no_state_leaks_between_attempts_or_scripts() {
+    let project = project("[worker]\nconcurrency = 1\n");
+    let handler = returning("[++count, globalThis.attempts = (globalThis.attempts ?? 0) + 1, globalThis.owners]");
+    for name in ["a", "b"] {
+        let top_level = format!("let count = 0\nglobalThis.owners = (globalThis.owners ?? '') + '{name}'\n");
+        project.script(&format!("{name}.js"), &(top_level + &handler));
+    }
+    let _daemon = project.daemon();
+    for name in ["a", "a", "b", "a"] {
+        assert_eq!(project.job_result(name), json!([1, 1, name]));
+    }
+}
+
+#[test]
+fn endless_top_level_code_fails_the_load_with_its_line() {
+    let attempt = run(&format!("function spin() {{\n  for (;;) {{}}\n}}\nspin()\n{}", returning("1")), "{}");
+    let error = attempt.load_error();
+    assert!(error.contains("takes more than 15s") && error.contains("at spin ("), "{error}");
+}
+
+#[test]
+fn top_level_code_that_runs_out_of_memory_fails_the_load_even_if_it_catches_that() {
+    let attempt = run(&format!("try {{ new Uint8Array(1 << 30) }} catch {{}}\n{}", returning("1")), "{}");
+    assert!(attempt.load_error().contains("needs more memory than any job type may have"), "{attempt:?}");
+}
+
+#[test]
+fn top_level_code_that_creates_too_much_data_runs_in_the_attempt() {
+    let attempt = run(&format!("const ones = new Uint8Array(20 << 20).fill(1)\n{}", returning("ones.at(-1)")), "{}");
+    assert_eq!(attempt.result(), 1);
+    assert!(attempt.0.stderr.contains("of data, so all of it runs in every attempt"), "{attempt:?}");
+}
