@@ -76,14 +76,18 @@ def handler(name: str) -> Path:
     """Returns a prebuilt handler, or the unmodified template of the language `name` as this jobq builds it."""
     if name not in TEMPLATES:
         return PREBUILT_HANDLERS[name]
-    wasm = CACHE / f"template-{name}.wasm"
+    is_script = name == "js"
+    plugin = CACHE / (f"template-{name}.js" if is_script else f"template-{name}.wasm")
 
     def build():
         with tempfile.TemporaryDirectory() as parent:
             run(JOBQ, "plugin", "new", "template", "--lang", name, cwd=parent)
+            if is_script:
+                shutil.copy(Path(parent, "plugins/template.js"), plugin)
+                return
             # Shows the warnings, since a build that skips an optimisation still succeeds.
             log(run(JOBQ, "plugin", "build", cwd=Path(parent, "template"), stderr=subprocess.STDOUT))
-            shutil.copy(Path(parent, "template/template.wasm"), wasm)
+            shutil.copy(Path(parent, "template/template.wasm"), plugin)
 
-    once(wasm.stem, JOBQ, build)
-    return wasm
+    once(plugin.name, JOBQ, build)
+    return plugin

@@ -1,9 +1,9 @@
-//! `jobq plugin build` and `dev`, with a script in place of a compiler. `tests/toolchains` uses real ones.
+//! `jobq plugin build`, with a script in place of a compiler. `tests/toolchains` uses real ones.
 
 use std::fs;
 use std::process::Command;
 
-use jobq_harness::{eventually, guest};
+use jobq_harness::guest;
 use serde_json::Value;
 
 use crate::project::{CommandOutput, TestProject};
@@ -13,12 +13,11 @@ pub(super) fn project() -> TestProject {
     let project = TestProject::new("");
     assert_eq!(project.jobq(&["plugin", "new", "resize", "--lang", "rust"]).code, 0);
     fs::write(project.path("resize/build.sh"), "echo compiling; cp \"$(cat source)\" resize.wasm").unwrap();
-    fs::write(project.path("resize/cases.ndjson"), "{\"payload\": 7, \"expect\": 7}\n").unwrap();
     save(&project, &guest("echo").display().to_string());
     project
 }
 
-fn save(project: &TestProject, source: &str) {
+pub(super) fn save(project: &TestProject, source: &str) {
     fs::write(project.path("resize/.source"), source).unwrap();
     fs::rename(project.path("resize/.source"), project.path("resize/source")).unwrap();
 }
@@ -64,40 +63,8 @@ fn a_failed_build_is_an_error_even_if_an_older_file_exists() {
 #[test]
 fn outside_a_project_nothing_is_written() {
     let project = TestProject::new("");
-    for command in ["build", "dev"] {
-        let output = project.jobq(&["plugin", command]);
-        assert!(output.code == 3 && output.stderr.contains("is not a plugin project"), "{output:?}");
-    }
+    project.assert_exit(&["plugin", "build"], 3, "is not a plugin project");
     assert!(!project.path(".jobq").exists());
-}
-
-#[test]
-fn dev_reruns_the_cases_after_each_save_and_survives_a_failed_build() {
-    let project = project();
-    let dev = project.start(command(&project, &["plugin", "dev", "--config", "../jobq.toml"]));
-    let round = |number: usize| {
-        eventually("a round to end", || {
-            let log = dev.log();
-            let rounds: Vec<_> = log.split("waiting for changes").collect();
-            (rounds.len() > number).then(|| rounds[number - 1].to_owned())
-        })
-    };
-    assert!(round(1).contains("1 passed, 0 failed"), "{}", dev.log());
-
-    save(&project, "no-such-file");
-    assert!(round(2).contains("source changed") && round(2).contains("the build of `resize` failed"), "{}", dev.log());
-
-    save(&project, &guest("noop").display().to_string());
-    assert!(round(3).contains("0 passed, 1 failed"), "{}", dev.log());
-}
-
-#[test]
-fn dev_notices_a_save_during_a_build() {
-    let project = project();
-    let script = "cp \"$(cat source)\" resize.wasm; [ -e saved ] || touch saved";
-    fs::write(project.path("resize/build.sh"), script).unwrap();
-    let mut dev = project.start(command(&project, &["plugin", "dev", "--config", "../jobq.toml"]));
-    dev.await_line("saved changed");
 }
 
 #[test]
@@ -106,13 +73,4 @@ fn the_file_that_was_written_is_reported_rather_than_one_with_the_expected_name(
     assert_eq!(build(&project).code, 0);
     fs::write(project.path("resize/build.sh"), "cp resize.wasm renamed.wasm").unwrap();
     assert!(build(&project).stdout.contains("renamed.wasm"));
-}
-
-#[test]
-fn dev_ignores_a_copy_of_its_own_output() {
-    let project = project();
-    let script = "cp \"$(cat source)\" resize.wasm; [ -e z ] || { touch z; echo 'waiting for changes' >copy.txt; }";
-    fs::write(project.path("resize/build.sh"), script).unwrap();
-    let mut dev = project.start(command(&project, &["plugin", "dev", "--config", "../jobq.toml"]));
-    assert_eq!(dev.await_line(" changed"), "z changed");
 }

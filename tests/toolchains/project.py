@@ -19,9 +19,17 @@ class Template:
     features: set[str]
     env: dict = dataclasses.field(default_factory=dict)
 
+    def __post_init__(self):
+        if not self.is_script:
+            self.features.add("project")
+
     @property
     def is_program(self) -> bool:
         return "handler" not in self.features
+
+    @property
+    def is_script(self) -> bool:
+        return self.lang in ("js", "ts")
 
 
 TEMPLATES = {
@@ -39,15 +47,29 @@ TEMPLATES = {
     "zig-program": Template("zig", "make", set()),
 }
 
+# An application has no generated README, so these commands stand in for its sections.
+SCRIPT_COMMANDS = {
+    "Build": "if grep -qsi dependencies package.json; then npm install; fi; jobq plugin build",
+    "Test": 'node --test; for plugin in plugins/*.js; do jobq plugin run "$plugin" @cases.ndjson; done',
+}
+
 
 class Project:
+    """A new project. For JavaScript and TypeScript, that is an application whose one handler is jobs/NAME.js or .ts."""
+
     def __init__(self, jobq: str, template: Template, name: str, parent: Path):
         self.template = template
         self.name = name
         self.dir = parent / name
-        self.wasm = self.dir / f"{name}.wasm"
-        kind = ["--program"] if template.is_program else []
-        execute(jobq, "plugin", "new", name, "--lang", template.lang, *kind, "--dir", parent)
+        new = [jobq, "plugin", "new", name, "--lang", template.lang]
+        if template.is_script:
+            self.plugin = self.dir / f"plugins/{name}.js"
+            self.dir.mkdir()
+            (self.dir / "package.json").write_text('{"type": "module"}')
+            execute(*new, cwd=self.dir)
+        else:
+            self.plugin = self.dir / f"{name}.wasm"
+            execute(*new, *(["--program"] if template.is_program else []), "--dir", parent)
 
         # The commands of the README find jobq here.
         self.bin = parent / "bin"
@@ -74,7 +96,10 @@ class Project:
 
     def follow_readme(self, heading: str, env: dict, check=True):
         """Runs the commands under a heading of the README."""
-        commands = re.search(rf"^## {heading}\n.*?^```sh\n(.*?)^```$", (self.dir / "README.md").read_text(), re.M | re.S)[1]
+        if self.template.is_script:
+            commands = SCRIPT_COMMANDS[heading]
+        else:
+            commands = re.search(rf"^## {heading}\n.*?^```sh\n(.*?)^```$", (self.dir / "README.md").read_text(), re.M | re.S)[1]
         env = env | {"PATH": f"{self.bin}{os.pathsep}{env['PATH']}"}
         return execute(shutil.which("bash"), "-euo", "pipefail", "-c", commands, cwd=self.dir, env=env, check=check)
 

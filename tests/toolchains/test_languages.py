@@ -4,7 +4,6 @@ A second project gets the hostile handler from languages/, which does whatever i
 """
 
 import http.server
-import itertools
 import json
 import re
 import shutil
@@ -54,7 +53,7 @@ def hostile(jobq, template, tmp_path_factory):
     project = Project(jobq, template, HOSTILE, tmp_path_factory.mktemp(template.lang))
     sources = HERE / "languages" / (f"{template.lang}-program" if template.is_program else template.lang)
     for source in sources.rglob("*.*"):
-        target = project.dir / source.relative_to(sources)
+        target = project.dir / str(source.relative_to(sources)).replace("__name__", HOSTILE)
         assert target.exists(), f"{source} replaces no file of the template"
         target.write_text(source.read_text().replace("__name__", HOSTILE).replace("__ident__", HOSTILE.replace("-", "_")))
     project.build()
@@ -85,8 +84,8 @@ def origin():
 @pytest.fixture(scope="module")
 def daemon(new_daemon, project, hostile, origin):
     with new_daemon(SETTINGS) as daemon:
-        daemon.deploy(project.wasm)
-        daemon.deploy(hostile.wasm)
+        daemon.deploy(project.plugin)
+        daemon.deploy(hostile.plugin)
         daemon.configure(f'[jobs.{HOSTILE}]\nenqueue = ["{GOOD}"]\nhttp = ["{origin}"]\nenv.SENDER = "{HOSTILE}"\n')
         yield daemon
 
@@ -132,12 +131,13 @@ def test_missing_tool_is_named(jobq, template, tmp_path):
     assert f"error: {template.tool} is missing" in built.stdout + built.stderr
 
 
+@needs("project")
 def test_own_tests(jobq, project):
     project.test({"JOBQ": jobq})
 
 
 def test_attempt_without_daemon(jobq, project):
-    assert json.loads(execute(jobq, "plugin", "run", project.wasm, '{"n": 2}').stdout) == {"doubled": 4}
+    assert json.loads(execute(jobq, "plugin", "run", project.plugin, '{"n": 2}').stdout) == {"doubled": 4}
 
 
 def test_ok(daemon):
@@ -282,7 +282,7 @@ def test_panic(daemon, template):
     job = do(daemon, "panic")
     if "exceptions" in template.features:
         assert outcomes(job) == ["failed"]
-        assert re.match(r"\w*Error: hostile to the end\n +at handle \(\S*handler\.\w+:\d+\)", job["error"])
+        assert re.match(rf"\w*Error: hostile to the end\n +at handle \(\S*(handler|{HOSTILE})\.\w+:[\d:]+\)", job["error"])
     else:
         # A program may end a panic with an exit status, as Go's do.
         assert outcomes(job)[0] in (["trapped", "failed"] if template.is_program else ["trapped"])
@@ -309,7 +309,7 @@ def test_measure(new_daemon, project):
     """Prints the figures for docs/languages/overview.md."""
     count = 5000
     with new_daemon(SETTINGS) as daemon:
-        daemon.deploy(project.wasm)
+        daemon.deploy(project.plugin)
         memory = daemon.attempt(GOOD, {"n": 2})["attempts_log"][0]["peak_memory_bytes"]
         lines = "".join(json.dumps({"type": GOOD, "payload": {"n": n}}) + "\n" for n in range(count))
         daemon.finished(daemon.command("enqueue", "--bulk", "-", stdin=lines).split()[-1])
@@ -318,26 +318,32 @@ def test_measure(new_daemon, project):
     first = datetime.fromisoformat(min(job["started_at"] for job in jobs))
     last = datetime.fromisoformat(max(job["completed_at"] for job in jobs))
     rate = count / (last - first).total_seconds()
-    print(f"plugin {project.wasm.stat().st_size / 1e6:.1f} MB, memory {memory / 1e6:.1f} MB, {rate:,.0f} jobs/s")
+    print(f"plugin {project.plugin.stat().st_size / 1e6:.1f} MB, memory {memory / 1e6:.1f} MB, {rate:,.0f} jobs/s")
 
 
 @needs("handler")
-def test_rebuild_on_save(jobq, project):
-    def read_round() -> str:
-        return "".join(itertools.takewhile(lambda line: line != "waiting for changes\n", dev.stdout))
+@needs("project")
+def test_rebuild_on_save(jobq, project, tmp_path):
+    def read_build() -> bytes:
+        lines = []
+        for line in dev.stdout:
+            lines.append(line)
+            assert not line.startswith("error:"), "".join(lines)
+            if line.startswith(f"built {project.plugin.name}"):
+                return (tmp_path / "plugins" / project.plugin.name).read_bytes()
+        raise AssertionError("".join(lines))
 
+    (tmp_path / "jobq.toml").write_text('[server]\nlisten = "off"\n')
     template = REPO / "guest-sdk" / project.template.lang / "template"
     logging = [file for file in template.rglob("*") if file.is_file() and b"doubling" in file.read_bytes()]
     streams = {"stdin": subprocess.DEVNULL, "stdout": subprocess.PIPE, "stderr": subprocess.STDOUT}
-    with subprocess.Popen([jobq, "plugin", "dev"], cwd=project.dir, env=project.build_environment(), text=True, **streams) as dev:
+    with subprocess.Popen([jobq, "dev", project.dir], cwd=tmp_path, env=project.build_environment(), text=True, **streams) as dev:
         try:
-            read_round()
-            before = project.wasm.read_bytes()
+            before = read_build()
             for file in logging:
                 copy = project.dir / file.relative_to(template)
                 copy.write_text(copy.read_text().replace("doubling", "twice"))
-            assert " passed, 0 failed" in read_round()
+            is_rebuilt = read_build() != before
         finally:
             dev.terminate()
-    is_rebuilt = project.wasm.read_bytes() != before
     assert is_rebuilt

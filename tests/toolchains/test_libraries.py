@@ -96,7 +96,7 @@ def test_check(jobq, servers, authority, build, path, check, expected, tmp_path)
         {expected.get("config", "")}
     """)
     env = environment() | {"SSL_CERT_FILE": authority}
-    done = execute(jobq, "plugin", "run", project.wasm, payload("/data"), "-o", "json", cwd=tmp_path, env=env, check=False)
+    done = execute(jobq, "plugin", "run", project.plugin, payload("/data"), "-o", "json", cwd=tmp_path, env=env, check=False)
     # pytest shows this, including the attempt's log, if the test fails.
     print(done.stdout, done.stderr)
     attempt = json.loads(done.stdout)

@@ -36,7 +36,8 @@ def serve(directory: Path, handler: str, database="jobq.db", concurrency=None, o
     if handler == "external":
         settings |= {"jobs.bench.handler": "external", "jobs.bench.concurrency": None, "jobs.bench.http": None}
     else:
-        shutil.copy(install.handler(handler), directory / "plugins/bench.wasm")
+        plugin = install.handler(handler)
+        shutil.copy(plugin, directory / f"plugins/bench{plugin.suffix}")
     lines = [f"{key} = {json.dumps(value)}\n" for key, value in settings.items() if value]
     (directory / "jobq.toml").write_text("".join(lines))
 

@@ -3,13 +3,13 @@
 import { shown } from './application.js'
 import { BuildError } from './build-error.js'
 import { bundle } from './bundle.js'
-import { warnAboutStaleBundles, writeBundle } from './plugin-dir.js'
+import { warnAboutLeftovers, writeBundle } from './plugin-dir.js'
 
 /** Builds every handler, and returns the result of `buildHandler` for each. */
 export async function buildAll(application) {
   const handlers = application.handlers()
   const locales = application.locales()
-  warnAboutStaleBundles(application)
+  warnAboutLeftovers(application, handlers)
   if (handlers.length === 0) {
     throw new BuildError(
       `there are no handlers in ${shown(application.handlerDir)}: create one with \`jobq plugin new NAME --lang ts\``,
@@ -23,7 +23,7 @@ export async function buildAll(application) {
   return bundles
 }
 
-/** Returns the bundle's `file` and whether it `changed`, or undefined after an error. `bundle` describes `options`. */
+/** Returns `{ file, bytes, changed }`, or undefined after an error. `bundle` describes `options`. */
 export async function buildHandler(application, handler, options) {
   try {
     return writeBundle(application, handler, await bundle(application.root, handler, options))

@@ -1,7 +1,7 @@
 // Writes bundles to the plugin directory, which may also hold hand-written scripts and compiled plugins.
 
 import { existsSync, mkdirSync, readdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs'
-import { dirname, join } from 'node:path'
+import { dirname, join, parse } from 'node:path'
 import { shown } from './application.js'
 import { BuildError } from './build-error.js'
 
@@ -13,14 +13,14 @@ export const markerFor = (source) => `// Bundled by jobq from ${source}. Do not 
 /** Replaces a handler's bundle in one step, so that a daemon never reads half of it. */
 export function writeBundle({ root, pluginDir }, { name, source }, text) {
   const file = join(pluginDir, `${name}.js`)
-  for (const rival of ['wasm', 'ts'].map((extension) => join(pluginDir, `${name}.${extension}`))) {
-    if (existsSync(rival)) {
-      throw new BuildError(`${shown(rival)} already handles \`${name}\`: delete it, or rename ${source}`)
-    }
+  const report = { file: shown(file), bytes: Buffer.byteLength(text) }
+  const script = join(pluginDir, `${name}.ts`)
+  if (existsSync(script)) {
+    throw new BuildError(`${shown(script)} already handles \`${name}\`: delete it, or rename ${source}`)
   }
   if (existsSync(file)) {
     const old = readFileSync(file, 'utf8')
-    if (old === text) return { file, changed: false }
+    if (old === text) return { ...report, changed: false }
     const oldSource = MARKER.exec(old)?.[1]
     if (oldSource === undefined) {
       throw new BuildError(`${shown(file)} is not a bundle, so it was kept: delete it, or rename ${source}`)
@@ -39,20 +39,24 @@ export function writeBundle({ root, pluginDir }, { name, source }, text) {
   } catch (error) {
     throw new BuildError(`cannot write ${shown(file)}: ${error.message}`)
   }
-  return { file, changed: true }
+  return { ...report, changed: true }
 }
 
-/** Warns about the bundles of deleted handlers. They are kept, because jobs of their types may still be waiting. */
-export function warnAboutStaleBundles(application) {
-  const { root, handlerDir, pluginDir } = application
+/** Warns about files that a handler has left behind. They are kept, because jobs of their types may be waiting. */
+export function warnAboutLeftovers({ root, handlerDir, pluginDir }, handlers) {
   if (!existsSync(pluginDir)) return
-  const current = application.handlers().map(({ name }) => `${name}.js`)
-  for (const entry of readdirSync(pluginDir, { withFileTypes: true })) {
-    if (!entry.isFile() || !entry.name.endsWith('.js') || current.includes(entry.name)) continue
+  const names = handlers.map(({ name }) => name)
+  for (const entry of readdirSync(pluginDir, { withFileTypes: true }).filter((entry) => entry.isFile())) {
     const file = join(pluginDir, entry.name)
-    const source = MARKER.exec(readFileSync(file, 'utf8'))?.[1]
-    if (source !== undefined && dirname(join(root, source)) === handlerDir) {
-      console.error(`warning: ${source} is gone, but its bundle still serves jobs: delete ${shown(file)} to stop that`)
+    const { name, ext } = parse(file)
+    if (ext === '.wasm' && names.includes(name)) {
+      console.error(`warning: the bundle ${name}.js takes the place of ${shown(file)}: delete that file`)
+    }
+    if (ext === '.js' && !names.includes(name)) {
+      const source = MARKER.exec(readFileSync(file, 'utf8'))?.[1]
+      if (source !== undefined && dirname(join(root, source)) === handlerDir) {
+        console.error(`warning: ${source} is gone, but its bundle still serves jobs: delete ${shown(file)}`)
+      }
     }
   }
 }

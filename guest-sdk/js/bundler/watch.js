@@ -6,10 +6,10 @@
 import { statSync } from 'node:fs'
 import { dirname, join, relative, resolve } from 'node:path'
 import { setTimeout } from 'node:timers/promises'
-import { packageOf, shown } from './application.js'
+import { packageOf } from './application.js'
 import { BuildError } from './build-error.js'
 import { buildHandler, warnOnce } from './build-handler.js'
-import { warnAboutStaleBundles } from './plugin-dir.js'
+import { warnAboutLeftovers } from './plugin-dir.js'
 
 const POLL_INTERVAL_MS = 50
 
@@ -19,8 +19,6 @@ const POLLS_PER_FULL_CHECK = 20
 /** Builds the handlers, and keeps them up to date until stdin is closed, which happens however jobq exits. */
 export async function watch(application) {
   process.stdin.on('close', () => process.exit()).resume()
-  // Ctrl-C reaches this process too, but jobq must not mistake that for a crash.
-  process.on('SIGINT', () => {})
 
   const warn = warnOnce()
   /** What the last build of each handler read, by the handler's source file. */
@@ -48,7 +46,7 @@ function readPlan(application, previous) {
   inputs.add(application.manifest)
   try {
     const handlers = application.handlers()
-    if (JSON.stringify(handlers) !== JSON.stringify(previous?.handlers)) warnAboutStaleBundles(application)
+    if (JSON.stringify(handlers) !== JSON.stringify(previous?.handlers)) warnAboutLeftovers(application, handlers)
     return { inputs, handlers, locales: application.locales() }
   } catch (error) {
     BuildError.report(error)
@@ -77,10 +75,10 @@ async function rebuild(application, handler, options) {
   const built = await buildHandler(application, handler, { ...options, plugins: [recorder] })
   if (built === undefined) {
     // The error may also be about a file in the plugin directory.
-    for (const extension of ['js', 'ts', 'wasm']) inputs.add(join(pluginDir, `${handler.name}.${extension}`))
+    for (const extension of ['js', 'ts']) inputs.add(join(pluginDir, `${handler.name}.${extension}`))
     inputs.include(searched)
   } else if (built.changed) {
-    console.error(`built ${shown(built.file)}`)
+    console.error(`built ${built.file}`)
   }
   return inputs
 }

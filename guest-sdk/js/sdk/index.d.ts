@@ -18,6 +18,12 @@ export function fatal(message: string): Answer
 /** Runs the job again after the given delay, without counting the attempt. */
 export function snooze(delay: Duration): Answer
 
+/** The type of the `handle` function that a script exports. The payload can be any JSON value, and isn't checked. */
+export type Handler<Payload = unknown, Result = unknown> = (
+  payload: Payload,
+  ctx: Context,
+) => Result | PromiseLike<Result>
+
 export interface Context {
   /** The same in every attempt of a job; use it as an idempotency key. */
   readonly jobId: string
@@ -85,14 +91,6 @@ export interface Context {
    * step of this job, or is a dependency whose type is listed in `read_results`. At most 10,000 ids are allowed.
    */
   waitForJobs<T = unknown>(name: string, ids: readonly string[]): Promise<FinishedJob<T>[]>
-
-  /** Reads a file in a directory that jobq.toml grants. */
-  readFile(path: string): Uint8Array
-  readFile(path: string, encoding: 'utf8'): string
-  /** Creates or replaces a file. */
-  writeFile(path: string, data: string | Uint8Array): void
-  /** The names in a directory, sorted. */
-  readDir(path: string): string[]
 }
 
 /** The work of a step. `interrupted` counts the earlier attempts that began the step and didn't finish it. */

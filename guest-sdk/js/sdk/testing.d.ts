@@ -55,8 +55,6 @@ export interface FakeOptions {
   memoryLimit?: number
   fuelLimit?: number
   env?: Record<string, string>
-  /** Contents by absolute path. */
-  files?: Record<string, string | Uint8Array>
   /** A list of exchanges (each used once), a JSON file of them, or a function that handles every request. */
   http?: Exchange[] | string | URL | ((request: FakeRequest) => FakeResponse | Promise<FakeResponse>)
   /** Steps of earlier attempts. */
@@ -69,7 +67,7 @@ export interface FakeOptions {
   jobs?: FakeJobs
   /** The dependencies of the job whose results it may read. */
   parents?: FakeJobs
-  /** The previous attempt of the same job: its steps, files, signals, children and parents carry over. */
+  /** The previous attempt of the same job: its steps, signals, children and parents carry over. */
   after?: Fake
   /** The attempt ends after this step is stored. */
   crashAfter?: string
@@ -86,7 +84,6 @@ export interface Fake extends Context {
   /** The ids of `followUps`, in the same order. */
   readonly followUpIds: string[]
   requests: FakeRequest[]
-  files: Record<string, string | Uint8Array>
   steps: FakeSteps
   /** The number of exchanges that were not used. */
   unusedResponses(): number

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { parsePayload, serializeResult, thrownAnswer } from '../attempt/answers.js'
-import { fatal, HttpError, retry, retryAfter, snooze } from '../index.js'
+import { parsePayload, serializeResult, thrownAnswer } from '../sdk/attempt/answers.js'
+import { fatal, HttpError, retry, retryAfter, snooze } from '../sdk/index.js'
 
 test('a thrown answer is returned as it is', () => {
   for (const answer of [retry('down'), retryAfter('busy', 30_000), fatal('bad'), snooze(60_000)]) {
@@ -61,7 +61,7 @@ test('a delay is a number of milliseconds or a text with units', () => {
   }
 })
 
-test('a payload that is not an object is fatal', () => {
+test('a payload can be any JSON value', () => {
   const thrown = (payload) => {
     try {
       return parsePayload(payload)
@@ -70,9 +70,7 @@ test('a payload that is not an object is fatal', () => {
     }
   }
   assert.match(thrown('{').val, /^bad payload: /)
-  for (const payload of ['1', 'null', '[]']) {
-    assert.deepEqual(thrown(payload), fatal('bad payload: it is not an object'))
-  }
+  for (const value of [1, null, [], 'text']) assert.deepEqual(parsePayload(JSON.stringify(value)), value)
 })
 
 test('a result is JSON, and one that cannot be is fatal', () => {

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { attempt, fake } from '../testing.js'
+import { attempt, fake } from '../sdk/testing.js'
 
 test('the attempt has its times, limits and environment', () => {
   const ctx = fake({ enqueuedAt: new Date(1000), timeoutMs: 5000, env: { TOKEN: 'abc' }, fuelLimit: undefined })
@@ -39,31 +39,4 @@ test('progress is bounded', () => {
     ctx.shown.map(([percent]) => percent),
     [0, 50, 100, 0],
   )
-})
-
-test('files are read, written and listed', () => {
-  const ctx = fake({ files: { '/data/in/b/c.txt': '', '/data/in/a.txt': 'é' } })
-  assert.equal(ctx.readFile('/data/in/a.txt', 'utf8'), 'é')
-  assert.deepEqual(ctx.readFile('/data/in/a.txt'), new Uint8Array([0xc3, 0xa9]))
-  ctx.writeFile('/data/out.txt', new Uint8Array([104, 105]))
-  assert.equal(ctx.files['/data/out.txt'], 'hi')
-  assert.deepEqual(
-    [ctx.readDir('/data'), ctx.readDir('/data/in')],
-    [
-      ['in', 'out.txt'],
-      ['a.txt', 'b'],
-    ],
-  )
-  assert.throws(() => ctx.readFile('/data/none'), {
-    code: 'ENOENT',
-    message: "ENOENT: no such file or directory, open '/data/none'",
-  })
-  assert.throws(() => ctx.readDir('/none'), { code: 'ENOENT' })
-  assert.throws(() => ctx.readFile('/data/in/a.txt', 'latin1'), /utf8, not latin1/)
-})
-
-test('a fake keeps the files of the attempt before', async () => {
-  const first = fake({ files: { '/data/a': '1' } })
-  first.writeFile('/data/b', '2')
-  assert.deepEqual((await attempt((_, ctx) => ctx.readDir('/data'), {}, fake({ after: first }))).val, ['a', 'b'])
 })

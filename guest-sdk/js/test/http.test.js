@@ -2,8 +2,8 @@ import assert from 'node:assert/strict'
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { test } from 'node:test'
-import { ensureOk } from '../index.js'
-import { attempt, fake } from '../testing.js'
+import { ensureOk } from '../sdk/index.js'
+import { attempt, fake } from '../sdk/testing.js'
 
 const url = 'https://api.example/orders?token=secret'
 

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { setImmediate } from 'node:timers/promises'
-import { retry, StepError } from '../index.js'
-import { attempt, fake } from '../testing.js'
+import { retry, StepError } from '../sdk/index.js'
+import { attempt, fake } from '../sdk/testing.js'
 
 const run = (work, ctx = fake()) => attempt(() => work(ctx), {}, ctx)
 const types = (ctx) => ctx.followUps.map(({ type }) => type)

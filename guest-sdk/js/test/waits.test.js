@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { setImmediate } from 'node:timers/promises'
-import { SignalTimeout, StepError } from '../index.js'
-import { attempt, fake } from '../testing.js'
+import { SignalTimeout, StepError } from '../sdk/index.js'
+import { attempt, fake } from '../sdk/testing.js'
 
 const DAY = 86_400_000
 

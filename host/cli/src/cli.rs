@@ -9,13 +9,13 @@ use jobq_daemon::config::{credentials, suggest};
 
 use crate::args::parse;
 use crate::commands::{
-    backup, bench, cancel, check, cleanup, completions, dead, delete, demo, edit, enqueue, health, import, init, list,
-    logs, man, many, move_queue, pause, plugin, reload, resume, retry, run, schedule, schema, show, signal, status,
-    token, top, types, wait, why,
+    backup, bench, cancel, check, cleanup, completions, dead, delete, demo, dev, edit, enqueue, health, import, init,
+    list, logs, man, many, move_queue, pause, plugin, reload, resume, retry, run, schedule, schema, show, signal,
+    status, token, top, types, wait, why,
 };
 use crate::context::{Context, Global};
 use crate::exit::Code;
-use crate::print::log;
+use crate::print::log::{self, LogFormat};
 use crate::{compiler, exit, help};
 
 /// A background job queue on SQLite or PostgreSQL, with sandboxed WebAssembly handlers
@@ -42,6 +42,9 @@ enum Command {
     /// Start the daemon, which claims due jobs and runs their handlers
     #[command(after_help = run::HELP)]
     Run(run::Args),
+    /// Start a daemon that rebuilds handlers on every change and prints their output
+    #[command(after_help = dev::HELP)]
+    Dev(dev::Args),
     /// Create a jobq.toml and a plugin directory
     #[command(after_help = init::HELP)]
     Init(init::Args),
@@ -171,6 +174,7 @@ pub fn main() -> ExitCode {
 
     match &cli.command {
         Command::Run(args) => log::start_for_daemon(args.log.log_format),
+        Command::Dev(_) => log::start_for_daemon(LogFormat::Text),
         Command::Demo(args) => log::start_for_demo(args.log.log_format),
         _ => log::start(),
     }
@@ -233,6 +237,7 @@ fn dispatch(
 ) -> anyhow::Result<Code> {
     match command {
         Command::Run(args) => run::run(&args, listening.unwrap_or_else(run::Listening::start)?, context),
+        Command::Dev(args) => dev::run(&args, context),
         Command::Init(args) => init::run(&args, context),
         Command::Demo(args) => demo::run(&args, context),
         Command::Enqueue(args) => enqueue::run(args, context),

@@ -1,12 +1,10 @@
 //! The settings, store and runtime that commands share.
 
-use std::ffi::OsString;
 use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
 
 use anyhow::Context as _;
-use clap::ValueEnum as _;
 use jobq_daemon::api::fleet::known_types::NO_SETTINGS;
 use jobq_daemon::config;
 use jobq_daemon::config::{ConfigError, Environment, Location, Problem, Scope, Settings};
@@ -65,23 +63,6 @@ impl Context {
     /// Returns the output format.
     pub fn format(&self) -> Format {
         self.global.output
-    }
-
-    /// The global flags, for passing on to another `jobq` process.
-    pub(crate) fn flags(&self) -> Vec<OsString> {
-        let mut flags: Vec<OsString> = Vec::new();
-        if let Some(file) = self.settings_flag() {
-            flags.extend(["--config".into(), file.into()]);
-        }
-        if let Some(format) = self.format().to_possible_value() {
-            flags.extend(["--output".into(), format.get_name().into()]);
-        }
-        flags
-    }
-
-    /// The value of `--config`.
-    pub(crate) fn settings_flag(&self) -> Option<PathBuf> {
-        self.global.config.clone()
     }
 
     /// Returns where the settings are.

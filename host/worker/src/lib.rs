@@ -42,5 +42,5 @@ pub use self::pool::health::Health;
 pub use self::pool::{Pool, Setup, Waker};
 pub use self::schedule::{CronExpression, ExpressionError, Missed, Overlap, Plan, PlanError, Recurrence};
 pub use self::state::reloads::Reloads;
-pub use self::telemetry::events::{FailedAttempt, Failures};
+pub use self::telemetry::events::{EndedAttempt, FailedAttempt, Failures};
 pub use self::telemetry::spans::{AttemptSpan, AttemptTracer};

@@ -6,7 +6,6 @@ import { createContext, startContext } from '../attempt/context.js'
 import { parseJson, stringifyJson } from '../attempt/json.js'
 import { Steps } from '../attempt/steps.js'
 import { FakeEvents } from './events.js'
-import { fakeDirectory } from './files.js'
 import { FakeHttp } from './http.js'
 import { FakeStore } from './steps.js'
 
@@ -28,7 +27,7 @@ export class FakeHost {
   /** @param earlier the host of the previous attempt, if any */
   constructor(options, earlier) {
     const { after, attempt = (after?.attempt ?? 0) + 1 } = options
-    const records = { lines: [], shown: [], files: after?.files ?? { ...options.files } }
+    const records = { lines: [], shown: [] }
     this.#http = new FakeHttp(options.http)
     this.#events = new FakeEvents(options, earlier?.#events)
     const earlierSteps = after?.steps ?? options.steps ?? {}
@@ -75,7 +74,7 @@ export class FakeHost {
     while (this.#steps.active().some(isWanted))
   }
 
-  #imports(options, { lines, shown, files }) {
+  #imports(options, { lines, shown }) {
     const started = new Date()
     const time = (date = started) => BigInt(date.getTime())
     const store = this.#store
@@ -84,10 +83,8 @@ export class FakeHost {
       progress: (percent, message) => void shown.push([percent, message]),
       ...Object.fromEntries(STORE_FUNCTIONS.map((name) => [name, store[name].bind(store)])),
     }
-    const root = fakeDirectory(files)
     return {
       ...Object.fromEntries(Object.entries(effects).map(([name, effect]) => [name, this.#whileAlive(effect)])),
-      getDirectories: () => [[{ openAt: this.#whileAlive(root.openAt) }, '/']],
       getEnvironment: () => Object.entries(options.env ?? {}),
       remainingMs: () => options.remainingMs ?? 30_000,
       isCancelled: () => options.isCancelled ?? false,

@@ -97,7 +97,7 @@ fn next_commands(dir: Option<&Path>) -> Vec<String> {
     if let Some(dir) = dir {
         commands.push(format!("cd {}", dir.display()));
     }
-    commands.extend(["jobq plugin new hello --lang python", "jobq check", "jobq run"].map(str::to_owned));
+    commands.extend(["jobq plugin new hello --lang ts", "jobq dev"].map(str::to_owned));
     commands
 }
 
@@ -105,9 +105,8 @@ fn render_text(report: &Report) -> String {
     let mut lines = Vec::new();
     for command in &report.next {
         let comment = match command.as_str() {
-            "jobq check" => "# validate the settings and plugins",
-            "jobq run" => "# start the daemon",
-            _ if command.starts_with("jobq plugin new") => "# create a handler (or ts, js, go, rust)",
+            "jobq dev" => "# start a daemon that prints what each job does",
+            _ if command.starts_with("jobq plugin new") => "# create a handler (or js, python, go, rust)",
             _ => "",
         };
         lines.push(format!("  {command:<36}{comment}").trim_end().to_owned());

@@ -9,6 +9,7 @@ pub(crate) mod completions;
 pub(crate) mod dead;
 pub(crate) mod delete;
 pub(crate) mod demo;
+pub(crate) mod dev;
 pub(crate) mod edit;
 pub(crate) mod enqueue;
 pub(crate) mod health;

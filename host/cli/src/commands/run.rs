@@ -11,6 +11,7 @@ use tokio::runtime::Runtime;
 use tokio::signal::unix::{Signal, SignalKind, signal};
 use tokio_util::sync::CancellationToken;
 
+use super::dev::print_attempts;
 use crate::context::Context;
 use crate::exit::{Code, Failure};
 use crate::print::log::LogArgs;
@@ -81,31 +82,50 @@ impl Listening {
     }
 }
 
+/// What a daemon was started for.
+pub(crate) enum Role {
+    /// It runs until it is told to stop.
+    Service,
+    /// It exits once no job is due.
+    Drain,
+    /// It prints every attempt, and also stops when `stop` is cancelled.
+    Dev { stop: CancellationToken },
+}
+
 pub(crate) fn run(args: &Args, listening: Listening, context: &Context) -> anyhow::Result<Code> {
+    run_as(if args.drain { Role::Drain } else { Role::Service }, listening, context)
+}
+
+pub(crate) fn run_as(role: Role, listening: Listening, context: &Context) -> anyhow::Result<Code> {
     let Listening { runtime, signals } = listening;
-    let served = runtime.block_on(serve(args, signals, context));
+    let served = runtime.block_on(serve(&role, signals, context));
     // The runtime shuts down without waiting for its blocking tasks, because one of them could be stuck in a guest's
     // call to an unresponsive file system. All outcomes have already been recorded.
     runtime.shutdown_background();
     served.map(|()| Code::Ok)
 }
 
-async fn serve(args: &Args, mut signals: Signals, context: &Context) -> anyhow::Result<()> {
+async fn serve(role: &Role, mut signals: Signals, context: &Context) -> anyhow::Result<()> {
     let Some(loaded) = load_settings(context, &mut signals).await else { return Ok(()) };
     let startup = loaded?;
     let settings = startup.settings();
     preflight::log_warnings(settings);
 
+    let is_one_off = matches!(role, Role::Drain);
     let store = tokio::select! {
-        opened = open_queue(settings, !args.drain) => opened?,
+        opened = open_queue(settings, !is_one_off) => opened?,
         () = signals.stop() => return Ok(()),
     };
-    let options = DaemonOptions { compiler: compiler::child_process(settings), is_one_off: args.drain };
+    let ended_attempts = match role {
+        Role::Dev { .. } => Some(print_attempts(store.clone())),
+        Role::Service | Role::Drain => None,
+    };
+    let options = DaemonOptions { compiler: compiler::child_process(settings), is_one_off, ended_attempts };
     let mut daemon = Daemon::start(startup, store.clone(), options).await?;
     log_ready(&daemon);
     tokio::spawn(systemd::supervise(daemon.health()));
 
-    let end = run_to_end(&mut daemon, args, &mut signals).await;
+    let end = run_to_end(&mut daemon, role, &mut signals).await;
     systemd::stopping();
 
     let grace = daemon.settings().worker.shutdown_grace;
@@ -148,14 +168,27 @@ enum End {
     Failed(Option<jobq_queue::StoreError>),
 }
 
-/// Waits until the daemon fails, receives a stop signal or, with `--drain`, has no due jobs left. In the meantime,
+/// Waits until the daemon fails, receives a stop signal or has finished its role. In the meantime,
 /// reloads the settings on every SIGHUP.
-async fn run_to_end(daemon: &mut Daemon, args: &Args, signals: &mut Signals) -> End {
-    let mut drained = std::pin::pin!(daemon.drained());
+async fn run_to_end(daemon: &mut Daemon, role: &Role, signals: &mut Signals) -> End {
+    let drained = daemon.drained();
+    let mut finished = std::pin::pin!(async {
+        match role {
+            Role::Service => std::future::pending().await,
+            Role::Drain => {
+                drained.await;
+                End::Drained
+            }
+            Role::Dev { stop } => {
+                stop.cancelled().await;
+                End::Stopped
+            }
+        }
+    });
     loop {
         tokio::select! {
             error = daemon.supervise() => return End::Failed(error),
-            () = &mut drained, if args.drain => return End::Drained,
+            end = &mut finished => return end,
             request = signals.next() => match request {
                 Request::Stop => return End::Stopped,
                 Request::Reload => daemon.reload(),

@@ -9,8 +9,8 @@ use std::time::{Duration, Instant};
 
 use jobq_queue::{Store, StoreError};
 use jobq_sandbox::plugins::{Approvals, Compiler, Registry, State};
-use jobq_worker::{Health, Pool, Setup, WorkerOptions, final_flush};
-use tokio::sync::{Notify, mpsc};
+use jobq_worker::{EndedAttempt, Health, Pool, Setup, WorkerOptions, final_flush};
+use tokio::sync::{Notify, broadcast, mpsc};
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::AbortOnDropHandle;
 
@@ -32,6 +32,8 @@ pub struct DaemonOptions {
     /// Whether the daemon only runs the due jobs, as in `jobq run --drain`. It then serves no HTTP and deletes no
     /// schedules.
     pub is_one_off: bool,
+    /// Where to report each attempt once its outcome is recorded, as `jobq dev` needs.
+    pub ended_attempts: Option<broadcast::Sender<EndedAttempt>>,
 }
 
 /// A running daemon. Its owner must keep polling [`supervise`](Self::supervise). It handles no signals: the owner calls
@@ -79,6 +81,9 @@ impl Daemon {
             #[cfg(not(feature = "otlp"))]
             tracer: None,
         });
+        if let Some(sender) = options.ended_attempts {
+            pool.report_attempts_to(sender);
+        }
         let sync = if settings.plugins.fetches {
             let task =
                 pool.health().spawn(plugin_sync::run(store.clone(), settings.plugins.dir.clone(), pool.health()));

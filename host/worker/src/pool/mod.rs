@@ -8,7 +8,7 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use jobq_queue::{ChangeCursor, Store, StoreError};
-use tokio::sync::{mpsc, watch};
+use tokio::sync::{broadcast, mpsc, watch};
 use tokio::task::JoinHandle;
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::{AbortOnDropHandle, TaskTracker};
@@ -25,7 +25,7 @@ use crate::maintenance::{
 use crate::state::PoolState;
 use crate::telemetry::events;
 use crate::telemetry::spans::AttemptTracer;
-use crate::{Failures, Handlers, Reloads, WorkerOptions};
+use crate::{EndedAttempt, Failures, Handlers, Reloads, WorkerOptions};
 
 /// The minimum pause before `watch_for_changes` tries again after an error.
 const WATCH_RETRY_DELAY: Duration = Duration::from_secs(1);
@@ -136,6 +136,11 @@ impl Pool {
     /// Returns a handle for subscribing to this pool's attempts that fail and will be retried.
     pub fn failures(&self) -> Failures {
         self.state.events.failures.clone()
+    }
+
+    /// Sends every attempt that this pool records from now on to `sender`. Only the first call has an effect.
+    pub fn report_attempts_to(&self, sender: broadcast::Sender<EndedAttempt>) {
+        _ = self.state.events.ended.set(sender);
     }
 
     /// Returns how many outcomes this pool has recorded since it started.

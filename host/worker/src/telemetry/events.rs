@@ -4,8 +4,8 @@
 //! from it. Similar events are rate-limited per type; see [`LogLimit`].
 
 use std::collections::BTreeMap;
-use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
+use std::sync::{Arc, OnceLock};
 use std::time::{Duration, Instant};
 
 use jobq_queue::{
@@ -45,6 +45,15 @@ pub struct FailedAttempt {
     pub at: Timestamp,
 }
 
+/// An attempt whose outcome has been recorded, whatever that outcome is.
+#[derive(Clone, Debug)]
+pub struct EndedAttempt {
+    /// The job.
+    pub id: Id,
+    /// The attempt's fencing token, which identifies its record and its log lines.
+    pub lease: i64,
+}
+
 /// A broadcast of a pool's failed attempts. It costs nothing while there are no subscribers.
 #[derive(Clone, Debug)]
 pub struct Failures(broadcast::Sender<FailedAttempt>);
@@ -75,6 +84,8 @@ impl Failures {
 #[derive(Default)]
 pub(crate) struct JobEvents {
     pub(crate) failures: Failures,
+    /// Where to report every recorded attempt, if anywhere.
+    pub(crate) ended: OnceLock<broadcast::Sender<EndedAttempt>>,
     /// The rate limit, by kind of event and job type. Events that are logged without a type share one limit per kind.
     limit: Mutex<LogLimit<(Kind, Option<JobType>)>>,
     /// Notified when the limit suppresses an event, so that the count is logged later.
@@ -125,8 +136,12 @@ impl JobEvents {
         RunningGuard { events: self, key }
     }
 
-    /// Logs an outcome that the store has recorded, and broadcasts a failure that will be retried.
+    /// Logs an outcome that the store has recorded, and tells any subscribers.
     pub(crate) fn recorded(&self, job: &Id, receipt: &Receipt, end: &AttemptEnd) {
+        if let Some(ended) = self.ended.get() {
+            _ = ended.send(EndedAttempt { id: job.clone(), lease: receipt.lease.token });
+        }
+
         let Receipt { job_type, attempt, digest, trace_parent, .. } = receipt;
         let trace_id = trace_parent.as_ref().map(|trace| display(trace.trace_id()));
         let id = || one_line(job.as_str());

@@ -16,8 +16,7 @@ const INTRODUCTION: &str = "With `-o json`, a command prints one object, or an a
     and many commands print its objects:";
 
 /// Commands that print no JSON, or only benchmark figures.
-const UNDOCUMENTED: [&str; 8] =
-    ["bench throughput", "completions", "health", "man", "plugin dev", "run", "schema", "top"];
+const UNDOCUMENTED: [&str; 8] = ["bench throughput", "completions", "dev", "health", "man", "run", "schema", "top"];
 
 pub(super) fn page(openapi: &Value) -> Vec<String> {
     let shared = json_samples::shared();

@@ -1,10 +1,10 @@
 //! `jobq plugin`: install or create a plugin, try it without a daemon, inspect it, list what is being served.
 
 mod add;
+pub(super) mod application;
 mod attempt;
-mod build;
+pub(super) mod build;
 mod cases;
-mod dev;
 mod follow_ups;
 mod inspect;
 mod list;
@@ -13,12 +13,13 @@ pub(crate) mod needs;
 mod new;
 mod outcomes;
 mod plugin_file;
-mod project;
+pub(super) mod project;
 mod push;
 mod release;
 mod remove;
 mod run;
 mod steps_file;
+pub(super) mod target;
 
 use crate::context::Context;
 use crate::exit::Code;
@@ -28,15 +29,12 @@ pub(crate) enum Command {
     /// Install a bundled plugin with its settings
     #[command(after_help = add::HELP)]
     Add(add::Args),
-    /// Create a project for a new plugin
+    /// Create a new handler from a template
     #[command(after_help = new::HELP)]
     New(new::Args),
-    /// Build the project in the current directory
+    /// Bundle an application's handlers, or build a plugin project
     #[command(after_help = build::HELP)]
-    Build,
-    /// Rebuild the project and rerun its test cases on every change
-    #[command(after_help = dev::HELP)]
-    Dev(dev::Args),
+    Build(build::Args),
     /// Run a plugin locally, without a daemon
     #[command(after_help = run::HELP)]
     Run(Box<run::Args>),
@@ -61,8 +59,7 @@ pub(crate) fn run(command: &Command, context: &Context) -> anyhow::Result<Code> 
     match command {
         Command::Add(args) => add::run(args, context),
         Command::New(args) => new::run(args, context),
-        Command::Build => build::run(context),
-        Command::Dev(args) => dev::run(args, context),
+        Command::Build(args) => build::run(args, context),
         Command::Run(args) => run::run(args, context),
         Command::Inspect(args) => inspect::run(args, context),
         Command::List => list::run(context),

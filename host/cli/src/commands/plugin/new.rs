@@ -1,11 +1,13 @@
-//! `jobq plugin new`: creates a directory with a handler that builds, from a template in the binary.
+//! `jobq plugin new`: creates a working handler from a template in the binary.
 
-use std::fs;
+use std::fs::{self, File};
+use std::io::{ErrorKind, Write as _};
 use std::path::{Path, PathBuf};
 
 use anyhow::Context as _;
 use serde::Serialize;
 
+use super::application::{self, Application};
 use super::project::Language;
 use super::project::template::{self, TemplateFile};
 use crate::context::Context;
@@ -14,13 +16,21 @@ use crate::print::output;
 
 /// The text that follows the options in `--help`.
 pub(super) const HELP: &str = "\
-Creates a directory with a working handler and a README that explains the
-project. Nothing is downloaded until you run `jobq plugin build`.
+For JavaScript and TypeScript, creates one file: in jobs/ if the current
+directory has a package.json, and otherwise in the plugin directory, where it
+needs no build. It also links the SDK's types as node_modules/jobq.
+
+For other languages, creates a directory with a working handler and a README
+that explains the project. Nothing is downloaded until you build it.
 
 Examples:
+  jobq plugin new hello --lang ts
   jobq plugin new resize --lang rust
   jobq plugin new nightly_report --lang go --program
   jobq plugin new resize --lang python --dir handlers  # creates handlers/resize/";
+
+/// A payload that every template accepts, quoted for a shell.
+const PAYLOAD: &str = r#"'{"n": 2}'"#;
 
 #[derive(Debug, clap::Args)]
 pub(crate) struct Args {
@@ -32,17 +42,17 @@ pub(crate) struct Args {
     /// Create a command-line program that reads its payload from stdin and writes its result to stdout
     #[arg(long)]
     program: bool,
-    /// The directory to create the project in
-    #[arg(long, value_name = "PARENT", default_value = ".")]
-    dir: PathBuf,
+    /// The directory to create the project or the script in
+    #[arg(long, value_name = "PARENT")]
+    dir: Option<PathBuf>,
 }
 
 /// The JSON report of what was created.
 #[derive(Debug, Serialize)]
-struct Report<'a> {
+struct Report {
     dir: String,
-    files: Vec<&'a str>,
-    next: [String; 3],
+    files: Vec<String>,
+    next: Vec<String>,
 }
 
 pub(super) fn run(args: &Args, context: &Context) -> anyhow::Result<Code> {
@@ -58,16 +68,57 @@ pub(super) fn run(args: &Args, context: &Context) -> anyhow::Result<Code> {
     }
 
     let files = template::files(language, args.program, &args.name);
-    let target = if args.dir == Path::new(".") { PathBuf::from(&args.name) } else { args.dir.join(&args.name) };
-    create(&args.dir, &target, &files)?;
-
-    let report = Report {
-        dir: target.display().to_string(),
-        files: files.iter().map(|file| file.path.as_str()).collect(),
-        next: next(&target, &args.name),
+    let report = match &files[..] {
+        [script] if language.is_script() => new_script(args, script, context)?,
+        _ => new_project(args, &files)?,
     };
     output::one(context.format(), &report, || render_text(&report))?;
     Ok(Code::Ok)
+}
+
+fn new_project(args: &Args, files: &[TemplateFile]) -> anyhow::Result<Report> {
+    let name = &args.name;
+    let target = args.dir.as_ref().map_or(PathBuf::from(name), |parent| parent.join(name));
+    create(args.dir.as_deref().unwrap_or(Path::new(".")), &target, files)?;
+
+    let dir = target.display().to_string();
+    let try_it = format!("jobq plugin run {name}.wasm {PAYLOAD}");
+    let next = vec![format!("cd {dir}"), "jobq plugin build".to_owned(), try_it];
+    Ok(Report { dir, files: files.iter().map(|file| file.path.clone()).collect(), next })
+}
+
+fn new_script(args: &Args, script: &TemplateFile, context: &Context) -> anyhow::Result<Report> {
+    let plugin_dir = context.settings()?.plugins.dir;
+    let dir = match (&args.dir, Application::at(Path::new(""))) {
+        (Some(dir), _) => dir.clone(),
+        (None, Some(application)) => application.handler_dir,
+        (None, None) => plugin_dir.clone(),
+    };
+    fs::create_dir_all(&dir).with_context(|| format!("cannot create `{}`", dir.display()))?;
+    let path = dir.join(&script.path);
+    match File::create_new(&path).and_then(|mut file| file.write_all(&script.content)) {
+        Err(error) if error.kind() == ErrorKind::AlreadyExists => {
+            let failure = Failure::new(Code::Conflict, format!("`{}` already exists", path.display()));
+            return Err(failure.hint("nothing was changed; choose another name").into());
+        }
+        written => written.with_context(|| format!("cannot write `{}`", path.display()))?,
+    }
+
+    let real_dir = dir.canonicalize().with_context(|| format!("cannot read `{}`", dir.display()))?;
+    let is_served = plugin_dir.canonicalize().is_ok_and(|plugin_dir| plugin_dir == real_dir);
+    let next = match Application::containing(&real_dir) {
+        Some(application) if !is_served => {
+            application.install_sdk()?;
+            let build = args.dir.as_ref().map_or(String::new(), |dir| format!(" {}", dir.display()));
+            let bundle = plugin_dir.join(format!("{}.js", args.name));
+            vec![format!("jobq plugin build{build}"), format!("jobq plugin run {} {PAYLOAD}", bundle.display())]
+        }
+        _ => {
+            application::install_types_for_scripts(&real_dir)?;
+            vec![format!("jobq plugin run {} {PAYLOAD}", path.display())]
+        }
+    };
+    Ok(Report { dir: dir.display().to_string(), files: vec![script.path.clone()], next })
 }
 
 /// Creates all files in a temporary directory and renames that to the target, so that a failure leaves nothing behind.
@@ -105,22 +156,10 @@ fn taken(target: &Path) -> Failure {
     failure.hint("nothing was changed; choose another name, or another directory with `--dir`")
 }
 
-/// Returns the commands that build the project and run it once.
-fn next(target: &Path, name: &str) -> [String; 3] {
-    let try_it = format!("jobq plugin run {name}.wasm '{{\"n\": 2}}'");
-    [format!("cd {}", target.display()), "jobq plugin build".to_owned(), try_it]
-}
-
-fn render_text(report: &Report<'_>) -> String {
-    let [enter, build, try_it] = &report.next;
+fn render_text(report: &Report) -> String {
     let mut entries: Vec<_> = report.files.iter().filter_map(|path| path.split_inclusive('/').next()).collect();
     entries.dedup();
-    format!(
-        "created {}:\n  {}\n\nnext:\n  {enter}\n  {build:<44}  # or `jobq plugin dev`, to rebuild on every save\n  \
-         {try_it:<44}  # try it without a daemon",
-        report.dir,
-        entries.join("\n  ")
-    )
+    format!("created in {}:\n  {}\n\nnext:\n  {}", report.dir, entries.join("\n  "), report.next.join("\n  "))
 }
 
 #[cfg(test)]

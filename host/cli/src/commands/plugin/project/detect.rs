@@ -5,7 +5,6 @@ use std::path::{Path, PathBuf};
 
 use super::language::Language;
 use super::template;
-use crate::exit::{Code, Failure};
 
 /// The kinds of project. Each has the files that must all exist, its language, and whether it is a program rather than
 /// a handler. The first match wins.
@@ -17,8 +16,6 @@ const LAYOUTS: &[(&[&str], Language, bool)] = &[
     (&["Makefile", "main.zig"], Language::Zig, true),
     (&["Makefile", "handler.c"], Language::C, false),
     (&["Makefile", "main.c"], Language::C, true),
-    (&["handler.ts"], Language::Ts, false),
-    (&["handler.js"], Language::Js, false),
     (&["handler.py"], Language::Python, false),
 ];
 
@@ -34,32 +31,25 @@ pub(crate) struct Project {
 
 impl Project {
     /// Recognises the project in `dir`, which must be absolute.
-    pub(crate) fn detect(dir: &Path) -> Result<Self, Failure> {
+    pub(crate) fn detect(dir: &Path) -> Option<Self> {
         let layout = LAYOUTS.iter().find(|(files, ..)| files.iter().all(|file| dir.join(file).exists()));
-        let &(_, language, is_program) = layout.ok_or_else(|| {
-            Failure::new(Code::NotFound, format!("`{}` is not a plugin project", dir.display()))
-                .hint("change to the project's directory, or create one with `jobq plugin new NAME --lang LANGUAGE`")
-        })?;
+        let &(_, language, is_program) = layout?;
         // Rust handlers and Rust programs have the same files, so `LAYOUTS` lists both as programs. Only a handler
         // depends on the SDK.
         let is_program = is_program && !(language == Language::Rust && depends_on_sdk_copy(dir));
         let declared = declared_name(dir, language).filter(|name| template::check_name(name).is_ok());
         let name = declared.unwrap_or_else(|| dir.file_name().unwrap_or_default().to_string_lossy().into_owned());
-        Ok(Self { dir: dir.to_owned(), name, language, is_program })
+        Some(Self { dir: dir.to_owned(), name, language, is_program })
     }
 }
 
-/// Returns the package name from `pyproject.toml` or `package.json`. Returns `None` for the other languages, whose
-/// build scripts choose the plugin's name themselves.
+/// Returns the package name from `pyproject.toml`. Returns `None` for the other languages, whose build scripts choose
+/// the plugin's name themselves.
 fn declared_name(dir: &Path, language: Language) -> Option<String> {
-    match language {
-        Language::Python => Some(read_toml(dir, "pyproject.toml")?.get("project")?.get("name")?.as_str()?.to_owned()),
-        Language::Js | Language::Ts => {
-            let manifest: serde_json::Value = serde_json::from_slice(&fs::read(dir.join("package.json")).ok()?).ok()?;
-            Some(manifest.get("name")?.as_str()?.to_owned())
-        }
-        Language::C | Language::Go | Language::Rust | Language::Zig => None,
+    if language != Language::Python {
+        return None;
     }
+    Some(read_toml(dir, "pyproject.toml")?.get("project")?.get("name")?.as_str()?.to_owned())
 }
 
 fn depends_on_sdk_copy(dir: &Path) -> bool {
@@ -86,7 +76,7 @@ mod tests {
     #[test]
     fn every_template_is_recognised() {
         for is_program in [false, true] {
-            for language in template::languages(is_program) {
+            for language in template::languages(is_program).into_iter().filter(|language| !language.is_script()) {
                 let parent = tempfile::tempdir().unwrap();
                 let dir = parent.path().join("resize");
                 create(&dir, language, is_program);
@@ -98,17 +88,15 @@ mod tests {
 
     #[test]
     fn a_project_keeps_its_name_in_a_renamed_directory() {
-        for language in [Language::Python, Language::Js, Language::Ts] {
-            let dir = tempfile::tempdir().unwrap();
-            create(dir.path(), language, false);
-            assert_eq!(Project::detect(dir.path()).unwrap().name, "resize", "{language}");
-        }
+        let dir = tempfile::tempdir().unwrap();
+        create(dir.path(), Language::Python, false);
+        assert_eq!(Project::detect(dir.path()).unwrap().name, "resize");
     }
 
     #[test]
     fn an_unrelated_crate_is_not_a_project() {
         let dir = tempfile::tempdir().unwrap();
         fs::write(dir.path().join("Cargo.toml"), "").unwrap();
-        assert_eq!(Project::detect(dir.path()).unwrap_err().code(), Code::NotFound);
+        assert_eq!(Project::detect(dir.path()), None);
     }
 }

@@ -1,4 +1,4 @@
-//! The languages that have a project template.
+//! The languages that have a template.
 
 use std::fmt;
 
@@ -17,6 +17,13 @@ pub(crate) enum Language {
     #[value(alias = "typescript")]
     Ts,
     Zig,
+}
+
+impl Language {
+    /// Whether a handler is a single file that jobq runs itself, instead of a project that is compiled.
+    pub(crate) fn is_script(self) -> bool {
+        matches!(self, Self::Js | Self::Ts)
+    }
 }
 
 impl fmt::Display for Language {

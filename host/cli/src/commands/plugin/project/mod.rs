@@ -8,15 +8,27 @@ mod sources;
 pub(super) mod template;
 mod toolchain;
 
-pub(super) use self::detect::Project;
+use std::fs::{self, File};
+use std::path::Path;
+
+pub(crate) use self::detect::Project;
 pub(crate) use self::language::Language;
 pub(super) use self::outputs::Outputs;
 pub(super) use self::sdk::refresh_sdk;
-pub(super) use self::sources::Sources;
-pub(super) use self::toolchain::build_command;
+pub(crate) use self::sources::Sources;
+pub(super) use self::toolchain::{build_command, require, tools_cache};
 
 /// The directory in a project where jobq keeps its own files.
 pub(super) const STATE_DIR: &str = ".jobq";
+
+/// Waits until no other build is running in `dir`, and holds the lock until the returned file is dropped.
+pub(super) fn lock(dir: &Path) -> std::io::Result<File> {
+    let state = dir.join(STATE_DIR);
+    fs::create_dir_all(&state)?;
+    let file = File::open(state)?;
+    file.lock()?;
+    Ok(file)
+}
 
 /// Whether a file or directory with this name is hidden, or holds a tool's output.
 fn is_generated(name: &std::ffi::OsStr) -> bool {

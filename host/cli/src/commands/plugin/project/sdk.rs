@@ -36,8 +36,7 @@ pub(crate) fn refresh_sdk(project: &Project) -> anyhow::Result<Option<PathBuf>> 
     }
 
     let files = sdk_files(project);
-    let is_current = |file: &TemplateFile| fs::read(project.dir.join(&file.path)).is_ok_and(|old| old == file.content);
-    let (current, mut outdated): (Vec<_>, Vec<_>) = files.iter().partition(|file| is_current(file));
+    let (current, mut outdated): (Vec<_>, Vec<_>) = files.iter().partition(|file| file.is_current_below(&project.dir));
     let mut old = installed(project, &files)?;
     old.retain(|path| !SHARED.iter().any(|dir| path.starts_with(dir)) || files.iter().any(|file| *path == file.path));
     if let Some(path) = old.first()
@@ -127,7 +126,7 @@ mod tests {
 
     #[test]
     fn a_new_project_is_left_alone() {
-        for language in template::languages(false) {
+        for language in template::languages(false).into_iter().filter(|language| !language.is_script()) {
             let dir = tempfile::tempdir().unwrap();
             assert_eq!(refresh_sdk(&project(dir.path(), language)).unwrap(), None, "{language}");
         }
@@ -136,22 +135,22 @@ mod tests {
     #[test]
     fn changed_and_obsolete_files_are_moved_away() {
         let dir = tempfile::tempdir().unwrap();
-        let project = project(dir.path(), Language::Js);
+        let project = project(dir.path(), Language::Python);
         let path = |path| dir.path().join(path);
         let read = |path: PathBuf| fs::read_to_string(path).unwrap();
-        let original = read(path("jobq/index.js"));
-        fs::create_dir(path("jobq/node_modules")).unwrap();
-        for file in ["jobq/index.js", "jobq/obsolete.js", "jobq/node_modules/kept.js", "handler.js", "wit/my.wit"] {
+        let original = read(path("jobq/__init__.py"));
+        fs::create_dir(path("jobq/__pycache__")).unwrap();
+        for file in ["jobq/__init__.py", "jobq/obsolete.py", "jobq/__pycache__/kept.pyc", "handler.py", "wit/my.wit"] {
             fs::write(path(file), "mine").unwrap();
         }
-        fs::remove_file(path("jobq/build.js")).unwrap();
+        fs::remove_file(path("jobq/testing.py")).unwrap();
 
         let backup = dir.path().join(refresh_sdk(&project).unwrap().unwrap());
 
-        assert_eq!(read(path("jobq/index.js")), original);
-        assert!(path("jobq/build.js").exists() && path("wit/my.wit").exists() && !path("jobq/obsolete.js").exists());
-        assert_eq!([backup.join("jobq/index.js"), backup.join("jobq/obsolete.js")].map(read), ["mine"; 2]);
-        assert_eq!([path("handler.js"), path("jobq/node_modules/kept.js")].map(read), ["mine"; 2]);
+        assert_eq!(read(path("jobq/__init__.py")), original);
+        assert!(path("jobq/testing.py").exists() && path("wit/my.wit").exists() && !path("jobq/obsolete.py").exists());
+        assert_eq!([backup.join("jobq/__init__.py"), backup.join("jobq/obsolete.py")].map(read), ["mine"; 2]);
+        assert_eq!([path("handler.py"), path("jobq/__pycache__/kept.pyc")].map(read), ["mine"; 2]);
         assert_eq!(refresh_sdk(&project).unwrap(), None);
     }
 
@@ -159,12 +158,12 @@ mod tests {
     fn a_missing_sdk_is_restored_but_other_files_in_its_place_are_kept() {
         let dir = tempfile::tempdir().unwrap();
         fs::create_dir(dir.path().join("jobq")).unwrap();
-        ["handler.js", "jobq/jobq.db"].iter().for_each(|file| fs::write(dir.path().join(file), "").unwrap());
+        ["handler.py", "jobq/jobq.db"].iter().for_each(|file| fs::write(dir.path().join(file), "").unwrap());
         let project = Project::detect(dir.path()).unwrap();
         assert!(refresh_sdk(&project).unwrap_err().to_string().contains("jobq/jobq.db"));
         fs::remove_file(dir.path().join("jobq/jobq.db")).unwrap();
         assert_eq!(refresh_sdk(&project).unwrap(), None);
-        assert!(dir.path().join("jobq/build.js").exists());
+        assert!(dir.path().join("jobq/testing.py").exists());
     }
 
     #[test]

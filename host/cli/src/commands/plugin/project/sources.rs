@@ -22,7 +22,7 @@ const IGNORED_SUFFIXES: [&str; 7] = [".wasm", "~", "#", ".log", ".db", ".db-wal"
 /// changes the project's manifest.
 const IGNORED_FILES: [&str; 2] = ["Cargo.lock", "package-lock.json"];
 
-/// A snapshot of the files that a build or its test cases may depend on.
+/// A snapshot of the files that a build may depend on.
 #[derive(Debug, PartialEq, Eq)]
 pub(crate) struct Sources(BTreeMap<PathBuf, Stamp>);
 
@@ -42,14 +42,14 @@ impl Stamp {
 }
 
 impl Sources {
-    /// Takes a snapshot of the files below `dir` and of the files listed in `others`. Skips the directories listed in
-    /// `outputs`, and anything that can't be read.
-    pub(crate) fn scan(dir: &Path, outputs: &[PathBuf], others: &[PathBuf]) -> Self {
+    /// Takes a snapshot of the files below `dir`. Skips the directories listed in `outputs`, and
+    /// anything that can't be read.
+    pub(crate) fn scan(dir: &Path, outputs: &[PathBuf]) -> Self {
         let is_source = |entry: &DirEntry| {
             entry.depth() == 0 || !(is_ignored(entry) || outputs.iter().any(|output| output == entry.path()))
         };
         let files = WalkDir::new(dir).follow_links(true).into_iter().filter_entry(is_source).flatten();
-        let paths = files.map(DirEntry::into_path).chain(others.iter().cloned());
+        let paths = files.map(DirEntry::into_path);
 
         // This command's stdout or stderr may be redirected to a file in the project. Such a file is skipped, because
         // every message would otherwise count as an edit.
@@ -90,7 +90,7 @@ mod tests {
     #[test]
     fn only_sources_count_as_changes() {
         let dir = tempfile::tempdir().unwrap();
-        let scan = || Sources::scan(dir.path(), &[dir.path().join("outbox")], &[]);
+        let scan = || Sources::scan(dir.path(), &[dir.path().join("outbox")]);
         let sources = ["handler.py", "templates/mail.html", "src/build/mod.rs"];
         let others = ["x.wasm", "build/x.o", "node_modules/x/x.js", ".handler.py.swp", "jobq.db-wal", "outbox/1.eml"];
         for name in sources.iter().chain(&others) {

@@ -43,6 +43,11 @@ impl TemplateFile {
         Ok(())
     }
 
+    /// Whether the file exists below `dir` with this content.
+    pub(crate) fn is_current_below(&self, dir: &Path) -> bool {
+        fs::read(dir.join(&self.path)).is_ok_and(|content| content == self.content)
+    }
+
     /// Returns the first component of the path.
     pub(super) fn root(&self) -> &str {
         self.path.split('/').next().unwrap_or_default()
@@ -78,7 +83,7 @@ fn directory(language: Language, program: bool) -> String {
     format!("guest-sdk/{language}/{}/", if program { "program" } else { "template" })
 }
 
-/// Returns the files of a new project.
+/// Returns the files of a new project, or the one file of a new script.
 pub(crate) fn files(language: Language, program: bool, name: &str) -> Vec<TemplateFile> {
     let mut files = render_all(&directory(language, program), name);
     if !program {
@@ -88,16 +93,16 @@ pub(crate) fn files(language: Language, program: bool, name: &str) -> Vec<Templa
     files
 }
 
-/// Returns the files of a handler project that belong to jobq rather than to the user.
+/// Returns the files of a handler project that belong to jobq rather than to the user. A script has none.
 pub(super) fn sdk(language: Language, name: &str) -> Vec<TemplateFile> {
-    let mut files = copy_all("wit/", "wit/");
-    files.extend(match language {
+    let mut files = match language {
         Language::Rust => copy_all("guest-sdk/rust/sdk/", &format!("{RUST_SDK}/")),
-        Language::Js | Language::Ts => copy_all("guest-sdk/js/sdk/", ""),
+        Language::Js | Language::Ts => return Vec::new(),
         Language::Python => copy_all("guest-sdk/python/sdk/", ""),
         Language::C | Language::Zig => copy_all("guest-sdk/c/sdk/", ""),
         Language::Go => render_all("guest-sdk/go/sdk/", name),
-    });
+    };
+    files.extend(copy_all("wit/", "wit/"));
     files
 }
 
@@ -112,7 +117,8 @@ fn render_all(dir: &str, name: &str) -> Vec<TemplateFile> {
     below(dir).map(|(path, content)| render(path, content, name)).collect()
 }
 
-fn copy_all(from: &str, to: &str) -> Vec<TemplateFile> {
+/// Returns the embedded files below `from`, with `to` in place of that prefix.
+pub(crate) fn copy_all(from: &str, to: &str) -> Vec<TemplateFile> {
     below(from).map(|(path, content)| verbatim(&format!("{to}{path}"), content)).collect()
 }
 
@@ -166,9 +172,9 @@ mod tests {
     }
 
     #[test]
-    fn every_template_has_a_readme_and_leaves_no_placeholder() {
+    fn every_project_template_has_a_readme_and_leaves_no_placeholder() {
         for program in [false, true] {
-            for language in languages(program) {
+            for language in languages(program).into_iter().filter(|language| !language.is_script()) {
                 let files = files(language, program, "some-plugin");
                 assert!(files.iter().any(|file| file.path == "README.md"), "{language}");
                 assert_eq!(files.iter().any(|file| file.path == "wit/handler.wit"), !program, "{language}");

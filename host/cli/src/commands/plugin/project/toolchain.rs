@@ -24,10 +24,7 @@ pub(crate) fn build_command(project: &Project) -> anyhow::Result<Command> {
         Language::Python => {
             (command("python3", &["-m", "jobq.build", &project.name]), Some(template::tools(Language::Python)))
         }
-        Language::Js | Language::Ts => {
-            require("node", "install Node 20 or newer")?;
-            (command("node", &["jobq/build.js", &project.name]), None)
-        }
+        Language::Js | Language::Ts => anyhow::bail!("a script is not a project; please report this bug"),
         Language::Go => {
             let pinned = template::tools(Language::Go);
             let tools = if has_go(&pinned) { None } else { Some(pinned) };
@@ -77,7 +74,8 @@ fn is_on_path(program: &str) -> bool {
     env::split_paths(&env::var_os("PATH").unwrap_or_default()).any(|dir| dir.join(program).is_file())
 }
 
-fn require(program: &str, hint: &str) -> Result<(), Failure> {
+/// Fails with `hint` unless `program` is on the `PATH`.
+pub(crate) fn require(program: &str, hint: &str) -> Result<(), Failure> {
     if is_on_path(program) {
         Ok(())
     } else {
@@ -119,9 +117,7 @@ fn add_rust_target(dir: &Path) -> anyhow::Result<()> {
 /// Installs `requirements` into a virtual environment shared by the user's projects. Returns its `bin` directory.
 fn install_from_pypi(requirements: &[&str]) -> anyhow::Result<PathBuf> {
     let what = requirements.join(", ");
-    let cache = tools_cache().ok_or_else(|| {
-        Failure::usage(format!("there is no directory to install {what} in")).hint("set HOME or XDG_CACHE_HOME")
-    })?;
+    let cache = tools_cache(&what)?;
     let venv = cache.join(hex::encode(&Sha256::digest(&what)[..8]));
     let python = venv.join("bin/python3");
     let marker = venv.join("installed");
@@ -155,9 +151,14 @@ fn run(command: &mut Command, what: &str, hint: &str) -> anyhow::Result<()> {
     Err(Failure::new(Code::Problems, format!("cannot install {what}")).hint(hint).into())
 }
 
-/// The directory for the tools that `jobq plugin build` installs.
-fn tools_cache() -> Option<PathBuf> {
-    let absolute = |name: &str| std::env::var_os(name).map(PathBuf::from).filter(|dir| dir.is_absolute());
-    let caches = absolute("XDG_CACHE_HOME").or_else(|| Some(absolute("HOME")?.join(".cache")))?;
-    Some(caches.join("jobq-tools"))
+/// Returns the directory for the tools that `jobq plugin build` installs. `what` names the tool for the error.
+pub(crate) fn tools_cache(what: &str) -> Result<PathBuf, Failure> {
+    let absolute = |name: &str| env::var_os(name).map(PathBuf::from).filter(|dir| dir.is_absolute());
+    match absolute("XDG_CACHE_HOME").or_else(|| Some(absolute("HOME")?.join(".cache"))) {
+        Some(caches) => Ok(caches.join("jobq-tools")),
+        None => {
+            Err(Failure::usage(format!("there is no directory to install {what} in"))
+                .hint("set HOME or XDG_CACHE_HOME"))
+        }
+    }
 }

@@ -1,6 +1,6 @@
-// The handler for the job type `__name__`: doubles a number. Edit this file. See jobq/index.d.ts for the API.
+// The handler for the job type `__name__`: doubles a number.
 
-import { type Context, fatal, retry, retryAfter, snooze } from './jobq'
+import { type Context, fatal, retry, retryAfter, snooze } from 'jobq'
 
 // The largest accepted number.
 const MAX_N = 1_000_000

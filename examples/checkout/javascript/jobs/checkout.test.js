@@ -1,9 +1,9 @@
-// Tests of handler.js, without WebAssembly.
+// Tests of checkout.js, in Node.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { handle } from './handler.js'
-import { attempt, fake } from './jobq/testing.js'
+import { handle } from './checkout.js'
+import { attempt, fake } from 'jobq/testing'
 
 const env = { SHOP_URL: 'https://shop.example', PAY_KEY: 'key', REMIND_SECONDS: '0', APPROVAL_SECONDS: '3600' }
 const order = {

@@ -1,6 +1,6 @@
-// The handler for the job type `__name__`: doubles a number. Edit this file. See jobq/index.d.ts for the API.
+// The handler for the job type `__name__`: doubles a number.
 
-import { fatal, retry, retryAfter, snooze } from './jobq/index.js'
+import { fatal, retry, retryAfter, snooze } from 'jobq'
 
 // The largest accepted number.
 const MAX_N = 1_000_000
@@ -10,7 +10,7 @@ const MAX_N = 1_000_000
  *
  * @param {{ n: number, service?: 'up' | 'down' | 'busy' | 'closed' }} payload `service`: the state of a simulated
  * external service
- * @param {import('./jobq/index.js').Context} ctx
+ * @param {import('jobq').Context} ctx
  */
 export function handle(payload, ctx) {
   const { n, service = 'up' } = payload

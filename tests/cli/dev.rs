@@ -1,0 +1,102 @@
+//! `jobq dev`, with a script in place of a compiler. `tests/toolchains` tests it with the bundler.
+
+use std::fs;
+use std::path::Path;
+
+use jobq_harness::{eventually, guest};
+
+use super::plugin_build::{project, save};
+use crate::project::{Daemon, TestProject};
+
+fn start(project: &TestProject, args: &[&str]) -> Daemon {
+    let mut command = project.command(args);
+    // The variable keeps jobq from asking rustup for a WASI target.
+    command.env("CARGO_UNSTABLE_BUILD_STD", "std");
+    let mut dev = project.start(command);
+    dev.await_line("jobq is ready");
+    dev
+}
+
+#[test]
+fn scripts_need_no_node_and_each_attempt_is_printed() {
+    let project = TestProject::new("[defaults]\nmax_attempts = 2\nbackoff = { base = '1ms', max = '1ms' }\n");
+    let script = "export function handle({ fails }: { fails?: boolean }, ctx) {
+        console.log(`try ${ctx.attempt} of ${fails}`)
+        if (fails) throw new Error('no luck')
+        return 'lucky'
+    }";
+    fs::write(project.path("plugins/luck.ts"), script).unwrap();
+    let mut command = project.command(&["dev"]);
+    command.env("PATH", "");
+    let mut dev = project.start(command);
+    dev.await_line("jobq is ready");
+
+    let id = project.enqueue("luck", r#"{"fails": false}"#, &[]);
+    dev.await_line("  result: \"lucky\"");
+    dev.await_line(&format!("luck {id}: attempt 1 completed"));
+
+    let id = project.enqueue("luck", r#"{"fails": true}"#, &[]);
+    assert!(dev.await_line(&format!("luck {id}: attempt 2 failed")).ends_with("the job is dead"));
+    dev.await_line("try 2 of true");
+    dev.await_line("  error: Error: no luck");
+    assert_eq!(dev.log().matches("try 1 of true").count(), 1, "{}", dev.log());
+    assert!(project.path("node_modules/jobq/index.d.ts").exists());
+    dev.stop();
+}
+
+#[test]
+fn a_project_is_deployed_after_each_save_and_survives_a_failed_build() {
+    let project = project();
+    let mut dev = start(&project, &["dev", "resize"]);
+    let is_deployed = |name| fs::read(project.path("plugins/resize.wasm")).ok() == fs::read(guest(name)).ok();
+    dev.await_line("built resize.wasm");
+    project.enqueue("resize", "7", &[]);
+    dev.await_line("  result: 7");
+
+    save(&project, "no-such-file");
+    dev.await_line("the build of `resize` failed");
+    assert!(is_deployed("echo"));
+
+    save(&project, &guest("noop").display().to_string());
+    eventually("the new version", || is_deployed("noop").then_some(()));
+    dev.stop();
+}
+
+#[test]
+fn a_save_during_a_build_is_noticed() {
+    let project = project();
+    let script = "cp \"$(cat source)\" resize.wasm; [ -e saved ] || touch saved";
+    fs::write(project.path("resize/build.sh"), script).unwrap();
+    start(&project, &["dev", "resize"]).await_line("saved changed");
+}
+
+#[test]
+fn a_copy_of_its_own_output_is_ignored() {
+    let project = project();
+    let script = "[ -e z ] || { touch z; echo 'watching the project in .' >copy.txt; }; exit 1";
+    fs::write(project.path("resize/build.sh"), script).unwrap();
+    assert_eq!(start(&project, &["dev", "resize"]).await_line(" changed"), "z changed");
+}
+
+#[test]
+fn a_running_build_ends_with_it() {
+    let project = project();
+    fs::write(project.path("resize/build.sh"), "echo \"compiler $$\"; exec sleep 100000").unwrap();
+    let mut dev = start(&project, &["dev", "resize"]);
+    let pid = dev.await_line("compiler ").replace("compiler ", "");
+    // A process that has exited has no working directory, even before it is reaped.
+    let is_running = || Path::new("/proc").join(&pid).join("cwd").exists();
+    assert!(is_running());
+    dev.stop();
+    eventually("the compiler to exit", || (!is_running()).then_some(()));
+}
+
+#[test]
+fn it_stops_if_it_cannot_bundle() {
+    let project = TestProject::new("");
+    fs::write(project.path("package.json"), "{}").unwrap();
+    fs::create_dir(project.path("jobs")).unwrap();
+    let output = project.command(&["dev"]).env("PATH", "").output().unwrap();
+    let stderr = String::from_utf8_lossy(&output.stderr);
+    assert!(output.status.code() == Some(5) && stderr.contains("node is missing"), "{stderr}");
+}

@@ -1,0 +1,263 @@
+"""Bundles the handlers of JavaScript applications, with `jobq plugin build` and `jobq dev`."""
+
+import contextlib
+import json
+import shutil
+import subprocess
+from pathlib import Path
+
+import pytest
+
+from daemon import wait
+from tools import HERE, REPO, TIMEOUT, environment, execute
+
+HANDLER = "export const handle = () => 1"
+
+
+class Application:
+    def __init__(self, jobq: str, dir: Path):
+        self.jobq = jobq
+        self.dir = dir
+        self.write({"package.json": '{"type": "module"}', "jobq.toml": '[server]\nlisten = "off"\n'})
+
+    def write(self, files: dict[str, str]) -> None:
+        for path, text in files.items():
+            file = self.dir / path
+            file.parent.mkdir(parents=True, exist_ok=True)
+            file.write_text(text)
+
+    def add_package(self, name: str, files: dict[str, str], **manifest) -> None:
+        files = files | {"package.json": json.dumps({"name": name} | manifest)}
+        self.write({f"node_modules/{name}/{path}": text for path, text in files.items()})
+
+    def execute(self, *command: str, check=True) -> subprocess.CompletedProcess:
+        return execute(*command, cwd=self.dir, check=check)
+
+    def build(self) -> subprocess.CompletedProcess:
+        return self.execute(self.jobq, "plugin", "build")
+
+    def build_error(self) -> str:
+        built = self.execute(self.jobq, "plugin", "build", check=False)
+        assert built.returncode == 5, built
+        return built.stderr
+
+    def attempt(self, name: str) -> dict:
+        return json.loads(self.execute(self.jobq, "plugin", "run", f"plugins/{name}.js", "-o", "json", check=False).stdout)
+
+    def result(self, name: str):
+        attempt = self.attempt(name)
+        assert attempt["outcome"] == "completed", attempt
+        return json.loads(attempt["result"])
+
+    def plugins(self) -> list[str]:
+        return sorted(file.name for file in self.dir.glob("plugins/*"))
+
+
+@pytest.fixture
+def app(jobq, tmp_path):
+    return Application(jobq, tmp_path)
+
+
+def warnings(built: subprocess.CompletedProcess) -> list[str]:
+    return [line for line in built.stderr.splitlines() if line.startswith("warning:")]
+
+
+class TestImports:
+    def test_node_builds_are_picked(self, app):
+        builds = {f"{name}.js": f"module.exports = '{name}'" for name in ("node", "browser", "module")}
+        app.add_package("fields", builds, main="node.js", browser="browser.js", module="module.js")
+        app.add_package("conditions", builds, exports={name: f"./{name}.js" for name in ("module", "browser", "node")})
+        app.write({"jobs/a.js": "import a from 'fields'; import b from 'conditions'; export const handle = () => [a, b]"})
+        app.build()
+        assert app.result("a") == ["node", "node"]
+
+    def test_missing_node_module_in_own_code(self, app):
+        app.write({"jobs/a.js": f"import '../lib/run.js'; {HANDLER}", "lib/run.js": "\nimport 'child_process'"})
+        error = app.build_error()
+        assert "node:child_process is not available" in error and "lib/run.js:2" in error
+
+    def test_missing_node_module_in_a_dependency(self, app):
+        source = "import { execSync } from 'node:child_process'; export const run = () => execSync('true')"
+        app.add_package("@scope/shell", {"index.js": source}, type="module")
+        imported = "import { run } from '@scope/shell'; export const handle = () =>"
+        app.write({"jobs/idle.js": f"{imported} typeof run", "jobs/uses.js": f"{imported} run()"})
+        [warning] = warnings(app.build())
+        assert "@scope/shell imports node:child_process" in warning
+        assert app.result("idle") == "function"
+        assert "child_process" in app.attempt("uses")["error"]
+
+    def test_addons_and_optional_packages_fail_when_used(self, app):
+        source = "exports.addon = () => require('./fast.node'); exports.optional = () => require('not-installed')"
+        app.add_package("native", {"index.js": source, "fast.node": "\x7fELF"})
+        app.write({"jobs/a.js": """
+            import { addon, optional } from 'native'
+            export const handle = () => [addon, optional].map((load) => { try { load() } catch (e) { return e.code } })
+        """})
+        [warning] = warnings(app.build())
+        assert "native loads a native addon" in warning
+        assert app.result("a") == ["MODULE_NOT_FOUND"] * 2
+
+    def test_commonjs_variables_do_not_collide(self, app):
+        app.add_package("old", {"index.js": "module.exports = [require('path').sep, typeof __dirname, class A {}.name]"})
+        app.write({"jobs/a.js": """#!/usr/bin/env node
+            import old from 'old'
+            const require = 1, __dirname = 2
+            class A {}
+            export const handle = () => [...old, require, __dirname, A.name]
+        """})
+        app.build()
+        assert app.result("a") == ["/", "string", "A", 1, 2, "A"]
+
+    def test_stack_traces_name_the_sources(self, app):
+        app.add_package("thrower", {"index.js": "exports.a = 1\n\nexports.fail = () => {\n  throw new Error('no')\n}"})
+        app.write({"jobs/a.ts": "import { fail } from 'thrower'\ntype T = 1\nexport function handle() {\n  fail()\n}"})
+        app.build()
+        error = app.attempt("a")["error"]
+        assert "node_modules/thrower/index.js:4" in error and "jobs/a.ts:4" in error
+
+    def test_locales(self, app):
+        app.write({
+            "package.json": '{"jobq": {"locales": ["de"]}}',
+            "jobs/a.js": "const text = (1234.5).toLocaleString('de-DE'); export const handle = () => text",
+        })
+        app.build()
+        assert app.result("a") == "1.234,5"
+
+
+class TestPluginDirectory:
+    def test_which_files_are_handlers(self, app):
+        others = ["_shared.ts", "lib/shared.ts", "a.test.ts", "a.spec.js", "types.d.ts", "notes.md"]
+        app.write({f"jobs/{name}": "" for name in others} | {"jobs/a.ts": HANDLER, "jobs/b.mjs": HANDLER})
+        app.build()
+        assert app.plugins() == ["a.js", "b.js"]
+
+        app.write({"jobs/typo.ts": "export const handler = () => 1"})
+        assert "jobs/typo.ts doesn't export `handle`" in app.build_error()
+
+    def test_an_unchanged_bundle_is_not_written(self, app):
+        app.write({"jobs/a.js": HANDLER})
+        app.build()
+        inode = (app.dir / "plugins/a.js").stat().st_ino
+        assert app.build().stdout == "plugins/a.js is up to date\n"
+        assert (app.dir / "plugins/a.js").stat().st_ino == inode
+
+    @pytest.mark.parametrize("script", ["a.js", "a.ts"])
+    def test_a_hand_written_script_is_kept(self, app, script):
+        app.write({"jobs/a.js": HANDLER, f"plugins/{script}": "// Mine."})
+        assert f"plugins/{script}" in app.build_error()
+        assert app.plugins() == [script] and (app.dir / "plugins" / script).read_text() == "// Mine."
+
+    def test_leftovers_are_reported(self, app):
+        app.write({"jobs/a.js": HANDLER, "jobs/b.js": HANDLER})
+        app.build()
+        (app.dir / "jobs/b.js").unlink()
+        app.write({"plugins/a.wasm": ""})
+        compiled, stale = warnings(app.build())
+        assert "delete plugins/b.js" in stale and "plugins/a.wasm" in compiled
+
+    def test_top_level_code_is_checked(self, app):
+        app.write({"jobs/a.js": f"const started = Date.now()\n{HANDLER} + started"})
+        assert "jobs/a.js:1" in app.build().stderr
+        app.write({"jobs/a.js": f"{HANDLER}\nthrow new Error('too early')"})
+        error = app.build_error()
+        assert "too early" in error and "jobs/a.js:2" in error
+
+
+class TestSdkPackage:
+    def test_its_own_tests(self):
+        execute("node", "--test", cwd=REPO / "guest-sdk/js/test")
+
+    def test_types(self, app):
+        app.execute("npm", "install", "--save-dev", "typescript@7.1.2", "@types/node@20.19.25")
+        app.execute(app.jobq, "plugin", "new", "double", "--lang", "ts")
+        shutil.copy(HERE / "languages/ts/jobs/__name__.ts", app.dir / "jobs/hostile.ts")
+        app.write({"jobs/double.test.ts": """
+            import { attempt, fake } from 'jobq/testing'
+            import { handle } from './double.js'
+            await attempt(handle, { n: 2 }, fake())
+            // @ts-expect-error
+            await attempt(handle, { n: '2' }, fake())
+        """})
+        options = ["--noEmit", "--strict", "--module", "nodenext", "--types", "node"]
+        app.execute("npx", "tsc", *options, *app.dir.glob("jobs/*.ts"))
+
+    def test_a_fresh_clone(self, app, tmp_path_factory):
+        app.write({"jobs/a.js": HANDLER, "a.test.js": "import 'jobq/testing'"})
+        assert "npm install --save-dev ./.jobq/sdk" in app.build().stderr
+        app.execute("npm", "install", "--save-dev", "./.jobq/sdk")
+        app.execute("git", "init")
+        tracked = app.execute("git", "ls-files", "--others", "--exclude-standard").stdout.split()
+        assert tracked == ["a.test.js", "jobq.toml", "jobs/a.js", "package-lock.json", "package.json", "plugins/a.js"]
+
+        clone = Application(app.jobq, tmp_path_factory.mktemp("clone"))
+        clone.write({path: (app.dir / path).read_text() for path in tracked})
+        clone.execute("npm", "ci", "--offline")
+        assert "note:" not in clone.build().stderr
+        clone.execute("npm", "install", "--offline")
+        clone.execute("node", "--test")
+
+
+class TestDev:
+    @pytest.fixture
+    def dev(self, app):
+        app.write({"jobs/a.js": "export { handle } from '../lib/shared.js'", "lib/shared.js": HANDLER})
+        with open(app.dir / "dev.log", "w") as log:
+            with subprocess.Popen([app.jobq, "dev"], cwd=app.dir, env=environment(), stdout=log, stderr=log) as process:
+                try:
+                    wait_for_result(app, process, "a", 1)
+                    yield process
+                finally:
+                    process.terminate()
+
+    def test_shared_code_and_new_handlers(self, app, dev):
+        app.write({"lib/shared.js": "export const handle = () => 2"})
+        wait_for_result(app, dev, "a", 2)
+        app.write({"jobs/b.ts": "export const handle = (): number => 3"})
+        wait_for_result(app, dev, "b", 3)
+        (app.dir / "jobs/b.ts").unlink()
+        wait_for_log(app, dev, "delete plugins/b.js")
+
+    def test_a_failed_build_keeps_the_working_version(self, app, dev):
+        app.write({"lib/shared.js": "export { handle } from './later/added.js'"})
+        wait_for_log(app, dev, "jobs/a.js could not be bundled")
+        assert enqueue(app, "a") == 1
+        app.write({"lib/later/added.js": "export const handle = () => 2"})
+        wait_for_result(app, dev, "a", 2)
+
+    def test_package_json_is_watched(self, app, dev):
+        app.write({"package.json": '{"jobq": {"locale": "de"}}'})
+        wait_for_log(app, dev, "`jobq.locale` is not a setting")
+
+    @pytest.mark.parametrize("stop", ["terminate", "kill"])
+    def test_the_bundler_ends_with_it(self, app, dev, stop):
+        assert len(processes_in(app.dir)) > 1
+        getattr(dev, stop)()
+        dev.wait(TIMEOUT)
+        wait("the bundler to exit", lambda: not processes_in(app.dir))
+
+
+def wait_for_log(app: Application, dev: subprocess.Popen, text: str) -> None:
+    def is_logged():
+        log = (app.dir / "dev.log").read_text()
+        assert dev.poll() is None, log
+        return text in log
+
+    wait(f"{text!r} in the log", is_logged)
+
+
+def enqueue(app: Application, job_type: str):
+    return json.loads(app.execute(app.jobq, "enqueue", job_type, "{}", "--wait").stdout.splitlines()[-1])
+
+
+def wait_for_result(app: Application, dev: subprocess.Popen, job_type: str, expected) -> None:
+    wait_for_log(app, dev, f"plugin `{job_type}.js` serves")
+    wait(f"`{job_type}` to return {expected}", lambda: enqueue(app, job_type) == expected)
+
+
+def processes_in(dir: Path) -> list[Path]:
+    found = []
+    for link in Path("/proc").glob("[0-9]*/cwd"):
+        with contextlib.suppress(OSError):
+            if link.readlink() == dir:
+                found.append(link)
+    return found
