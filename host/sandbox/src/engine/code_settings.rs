@@ -14,6 +14,13 @@ use wasmtime::{CacheStore, Config, Engine, InstanceAllocationStrategy, OptLevel,
 /// changes. Compiled code is cached by the digest of the original file, so stale code would otherwise be reused.
 const COMPONENTIZE: u32 = 8;
 
+/// The bytes of native stack that a guest's frames may use. An interpreter needs several hundred bytes for each call in
+/// its script, and JavaScript libraries expect to recurse several thousand calls deep.
+const GUEST_STACK: usize = 4 << 20;
+
+/// The bytes of stack that remain for a host call when the guest has used all of its own.
+const HOST_STACK: usize = 1536 << 10;
+
 /// The engine settings that compiled code depends on.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct CodeSettings {
@@ -61,8 +68,8 @@ impl CodeSettings {
             .wasm_exceptions(self.has_extensions)
             .wasm_memory64(self.has_extensions)
             .wasm_wide_arithmetic(self.has_extensions)
-            .max_wasm_stack(512 << 10)
-            .async_stack_size(2 << 20)
+            .max_wasm_stack(GUEST_STACK)
+            .async_stack_size(GUEST_STACK + HOST_STACK)
             .memory_init_cow(true);
         if let Some(bytes) = self.memory_reservation {
             config.memory_reservation(bytes).memory_guard_size(64 << 10);

@@ -55,6 +55,10 @@ const RESIDENT_BUDGET: usize = 256 << 20;
 /// attempts or delays them.
 const LOAD_SLOTS: u32 = 2;
 
+/// The bytes of a slot's stack that stay resident between attempts. Without a limit, one deep recursion would leave the
+/// whole stack resident for as long as the daemon runs.
+const RESIDENT_STACK: usize = 64 << 10;
+
 /// The capacity and features of a [`Sandbox`].
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct SandboxOptions {
@@ -261,6 +265,8 @@ fn engine(options: &SandboxOptions, metering: Metering) -> Result<(Engine, CodeS
         let code = CodeSettings { counts_fuel, has_extensions, memory_reservation };
 
         let mut config = code.config();
+        // The pool releases the pages of a stack only as a part of zeroing it.
+        config.async_stack_zeroing(true);
         config.allocation_strategy(match reservation {
             Reservation::OnDemand => InstanceAllocationStrategy::OnDemand,
             Reservation::Full | Reservation::Minimal => InstanceAllocationStrategy::Pooling(pooling(options)),
@@ -311,6 +317,7 @@ fn pooling(options: &SandboxOptions) -> PoolingAllocationConfig {
         .max_memory_size(options.max_memory)
         .linear_memory_keep_resident(keep_resident(slots, scan))
         .table_keep_resident(64 << 10)
+        .async_stack_keep_resident(RESIDENT_STACK)
         .max_unused_warm_slots(slots)
         .pagemap_scan(Enabled::Auto);
     pool

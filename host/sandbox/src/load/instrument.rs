@@ -1,7 +1,7 @@
 //! Adds interruption points to guest code before it is compiled.
 //!
-//! wasmtime checks the epoch at function entries and loop headers, but not on return. A guest could recurse 10,000
-//! frames deep and run long straight-line code in each frame on the way back, holding its thread for minutes. An empty
+//! wasmtime checks the epoch at function entries and loop headers, but not on return. A guest could recurse 100,000
+//! frames deep and run long straight-line code in each frame on the way back, holding its thread for an hour. An empty
 //! loop on every long path that follows a call prevents this. Most functions need none.
 //!
 //! Catching an exception is treated like returning from a call, because it also resumes a function without a check.
@@ -17,11 +17,13 @@ use super::instances::Instances;
 use super::merge::merge;
 use super::overhead::{PassiveElements, has_huge_name};
 
-/// The number of instructions that may run after a call returns before the epoch is checked.
+/// The number of instructions that may run after a call returns before the epoch is checked. Returning through a
+/// full stack, with this many slow instructions in every frame, takes about 0.4 seconds.
 const MAX_UNCHECKED: usize = 500;
 
 /// The maximum total number of catch clauses in the `try_table` blocks that enclose one instruction. When a guest
-/// throws, wasmtime scans these clauses for every stack frame, and the scan can't be interrupted.
+/// throws, wasmtime scans these clauses for every stack frame, and the scan can't be interrupted. With a full stack, it
+/// takes about a second.
 const MAX_CATCHES: usize = 1_000;
 
 /// The error for a file that defines a shared memory.

@@ -1,8 +1,8 @@
 //! The memory limit: all memories and tables together.
 
-use jobq_sandbox::GuestOutcome;
+use jobq_sandbox::{GuestOutcome, Metering};
 
-use super::support::{MIB, Run};
+use super::support::{MIB, Run, handler_doing, load};
 
 fn assert_out_of_memory(outcome: &GuestOutcome, figures: &str) {
     let GuestOutcome::OutOfMemory(text) = outcome else { panic!("{outcome:?}") };
@@ -164,6 +164,15 @@ async fn endless_recursion_is_a_trap() {
     let GuestOutcome::Trapped(text) = &report.outcome else { panic!("{report:?}") };
     assert!(text.contains("call stack exhausted"), "{text}");
     assert!(text.len() < 16 << 10, "{} bytes", text.len());
+}
+
+/// A frame takes at least 16 bytes, so this depth needs more than wasmtime's default stack.
+#[test]
+async fn deep_recursion_fits_on_the_stack() {
+    let descend = "(func $descend (param $n i32)
+        (if (local.get $n) (then (call $descend (i32.sub (local.get $n) (i32.const 1))))))";
+    let plugin = load(&handler_doing(descend, "(call $descend (i32.const 40000))"), Metering::Time).unwrap();
+    assert_eq!(Run::of(plugin, "{}").alone().await.outcome, GuestOutcome::Completed(String::new()));
 }
 
 #[test]
