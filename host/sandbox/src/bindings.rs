@@ -11,6 +11,7 @@ wasmtime::component::bindgen!({
     imports: {
         "jobq:handler/queue": async | trappable,
         "jobq:handler/http.send": async | trappable,
+        "jobq:handler/tls": async | trappable,
         "jobq:handler/steps": async | trappable,
         default: trappable,
     },

@@ -3,6 +3,7 @@
 
 use std::net::IpAddr;
 
+use guests::tls::{self, TlsError};
 use guests::{Job, JobError};
 use wasip2::io::streams::{InputStream, OutputStream, StreamError};
 use wasip2::sockets::instance_network::instance_network;
@@ -39,6 +40,21 @@ enum Operation {
     },
     /// What comes next.
     Receive,
+    /// Reads at most this many bytes of what comes next.
+    Read {
+        bytes: u64,
+    },
+    /// Upgrades the connection to TLS. `padding` line breaks are appended to `roots`, and `local_port` replaces the
+    /// connection's own.
+    Upgrade {
+        name: Option<String>,
+        roots: Option<String>,
+        #[serde(default)]
+        padding: usize,
+        local_port: Option<u16>,
+    },
+    /// Makes the oldest connection the latest.
+    Rotate,
     /// The number of bytes until the peer closes.
     Drain,
     /// Ends the own direction.
@@ -89,10 +105,14 @@ fn perform(operation: &Operation, open: &mut Vec<Connection>) -> Result<String, 
             let connection = latest(open)?;
             (0..bytes / CHUNK).try_for_each(|_| send(connection, &[0; CHUNK]))?;
         }
-        Operation::Receive => {
-            let received = latest(open)?.input.blocking_read(64 << 10).map_err(shown)?;
-            return Ok(String::from_utf8_lossy(&received).into_owned());
+        Operation::Receive => return read(latest(open)?, 64 << 10),
+        Operation::Read { bytes } => return read(latest(open)?, *bytes),
+        Operation::Upgrade { name, roots, padding, local_port } => {
+            let trusted_roots = roots.clone().map(|roots| roots + &"\n".repeat(*padding));
+            let options = tls::Options { server_name: name.clone(), trusted_roots };
+            upgrade(&latest(open)?.socket, *local_port, &options)?;
         }
+        Operation::Rotate => open.rotate_left(1),
         Operation::Drain => return Ok(drain(&latest(open)?.input)?.to_string()),
         Operation::Shutdown => {
             latest(open)?.socket.shutdown(ShutdownType::Send).map_err(named)?;
@@ -184,6 +204,33 @@ fn split(to: &str) -> Result<(&str, u16), String> {
 
 fn send(connection: &Connection, bytes: &[u8]) -> Result<(), String> {
     connection.output.blocking_write_and_flush(bytes).map_err(shown)
+}
+
+fn read(connection: &Connection, bytes: u64) -> Result<String, String> {
+    let received = connection.input.blocking_read(bytes).map_err(shown)?;
+    Ok(String::from_utf8_lossy(&received).into_owned())
+}
+
+fn upgrade(socket: &TcpSocket, local_port: Option<u16>, options: &tls::Options) -> Result<(), String> {
+    let (_, own_port) = address_and_port(socket.local_address().map_err(named)?);
+    let (remote_address, remote_port) = address_and_port(socket.remote_address().map_err(named)?);
+    let connection = tls::Connection {
+        local_port: local_port.unwrap_or(own_port),
+        remote_address: remote_address.to_string(),
+        remote_port,
+    };
+    tls::start(&connection, options).map_err(|error| match error {
+        TlsError::Invalid(message) => format!("invalid: {message}"),
+        TlsError::Certificate(message) => format!("certificate: {message}"),
+        TlsError::Handshake(message) => format!("handshake: {message}"),
+    })
+}
+
+fn address_and_port(address: IpSocketAddress) -> (IpAddr, u16) {
+    match address {
+        IpSocketAddress::Ipv4(v4) => (<[u8; 4]>::from(v4.address).into(), v4.port),
+        IpSocketAddress::Ipv6(v6) => (<[u16; 8]>::from(v6.address).into(), v6.port),
+    }
 }
 
 fn drain(input: &InputStream) -> Result<usize, String> {

@@ -53,6 +53,11 @@ extern void __wasm_import_jobq_handler_queue_enqueue_in(uint8_t *, uint8_t *);
 __attribute__((__import_module__("jobq:handler/http@0.1.1"), __import_name__("send")))
 extern void __wasm_import_jobq_handler_http_send(uint8_t *, size_t, uint8_t *, size_t, uint8_t *, size_t, int32_t, uint8_t *, size_t, int32_t, int32_t, int32_t, int32_t, uint8_t *);
 
+// Imported Functions from `jobq:handler/tls@0.1.1`
+
+__attribute__((__import_module__("jobq:handler/tls@0.1.1"), __import_name__("start")))
+extern void __wasm_import_jobq_handler_tls_start(int32_t, uint8_t *, size_t, int32_t, int32_t, uint8_t *, size_t, int32_t, uint8_t *, size_t, uint8_t *);
+
 // Imported Functions from `jobq:handler/steps@0.1.1`
 
 __attribute__((__import_module__("jobq:handler/steps@0.1.1"), __import_name__("begin")))
@@ -260,6 +265,39 @@ void jobq_handler_http_result_response_http_error_free(jobq_handler_http_result_
     jobq_handler_http_response_free(&ptr->val.ok);
   } else {
     jobq_handler_http_http_error_free(&ptr->val.err);
+  }
+}
+
+void jobq_handler_tls_connection_free(jobq_handler_tls_connection_t *ptr) {
+  job_handler_string_free(&ptr->remote_address);
+}
+
+void jobq_handler_tls_options_free(jobq_handler_tls_options_t *ptr) {
+  job_handler_option_string_free(&ptr->server_name);
+  job_handler_option_string_free(&ptr->trusted_roots);
+}
+
+void jobq_handler_tls_tls_error_free(jobq_handler_tls_tls_error_t *ptr) {
+  switch ((int32_t) ptr->tag) {
+    case 0: {
+      job_handler_string_free(&ptr->val.invalid);
+      break;
+    }
+    case 1: {
+      job_handler_string_free(&ptr->val.certificate);
+      break;
+    }
+    case 2: {
+      job_handler_string_free(&ptr->val.handshake);
+      break;
+    }
+  }
+}
+
+void jobq_handler_tls_result_void_tls_error_free(jobq_handler_tls_result_void_tls_error_t *ptr) {
+  if (!ptr->is_err) {
+  } else {
+    jobq_handler_tls_tls_error_free(&ptr->val.err);
   }
 }
 
@@ -822,6 +860,74 @@ bool jobq_handler_http_send(jobq_handler_http_request_t *request, jobq_handler_h
   }
   if (!result.is_err) {
     *ret = result.val.ok;
+    return 1;
+  } else {
+    *err = result.val.err;
+    return 0;
+  }
+}
+
+bool jobq_handler_tls_start(jobq_handler_tls_connection_t *connection, jobq_handler_tls_options_t *options, jobq_handler_tls_tls_error_t *err) {
+  __attribute__((__aligned__(sizeof(void*))))
+  uint8_t ret_area[(4*sizeof(void*))];
+  int32_t option;
+  uint8_t * option1;
+  size_t option2;
+  if (((*options).server_name).is_some) {
+    const job_handler_string_t *payload0 = &((*options).server_name).val;
+    option = 1;
+    option1 = (uint8_t *) (*payload0).ptr;
+    option2 = (*payload0).len;
+  } else {
+    option = 0;
+    option1 = 0;
+    option2 = 0;
+  }
+  int32_t option5;
+  uint8_t * option6;
+  size_t option7;
+  if (((*options).trusted_roots).is_some) {
+    const job_handler_string_t *payload4 = &((*options).trusted_roots).val;
+    option5 = 1;
+    option6 = (uint8_t *) (*payload4).ptr;
+    option7 = (*payload4).len;
+  } else {
+    option5 = 0;
+    option6 = 0;
+    option7 = 0;
+  }
+  uint8_t *ptr = (uint8_t *) &ret_area;
+  __wasm_import_jobq_handler_tls_start((int32_t) ((*connection).local_port), (uint8_t *) ((*connection).remote_address).ptr, ((*connection).remote_address).len, (int32_t) ((*connection).remote_port), option, option1, option2, option5, option6, option7, ptr);
+  jobq_handler_tls_result_void_tls_error_t result;
+  switch ((int32_t) *((uint8_t*) (ptr + 0))) {
+    case 0: {
+      result.is_err = false;
+      break;
+    }
+    case 1: {
+      result.is_err = true;
+      jobq_handler_tls_tls_error_t variant;
+      variant.tag = (int32_t) *((uint8_t*) (ptr + sizeof(void*)));
+      switch ((int32_t) variant.tag) {
+        case 0: {
+          variant.val.invalid = (job_handler_string_t) { (uint8_t*)(*((uint8_t **) (ptr + (2*sizeof(void*))))), (*((size_t*) (ptr + (3*sizeof(void*))))) };
+          break;
+        }
+        case 1: {
+          variant.val.certificate = (job_handler_string_t) { (uint8_t*)(*((uint8_t **) (ptr + (2*sizeof(void*))))), (*((size_t*) (ptr + (3*sizeof(void*))))) };
+          break;
+        }
+        case 2: {
+          variant.val.handshake = (job_handler_string_t) { (uint8_t*)(*((uint8_t **) (ptr + (2*sizeof(void*))))), (*((size_t*) (ptr + (3*sizeof(void*))))) };
+          break;
+        }
+      }
+
+      result.val.err = variant;
+      break;
+    }
+  }
+  if (!result.is_err) {
     return 1;
   } else {
     *err = result.val.err;

@@ -155,6 +155,47 @@ typedef struct {
   } val;
 } jobq_handler_http_result_response_http_error_t;
 
+// A connection of `wasi:sockets`, named by what `getsockname` and `getpeername` return. A guest that connects
+// through its C library has no handle to pass.
+typedef struct jobq_handler_tls_connection_t {
+  uint16_t   local_port;
+  // An IP address, such as `192.0.2.1` or `2001:db8::1`.
+  job_handler_string_t   remote_address;
+  uint16_t   remote_port;
+} jobq_handler_tls_connection_t;
+
+typedef struct jobq_handler_tls_options_t {
+  // The name that the certificate must be valid for. It must be a granted host that leads to the connection's
+  // address and port. The default is the host through which the connection was made. If several granted names
+  // share the address, that is the one that was looked up last before connecting, so pass the name if you know it.
+  job_handler_option_string_t   server_name;
+  // The certificate authorities to trust for this connection instead of the host's, as at most 512 KiB of PEM.
+  job_handler_option_string_t   trusted_roots;
+} jobq_handler_tls_options_t;
+
+typedef struct jobq_handler_tls_tls_error_t {
+  uint8_t tag;
+  union {
+    job_handler_string_t     invalid;
+    job_handler_string_t     certificate;
+    job_handler_string_t     handshake;
+  } val;
+} jobq_handler_tls_tls_error_t;
+
+// The connection isn't open or has been upgraded before, or an option is invalid.
+#define JOBQ_HANDLER_TLS_TLS_ERROR_INVALID 0
+// The server's certificate is not trusted.
+#define JOBQ_HANDLER_TLS_TLS_ERROR_CERTIFICATE 1
+// The handshake failed or timed out, or the server sent plaintext that the guest hasn't read.
+#define JOBQ_HANDLER_TLS_TLS_ERROR_HANDSHAKE 2
+
+typedef struct {
+  bool is_err;
+  union {
+    jobq_handler_tls_tls_error_t err;
+  } val;
+} jobq_handler_tls_result_void_tls_error_t;
+
 typedef struct jobq_handler_steps_step_error_t {
   uint8_t tag;
   union {
@@ -337,6 +378,17 @@ extern bool jobq_handler_queue_enqueue_in(job_handler_string_t *maybe_step, jobq
 // Sends a request and waits for the whole response. Any status is a response, not an error.
 extern bool jobq_handler_http_send(jobq_handler_http_request_t *request, jobq_handler_http_response_t *ret, jobq_handler_http_http_error_t *err);
 
+// Imported Functions from `jobq:handler/tls@0.1.1`
+// Sends the bytes that were written so far, and performs the handshake, within 10 seconds. Afterwards, the guest
+// reads and writes plaintext through the same streams. Any error closes the connection.
+// 
+// Anyone on the network can forge what arrives before the handshake. The call therefore fails if the host holds
+// unread bytes, and a guest that has a read buffer of its own must check that it is empty.
+// 
+// The connection of a `/tls` grant is encrypted from the start. For it, the first call only checks that the server
+// was verified as `server-name`, and that its certificate is also trusted by `trusted-roots`.
+extern bool jobq_handler_tls_start(jobq_handler_tls_connection_t *connection, jobq_handler_tls_options_t *options, jobq_handler_tls_tls_error_t *err);
+
 // Imported Functions from `jobq:handler/steps@0.1.1`
 // Begins a step. Names are unique within an attempt and are 1 to 128 bytes long.
 extern bool jobq_handler_steps_begin(job_handler_string_t *name, jobq_handler_steps_started_t *ret, jobq_handler_steps_step_error_t *err);
@@ -400,6 +452,14 @@ void jobq_handler_http_response_free(jobq_handler_http_response_t *ptr);
 void jobq_handler_http_http_error_free(jobq_handler_http_http_error_t *ptr);
 
 void jobq_handler_http_result_response_http_error_free(jobq_handler_http_result_response_http_error_t *ptr);
+
+void jobq_handler_tls_connection_free(jobq_handler_tls_connection_t *ptr);
+
+void jobq_handler_tls_options_free(jobq_handler_tls_options_t *ptr);
+
+void jobq_handler_tls_tls_error_free(jobq_handler_tls_tls_error_t *ptr);
+
+void jobq_handler_tls_result_void_tls_error_free(jobq_handler_tls_result_void_tls_error_t *ptr);
 
 void jobq_handler_steps_step_error_free(jobq_handler_steps_step_error_t *ptr);
 

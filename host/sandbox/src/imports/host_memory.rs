@@ -13,6 +13,7 @@ use wasmtime_wasi_http::p2::types::{
 };
 
 use super::files::listing::Listing;
+use super::sockets::connection_of;
 
 /// The estimated bytes of any handle, without its buffers.
 const HANDLE: usize = 1 << 10;
@@ -44,6 +45,8 @@ fn buffers(resource: &dyn Any) -> usize {
         || resource.is::<HostFutureTrailers>()
     {
         CHUNK
+    } else if let Some(connection) = connection_of(resource) {
+        connection.lock().roots_bytes
     } else if let Some(listing) = resource.downcast_ref::<Listing>() {
         listing.bytes
     } else if let Some(fields) = resource.downcast_ref::<FieldMap>() {

@@ -36,6 +36,7 @@ mod stop;
 mod support;
 mod system_files;
 mod tcp;
+mod tcp_upgrade;
 mod time;
 mod tmp;
 mod traces;

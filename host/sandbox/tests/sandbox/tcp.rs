@@ -13,15 +13,15 @@ use super::http_tls::{AUTHORITY, acceptor, issuer};
 use super::server::Server;
 use super::support::{Run, TIMEOUT};
 
-const LOCALHOST: IpAddr = IpAddr::V4(Ipv4Addr::LOCALHOST);
+pub(super) const LOCALHOST: IpAddr = IpAddr::V4(Ipv4Addr::LOCALHOST);
 
-fn operating(operations: &Value, grants: &[&str]) -> Run {
+pub(super) fn operating(operations: &Value, grants: &[&str]) -> Run {
     let mut run = Run::guest("tcp", &operations.to_string());
     run.grants.tcp = grants.iter().map(|grant| TcpGrant::parse(grant).expect("a grant")).collect();
     run
 }
 
-async fn results(run: &Run) -> Vec<String> {
+pub(super) async fn results(run: &Run) -> Vec<String> {
     let report = run.alone().await;
     let GuestOutcome::Completed(result) = &report.outcome else { panic!("{report:?}") };
     serde_json::from_str(result).expect("a list")
@@ -32,7 +32,7 @@ fn log(run: &Run) -> Vec<String> {
 }
 
 /// Sends a greeting, and then echoes what it receives. Fails if the connection doesn't end cleanly.
-async fn echo(mut stream: impl AsyncRead + AsyncWrite + Unpin) -> std::io::Result<()> {
+pub(super) async fn echo(mut stream: impl AsyncRead + AsyncWrite + Unpin) -> std::io::Result<()> {
     stream.write_all(b"hello").await?;
     let mut bytes = vec![0; 16 << 10];
     loop {
@@ -52,7 +52,7 @@ async fn plain() -> Server {
 }
 
 /// Starts an echo server with TLS. It reports a closed connection only if the client sent `close_notify`.
-async fn secure(acceptor: TlsAcceptor) -> Server {
+pub(super) async fn secure(acceptor: TlsAcceptor) -> Server {
     Server::doing(move |stream, closed_tx| {
         let acceptor = acceptor.clone();
         async move {

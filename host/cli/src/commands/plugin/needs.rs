@@ -120,7 +120,7 @@ fn access(interface: &str, grants: &Grants) -> Access {
             by_names(origins.iter().map(String::as_str), "http = [\"https://api.example.com\"]")
         }
         name if name.starts_with("wasi:sockets/udp") => Access::Denied("UDP is never granted".to_owned()),
-        name if name.starts_with("wasi:sockets/") => {
+        name if name.starts_with("wasi:sockets/") || name == "jobq:handler/tls" => {
             let peers: Vec<_> = grants.tcp.iter().map(ToString::to_string).collect();
             by_names(peers.iter().map(String::as_str), "tcp = [\"db.example.com:5432\"]")
         }

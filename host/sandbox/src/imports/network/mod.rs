@@ -2,6 +2,7 @@
 
 mod resolve;
 mod tls;
+mod trusted_roots;
 
 use std::io;
 use std::net::{IpAddr, SocketAddr};
@@ -16,8 +17,9 @@ use tokio_rustls::client::TlsStream;
 use self::resolve::Lookups;
 pub(super) use self::resolve::interleaved;
 pub use self::resolve::{Resolver, SystemResolver};
-use self::tls::TlsConfigs;
+use self::tls::{Authorities, TlsConfigs};
 pub(super) use self::tls::{HTTP2, Protocol, TlsFailure};
+pub(super) use self::trusted_roots::TrustedRoots;
 use super::http::pool::Pool;
 use crate::grants::address::reaches;
 use crate::grants::origin::{Host, HttpProxy};
@@ -91,6 +93,6 @@ impl Network {
     ) -> Result<TlsStream<TcpStream>, TlsFailure> {
         let configs = self.tls.get_or_try_init(|| tls::load(self.options.authorities.clone())).await;
         let configs = configs.map_err(TlsFailure::Authorities)?;
-        tls::handshake(configs.of(protocol), host, tcp, end).await
+        tls::handshake(configs.of(protocol), Authorities::System, host, tcp, end).await
     }
 }

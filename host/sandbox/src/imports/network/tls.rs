@@ -50,17 +50,22 @@ impl TlsConfigs {
 /// Loads the configurations. `more` are authorities to trust in addition to the system's.
 pub(super) async fn load(more: Vec<Vec<u8>>) -> Result<TlsConfigs, String> {
     let loading = tokio::task::spawn_blocking(move || {
-        let provider = Arc::new(ring::default_provider());
-        let builder = ClientConfig::builder_with_provider(provider).with_safe_default_protocol_versions();
         let mut roots = roots()?;
         roots.add_parsable_certificates(more.into_iter().map(CertificateDer::from));
-        let other = builder.map_err(|error| error.to_string())?.with_root_certificates(roots).with_no_client_auth();
+        let other = config(Arc::new(roots))?;
 
         let mut http = other.clone();
         http.alpn_protocols = vec![HTTP2.to_vec(), b"http/1.1".to_vec()];
         Ok(TlsConfigs { http: Arc::new(http), other: Arc::new(other) })
     });
     loading.await.unwrap_or_else(|error| Err(error.to_string()))
+}
+
+/// Returns a configuration that trusts `roots`.
+pub(super) fn config(roots: Arc<RootCertStore>) -> Result<ClientConfig, String> {
+    let provider = Arc::new(ring::default_provider());
+    let builder = ClientConfig::builder_with_provider(provider).with_safe_default_protocol_versions();
+    Ok(builder.map_err(|error| error.to_string())?.with_root_certificates(roots).with_no_client_auth())
 }
 
 /// Loads the system's certificate authorities. A system without any, such as an empty container, gets Mozilla's list
@@ -78,6 +83,13 @@ fn roots() -> Result<RootCertStore, String> {
     Ok(store)
 }
 
+/// Who chose the certificate authorities of a connection, and so who can add a missing one.
+#[derive(Clone, Copy)]
+pub(super) enum Authorities {
+    System,
+    Guest,
+}
+
 /// Why a server can't be reached through TLS.
 pub(in crate::imports) enum TlsFailure {
     /// The certificate authorities of the system can't be loaded.
@@ -92,11 +104,17 @@ pub(in crate::imports) enum TlsFailure {
 }
 
 impl TlsFailure {
-    fn of(error: &io::Error) -> Self {
+    fn of(error: &io::Error, authorities: Authorities) -> Self {
         match error.get_ref().and_then(|inner| inner.downcast_ref::<rustls::Error>()) {
-            Some(rustls::Error::InvalidCertificate(error)) => Self::Certificate(explain(error)),
-            Some(other) => Self::Protocol(other.to_string()),
+            Some(error) => Self::of_rustls(error, authorities),
             None => Self::Protocol(error.to_string()),
+        }
+    }
+
+    pub(super) fn of_rustls(error: &rustls::Error, authorities: Authorities) -> Self {
+        match error {
+            rustls::Error::InvalidCertificate(error) => Self::Certificate(explain(error, authorities)),
+            other => Self::Protocol(other.to_string()),
         }
     }
 
@@ -115,24 +133,33 @@ impl TlsFailure {
 /// Performs a TLS handshake with `host`, which must finish by the deadline `end`.
 pub(super) async fn handshake(
     config: &Arc<ClientConfig>,
+    authorities: Authorities,
     host: &Host,
     tcp: TcpStream,
     end: Instant,
 ) -> Result<TlsStream<TcpStream>, TlsFailure> {
-    let name = match host {
-        Host::Address(address) => ServerName::from(*address),
-        Host::Name(name) => ServerName::try_from(name.clone()).map_err(|_| TlsFailure::Name)?,
-    };
-    let connecting = TlsConnector::from(Arc::clone(config)).connect(name, tcp);
-    timeout_at(end, connecting).await.map_err(|_| TlsFailure::Timeout)?.map_err(|error| TlsFailure::of(&error))
+    let connecting = TlsConnector::from(Arc::clone(config)).connect(server_name(host)?, tcp);
+    let connected = timeout_at(end, connecting).await.map_err(|_| TlsFailure::Timeout)?;
+    connected.map_err(|error| TlsFailure::of(&error, authorities))
 }
 
-fn explain(error: &CertificateError) -> String {
+pub(super) fn server_name(host: &Host) -> Result<ServerName<'static>, TlsFailure> {
+    match host {
+        Host::Address(address) => Ok(ServerName::from(*address)),
+        Host::Name(name) => ServerName::try_from(name.clone()).map_err(|_| TlsFailure::Name),
+    }
+}
+
+fn explain(error: &CertificateError, authorities: Authorities) -> String {
     match error {
         CertificateError::UnknownIssuer => {
-            "it is signed by an unknown certificate authority; add that to the system's \
-             certificate store, or set SSL_CERT_FILE to its file, and restart jobq"
-                .to_owned()
+            let remedy = match authorities {
+                Authorities::System => {
+                    "add that to the system's certificate store, or set SSL_CERT_FILE to its file, and restart jobq"
+                }
+                Authorities::Guest => "add that to the handler's own trusted roots, which replace the system's",
+            };
+            format!("it is signed by an unknown certificate authority; {remedy}")
         }
         CertificateError::Expired | CertificateError::ExpiredContext { .. } => "it has expired".to_owned(),
         CertificateError::NotValidYet | CertificateError::NotValidYetContext { .. } => {

@@ -10,11 +10,12 @@ use wasmtime_wasi::p2::bindings::sockets::network::ErrorCode;
 
 use super::connection::Connection;
 use super::gate::Shared;
+use super::transport::Transport;
 use crate::grants::tcp::TcpGrant;
 use crate::imports::network::{Protocol, TlsFailure};
 use crate::imports::open_connections::OpenConnection;
 
-/// How long connecting may take, including the TLS handshake.
+/// How long connecting may take, including the TLS handshake. An upgrade to TLS may take as long again.
 pub(super) const TIMEOUT: Duration = Duration::from_secs(10);
 
 /// Connects to `address`, which belongs to `peer`.
@@ -28,11 +29,11 @@ pub(super) async fn connect(
     let tcp = timeout_at(end, TcpStream::connect(address)).await.map_err(|_| ErrorCode::Timeout)??;
     _ = tcp.set_nodelay(true);
     if !peer.tls {
-        return Ok(Connection::new(Box::new(tcp), shared, open));
+        return Ok(Connection::new(Transport::Plain(tcp), peer, shared, open));
     }
 
     match shared.network.secure(Protocol::Other, &peer.host, tcp, end).await {
-        Ok(stream) => Ok(Connection::new(Box::new(stream), shared, open)),
+        Ok(stream) => Ok(Connection::new(Transport::Tls(Box::new(stream)), peer, shared, open)),
         Err(failure) => {
             shared.warnings.add(failure.about(&peer));
             match failure {

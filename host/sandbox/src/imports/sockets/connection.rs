@@ -4,7 +4,7 @@
 
 use std::future::poll_fn;
 use std::io::{self, ErrorKind};
-use std::pin::Pin;
+use std::net::SocketAddr;
 use std::sync::Arc;
 use std::task::{Context, Poll, Waker, ready};
 use std::time::Duration;
@@ -12,13 +12,16 @@ use std::time::Duration;
 use async_trait::async_trait;
 use bytes::{Buf, Bytes};
 use parking_lot::Mutex;
-use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
+use tokio::io::ReadBuf;
 use tokio::net::TcpStream;
 use tokio::time::timeout;
 use tokio_rustls::client::TlsStream;
 use wasmtime_wasi::p2::{InputStream, OutputStream, Pollable, StreamError, StreamResult};
 
 use super::gate::Shared;
+use super::transport::Transport;
+use crate::grants::tcp::TcpGrant;
+use crate::imports::network::TlsFailure;
 use crate::imports::open_connections::OpenConnection;
 
 /// The maximum number of bytes to read from the socket at once.
@@ -30,26 +33,15 @@ const MAX_WRITE: usize = 64 << 10;
 /// How long closing an output stream waits for unsent data to reach the socket.
 const LINGER: Duration = Duration::from_secs(5);
 
-/// A TCP connection, or TLS over one.
-pub(super) trait Transport: AsyncRead + AsyncWrite + Send + Unpin {
-    fn tcp(&self) -> &TcpStream;
-}
-
-impl Transport for TcpStream {
-    fn tcp(&self) -> &TcpStream {
-        self
-    }
-}
-
-impl Transport for TlsStream<TcpStream> {
-    fn tcp(&self) -> &TcpStream {
-        self.get_ref().0
-    }
-}
-
 /// A guest's TCP connection, with at most one buffered chunk in each direction.
-pub(super) struct Connection {
-    stream: Box<dyn Transport>,
+pub(in crate::imports) struct Connection {
+    transport: Transport,
+    /// The grant that allowed the connection.
+    pub(super) peer: TcpGrant,
+    /// Whether the guest has asked for TLS. A `/tls` grant encrypts the connection without that.
+    pub(super) is_upgraded: bool,
+    /// The estimated host memory of the certificate authorities that the guest supplied.
+    pub(in crate::imports) roots_bytes: usize,
     /// Bytes that have been received, but that the guest hasn't read yet.
     received: Bytes,
     /// Bytes that the guest has written, but that haven't been sent yet.
@@ -83,14 +75,64 @@ impl Direction {
 }
 
 impl Connection {
-    pub(super) fn new(stream: Box<dyn Transport>, shared: Arc<Shared>, open: OpenConnection) -> Self {
-        let receiving = Direction::Open;
-        let sending = Direction::Open;
-        Self { stream, received: Bytes::new(), unsent: Bytes::new(), receiving, sending, shared, _open: open }
+    pub(super) fn new(transport: Transport, peer: TcpGrant, shared: Arc<Shared>, open: OpenConnection) -> Self {
+        Self {
+            transport,
+            peer,
+            is_upgraded: false,
+            roots_bytes: 0,
+            received: Bytes::new(),
+            unsent: Bytes::new(),
+            receiving: Direction::Open,
+            sending: Direction::Open,
+            shared,
+            _open: open,
+        }
     }
 
-    pub(super) fn tcp(&self) -> &TcpStream {
-        self.stream.tcp()
+    pub(super) fn tcp(&self) -> io::Result<&TcpStream> {
+        self.transport.tcp()
+    }
+
+    /// Whether this connection has these two ends. The socket is asked each time, because the system may give the ends
+    /// of a broken connection to a new one.
+    pub(super) fn is_between(&self, local_port: u16, remote: SocketAddr) -> bool {
+        let Ok(tcp) = self.tcp() else { return false };
+        tcp.local_addr().is_ok_and(|local| local.port() == local_port) && tcp.peer_addr().ok() == Some(remote)
+    }
+
+    /// Takes the transport for an upgrade. Reads and writes fail until [`Self::finish_upgrade`] is called.
+    pub(super) fn take_transport(&mut self) -> Result<Transport, TlsFailure> {
+        if matches!(self.transport, Transport::Plain(_)) {
+            self.check_handshake_can_start().map_err(|reason| TlsFailure::Protocol(reason.to_owned()))?;
+        }
+        Ok(std::mem::replace(&mut self.transport, Transport::Taken))
+    }
+
+    fn check_handshake_can_start(&mut self) -> Result<(), &'static str> {
+        // The guest would take unread bytes for the server's first encrypted ones, although anyone on the network could
+        // have sent them (CVE-2011-0411, CVE-2021-23222). Bytes that arrive later go to the handshake, and fail it.
+        _ = self.poll_received(&mut no_wait());
+        if !self.received.is_empty() {
+            return Err("the server sent plaintext that the handler hasn't read, which an attacker may have injected");
+        }
+        match (&self.receiving, &self.sending) {
+            (Direction::Open, Direction::Open) => Ok(()),
+            _ => Err("the connection is closed"),
+        }
+    }
+
+    pub(super) fn finish_upgrade(&mut self, stream: TlsStream<TcpStream>, roots_bytes: usize) {
+        self.transport = Transport::Tls(Box::new(stream));
+        self.is_upgraded = true;
+        self.roots_bytes = roots_bytes;
+    }
+
+    /// Closes the socket after a failed upgrade, and discards the buffered bytes.
+    pub(super) fn abort(&mut self) {
+        self.transport = Transport::Taken;
+        self.received = Bytes::new();
+        self.unsent = Bytes::new();
     }
 
     /// Discards the unread bytes and stops reading from the socket.
@@ -116,7 +158,7 @@ impl Connection {
         }
         let mut bytes = [0; MAX_READ];
         let mut buffer = ReadBuf::new(&mut bytes);
-        match ready!(Pin::new(&mut self.stream).poll_read(context, &mut buffer)) {
+        match ready!(self.poll_read(context, &mut buffer)) {
             Ok(()) if buffer.filled().is_empty() => self.receiving = Direction::Closed,
             Ok(()) if !self.shared.count_transfer(buffer.filled().len()) => {
                 self.receiving = Direction::Failed(transfer_limit_error())
@@ -127,8 +169,12 @@ impl Connection {
         Poll::Ready(())
     }
 
+    fn poll_read(&mut self, context: &mut Context<'_>, buffer: &mut ReadBuf<'_>) -> Poll<io::Result<()>> {
+        self.transport.stream()?.poll_read(context, buffer)
+    }
+
     /// Returns `Ready` once everything that the guest wrote has been sent, or sending has failed.
-    fn poll_sent(&mut self, context: &mut Context<'_>) -> Poll<()> {
+    pub(super) fn poll_sent(&mut self, context: &mut Context<'_>) -> Poll<()> {
         if !matches!(self.sending, Direction::Open | Direction::Closing) {
             return Poll::Ready(());
         }
@@ -142,14 +188,14 @@ impl Connection {
 
     fn poll_send(&mut self, context: &mut Context<'_>) -> Poll<io::Result<()>> {
         while !self.unsent.is_empty() {
-            match ready!(Pin::new(&mut self.stream).poll_write(context, &self.unsent))? {
+            match ready!(self.transport.stream()?.poll_write(context, &self.unsent))? {
                 0 => return Poll::Ready(Err(ErrorKind::WriteZero.into())),
                 sent => self.unsent.advance(sent),
             }
         }
-        ready!(Pin::new(&mut self.stream).poll_flush(context))?;
+        ready!(self.transport.stream()?.poll_flush(context))?;
         match self.sending {
-            Direction::Closing => Pin::new(&mut self.stream).poll_shutdown(context),
+            Direction::Closing => self.transport.stream()?.poll_shutdown(context),
             _ => Poll::Ready(Ok(())),
         }
     }

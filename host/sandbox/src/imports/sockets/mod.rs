@@ -4,7 +4,7 @@
 //!
 //! A connection passes through four modules. `lookup` resolves a granted name. `policy` remembers the name's addresses,
 //! and checks the address that the guest connects to. `connect` connects, and starts TLS if the grant says so. The
-//! guest then reads and writes through `connection`.
+//! guest then reads and writes through `connection`, and may start TLS later through `upgrade`.
 
 mod connect;
 mod connection;
@@ -13,6 +13,8 @@ mod keep_alive;
 mod lookup;
 mod policy;
 mod socket;
+mod transport;
+mod upgrade;
 
 use wasmtime::component::{HasData, Linker, Resource};
 use wasmtime_wasi::p2::bindings::sockets::network::{self, ErrorCode, HostNetwork, IpAddressFamily, Network};
@@ -21,6 +23,7 @@ use wasmtime_wasi::p2::{SocketError, SocketResult, UdpSocket};
 use wasmtime_wasi::sockets::WasiSocketsCtxView;
 
 pub(crate) use self::gate::SocketGate;
+pub(super) use self::socket::connection_of;
 
 /// The sockets of one guest.
 pub(crate) struct Sockets<'a> {

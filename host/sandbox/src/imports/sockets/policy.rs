@@ -59,21 +59,52 @@ impl TcpPolicy {
     /// Returns the grant that allows a connection to `address`. If several granted names share the address, the name
     /// that was looked up last wins.
     pub(super) fn peer(&self, address: SocketAddr) -> Result<TcpGrant, String> {
-        let ip = address.ip();
-        let port = address.port();
-        let granted = |host: &Host| self.granted.iter().find(|grant| grant.host == *host && grant.port == port);
-        let names = || self.found.iter().rev().filter(|(_, found)| *found == ip).map(|(name, _)| name);
-        let of_name = names().filter_map(granted).find(|grant| self.permits(grant, ip));
-        if let Some(grant) = of_name.or_else(|| granted(&Host::Address(ip))) {
+        if let Some(grant) = self.grants_for(address).next() {
             return Ok(grant.clone());
         }
 
-        if let Some(grant) = names().find_map(granted) {
+        let ip = address.ip();
+        let port = address.port();
+        if let Some(grant) = self.names_of(ip).find_map(|name| self.grant(name, port)) {
             return Err(self.reserved(grant, ip));
         }
-        let host = names().next().cloned().unwrap_or(Host::Address(ip));
+        let host = self.names_of(ip).next().cloned().unwrap_or(Host::Address(ip));
         let wanted = TcpGrant { host, port, tls: false };
         Err(format!("denied a connection to {wanted}: it needs {}", self.setting_with(&wanted)))
+    }
+
+    /// Fails unless the grant of `host` allows a connection to `address`, so that a server there may be verified as
+    /// `host`.
+    pub(super) fn check_server_name(&self, host: &Host, address: SocketAddr) -> Result<(), String> {
+        if self.grants_for(address).any(|grant| grant.host == *host) {
+            return Ok(());
+        }
+        let port = address.port();
+        let remedy = if self.grant(host, port).is_some() {
+            "connect to it by that name".to_owned()
+        } else {
+            let needs = self.setting_with(format!("{host}:{port}"));
+            format!("set {needs}, and connect to it by that name")
+        };
+        Err(format!("the server name {host} isn't a granted host that leads to {address}; {remedy}"))
+    }
+
+    /// Returns the grants that allow a connection to `address`: those of names, latest lookup first, and then that of
+    /// the address itself.
+    fn grants_for(&self, address: SocketAddr) -> impl Iterator<Item = &TcpGrant> {
+        let ip = address.ip();
+        let port = address.port();
+        let of_names = self.names_of(ip).filter_map(move |name| self.grant(name, port));
+        of_names.filter(move |grant| self.permits(grant, ip)).chain(self.grant(&Host::Address(ip), port))
+    }
+
+    /// Returns the names that have resolved to `address`, latest lookup first.
+    fn names_of(&self, address: IpAddr) -> impl Iterator<Item = &Host> {
+        self.found.iter().rev().filter(move |(_, found)| *found == address).map(|(name, _)| name)
+    }
+
+    fn grant(&self, host: &Host, port: u16) -> Option<&TcpGrant> {
+        self.granted.iter().find(|grant| grant.host == *host && grant.port == port)
     }
 
     /// Whether the name in `grant` may resolve to `address`. The address must be public, have a grant of its own, or be

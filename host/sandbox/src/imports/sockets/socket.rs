@@ -1,5 +1,6 @@
 //! `wasi:sockets/tcp`: sockets that connect. They don't bind or listen.
 
+use std::any::Any;
 use std::future::poll_fn;
 use std::net::{IpAddr, SocketAddr};
 use std::pin::Pin;
@@ -62,7 +63,7 @@ impl Socket {
             return Err(ErrorCode::NotInProgress);
         };
         let connection = result?;
-        self.keep_alive.apply(connection.tcp())?;
+        self.keep_alive.apply(connection.tcp()?)?;
         let connection = Arc::new(Mutex::new(connection));
         self.state = State::Connected(Arc::clone(&connection));
         Ok(connection)
@@ -78,7 +79,7 @@ impl Socket {
     fn set_keep_alive(&mut self, change: impl FnOnce(&mut KeepAlive)) -> Result<(), ErrorCode> {
         change(&mut self.keep_alive);
         if let State::Connected(connection) = &self.state {
-            self.keep_alive.apply(connection.lock().tcp())?;
+            self.keep_alive.apply(connection.lock().tcp()?)?;
         }
         Ok(())
     }
@@ -98,6 +99,14 @@ impl Socket {
 impl Pollable for Socket {
     async fn ready(&mut self) {
         poll_fn(|context| self.poll_connect(context)).await;
+    }
+}
+
+/// Returns the connection behind an entry of the resource table, if the entry is a connected socket.
+pub(in crate::imports) fn connection_of(resource: &dyn Any) -> Option<&Arc<Mutex<Connection>>> {
+    match &resource.downcast_ref::<Socket>()?.state {
+        State::Connected(connection) => Some(connection),
+        _ => None,
     }
 }
 
@@ -185,12 +194,12 @@ impl HostTcpSocket for Sockets<'_> {
 
     fn local_address(&mut self, this: This) -> SocketResult<IpSocketAddress> {
         let connection = self.socket(&this)?.connection()?.lock();
-        Ok(connection.tcp().local_addr()?.into())
+        Ok(connection.tcp()?.local_addr()?.into())
     }
 
     fn remote_address(&mut self, this: This) -> SocketResult<IpSocketAddress> {
         let connection = self.socket(&this)?.connection()?.lock();
-        Ok(connection.tcp().peer_addr()?.into())
+        Ok(connection.tcp()?.peer_addr()?.into())
     }
 
     fn is_listening(&mut self, _: This) -> wasmtime::Result<bool> {
