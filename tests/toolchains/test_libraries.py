@@ -6,6 +6,7 @@ import secrets
 import shutil
 import subprocess
 import tomllib
+from pathlib import Path
 
 import pytest
 
@@ -21,6 +22,27 @@ CHECKS = [
     for path, spec in SPECS.items()
     for name, expected in spec.get("checks", {}).items()
 ]
+
+
+class Application:
+    """A JavaScript application, with one package.json and its handlers in jobs/."""
+
+    def __init__(self, jobq: str, name: str, parent: Path):
+        self.jobq = jobq
+        self.name = name
+        self.dir = parent / name
+
+    def build(self, check=True):
+        execute("npm", "install", "--ignore-scripts", cwd=self.dir)
+        return execute(self.jobq, "plugin", "build", cwd=self.dir, check=check)
+
+
+def plugin_of(project: Project | Application, check: str) -> Path:
+    """The file that runs a check. In an application, a check may have a handler of its own."""
+    if isinstance(project, Project):
+        return project.wasm
+    name = check if (project.dir / f"jobs/{check}.js").exists() else project.name
+    return project.dir / f"plugins/{name}.js"
 
 
 @pytest.fixture(scope="module")
@@ -47,7 +69,8 @@ def build(jobq, tmp_path_factory):
     @functools.cache
     def build(path: str):
         language, name = path.split("/")
-        project = Project(jobq, TEMPLATES[language], name, tmp_path_factory.mktemp(name))
+        parent = tmp_path_factory.mktemp(name)
+        project = Application(jobq, name, parent) if language == "js" else Project(jobq, TEMPLATES[language], name, parent)
         shutil.copytree(LIBRARIES / path, project.dir, dirs_exist_ok=True, ignore=shutil.ignore_patterns("checks.toml"))
         return project, project.build(check=False)
 
@@ -71,6 +94,7 @@ def test_build_error(build, path):
 def test_check(jobq, servers, authority, build, path, check, expected, tmp_path):
     project, built = build(path)
     assert built.returncode == 0, built.stdout + built.stderr
+    plugin = plugin_of(project, check)
 
     def payload(dir) -> str:
         return json.dumps({"check": check, "servers": servers, "dir": str(dir), "run": secrets.token_hex(6)})
@@ -79,7 +103,8 @@ def test_check(jobq, servers, authority, build, path, check, expected, tmp_path)
         trust = dict.fromkeys(["SSL_CERT_FILE", "REQUESTS_CA_BUNDLE", "AWS_CA_BUNDLE", "NODE_EXTRA_CA_CERTS"], authority)
         env = environment() | trust | {"GREETING": "hello", "TZ": "UTC"}
         (tmp_path / "native").mkdir()
-        return execute(LIBRARIES / project.template.lang / "native", payload(tmp_path / "native"), cwd=project.dir, env=env).stdout
+        native = (LIBRARIES / path).with_name("native")
+        return execute(native, payload(tmp_path / "native"), plugin.stem, cwd=project.dir, env=env).stdout
 
     origins = [url for name, url in servers.items() if name != "denied" and url.startswith("http")]
     peers = [tcp_grant(servers[name]) for name in expected.get("tcp", [])]
@@ -88,7 +113,7 @@ def test_check(jobq, servers, authority, build, path, check, expected, tmp_path)
         [plugins]
         cache_dir = "{project.dir.parent}/compiled"
 
-        [jobs.{project.name}]
+        [jobs.{plugin.stem}]
         http = {json.dumps(origins)}
         tcp = {json.dumps(peers)}
         env.GREETING = "hello"
@@ -96,7 +121,7 @@ def test_check(jobq, servers, authority, build, path, check, expected, tmp_path)
         {expected.get("config", "")}
     """)
     env = environment() | {"SSL_CERT_FILE": authority}
-    done = execute(jobq, "plugin", "run", project.plugin, payload("/data"), "-o", "json", cwd=tmp_path, env=env, check=False)
+    done = execute(jobq, "plugin", "run", plugin, payload("/data"), "-o", "json", cwd=tmp_path, env=env, check=False)
     # pytest shows this, including the attempt's log, if the test fails.
     print(done.stdout, done.stderr)
     attempt = json.loads(done.stdout)
@@ -106,6 +131,8 @@ def test_check(jobq, servers, authority, build, path, check, expected, tmp_path)
         assert len(denials) == len(expected["denials"])
         for message, text in zip(denials, expected["denials"]):
             assert text in message
+    for text in expected.get("logs", []):
+        assert any(text in line["message"] for line in attempt["log"])
     if "error" in expected:
         assert expected["error"] in (attempt["error"] or "")
         return

@@ -15,8 +15,11 @@ import threading
 # httpbin logs a warning when it is imported.
 logging.disable(logging.WARNING)
 
+import apis
 import httpbin
 import localstripe.server
+import postgres
+import smtp
 import trustme
 from aiohttp import web
 from moto.moto_server.werkzeug_app import create_backend_app
@@ -35,6 +38,10 @@ async def main() -> None:
     httpbin_port = serve(make_server(HOST, 0, httpbin.app, threaded=True))
     s3 = serve(make_server(HOST, 0, create_backend_app("s3"), threaded=True))
     stripe = await serve_stripe()
+    apis_port = await serve_application(apis.application())
+    # Like a hosted database, PostgreSQL has an authority of its own, which a client must be given.
+    postgres_authority = trustme.CA()
+    _postgres, postgres_port = postgres.start(postgres_authority)
     # Bound but not listening, so that nothing else takes the port.
     closed = socket.socket()
     closed.bind((HOST, 0))
@@ -45,6 +52,7 @@ async def main() -> None:
         "s3": await proxy(s3, trusted),
         "stripe": await proxy(stripe, trusted),
         "stripe_plain": f"http://{HOST}:{stripe}",
+        "apis": await proxy(apis_port, trusted),
         "probe": await proxy(probe, trusted),
         "probe_plain": f"http://{HOST}:{probe}",
         "untrusted": await proxy(probe, untrusted),
@@ -52,6 +60,9 @@ async def main() -> None:
         "denied": await proxy(probe, None),
         "echo": await serve_echo(trusted),
         "echo_plain": await serve_echo(None),
+        "smtp": f"smtp://localhost:{await smtp.start(trusted)}",
+        "postgres": f"postgres://localhost:{postgres_port}",
+        "postgres_authority": postgres_authority.cert_pem.bytes().decode(),
     }
     print(json.dumps(urls), flush=True)
     await asyncio.to_thread(sys.stdin.read)
@@ -71,7 +82,11 @@ def serve(server) -> int:
 async def serve_stripe() -> int:
     # Otherwise localstripe shares its state with other runs, through a file in /tmp.
     type(localstripe.server.store).dump_to_disk = lambda _: None
-    runner = web.AppRunner(localstripe.server.app, access_log=None)
+    return await serve_application(localstripe.server.app)
+
+
+async def serve_application(app: web.Application) -> int:
+    runner = web.AppRunner(app, access_log=None)
     await runner.setup()
     await web.TCPSite(runner, HOST, 0).start()
     return runner.addresses[0][1]

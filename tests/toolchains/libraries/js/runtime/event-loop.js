@@ -110,9 +110,9 @@ export async function stack_trace() {
 }
 
 export const never_settles = () => new Promise(() => {})
-export const async_eval = () => (0, eval)('(async () => { await 0 })()')
-export const async_function_constructor = () => new Function('return async x => x')
-export const computed_import = ({ run }) => import(run)
+export const async_eval = () => (0, eval)('(async () => await 1)()')
+export const async_function_constructor = () => new Function('return async x => x')()(1)
+export const computed_import = ({ run }) => import(run).catch((error) => error.message.includes(run))
 
 export function exit() {
   try {

@@ -1,9 +1,13 @@
-import { createHash, createHmac, generateKeyPairSync } from 'node:crypto'
+import { createDecipheriv, createHash, createHmac, generateKeyPairSync, sign, verify } from 'node:crypto'
 import { EventEmitter, once } from 'node:events'
+import fs from 'node:fs'
+import https from 'node:https'
 import path from 'node:path'
 import { Readable, Transform } from 'node:stream'
+import { json } from 'node:stream/consumers'
 import { pipeline } from 'node:stream/promises'
 import { promisify } from 'node:util'
+import zlib from 'node:zlib'
 
 const hex = (bytes) => Buffer.from(bytes).toString('hex')
 const TEXT = 'aé€😀\ud800'
@@ -59,6 +63,62 @@ export async function hashes() {
   }
 }
 
+export async function aes() {
+  const secret = Buffer.alloc(32, 1)
+  const iv = Buffer.alloc(12, 2)
+  const key = await crypto.subtle.importKey('raw', secret, 'AES-GCM', false, ['encrypt'])
+  const sealed = Buffer.from(await crypto.subtle.encrypt({ name: 'AES-GCM', iv }, key, Buffer.from(TEXT)))
+  const decipher = createDecipheriv('aes-256-gcm', secret, iv).setAuthTag(sealed.subarray(-16))
+  return [hex(sealed), Buffer.concat([decipher.update(sealed.subarray(0, -16)), decipher.final()]).toString()]
+}
+
+export function ed25519() {
+  const { privateKey, publicKey } = generateKeyPairSync('ed25519')
+  const signature = sign(null, Buffer.from('a'), privateKey)
+  return ['a', 'b'].map((message) => verify(null, Buffer.from(message), publicKey, signature))
+}
+
+export async function compression() {
+  const original = 'Zoë,9.50\n'.repeat(50_000)
+  const chunks = await Readable.from([original]).pipe(zlib.createGzip()).pipe(zlib.createGunzip()).toArray()
+  const restored = [
+    Buffer.concat(chunks),
+    zlib.inflateSync(zlib.deflateSync(original)),
+    zlib.brotliDecompressSync(zlib.brotliCompressSync(original)),
+  ]
+  const truncated = await promisify(zlib.gunzip)(zlib.gzipSync(original).subarray(0, 100)).catch(({ code }) => code)
+  return [restored.map((bytes) => bytes.toString() === original), truncated]
+}
+
+export async function files({ dir }) {
+  fs.mkdirSync(`${dir}/a/b`, { recursive: true })
+  await pipeline(Readable.from(['one\n', 'twö\n']), fs.createWriteStream(`${dir}/a/draft`))
+  fs.appendFileSync(`${dir}/a/draft`, 'three')
+  await fs.promises.rename(`${dir}/a/draft`, `${dir}/a/final`)
+  return [
+    await fs.promises.readFile(`${dir}/a/final`, 'utf8'),
+    fs.statSync(`${dir}/a/final`).size,
+    fs.readdirSync(`${dir}/a`).sort(),
+    await fs.promises.readFile(`${dir}/a/draft`).catch(({ code }) => code),
+  ]
+}
+
+export async function http_client({ servers }) {
+  const request = https.request(`${servers.httpbin}/post?q=1`, { method: 'POST', headers: { 'X-Name': 'a' } })
+  const [response] = await once(request.end('héllo'), 'response')
+  const { args, data, headers } = await json(response)
+  return [response.statusCode, response.headers['content-type'], args, data, headers['X-Name']]
+}
+
+export function recursion() {
+  const depth = (n) => (n === 0 ? 0 : depth(n - 1) + 1)
+  try {
+    return depth(Infinity)
+  } catch ({ name }) {
+    return [name, depth(3000)]
+  }
+}
+
 export function error_stack() {
   const [message, frame] = new RangeError('too wide').stack.split('\n')
   return [message, /^ {4}at .*error_stack .*globals\.js:\d+/.test(frame)]
@@ -89,24 +149,24 @@ export async function node_modules() {
 }
 
 export const collation = () => ['b', 'Zoë', 'A', 'é', 'a', 'Émile', '_x'].sort((a, b) => a.localeCompare(b))
-export const unsupported_cipher = () => crypto.subtle.generateKey({ name: 'AES-GCM', length: 256 }, true, ['encrypt'])
-export const unavailable_function = () => generateKeyPairSync('ed25519')
+export const default_locale = () => [(1234.5).toLocaleString(), new Date(0).toLocaleDateString()]
 export const date_without_intl = () => new Date(0).toLocaleString('en-GB', { timeZone: 'Asia/Tokyo' })
 
 export function caught_number_without_intl() {
   try {
-    return (1234.5).toLocaleString()
+    return (1234.5).toLocaleString('de')
   } catch {}
 }
 
-export function many_files({ dir }, ctx) {
+export function many_files({ dir }) {
+  fs.mkdirSync(`${dir}/empty`)
   let bytes = 0
   for (let i = 0; i < 5000; i++) {
-    ctx.writeFile(`${dir}/${i}`, `file ${i}`)
-    bytes += ctx.readFile(`${dir}/${i}`).length
-    if (i < 1500) bytes += ctx.readDir('/tmp').length
+    fs.writeFileSync(`${dir}/${i}`, `file ${i}`)
+    bytes += fs.readFileSync(`${dir}/${i}`).length
+    if (i < 1500) bytes += fs.readdirSync(`${dir}/empty`).length
   }
-  return [bytes, ctx.readDir(dir).length]
+  return [bytes, fs.readdirSync(dir).length]
 }
 
 export function clones() {
@@ -118,6 +178,15 @@ export function dates() {
   class Day extends Date {}
   const day = new Day(2026, 2, 4)
   return [day, day instanceof Day, new Date().constructor === Date, day.getHours(), Date.parse('March 4, 2026')]
+}
+
+/** What Python's `str`, `isoformat` and `strftime` produce. */
+export function python_dates() {
+  const times = ['10:00:00', '10:00:00.123456']
+  const offsets = ['', '-05:00', '-0500', '+00:00', '+05:30', '+0530', ' +0100', ' UTC', 'Z']
+  return [' ', 'T'].flatMap((separator) =>
+    times.flatMap((time) => offsets.map((offset) => new Date(`2024-03-05${separator}${time}${offset}`))),
+  )
 }
 
 export function utc_despite_tz() {

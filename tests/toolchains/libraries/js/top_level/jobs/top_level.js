@@ -1,4 +1,4 @@
-// Top-level code that would be wrong if it ran at build time.
+// Top-level code that would be wrong if it ran only once, when the script is loaded.
 
 const greeting = process.env.GREETING ?? 'unset'
 const loadedAt = Date.now()

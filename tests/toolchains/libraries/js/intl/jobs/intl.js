@@ -33,6 +33,16 @@ const checks = {
       new Intl.ListFormat(locale).format(['a', 'b', 'c']),
     ]),
 
+  names() {
+    const names = 'Søren Łukasz O’Brien 李明 Zoë Sven Lucy Mia Olga Åsa Özil 王伟 ana'.split(' ')
+    return [...LOCALES, 'da', 'sv', 'pl', 'zh'].map((locale) => names.toSorted((a, b) => a.localeCompare(b, locale)))
+  },
+
+  collator_options: () => [
+    ['item 10', 'Item 2', 'item 1'].sort(new Intl.Collator('en', { numeric: true }).compare),
+    ['base', 'accent', 'case', 'variant'].map((sensitivity) => 'Zoë'.localeCompare('zoe', 'en', { sensitivity })),
+  ],
+
   luxon() {
     const start = DateTime.fromISO('2026-03-07T12:00', { zone: 'America/New_York' })
     return [

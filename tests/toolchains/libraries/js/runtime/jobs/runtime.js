@@ -1,8 +1,8 @@
 // The runtime itself: the event loop, steps, globals and Node's modules.
 
-import * as eventLoop from './event-loop.js'
-import * as globals from './globals.js'
-import * as steps from './steps.js'
+import * as eventLoop from '../event-loop.js'
+import * as globals from '../globals.js'
+import * as steps from '../steps.js'
 
 const checks = { ...eventLoop, ...globals, ...steps }
 

@@ -1,6 +1,6 @@
 // `fetch`: its semantics, its limits and its failures.
 
-import { ensureOk } from './jobq/index.js'
+import { ensureOk } from 'jobq'
 
 const HUNDRED_MB = 100_000_000
 
@@ -99,6 +99,8 @@ const checks = {
     (await json(`${httpbin}/deflate`)).deflated,
   ],
 
+  brotli: async ({ httpbin }) => (await json(`${httpbin}/brotli`)).brotli,
+
   async aborts({ probe }) {
     const controller = new AbortController()
     const response = await fetch(`${probe}/hang?body`, { signal: controller.signal })
@@ -169,7 +171,6 @@ const checks = {
 
   denied: ({ denied }) => fetch(denied),
   too_large: async ({ probe }) => (await fetch(`${probe}/download/20000000?chunked`)).arrayBuffer(),
-  brotli: ({ httpbin }) => json(`${httpbin}/brotli`),
   bad_status: ({ httpbin }) => ensureOk(fetch(`${httpbin}/status/503`)),
 }
 
