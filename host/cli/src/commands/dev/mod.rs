@@ -4,7 +4,7 @@ mod attempts;
 mod builds;
 mod project;
 
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::thread;
 
@@ -51,6 +51,9 @@ pub(crate) fn run(args: &Args, context: &Context) -> anyhow::Result<Code> {
     }
     let listening = Listening::start()?;
     let Some(target) = target else {
+        if Application::at(Path::new("")).is_some() {
+            print_stderr("note: there is no jobs/ directory to bundle; restart `jobq dev` after you create it");
+        }
         application::install_types_for_scripts(&settings.plugins.dir)?;
         return run::run_as(Role::Dev { stop: CancellationToken::new() }, listening, context);
     };
