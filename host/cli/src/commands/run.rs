@@ -11,9 +11,9 @@ use tokio::runtime::Runtime;
 use tokio::signal::unix::{Signal, SignalKind, signal};
 use tokio_util::sync::CancellationToken;
 
-use super::dev::print_attempts;
 use crate::context::Context;
 use crate::exit::{Code, Failure};
+use crate::print::attempts::print_attempts;
 use crate::print::log::LogArgs;
 use crate::print::output;
 use crate::{compiler, systemd};

@@ -1,5 +1,6 @@
 //! Writes tables, JSON and log lines.
 
+pub(crate) mod attempts;
 mod escaped;
 pub(crate) mod loading;
 pub(crate) mod log;

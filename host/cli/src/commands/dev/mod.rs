@@ -1,6 +1,5 @@
 //! `jobq dev`: a daemon that rebuilds handlers when their sources change, and prints what each attempt did.
 
-mod attempts;
 mod builds;
 mod project;
 
@@ -10,7 +9,6 @@ use std::thread;
 
 use tokio_util::sync::CancellationToken;
 
-pub(crate) use self::attempts::print_attempts;
 use self::builds::Builds;
 use super::plugin::application::{self, Application};
 use super::plugin::target::Target;

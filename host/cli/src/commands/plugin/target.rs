@@ -18,7 +18,7 @@ pub(crate) enum Target {
 }
 
 impl Target {
-    /// Recognises `dir`. Without `dir`, looks in the current directory, and returns `None` if there is nothing to build.
+    /// Recognises `dir`. Without `dir`, looks in the current directory, and returns `None` if it has nothing to build.
     pub(crate) fn find(dir: Option<&Path>) -> anyhow::Result<Option<Self>> {
         let Some(dir) = dir else { return Self::in_current_dir() };
         if !dir.is_dir() {
@@ -63,8 +63,8 @@ fn refuse_old_javascript_project(dir: &Path) -> Result<(), Failure> {
     let message = format!("`{}` is a JavaScript project of jobq 0.1, which can no longer be built", dir.display());
     Err(Failure::new(Code::Problems, message).hint(format!(
         "its .wasm file keeps working. To migrate:\n  \
-         1. Move handler.{extension} to plugins/NAME.{extension}. If it imports packages or other files, move it to\n     \
-         jobs/NAME.{extension} next to your package.json instead.\n  \
+         1. Move handler.{extension} to plugins/NAME.{extension}. If it imports packages or other files,\n     \
+         move it to jobs/NAME.{extension} next to your package.json instead.\n  \
          2. Import from 'jobq' instead of './jobq', and use node:fs instead of ctx.readFile, writeFile and readDir.\n  \
          3. For jobs/, run `jobq plugin build`. Then delete this project and the deployed NAME.wasm."
     )))

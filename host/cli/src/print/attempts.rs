@@ -7,8 +7,8 @@ use jobq_queue::{AttemptRecord, Job, LogCursor, Outcome, Status, Store, StoreErr
 use jobq_worker::EndedAttempt;
 use tokio::sync::broadcast::{self, error::RecvError};
 
-use crate::print::output::{cell, print_stderr};
-use crate::print::render;
+use super::output::{cell, print_stderr};
+use super::render;
 
 /// How many ended attempts may wait to be printed. Beyond that, the oldest are only counted.
 const BACKLOG: usize = 1024;
