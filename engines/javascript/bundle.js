@@ -39,6 +39,7 @@ const PARTS = {
   'path/posix': "import path from 'node:path'; export default path.posix",
   'path/win32': "import path from 'node:path'; export default path.win32",
   'stream/web': `export * from 'web-streams-polyfill'
+    export * from './runtime/web/compression.js'
     export { TextDecoderStream, TextEncoderStream } from '${UPSTREAM_PREFIX}encoding'`,
   'util/types': "import util from 'node:util'; export default util.types",
 }

@@ -13,6 +13,13 @@ fn typescript_may_have_an_enum() {
 }
 
 #[test]
+fn a_payload_may_be_any_json_value() {
+    for payload in ["[1,2]", "\"text\"", "3", "null"] {
+        assert_eq!(run(&returning("[payload]"), payload).result().to_string(), format!("[{payload}]"));
+    }
+}
+
+#[test]
 fn a_script_imports_the_sdk() {
     let attempt = run("import { fatal } from 'jobq'\nexport function handle() { throw fatal('no address') }", "{}");
     assert!(attempt.error("failed").contains("no address"), "{attempt:?}");
@@ -23,7 +30,7 @@ fn a_script_imports_the_sdk() {
 fn a_timeout_shows_the_line_instead_of_the_engine() {
     let source = "function spin() {\n  for (;;) {}\n}\nexport function handle() {\n  spin()\n}";
     let error = run_with("timeout = \"1s\"", source, "{}").error("timed_out");
-    assert!(error.contains("at spin (") && error.contains("tested.ts:"), "{error}");
+    assert!(error.contains("at spin (tested.ts:2)") && error.contains("at handle (tested.ts:5)"), "{error}");
     assert!(!error.contains("wasm function"), "{error}");
 }
 

@@ -20,7 +20,7 @@ fn the_first_handler_takes_four_lines() {
     let in_shop = |args: &[&str]| {
         let mut command = project.command(args);
         command.current_dir(project.path("shop"));
-        command.env("JOBQ_DEFAULTS__FUEL", "unlimited").env("JOBQ_PLUGINS__CACHE_DIR", shared_cache().dir);
+        command.env("JOBQ_PLUGINS__CACHE_DIR", shared_cache().dir);
         command
     };
     let daemon = project.start(in_shop(&["run"]));

@@ -78,3 +78,48 @@ fn top_level_code_that_creates_too_much_data_runs_in_the_attempt() {
     assert_eq!(attempt.result(), 1);
     assert!(attempt.0.stderr.contains("of data, so all of it runs in every attempt"), "{attempt:?}");
 }
+
+#[test]
+fn only_the_top_level_code_from_the_first_effect_on_runs_in_the_attempt() {
+    // The loop needs far more fuel than the attempt has, but a load isn't metered.
+    let source = "let sum = 0\nfor (let n = 0; n < 2_000_000; n++) sum += n\nconst key = process.env.KEY\n";
+    let attempt =
+        run_with("fuel = 20_000_000\nenv = { KEY = \"k\" }", &(source.to_owned() + &returning("[sum, key]")), "{}");
+    assert_eq!(attempt.result(), json!([1_999_999_000_000_u64, "k"]));
+    assert!(
+        attempt.0.stderr.contains("reads the variable KEY at tested.ts:3, so the code from there on"),
+        "{attempt:?}"
+    );
+}
+
+#[test]
+fn a_pause_in_top_level_code_does_not_reorder_it() {
+    let source = "const order = []\nqueueMicrotask(() => order.push('later'))\nconst started = Date.now()\norder.push('first')\n";
+    assert_eq!(run(&(source.to_owned() + &returning("order")), "{}").result(), json!(["first", "later"]));
+}
+
+#[test]
+fn top_level_code_may_await() {
+    let source = "const value = await new Promise((resolve) => setTimeout(resolve, 1, 'late'))\n";
+    assert_eq!(run(&(source.to_owned() + &returning("value")), "{}").result(), "late");
+}
+
+#[test]
+fn an_error_after_the_log_or_the_clock_still_fails_the_load() {
+    let attempt = run(&format!("console.log(Date.now(), Math.random())\nnull.field\n{}", returning("1")), "{}");
+    assert!(attempt.load_error().contains("tested.ts:2"), "{attempt:?}");
+}
+
+#[test]
+fn random_bytes_differ_between_attempts() {
+    let project = project("");
+    let values = "[randomBytes(16).toString('hex'), randomInt(2 ** 40), randomUUID(), Math.random(), key()]";
+    let imports = "import { generateKeyPairSync, randomBytes, randomInt, randomUUID } from 'node:crypto'\n";
+    let key = "const key = () => generateKeyPairSync('ed25519').publicKey.export({ format: 'jwk' }).x\n";
+    project.script("a.js", &format!("{imports}{key}{}", returning(values)));
+    let first = project.attempt("a.js", "{}").result();
+    let second = project.attempt("a.js", "{}").result();
+    for index in 0..5 {
+        assert_ne!(first[index], second[index]);
+    }
+}

@@ -2,6 +2,9 @@
 
 mod attempts;
 mod daemon;
+mod engine;
+mod failures;
 mod files;
 mod loading;
+mod network;
 mod support;

@@ -8,8 +8,8 @@ use serde_json::Value;
 
 use crate::project::{CommandOutput, TestProject};
 
-/// The start of every project's settings. An engine that counts fuel would have to be compiled separately.
-pub(super) const DEFAULTS: &str = "[defaults]\nfuel = \"unlimited\"\nmax_attempts = 1\n";
+/// The start of every project's settings. They leave fuel on, because an engine without it is compiled separately.
+pub(super) const DEFAULTS: &str = "[defaults]\nmax_attempts = 1\n";
 
 /// Returns a project with `settings`, which continue the table `[defaults]`.
 pub(super) fn project(settings: &str) -> TestProject {

@@ -16,6 +16,7 @@ import { webcrypto } from '__wasm_rquickjs_builtin/web_crypto'
 import { defineGlobals } from './core/define-globals.js'
 import { prepareStackTrace } from './script/stack.js'
 import { Blob, File, FormData } from './web/blob.js'
+import { CompressionStream, DecompressionStream } from './web/compression.js'
 import { fetch } from './web/fetch/fetch.js'
 import { Headers } from './web/fetch/headers.js'
 import { Request } from './web/fetch/request.js'
@@ -28,8 +29,10 @@ console._stderr = undefined
 defineGlobals({
   Blob,
   Buffer,
+  CompressionStream,
   console,
   crypto: webcrypto,
+  DecompressionStream,
   fetch,
   File,
   FormData,

@@ -8,7 +8,7 @@ import { process } from './process.js'
 import { placeholder, unavailable } from './unavailable.js'
 
 /** Libraries test for the members of these modules and have fallbacks, which a placeholder would disable. */
-const FEATURE_TESTED = ['buffer', 'constants', 'crypto', 'events', 'process', 'util', 'util/types', 'zlib']
+const FEATURE_TESTED = ['buffer', 'constants', 'events', 'process']
 
 /** Members that wasm-rquickjs only imitates. */
 const IMITATIONS = {

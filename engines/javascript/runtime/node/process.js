@@ -5,6 +5,7 @@ import { now } from '../core/clock.js'
 import { failAttempt, nextTick } from '../core/microtasks.js'
 import { environment } from './environment.js'
 import { writeLog, writeOutput } from './output.js'
+import { placeholder } from './unavailable.js'
 
 /** The version that the modules of wasm-rquickjs follow. Libraries use it to choose their code. */
 const NODE_VERSION = '22.14.0'
@@ -64,6 +65,11 @@ export const process = Object.assign(new EventEmitter(), {
   version: `v${NODE_VERSION}`,
   versions: { node: NODE_VERSION },
 })
+
+// Libraries test for most other members, such as `getuid`, so those stay undefined.
+for (const name of ['abort', 'chdir', 'cpuUsage', 'kill', 'loadEnvFile', 'memoryUsage', 'resourceUsage']) {
+  process[name] = placeholder(`process.${name}`)
+}
 
 defineOutput('stdout', 1)
 defineOutput('stderr', 2)

@@ -26,7 +26,7 @@ export function socketError(error, syscall, target) {
   const { tag, val } = error.payload ?? {}
   if (tag === undefined) return error
   const code = CODES[tag] ?? 'EIO'
-  const reason = tag === 'access-denied' ? `denied: ${DENIED}` : (val ?? (code === 'EIO' ? tag : undefined))
+  const reason = tag === 'access-denied' ? `denied: ${DENIED}` : (val?.split('\n', 1)[0] ?? (code === 'EIO' ? tag : undefined))
   const message = `${syscall} ${code} ${target}${reason === undefined ? '' : `: ${reason}`}`
   return Object.assign(new Error(message), { code, syscall })
 }

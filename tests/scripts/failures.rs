@@ -1,0 +1,43 @@
+//! An attempt never completes if some of its script's work has failed or can't finish.
+
+use super::support::run;
+
+#[test]
+fn work_that_fails_after_the_handler_has_returned_fails_the_attempt() {
+    for work in [
+        "Promise.reject(new Error('lost'))",
+        "(async () => { await null; throw new Error('lost') })()",
+        "queueMicrotask(() => { throw new Error('lost') })",
+        "process.nextTick(() => { throw new Error('lost') })",
+        "setTimeout(() => { throw new Error('lost') }, 1)",
+        "fs.stat('/tmp', () => { throw new Error('lost') })",
+        "fs.createReadStream('/tmp/lost')",
+        "zlib.gzip('a', () => { throw new Error('lost') })",
+        "crypto.randomBytes(1, () => { throw new Error('lost') })",
+        "dns.lookup('localhost', () => { throw new Error('lost') })",
+        "AbortSignal.timeout(1).addEventListener('abort', () => { throw new Error('lost') }); setTimeout(() => {}, 20)",
+    ] {
+        let imports =
+            ["crypto", "dns", "fs", "zlib"].map(|name| format!("import {name} from 'node:{name}'\n")).concat();
+        let error = run(&format!("{imports}export function handle() {{ {work} }}"), "{}").error("failed");
+        assert!(error.contains("lost"), "{work}: {error}");
+    }
+}
+
+#[test]
+fn a_promise_that_can_never_settle_fails_the_attempt() {
+    let error = run("export const handle = () => new Promise(() => {})", "{}").error("failed");
+    assert!(error.contains("can never settle"), "{error}");
+}
+
+#[test]
+fn a_missing_feature_says_what_it_is() {
+    for (code, message) in [
+        ("net.createServer()", "node:net.createServer is not available in a handler"),
+        ("process.getBuiltinModule('child_process').exec('ls')", "the sandbox has no processes"),
+        ("try { (1).toLocaleString('de') } catch {}", "no data for de"),
+    ] {
+        let error = run(&format!("import net from 'node:net'\nexport function handle() {{ {code} }}"), "{}");
+        assert!(error.error("failed").contains(message), "{error:?}");
+    }
+}
