@@ -34,7 +34,7 @@ fn every_commented_default_is_the_default() {
 fn every_commented_key_is_read() {
     let settings = checked(&uncommented());
     let example = settings.worker.job_types.of("invoice");
-    assert_eq!(settings.plugins.types["invoice"].file, None);
+    assert_eq!(settings.plugins.types["invoice"].file.as_deref(), Some("invoice.wasm"));
     assert!(example.concurrency.is_some());
     assert_eq!(
         example.queue_limits.to_string(),

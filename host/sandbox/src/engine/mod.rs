@@ -3,21 +3,21 @@
 pub(crate) mod code_settings;
 pub(crate) mod crash_handler;
 pub(crate) mod empty_dir;
+pub(crate) mod error;
 pub(crate) mod ticker;
 
-use std::io;
 use std::net::SocketAddr;
 use std::path::PathBuf;
 use std::sync::{Arc, OnceLock};
 
 use parking_lot::Mutex;
-use thiserror::Error;
 use tokio::sync::Semaphore;
 use wasmtime::component::Linker;
 use wasmtime::{Enabled, Engine, InstanceAllocationStrategy, PoolingAllocationConfig};
 
 use self::code_settings::{CodeSettings, settings_hash};
 use self::empty_dir::EmptyDir;
+use self::error::EngineError;
 use self::ticker::Ticker;
 use crate::attempt::state::Host;
 use crate::imports::files::gate::SharedFiles;
@@ -79,17 +79,6 @@ impl Default for SandboxOptions {
         let Limits { memory: max_memory, max_table_elements, .. } = Limits::default();
         Self { slots: 1, max_memory, max_table_elements, wasm_extensions: true, tmp_dir: None }
     }
-}
-
-/// Why an engine can't be created.
-#[derive(Debug, Error)]
-pub enum EngineError {
-    /// The thread that interrupts guests can't be started.
-    #[error("cannot start the thread that interrupts handlers: {0}")]
-    Ticker(#[source] io::Error),
-    /// WebAssembly can't run on this machine.
-    #[error("cannot set up WebAssembly: {0}")]
-    Setup(String),
 }
 
 /// Runs guests under limits, in a fixed number of slots. Create one per process, and share it in an [`Arc`].

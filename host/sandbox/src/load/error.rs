@@ -7,7 +7,7 @@ use thiserror::Error;
 use super::instrument::SHARED_MEMORY;
 use super::missing_imports::MissingImports;
 use crate::bindings;
-use crate::engine::EngineError;
+use crate::engine::error::EngineError;
 use crate::limits::memory::table_remedy;
 
 /// Phrases that identify a wasmparser error about a WebAssembly extension that `wasm_extensions` has disabled.
