@@ -28,7 +28,7 @@ fn a_script_imports_the_sdk() {
 
 #[test]
 fn a_timeout_shows_the_line_instead_of_the_engine() {
-    let source = "function spin() {\n  for (;;) {}\n}\nexport function handle() {\n  spin()\n}";
+    let source = "function spin() {\n  for (let turns = 0; ; turns++) {}\n}\nexport function handle() {\n  spin()\n}";
     let error = run_with("timeout = \"1s\"", source, "{}").error("timed_out");
     assert!(error.contains("at spin (tested.ts:2)") && error.contains("at handle (tested.ts:5)"), "{error}");
     assert!(!error.contains("wasm function"), "{error}");
@@ -42,8 +42,8 @@ fn a_timeout_while_waiting_shows_no_frames() {
 }
 
 #[test]
-fn a_script_that_keeps_allocating_reaches_its_memory_limit() {
-    let source = "export function handle() {\n  const all = []\n  for (;;) all.push(new Uint8Array(1 << 20))\n}";
+fn a_script_that_keeps_allocating_reaches_its_memory_limit_even_if_it_catches_that() {
+    let source = "export function handle() {\n  const all = []\n  try { for (;;) all.push(new Uint8Array(1 << 20)) } catch {}\n}";
     let error = run_with("memory = \"48MiB\"", source, "{}").error("out_of_memory");
     assert!(error.contains("memory limit of 48.0 MiB") && !error.contains("wasm function"), "{error}");
 }

@@ -37,7 +37,7 @@ fn a_saved_script_serves_and_its_attempts_record_its_digest() {
         let source = returning(&format!("'{word}'"));
         project.script("a.ts", &source).await_result("a", word);
         let job = project.await_status(&project.enqueue("a", "{}", &[]), "completed");
-        assert_eq!(job["history"][0]["digest"], Digest::of(source.as_bytes()).to_string(), "{job}");
+        assert_eq!(job["attempts_log"][0]["digest"], Digest::of(source.as_bytes()).to_string(), "{job}");
     }
 }
 

@@ -40,7 +40,7 @@ class Application:
 def plugin_of(project: Project | Application, check: str) -> Path:
     """The file that runs a check. In an application, a check may have a handler of its own."""
     if isinstance(project, Project):
-        return project.wasm
+        return project.plugin
     name = check if (project.dir / f"jobs/{check}.js").exists() else project.name
     return project.dir / f"plugins/{name}.js"
 
@@ -110,9 +110,6 @@ def test_check(jobq, servers, authority, build, path, check, expected, tmp_path)
     peers = [tcp_grant(servers[name]) for name in expected.get("tcp", [])]
     (tmp_path / "data").mkdir()
     (tmp_path / "jobq.toml").write_text(f"""
-        [plugins]
-        cache_dir = "{project.dir.parent}/compiled"
-
         [jobs.{plugin.stem}]
         http = {json.dumps(origins)}
         tcp = {json.dumps(peers)}

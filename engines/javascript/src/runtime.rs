@@ -7,7 +7,7 @@ use std::ptr::{self, NonNull};
 use rquickjs::function::IntoArgs;
 use rquickjs::loader::{BuiltinLoader, ImportAttributes, Resolver};
 use rquickjs::{CatchResultExt, Context, Ctx, FromJs, Function, Module, Object, Persistent, Result, Runtime};
-use rquickjs::{WriteOptions, qjs};
+use rquickjs::{Value, WriteOptions, qjs};
 
 use crate::bindings::jobq::engine::trace;
 use crate::script::phase::{self, Phase};
@@ -15,8 +15,12 @@ use crate::{native, script, upstream};
 
 /// The bytes of the stack in linear memory that scripts may use. A deeper call throws a `RangeError`.
 ///
-/// Each call also takes space on the host's stack, whose overflow is a trap. This limit must be reached first.
-const MAX_STACK: usize = 1536 << 10;
+/// Each call also takes space on the host's stack, whose overflow is a trap. With fuel, a call takes up to 3.3 times as
+/// much there, and the host has 4 MiB, so this limit is reached first.
+const MAX_STACK: usize = 1120 << 10;
+
+/// The further bytes that the runtime may use to record a rejection, which may be that of a stack overflow.
+const SPARE_STACK: usize = 32 << 10;
 
 /// QuickJS calls the interrupt handler every 10,000 branches and calls. Every 16th time is every few milliseconds.
 const INTERRUPTS_PER_REPORT: u32 = 16;
@@ -49,11 +53,7 @@ pub(crate) fn start(bytecode: Vec<u8>) {
     let runtime = Runtime::new().expect("there is memory for a runtime");
     runtime.set_max_stack_size(MAX_STACK);
     runtime.set_loader(ModuleNames, BuiltinLoader::default());
-    runtime.set_host_promise_rejection_tracker(Some(Box::new(|_, promise, reason, is_handled| {
-        // Without memory or stack for this call, the attempt would complete despite the rejection.
-        let ctx = promise.ctx().clone();
-        call::<_, ()>(&ctx, "trackRejection", (promise, reason, is_handled)).expect("a rejection can be recorded");
-    })));
+    runtime.set_host_promise_rejection_tracker(Some(Box::new(track_rejection)));
     let context = Context::full(&runtime).expect("there is memory for a context");
     CONTEXT.with(|cell| cell.set(context.as_raw())).expect("the runtime starts once");
     std::mem::forget((runtime, context));
@@ -81,6 +81,15 @@ fn run_bundle(ctx: &Ctx<'static>, bytecode: Vec<u8>) -> Result<()> {
     let exports: Object = module.get::<_, Function>("default")?.call((functions,))?;
     EXPORTS.with(|cell| cell.set(Persistent::save(ctx, exports))).expect("the runtime starts once");
     call(ctx, "defineModules", ())
+}
+
+fn track_rejection<'js>(ctx: Ctx<'js>, promise: Value<'js>, reason: Value<'js>, is_handled: bool) {
+    // SAFETY: `raw` returns a valid runtime.
+    let limit_stack = |bytes: usize| unsafe { qjs::JS_SetMaxStackSize(raw(&ctx), bytes as _) };
+    limit_stack(MAX_STACK + SPARE_STACK);
+    // If this failure were ignored, the attempt could complete despite the rejection.
+    call::<_, ()>(&ctx, "trackRejection", (promise, reason, is_handled)).expect("a rejection can be recorded");
+    limit_stack(MAX_STACK);
 }
 
 /// Returns the context. An instance has one thread, so it needs no lock.

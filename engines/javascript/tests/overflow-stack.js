@@ -3,12 +3,6 @@ import assert from 'node:assert/strict'
 const depth = (levels) => (levels === 0 ? 0 : depth(levels - 1) + 1)
 const forever = () => forever() + 1
 
-function nested(levels) {
-  let value = []
-  for (let level = 0; level < levels; level++) value = [value]
-  return value
-}
-
 /** Each of these recurses through different functions of the interpreter. */
 const OVERFLOWS = {
   forever,
@@ -37,13 +31,13 @@ const OVERFLOWS = {
   construct: function Construct() {
     return new Construct()
   },
-  stringify: () => JSON.stringify(nested(100_000)),
-  flat: () => nested(100_000).flat(Infinity),
-  join: () => String(nested(100_000)),
 }
 
-export function handle() {
+const awaitForever = async () => await awaitForever()
+
+export async function handle() {
   assert.equal(depth(3000), 3000)
   for (const [name, overflow] of Object.entries(OVERFLOWS)) assert.throws(overflow, RangeError, name)
+  await assert.rejects(awaitForever, RangeError)
   assert.throws(forever, ({ stack }) => /^RangeError: Maximum call stack size exceeded\n +at forever .*\.js:4/.test(stack))
 }

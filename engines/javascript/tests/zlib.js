@@ -51,6 +51,9 @@ export async function handle() {
   assert.equal(unfinished.subarray(-4).toString('hex'), '0000ffff')
   assert.equal(String(zlib.inflateRawSync(unfinished, flushed)), 'text')
 
+  class Subclass extends zlib.DeflateRaw {}
+  assert.ok(new Subclass() instanceof Subclass)
+
   const gzip = zlib.createGzip()
   gzip.write('one')
   gzip.params(1, 0, () => gzip.end('two'))

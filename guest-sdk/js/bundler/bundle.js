@@ -55,7 +55,12 @@ export async function bundle(root, { name, source }, { locales, warn, plugins = 
     // Nothing is written here, but the sources in the map are relative to this file.
     outfile: 'bundle.js',
     banner: { js: `${markerFor(source)}\n${DEFINE_REQUIRE}` },
-    define: { __dirname: JSON.stringify(DIRNAME), __filename: JSON.stringify(`${DIRNAME}/${name}.js`) },
+    define: {
+      __dirname: JSON.stringify(DIRNAME),
+      __filename: JSON.stringify(`${DIRNAME}/${name}.js`),
+      'import.meta.dirname': JSON.stringify(DIRNAME),
+      'import.meta.url': JSON.stringify(`file://${DIRNAME}/${name}.js`),
+    },
     plugins: [...plugins, localeData(locales), importRules(root, limitations)],
   }).catch((error) => explainFailure(error, source))
 

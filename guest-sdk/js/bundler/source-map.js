@@ -22,7 +22,7 @@ function thin(segments, isDependency) {
   })
 }
 
-/** Returns the segments of each line of the bundle, with absolute positions. esbuild gives every segment a source. */
+/** Returns the segments of each line of the bundle, with absolute positions. */
 function decode(mappings) {
   let source = 0
   let line = 0
@@ -30,9 +30,11 @@ function decode(mappings) {
   return mappings.split(';').map((text) => {
     let start = 0
     const segments = text === '' ? [] : text.split(',')
-    return segments.map((segment) => {
+    return segments.flatMap((segment) => {
       const deltas = decodeNumbers(segment)
       start += deltas[0]
+      // Code without a source, such as a helper in a package that has its own map, counts as part of the line before.
+      if (deltas.length === 1) return []
       source += deltas[1]
       line += deltas[2]
       column += deltas[3]

@@ -21,10 +21,15 @@ const addLocaleData = DateTimeFormat.__addLocaleData
 /** The first formatter of a locale parses its patterns. Creating it now saves every attempt a second. */
 const warmUp = (locale) => new DateTimeFormat(locale, { timeZone: 'UTC' })
 
+/** Each takes about a second of the load's time limit, and megabytes of the snapshot. */
+let remainingWarmUps = 2
+
 // A bundle calls this with the data of `jobq.locales`.
 DateTimeFormat.__addLocaleData = (...entries) => {
   addLocaleData(...entries)
-  for (const { locale } of entries) warmUp(locale)
+  for (const { locale } of entries) {
+    if (remainingWarmUps-- > 0) warmUp(locale)
+  }
 }
 
 warmUp('en-US')

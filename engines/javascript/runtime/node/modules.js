@@ -8,12 +8,12 @@ import { process } from './process.js'
 import { placeholder, unavailable } from './unavailable.js'
 
 /** Libraries test for the members of these modules and have fallbacks, which a placeholder would disable. */
-const FEATURE_TESTED = ['buffer', 'constants', 'events', 'process']
+const FEATURE_TESTED = ['buffer', 'console', 'constants', 'events', 'process']
 
 /** Members that wasm-rquickjs only imitates. */
 const IMITATIONS = {
-  dns: ['Resolver', 'setServers'],
-  'dns/promises': ['Resolver', 'setServers'],
+  dns: ['setServers'],
+  'dns/promises': ['setServers'],
   fs: ['statfs', 'statfsSync'],
   'fs/promises': ['statfs'],
   os: ['setPriority'],
@@ -42,6 +42,10 @@ export function defineModules() {
     const complete = FEATURE_TESTED.includes(name) ? Object.create(exports) : exports
     addPlaceholders(name, complete)
     defineModule(`node:${name}`, exports, members, complete)
+  }
+  // The host resolves all names.
+  for (const name of ['dns', 'dns/promises']) {
+    modules.get(name).Resolver.prototype.setServers = placeholder(`${name}.Resolver.setServers`)
   }
   process.getBuiltinModule = (specifier) => (nodeModule.isBuiltin(specifier) ? requireModule(specifier) : undefined)
 }

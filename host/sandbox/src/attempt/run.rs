@@ -235,6 +235,9 @@ async fn until<T>(deadline: Instant, handle: &AttemptHandle, work: impl Future<O
 fn new_store(plugin: &Plugin, host: Host, limits: &Limits) -> Store<Host> {
     let mut store = Store::new(plugin.engine(), host);
     store.limiter(|host| &mut host.memory);
+    if plugin.language().is_some() {
+        store.data_mut().memory.trap_on_refusal();
+    }
     store.set_hostcall_fuel(max_copy(plugin, limits));
     store.set_max_component_handles(limits.max_handles.saturating_mul(COMPONENT_HANDLES_FACTOR));
     if plugin.metering() == Metering::Fuel {

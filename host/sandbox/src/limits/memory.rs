@@ -43,6 +43,8 @@ pub(crate) struct Memory {
     refused: Option<Refused>,
     /// The error from the first growth that was within the limit, but that the operating system refused.
     refused_by_host: Option<String>,
+    /// Whether a refused growth of a memory traps, instead of being reported to the guest.
+    is_refusal_fatal: bool,
 }
 
 /// The first growth that a limit refused, kept to explain a later trap.
@@ -56,7 +58,13 @@ impl Memory {
     pub(crate) fn new(limits: &Limits) -> Self {
         let limit = limits.memory;
         let max_table_elements = limits.max_table_elements;
-        Self { limit, max_table_elements, used: 0, in_host: 0, peak: 0, refused: None, refused_by_host: None }
+        Self { limit, max_table_elements, used: 0, in_host: 0, peak: 0, refused: None, refused_by_host: None, is_refusal_fatal: false }
+    }
+
+    /// Makes the guest trap when it reaches the limit. An interpreter would turn the refusal into an exception, and a
+    /// script that catches all errors could then complete with a part of its work missing.
+    pub(crate) fn trap_on_refusal(&mut self) {
+        self.is_refusal_fatal = true;
     }
 
     /// Sets how much host memory the guest's handles use. Fails if that takes the guest over its limit.
@@ -125,10 +133,12 @@ impl Memory {
     }
 }
 
-/// Refusing a growth doesn't trap the guest: `memory.grow` returns -1, and `malloc` returns null.
+/// Refusing a growth normally doesn't trap the guest: `memory.grow` returns -1, and `malloc` returns null.
 impl ResourceLimiter for Memory {
     fn memory_growing(&mut self, current: usize, desired: usize, maximum: Option<usize>) -> wasmtime::Result<bool> {
-        Ok(fits(desired, maximum) && self.grow(desired.saturating_sub(current)))
+        let is_allowed = fits(desired, maximum) && self.grow(desired.saturating_sub(current));
+        wasmtime::ensure!(is_allowed || !self.is_refusal_fatal, "a script can't continue after a failed allocation");
+        Ok(is_allowed)
     }
 
     fn table_growing(&mut self, current: usize, desired: usize, maximum: Option<usize>) -> wasmtime::Result<bool> {
