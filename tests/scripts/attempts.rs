@@ -59,6 +59,22 @@ fn a_snapshot_that_exceeds_the_memory_limit_is_out_of_memory() {
 }
 
 #[test]
+fn files_work_in_a_nested_grant() {
+    let project = project("[jobs.a]\ndirs = [{ host = \"out\", guest = \"/data/out\", write = true }]\n");
+    std::fs::create_dir(project.path("out")).unwrap();
+    let source = "import fs from 'node:fs'
+        export function handle() {
+          fs.mkdirSync('/data/out/a/b', { recursive: true })
+          fs.writeFileSync('/data/out/a/b/file', 'new')
+          fs.writeFileSync('/data/out/copy', 'old')
+          fs.copyFileSync('/data/out/a/b/file', '/data/out/copy')
+          return fs.realpathSync('/data/out/a/../copy')
+        }";
+    assert_eq!(project.script("a.js", source).attempt("a.js", "{}").result(), "/data/out/copy");
+    assert_eq!(std::fs::read_to_string(project.path("out/copy")).unwrap(), "new");
+}
+
+#[test]
 fn fetch_needs_a_grant() {
     let listener = TcpListener::bind("127.0.0.1:0").unwrap();
     let origin = format!("http://{}", listener.local_addr().unwrap());

@@ -81,3 +81,20 @@ fn a_response_that_is_cut_short_fails_the_attempt_even_without_a_listener() {
     let error = run_with(&format!("http = [\"http://127.0.0.1:{port}\"]"), &source, "{}").error("failed");
     assert!(error.contains("ECONNRESET"), "{error}");
 }
+
+#[test]
+fn a_signal_aborts_a_request_that_has_been_sent() {
+    let port = serve(|stream| _ = read_head(stream).1.read(&mut [0]));
+    let source = format!(
+        "import {{ once }} from 'node:events'
+        import {{ get }} from 'node:http'
+        export async function handle() {{
+          const controller = new AbortController()
+          const request = get('http://127.0.0.1:{port}/', {{ signal: controller.signal }})
+          await once(request, 'finish')
+          setImmediate(() => controller.abort())
+          return (await once(request, 'error'))[0].code
+        }}"
+    );
+    assert_eq!(run_with(&format!("http = [\"http://127.0.0.1:{port}\"]"), &source, "{}").result(), "ABORT_ERR");
+}

@@ -5,6 +5,7 @@ import './intl-object.js'
 import './polyfills.js'
 import { failAttempt } from '../core/microtasks.js'
 import { Collator, localeCompare } from './collator.js'
+import { prepareDates } from './date-locales.js'
 import { requestedLocale } from './locale.js'
 import { Segmenter } from './segmenter.js'
 import { checkTimeZone } from './time-zone.js'
@@ -24,7 +25,7 @@ install(Intl)
 
 function install(intl) {
   const guard = (target) => guarded(target, checkLocale)
-  const guardDates = (target) => guard(guarded(target, (_, options) => options?.timeZone ?? checkTimeZone()))
+  const guardDates = (target) => guard(guarded(target, beforeFormattingDates))
 
   intl.DateTimeFormat = guardDates(intl.DateTimeFormat)
   for (const name of FORMATTERS) intl[name] = guard(intl[name])
@@ -56,6 +57,11 @@ function install(intl) {
   for (const name of ['toLocaleLowerCase', 'toLocaleUpperCase']) {
     define(String.prototype, name, guarded(String.prototype[name], checkCasing))
   }
+}
+
+function beforeFormattingDates(locales, options) {
+  if (options?.timeZone === undefined) checkTimeZone()
+  prepareDates(locales)
 }
 
 function define(prototype, name, value) {

@@ -4,7 +4,8 @@ const { DateTimeFormat } = Intl
 const addZones = DateTimeFormat.__addTZData
 
 DateTimeFormat.__addTZData = (packed) => {
-  const zones = {}
+  // The polyfill starts with the zones that have a fixed offset.
+  const zones = { ...DateTimeFormat.tzData }
   for (const zone of packed.zones) {
     const [name] = zone.split('|', 1)
     function unpack() {

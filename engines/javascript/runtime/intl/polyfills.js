@@ -14,22 +14,3 @@ import '@formatjs/intl-listformat/polyfill-force.js'
 import '@formatjs/intl-listformat/locale-data/en.js'
 import './lazy-zones.js'
 import '@formatjs/intl-datetimeformat/add-all-tz.js'
-
-const { DateTimeFormat } = Intl
-const addLocaleData = DateTimeFormat.__addLocaleData
-
-/** The first formatter of a locale parses its patterns. Creating it now saves every attempt a second. */
-const warmUp = (locale) => new DateTimeFormat(locale, { timeZone: 'UTC' })
-
-/** Each takes about a second of the load's time limit, and megabytes of the snapshot. */
-let remainingWarmUps = 2
-
-// A bundle calls this with the data of `jobq.locales`.
-DateTimeFormat.__addLocaleData = (...entries) => {
-  addLocaleData(...entries)
-  for (const { locale } of entries) {
-    if (remainingWarmUps-- > 0) warmUp(locale)
-  }
-}
-
-warmUp('en-US')

@@ -50,8 +50,11 @@ export const environment = new Proxy(
   {
     get: (target, name) => read(name) ?? target[name],
     has: (target, name) => has(name) || name in target,
-    set: (_, name, value) => write(name, value),
-    defineProperty: (_, name, { value }) => write(name, value),
+    set(_, name, value, receiver) {
+      if (receiver === environment) return write(name, value)
+      return Reflect.defineProperty(receiver, name, { value, writable: true, enumerable: true, configurable: true })
+    },
+    defineProperty: (_, name, descriptor) => 'value' in descriptor && write(name, descriptor.value),
     deleteProperty(_, name) {
       changed.set(name, undefined)
       return true

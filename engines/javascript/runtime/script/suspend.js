@@ -11,6 +11,9 @@ const MAX_WAITING = 16
 
 let waiting = 0
 
+/** Whether a sleep or a wait has returned, and the code that called it hasn't awaited anything since. */
+let hasJustWaited = false
+
 /**
  * Lets other steps and requests finish, and then calls `suspend`. It also waits for timers set by a step, because a
  * finished step doesn't run again. If any of that work fails, so does the attempt, and this throws instead.
@@ -27,15 +30,18 @@ export function suspendWhenIdle(steps, suspend) {
   // isn't lost if the attempt ends here.
   reportUnhandledRejection((reason) => reason instanceof SignalTimeout)
   throwIfFailed()
+  hasJustWaited = true
+  queueMicrotask(() => (hasJustWaited = false))
   return suspend()
 }
 
 // A sleep or wait is over by the time it returns, so it would win a race against work that had finished long before.
+// The promise of an `async` function that sleeps is an ordinary one, so that case shows only in the timing.
 for (const name of ['race', 'any']) {
   const combine = Promise[name]
   Promise[name] = function (iterable) {
     const promises = [...iterable]
-    if (promises.some((promise) => promise instanceof WaitPromise)) {
+    if (hasJustWaited || promises.some((promise) => promise instanceof WaitPromise)) {
       const remedy = "for a timeout, use AbortSignal.timeout or waitForSignal's `timeout` option"
       reportError(fatal(`ctx.sleep can't be used in Promise.${name}, nor can waitForSignal or waitForJobs: ${remedy}`))
     }

@@ -58,7 +58,16 @@ impl Memory {
     pub(crate) fn new(limits: &Limits) -> Self {
         let limit = limits.memory;
         let max_table_elements = limits.max_table_elements;
-        Self { limit, max_table_elements, used: 0, in_host: 0, peak: 0, refused: None, refused_by_host: None, is_refusal_fatal: false }
+        Self {
+            limit,
+            max_table_elements,
+            used: 0,
+            in_host: 0,
+            peak: 0,
+            refused: None,
+            refused_by_host: None,
+            is_refusal_fatal: false,
+        }
     }
 
     /// Makes the guest trap when it reaches the limit. An interpreter would turn the refusal into an exception, and a

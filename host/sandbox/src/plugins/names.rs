@@ -96,9 +96,11 @@ impl fmt::Display for Ignored {
     }
 }
 
-/// Whether the file is hidden, or belongs to an editor. Vim tests a directory by creating a file named `4913`.
+/// Whether the file is hidden, or belongs to an editor. Vim tests a directory by creating a file named `4913`, and
+/// `sed -i` writes to one such as `sedfAZcAb`.
 fn is_temporary(name: &str) -> bool {
     name.starts_with(['.', '#'])
+        || (name.starts_with("sed") && name.len() == 9 && !name.contains('.'))
         || name.ends_with(['~', '_'])
         || name.bytes().all(|byte| byte.is_ascii_digit())
         || name.split('.').skip(1).any(|part| TEMPORARY.contains(&part))
@@ -165,7 +167,8 @@ mod tests {
     #[test]
     fn plugins_backups_and_companions_get_no_warning() {
         let plugins = ["a.wasm", "a.js", "a.ts"];
-        let backups = [".d.WASM", "a.ts~", "#a.ts#", "a.ts.bak", "a.ts.tmp.4711", "a.ts___jb_tmp___", "4913"];
+        let backups =
+            [".d.WASM", "a.ts~", "#a.ts#", "a.ts.bak", "a.ts.tmp.4711", "a.ts___jb_tmp___", "4913", "sedfAZcAb"];
         let companions = ["README.md", "README.txt", "LICENSE", "package.json", "a.d.ts", "a.test.ts", "a.js.map"];
         for name in plugins.into_iter().chain(backups).chain(companions) {
             assert_eq!(Ignored::by_name(name.as_bytes()), None, "{name}");

@@ -21,6 +21,8 @@ const BODILESS_METHODS = ['GET', 'HEAD', 'DELETE', 'OPTIONS', 'TRACE']
 
 const codedError = (code, message) => Object.assign(new Error(message), { code })
 
+const noTrailers = () => codedError('ENOTSUP', 'HTTP trailers are not supported in a handler')
+
 /** What libraries see of the connection, which belongs to the host. */
 class ConnectionView extends EventEmitter {
   connecting = false
@@ -56,8 +58,6 @@ export class IncomingMessage extends Readable {
   httpVersion = '1.1'
   httpVersionMajor = 1
   httpVersionMinor = 1
-  rawTrailers = []
-  trailers = {}
   url = ''
   #reader
   #onActivity
@@ -72,6 +72,15 @@ export class IncomingMessage extends Readable {
     this.headers = combineHeaders(headers)
     this.#reader = stream.getReader()
     this.#onActivity = onActivity
+  }
+
+  get trailers() {
+    if (this.headers.trailer !== undefined) throw noTrailers()
+    return {}
+  }
+
+  get rawTrailers() {
+    return Object.entries(this.trailers)
   }
 
   _read() {
@@ -122,7 +131,7 @@ export class ClientRequest extends Writable {
   /** @param {URL} url the origin */
   constructor(url, options, onResponse) {
     // The request lasts until its response has been read, not until it has been sent.
-    super({ autoDestroy: false, signal: options.signal })
+    super({ autoDestroy: false })
     requireHost('uses the network')
     checkTransport(url, options)
     this.#url = url
@@ -145,13 +154,26 @@ export class ClientRequest extends Writable {
       this.setHeader('Authorization', `Basic ${Buffer.from(options.auth).toString('base64')}`)
     }
     if (onResponse) this.once('response', onResponse)
-    if (options.timeout) this.setTimeout(options.timeout)
+    const timeout = options.timeout ?? options.agent?.options?.timeout
+    if (timeout) this.setTimeout(timeout)
+    if (options.signal) this.#destroyOnAbort(options.signal)
     nextTick(() => {
       if (this.destroyed) return
       this.emit('socket', this.socket)
       // The host sends the body without waiting for the server's consent.
       if (/100-continue/i.test(this.getHeader('expect'))) this.emit('continue')
     })
+  }
+
+  /** The option `signal` of a stream would stop listening once the request has been sent. */
+  #destroyOnAbort(signal) {
+    const abort = () => {
+      const error = new Error('The operation was aborted', { cause: signal.reason })
+      this.destroy(Object.assign(error, { name: 'AbortError', code: 'ABORT_ERR' }))
+    }
+    if (signal.aborted) return abort()
+    signal.addEventListener('abort', abort)
+    this.once('close', () => signal.removeEventListener('abort', abort))
   }
 
   setHeader(name, value) {
@@ -186,7 +208,12 @@ export class ClientRequest extends Writable {
   }
 
   flushHeaders() {
-    if (!this.headersSent) this.#send(!BODILESS_METHODS.includes(this.method))
+    const announcesBody = this.hasHeader('content-length') || this.hasHeader('transfer-encoding')
+    if (!this.headersSent) this.#send(announcesBody || !BODILESS_METHODS.includes(this.method))
+  }
+
+  addTrailers() {
+    throw noTrailers()
   }
 
   end(chunk, encoding, callback) {
@@ -247,6 +274,7 @@ export class ClientRequest extends Writable {
     const host = String(this.getHeader('host') ?? this.#url.host)
     if (URL.parse(`${this.protocol}//${host}`)?.host !== this.#url.host) return 'a Host header for another server'
     if (this.hasHeader('upgrade')) return 'upgrading an HTTP connection, as WebSockets do,'
+    if (this.hasHeader('proxy-authorization')) return 'the header Proxy-Authorization'
     return undefined
   }
 
@@ -307,8 +335,17 @@ function headerEntries(headers) {
 function checkTransport(url, options) {
   const { agent } = options
   if (url.protocol === 'https:') checkTlsOptions({ ...agent?.options, ...options }, PER_REQUEST_TLS)
-  const isProxy = agent && (typeof agent.connect === 'function' || agent.proxy !== undefined)
-  if (isProxy || options.createConnection || options.socketPath || /^https?:/.test(options.path)) {
-    throw codedError('ENOTSUP', "a handler's HTTP requests can't use their own proxy or socket: jobq makes the connection")
+  const own = findOwnTransport({ ...agent?.options, ...options })
+  if (own !== undefined) {
+    throw codedError('ENOTSUP', `an HTTP request in a handler can't use ${own}, because jobq makes the connection`)
   }
+}
+
+function findOwnTransport(options) {
+  const { agent, path } = options
+  if (typeof agent?.connect === 'function' || agent?.proxy !== undefined || /^https?:/.test(path)) return 'a proxy'
+  // The agents of agentkeepalive, which many clients use, only add timeouts to their sockets.
+  if (agent?.createConnection && options.freeSocketTimeout === undefined) return "an agent's `createConnection`"
+  const name = ['createConnection', 'localAddress', 'localPort', 'lookup', 'socketPath'].find((key) => options[key])
+  return name === undefined ? undefined : `the option \`${name}\``
 }

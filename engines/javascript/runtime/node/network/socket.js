@@ -29,6 +29,11 @@ export function connectArguments([first, ...rest]) {
 
 const codedError = (code, message, Type = Error) => Object.assign(new Type(message), { code })
 
+function checkOptions(options) {
+  const name = ['blockList', 'fd', 'localAddress', 'localPort', 'onread'].find((key) => options[key])
+  if (name !== undefined) throw codedError('ENOTSUP', `a socket in a handler doesn't support the option \`${name}\``)
+}
+
 export class Socket extends Duplex {
   connecting = false
   bytesRead = 0
@@ -46,14 +51,16 @@ export class Socket extends Duplex {
   #keepAlive
   #timer
 
-  constructor({ allowHalfOpen = false, highWaterMark, signal } = {}) {
+  constructor({ allowHalfOpen = false, highWaterMark, signal, ...others } = {}) {
     super({ allowHalfOpen, highWaterMark })
+    checkOptions(others)
     if (signal) addAbortSignal(signal, this)
   }
 
   connect(...args) {
     requireHost('uses the network')
     const [options, listener] = connectArguments(args)
+    checkOptions(options)
     if (options.path) throw codedError('ENOTSUP', `${options.path}: a handler can only connect to a host and a port`)
     const port = Number(options.port)
     if (!Number.isInteger(port) || port < 0 || port > 65_535) {
