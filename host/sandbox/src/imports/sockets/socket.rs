@@ -38,7 +38,7 @@ enum State {
     New,
     Connecting(Pin<Box<dyn Future<Output = Result<Connection, ErrorCode>> + Send>>),
     /// Connecting has ended, but the guest hasn't called `finish-connect` yet.
-    Ended(Result<Connection, ErrorCode>),
+    Ended(Result<Box<Connection>, ErrorCode>),
     Connected(Arc<Mutex<Connection>>),
     Failed,
 }
@@ -47,7 +47,7 @@ impl Socket {
     fn poll_connect(&mut self, context: &mut Context<'_>) -> Poll<()> {
         if let State::Connecting(connecting) = &mut self.state {
             let result = ready!(connecting.as_mut().poll(context));
-            self.state = State::Ended(result);
+            self.state = State::Ended(result.map(Box::new));
         }
         Poll::Ready(())
     }
@@ -62,7 +62,7 @@ impl Socket {
         let State::Ended(result) = std::mem::replace(&mut self.state, State::Failed) else {
             return Err(ErrorCode::NotInProgress);
         };
-        let connection = result?;
+        let connection = *result?;
         self.keep_alive.apply(connection.tcp()?)?;
         let connection = Arc::new(Mutex::new(connection));
         self.state = State::Connected(Arc::clone(&connection));
