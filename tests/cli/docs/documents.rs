@@ -28,7 +28,7 @@ pub(super) fn all() -> Vec<Document> {
     let root = repository();
     let is_ours = |entry: &DirEntry| {
         let name = entry.file_name().to_string_lossy();
-        !name.starts_with('.') && !["node_modules", "site-packages", "target"].contains(&&*name)
+        !name.starts_with('.') && !["node_modules", "site-packages", "target", "vendor"].contains(&&*name)
     };
     let entries = WalkDir::new(&root).min_depth(1).sort_by_file_name().into_iter().filter_entry(is_ours);
     let files = entries.map(Result::unwrap).filter(|entry| entry.file_type().is_file());
