@@ -19,6 +19,7 @@ fn start(project: &TestProject, args: &[&str]) -> Daemon {
 
 #[test]
 fn scripts_need_no_node_and_each_attempt_is_printed() {
+    crate::scripts::compile_engine();
     let project = TestProject::new("[defaults]\nmax_attempts = 2\nbackoff = { base = '1ms', max = '1ms' }\n");
     let script = "export function handle({ fails }: { fails?: boolean }, ctx) {
         console.log(`try ${ctx.attempt} of ${fails}`)

@@ -12,6 +12,7 @@ fn new_script(project: &TestProject, name: &str) -> String {
 
 #[test]
 fn a_new_script_runs_without_a_build_and_is_never_overwritten() {
+    crate::scripts::compile_engine();
     let project = TestProject::new("");
     for language in ["js", "ts"] {
         assert_eq!(project.jobq(&["plugin", "new", language, "--lang", language]).code, 0);

@@ -1,4 +1,4 @@
-//! Handlers that are scripts. All tests that need an engine are here, so that the suite compiles it only once.
+//! Handlers that are scripts. Every test that needs an engine calls `compile_engine`, so it is compiled only once.
 
 mod attempts;
 mod daemon;
@@ -8,3 +8,5 @@ mod files;
 mod loading;
 mod network;
 mod support;
+
+pub(crate) use self::support::compile_engine;

@@ -18,7 +18,7 @@ pub(super) fn project(settings: &str) -> TestProject {
 }
 
 /// Puts the engine into the shared cache. Other tests wait here, instead of each compiling it at the same time.
-pub(super) fn compile_engine() {
+pub(crate) fn compile_engine() {
     static COMPILED: Once = Once::new();
     COMPILED.call_once(|| {
         let project = TestProject::new(DEFAULTS);
