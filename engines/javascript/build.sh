@@ -99,8 +99,9 @@ build_module() {
 }
 
 # wizer FUNCTION OUT: calls a function of the core module, and writes a module with the resulting memory to OUT.
+# Wizer is not in package.json, because `npm ci` refuses a lock file without its packages for all platforms.
 wizer() {
-    npx wizer --allow-wasi --inherit-stdio=true --init-func="$1" -o "$2" \
+    npx --yes @bytecodealliance/wizer@11.0.3 --allow-wasi --inherit-stdio=true --init-func="$1" -o "$2" \
         "$cache/target/wasm32-wasip1/release/jobq_javascript.wasm"
 }
 
