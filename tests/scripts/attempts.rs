@@ -3,6 +3,8 @@
 use std::io::{Read, Write};
 use std::net::TcpListener;
 
+use serde_json::json;
+
 use super::support::{project, returning, run, run_with};
 
 #[test]
@@ -72,6 +74,45 @@ fn files_work_in_a_nested_grant() {
         }";
     assert_eq!(project.script("a.js", source).attempt("a.js", "{}").result(), "/data/out/copy");
     assert_eq!(std::fs::read_to_string(project.path("out/copy")).unwrap(), "new");
+}
+
+#[test]
+fn access_reports_whether_a_grant_is_writable() {
+    let dirs = r#"[{ host = "data", guest = "/in" }, { host = "data", guest = "/out", write = true }]"#;
+    let project = project(&format!("[jobs.a]\ndirs = {dirs}\n"));
+    std::fs::create_dir_all(project.path("data/directory")).unwrap();
+    std::fs::write(project.path("data/file"), "kept").unwrap();
+    let source = "import fs from 'node:fs'
+        const check = (path, mode) => fs.promises.access(path, mode).then(() => 'ok', (error) => error.code)
+        const checkAll = async (root, mode) =>
+          (await Promise.all(['', '/directory', '/file', '/missing'].map((name) => check(root + name, mode)))).join(' ')
+        const { R_OK, W_OK } = fs.constants
+        export const handle = () => Promise.all([checkAll('/in', R_OK), checkAll('/in', W_OK), checkAll('/out', W_OK)])";
+    let expected = json!(["ok ok ok ENOENT", "EACCES EACCES EACCES ENOENT", "ok ok ok ENOENT"]);
+    assert_eq!(project.script("a.js", source).attempt("a.js", "{}").result(), expected);
+    assert_eq!(std::fs::read_to_string(project.path("data/file")).unwrap(), "kept");
+}
+
+#[test]
+fn links_are_not_mistaken_for_their_targets() {
+    let source = "import assert from 'node:assert/strict'
+        import fs from 'node:fs'
+        export function handle() {
+          fs.mkdirSync('/tmp/directory')
+          fs.writeFileSync('/tmp/directory/file', 'kept')
+          fs.symlinkSync('directory', '/tmp/soft')
+          assert.throws(() => fs.rmdirSync('/tmp/soft', { recursive: true }), { code: 'ENOTDIR' })
+          assert.throws(() => fs.openSync('/tmp/soft', fs.constants.O_NOFOLLOW), { code: 'ELOOP' })
+          fs.rmSync('/tmp/soft')
+          fs.mkdirSync('/tmp/directory/inner')
+          fs.symlinkSync('directory/inner', '/tmp/deep')
+          assert.equal(fs.readFileSync('/tmp/deep/../file', 'utf8'), 'kept')
+          assert.throws(() => fs.rmSync('/tmp/directory/file/'), { code: 'ENOTDIR' })
+          fs.linkSync('/tmp/directory/file', '/tmp/hard')
+          assert.equal(fs.statSync('/tmp/hard').ino, fs.statSync('/tmp/directory/file').ino)
+          return fs.statSync('/tmp/hard').nlink
+        }";
+    assert_eq!(run(source, "{}").result(), 2);
 }
 
 #[test]

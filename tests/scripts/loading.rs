@@ -29,6 +29,27 @@ fn top_level_code_that_reads_only_node_env_and_unset_variables_runs_once() {
 }
 
 #[test]
+fn a_descriptor_of_a_variable_has_its_value_but_a_list_of_names_needs_none() {
+    let top_level = |expression: &str| {
+        run_with("env = { KEY = \"k\" }", &format!("const seen = {expression}\n{}", returning("seen")), "{}")
+    };
+    for descriptor in [
+        "Object.getOwnPropertyDescriptor(process.env, 'KEY')",
+        "Object.getOwnPropertyDescriptors(process.env).KEY",
+        "Reflect.getOwnPropertyDescriptor(process.env, 'KEY')",
+    ] {
+        let expected = json!({ "value": "k", "writable": true, "enumerable": true, "configurable": true });
+        assert_eq!(top_level(descriptor).result(), expected, "{descriptor}");
+    }
+
+    let names = top_level(
+        "[Object.keys(process.env).includes('KEY'), 'KEY' in process.env, Object.hasOwn(process.env, 'KEY')]",
+    );
+    assert_eq!(names.result(), json!([true, true, true]));
+    assert!(!names.0.stderr.contains("every attempt"), "{names:?}");
+}
+
+#[test]
 fn top_level_randomness_and_time_differ_between_attempts() {
     let project = project("");
     let sources = [("random", "Math.random()"), ("now", "Date.now()"), ("uuid", "crypto.randomUUID()")];

@@ -1,6 +1,10 @@
 //! The engine that runs JavaScript and TypeScript handlers. README.md explains how its parts fit together.
 
+// `fs` needs the inode numbers of files, and more flags for opening them.
+#![feature(wasi_ext)]
+
 mod bindings;
+mod date;
 mod heap;
 mod libc_hooks;
 mod native;

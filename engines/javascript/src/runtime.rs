@@ -59,6 +59,7 @@ pub(crate) fn start(bytecode: Vec<u8>) {
     std::mem::forget((runtime, context));
 
     let ctx = ctx();
+    crate::date::install_parser(&ctx);
     phase::enter(Phase::Building);
     if let Err(error) = run_bundle(&ctx, bytecode).catch(&ctx) {
         panic!("the runtime failed to start: {error}");

@@ -120,9 +120,18 @@ pub(crate) mod internal {
                 for component in path.components() {
                     match component {
                         Component::Normal(name) => resolved.push(name),
+                        // After a symbolic link, `..` is the parent of the link's target, which the host finds.
+                        Component::ParentDir if resolved.ancestors().any(Path::is_symlink) => resolved.push(".."),
                         Component::ParentDir => _ = resolved.pop(),
                         Component::CurDir | Component::RootDir | Component::Prefix(_) => {}
                     }
+                }
+
+                // A trailing slash makes the host follow a link, or refuse a file.
+                let text = path.to_string_lossy();
+                let names_directory = text.ends_with('/') || text.ends_with("/.");
+                if names_directory && resolved.symlink_metadata().is_ok_and(|metadata| !metadata.is_dir()) {
+                    resolved.push("");
                 }
                 Ok(resolved)
             }

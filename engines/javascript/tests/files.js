@@ -57,6 +57,33 @@ function permissions(path) {
   assert.throws(() => fs.writeFileSync('/data/secret', '', { mode: 0o600 }), { code: 'ENOSYS' })
 }
 
+async function directories(path) {
+  fs.mkdirSync(path)
+  assert.throws(() => fs.rmSync(path), { code: 'ERR_FS_EISDIR' })
+  await assert.rejects(fs.promises.rm(path, { force: true }), { code: 'ERR_FS_EISDIR' })
+  await assert.rejects(fs.promises.rm(undefined, { force: true }), { code: 'ERR_INVALID_ARG_TYPE' })
+  await assert.rejects(fs.promises.readFile(path), { code: 'EISDIR' })
+  await assert.rejects(fs.createReadStream(path, { start: 1 }).toArray(), { code: 'EISDIR' })
+  assert.throws(() => fs.copyFileSync(path, `${path}-copy`), { code: 'EISDIR' })
+  assert.equal(fs.statSync(path).mode, 0o40777 & ~process.umask())
+  fs.accessSync(path, fs.constants.R_OK | fs.constants.W_OK | fs.constants.X_OK)
+  fs.rmdirSync(path)
+}
+
+function metadata(path, other) {
+  fs.writeFileSync(path, 'kept', { mode: 0o600 })
+  fs.appendFileSync(path, '')
+  assert.equal(fs.statSync(path).mode, 0o100600)
+  fs.linkSync(path, `${path}-link`)
+  assert.equal(fs.statSync(path).nlink, 2)
+  assert.equal(fs.statSync(path).ino, fs.lstatSync(`${path}-link`).ino)
+  assert.notEqual(fs.statSync(path).ino, fs.statSync(other).ino)
+  fs.accessSync(path, fs.constants.R_OK | fs.constants.W_OK)
+  assert.throws(() => fs.accessSync(path, fs.constants.X_OK), { code: 'EACCES' })
+  assert.throws(() => fs.openSync(path, fs.constants.O_DIRECTORY), { code: 'ENOTDIR' })
+  assert.equal(read(path), 'kept')
+}
+
 export async function handle() {
   const directory = fs.mkdtempSync('/tmp/files-')
   await positions(`${directory}/positions`)
@@ -64,6 +91,8 @@ export async function handle() {
   await copies(`${directory}/from`, `${directory}/to`)
   await callbacks(`${directory}/callbacks`)
   permissions(`${directory}/permissions`)
+  await directories(`${directory}/empty`)
+  metadata(`${directory}/metadata`, `${directory}/permissions`)
   for (const name of ['from/new', 'from/old', 'from/skipped', 'to/new', 'to/old']) fs.unlinkSync(`${directory}/${name}`)
   for (const name of ['from', 'to']) fs.rmdirSync(`${directory}/${name}`)
   for (const name of fs.readdirSync(directory)) fs.unlinkSync(`${directory}/${name}`)

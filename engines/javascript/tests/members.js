@@ -13,4 +13,6 @@ export function handle() {
   assert.ok(isReadable(Readable.from([])))
   assert.equal(fs.R_OK, 4)
   assert.equal(buffer.Blob, Blob)
+  for (const name of ['Blob', 'File', 'FormData', 'URLSearchParams']) assert.equal(globalThis[name].name, name)
+  assert.ok(Intl.supportedValuesOf('timeZone').includes('Europe/Berlin'))
 }

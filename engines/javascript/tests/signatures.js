@@ -69,6 +69,12 @@ function formats() {
     const oneLine = pem.replace(/(?<!-)\n(?!-)/g, '')
     assert.ok(createPrivateKey(`Bag Attributes\n${oneLine}\n\n`).equals(key), name)
     assert.throws(() => key.export({ format: 'pem', type: 'pkcs8', cipher: 'aes-256-cbc' }))
+
+    const encryption = { type: 'pkcs8', cipher: 'aes-256-cbc', passphrase: 'secret' }
+    const pbkdf2 = Buffer.from('2a864886f70d01050c', 'hex')
+    assert.ok(key.export({ format: 'der', ...encryption }).includes(pbkdf2), name)
+    const encrypted = key.export({ format: 'pem', ...encryption })
+    assert.ok(createPrivateKey({ key: encrypted, passphrase: 'secret' }).equals(key), name)
   }
   assert.deepEqual(createPublicKey(privateKey('ed25519')).export({ format: 'der', type: 'spki' }), bytes(ED25519_SPKI))
   const sec1 = { format: 'der', type: 'sec1' }

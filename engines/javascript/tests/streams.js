@@ -24,9 +24,45 @@ async function backpressure() {
   for await (const chunk of stream) assert.equal(chunk.length, 65536)
 }
 
+/** Returns a stream that has `chunks`, and never ends. */
+function unfinished(...chunks) {
+  const stream = new PassThrough({ objectMode: true })
+  for (const chunk of chunks) stream.write(chunk)
+  return stream
+}
+
+async function operatorsDestroyTheirSource() {
+  const fail = () => Promise.reject(new Error('callback'))
+  const uses = [
+    ...['map', 'filter', 'flatMap'].map((name) => (source) => assert.rejects(source[name](fail).toArray(), /callback/)),
+    ...['forEach', 'some', 'every', 'find'].map((name) => (source) => assert.rejects(source[name](fail), /callback/)),
+    (source) => source.find((n) => n === 1),
+    (source) => source.map(String).take(1).toArray(),
+  ]
+  for (const use of uses) {
+    const source = unfinished(1, 2, 3, 4, 5, 6, 7, 8)
+    await use(source)
+    await setImmediate()
+    assert.ok(source.destroyed, String(use))
+  }
+}
+
+async function operatorResults() {
+  assert.deepEqual(await unfinished(1, 2).take(2).toArray(), [1, 2])
+  assert.deepEqual(await Readable.from([1, 2]).reduce((all, n) => [n, ...all], []), [2, 1])
+  await assert.rejects(Readable.from([1]).forEach(() => Promise.reject()))
+  await assert.rejects(Readable.from([1]).flatMap(Number).toArray(), TypeError)
+
+  // An error doesn't overtake the results of earlier chunks.
+  const slowOrFailing = (n) => (n === 1 ? setImmediate(true) : Promise.reject(new Error('callback')))
+  assert.equal(await Readable.from([1, 2]).find(slowOrFailing, { concurrency: 2 }), 1)
+}
+
 export async function handle() {
   await failures()
   await backpressure()
+  await operatorsDestroyTheirSource()
+  await operatorResults()
 
   const hash = createHash('md5')
   await pipeline(Readable.from(['a']), hash)

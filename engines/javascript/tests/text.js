@@ -11,12 +11,14 @@ function buffers() {
     assert.equal(short.write(expected, 1, encoding), 2)
     assert.deepEqual(short, bytes.subarray(0, 3))
   }
+  assert.equal(bytes.compare(bytes, 0, 2, 2, 4), 1)
   for (const lax of ['YWJj', 'YW\nJj', 'YW*Jj=', 'YWJjZ']) assert.equal(Buffer.from(lax, 'base64').toString(), 'abc')
 }
 
 export async function handle() {
   buffers()
   assert.deepEqual([...new TextEncoder().encode('\ud800')], [0xef, 0xbf, 0xbd])
+  assert.deepEqual(new TextEncoder().encodeInto('😀😀', new Uint8Array(5)), { read: 2, written: 4 })
   const halves = ReadableStream.from(['\ud83d', '\ude00', '\ud83d'])
   assert.equal(await text(halves.pipeThrough(new TextEncoderStream())), '😀\ufffd')
 }

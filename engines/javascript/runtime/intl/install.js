@@ -8,7 +8,7 @@ import { Collator, localeCompare } from './collator.js'
 import { prepareDates } from './date-locales.js'
 import { requestedLocale } from './locale.js'
 import { Segmenter } from './segmenter.js'
-import { checkTimeZone } from './time-zone.js'
+import { checkTimeZone, withZoneName } from './time-zone.js'
 
 const FORMATTERS = ['ListFormat', 'NumberFormat', 'PluralRules', 'RelativeTimeFormat']
 const UNSUPPORTED = ['DisplayNames', 'DurationFormat']
@@ -39,10 +39,12 @@ function install(intl) {
   }
   intl.Collator = guarded(Collator, () => {})
   intl.Segmenter = Segmenter
+  intl.supportedValuesOf = supportedValuesOf
 
   for (const name of ['toLocaleString', 'toLocaleDateString', 'toLocaleTimeString']) {
     define(Date.prototype, name, guardDates(Date.prototype[name]))
   }
+  for (const name of ['toString', 'toTimeString']) define(Date.prototype, name, withZoneName(Date.prototype[name]))
   for (const { prototype } of [Number, BigInt]) {
     define(prototype, 'toLocaleString', function (locales, options) {
       return new intl.NumberFormat(locales, options).format(prototype.valueOf.call(this))
@@ -57,6 +59,12 @@ function install(intl) {
   for (const name of ['toLocaleLowerCase', 'toLocaleUpperCase']) {
     define(String.prototype, name, guarded(String.prototype[name], checkCasing))
   }
+}
+
+function supportedValuesOf(key) {
+  if (key !== 'timeZone') throw new RangeError(`Intl.supportedValuesOf lists only time zones in a handler, not ${key}`)
+  const names = Object.keys(Intl.DateTimeFormat.tzData)
+  return names.filter((name) => name.includes('/') && !name.startsWith('Etc/')).sort()
 }
 
 function beforeFormattingDates(locales, options) {

@@ -13,3 +13,11 @@ export function checkTimeZone() {
   const remedy = 'remove TZ, and pass `timeZone` to Intl or a date library'
   failAttempt(new RangeError(`TZ is ${TZ}, but the local time zone of a handler is always UTC: ${remedy}`))
 }
+
+/** Wraps a method of `Date` so that, as in Node, the zone's name follows its offset. */
+export function withZoneName(method) {
+  return function () {
+    const text = method.call(this)
+    return text === 'Invalid Date' ? text : `${text} (Coordinated Universal Time)`
+  }
+}

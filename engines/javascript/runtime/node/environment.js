@@ -18,6 +18,9 @@ let ofAttempt
 /** The variables that the script has set, or deleted with the value undefined. */
 const changed = new Map()
 
+/** Whether the script has asked for a descriptor. QuickJS also asks, for `Object.keys`, but ignores the value. */
+let isDescribing = false
+
 export function useVariablesOfLoad(variables) {
   ofLoad = new Map(variables)
 }
@@ -62,9 +65,26 @@ export const environment = new Proxy(
     ownKeys: () => [...new Set([...ofHost().keys(), ...changed.keys()])].filter(has),
     getOwnPropertyDescriptor(_, name) {
       if (!has(name)) return undefined
-      // `Object.keys` asks for descriptors, and needs no values.
-      if (!interpreter.isAttempt()) return { get: () => read(name), enumerable: true, configurable: true }
+      const needsValue = isDescribing || interpreter.isAttempt()
+      if (!needsValue) return { get: () => read(name), enumerable: true, configurable: true }
       return { value: read(name), writable: true, enumerable: true, configurable: true }
     },
+    preventExtensions: () => false,
   },
 )
+
+const describing = {
+  apply(describe, receiver, args) {
+    const wasDescribing = isDescribing
+    isDescribing = true
+    try {
+      return Reflect.apply(describe, receiver, args)
+    } finally {
+      isDescribing = wasDescribing
+    }
+  },
+}
+
+Object.getOwnPropertyDescriptor = new Proxy(Object.getOwnPropertyDescriptor, describing)
+Object.getOwnPropertyDescriptors = new Proxy(Object.getOwnPropertyDescriptors, describing)
+Reflect.getOwnPropertyDescriptor = new Proxy(Reflect.getOwnPropertyDescriptor, describing)

@@ -6,6 +6,9 @@ export { Blob, File, FormData } from 'formdata-node'
 
 const CHUNK = 1 << 20
 
+// Libraries recognise a blob by the name of its constructor, which the package's bundler has changed.
+Object.defineProperty(Blob, 'name', { value: 'Blob' })
+
 // The standard added this method after the package's last release.
 Blob.prototype.bytes = async function bytes() {
   return new Uint8Array(await this.arrayBuffer())
