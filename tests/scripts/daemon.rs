@@ -26,7 +26,7 @@ fn the_first_handler_takes_four_lines() {
     let daemon = project.start(in_shop(&["run"]));
     let output = in_shop(&["enqueue", "hello", r#"{"name": "Ana"}"#, "--wait=1m"]).output().unwrap();
     assert!(output.status.success() && String::from_utf8_lossy(&output.stdout).contains("Hello, Ana!"), "{output:?}");
-    assert!(!daemon.log().contains("compiling the JavaScript engine"), "{}", daemon.log());
+    assert!(!daemon.log().contains("preparing the JavaScript engine"), "{}", daemon.log());
 }
 
 #[test]

@@ -6,6 +6,7 @@ use clap::error::{ContextKind, ContextValue, ErrorKind};
 use clap::{CommandFactory, FromArgMatches, Parser, Subcommand};
 use jobq_daemon::api::jobs::change;
 use jobq_daemon::config::{credentials, suggest};
+use jobq_sandbox::plugins::Precompiled;
 
 use crate::args::parse;
 use crate::commands::{
@@ -149,15 +150,20 @@ pub fn command() -> clap::Command {
     help::grouped(Cli::command())
 }
 
-/// Parses the process's arguments, runs the subcommand and returns its exit code.
-pub fn main() -> ExitCode {
-    if std::env::args_os().nth(1).is_some_and(|first| first == compiler::COMMAND) {
-        return compiler::run();
+/// Parses the process's arguments, runs the subcommand and returns its exit code. `precompiled` is the native code that
+/// the executable contains.
+pub fn main(precompiled: Precompiled) -> ExitCode {
+    let first_argument = std::env::args_os().nth(1).unwrap_or_default();
+    if first_argument == compiler::COMMAND {
+        return compiler::run(precompiled);
+    }
+    if first_argument == compiler::PRECOMPILE_COMMAND {
+        return compiler::precompile_engines();
     }
 
     // `jobq run` installs its signal handlers before the command line is parsed. Parsing takes milliseconds, and a
     // signal that arrived in that time would otherwise kill the process.
-    let is_daemon = std::env::args_os().nth(1).is_some_and(|first| first == "run");
+    let is_daemon = first_argument == "run";
     let listening = if is_daemon { Some(run::Listening::start()) } else { None };
 
     let cli = match command().try_get_matches().and_then(|matches| Cli::from_arg_matches(&matches)) {

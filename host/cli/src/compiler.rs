@@ -1,15 +1,18 @@
-//! `jobq compile-plugin`: a hidden command that other commands start to compile a plugin in a child process.
+//! The hidden commands that compile: `jobq compile-plugin`, which other commands start as a child process, and
+//! `jobq precompile-engines`, which `dist/build` runs.
 
+use std::io::{self, Write};
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 
 use jobq_daemon::config::Settings;
-use jobq_sandbox::plugins::{Compiler, compile_as_child};
+use jobq_sandbox::plugins::{Compiler, Precompiled, compile_as_child};
 use tokio::signal::unix::{SignalKind, signal};
 
 use crate::exit::Code;
 
 pub(crate) const COMMAND: &str = "compile-plugin";
+pub(crate) const PRECOMPILE_COMMAND: &str = "precompile-engines";
 
 /// The path of this executable. The link keeps working if the file is replaced or deleted, so a running daemon always
 /// compiles with its own version.
@@ -24,12 +27,25 @@ pub(crate) fn child_process(settings: &Settings) -> Compiler {
 }
 
 /// The entry point of the child process.
-pub(crate) fn run() -> ExitCode {
+pub(crate) fn run(precompiled: Precompiled) -> ExitCode {
     ignore_signals();
-    compile_as_child().unwrap_or_else(|error| {
+    compile_as_child(precompiled).unwrap_or_else(|error| {
         eprintln!("{error}");
         Code::Unexpected.into()
     })
+}
+
+/// Writes the archive of [`Precompiled`] to stdout. The command's only argument is the target triple.
+pub(crate) fn precompile_engines() -> ExitCode {
+    let target = std::env::args().nth(2).unwrap_or_default();
+    let written = Precompiled::create_archive(&target).and_then(|archive| Ok(io::stdout().write_all(&archive)?));
+    match written {
+        Ok(()) => ExitCode::SUCCESS,
+        Err(error) => {
+            eprintln!("{error:#}");
+            Code::Unexpected.into()
+        }
+    }
 }
 
 /// Ignores SIGINT, SIGTERM and SIGHUP, which a terminal or a service manager may send to the daemon and its children at

@@ -37,7 +37,6 @@ mod print;
 #[cfg(feature = "cli")]
 mod systemd;
 #[cfg(feature = "cli")]
-#[cfg(feature = "cli")]
 pub use jobq_daemon::config;
 pub use jobq_queue as queue;
 #[cfg(feature = "daemon")]

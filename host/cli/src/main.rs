@@ -2,6 +2,20 @@
 
 use std::process::ExitCode;
 
+use jobq::plugins::Precompiled;
+
 fn main() -> ExitCode {
-    jobq::cli::main()
+    jobq::cli::main(precompiled())
+}
+
+/// `dist/build` builds the binary twice, and embeds in the second what the first has compiled. The code is included
+/// here so that no library needs to be rebuilt.
+#[cfg(jobq_precompiled)]
+fn precompiled() -> Precompiled {
+    Precompiled::from_compressed_archive(include_bytes!(env!("JOBQ_PRECOMPILED")))
+}
+
+#[cfg(not(jobq_precompiled))]
+fn precompiled() -> Precompiled {
+    Precompiled::default()
 }

@@ -48,6 +48,15 @@ impl CodeSettings {
         Engine::new(&config)
     }
 
+    /// Creates an engine that only compiles, and uses none of the optional features of this machine's processor.
+    pub(crate) fn baseline_compiler(&self, target: &str) -> wasmtime::Result<Engine> {
+        let mut config = self.config();
+        config.allocation_strategy(InstanceAllocationStrategy::OnDemand).parallel_compilation(true);
+        // wasmtime detects the processor's features only if it isn't given a target.
+        config.target(target)?;
+        Engine::new(&config)
+    }
+
     /// Returns the engine's configuration, except for its allocation strategy, which the caller sets.
     pub(crate) fn config(&self) -> Config {
         let mut config = Config::new();

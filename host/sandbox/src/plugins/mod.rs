@@ -27,6 +27,7 @@ pub use self::admission::{Admission, Admitted, not_pinned};
 pub use self::approval::{Approval, Approvals, Upgrade};
 pub use self::cache::{Cache, CacheOptions};
 pub use self::compiler::child::compile_as_child;
+pub use self::compiler::precompiled::Precompiled;
 pub use self::compiler::request::CompileLimits;
 pub use self::compiler::{CompileError, Compiler};
 pub use self::entry::Entry;

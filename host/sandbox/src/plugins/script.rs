@@ -13,7 +13,7 @@ use crate::script::engine::ScriptEngine;
 use crate::script::load::ScriptFile;
 use crate::{Language, LoadError, LoadOptions, Sandbox, ScriptError};
 
-/// The target of the log message which says that an engine is being compiled.
+/// The target of the log message which says that an engine is being compiled or unpacked.
 pub const ENGINE_LOG_TARGET: &str = module_path!();
 
 /// What loading a script needs besides the file.
@@ -53,7 +53,7 @@ impl ScriptLoader<'_> {
         let mut code = match self.cache.get(&entry) {
             Some(code) => code,
             None => {
-                tracing::info!("compiling the {} engine; this happens once", self.language.name);
+                tracing::info!("preparing the {} engine; this happens once", self.language.name);
                 // The script's own `Stop` isn't used, because its next version needs the same engine.
                 let compilation = Compilation {
                     wasm: &self.language.decompress_engine()?,

@@ -11,6 +11,7 @@ use rustix::process::{Resource, Rlimit, Signal, getpid, kill_process, setrlimit}
 use wasmtime::CacheStore;
 
 use super::budget::Budget;
+use super::precompiled::Precompiled;
 use super::request::{CompileRequest, MAX_REQUEST, REFUSED, Refusal, Task};
 use crate::load::import_check::check_before_compiling;
 use crate::load::instrument::precompile;
@@ -23,11 +24,12 @@ const BEFORE_KILL: u64 = 5;
 
 /// Compiles the component on stdin and writes its code to stdout. This is `main` of the process that
 /// [`Compiler::child_process`](crate::plugins::Compiler::child_process) starts. The process ends when its parent does.
+/// If `precompiled` already has the code, nothing is compiled.
 ///
 /// # Errors
 ///
 /// Fails if it can't read its input or write its output.
-pub fn compile_as_child() -> io::Result<ExitCode> {
+pub fn compile_as_child(precompiled: Precompiled) -> io::Result<ExitCode> {
     // Ask the kernel to kill this process, rather than the daemon, if memory runs out.
     _ = fs::write("/proc/self/oom_score_adj", "1000");
 
@@ -45,7 +47,11 @@ pub fn compile_as_child() -> io::Result<ExitCode> {
             let mut component = vec![0; usize::try_from(len).map_err(io::Error::other)?];
             input.read_exact(&mut component)?;
             end_with_parent(input)?;
-            match compile(&component, &settings, unknown_imports, functions, budget) {
+            let code = match precompiled.code(&component, &settings)? {
+                Some(code) => Ok(code),
+                None => compile(&component, &settings, unknown_imports, functions, budget),
+            };
+            match code {
                 Ok(code) => output.write_all(&code)?,
                 Err(refusal) => return refuse(output, &refusal),
             }

@@ -2,6 +2,7 @@
 
 mod budget;
 pub(crate) mod child;
+pub(crate) mod precompiled;
 pub(crate) mod request;
 pub(super) mod stop;
 
