@@ -8,8 +8,8 @@ fn main() -> ExitCode {
     jobq::cli::main(precompiled())
 }
 
-/// `dist/build` builds the binary twice, and embeds in the second what the first has compiled. The code is included
-/// here so that no library needs to be rebuilt.
+/// Returns the native code of the script engines. `dist/build` builds the binary, runs it to compile the engines, and
+/// rebuilds it with that code embedded. The code is included in this crate so that no library has to be recompiled.
 #[cfg(jobq_precompiled)]
 fn precompiled() -> Precompiled {
     Precompiled::from_compressed_archive(include_bytes!(env!("JOBQ_PRECOMPILED")))

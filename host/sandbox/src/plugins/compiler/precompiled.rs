@@ -1,4 +1,5 @@
-//! Native code for the script engines, which the release packages embed so that the first job needn't wait for it.
+//! Native code for the script engines. The release packages embed it so that the first job doesn't wait for an engine
+//! to compile.
 //!
 //! An archive is a line of JSON with an [`Entry`] for each engine, followed by their code in the same order.
 
@@ -16,8 +17,8 @@ use crate::{CodeSettings, componentize};
 const DEFAULT_SETTINGS: CodeSettings =
     CodeSettings { counts_fuel: true, has_extensions: true, memory_reservation: None };
 
-/// The native code that a program contains, for [`compile_as_child`](crate::plugins::compile_as_child). The default
-/// contains none.
+/// Native code that is embedded in the executable. [`compile_as_child`](crate::plugins::compile_as_child) uses it
+/// instead of compiling a script engine. The default value contains no code.
 #[derive(Clone, Copy, Default)]
 pub struct Precompiled(Option<&'static [u8]>);
 
@@ -48,8 +49,10 @@ impl Precompiled {
         Ok(archive(&compiled)?)
     }
 
-    /// Wraps the output of [`create_archive`](Self::create_archive), compressed with Brotli. It must come from the same
-    /// version of this crate, and be part of the program itself, because its code runs without any check.
+    /// Wraps the output of [`create_archive`](Self::create_archive), compressed with Brotli.
+    ///
+    /// The archive must have been created by the same version of this crate. It must also be embedded in the
+    /// executable, because the native code in it runs without being authenticated.
     pub const fn from_compressed_archive(archive: &'static [u8]) -> Self {
         Self(Some(archive))
     }
