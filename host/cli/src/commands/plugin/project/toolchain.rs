@@ -14,7 +14,7 @@ use super::template;
 use crate::exit::{Code, Failure};
 use crate::print::output::print_stderr;
 
-/// The C compiler to use if `clang-22` isn't installed and `WASM_CC` isn't set.
+/// The C compiler to use if `clang-22` can't build for WASI and `WASM_CC` isn't set.
 const ZIG_CC: &str = "python3 -m ziglang cc -target wasm32-wasi";
 
 /// Installs any missing tools, and returns the command that builds `project`.
@@ -35,7 +35,7 @@ pub(crate) fn build_command(project: &Project) -> anyhow::Result<Command> {
             (command("sh", &["build.sh"]), None)
         }
         Language::Zig => (make()?, (!is_set("ZIG")).then(|| template::tools(Language::Zig))),
-        Language::C if is_set("WASM_CC") || is_on_path("clang-22") => (make()?, None),
+        Language::C if is_set("WASM_CC") || has_clang_for_wasi() => (make()?, None),
         Language::C => {
             let mut make = make()?;
             make.env("WASM_CC", ZIG_CC);
@@ -47,6 +47,15 @@ pub(crate) fn build_command(project: &Project) -> anyhow::Result<Command> {
     }
     command.current_dir(&project.dir);
     Ok(command)
+}
+
+/// Returns whether `clang-22` can link an empty module. Its linker and libraries for WASI are separate packages.
+fn has_clang_for_wasi() -> bool {
+    let Ok(dir) = tempfile::tempdir() else { return false };
+    let mut clang = Command::new("clang-22");
+    clang.args(["--target=wasm32-wasi", "-mexec-model=reactor", "-x", "c", "/dev/null", "-o"]);
+    clang.arg(dir.path().join("empty.wasm"));
+    clang.output().is_ok_and(|output| output.status.success())
 }
 
 /// Installs `requirements` from PyPI, and puts the directory with their executables first on the command's `PATH`.
