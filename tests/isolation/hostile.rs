@@ -150,7 +150,7 @@ attacks! {
     busy_start_function: is_preempted(&program("(func $f (loop (br 0))) (start $f)", ""));
     tail_calls: is_preempted(&program("(func $f (return_call $f))", "(call $f)"));
     random_bytes_without_a_loop:
-        is_preempted(&program(&while_returning("(drop (call $random_get [0] [0x800000]))", 10), DESCEND));
+        is_preempted(&program(&while_returning("(drop (call $random_get [0] [0x100000]))", 10), DESCEND));
     component_calls_without_a_loop:
         is_preempted(&handler(&while_returning("(call $fields.from-list [0x900000] [4096] [0])", 200), DESCEND));
     memory_fills_without_a_loop:
