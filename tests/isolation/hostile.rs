@@ -43,13 +43,14 @@ fn ends(expected: [&str; 2], guest: &[u8]) {
     assert!(sizes.map(|size| size.max(4096)).sum::<u64>() < 4 << 20);
 }
 
-/// Asserts that the guest doesn't block others while it runs, and that a timeout and a shutdown each stop it.
+/// Asserts that the guest doesn't block others while it runs, that a timeout stops it, and that it can't hold up a
+/// shutdown.
 fn is_preempted(guest: &[u8]) {
     is_preempted_with("", guest);
 }
 
 fn is_preempted_with(settings: &str, guest: &[u8]) {
-    let arena = Arena::start(settings);
+    let mut arena = Arena::start(settings);
     arena.install(guest);
     launch(&arena, "100ms");
     assert_outcomes(&arena, ["timed_out:", "`timeout`"]);
@@ -59,8 +60,22 @@ fn is_preempted_with(settings: &str, guest: &[u8]) {
     (0..3).for_each(|_| arena.assert_healthy());
     assert!(running());
     arena.assert_bounded();
-    arena.served.daemon.stop();
-    assert_eq!(arena.served.project.count("SELECT count(*) FROM jobs WHERE status = 'pending'"), ATTACKERS as i64);
+    assert_shuts_down(&mut arena);
+}
+
+/// A shutdown doesn't wait long for a guest in an uninterruptible call, so on a busy machine it may leave that guest's
+/// job to be rescued (I13).
+fn assert_shuts_down(arena: &mut Arena) {
+    arena.served.daemon.signal("TERM");
+    let status = arena.served.daemon.await_end();
+    assert!(status.success(), "{status}\n{}", arena.served.daemon.log());
+
+    let requeued = arena.project().count("SELECT count(*) FROM jobs WHERE status = 'pending'");
+    let abandoned = arena.project().count("SELECT count(*) FROM jobs WHERE status = 'running'");
+    assert_eq!(requeued + abandoned, ATTACKERS as i64);
+    if abandoned > 0 {
+        eventually("the warning", || arena.served.daemon.log().contains("these jobs will run again").then_some(()));
+    }
 }
 
 /// Asserts that a timeout stops a guest that would otherwise finish within seconds.
@@ -150,7 +165,7 @@ attacks! {
     busy_start_function: is_preempted(&program("(func $f (loop (br 0))) (start $f)", ""));
     tail_calls: is_preempted(&program("(func $f (return_call $f))", "(call $f)"));
     random_bytes_without_a_loop:
-        is_preempted(&program(&while_returning("(drop (call $random_get [0] [0x100000]))", 10), DESCEND));
+        is_preempted(&program(&while_returning("(drop (call $random_get [0] [0x800000]))", 10), DESCEND));
     component_calls_without_a_loop:
         is_preempted(&handler(&while_returning("(call $fields.from-list [0x900000] [4096] [0])", 200), DESCEND));
     memory_fills_without_a_loop:
