@@ -90,7 +90,7 @@ const modules = {
       if (name in OWN) return { path: resolve(OWN[name]) }
       if (generated(name) !== undefined) return { path: name, namespace: 'generated' }
       if (name.startsWith(UPSTREAM_PREFIX)) return { path: upstreamFile(name.slice(UPSTREAM_PREFIX.length)) }
-      if ([...NODE_MODULES, 'base64-js', 'ieee754'].includes(name)) return { path: upstreamFile(name) }
+      if ([...NODE_MODULES, 'base64-js'].includes(name)) return { path: upstreamFile(name) }
       return undefined
     })
     esbuild.onLoad({ filter: /./, namespace: 'generated' }, ({ path }) => ({ contents: generated(path), resolveDir: '.' }))

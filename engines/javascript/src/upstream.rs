@@ -120,8 +120,7 @@ pub(crate) mod internal {
                 for component in path.components() {
                     match component {
                         Component::Normal(name) => resolved.push(name),
-                        // After a symbolic link, `..` is the parent of the link's target, which the host finds.
-                        Component::ParentDir if resolved.ancestors().any(Path::is_symlink) => resolved.push(".."),
+                        Component::ParentDir if needs_host_to_find_parent(&resolved) => resolved.push(".."),
                         Component::ParentDir => _ = resolved.pop(),
                         Component::CurDir | Component::RootDir | Component::Prefix(_) => {}
                     }
@@ -135,6 +134,13 @@ pub(crate) mod internal {
                 }
                 Ok(resolved)
             }
+        }
+
+        /// After a symbolic link, `..` is the parent of the link's target. After a file or a missing directory, it is an
+        /// error. Above the granted directories nothing exists, so there it only removes the last name.
+        fn needs_host_to_find_parent(path: &Path) -> bool {
+            let is_granted = path.ancestors().any(Path::exists);
+            path.ancestors().any(Path::is_symlink) || (is_granted && !path.is_dir())
         }
 
         #[derive(Default)]

@@ -55,6 +55,7 @@ function permissions(path) {
   assert.throws(() => fs.chmodSync(path, 0o600), { code: 'ENOSYS' })
   assert.throws(() => fs.chownSync(path, 1, 1), { code: 'ENOSYS' })
   assert.throws(() => fs.writeFileSync('/data/secret', '', { mode: 0o600 }), { code: 'ENOSYS' })
+  assert.throws(() => fs.mkdtempSync('/data/private-'), { code: 'ENOSYS' })
 }
 
 async function directories(path) {
@@ -67,6 +68,8 @@ async function directories(path) {
   assert.throws(() => fs.copyFileSync(path, `${path}-copy`), { code: 'EISDIR' })
   assert.equal(fs.statSync(path).mode, 0o40777 & ~process.umask())
   fs.accessSync(path, fs.constants.R_OK | fs.constants.W_OK | fs.constants.X_OK)
+  assert.ok(fs.existsSync(`${path}/../empty`))
+  assert.throws(() => fs.statSync(`${path}/missing/..`), { code: 'ENOENT' })
   fs.rmdirSync(path)
 }
 

@@ -1,12 +1,31 @@
+import looseAssert from 'node:assert'
 import assert from 'node:assert/strict'
 import buffer from 'node:buffer'
 import { createSecretKey } from 'node:crypto'
 import fs from 'node:fs'
+import path from 'node:path'
 import { isReadable, Readable } from 'node:stream'
 import { StringDecoder } from 'node:string_decoder'
-import { types } from 'node:util'
+import { inspect, parseArgs, types } from 'node:util'
+
+function inspection() {
+  assert.equal(JSON.stringify([createSecretKey('key'), AbortSignal.abort()]), '[{},{}]')
+  assert.notDeepEqual(createSecretKey('one'), createSecretKey('two'))
+  assert.match(inspect(new URL('http://host/path')), /^URL {.*pathname: '\/path'/s)
+  looseAssert.notDeepEqual(Array(1), [undefined])
+}
+
+function imitations() {
+  if (process.title !== 'jobq') return
+  const unavailable = { code: 'ERR_FEATURE_UNAVAILABLE_ON_PLATFORM' }
+  for (const flavour of [path, path.posix, path.win32]) assert.throws(() => flavour.matchesGlob('a', '*'), unavailable)
+  assert.throws(() => parseArgs({ args: [] }), unavailable)
+}
 
 export function handle() {
+  inspection()
+  imitations()
+  assert.equal(new Blob([], { type: 'Text/CSV' }).type, 'text/csv')
   assert.equal(new StringDecoder().write(Buffer.from([0x61, 0xe2])), 'a')
   assert.equal(Buffer.from('abc').utf8Slice(1, 2), 'b')
   assert.ok(types.isKeyObject(createSecretKey('key')))

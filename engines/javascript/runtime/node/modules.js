@@ -17,7 +17,10 @@ const IMITATIONS = {
   fs: ['statfs', 'statfsSync'],
   'fs/promises': ['statfs'],
   os: ['setPriority'],
+  path: ['matchesGlob'],
+  'path/win32': ['matchesGlob'],
   perf_hooks: ['PerformanceObserver'],
+  util: ['parseArgs'],
   worker_threads: ['BroadcastChannel', 'moveMessagePortToContext', 'Worker'],
 }
 

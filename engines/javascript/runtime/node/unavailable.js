@@ -4,6 +4,7 @@ const REMEDIES = [
   [/^(child_process|cluster|worker_threads)\b/, 'the sandbox has no processes or threads'],
   [/^http2\b/, 'use fetch'],
   [/^readline\b/, "split the text at '\\n' instead"],
+  [/\.matchesGlob$/, 'use a package such as minimatch'],
   [/\.(createServer|Server)$/, "the sandbox can't accept connections"],
 ]
 

@@ -25,6 +25,9 @@ function guard(functions, names, check) {
 
 const O_CREAT = 64
 
+/** The mode that `mkdtemp` promises. */
+const PRIVATE_DIRECTORY = 0o700
+
 /** The sandbox can't set a file's mode or owner, which wasm-rquickjs would only pretend to do. */
 const noPermissions = (syscall) => ({
   code: 'ENOSYS',
@@ -63,6 +66,8 @@ function fileFunctions() {
     fs_lchown: () => noPermissions('lchown'),
     fs_mkdir: (path, recursive, mode) =>
       wouldExpose(path, mode) ? noPermissions('mkdir') : files.fs_mkdir(path, recursive, mode),
+    fs_mkdtemp: (prefix) =>
+      wouldExpose(prefix, PRIVATE_DIRECTORY) ? { error: noPermissions('mkdtemp') } : files.fs_mkdtemp(prefix),
     fs_open: (path, flags, mode) =>
       flags & O_CREAT && wouldExpose(path, mode) ? { error: noPermissions('open') } : files.fs_open(path, flags, mode),
   }

@@ -9,6 +9,14 @@ const CHUNK = 1 << 20
 // Libraries recognise a blob by the name of its constructor, which the package's bundler has changed.
 Object.defineProperty(Blob, 'name', { value: 'Blob' })
 
+// The package doesn't convert the type to lower case.
+const givenType = Object.getOwnPropertyDescriptor(Blob.prototype, 'type').get
+Object.defineProperty(Blob.prototype, 'type', {
+  get() {
+    return givenType.call(this).toLowerCase()
+  },
+})
+
 // The standard added this method after the package's last release.
 Blob.prototype.bytes = async function bytes() {
   return new Uint8Array(await this.arrayBuffer())
