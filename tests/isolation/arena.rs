@@ -75,6 +75,8 @@ impl Arena {
         symlink("fifo", project.path("data/link")).unwrap();
         let daemon = project.daemon_with(&[
             ("JOBQ_SERVER__LISTEN", "127.0.0.1:0"),
+            // Logs the end of an attempt whose lease was lost.
+            ("JOBQ_LOG", "info,jobq_worker::attempt::record=debug"),
             ("JOBQ_PLUGINS__CACHE_DIR", "cache"),
             ("TOKIO_WORKER_THREADS", "2"),
         ]);

@@ -43,8 +43,8 @@ fn ends(expected: [&str; 2], guest: &[u8]) {
     assert!(sizes.map(|size| size.max(4096)).sum::<u64>() < 4 << 20);
 }
 
-/// Asserts that the guest doesn't block others while it runs, that a timeout stops it, and that it can't hold up a
-/// shutdown.
+/// Asserts that the guest doesn't block others while it runs, that a timeout and the daemon can each stop it, and
+/// that it can't hold up a shutdown.
 fn is_preempted(guest: &[u8]) {
     is_preempted_with("", guest);
 }
@@ -54,13 +54,35 @@ fn is_preempted_with(settings: &str, guest: &[u8]) {
     arena.install(guest);
     launch(&arena, "100ms");
     assert_outcomes(&arena, ["timed_out:", "`timeout`"]);
-    launch(&arena, "1h");
-    let running = || arena.project().count("SELECT count(*) FROM jobs WHERE status = 'running'") == ATTACKERS as i64;
-    eventually("the guests to start", || running().then_some(()));
+
+    launch_and_await_start(&arena);
     (0..3).for_each(|_| arena.assert_healthy());
-    assert!(running());
+    assert!(are_all_running(&arena));
     arena.assert_bounded();
+    assert_stops_on_request(&arena);
+
+    launch_and_await_start(&arena);
     assert_shuts_down(&mut arena);
+}
+
+/// Returns once the attackers have been claimed, and a job that was enqueued after that has completed.
+fn launch_and_await_start(arena: &Arena) {
+    launch(arena, "1h");
+    eventually("the guests to start", || are_all_running(arena).then_some(()));
+    arena.assert_healthy();
+}
+
+fn are_all_running(arena: &Arena) -> bool {
+    arena.project().count("SELECT count(*) FROM jobs WHERE status = 'running'") == ATTACKERS as i64
+}
+
+/// The daemon stops the guest of a deleted job as it does in a shutdown, but waits for it however long that takes.
+fn assert_stops_on_request(arena: &Arena) {
+    arena.project().execute("DELETE FROM jobs WHERE status = 'running'");
+    eventually("the guests to stop", || {
+        let stopped = arena.served.daemon.log().matches("ended after its lease was lost").count();
+        (stopped == ATTACKERS).then_some(())
+    });
 }
 
 /// A shutdown doesn't wait long for a guest in an uninterruptible call, so on a busy machine it may leave that guest's
