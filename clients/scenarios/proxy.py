@@ -134,6 +134,11 @@ def relay(exchange: Exchange) -> None:
     exchange.respond(exchange.forward())
 
 
+def shorten_lock_timeout(exchange: Exchange) -> None:
+    exchange.head = re.sub(rb"lock_timeout=\w+", b"lock_timeout=1ms", exchange.head)
+    relay(exchange)
+
+
 def cut_before_request(exchange: Exchange) -> None:
     exchange.cut()
 

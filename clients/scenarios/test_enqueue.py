@@ -1,7 +1,6 @@
 """What an enqueue reports, and what it has done. Both Python clients send their requests in the same way."""
 
 import json
-import re
 import threading
 from typing import Any
 
@@ -107,11 +106,7 @@ class PythonEnqueue(Scenario):
                 "transaction", url=self.proxy.url, timeout="10m", payload=json.dumps(payload), **arguments
             )()
 
-        def shorten_lock_timeout(exchange: Exchange) -> None:
-            exchange.head = re.sub(rb"lock_timeout=\w+", b"lock_timeout=1ms", exchange.head)
-            faults.relay(exchange)
-
-        self.proxy.always(ENQUEUE, shorten_lock_timeout)
+        self.proxy.always(ENQUEUE, faults.shorten_lock_timeout)
         locked = enqueue("locked", False, "COMMIT")
         self.assertEqual((locked["error"], locked["may_have_been_added"]), ("DatabaseLocked", False))
         self.assertIn("connection", locked["message"])

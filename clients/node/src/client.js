@@ -6,7 +6,7 @@ import { EncodedJob } from './enqueue/new-job.js'
 import { HttpEnqueuer } from './enqueue/over-http.js'
 import { validate } from './enqueue/validate.js'
 import { JobFailed, WaitTimeout } from './errors.js'
-import { Api, MAX_WAIT } from './http/api.js'
+import { Api, lockTimeoutParameter, MAX_WAIT } from './http/api.js'
 import { jobOf } from './job.js'
 import { encode } from './json.js'
 import { checkOptions } from './options.js'
@@ -285,7 +285,8 @@ export class Client {
    * @param {string} id
    */
   async cancel(id) {
-    await this.api.send({ path: `${pathOf(id)}/cancel`, body: '{}', isExpected: isChange })
+    const path = `${pathOf(id)}/cancel?${lockTimeoutParameter(this.api.timeout)}`
+    await this.api.send({ path, body: '{}', isExpected: isChange })
   }
 
   /**
@@ -293,7 +294,8 @@ export class Client {
    * @param {string} id
    */
   async retry(id) {
-    await this.api.send({ path: `${pathOf(id)}/retry`, body: '{}', isExpected: isChange })
+    const path = `${pathOf(id)}/retry?${lockTimeoutParameter(this.api.timeout)}`
+    await this.api.send({ path, body: '{}', isExpected: isChange })
   }
 
   /**

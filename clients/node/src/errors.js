@@ -120,7 +120,7 @@ export class TooLarge extends ApiError {}
 export class TooManyRequests extends ApiError {}
 /** The daemon is stopping, its disk is full, or its database has failed; see `retryAfter`. */
 export class Unavailable extends ApiError {}
-/** Another connection holds SQLite's write lock, often the caller's own transaction. Not retried. */
+/** A connection holds SQLite's write lock, possibly the caller's own. The request won't be carried out later. */
 export class DatabaseLocked extends ApiError {}
 
 /** @type {Record<string, typeof ApiError>} */

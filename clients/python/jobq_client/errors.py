@@ -122,11 +122,7 @@ class Unavailable(ApiError):
 
 
 class DatabaseLocked(ApiError):
-    """Another connection holds SQLite's write lock, possibly the caller's own. Use `connection=` in a transaction."""
-
-    def __init__(self, status: int, problem: Mapping[str, Any], retry_after: float | None = None) -> None:
-        hint = "to enqueue inside your own transaction, pass its connection as `connection=`"
-        super().__init__(status, {**problem, "hint": hint}, retry_after)
+    """A connection holds SQLite's write lock, possibly the caller's own. The request won't be carried out later."""
 
 
 _BY_CODE: dict[str, type[ApiError]] = {
@@ -151,6 +147,9 @@ _BY_STATUS: dict[int, type[ApiError]] = {408: Unavailable, 413: TooLarge, 429: T
 
 def api_error(status: int, problem: Mapping[str, Any], retry_after: float | None = None) -> ApiError:
     """Returns the error for a response. `problem` is empty if the response came from a proxy."""
+    if problem.get("code") == "database_locked":
+        hint = "commit or roll back your transaction first, or pass it to `enqueue` or `send_signal` as `connection=`"
+        problem = {**problem, "hint": hint}
     by_status = Unavailable if status >= 500 else _BY_STATUS.get(status, ApiError)
     error = _BY_CODE.get(problem.get("code", ""), by_status)(status, problem, retry_after)
     # A proxy may have forwarded the request before it gave up, or may have rejected the daemon's response.

@@ -1,6 +1,7 @@
 import { randomUUID } from 'node:crypto'
 
 import { ApiError, ConnectionFailed, DatabaseLocked, JobqError, TooLarge } from '../errors.js'
+import { lockTimeoutParameter } from '../http/api.js'
 import { Batcher } from '../http/batcher.js'
 import { jsonArray } from '../json.js'
 
@@ -93,9 +94,7 @@ export class HttpEnqueuer {
     let mayHaveBeenAdded = false
     /** @param {number} timeout */
     const send = async (timeout) => {
-      // The daemon checks this limit once a second, and must respond before the request times out.
-      const lockTimeout = Math.round(Math.max(50, Math.min(timeout / 2, timeout - 1500)))
-      const query = `lock_timeout=${lockTimeout}ms${force ? '&force=true' : ''}`
+      const query = `${lockTimeoutParameter(timeout)}${force ? '&force=true' : ''}`
       try {
         return await this.#api.send({ ...request, path: `${path}?${query}` }, timeout)
       } catch (error) {
@@ -133,7 +132,7 @@ function withOutcome(error, mayHaveBeenAdded) {
   error.mayHaveBeenAdded = mayHaveBeenAdded
   const isLocked = error instanceof DatabaseLocked
   if (mayHaveBeenAdded) error.message += '\nThe job may have been added. An `idempotencyKey` makes retries safe.'
-  else if (!isLocked) error.message += '\nNothing was added.'
+  else error.message += '\nNothing was added.'
   if (isLocked) error.message += '\nTo enqueue inside your own transaction, pass `{ connection }`.'
   error.stack = stack?.replace(message, () => error.message)
   return error

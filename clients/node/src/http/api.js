@@ -23,6 +23,16 @@ export const MAX_WAIT = 30_000
 /** Bursts of requests queue for this many connections, well below the daemon's limit. */
 const MAX_CONNECTIONS = 64
 
+/**
+ * Returns the query parameter that makes the daemon report a held write lock before the request times out.
+ * @param {number} timeout of the request, in milliseconds
+ */
+export function lockTimeoutParameter(timeout) {
+  // The daemon checks this limit only once a second.
+  const lockTimeout = Math.round(Math.max(50, Math.min(timeout / 2, timeout - 1500)))
+  return `lock_timeout=${lockTimeout}ms`
+}
+
 /** The HTTP API of one daemon. */
 export class Api {
   #origin

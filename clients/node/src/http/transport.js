@@ -18,6 +18,10 @@ import { ConnectionFailed } from '../errors.js'
 /** A longer body is written in chunks of this many bytes. */
 const CHUNK_SIZE = 256 * 1024
 
+/** The advice for a write that was sent but got no response in time. */
+const LOCK_QUESTION =
+  "Does an open transaction, possibly your own, hold SQLite's write lock? If not, check the daemon and the network."
+
 /** A pool of connections to one origin. Idle connections don't keep the process alive. */
 export class Transport {
   #origin
@@ -71,13 +75,17 @@ export class Transport {
         controller?.abort(new Error('abandoned'))
       }
       /** @param {Error & { code?: string }} cause */
-      const fail = (cause) => {
+      const fail = (cause, question = 'Is the daemon running?') => {
         if (cause.code === 'UND_ERR_INVALID_ARG') return abandon(new TypeError(cause.message, { cause }))
-        const message = `no response from ${this.#origin}: ${cause.message || cause.code}. Is the daemon running?`
+        const message = `no response from ${this.#origin}: ${cause.message || cause.code}. ${question}`
         abandon(new ConnectionFailed(message, { cause, wasSent: controller !== undefined }))
       }
       const onAbort = () => abandon(signal?.reason)
-      const timer = setTimeout(() => fail(new Error('timeout')), Math.min(timeout, MAX_TIMER))
+      const onTimeout = () => {
+        const mayBeLocked = controller !== undefined && request.method !== 'GET'
+        fail(new Error('timeout'), mayBeLocked ? LOCK_QUESTION : undefined)
+      }
+      const timer = setTimeout(onTimeout, Math.min(timeout, MAX_TIMER))
       signal?.addEventListener('abort', onAbort)
 
       /** @type {Buffer[]} */

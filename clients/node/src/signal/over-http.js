@@ -1,5 +1,6 @@
 import { isOutcomeUnknown } from '../enqueue/over-http.js'
 import { JobqError } from '../errors.js'
+import { lockTimeoutParameter } from '../http/api.js'
 
 /** @import { Api } from '../http/api.js' */
 /** @import { NewSignal, SentSignal } from './new-signal.js' */
@@ -11,10 +12,10 @@ import { JobqError } from '../errors.js'
  * @returns {Promise<SentSignal>}
  */
 export async function signalOverHttp(api, signal) {
-  const request = { path: '/v1/signals', body: signal.json, isExpected }
+  const request = { body: signal.json, isExpected }
   let mayHaveBeenAdded = false
   return api.retry((timeout) =>
-    api.send(request, timeout).catch((error) => {
+    api.send({ ...request, path: `/v1/signals?${lockTimeoutParameter(timeout)}` }, timeout).catch((error) => {
       mayHaveBeenAdded ||= isOutcomeUnknown(error)
       throw error instanceof JobqError ? Object.assign(error, { mayHaveBeenAdded }) : error
     }),

@@ -93,11 +93,12 @@ export class Attempt {
       const result = await handler(new RunningJob(this.#raw, this))
       if (this.#steps) await this.#steps.requireFinished()
       if (this.#steps?.fatal) throw this.#steps.fatal
+      if (this.#steps?.locked) throw this.#steps.locked
       if (result instanceof Retry || result instanceof Fatal || result instanceof Snooze) throw result
       return completion(result, this.#steps?.followUps ?? [])
     } catch (error) {
       if (this.#steps) await this.#steps.close()
-      return failure(this.#steps?.fatal ?? error)
+      return failure(this.#steps?.fatal ?? this.#steps?.locked ?? error)
     } finally {
       this.hasReturned = true
       // No timer can fire while a handler blocks the event loop.
@@ -110,9 +111,12 @@ export class Attempt {
     return this.cancelled === 'suspended' ? undefined : this.#updates?.flush()
   }
 
-  /** Like `flush`, but keeps trying. Precedes any request that may end the attempt. */
-  flushAll() {
-    return this.#reporter.persist(this, 0, async () => this.flush())
+  /**
+   * Like `flush`, but keeps trying. Precedes any request that may end the attempt.
+   * @param {{ outlastsLock?: boolean }} [options]
+   */
+  flushAll(options) {
+    return this.#reporter.persist(this, 0, async () => this.flush(), options)
   }
 
   /**
@@ -123,7 +127,7 @@ export class Attempt {
   async report({ action, fields, canBatch, error }) {
     const send = () => (canBatch ? this.#reporter.complete(this.#body(fields)) : this.#send(action, fields))
     try {
-      if (this.#updates) await this.flushAll()
+      if (this.#updates) await this.flushAll({ outlastsLock: true })
       await this.#reporter.persist(this, fields.length, send)
     } catch (refusal) {
       if (!(refusal instanceof ApiError) || refusal instanceof LeaseLost) throw refusal

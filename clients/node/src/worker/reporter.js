@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 
-import { ApiError, apiError, ConnectionFailed, TooLarge, UnexpectedResponse } from '../errors.js'
+import { ApiError, apiError, ConnectionFailed, DatabaseLocked, TooLarge, UnexpectedResponse } from '../errors.js'
 import { pauses } from '../http/backoff.js'
 import { Batcher } from '../http/batcher.js'
 import { jsonArray } from '../json.js'
@@ -15,6 +15,15 @@ const MAX_LARGE_UPLOADS = 5
 
 /** Reports have their own connections, so that they don't queue behind what the application or its handlers send. */
 const MAX_CONNECTIONS = 64
+
+/**
+ * Milliseconds for which a request that a handler may be waiting for waits for SQLite's write lock. This is shorter
+ * than the busy timeout that the manual recommends, so that other writers outlast a handler that blocks itself.
+ */
+const LOCK_TIMEOUT = 5000
+
+/** The requests that end an attempt. They wait for the lock without a limit, because the handler has already ended. */
+const OUTCOMES = ['complete', 'fail', 'snooze']
 
 /** Sends the requests of `/v1/work` that concern one attempt. */
 export class Reporter {
@@ -42,7 +51,10 @@ export class Reporter {
    */
   send(action, body) {
     const isExpected = RESPONSES[action] ?? isEmpty
-    return this.#api.send({ path: `/v1/work/${action}`, body, isExpected, transport: this.#transport })
+    const request = { path: `/v1/work/${action}`, body, isExpected, transport: this.#transport }
+    if (OUTCOMES.includes(action)) return this.#api.send(request)
+    const path = `${request.path}?lock_timeout=${LOCK_TIMEOUT}ms`
+    return this.#api.send({ ...request, path }, this.#api.timeout + LOCK_TIMEOUT)
   }
 
   /**
@@ -59,8 +71,9 @@ export class Reporter {
    * @param {import('./attempt.js').Attempt} attempt
    * @param {number} length of the body
    * @param {() => Promise<T>} send
+   * @param {{ outlastsLock?: boolean }} [options] whether to try again after `DatabaseLocked`
    */
-  async persist(attempt, length, send) {
+  async persist(attempt, length, send, { outlastsLock = false } = {}) {
     let delays
     let uploads = 0
     while (true) {
@@ -68,6 +81,7 @@ export class Reporter {
         return await send()
       } catch (error) {
         if (!isRetryable(error)) throw error
+        if (error instanceof DatabaseLocked && !outlastsLock) throw error
         const wasCutOff = error instanceof ConnectionFailed && error.wasSent && !(error instanceof UnexpectedResponse)
         if (wasCutOff && length > LARGE_BODY && ++uploads === MAX_LARGE_UPLOADS) {
           throw new TooLarge(413, { detail: `${uploads} uploads of ${length} characters were cut off: send less data` })

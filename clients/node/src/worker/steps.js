@@ -2,7 +2,7 @@ import { AsyncLocalStorage } from 'node:async_hooks'
 import { once } from 'node:events'
 import { setImmediate } from 'node:timers/promises'
 
-import { ApiError, LeaseLost } from '../errors.js'
+import { ApiError, DatabaseLocked, LeaseLost } from '../errors.js'
 import { decode, encode, jsonArray } from '../json.js'
 import { Fatal } from './outcomes.js'
 
@@ -37,6 +37,12 @@ export class Steps {
    * @type {Fatal | undefined}
    */
   fatal
+  /**
+   * Set if a step or wait gave up on SQLite's write lock. It fails the attempt even if the handler catches it, because
+   * the job would otherwise skip a wait, or complete without the step's follow-up jobs.
+   * @type {DatabaseLocked | undefined}
+   */
+  locked
 
   /** @param {Attempt} attempt */
   constructor(attempt) {
@@ -49,7 +55,7 @@ export class Steps {
    * @returns {Promise<any>}
    */
   run(name, work) {
-    const error = this.#reserve(name)
+    const error = this.locked ?? this.#reserve(name)
     if (error) return Promise.reject(error)
     const step = this.#run(name, work)
     this.#pending.set(name, step)
@@ -62,6 +68,7 @@ export class Steps {
    * @returns {Promise<any>}
    */
   wait(wait) {
+    if (this.locked) return Promise.reject(this.locked)
     const { name } = wait
     const step = this.#enclosingStep()
     const error = step
@@ -117,6 +124,7 @@ export class Steps {
       // Lets the handler react to a step that has just ended, for example by failing.
       await setImmediate()
       this.#attempt.signal.throwIfAborted()
+      if (this.locked) throw this.locked
       if (!this.#allowsWaits) throw startedTooLate(wait.name)
     } while (running().length > 0)
     return this.#send(wait)
@@ -137,6 +145,7 @@ export class Steps {
       if (!response.suspended) return response
       this.#attempt.cancel('suspended')
     } catch (error) {
+      if (error instanceof DatabaseLocked) throw this.#giveUpOnLock(name)
       if (error instanceof LeaseLost) this.#attempt.cancel('lost')
       if (!this.#attempt.cancelled) {
         throw (this.fatal ??= new Fatal(`the wait \`${name}\` was refused: ${/** @type {Error} */ (error).message}`))
@@ -157,7 +166,9 @@ export class Steps {
       await (this.#enclosingStep() ? undefined : this.#lastWait)
       this.#waiting.delete(name)
       this.#attempt.signal.throwIfAborted()
-      const begun = await this.#attempt.request('step/begin', `"name":${JSON.stringify(name)}`)
+      const begun = await this.#attempt.request('step/begin', `"name":${JSON.stringify(name)}`).catch((error) => {
+        throw error instanceof DatabaseLocked ? this.#giveUpOnLock(name) : error
+      })
       if (begun.value !== null) return decode(begun.value)
       this.#attempt.signal.throwIfAborted()
       this.#working.add(name)
@@ -186,10 +197,23 @@ export class Steps {
     }
     const fields = `"name":${JSON.stringify(name)},"value":${json},"enqueue":${jsonArray(jobs)}`
     await this.#attempt.request('step/finish', fields).catch((error) => {
+      // The value isn't stored later either, because the step's writes may be in the transaction that holds the lock,
+      // which this error rolls back.
+      if (error instanceof DatabaseLocked) throw this.#giveUpOnLock(name)
       throw error instanceof ApiError && !(error instanceof LeaseLost) ? unstorable(error) : error
     })
     for (const { id } of jobs) this.#uncommitted.delete(id)
     return json
+  }
+
+  /** @param {string} name of the step or wait */
+  #giveUpOnLock(name) {
+    this.locked ??= new DatabaseLocked(503, {
+      code: 'database_locked',
+      detail: `step \`${name}\` can't be recorded: a connection, possibly the handler's own, holds SQLite's write lock`,
+      hint: "commit or roll back before a step, sleep or wait, and before a step's function returns",
+    })
+    return this.locked
   }
 
   /** @param {FollowUp} job */

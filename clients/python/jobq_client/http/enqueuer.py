@@ -16,9 +16,6 @@ from .transport import MIN_TIMEOUT, Transport, json_as
 # The most requests in flight for calls that aren't batched.
 MAX_UNBATCHED = 32
 
-# The daemon waits for SQLite's write lock for half of the client's timeout, but at most for this many seconds.
-MAX_LOCK_TIMEOUT = 30.0
-
 
 @dataclass
 class Call:
@@ -116,8 +113,7 @@ class Enqueuer:
                 raise ValueError("expected one result for each job")
             return results
 
-        lock_timeout = min(MAX_LOCK_TIMEOUT, max(MIN_TIMEOUT, self._transport.endpoint.timeout) / 2)
-        query = f"lock_timeout={round(lock_timeout * 1000)}ms" + ("&force=true" if first.force else "")
+        query = self._transport.endpoint.lock_timeout_parameter() + ("&force=true" if first.force else "")
         path, body = ("/v1/jobs/bulk", json_array(jobs)) if is_bulk else ("/v1/jobs", jobs[0].json)
         headers = {"Idempotency-Key": first.idempotency_key or str(uuid.uuid4())}
         return await self._transport.send_with_retries("POST", f"{path}?{query}", body, parse, headers=headers)

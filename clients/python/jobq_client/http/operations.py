@@ -55,12 +55,14 @@ async def wait(transport: Transport, id: str, timeout: Duration | None) -> Job:
 
 
 async def change(transport: Transport, id: str, action: Literal["cancel", "retry"]) -> None:
-    await transport.send("POST", f"{_job_path(id)}/{action}", b"{}", json_as(_Changed))
+    path = f"{_job_path(id)}/{action}?{transport.endpoint.lock_timeout_parameter()}"
+    await transport.send("POST", path, b"{}", json_as(_Changed))
 
 
 async def send_signal(transport: Transport, signal: NewSignal) -> SentSignal:
     """Retries are safe, because a job keeps only the first signal of a name."""
-    return await transport.send_with_retries("POST", "/v1/signals", signal.json, json_as(SentSignal))
+    path = f"/v1/signals?{transport.endpoint.lock_timeout_parameter()}"
+    return await transport.send_with_retries("POST", path, signal.json, json_as(SentSignal))
 
 
 async def request(

@@ -25,6 +25,9 @@ MAX_WAIT = 30.0
 # The shortest timeout of a request, in seconds.
 MIN_TIMEOUT = 0.1
 
+# The daemon waits for SQLite's write lock for half of the client's timeout, but at most for this many seconds.
+MAX_LOCK_TIMEOUT = 30.0
+
 # Above this many bytes, a body is sent only after `100 Continue`, so that a refusal doesn't reset the connection.
 LARGE_BODY = 1 << 20
 
@@ -51,6 +54,11 @@ class Endpoint:
         if token and not (isinstance(token, str) and token.isascii() and token.isprintable()):
             raise ValueError("the token is invalid: expected printable ASCII, without a trailing newline")
         return cls(url.rstrip("/"), token, seconds(timeout))
+
+    def lock_timeout_parameter(self) -> str:
+        """Returns the query parameter that makes the daemon report a held write lock before the request times out."""
+        lock_timeout = min(MAX_LOCK_TIMEOUT, max(MIN_TIMEOUT, self.timeout) / 2)
+        return f"lock_timeout={round(lock_timeout * 1000)}ms"
 
 
 def new_session(**connector_options: Any) -> aiohttp.ClientSession:
@@ -106,10 +114,13 @@ class Transport:
                 content = await response.read()
         except (aiohttp.ClientError, asyncio.TimeoutError, OSError) as cause:
             reason = str(cause) or f"timed out after {timeout:.3g} s"
-            error: JobqError = ConnectionFailed(f"no response from {url}: {reason}. Is the daemon running?")
-            error.outcome_unknown = not isinstance(
-                cause, (aiohttp.ClientConnectorError, aiohttp.ConnectionTimeoutError)
-            )
+            was_sent = not isinstance(cause, (aiohttp.ClientConnectorError, aiohttp.ConnectionTimeoutError))
+            question = "Is the daemon running?"
+            if was_sent and method != "GET" and isinstance(cause, asyncio.TimeoutError):
+                question = "Does an open transaction, possibly your own, hold SQLite's write lock?"
+                question += " If not, check the daemon and the network."
+            error: JobqError = ConnectionFailed(f"no response from {url}: {reason}. {question}")
+            error.outcome_unknown = was_sent
             raise error from cause
 
         status = response.status

@@ -16,7 +16,7 @@ import msgspec
 from typing_extensions import Unpack
 
 from ..encoding import encode, printable
-from ..errors import EncodingError, JobqError, LeaseLost
+from ..errors import DatabaseLocked, EncodingError, JobqError, LeaseLost
 from ..http.transport import json_as, no_content
 from ..job import Progress
 from ..job_type import JobType, P
@@ -86,6 +86,9 @@ class BaseRunningJob(Generic[P]):
         self._working: dict[str, _Work] = {}
         # An error that ends the job even if the handler catches it.
         self._fatal: Fatal | None = None
+        # The step or wait that gave up on SQLite's write lock. The attempt fails even if the handler catches the error,
+        # because it would otherwise skip a wait, or complete without the step's follow-up jobs.
+        self._locked_step: str | None = None
         self._allows_steps = True
         self._has_ended = False
 
@@ -153,11 +156,16 @@ class BaseRunningJob(Generic[P]):
         self._reserve(name)
 
     def _reserve(self, name: str) -> None:
+        self._raise_if_locked()
         with self._lock:
             if name in self._step_names:
                 raise Fatal(f"duplicate step: `{name}` was used twice in this attempt; give each step its own name")
             self._step_names.add(name)
             self._unfinished_steps.add(name)
+
+    def _raise_if_locked(self) -> None:
+        if self._locked_step is not None:
+            raise _database_locked(self._locked_step)
 
     @contextmanager
     def _step_started(self, name: str) -> Iterator[None]:
@@ -227,8 +235,15 @@ class BaseRunningJob(Generic[P]):
             await self._gate.admit_step()
             if self.cancel_reason == "suspended":
                 raise _attempt_is_over(self.cancel_reason)
+            if action == "begin":
+                self._raise_if_locked()
             try:
                 return await self._reporter.post(self._attempt, f"step/{action}", body, parse)
+            except DatabaseLocked:
+                # A finished step isn't stored later either, because its writes may be in the transaction that holds
+                # the lock, which this error rolls back.
+                self._locked_step = name
+                raise _database_locked(name) from None
             except JobqError as error:
                 if isinstance(error, LeaseLost) or is_transient(error):
                     raise
@@ -267,9 +282,12 @@ class BaseRunningJob(Generic[P]):
                 return None
             self._check_wait(wait)
             body = msgspec.json.encode({"lease": attempt.job.lease, "name": wait.name, **wait.fields})
-            await self._reporter.send_updates(attempt)
             try:
+                await self._reporter.flush_updates(attempt)
                 response = await self._reporter.post(attempt, f"step/{wait.action}", body, wait.parse)
+            except DatabaseLocked:
+                self._locked_step = wait.name
+                raise _database_locked(wait.name) from None
             except JobqError as error:
                 if not isinstance(error, LeaseLost) and not is_transient(error):
                     self._fatal = Fatal(f"the wait `{wait.name}` was refused: {error}")
@@ -281,6 +299,7 @@ class BaseRunningJob(Generic[P]):
             return None if attempt.cancel_reason else response
 
     def _check_wait(self, wait: Wait[T]) -> None:
+        self._raise_if_locked()
         if not self._allows_steps:
             raise _started_too_late(wait.name)
         for id in wait.fields.get("ids", ()):
@@ -302,6 +321,8 @@ class BaseRunningJob(Generic[P]):
         with self._lock:
             self._has_ended, self._allows_steps = True, False
             unfinished = min(self._unfinished_steps, default=None)
+        if self._locked_step is not None and not isinstance(error, DatabaseLocked):
+            error = _database_locked(self._locked_step)
         # An exception can be falsy, for example if it is an empty collection of errors.
         if (error := self._fatal or error) is not None:
             return raised(error)
@@ -316,6 +337,12 @@ class BaseRunningJob(Generic[P]):
 
 def _started_too_late(name: str) -> Fatal:
     return Fatal(f"step `{name}` started after the handler had ended; wait for everything that it starts")
+
+
+def _database_locked(name: str) -> DatabaseLocked:
+    detail = f"step `{name}` can't be recorded: a connection, possibly the handler's own, holds SQLite's write lock"
+    hint = "commit or roll back before a step, sleep or wait, and before a step's function returns"
+    return DatabaseLocked(503, {"code": "database_locked", "detail": detail, "hint": hint})
 
 
 def _attempt_is_over(reason: CancelReason) -> LeaseLost:

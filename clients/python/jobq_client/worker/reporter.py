@@ -8,7 +8,7 @@ from typing import Any, TypeVar
 
 import msgspec
 
-from ..errors import ApiError, ConnectionFailed, JobqError, LeaseLost, TooLarge
+from ..errors import ApiError, ConnectionFailed, DatabaseLocked, JobqError, LeaseLost, TooLarge
 from ..http.backoff import delays
 from ..http.batcher import MAX_ITEM_BYTES, Batcher
 from ..http.transport import LARGE_BODY, Transport, json_as, no_content
@@ -28,6 +28,13 @@ MAX_LOG_CHARS = 50_000
 
 # How often the connection may break while a large body is sent before its size is blamed.
 MAX_BROKEN_UPLOADS = 5
+
+# Seconds for which a request that a handler may be waiting for waits for SQLite's write lock. This is shorter than the
+# busy timeout that the manual recommends, so that other writers outlast a handler that is blocked by its own lock.
+LOCK_TIMEOUT = 5
+
+# The requests that end an attempt. They wait for the lock without a limit, because the handler has already ended.
+_OUTCOMES = ("complete", "fail", "snooze")
 
 
 @dataclass
@@ -71,7 +78,17 @@ class Reporter:
                 by_lease[ended.lease].cancel(ended.reason)
 
     async def send_updates(self, attempt: Attempt) -> None:
-        """Sends the log lines and the progress that haven't been sent yet. Never raises."""
+        """Like `flush_updates`, but waits for the write lock until the attempt is over. Never raises."""
+        while True:
+            try:
+                return await self.flush_updates(attempt)
+            except DatabaseLocked as error:
+                if _is_over(attempt):
+                    return
+                log.warning("%s: sending the log or progress failed, retrying: %s", attempt, error)
+
+    async def flush_updates(self, attempt: Attempt) -> None:
+        """Sends the log lines and the progress that haven't been sent yet. After `DatabaseLocked`, keeps the rest."""
         async with attempt.sending:
             lines, progress = [attempt.lines.popleft() for _ in range(len(attempt.lines))], attempt.progress
             try:
@@ -81,6 +98,9 @@ class Reporter:
                     del lines[:count]
                 if progress and progress is not attempt.sent_progress:
                     await self._update(attempt, "progress", {"percent": progress.percent, "message": progress.message})
+            except DatabaseLocked:
+                attempt.lines.extendleft(reversed(lines))
+                raise
             except LeaseLost:
                 pass  # The next renewal says why.
             except JobqError as error:
@@ -107,12 +127,20 @@ class Reporter:
 
     async def post(self, attempt: Attempt, action: str, body: bytes, parse: Callable[[bytes | None], T]) -> T:
         """Repeats a request about an attempt until the daemon responds or the lease is over."""
-        backoff, broken_uploads = delays(max_delay=2), 0
+        path = f"/v1/work/{action}"
+        timeout = self._transport.endpoint.timeout
+        if action not in _OUTCOMES:
+            path += f"?lock_timeout={LOCK_TIMEOUT}s"
+            timeout += LOCK_TIMEOUT
+        backoff = delays(max_delay=2)
+        broken_uploads = 0
         while True:
             try:
-                return await self._transport.send("POST", f"/v1/work/{action}", body, parse)
+                return await self._transport.send("POST", path, body, parse, timeout=timeout)
+            except DatabaseLocked:
+                raise
             except JobqError as error:
-                if not is_transient(error) or attempt.cancel_reason not in (None, "stopping"):
+                if not is_transient(error) or _is_over(attempt):
                     raise
                 broken_uploads += len(body) > LARGE_BODY and _is_broken_connection(error)
                 if broken_uploads == MAX_BROKEN_UPLOADS:
@@ -136,6 +164,11 @@ class Reporter:
         for (_, future), is_recorded in zip(items, recorded, strict=True):
             if not future.cancelled():
                 future.set_result(is_recorded)
+
+
+def _is_over(attempt: Attempt) -> bool:
+    """A stopping worker still holds the lease, and has to hand the job back."""
+    return attempt.cancel_reason not in (None, "stopping")
 
 
 def _is_broken_connection(error: JobqError) -> bool:

@@ -26,6 +26,7 @@ class RunningJob(BaseRunningJob[P]):
         `datetime` comes back as a string. Jobs that `work` enqueues are added together with the value.
 
         Raises `Fatal` if `work` isn't callable, if this attempt has already used `name`, or if the value can't be stored.
+        Raises `DatabaseLocked`, which fails the attempt, if a transaction keeps holding SQLite's write lock.
         """
         self._declare_step(name, work)
         with self._step_started(name):

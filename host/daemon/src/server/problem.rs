@@ -109,9 +109,9 @@ impl Problem {
 
     /// Another process has held the database's lock for longer than the request's `lock_timeout`.
     pub(super) fn database_locked() -> Self {
-        let problem = Self::unavailable("nothing was added, because another process holds the database's lock", 1);
+        let problem = Self::unavailable("a connection, possibly your own, holds SQLite's write lock", 1);
         Self { code: "database_locked", ..problem }
-            .hint("if it is your application's open transaction, insert the job in that transaction instead")
+            .hint("commit or roll back your transaction first, or insert a job or signal in that transaction")
     }
 
     /// Sets the `types` member of the response, which lists the job types in a claim that were refused.

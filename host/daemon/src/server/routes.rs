@@ -21,16 +21,16 @@ use super::handlers::{
 };
 use super::limits::capacity::Lane;
 use super::operation::signature::Signature;
-use super::operation::{Description, Operation, details};
+use super::operation::{Description, LOCK_TIMEOUT, Operation, details};
 use super::problem::Problem;
 use super::request::admission::admit;
 use super::request::guard::guard;
+use super::request::lock_timeout::limit_lock_wait;
 use super::request::parameters::Parameters;
 use crate::api::jobs::new_job::JobFields;
 use crate::config::Role;
 
 const FORCE: &str = "Set to `true` to enqueue a job type that has no handler yet.";
-const LOCK_TIMEOUT: &str = "Fail if another process holds the SQLite write lock for this long, such as `5s`.";
 const REQUEST_KEY: &str = "A unique value of up to 255 characters that makes the request safe to retry.";
 
 const TRACE: &str = "The trace to continue, for jobs that have no `traceparent` field.";
@@ -50,6 +50,7 @@ impl Routes {
         let method = MethodFilter::try_from(operation.method).unwrap_or(MethodFilter::GET);
         let handler = on(method, handler);
         let handler = if takes_parameters { handler } else { handler.layer(from_fn(without_parameters)) };
+        let handler = if operation.limits_lock_wait { handler.layer(from_fn(limit_lock_wait)) } else { handler };
         let handler = handler.layer(from_fn_with_state((self.app.clone(), operation.policy), admit));
         self.router = self.router.route(operation.path, handler);
         self
@@ -221,13 +222,18 @@ fn changing(routes: Routes) -> Routes {
         .post(
             "/v1/signals",
             "Send a signal to a job, addressed by its id or by its type and unique key",
-            |it| it.details(details::SIGNAL).scoped().for_role(Role::Signal),
+            |it| it.details(details::SIGNAL).scoped().for_role(Role::Signal).lock_timeout(),
             signals::send,
         )
         .add(edit.scoped(), changes::edit)
         .add(delete.scoped(), changes::delete)
-        .post("/v1/jobs/{id}/retry", "Retry a failed, dead or cancelled job now", |it| it.scoped(), changes::retry)
-        .post("/v1/jobs/{id}/cancel", "Cancel an unfinished job", |it| it.scoped(), changes::cancel)
+        .post(
+            "/v1/jobs/{id}/retry",
+            "Retry a failed, dead or cancelled job now",
+            |it| it.scoped().lock_timeout(),
+            changes::retry,
+        )
+        .post("/v1/jobs/{id}/cancel", "Cancel an unfinished job", |it| it.scoped().lock_timeout(), changes::cancel)
         .post(
             "/v1/jobs/retry",
             "Retry the jobs that match a filter (dead jobs by default)",
@@ -298,41 +304,52 @@ fn working(routes: Routes) -> Routes {
             |it| it.scoped().lane(|_| Lane::Renewal).for_role(Role::Work),
             work::renew,
         )
-        .post("/v1/work/log", "Append lines to an attempt's log", |it| it.scoped().for_role(Role::Work), work::log)
+        .post(
+            "/v1/work/log",
+            "Append lines to an attempt's log",
+            |it| it.scoped().for_role(Role::Work).lock_timeout(),
+            work::log,
+        )
         .post(
             "/v1/work/progress",
             "Report an attempt's progress",
-            |it| it.scoped().for_role(Role::Work),
+            |it| it.scoped().for_role(Role::Work).lock_timeout(),
             work::progress,
         )
         .post(
             "/v1/work/step/begin",
             "Begin a step, or get the result that an earlier attempt stored",
-            |it| it.scoped().for_role(Role::Work),
+            |it| it.scoped().for_role(Role::Work).lock_timeout(),
             work_steps::begin,
         )
         .post(
             "/v1/work/step/finish",
             "Store a step's result and optionally enqueue follow-up jobs",
-            |it| it.details(details::FINISH_STEP).scoped().max_body(work_steps::max_finish).for_role(Role::Work),
+            |it| {
+                it.details(details::FINISH_STEP)
+                    .scoped()
+                    .max_body(work_steps::max_finish)
+                    .for_role(Role::Work)
+                    .lock_timeout()
+            },
             work_steps::finish,
         )
         .post(
             "/v1/work/step/sleep",
             "Suspend the job until its wake-up time",
-            |it| it.details(details::SUSPEND).scoped().for_role(Role::Work),
+            |it| it.details(details::SUSPEND).scoped().for_role(Role::Work).lock_timeout(),
             work_waits::sleep,
         )
         .post(
             "/v1/work/step/wait-for-signal",
             "Get a signal, or suspend the job until it arrives or the wait times out",
-            |it| it.details(details::SUSPEND).scoped().for_role(Role::Work),
+            |it| it.details(details::SUSPEND).scoped().for_role(Role::Work).lock_timeout(),
             work_waits::signal,
         )
         .post(
             "/v1/work/step/wait-for-jobs",
             "Get the outcomes of other jobs, or suspend the job until they have finished",
-            |it| it.details(details::SUSPEND).scoped().for_role(Role::Work).repeatable(),
+            |it| it.details(details::SUSPEND).scoped().for_role(Role::Work).repeatable().lock_timeout(),
             work_waits::jobs,
         )
         .post(

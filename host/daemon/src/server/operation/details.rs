@@ -34,7 +34,7 @@ cross-site, or the `Host` isn't allowed. |
 | `unsupported_media_type` | 415 | The `Content-Type` is wrong. |
 | `too_many_requests` | 429 | The jobs would exceed `server.max_pending`. |
 | `internal` | 500 | An unexpected error occurred, usually in the database. |
-| `database_locked` | 503 | The `lock_timeout` expired, and nothing was enqueued. |
+| `database_locked` | 503 | The `lock_timeout` expired. Nothing was enqueued, and the request won't be carried out later. |
 | `unavailable` | 503 | The daemon is stopping, the database is unavailable or full, or too many long polls or unread responses are open. |
 
 ## Request limits

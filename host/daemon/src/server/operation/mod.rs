@@ -25,6 +25,10 @@ const SCHEMAS: &str = "/components/schemas";
 /// so without a lower bound, a low `max_payload` would also restrict logs, error messages and step values.
 const MIN_BODY_LIMIT: usize = 1 << 20;
 
+/// The description of the `lock_timeout` parameter.
+pub(super) const LOCK_TIMEOUT: &str =
+    "Fail if another process holds the SQLite write lock for this long, such as `5s`.";
+
 /// A function that generates the JSON Schema of a request or response body.
 type MakeSchema = fn(&mut SchemaGenerator) -> Schema;
 
@@ -43,6 +47,8 @@ pub(super) struct Operation {
     status: u16,
     /// Whether a client without the role `read` gets status 204 instead of the response.
     may_be_withheld: bool,
+    /// Whether middleware applies the `lock_timeout` parameter to the handler.
+    pub(super) limits_lock_wait: bool,
     pub(super) policy: Policy,
 }
 
@@ -66,6 +72,7 @@ impl Operation {
             text: None,
             status: 200,
             may_be_withheld: false,
+            limits_lock_wait: false,
             policy: Policy { role: Some(role), is_scoped: false, lane: |_| Lane::Ordinary, max_body: None, when_full },
         }
     }
@@ -111,6 +118,11 @@ impl Operation {
     /// Documents a query parameter. A route that documents none rejects requests that have any.
     pub(super) fn query(self, name: &str, about: &str) -> Self {
         self.parameter(name, "query", about)
+    }
+
+    /// Accepts `lock_timeout` as the route's only query parameter, and applies it to the handler's writes.
+    pub(super) fn lock_timeout(self) -> Self {
+        Self { limits_lock_wait: true, ..self.query("lock_timeout", LOCK_TIMEOUT) }
     }
 
     pub(super) fn header(self, name: &str, about: &str) -> Self {
