@@ -14,7 +14,7 @@ mod upstream;
 
 use std::io::{self, Read, Write};
 
-use bindings::exports::jobq::engine::script::{self as script_exports, Effect, Position, Variable};
+use bindings::exports::jobq::engine::script::{self as script_exports, Effect, Plan, Variable};
 use bindings::exports::jobq::handler::handler::{self as handler_exports, Job, JobError};
 // The sources of wasm-rquickjs expect this path.
 use upstream::internal;
@@ -41,8 +41,8 @@ extern "C" fn initialize() {
 }
 
 impl script_exports::Guest for Engine {
-    fn compile(file_name: String, source: Vec<u8>, pause_at: Option<Position>) -> Result<Vec<u8>, String> {
-        script::compile(&file_name, source, pause_at)
+    fn compile(file_name: String, plan: Option<Plan>) -> Result<Vec<u8>, String> {
+        script::compile(&file_name, plan)
     }
 
     fn install(code: Vec<u8>) {

@@ -5,21 +5,31 @@ use rquickjs::{Ctx, Module, WriteOptions};
 
 use super::lines::Lines;
 use super::{Code, pause, typescript};
-use crate::bindings::exports::jobq::engine::script::Position;
+use crate::bindings::exports::jobq::engine::script::Plan;
+use crate::bindings::jobq::engine::source;
 use crate::runtime;
 
 /// The name of the module that checks the imports and exports of a script.
 pub(crate) const LINK_CHECK: &str = "jobq:link-check";
 
-pub(crate) fn compile(file_name: &str, source: Vec<u8>, pause_at: Option<Position>) -> Result<Vec<u8>, String> {
-    let (mut code, lines) = to_javascript(file_name, decode(file_name, source)?)?;
-    if let Some(position) = pause_at {
-        pause::insert(&mut code, position).ok_or("the top-level code can't be split")?;
+pub(crate) fn compile(file_name: &str, plan: Option<Plan>) -> Result<Vec<u8>, String> {
+    let (mut code, lines) = to_javascript(file_name, decode(file_name, read_source())?)?;
+    if let Some(plan) = plan {
+        pause::insert(&mut code, &plan).ok_or("the top-level code can't be split")?;
     }
 
     let ctx = runtime::ctx();
     let bytecode = to_bytecode(&ctx, file_name, &code).map_err(|_| explain(&ctx, file_name, &code, &lines))?;
     postcard::to_allocvec(&Code { file_name, bytecode: &bytecode, lines }).map_err(|error| error.to_string())
+}
+
+fn read_source() -> Vec<u8> {
+    let size = source::size();
+    let mut content = Vec::with_capacity(size as usize);
+    while content.len() < size as usize {
+        content.extend(source::read(content.len() as u32, size));
+    }
+    content
 }
 
 fn decode(file_name: &str, source: Vec<u8>) -> Result<String, String> {

@@ -7,7 +7,8 @@ use std::cell::{Cell, RefCell};
 
 use rquickjs::convert::List;
 
-use crate::bindings::exports::jobq::engine::script::{Effect, Position};
+use super::pause;
+use crate::bindings::exports::jobq::engine::script::Effect;
 use crate::runtime;
 
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -57,13 +58,13 @@ pub(crate) fn record_effect(what: &str) {
     if FIRST_EFFECT.with_borrow(Option::is_some) {
         return;
     }
-    FIRST_EFFECT.set(Some(Effect { description: what.to_owned(), statement: None }));
+    FIRST_EFFECT.set(Some(Effect { description: what.to_owned(), plan: None }));
 
     let ctx = runtime::ctx();
     match runtime::call::<_, Option<List<(String, u32, u32)>>>(&ctx, "currentPlace", ()) {
         Ok(Some(List((place, line, column)))) => {
             let description = format!("{what} at {place}");
-            FIRST_EFFECT.set(Some(Effect { description, statement: Some(Position { line, column }) }));
+            FIRST_EFFECT.set(Some(Effect { description, plan: pause::plan(line, column) }));
         }
         Ok(None) => {}
         Err(_) => drop(ctx.catch()),

@@ -106,6 +106,8 @@ impl Sandbox {
         let duration = start.elapsed();
         let frames = match &result {
             Ok(_) => String::new(),
+            // The interpreter's own frames say nothing about a script.
+            Err(_) if plugin.language().is_some_and(|language| !language.reports_frames) => String::new(),
             Err(error) if plugin.language().is_some() => trace::script_frames(error, &store.data().script_frames),
             Err(error) => trace::frames(error, plugin.debug_info(), output.handle()).await,
         };

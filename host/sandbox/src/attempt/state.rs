@@ -25,6 +25,7 @@ use crate::limits::Limits;
 use crate::limits::memory::{HostMemoryExceeded, Memory};
 use crate::output::Output;
 use crate::output::denials::Denials;
+use crate::script::source::Source;
 use crate::services::follow_ups::FollowUpGate;
 use crate::services::step_gate::StepGate;
 
@@ -38,7 +39,7 @@ pub(crate) struct Host {
     http_ctx: WasiHttpCtx,
     pub(crate) sockets: SocketGate,
     pub(crate) files: FileGate,
-    dirs: Vec<DirGrant>,
+    pub(crate) dirs: Vec<DirGrant>,
     /// wasmtime-wasi's handle for a component's `/tmp`, or `None` until the guest first uses that directory.
     tmp: Option<u32>,
     pub(crate) builtin_dirs: BuiltinDirs,
@@ -51,6 +52,7 @@ pub(crate) struct Host {
     pub(crate) steps: StepGate,
     /// The frames that the engine of a script last reported.
     pub(crate) script_frames: String,
+    pub(crate) script_source: Source,
     pub(crate) times: Times,
     pub(crate) limits: Limits,
     /// When the attempt reaches its time limit.
@@ -105,6 +107,7 @@ impl Host {
             follow_ups,
             steps,
             script_frames: String::new(),
+            script_source: Source::default(),
             times,
             limits: limits.clone(),
             deadline,

@@ -6,6 +6,7 @@
 
 pub(crate) mod bounds;
 pub(crate) mod config;
+mod engine;
 pub(crate) mod files;
 pub(crate) mod host_memory;
 pub(crate) mod http;
@@ -17,7 +18,6 @@ mod open_connections;
 pub(crate) mod preview1;
 mod random;
 pub(crate) mod sockets;
-mod trace;
 
 use wasmtime::Engine;
 use wasmtime::component::{HasSelf, Linker};
@@ -45,7 +45,7 @@ pub(crate) fn linker(engine: &Engine) -> wasmtime::Result<Linker<Host>> {
     linker.allow_shadowing(false);
     config::add_to_linker(&mut linker)?;
     logging::add_to_linker(&mut linker)?;
-    trace::add_to_linker(&mut linker)?;
+    engine::add_to_linker(&mut linker)?;
     JobHandler::add_to_linker::<_, HasSelf<Host>>(&mut linker, |host| host)?;
     Ok(linker)
 }

@@ -21,7 +21,7 @@ use crate::bindings::jobq::handler::types::Job;
 use crate::grants::Grants;
 use crate::limits::Metering;
 use crate::script::language::Language;
-use crate::script::restore::Script;
+use crate::script::restore::{Note, Script};
 
 /// A handler or program that can run. Cheap to clone.
 #[derive(Clone)]
@@ -52,7 +52,7 @@ pub(crate) struct Linked {
 pub(crate) enum Entry {
     Handler(JobHandlerPre<Host>),
     /// A handler that is a script.
-    Script(Script),
+    Script(Box<Script>),
     Http(ProxyPre<Host>),
     Program(CommandPre<Host>),
     /// A program that is a core module for WASI preview 1.
@@ -74,7 +74,7 @@ impl Plugin {
     }
 
     /// Returns why each attempt has to run top-level code, if the plugin is a script for which that is so.
-    pub fn note(&self) -> Option<&str> {
+    pub fn note(&self) -> Option<&Note> {
         self.script()?.note()
     }
 

@@ -14,7 +14,7 @@ use crate::attempt::state::Host;
 use crate::bindings::CONTRACT;
 use crate::imports::bounds::{self, WASI_VERSION};
 use crate::imports::{config, logging};
-use crate::script::bindings::TRACE;
+use crate::script::bindings as engine;
 
 /// The maximum number of imported resources to track. WASI has about 30.
 const MAX_RESOURCES: usize = 200;
@@ -154,7 +154,9 @@ fn name_in_linker(interface: &str) -> String {
 /// Whether this host provides the package of `interface`, in a version that its linker would match.
 fn is_served(interface: &str) -> bool {
     if has_fixed_names(interface) {
-        return config::NAMES.contains(&interface) || logging::NAMES.contains(&interface) || interface == TRACE;
+        return config::NAMES.contains(&interface)
+            || logging::NAMES.contains(&interface)
+            || engine::IMPORTS.contains(&interface);
     }
     let minor = if interface.starts_with("jobq:") { "@0.1." } else { "@0.2." };
     bounds::has_package_of(interface) && patch(interface, minor).is_some()
@@ -162,5 +164,7 @@ fn is_served(interface: &str) -> bool {
 
 /// Whether `interface` belongs to a package that has only drafts or no versions, whose names must match exactly.
 fn has_fixed_names(interface: &str) -> bool {
-    interface.starts_with("wasi:config/") || interface.starts_with("wasi:logging/") || interface == TRACE
+    interface.starts_with("wasi:config/")
+        || interface.starts_with("wasi:logging/")
+        || engine::IMPORTS.contains(&interface)
 }

@@ -165,7 +165,11 @@ pub fn is_compiled(
     sandbox: &Sandbox,
     cache: &Cache,
 ) -> Result<bool, LoadError> {
-    let digest = Language::of(name).map_or(digest, Language::engine_digest);
+    let digest = match Language::of(name).map(Language::engine_digest) {
+        Some(Ok(engine)) => engine,
+        Some(Err(_)) => return Ok(false),
+        None => digest,
+    };
     Ok(cache.get(&entry_name(digest, metering, sandbox)?).is_some())
 }
 

@@ -123,8 +123,8 @@ fn unusable(extension: &str) -> String {
     } else if OTHER_SCRIPTS.contains(&extension) {
         "a script's name has to end in `.js` or `.ts`; rename it, or bundle it with `jobq plugin build`".to_owned()
     } else {
-        "a plugin is a `.js`, `.ts` or `.wasm` file; build other languages with `jobq plugin build`, and keep other \
-         files in another directory"
+        "a plugin is a `.js`, `.ts`, `.py` or `.wasm` file; build other languages with `jobq plugin build`, and keep \
+         other files in another directory"
             .to_owned()
     }
 }
@@ -135,7 +135,7 @@ mod tests {
 
     #[test]
     fn only_visible_handlers_are_plugins() {
-        for name in ["send.email.wasm", "send.email.js", "send.email.ts"] {
+        for name in ["send.email.wasm", "send.email.js", "send.email.ts", "send.email.py", "send.email.pyz"] {
             assert_eq!(stem(name), Some("send.email"));
         }
         assert_eq!(stem("load.test.wasm"), Some("load.test"));
@@ -155,7 +155,7 @@ mod tests {
             (b"caf\xe9.wasm", "`caf\\xe9.wasm` serves nothing: its name is not UTF-8"),
             (b"hello.mjs", "has to end in `.js` or `.ts`"),
             (b"hello.tsx", "has to end in `.js` or `.ts`"),
-            (b"hello.py", "a plugin is a"),
+            (b"hello.rb", "a plugin is a"),
             (b"hello.txt", "a plugin is a"),
             (b"hello", "a plugin is a"),
         ] {
@@ -169,7 +169,8 @@ mod tests {
         let plugins = ["a.wasm", "a.js", "a.ts"];
         let backups =
             [".d.WASM", "a.ts~", "#a.ts#", "a.ts.bak", "a.ts.tmp.4711", "a.ts___jb_tmp___", "4913", "sedfAZcAb"];
-        let companions = ["README.md", "README.txt", "LICENSE", "package.json", "a.d.ts", "a.test.ts", "a.js.map"];
+        let companions =
+            ["README.md", "README.txt", "LICENSE", "package.json", "a.d.ts", "a.test.ts", "a.js.map", "__pycache__"];
         for name in plugins.into_iter().chain(backups).chain(companions) {
             assert_eq!(Ignored::by_name(name.as_bytes()), None, "{name}");
         }

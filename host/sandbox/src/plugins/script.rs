@@ -49,14 +49,18 @@ impl ScriptLoader<'_> {
     }
 
     fn load_engine(&self) -> wasmtime::Result<ScriptEngine> {
-        let entry = entry_name(self.language.engine_digest(), self.options.metering, self.sandbox)?;
+        wasmtime::ensure!(
+            self.sandbox.options().wasm_extensions || !self.language.needs_extensions,
+            "it uses WebAssembly exceptions; remove `wasm_extensions = false` from jobq.toml, and restart the daemon"
+        );
+        let entry = entry_name(self.language.engine_digest()?, self.options.metering, self.sandbox)?;
         let mut code = match self.cache.get(&entry) {
             Some(code) => code,
             None => {
                 tracing::info!("preparing the {} engine; this happens once", self.language.name);
                 // The script's own `Stop` isn't used, because its next version needs the same engine.
                 let compilation = Compilation {
-                    wasm: &self.language.decompress_engine()?,
+                    wasm: &self.language.read_engine()?,
                     options: self.options,
                     max_cpu_time: Duration::MAX,
                     stop: &Stop::default(),

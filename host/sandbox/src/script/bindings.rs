@@ -8,8 +8,12 @@ wasmtime::component::bindgen!({
     exports: { default: async },
 });
 
-/// The name under which an engine imports `trace`.
-pub(crate) const TRACE: &str = "jobq:engine/trace";
+/// The interfaces that an engine may call while it loads a script.
+pub(super) const LOAD_IMPORTS: [&str; 2] = ["jobq:engine/source", "jobq:engine/trace"];
+
+/// The interfaces of this package that the host provides.
+pub(crate) const IMPORTS: [&str; 4] =
+    ["jobq:engine/certificates", "jobq:engine/scratch", "jobq:engine/source", "jobq:engine/trace"];
 
 /// The most bytes of a `trace.report` that are kept.
 pub(crate) const MAX_FRAMES: usize = 4 << 10;

@@ -9,6 +9,7 @@ use super::exports::Exports;
 use super::language::Language;
 use super::restore::{Image, Runtime, Script};
 use super::sealed::{self, SealedHost};
+use super::source::Source;
 use crate::bindings::JobHandlerIndices;
 use crate::load::plugin::{Entry, Linked, Plugin};
 
@@ -34,11 +35,11 @@ impl ScriptEngine {
     }
 
     /// Returns the plugin that runs `image` on this engine.
-    pub(super) fn plugin(&self, image: Image) -> Plugin {
+    pub(super) fn plugin(&self, image: Image, source: Source) -> Plugin {
         let engine = self.handler.linked();
         Plugin::new(Linked {
             minimum_memory: engine.minimum_memory.max(image.snapshot.length.into()),
-            entry: Entry::Script(Script { runtime: self.runtime.clone(), image }),
+            entry: Entry::Script(Box::new(Script { runtime: self.runtime.clone(), image, source })),
             metering: engine.metering,
             engine: engine.engine.clone(),
             slots: Arc::clone(&engine.slots),

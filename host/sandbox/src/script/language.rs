@@ -1,19 +1,42 @@
 //! The languages in which scripts can be written.
 
-use std::fmt;
-use std::io::{self, Read};
+use std::io::{self, ErrorKind, Read};
+use std::path::{Path, PathBuf};
+use std::sync::OnceLock;
+use std::time::Duration;
+use std::{fmt, fs};
 
 use brotli_decompressor::Decompressor;
 use sha2::{Digest, Sha256};
 
 /// Every language that has an engine.
-pub(crate) static LANGUAGES: [Language; 1] = [Language {
-    name: "JavaScript",
-    extensions: &["js", "ts"],
-    engine: include_bytes!("../../engines/javascript.wasm.br"),
-    // Many libraries choose between their development and production builds while they are imported.
-    visible_variables: &["NODE_ENV"],
-}];
+pub(crate) static LANGUAGES: [Language; 2] = [
+    Language {
+        name: "JavaScript",
+        extensions: &["js", "ts"],
+        engine: || Some(&JAVASCRIPT_ENGINE),
+        // Many libraries choose between their development and production builds while they are imported.
+        is_visible: |variable| variable == "NODE_ENV",
+        load_timeout: Duration::from_secs(15),
+        needs_extensions: false,
+        reports_frames: true,
+    },
+    Language {
+        name: "Python",
+        extensions: &["py", "pyz"],
+        engine: || PYTHON_ENGINE.get(),
+        // Libraries read variables of their own while they are imported, and importing them in each attempt is slow.
+        is_visible: |_| true,
+        // Importing two large SDKs takes ten seconds on an idle machine, and a load may do that more than once.
+        load_timeout: Duration::from_secs(120),
+        needs_extensions: true,
+        reports_frames: false,
+    },
+];
+
+static JAVASCRIPT_ENGINE: EngineSource = EngineSource::Compressed(include_bytes!("../../engines/javascript.wasm.br"));
+
+static PYTHON_ENGINE: OnceLock<EngineSource> = OnceLock::new();
 
 /// A language, and the engine that runs its scripts.
 pub struct Language {
@@ -21,10 +44,24 @@ pub struct Language {
     pub name: &'static str,
     /// The file extensions of its scripts, without the dot.
     pub(crate) extensions: &'static [&'static str],
-    /// The engine's component, compressed with Brotli.
-    engine: &'static [u8],
-    /// The variables of `env` whose values top-level code may read while the script is loaded.
-    pub(crate) visible_variables: &'static [&'static str],
+    engine: fn() -> Option<&'static EngineSource>,
+    /// Whether top-level code may read the value of this variable of `env` while the script is loaded.
+    pub(crate) is_visible: fn(&str) -> bool,
+    /// The time limit for all steps of a load together.
+    pub(crate) load_timeout: Duration,
+    /// Whether the engine needs [`SandboxOptions::wasm_extensions`](crate::SandboxOptions::wasm_extensions).
+    pub(crate) needs_extensions: bool,
+    /// Whether the engine calls `trace.report`.
+    pub(crate) reports_frames: bool,
+}
+
+/// Where an engine's component is.
+#[derive(Debug)]
+pub enum EngineSource {
+    /// In the executable, compressed with Brotli.
+    Compressed(&'static [u8]),
+    /// In a file, which needn't exist until a script is loaded.
+    File(PathBuf),
 }
 
 impl Language {
@@ -34,16 +71,46 @@ impl Language {
         LANGUAGES.iter().find(|language| language.extensions.contains(&extension))
     }
 
-    /// Returns the SHA-256 of the compressed engine, which identifies its code in the cache.
-    pub(crate) fn engine_digest(&self) -> [u8; 32] {
-        Sha256::digest(self.engine).into()
+    /// Tells all sandboxes of this process where the Python engine is. Only the first call has an effect.
+    ///
+    /// The engine is too large to be a part of this crate. `jobq engine build` writes it to a file, and the release
+    /// packages embed it. Without it, Python scripts are refused.
+    pub fn set_python_engine(source: EngineSource) {
+        _ = PYTHON_ENGINE.set(source);
     }
 
-    pub(crate) fn decompress_engine(&self) -> io::Result<Vec<u8>> {
-        let mut component = Vec::new();
-        Decompressor::new(self.engine, 64 << 10).read_to_end(&mut component)?;
-        Ok(component)
+    /// Returns the SHA-256 of the engine as it is stored, which identifies its code in the cache.
+    pub(crate) fn engine_digest(&self) -> io::Result<[u8; 32]> {
+        Ok(match (self.engine)().ok_or_else(not_built)? {
+            EngineSource::Compressed(bytes) => Sha256::digest(bytes).into(),
+            EngineSource::File(path) => Sha256::digest(read_file(path)?).into(),
+        })
     }
+
+    /// Returns the engine's component.
+    pub(crate) fn read_engine(&self) -> io::Result<Vec<u8>> {
+        match (self.engine)().ok_or_else(not_built)? {
+            EngineSource::Compressed(bytes) => {
+                let mut component = Vec::new();
+                Decompressor::new(*bytes, 64 << 10).read_to_end(&mut component)?;
+                Ok(component)
+            }
+            EngineSource::File(path) => read_file(path),
+        }
+    }
+}
+
+fn read_file(path: &Path) -> io::Result<Vec<u8>> {
+    fs::read(path).map_err(|error| match error.kind() {
+        ErrorKind::NotFound => not_built(),
+        kind => io::Error::new(kind, format!("cannot read `{}`: {error}", path.display())),
+    })
+}
+
+fn not_built() -> io::Error {
+    let message =
+        "it hasn't been built for this version of jobq; run `jobq engine build` once, and save the script again";
+    io::Error::new(ErrorKind::NotFound, message)
 }
 
 impl fmt::Debug for Language {

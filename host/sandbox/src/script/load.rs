@@ -8,19 +8,20 @@ use std::time::{Duration, Instant};
 
 use bytesize::ByteSize;
 
-use super::bindings::exports::jobq::engine::script::{Effect, Position};
+use super::bindings::exports::jobq::engine::script::{Effect, Plan};
 use super::engine::ScriptEngine;
 use super::error::ScriptError;
-use super::restore::{Evaluated, Image};
+use super::restore::{Evaluated, Image, Note};
 use super::sealed::{IsStopped, LoadLimits, Sealed};
 use super::snapshot::Snapshot;
+use super::source::Source;
 use super::variables::Variables;
 use crate::engine::Sandbox;
 use crate::limits::Limits;
 use crate::load::plugin::Plugin;
 
-/// The time limit for all steps of a load together.
-const TIMEOUT: Duration = Duration::from_secs(15);
+/// The most plans that a load tries before it leaves all top-level code to the attempts.
+const MAX_PLANS: usize = 3;
 
 /// The bytes that any script's snapshot may have. A snapshot stays in the daemon's memory while its script is loaded.
 const BASE_SNAPSHOT: usize = 16 << 20;
@@ -58,21 +59,24 @@ impl Sandbox {
 
         let memory = self.options().max_memory;
         let max_table_elements = self.options().max_table_elements;
-        let limits = Limits { timeout: TIMEOUT, memory, max_table_elements, ..Limits::default() };
+        let limits = Limits { timeout: language.load_timeout, memory, max_table_elements, ..Limits::default() };
         let load = Load {
             engine,
-            file,
+            name: file.name,
+            source: Source::new(file.source),
             variables: file.variables.clone().visible_to(language),
             limits: LoadLimits { limits, started: Instant::now(), is_stopped },
             max_snapshot: BASE_SNAPSHOT + SNAPSHOT_PER_BYTE * file.source.len(),
         };
-        Ok(engine.plugin(block_on(load.image())?))
+        let image = block_on(load.image())?;
+        Ok(engine.plugin(image, load.source))
     }
 }
 
 struct Load<'a> {
     engine: &'a ScriptEngine,
-    file: &'a ScriptFile<'a>,
+    name: &'a str,
+    source: Source,
     variables: Variables,
     limits: LoadLimits,
     max_snapshot: usize,
@@ -89,30 +93,38 @@ enum Evaluation {
 impl Load<'_> {
     async fn image(&self) -> Result<Image, ScriptError> {
         let code = self.compile(None).await?;
-        let effect = match self.evaluate(&code).await? {
+        let started = Instant::now();
+        let mut effect = match self.evaluate(&code).await? {
             Evaluation::Shareable(snapshot) => return Ok(self.evaluated(snapshot, code, None)),
             Evaluation::Effect(effect) => effect,
         };
+        let full_time = started.elapsed();
 
-        let description = &effect.description[..effect.description.floor_char_boundary(MAX_DESCRIPTION)];
-        if let Some(statement) = effect.statement
-            && let Some(snapshot) = self.evaluate_until(statement).await?
-        {
-            let note = format!("top-level code {description}, so the code from there on runs in every attempt");
-            return Ok(self.evaluated(snapshot, code, Some(note)));
+        for _ in 0..MAX_PLANS {
+            let Some(plan) = &effect.plan else { break };
+            let Some(paused) = unless_invalid(self.compile(Some(plan)).await)? else { break };
+            let started = Instant::now();
+            match unless_invalid(self.evaluate(&paused).await)? {
+                Some(Evaluation::Shareable(snapshot)) => {
+                    let note = note(&effect, "the code from there on", full_time.saturating_sub(started.elapsed()));
+                    return Ok(self.evaluated(snapshot, code, Some(note)));
+                }
+                Some(Evaluation::Effect(next)) => effect = next,
+                None => break,
+            }
         }
 
-        let note = format!("top-level code {description}, so all of it runs in every attempt");
+        let note = note(&effect, "all of it", full_time);
         Ok(Image { snapshot: self.install_only(&code).await?, evaluated: None, note: Some(note) })
     }
 
-    fn evaluated(&self, snapshot: Snapshot, code: Vec<u8>, note: Option<String>) -> Image {
+    fn evaluated(&self, snapshot: Snapshot, code: Vec<u8>, note: Option<Note>) -> Image {
         Image { snapshot, evaluated: Some(Evaluated { variables: self.variables.clone(), code }), note }
     }
 
     /// Compiles in an instance of its own, so that the parser's garbage isn't part of a snapshot.
-    async fn compile(&self, pause_at: Option<Position>) -> Result<Vec<u8>, ScriptError> {
-        self.instance().await?.compile(self.file.name, self.file.source, pause_at).await
+    async fn compile(&self, plan: Option<&Plan>) -> Result<Vec<u8>, ScriptError> {
+        self.instance().await?.compile(self.name, plan).await
     }
 
     async fn evaluate(&self, code: &[u8]) -> Result<Evaluation, ScriptError> {
@@ -126,22 +138,9 @@ impl Load<'_> {
             Some(snapshot) => Evaluation::Shareable(snapshot),
             None => {
                 let description = format!("creates more than {} of data", ByteSize::b(self.max_snapshot as u64));
-                Evaluation::Effect(Effect { description, statement: None })
+                Evaluation::Effect(Effect { description, plan: None })
             }
         })
-    }
-
-    /// Runs the top-level code before `statement`. Returns `None` if the script can't be paused there.
-    async fn evaluate_until(&self, statement: Position) -> Result<Option<Snapshot>, ScriptError> {
-        let evaluation = match self.compile(Some(statement)).await {
-            Ok(paused) => self.evaluate(&paused).await,
-            Err(error) => Err(error),
-        };
-        match evaluation {
-            Ok(Evaluation::Shareable(snapshot)) => Ok(Some(snapshot)),
-            Ok(Evaluation::Effect(_)) | Err(ScriptError::Invalid(_)) => Ok(None),
-            Err(error) => Err(error),
-        }
     }
 
     /// Takes a snapshot in which no top-level code has run.
@@ -154,8 +153,23 @@ impl Load<'_> {
     }
 
     async fn instance(&self) -> Result<Sealed<'_>, ScriptError> {
-        Sealed::new(&self.engine.sealed, &self.engine.runtime.exports, &self.limits).await
+        Sealed::new(&self.engine.sealed, &self.engine.runtime.exports, &self.source, &self.limits).await
     }
+}
+
+/// Converts a mistake in the script to `None`. The script itself has loaded, so the mistake is in the plan.
+fn unless_invalid<T>(result: Result<T, ScriptError>) -> Result<Option<T>, ScriptError> {
+    match result {
+        Ok(value) => Ok(Some(value)),
+        Err(ScriptError::Invalid(_)) => Ok(None),
+        Err(error) => Err(error),
+    }
+}
+
+/// Explains that every attempt runs `part` of the top-level code.
+fn note(effect: &Effect, part: &str, cost: Duration) -> Note {
+    let description = &effect.description[..effect.description.floor_char_boundary(MAX_DESCRIPTION)];
+    Note { text: format!("top-level code {description}, so {part} runs in every attempt"), cost }
 }
 
 /// Runs `future` on this thread, which needn't have a runtime. Calls into an engine are asynchronous only because that

@@ -15,4 +15,5 @@ pub(crate) mod restore;
 pub(crate) mod sealed;
 pub(crate) mod shared;
 mod snapshot;
+pub(crate) mod source;
 pub(crate) mod variables;

@@ -1,6 +1,7 @@
 //! A loaded script, and how an attempt starts it.
 
 use std::sync::Arc;
+use std::time::Duration;
 
 use wasmtime::Store;
 use wasmtime::component::{Component, InstancePre};
@@ -8,6 +9,7 @@ use wasmtime::component::{Component, InstancePre};
 use super::exports::Exports;
 use super::language::Language;
 use super::snapshot::Snapshot;
+use super::source::Source;
 use super::variables::Variables;
 use crate::attempt::state::Host;
 use crate::bindings::{JobHandler, JobHandlerIndices};
@@ -28,7 +30,16 @@ pub(super) struct Image {
     /// Set if top-level code ran before the snapshot was taken.
     pub(super) evaluated: Option<Evaluated>,
     /// Why attempts have to run top-level code, if they do.
-    pub(super) note: Option<String>,
+    pub(super) note: Option<Note>,
+}
+
+/// Why every attempt of a script runs some of its top-level code.
+#[derive(Clone, Debug)]
+pub struct Note {
+    /// A sentence that names the cause and its place.
+    pub text: String,
+    /// A rough estimate of the time that this code takes in each attempt, not counting waits.
+    pub cost: Duration,
 }
 
 /// What top-level code has assumed, and what an attempt needs if that assumption is wrong.
@@ -42,6 +53,7 @@ pub(super) struct Evaluated {
 pub(crate) struct Script {
     pub(super) runtime: Runtime,
     pub(super) image: Image,
+    pub(super) source: Source,
 }
 
 impl Script {
@@ -49,8 +61,8 @@ impl Script {
         self.runtime.language
     }
 
-    pub(crate) fn note(&self) -> Option<&str> {
-        self.image.note.as_deref()
+    pub(crate) fn note(&self) -> Option<&Note> {
+        self.image.note.as_ref()
     }
 
     pub(crate) fn component(&self) -> &Component {
@@ -60,6 +72,7 @@ impl Script {
     /// Creates an instance of the engine that handles jobs with this script.
     pub(crate) async fn instantiate(&self, store: &mut Store<Host>, grants: &Grants) -> wasmtime::Result<JobHandler> {
         let Runtime { language, linked, handler, exports } = &self.runtime;
+        store.data_mut().script_source = self.source.clone();
         let instance = linked.instantiate_async(&mut *store).await?;
         match &self.image.evaluated {
             // The settings have changed, and the script hasn't been loaded again yet. Its top-level code may have acted

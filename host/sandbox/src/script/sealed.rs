@@ -1,5 +1,5 @@
 //! The instances of an engine in which scripts are loaded. They have limits, but can't call the host: every import
-//! traps, except for `trace.report`.
+//! traps, except for `source` and `trace`.
 
 use std::sync::Arc;
 use std::time::{Duration, Instant, SystemTime};
@@ -9,11 +9,12 @@ use wasmtime::component::types::ComponentItem;
 use wasmtime::component::{Component, HasSelf, Instance, InstancePre, Linker, ResourceType};
 use wasmtime::{Store, UpdateDeadline};
 
-use super::bindings::exports::jobq::engine::script::{self, Effect, Position};
-use super::bindings::jobq::engine::trace;
-use super::bindings::{MAX_FRAMES, TRACE};
+use super::bindings::exports::jobq::engine::script::{self, Effect, Plan};
+use super::bindings::jobq::engine::{source, trace};
+use super::bindings::{LOAD_IMPORTS, MAX_FRAMES};
 use super::error::ScriptError;
 use super::exports::Exports;
+use super::source::Source;
 use super::variables::Variables;
 use crate::attempt::trace::script_lines;
 use crate::limits::Limits;
@@ -48,8 +49,19 @@ impl LoadLimits {
 pub(super) struct SealedHost {
     load: LoadLimits,
     memory: Memory,
+    source: Source,
     /// The frames that the engine last reported.
     frames: String,
+}
+
+impl source::Host for SealedHost {
+    fn size(&mut self) -> u32 {
+        self.source.size()
+    }
+
+    fn read(&mut self, offset: u32, length: u32) -> Vec<u8> {
+        self.source.read(offset, length)
+    }
 }
 
 impl trace::Host for SealedHost {
@@ -84,10 +96,11 @@ struct ImportCalled(String);
 /// here by accident.
 pub(super) fn link(engine: &Component) -> wasmtime::Result<InstancePre<SealedHost>> {
     let mut linker = Linker::new(engine.engine());
+    source::add_to_linker::<_, HasSelf<SealedHost>>(&mut linker, |host| host)?;
     trace::add_to_linker::<_, HasSelf<SealedHost>>(&mut linker, |host| host)?;
     for (interface, import) in engine.component_type().imports(engine.engine()) {
         let ComponentItem::ComponentInstance(items) = import.ty else { continue };
-        if interface == TRACE {
+        if LOAD_IMPORTS.contains(&interface) {
             continue;
         }
         let mut instance = linker.instance(interface)?;
@@ -117,9 +130,11 @@ impl<'a> Sealed<'a> {
     pub(super) async fn new(
         engine: &InstancePre<SealedHost>,
         exports: &'a Exports,
+        source: &Source,
         load: &LoadLimits,
     ) -> Result<Self, ScriptError> {
-        let host = SealedHost { load: load.clone(), memory: Memory::new(&load.limits), frames: String::new() };
+        let memory = Memory::new(&load.limits);
+        let host = SealedHost { load: load.clone(), memory, source: source.clone(), frames: String::new() };
         let mut store = Store::new(engine.engine(), host);
         store.limiter(|host| &mut host.memory);
         // `memory.read` returns the whole memory.
@@ -140,13 +155,8 @@ impl<'a> Sealed<'a> {
         Ok(Self { store, instance, exports, script })
     }
 
-    pub(super) async fn compile(
-        &mut self,
-        file: &str,
-        source: &[u8],
-        pause_at: Option<Position>,
-    ) -> Result<Vec<u8>, ScriptError> {
-        let result = self.script.call_compile(&mut self.store, file, source, pause_at).await;
+    pub(super) async fn compile(&mut self, file: &str, plan: Option<&Plan>) -> Result<Vec<u8>, ScriptError> {
+        let result = self.script.call_compile(&mut self.store, file, plan).await;
         self.store.data().explain(result)?.map_err(ScriptError::Invalid)
     }
 
@@ -155,13 +165,13 @@ impl<'a> Sealed<'a> {
         self.store.data().explain(result)
     }
 
-    /// Runs the top-level code. A call of an import counts as an effect whose statement is unknown.
+    /// Runs the top-level code. A call of an import counts as an effect without a plan.
     pub(super) async fn evaluate(&mut self, variables: &Variables) -> Result<Option<Effect>, ScriptError> {
         let now = SystemTime::UNIX_EPOCH.elapsed().unwrap_or(Duration::ZERO).as_millis() as u64;
         let result = self.script.call_evaluate(&mut self.store, &variables.to_list(), now).await;
         let result = result.or_else(|error| {
             let description = error.downcast::<ImportCalled>()?.to_string();
-            Ok(Ok(Some(Effect { description, statement: None })))
+            Ok(Ok(Some(Effect { description, plan: None })))
         });
         self.store.data().explain(result)?.map_err(ScriptError::Invalid)
     }

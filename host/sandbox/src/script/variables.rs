@@ -26,7 +26,7 @@ impl Variables {
     /// Removes the values that top-level code in `language` may read only in an attempt.
     pub(crate) fn visible_to(mut self, language: &Language) -> Self {
         for (name, value) in &mut self.0 {
-            if !language.visible_variables.contains(&name.as_str()) {
+            if !(language.is_visible)(name) {
                 *value = None;
             }
         }

@@ -2,6 +2,7 @@
 
 use super::tmp;
 use crate::grants::DirGrant;
+use crate::guest_path::relative;
 
 /// Which built-in directories a guest gets in addition to its grants. Each is omitted if it would hide granted files.
 #[derive(Clone, Copy)]
@@ -19,6 +20,13 @@ impl Builtin {
         let at = |guest| dirs.iter().find(|dir| dir.guest == guest);
         let root_has_tmp = at("/").is_some_and(|root| root.host.join("tmp").symlink_metadata().is_ok());
         Self { root: at("/").is_none(), tmp: at(tmp::TMP).is_none() && !root_has_tmp }
+    }
+
+    /// Whether the normalised `path` is in the built-in `/tmp`, and not in one of the granted `dirs` below that.
+    pub(crate) fn is_in_private_tmp(self, path: &str, dirs: &[DirGrant]) -> bool {
+        let is_below = |path: &str, dir: &str| relative(path, dir).is_some();
+        let is_granted = dirs.iter().any(|dir| is_below(&dir.guest, tmp::TMP) && is_below(path, &dir.guest));
+        self.tmp && is_below(path, tmp::TMP) && !is_granted
     }
 
     /// Returns the guest paths of the built-in directories.

@@ -94,6 +94,10 @@ impl Connection {
         self.transport.tcp()
     }
 
+    pub(super) fn peer_certificate(&self) -> Option<Vec<u8>> {
+        self.transport.peer_certificate()
+    }
+
     /// Whether this connection has these two ends. The socket is asked each time, because the system may give the ends
     /// of a broken connection to a new one.
     pub(super) fn is_between(&self, local_port: u16, remote: SocketAddr) -> bool {

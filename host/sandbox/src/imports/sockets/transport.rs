@@ -30,6 +30,12 @@ impl Transport {
         }
     }
 
+    /// Returns the server's own certificate as DER, if the connection is encrypted.
+    pub(super) fn peer_certificate(&self) -> Option<Vec<u8>> {
+        let Self::Tls(tls) = self else { return None };
+        Some(tls.get_ref().1.peer_certificates()?.first()?.to_vec())
+    }
+
     /// Returns the underlying socket, for its addresses and options.
     pub(super) fn tcp(&self) -> io::Result<&TcpStream> {
         match self {

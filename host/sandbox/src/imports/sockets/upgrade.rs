@@ -42,6 +42,11 @@ impl Sockets<'_> {
         upgraded
     }
 
+    /// Returns the certificate of the server as DER, if the connection is open and encrypted.
+    pub(in crate::imports) fn peer_certificate(&mut self, local_port: u16, remote: SocketAddr) -> Option<Vec<u8>> {
+        self.find_connection(local_port, remote).ok()?.lock().peer_certificate()
+    }
+
     fn find_connection(&mut self, local_port: u16, remote: SocketAddr) -> Result<Arc<Mutex<Connection>>, TlsError> {
         let mut connections = self.inner.table.iter_mut().filter_map(|resource| connection_of(resource));
         match connections.find(|connection| connection.lock().is_between(local_port, remote)) {

@@ -15,8 +15,8 @@ pub struct CacheOptions {
     /// A directory that was the cache before, in which the copies of earlier plugin versions are still looked for.
     /// Default: none.
     pub former_dir: Option<PathBuf>,
-    /// The maximum total size of the cache's files, in bytes. Default 2 GiB. One version of a Python handler takes
-    /// about 55 MiB.
+    /// The maximum total size of the cache's files, in bytes. Default 2 GiB. The Python engine takes about
+    /// 100 MiB.
     pub max_bytes: u64,
     /// The disk space that the cache leaves free. Default: [`DiskReserve::Auto`].
     pub disk_reserve: DiskReserve,

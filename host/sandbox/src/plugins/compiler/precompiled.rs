@@ -37,12 +37,12 @@ impl Precompiled {
     ///
     /// # Errors
     ///
-    /// Fails if this program can't compile for `target`.
+    /// Fails if an engine is missing, or this program can't compile for `target`.
     pub fn create_archive(target: &str) -> wasmtime::Result<Vec<u8>> {
         let compiler = DEFAULT_SETTINGS.baseline_compiler(target)?;
         let mut compiled = Vec::new();
         for language in &LANGUAGES {
-            let component = language.decompress_engine()?;
+            let component = language.read_engine()?;
             let code = precompile(&compiler, &componentize(&component)?)?;
             compiled.push((component, code));
         }

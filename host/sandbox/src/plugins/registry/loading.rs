@@ -198,7 +198,7 @@ impl RegistryThread {
             }
             Ok(version) => {
                 if let Some(note) = version.plugin().note() {
-                    tracing::info!("plugin `{name}`: {note}");
+                    tracing::info!("plugin `{name}`: {}", note.text);
                 }
                 if let Some(replaced) = unit.version.replace(Arc::new(version)) {
                     self.earlier.add(replaced);
