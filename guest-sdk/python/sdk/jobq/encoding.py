@@ -20,6 +20,9 @@ def default(value: object) -> object:
             return str(value)
         case set() | frozenset():
             return list(value)
+    if serializer := getattr(type(value), "__pydantic_serializer__", None):
+        # A model is validated by its aliases.
+        return serializer.to_python(value, mode="json", by_alias=True)
     if dataclasses.is_dataclass(value) and not isinstance(value, type):
         return {field.name: getattr(value, field.name) for field in dataclasses.fields(value)}
     raise TypeError(f"a value of type {type(value).__qualname__} isn't JSON")

@@ -1,6 +1,6 @@
 """Parses the payload into the handler's annotated type.
 
-`reader` looks at the type once, while the component is built, so that an attempt doesn't have to.
+`reader` looks at the type once, when the script is loaded, so that an attempt doesn't have to.
 """
 
 import dataclasses
@@ -9,6 +9,7 @@ import decimal
 import enum
 import inspect
 import json
+import sys
 import types
 import typing
 import uuid
@@ -21,12 +22,21 @@ from .answers import Fatal
 # The maximum length of a wrong value in a message, in characters.
 MAX_SHOWN = 80
 
+PYDANTIC_PACKAGES = ("annotated_types", "pydantic", "pydantic_core")
+
 Read = Callable[[Any], Any]
 
 raw_decode = json.JSONDecoder().raw_decode
 
 # `type X = …`, since Python 3.12.
 ALIAS: Any = getattr(typing, "TypeAliasType", ())
+
+# Since Python 3.14, `inspect.signature` evaluates all annotations unless it is told otherwise.
+LENIENT_ANNOTATIONS: dict[str, Any] = {}
+if sys.version_info >= (3, 14):
+    import annotationlib
+
+    LENIENT_ANNOTATIONS["annotation_format"] = annotationlib.Format.FORWARDREF
 
 
 class Wrong(Exception):
@@ -44,13 +54,13 @@ class Wrong(Exception):
 
 def payload_reader(handle: Callable[..., Any]) -> Callable[[str], Any]:
     """Reads JSON text into the type of the handler's first parameter; into what json.loads returns if it has no type."""
-    # Decorators that use functools.wraps keep the signature, and the module that its annotations refer to.
-    first = next(iter(inspect.signature(handle).parameters), None)
-    read = reader(typing.get_type_hints(inspect.unwrap(handle), include_extras=True).get(first, Any))
+    kind = payload_type(handle)
+    validate = pydantic_validator(kind) if uses_pydantic(kind) else None
+    read = None if validate else reader(kind)
 
     def read_text(text: str) -> Any:
         try:
-            return read(parse(text))
+            return validate(text) if validate else read(parse(text))
         except Wrong as wrong:
             at = f" at {wrong.path.removeprefix('.')}" if wrong.path else ""
             raise Fatal(f"bad payload{at}: {wrong.problem}") from None
@@ -58,6 +68,20 @@ def payload_reader(handle: Callable[..., Any]) -> Callable[[str], Any]:
             raise Fatal(f"bad payload: {error}") from None
 
     return read_text
+
+
+def payload_type(handle: Callable[..., Any]) -> Any:
+    """Evaluates only the first annotation, because the others may name what is imported under `TYPE_CHECKING`."""
+    first = next(iter(inspect.signature(handle, **LENIENT_ANNOTATIONS).parameters.values()), None)
+    if first is None or first.annotation is first.empty:
+        return Any
+
+    def annotated(payload: Any) -> None: ...
+
+    annotated.__annotations__ = {"payload": first.annotation}
+    # Decorators that use functools.wraps keep the signature, and the module that its annotations refer to.
+    namespace = getattr(inspect.unwrap(handle), "__globals__", {})
+    return typing.get_type_hints(annotated, namespace, include_extras=True)["payload"]
 
 
 def parse(text: str) -> Any:
@@ -86,6 +110,9 @@ def reader(kind: Any) -> Read:
 def _reader(kind: Any, known: dict[Any, list[Read]]) -> Read:
     if kind is Any or kind is object:
         return lambda value: value
+    if uses_pydantic(kind):
+        validate = pydantic_validator(kind)
+        return lambda value: validate(json.dumps(value))
     if kind is None or kind is type(None):
         return _exactly(type(None), "null")
     if isinstance(kind, typing.NewType):
@@ -117,6 +144,34 @@ def _reader(kind: Any, known: dict[Any, list[Read]]) -> Read:
         if kind in PLAIN:
             return PLAIN[kind]
     raise TypeError(f"a payload can't have values of type {name(kind)}")
+
+
+def uses_pydantic(kind: Any) -> bool:
+    """Whether a type contains a pydantic model, or a constraint such as `Annotated[int, Field(gt=0)]`."""
+    owner = kind if isinstance(kind, type) else type(kind)
+    if hasattr(kind, "__pydantic_validator__") or owner.__module__.partition(".")[0] in PYDANTIC_PACKAGES:
+        return True
+    # As in `count: int = Field(gt=0)`.
+    defaults = [field.default for field in dataclasses.fields(kind)] if dataclasses.is_dataclass(kind) else []
+    return any(uses_pydantic(each) for each in (*typing.get_args(kind), *defaults))
+
+
+def pydantic_validator(kind: Any) -> Callable[[str], Any]:
+    """A function that turns JSON text into a value of this type, or raises Wrong with the first mistake."""
+    import pydantic
+
+    adapter = pydantic.TypeAdapter(kind)
+
+    def validate(text: str) -> Any:
+        try:
+            return adapter.validate_json(text)
+        except pydantic.ValidationError as error:
+            first, *others = error.errors()
+            problem = first["msg"] + (f" (and {len(others)} more)" if others else "")
+            path = "".join(f"[{step}]" if isinstance(step, int) else f".{step}" for step in first["loc"])
+            raise Wrong(problem).within(path) from None
+
+    return validate
 
 
 def name(kind: Any) -> str:
@@ -202,7 +257,7 @@ PLAIN: dict[type, Read] = {
 def _union(reads: list[Read], what: str) -> Read:
     def read(value: Any) -> Any:
         deepest: Wrong | None = None
-        for alternative in reads:
+        for alternative in best_first(reads, value):
             try:
                 return alternative(value)
             except Wrong as wrong:
@@ -214,6 +269,13 @@ def _union(reads: list[Read], what: str) -> Read:
     # A float of `float | int` is as good as an int, so that the exact type goes first.
     reads.sort(key=lambda read: read is _float)
     return read
+
+
+def best_first(reads: list[Read], value: Any) -> list[Read]:
+    """Prefers the dataclass or TypedDict that would ignore the fewest members of an object."""
+    if type(value) is not dict:
+        return reads
+    return sorted(reads, key=lambda read: len(value.keys() - getattr(read, "field_names", value.keys())))
 
 
 def _literal(values: tuple[Any, ...]) -> Read:
@@ -287,9 +349,11 @@ def _object(kind: Any, known: dict[Any, list[Read]]) -> Read:
 
     hints = typing.get_type_hints(kind, include_extras=True)
     if typing.is_typeddict(kind):
-        required = kind.__required_keys__
+        required = {key for key, hint in hints.items() if is_required(hint, default=key in kind.__required_keys__)}
         names = list(hints)
     else:
+        if any(isinstance(hint, dataclasses.InitVar) for hint in hints.values()):
+            raise TypeError(f"{kind.__qualname__}: a payload can't have an InitVar")
         fields = [field for field in dataclasses.fields(kind) if field.init]
         required = {field.name for field in fields if field.default is MISSING and field.default_factory is MISSING}
         names = [field.name for field in fields]
@@ -304,13 +368,13 @@ def _object(kind: Any, known: dict[Any, list[Read]]) -> Read:
         if type(value) is not dict:
             raise expected("an object", value)
         found = {}
-        for field, read_field, is_required, what in members:
+        for field, read_field, is_needed, what in members:
             if field in value:
                 try:
                     found[field] = read_field(value[field])
                 except Wrong as wrong:
                     raise wrong.within(f".{field}")
-            elif is_required:
+            elif is_needed:
                 raise Wrong(f"expected {what}, but it is missing").within(f".{field}")
         try:
             return kind(**found)
@@ -318,5 +382,14 @@ def _object(kind: Any, known: dict[Any, list[Read]]) -> Read:
             # Raised by `__post_init__`.
             raise Wrong(str(error)) from None
 
+    setattr(read, "field_names", set(names))
     known[kind].append(read)
     return read
+
+
+def is_required(hint: Any, default: bool) -> bool:
+    """A TypedDict doesn't see `Required` or `NotRequired` in an annotation that is a string."""
+    origin = typing.get_origin(hint)
+    if origin is typing.Annotated:
+        return is_required(typing.get_args(hint)[0], default)
+    return origin is typing.Required or (default and origin is not typing.NotRequired)

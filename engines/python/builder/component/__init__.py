@@ -1,0 +1,1 @@
+"""Runs and edits the component that componentize-py has linked."""

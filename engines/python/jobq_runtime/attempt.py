@@ -1,0 +1,63 @@
+"""Runs one attempt, starting from the memory that loading the script has left."""
+
+import contextlib
+import inspect
+
+from componentize_py_types import Err
+from jobq.answers import Answer, Fatal, RetryAfter, Snooze, answer_to, unicode
+from jobq.duration import milliseconds
+from jobq.encoding import to_json
+from wit_world.imports import jobq_handler_types as types
+
+from . import event_loop, lost_work, shutdown, threads
+from .host_context import HostContext
+from .script.program import Program
+
+
+def run(program: Program, job: types.Job) -> str:
+    try:
+        result = call_handler(program, job)
+    except BaseException as error:
+        failure = job_error(answer_to(error))
+        # The handler's own error says more than one from cleaning up after it.
+        with contextlib.suppress(Exception):
+            shutdown.run()
+        raise Err(failure) from None
+    try:
+        shutdown.run()
+    except BaseException as error:
+        raise Err(job_error(answer_to(error))) from None
+    return result
+
+
+def call_handler(program: Program, job: types.Job) -> str:
+    handler = program.resume()
+    ctx = HostContext(job.id, job.job_type, job.attempt, job.max_attempts)
+    result = handler.handle(handler.read_payload(job.payload), ctx)
+    if not isinstance(result, dict) and inspect.isawaitable(result):
+        result = event_loop.run(result)
+    ctx._check_steps_were_awaited()
+    lost_work.check()
+    threads.raise_unnoticed()
+    return "" if result is None else result_text(result)
+
+
+def result_text(result: object) -> str:
+    try:
+        return to_json(result, "the result")
+    except TypeError as error:
+        # Another attempt would repeat the work for nothing.
+        raise Fatal(str(error)) from None
+
+
+def job_error(answer: Answer) -> types.JobError:
+    message = unicode(str(answer))
+    match answer:
+        case RetryAfter():
+            return types.JobError_RetryAfter(types.DelayedRetry(message, milliseconds(answer.seconds)))
+        case Snooze():
+            return types.JobError_Snooze(milliseconds(answer.seconds))
+        case Fatal():
+            return types.JobError_Fatal(message)
+        case _:
+            return types.JobError_Retry(message)

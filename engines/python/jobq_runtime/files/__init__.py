@@ -1,0 +1,1 @@
+"""The embedded files, and what differs from POSIX in the host's."""

@@ -1,0 +1,28 @@
+"""Work that was dropped without an exception that reaches the handler. It keeps steps and the job from completing."""
+
+import warnings
+from types import CoroutineType
+
+from jobq.answers import Fatal
+
+reasons: list[str] = []
+
+
+def report(reason: str) -> None:
+    reasons.append(reason)
+
+
+def check() -> None:
+    if reasons:
+        raise Fatal(reasons[0])
+
+
+def install() -> None:
+    warn = warnings._warn_unawaited_coroutine
+
+    def report_and_warn(coroutine: CoroutineType) -> None:
+        name = coroutine.__qualname__
+        report(f"`{name}` didn't run, because it is async and wasn't awaited; if it isn't needed, close() it")
+        warn(coroutine)
+
+    warnings._warn_unawaited_coroutine = report_and_warn

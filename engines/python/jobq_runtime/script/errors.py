@@ -1,0 +1,55 @@
+"""Explains why a script doesn't load."""
+
+import sys
+import traceback
+
+from jobq.answers import Fatal
+
+from .. import extensions
+from ..files import archive
+
+MAX_FRAMES = 10
+
+
+class LoadError(Exception):
+    """The script can't handle jobs. Either the message or the cause says why."""
+
+
+def explain(error: BaseException) -> str:
+    if isinstance(error, LoadError):
+        return str(error) or explain(error.__cause__)
+    if isinstance(error, SyntaxError) and error.filename:
+        return f"{type(error).__name__}: {error.msg} at {shown(error.filename)}:{error.lineno}"
+
+    headline = f"{type(error).__qualname__}: {error}{advice_for(error)}"
+    if isinstance(error, Fatal):
+        headline = str(error)
+    if native := extensions.cause_of(error):
+        headline = str(native)
+    frames = [(frame.f_code, line) for frame, line in traceback.walk_tb(error.__traceback__)]
+    lines = [f"    at {code.co_name} ({shown(code.co_filename)}:{line})" for code, line in frames if is_shown(code)]
+    return "\n".join([headline, *lines[::-1][:MAX_FRAMES]])
+
+
+def advice_for(error: BaseException) -> str:
+    modules = [frame.f_globals.get("__name__") for frame, _ in traceback.walk_tb(error.__traceback__)]
+    if isinstance(error, KeyError) and modules[-1:] == ["os"]:
+        return ". Add that variable to `env` or `secrets` for the job type in jobq.toml"
+    if not isinstance(error, ModuleNotFoundError) or not error.name:
+        return ""
+    if error.name.partition(".")[0] in sys.stdlib_module_names:
+        return f". CPython doesn't have it in WebAssembly. {extensions.REMEDY}"
+    if archive.PROJECT in sys.path:
+        return ". If it belongs to a package from PyPI, add that to `dependencies` in pyproject.toml"
+    return ". To use other files or packages, move the script to jobs/ beside a pyproject.toml, and run `jobq plugin build`"
+
+
+def is_shown(code) -> bool:
+    return code.co_filename.startswith(archive.PROJECT) or archive.is_library(code.co_filename)
+
+
+def shown(path: str) -> str:
+    """Returns a path relative to the application, or to the directory of the packages."""
+    for directory in (archive.PROJECT, archive.DEPENDENCIES, archive.PACKAGES):
+        path = path.removeprefix(f"{directory}/")
+    return path

@@ -1,0 +1,96 @@
+"""Runs the top-level code of a script: a part of it while the script is loaded, and the rest in an attempt."""
+
+import importlib
+import importlib.util
+import inspect
+import sys
+import types
+from annotationlib import Format
+from collections.abc import Callable, Coroutine, Generator
+from typing import Any
+
+from jobq.answers import Fatal
+from jobq.payload import payload_reader
+
+from .. import environment, logs
+from . import assumptions, generators, renewed
+from .compiler import PAUSE, Script
+
+NO_HANDLE = "it defines no function `handle(payload, ctx)`"
+
+
+class Handler:
+    """The function `handle` of a script."""
+
+    def __init__(self, module: types.ModuleType) -> None:
+        if not callable(getattr(module, "handle", None)):
+            raise Fatal(NO_HANDLE)
+        self.handle: Callable[..., Any] = module.handle
+        check_signature(self.handle)
+        self.read_payload = payload_reader(self.handle)
+        logs.start(module.__name__)
+
+
+def check_signature(handle: Callable[..., Any]) -> None:
+    try:
+        # A decorator may supply further arguments.
+        inspect.signature(handle, follow_wrapped=False, annotation_format=Format.FORWARDREF).bind("payload", "ctx")
+    except TypeError:
+        raise Fatal("`handle` must take two arguments, as in `def handle(payload, ctx)`") from None
+
+
+class Pause:
+    def __await__(self) -> Generator[None]:
+        yield
+
+
+class Program:
+    def __init__(self, script: Script) -> None:
+        self.script = script
+        # Set once all top-level code has run.
+        self.handler: Handler | None = None
+        self._top_level: Coroutine | None = None
+
+    def advance(self) -> None:
+        """Runs top-level code until the pause or the end."""
+        self._top_level = self._top_level or self._run_top_level()
+        try:
+            self._top_level.send(None)
+        except StopIteration as end:
+            self.handler = end.value
+
+    def resume(self) -> Handler:
+        """Makes the snapshot the start of this attempt, and runs the top-level code that is left."""
+        generators.seed()
+        renewed.renew()
+        environment.complete()
+        if assumptions.start_over_if_broken():
+            self.handler = None
+            self._top_level = None
+        if self.handler is None:
+            with assumptions.guarding_variables():
+                while self.handler is None:
+                    self.advance()
+        return self.handler
+
+    async def _run_top_level(self) -> Handler:
+        contents, code, plan = self.script
+        if plan and plan.line == 0:
+            await Pause()
+        package, _, name = contents.module.rpartition(".")
+        parent = importlib.import_module(package) if package else None
+        # The package may have imported it.
+        if contents.module in sys.modules:
+            return Handler(sys.modules[contents.module])
+
+        module = importlib.util.module_from_spec(importlib.util.spec_from_file_location(contents.module, contents.path))
+        sys.modules[contents.module] = module
+        if plan and plan.line > 0:
+            setattr(module, PAUSE, Pause())
+            await eval(code, vars(module))
+            delattr(module, PAUSE)
+        else:
+            exec(code, vars(module))
+        if parent:
+            setattr(parent, name, module)
+        return Handler(module)

@@ -1,8 +1,0 @@
-"""Sockets and TLS on top of the host's interfaces.
-
-A handler may have two kinds of grants, and a call to `connect` doesn't say which one applies. So connecting is
-postponed until the socket is used (`endpoint`). If the first bytes are an HTTP/1 request, the connection is translated
-to `wasi:http`, and the host provides TLS (`http_connection`, `tls`). Anything else uses `wasi:sockets` (`tcp`).
-
-All connections are non-blocking state machines (`connection`), which make progress whenever any socket waits.
-"""
