@@ -67,7 +67,7 @@ enum Command {
 fn main() -> ExitCode {
     // Some benchmarks start this executable as their daemon, which in turn starts it as its compiler.
     if std::env::args_os().nth(1).is_some_and(|first| first == "run" || first == "compile-plugin") {
-        return jobq::cli::main(jobq::plugins::Precompiled::default());
+        return jobq::cli::main(jobq::cli::Embedded::default());
     }
     let cli = Cli::parse();
     jobq::bench::main(cli.global, |context| match cli.command {

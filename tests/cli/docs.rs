@@ -74,9 +74,9 @@ fn the_settings_of_the_documents_are_valid() {
     assert!(blocks >= 5, "{blocks}");
 }
 
-/// Returns whether a code block is part of a `Cargo.toml`.
+/// Returns whether a code block is part of a `Cargo.toml` or a `pyproject.toml`.
 fn is_manifest(block: &str) -> bool {
-    ["[lib]", "[dependencies]", "[package]"].iter().any(|section| block.contains(section))
+    ["[lib]", "[dependencies]", "[package]", "[project]"].iter().any(|section| block.contains(section))
 }
 
 #[test]

@@ -56,3 +56,13 @@ fn a_project_of_the_first_release_says_how_to_migrate() {
     project.assert_exit(&["plugin", "build", "old"], 5, "Move handler.ts to plugins/NAME.ts");
     project.assert_exit(&["dev", "old"], 5, "Move handler.ts to plugins/NAME.ts");
 }
+
+#[test]
+fn an_old_python_project_is_refused_with_the_way_to_migrate() {
+    let project = TestProject::new("");
+    fs::create_dir_all(project.path("old/jobq")).unwrap();
+    for file in ["old/handler.py", "old/jobq/__init__.py", "old/pyproject.toml"] {
+        fs::write(project.path(file), "").unwrap();
+    }
+    project.assert_exit(&["plugin", "build", "old"], 5, "Move handler.py to plugins/NAME.py");
+}

@@ -10,8 +10,8 @@ use jobq_sandbox::plugins::Precompiled;
 
 use crate::args::parse;
 use crate::commands::{
-    backup, bench, cancel, check, cleanup, completions, dead, delete, demo, dev, edit, enqueue, health, import, init,
-    list, logs, man, many, move_queue, pause, plugin, reload, resume, retry, run, schedule, schema, show, signal,
+    backup, bench, cancel, check, cleanup, completions, dead, delete, demo, dev, edit, engine, enqueue, health, import,
+    init, list, logs, man, many, move_queue, pause, plugin, reload, resume, retry, run, schedule, schema, show, signal,
     status, token, top, types, wait, why,
 };
 use crate::context::{Context, Global};
@@ -133,6 +133,9 @@ enum Command {
     /// Create, build, test and deploy plugins
     #[command(subcommand)]
     Plugin(plugin::Command),
+    /// Build the Python engine, if jobq was built from source
+    #[command(subcommand)]
+    Engine(engine::Command),
     /// Measure performance on this machine
     #[command(subcommand)]
     Bench(bench::Command),
@@ -150,12 +153,21 @@ pub fn command() -> clap::Command {
     help::grouped(Cli::command())
 }
 
-/// Parses the process's arguments, runs the subcommand and returns its exit code. `precompiled` is the native code that
-/// the executable contains.
-pub fn main(precompiled: Precompiled) -> ExitCode {
+/// What the executable of a release package contains. The default is nothing.
+#[derive(Clone, Copy, Default)]
+pub struct Embedded {
+    /// The native code of the script engines.
+    pub precompiled: Precompiled,
+    /// The Python engine, compressed with Brotli.
+    pub python_engine: Option<&'static [u8]>,
+}
+
+/// Parses the process's arguments, runs the subcommand and returns its exit code.
+pub fn main(embedded: Embedded) -> ExitCode {
+    engine::locate(embedded.python_engine);
     let first_argument = std::env::args_os().nth(1).unwrap_or_default();
     if first_argument == compiler::COMMAND {
-        return compiler::run(precompiled);
+        return compiler::run(embedded.precompiled);
     }
     if first_argument == compiler::PRECOMPILE_COMMAND {
         return compiler::precompile_engines();
@@ -274,6 +286,7 @@ fn dispatch(
         Command::Schedule(command) => schedule::run(&command, context),
         Command::Token(command) => token::run(&command, context),
         Command::Plugin(command) => plugin::run(&command, context),
+        Command::Engine(command) => engine::run(&command),
         Command::Bench(command) => bench::run(command, context),
         Command::Completions(args) => completions::run(&args, Cli::command()),
         Command::Man(args) => man::run(&args, Cli::command()),

@@ -2,20 +2,24 @@
 
 use std::process::ExitCode;
 
-use jobq::plugins::Precompiled;
+use jobq::cli::Embedded;
 
 fn main() -> ExitCode {
-    jobq::cli::main(precompiled())
+    jobq::cli::main(embedded())
 }
 
-/// Returns the native code of the script engines. `dist/build` builds the binary, runs it to compile the engines, and
-/// rebuilds it with that code embedded. The code is included in this crate so that no library has to be recompiled.
+/// `dist/build` builds the binary, runs it to build and compile the engines, and rebuilds it with the results embedded.
+/// They are included in this crate so that no library has to be recompiled.
 #[cfg(jobq_precompiled)]
-fn precompiled() -> Precompiled {
-    Precompiled::from_compressed_archive(include_bytes!(env!("JOBQ_PRECOMPILED")))
+fn embedded() -> Embedded {
+    let native_code = include_bytes!(concat!(env!("JOBQ_PRECOMPILED"), "/native-code.br"));
+    Embedded {
+        precompiled: jobq::plugins::Precompiled::from_compressed_archive(native_code),
+        python_engine: Some(include_bytes!(concat!(env!("JOBQ_PRECOMPILED"), "/python.wasm.br"))),
+    }
 }
 
 #[cfg(not(jobq_precompiled))]
-fn precompiled() -> Precompiled {
-    Precompiled::default()
+fn embedded() -> Embedded {
+    Embedded::default()
 }

@@ -9,7 +9,7 @@ use crate::config::{Settings, suggest};
 
 /// The remedy for a type without a working plugin.
 pub const HELP_WITH_PLUGIN: &str =
-    "put a working .js, .ts or .wasm file in the plugin directory, or remove the type from the settings";
+    "put a working .js, .ts, .py or .wasm file in the plugin directory, or remove the type from the settings";
 
 /// A type that the settings need and that nothing serves.
 pub struct Unserved<'a> {

@@ -24,6 +24,7 @@ JOBQ_CONFIG          the settings file, unless --config is given
 JOBQ_SECTION__KEY    overrides a setting, as in JOBQ_WORKER__CONCURRENCY=8
 JOBQ_LOG             the log filter, such as debug or jobq::worker=debug
 JOBQ_LOG_FORMAT      the daemon's log format: text or json
+JOBQ_PYTHON_ENGINE   the file from `jobq engine build`, if it is elsewhere
 XDG_CACHE_HOME       replaces ~/.cache
 XDG_STATE_HOME       replaces ~/.local/state
 NO_COLOR             disables colour if set to a non-empty value";
@@ -32,7 +33,7 @@ const FILES: &str = "\
 jobq.toml            the settings; relative paths are resolved from its directory
 jobq.db              the queue, with jobq.db-wal and jobq.db-shm while it is open
 jobq.db-jobq-*       a lock file for each running daemon
-plugins/             the handlers; NAME.js, .ts or .wasm serves the type NAME
+plugins/             the handlers; NAME.js, .ts, .py or .wasm serves the type NAME
 ~/.cache/jobq/       compiled handlers, which are safe to delete
 ~/.local/state/jobq/ the key that authenticates compiled handlers";
 

@@ -11,6 +11,7 @@ pub(crate) mod delete;
 pub(crate) mod demo;
 pub(crate) mod dev;
 pub(crate) mod edit;
+pub(crate) mod engine;
 pub(crate) mod enqueue;
 pub(crate) mod health;
 pub(crate) mod import;

@@ -395,7 +395,7 @@ fn check_directories(settings: &Settings, written: &Written, findings: &mut Find
     let plugins = &settings.plugins.dir;
     if !plugins.is_dir() && !settings.plugins.fetches {
         let message = format!("there is no plugin directory `{}`", plugins.display());
-        let help = "create it and add your plugins: NAME.js, NAME.ts or NAME.wasm serves the type NAME";
+        let help = "create it and add your plugins: NAME.js, NAME.ts, NAME.py or NAME.wasm serves the type NAME";
         findings.problems.push(written.problem(&["plugins", "dir"], message, "does not exist", help));
     }
 

@@ -1,16 +1,18 @@
 //! `jobq dev`: a daemon that rebuilds handlers when their sources change, and prints what each attempt did.
 
+mod application;
 mod builds;
+mod changes;
 mod project;
 
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
-use std::thread;
+use std::thread::{self, JoinHandle};
 
 use tokio_util::sync::CancellationToken;
 
 use self::builds::Builds;
-use super::plugin::application::{self, Application};
+use super::plugin::application::{Application, Ecosystem, install_sdks_for_scripts};
 use super::plugin::target::Target;
 use super::run::{self, Listening, Role};
 use crate::context::Context;
@@ -23,15 +25,15 @@ Runs a daemon as `jobq run` does, and prints each attempt's log and outcome when
 the attempt ends. Scripts in the plugin directory are reloaded when you save
 them, and need no build.
 
-If DIR holds an application's JavaScript or TypeScript handlers, each is rebuilt
-when a file that it imports changes. If DIR is a project in another language, it
-is rebuilt when one of its files changes, and its plugin is copied to the plugin
-directory. After a failed build, the previous version keeps serving.
+If DIR holds an application's JavaScript, TypeScript or Python handlers, they are
+bundled again when their sources change. If DIR is a project in another language,
+it is rebuilt when one of its files changes, and its plugin is copied to the
+plugin directory. After a failed build, the previous version keeps serving.
 
 Examples:
   jobq dev
   jobq dev src/handlers
-  jobq dev resize  # a project from `jobq plugin new resize --lang python`";
+  jobq dev resize  # a project from `jobq plugin new resize --lang rust`";
 
 #[derive(Debug, clap::Args)]
 pub(crate) struct Args {
@@ -49,42 +51,66 @@ pub(crate) fn run(args: &Args, context: &Context) -> anyhow::Result<Code> {
     }
     let listening = Listening::start()?;
     let Some(target) = target else {
-        if Application::at(Path::new("")).is_some() {
+        if Ecosystem::ALL.iter().any(|ecosystem| Application::at(*ecosystem, Path::new("")).is_some()) {
             print_stderr("note: there is no jobs/ directory to bundle; restart `jobq dev` after you create it");
         }
-        application::install_types_for_scripts(&settings.plugins.dir)?;
+        install_sdks_for_scripts(&settings.plugins.dir)?;
         return run::run_as(Role::Dev { stop: CancellationToken::new() }, listening, context);
     };
 
-    let builds = Arc::new(Builds::default());
     let stop = CancellationToken::new();
-    let watcher = thread::spawn({
-        let builds = Arc::clone(&builds);
-        let context = context.clone();
-        let stop_daemon = stop.clone().drop_guard();
-        move || {
-            // A daemon that outlived its watcher would silently keep running old code.
-            let _stop_daemon = stop_daemon;
-            match target {
-                Target::Application(application) => watch_application(&application, &builds, &context),
-                Target::Project(project) => project::watch(&project.dir, &builds, &context),
+    let mut watchers = Vec::new();
+    match target {
+        Target::Applications(applications) => {
+            for application in applications {
+                let watch = move |builds: &Builds, context: &Context| application::watch(&application, builds, context);
+                watchers.push(Watcher::start(watch, &stop, context));
             }
         }
-    });
+        Target::Project(project) => {
+            let watch = move |builds: &Builds, context: &Context| {
+                let dir = &project.dir;
+                changes::watch(dir, builds, context, |settings| {
+                    project::build_and_deploy(dir, &settings.plugins.dir, builds)
+                })
+            };
+            watchers.push(Watcher::start(watch, &stop, context));
+        }
+    }
 
     let served = run::run_as(Role::Dev { stop }, listening, context);
-    builds.stop();
-    let watched = watcher.join().map_err(|_| anyhow::anyhow!("the watcher panicked; please report this bug"))?;
-    watched.and(served)
+    let watched: Vec<_> = watchers.into_iter().map(Watcher::stop).collect();
+    watched.into_iter().collect::<anyhow::Result<()>>().and(served)
 }
 
-/// Runs the bundler in its watch mode until `builds` is stopped.
-fn watch_application(application: &Application, builds: &Builds, context: &Context) -> anyhow::Result<()> {
-    let (settings, _) = context.load_valid_parts()?;
-    print_stderr(format!("watching the handlers in {}", application.handler_dir.display()));
-    application.install_sdk()?;
-    match builds.run(application.bundler(&settings.plugins.dir)?.arg("--watch"))? {
-        Some(_) => Err(Failure::new(Code::Problems, "the bundler has stopped").hint("see its message above").into()),
-        None => Ok(()),
+/// A thread that builds whenever sources change.
+struct Watcher {
+    builds: Arc<Builds>,
+    thread: JoinHandle<anyhow::Result<()>>,
+}
+
+impl Watcher {
+    fn start(
+        watch: impl FnOnce(&Builds, &Context) -> anyhow::Result<()> + Send + 'static,
+        stop_daemon: &CancellationToken,
+        context: &Context,
+    ) -> Self {
+        let builds = Arc::new(Builds::default());
+        let thread = thread::spawn({
+            let builds = Arc::clone(&builds);
+            let context = context.clone();
+            let stop_daemon = stop_daemon.clone().drop_guard();
+            move || {
+                // A daemon that outlived its watcher would silently keep running old code.
+                let _stop_daemon = stop_daemon;
+                watch(&builds, &context)
+            }
+        });
+        Self { builds, thread }
+    }
+
+    fn stop(self) -> anyhow::Result<()> {
+        self.builds.stop();
+        self.thread.join().map_err(|_| anyhow::anyhow!("the watcher panicked; please report this bug"))?
     }
 }

@@ -7,7 +7,7 @@ use std::path::{Path, PathBuf};
 use anyhow::Context as _;
 use serde::Serialize;
 
-use super::application::{self, Application};
+use super::application::{self, Application, Ecosystem};
 use super::project::Language;
 use super::project::template::{self, TemplateFile};
 use crate::context::Context;
@@ -16,18 +16,19 @@ use crate::print::output;
 
 /// The text that follows the options in `--help`.
 pub(super) const HELP: &str = "\
-For JavaScript and TypeScript, creates one file: in jobs/ if the current
-directory has a package.json, and otherwise in the plugin directory, where it
-needs no build. It also links the SDK's types as node_modules/jobq.
+For JavaScript, TypeScript and Python, creates one file: in jobs/ if the current
+directory has a package.json or a pyproject.toml, and otherwise in the plugin
+directory, where it needs no build. It also writes the SDK to .jobq/, for editors
+and tests.
 
 For other languages, creates a directory with a working handler and a README
 that explains the project. Nothing is downloaded until you build it.
 
 Examples:
   jobq plugin new hello --lang ts
-  jobq plugin new resize --lang rust
+  jobq plugin new invoice --lang python
   jobq plugin new nightly_report --lang go --program
-  jobq plugin new resize --lang python --dir handlers  # creates handlers/resize/";
+  jobq plugin new resize --lang rust --dir handlers  # creates handlers/resize/";
 
 /// A payload that every template accepts, quoted for a shell.
 const PAYLOAD: &str = r#"'{"n": 2}'"#;
@@ -68,8 +69,8 @@ pub(super) fn run(args: &Args, context: &Context) -> anyhow::Result<Code> {
     }
 
     let files = template::files(language, args.program, &args.name);
-    let report = match &files[..] {
-        [script] if language.is_script() => new_script(args, script, context)?,
+    let report = match (&files[..], Ecosystem::of(language)) {
+        ([script], Some(ecosystem)) => new_script(args, ecosystem, script, context)?,
         _ => new_project(args, &files)?,
     };
     output::one(context.format(), &report, || render_text(&report))?;
@@ -87,9 +88,9 @@ fn new_project(args: &Args, files: &[TemplateFile]) -> anyhow::Result<Report> {
     Ok(Report { dir, files: files.iter().map(|file| file.path.clone()).collect(), next })
 }
 
-fn new_script(args: &Args, script: &TemplateFile, context: &Context) -> anyhow::Result<Report> {
+fn new_script(args: &Args, ecosystem: Ecosystem, script: &TemplateFile, context: &Context) -> anyhow::Result<Report> {
     let plugin_dir = context.settings()?.plugins.dir;
-    let dir = match (&args.dir, Application::at(Path::new(""))) {
+    let dir = match (&args.dir, Application::at(ecosystem, Path::new(""))) {
         (Some(dir), _) => dir.clone(),
         (None, Some(application)) => application.handler_dir,
         (None, None) => plugin_dir.clone(),
@@ -106,15 +107,15 @@ fn new_script(args: &Args, script: &TemplateFile, context: &Context) -> anyhow::
 
     let real_dir = dir.canonicalize().with_context(|| format!("cannot read `{}`", dir.display()))?;
     let is_served = plugin_dir.canonicalize().is_ok_and(|plugin_dir| plugin_dir == real_dir);
-    let next = match Application::containing(&real_dir) {
+    let next = match Application::containing(ecosystem, &real_dir) {
         Some(application) if !is_served => {
             application.install_sdk()?;
             let build = args.dir.as_ref().map_or(String::new(), |dir| format!(" {}", dir.display()));
-            let bundle = plugin_dir.join(format!("{}.js", args.name));
+            let bundle = plugin_dir.join(format!("{}.{}", args.name, ecosystem.bundle_extension()));
             vec![format!("jobq plugin build{build}"), format!("jobq plugin run {} {PAYLOAD}", bundle.display())]
         }
         _ => {
-            application::install_types_for_scripts(&real_dir)?;
+            application::install_sdks_for_scripts(&real_dir)?;
             vec![format!("jobq plugin run {} {PAYLOAD}", path.display())]
         }
     };

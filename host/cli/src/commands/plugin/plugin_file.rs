@@ -21,7 +21,7 @@ use crate::print::output::print_stderr;
 /// The arguments that name a plugin file and its job type.
 #[derive(Debug, clap::Args)]
 pub(crate) struct FileArgs {
-    /// The plugin's `.js`, `.ts` or `.wasm` file
+    /// The plugin's `.js`, `.ts`, `.py`, `.pyz` or `.wasm` file
     pub(super) file: PathBuf,
     /// The job type that the plugin serves [default: the file name without its extension]
     #[arg(long = "type", value_name = "TYPE")]

@@ -68,7 +68,7 @@ Examples:
 
 #[derive(Debug, clap::Args)]
 pub(crate) struct Args {
-    /// The plugin's `.js`, `.ts` or `.wasm` file. With `--job`, it defaults to the plugin that serves the job's type
+    /// The plugin's `.js`, `.ts`, `.py`, `.pyz` or `.wasm` file. With `--job`, it defaults to the plugin that serves the job's type
     #[arg(required_unless_present = "job")]
     file: Option<PathBuf>,
     /// The payload: JSON text, `@FILE`, `-` for standard input, or `@FILE.ndjson` for one payload per line [default:
@@ -136,7 +136,7 @@ pub(super) fn run(args: &Args, context: &Context) -> anyhow::Result<Code> {
     let sandbox = file.sandbox()?;
     let version = file.load(&sandbox, &file.cache()).map_err(|error| file.load_failure(&error))?;
     if let Some(note) = version.plugin().note() {
-        print_stderr(format!("note: {note}"));
+        print_stderr(format!("note: {}", note.text));
     }
 
     let stored = if let Work::Stored(stored) = &work { Some(&stored.job) } else { None };

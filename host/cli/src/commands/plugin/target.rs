@@ -4,16 +4,16 @@ use std::path::Path;
 
 use anyhow::Context as _;
 
-use super::application::Application;
+use super::application::{Application, Ecosystem};
 use super::project::Project;
 use crate::exit::{Code, Failure};
 
 /// Something that can be built.
 #[derive(Debug)]
 pub(crate) enum Target {
-    /// A directory of JavaScript or TypeScript handlers.
-    Application(Application),
-    /// One plugin in another language.
+    /// A directory of handlers that are bundled, with an application for each of their languages. It isn't empty.
+    Applications(Vec<Application>),
+    /// One plugin in a compiled language.
     Project(Project),
 }
 
@@ -25,47 +25,64 @@ impl Target {
             return Err(Failure::new(Code::NotFound, format!("there is no directory `{}`", dir.display())).into());
         }
         let dir = dir.canonicalize().with_context(|| format!("cannot read `{}`", dir.display()))?;
-        refuse_old_javascript_project(&dir)?;
+        refuse_old_project(&dir)?;
         if let Some(project) = Project::detect(&dir) {
             return Ok(Some(Self::Project(project)));
         }
 
-        let application = Application::containing(&dir).ok_or_else(|| {
-            let message =
-                format!("`{}` is not a plugin project, and has no package.json in or above it", dir.display());
-            Failure::new(Code::NotFound, message).hint("to bundle JavaScript handlers, create one with `npm init`")
+        let applications = Ecosystem::ALL.iter().filter_map(|ecosystem| Application::containing(*ecosystem, &dir));
+        let target = Self::applications(applications.collect()).ok_or_else(|| {
+            let message = format!(
+                "`{}` is not a plugin project, and has no package.json or pyproject.toml in or above it",
+                dir.display()
+            );
+            Failure::new(Code::NotFound, message).hint("to bundle handlers, create one with `npm init` or `uv init`")
         })?;
-        Ok(Some(Self::Application(application)))
+        Ok(Some(target))
     }
 
     fn in_current_dir() -> anyhow::Result<Option<Self>> {
         let dir = std::env::current_dir().context("cannot read the current directory")?;
-        refuse_old_javascript_project(&dir)?;
-        if let Some(application) = Application::at(&dir)
-            && application.handler_dir.is_dir()
-        {
-            return Ok(Some(Self::Application(application)));
+        refuse_old_project(&dir)?;
+        let applications = Ecosystem::ALL.iter().filter_map(|ecosystem| Application::at(*ecosystem, &dir));
+        let applications = applications.filter(|application| application.handler_dir.is_dir());
+        Ok(Self::applications(applications.collect()).or_else(|| Project::detect(&dir).map(Self::Project)))
+    }
+
+    /// Leaves out the languages without handlers, because a repository may have manifests for other purposes.
+    fn applications(mut applications: Vec<Application>) -> Option<Self> {
+        let has_handlers = |application: &Application| application.ecosystem.has_sources_in(&application.handler_dir);
+        if applications.iter().any(has_handlers) {
+            applications.retain(has_handlers);
         }
-        Ok(Project::detect(&dir).map(Self::Project))
+        if applications.is_empty() { None } else { Some(Self::Applications(applications)) }
     }
 }
 
-/// Fails for a project that jobq 0.1 created with `--lang js` or `--lang ts`.
-fn refuse_old_javascript_project(dir: &Path) -> Result<(), Failure> {
-    let Some(extension) = ["ts", "js"].into_iter().find(|extension| dir.join(format!("handler.{extension}")).is_file())
-    else {
-        return Ok(());
+/// Fails for a project that jobq 0.1 created with `--lang js`, `--lang ts` or `--lang python`.
+fn refuse_old_project(dir: &Path) -> Result<(), Failure> {
+    let has = |file: &str| dir.join(file).is_file();
+    let refusal = |language: &str, steps: &str| {
+        let message = format!("`{}` is a {language} project of jobq 0.1, which can no longer be built", dir.display());
+        Failure::new(Code::Problems, message).hint(format!("its .wasm file keeps working. To migrate:\n  {steps}"))
     };
-    if !dir.join("jobq/index.js").is_file() {
-        return Ok(());
-    }
 
-    let message = format!("`{}` is a JavaScript project of jobq 0.1, which can no longer be built", dir.display());
-    Err(Failure::new(Code::Problems, message).hint(format!(
-        "its .wasm file keeps working. To migrate:\n  \
-         1. Move handler.{extension} to plugins/NAME.{extension}. If it imports packages or other files,\n     \
-         move it to jobs/NAME.{extension} next to your package.json instead.\n  \
-         2. Import from 'jobq' instead of './jobq', and use node:fs instead of ctx.readFile, writeFile and readDir.\n  \
-         3. For jobs/, run `jobq plugin build`. Then delete this project and the deployed NAME.wasm."
-    )))
+    if has("handler.py") && has("jobq/__init__.py") {
+        let steps = "1. Move handler.py to plugins/NAME.py. If it has dependencies or uses other files,\n     \
+                     move it to jobs/NAME.py next to your pyproject.toml instead.\n  \
+                     2. For jobs/, run `jobq plugin build`. Then delete this project and the deployed NAME.wasm.";
+        return Err(refusal("Python", steps));
+    }
+    if let Some(extension) = ["ts", "js"].into_iter().find(|extension| has(&format!("handler.{extension}")))
+        && has("jobq/index.js")
+    {
+        let steps = format!(
+            "1. Move handler.{extension} to plugins/NAME.{extension}. If it imports packages or other files,\n     \
+             move it to jobs/NAME.{extension} next to your package.json instead.\n  \
+             2. Import from 'jobq' instead of './jobq', and use node:fs instead of ctx.readFile, writeFile and readDir.\n  \
+             3. For jobs/, run `jobq plugin build`. Then delete this project and the deployed NAME.wasm."
+        );
+        return Err(refusal("JavaScript", &steps));
+    }
+    Ok(())
 }

@@ -57,7 +57,7 @@ impl KnownTypes {
         let dir = std::path::absolute(&settings.plugins.dir).unwrap_or_else(|_| settings.plugins.dir.clone());
         let message = format!(
             "unknown job type `{job_type}`: there is no `[jobs.{job_type}]` in the settings and no `{job_type}.js`, \
-             `.ts` or `.wasm` in `{}`",
+             `.ts`, `.py` or `.wasm` in `{}`",
             dir.display()
         );
         let hint = match suggest::closest(job_type.as_str(), names.iter().map(String::as_str)) {

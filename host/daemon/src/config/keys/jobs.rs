@@ -169,7 +169,7 @@ fn plugin<'k>() -> Kind<'k, String> {
             return Err(problem.with_help("plugins must be directly in plugins.dir: write only the file name"));
         }
         if file.chars().any(char::is_control) || stem(file).is_none() {
-            return Err(setting.problem("is not the name of a .js, .ts or .wasm plugin", expected));
+            return Err(setting.problem("is not the name of a .js, .ts, .py or .wasm plugin", expected));
         }
         Ok(file.to_owned())
     })

@@ -1,75 +1,120 @@
-//! A JavaScript application: one package.json, and a directory of handlers that are bundled into scripts.
+//! An application: one package.json or pyproject.toml, and a directory of handlers that are bundled into scripts.
 
-mod bundler;
-mod sdk_package;
+mod bundle;
+mod javascript;
+mod python;
+mod sdk_copy;
 
 use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
-use crate::print::output::print_stderr;
+use jobq_daemon::config::Settings;
+
+pub(crate) use self::bundle::Bundle;
+use super::project::Language;
 
 /// Where an application keeps its handlers, unless a command is given another directory.
 const HANDLER_DIR: &str = "jobs";
 
-const MANIFEST: &str = "package.json";
+/// The languages that have a bundler.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Ecosystem {
+    JavaScript,
+    Python,
+}
+
+impl Ecosystem {
+    pub(crate) const ALL: [Self; 2] = [Self::JavaScript, Self::Python];
+
+    /// Returns `None` for a language whose handlers are compiled projects.
+    pub(crate) fn of(language: Language) -> Option<Self> {
+        match language {
+            Language::Js | Language::Ts => Some(Self::JavaScript),
+            Language::Python => Some(Self::Python),
+            Language::C | Language::Go | Language::Rust | Language::Zig => None,
+        }
+    }
+
+    fn manifest(self) -> &'static str {
+        match self {
+            Self::JavaScript => javascript::MANIFEST,
+            Self::Python => python::MANIFEST,
+        }
+    }
+
+    /// Whether `dir` has a source file in this language.
+    pub(crate) fn has_sources_in(self, dir: &Path) -> bool {
+        let extensions: &[&str] = match self {
+            Self::JavaScript => &["js", "ts", "jsx", "tsx", "mjs", "mts", "cjs", "cts"],
+            Self::Python => &["py"],
+        };
+        let mut files = fs::read_dir(dir).into_iter().flatten().flatten();
+        files.any(|file| file.path().extension().is_some_and(|found| extensions.iter().any(|known| found == *known)))
+    }
+
+    /// Returns the file extension of a bundle.
+    pub(crate) fn bundle_extension(self) -> &'static str {
+        match self {
+            Self::JavaScript => "js",
+            Self::Python => "pyz",
+        }
+    }
+
+    /// Installs or updates the copy of the SDK below `root`.
+    fn install_sdk(self, root: &Path) -> anyhow::Result<()> {
+        match self {
+            Self::JavaScript => javascript::install_sdk(root),
+            Self::Python => python::install_sdk(root),
+        }
+    }
+}
 
 #[derive(Debug)]
 pub(crate) struct Application {
-    /// The directory with the package.json.
-    root: PathBuf,
+    pub(crate) ecosystem: Ecosystem,
+    /// The directory with the manifest.
+    pub(crate) root: PathBuf,
     pub(crate) handler_dir: PathBuf,
 }
 
 impl Application {
-    /// Returns the application whose package.json is in `root`. Its handler directory may not exist yet.
-    pub(crate) fn at(root: &Path) -> Option<Self> {
-        if !root.join(MANIFEST).is_file() {
+    /// Returns the application whose manifest is in `root`. Its handler directory may not exist yet.
+    pub(crate) fn at(ecosystem: Ecosystem, root: &Path) -> Option<Self> {
+        if !root.join(ecosystem.manifest()).is_file() {
             return None;
         }
-        Some(Self { root: root.to_owned(), handler_dir: root.join(HANDLER_DIR) })
+        Some(Self { ecosystem, root: root.to_owned(), handler_dir: root.join(HANDLER_DIR) })
     }
 
     /// Returns the nearest application in or above `handler_dir`, which must be absolute.
-    pub(crate) fn containing(handler_dir: &Path) -> Option<Self> {
-        let application = handler_dir.ancestors().find_map(Self::at)?;
+    pub(crate) fn containing(ecosystem: Ecosystem, handler_dir: &Path) -> Option<Self> {
+        let application = handler_dir.ancestors().find_map(|root| Self::at(ecosystem, root))?;
         Some(Self { handler_dir: handler_dir.to_owned(), ..application })
     }
 
-    /// Returns the command that bundles the handlers into `plugin_dir`. `guest-sdk/js/bundler/build.js` describes it.
-    pub(crate) fn bundler(&self, plugin_dir: &Path) -> anyhow::Result<Command> {
-        let mut command = bundler::command()?;
-        command.arg(&self.handler_dir).arg(plugin_dir);
+    /// Returns the command that bundles the handlers. It prints a JSON array of [`Bundle`]s.
+    pub(crate) fn bundler(&self, settings: &Settings) -> anyhow::Result<Command> {
+        let mut command = match self.ecosystem {
+            Ecosystem::JavaScript => javascript::bundler()?,
+            Ecosystem::Python => python::bundler(settings)?,
+        };
+        command.arg(&self.handler_dir).arg(&settings.plugins.dir);
         Ok(command)
     }
 
-    /// Installs or updates the `jobq` package. jobq doesn't edit package.json, because the lock file would then be out
-    /// of date, and only the user knows which package manager writes it.
     pub(crate) fn install_sdk(&self) -> anyhow::Result<()> {
-        let is_new_link = sdk_package::install(&self.root)?;
-        if is_new_link && !self.lists_sdk() {
-            let dir = sdk_package::DIR;
-            print_stderr(format!(
-                "note: linked node_modules/jobq, for types and tests. To keep your package manager from removing it, \
-                 run\n  `npm install --save-dev ./{dir}`, or add `jobq@link:{dir}` with pnpm or Yarn"
-            ));
-        }
-        Ok(())
-    }
-
-    fn lists_sdk(&self) -> bool {
-        fs::read_to_string(self.root.join(MANIFEST)).is_ok_and(|manifest| manifest.contains(sdk_package::DIR))
+        self.ecosystem.install_sdk(&self.root)
     }
 }
 
-/// If `plugin_dir` has scripts, installs the `jobq` package next to it, where editors look for their types.
-pub(crate) fn install_types_for_scripts(plugin_dir: &Path) -> anyhow::Result<()> {
-    let is_script = |path: PathBuf| path.extension().is_some_and(|extension| extension == "js" || extension == "ts");
-    let mut files = fs::read_dir(plugin_dir).into_iter().flatten().flatten();
-    if files.any(|file| is_script(file.path()))
-        && let Some(parent) = plugin_dir.parent()
-    {
-        sdk_package::install(parent)?;
+/// Installs the SDK of each language that has scripts in `plugin_dir` next to that directory, where editors find it.
+pub(crate) fn install_sdks_for_scripts(plugin_dir: &Path) -> anyhow::Result<()> {
+    let Some(parent) = plugin_dir.parent() else { return Ok(()) };
+    for ecosystem in Ecosystem::ALL {
+        if ecosystem.has_sources_in(plugin_dir) {
+            ecosystem.install_sdk(parent)?;
+        }
     }
     Ok(())
 }

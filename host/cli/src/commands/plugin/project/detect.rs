@@ -16,7 +16,6 @@ const LAYOUTS: &[(&[&str], Language, bool)] = &[
     (&["Makefile", "main.zig"], Language::Zig, true),
     (&["Makefile", "handler.c"], Language::C, false),
     (&["Makefile", "main.c"], Language::C, true),
-    (&["handler.py"], Language::Python, false),
 ];
 
 /// A directory with the layout of one of the templates.
@@ -37,19 +36,9 @@ impl Project {
         // Rust handlers and Rust programs have the same files, so `LAYOUTS` lists both as programs. Only a handler
         // depends on the SDK.
         let is_program = is_program && !(language == Language::Rust && depends_on_sdk_copy(dir));
-        let declared = declared_name(dir, language).filter(|name| template::check_name(name).is_ok());
-        let name = declared.unwrap_or_else(|| dir.file_name().unwrap_or_default().to_string_lossy().into_owned());
+        let name = dir.file_name().unwrap_or_default().to_string_lossy().into_owned();
         Some(Self { dir: dir.to_owned(), name, language, is_program })
     }
-}
-
-/// Returns the package name from `pyproject.toml`. Returns `None` for the other languages, whose build scripts choose
-/// the plugin's name themselves.
-fn declared_name(dir: &Path, language: Language) -> Option<String> {
-    if language != Language::Python {
-        return None;
-    }
-    Some(read_toml(dir, "pyproject.toml")?.get("project")?.get("name")?.as_str()?.to_owned())
 }
 
 fn depends_on_sdk_copy(dir: &Path) -> bool {
@@ -84,13 +73,6 @@ mod tests {
                 assert_eq!(Project::detect(&dir).unwrap(), expected);
             }
         }
-    }
-
-    #[test]
-    fn a_project_keeps_its_name_in_a_renamed_directory() {
-        let dir = tempfile::tempdir().unwrap();
-        create(dir.path(), Language::Python, false);
-        assert_eq!(Project::detect(dir.path()).unwrap().name, "resize");
     }
 
     #[test]

@@ -19,10 +19,11 @@ pub(crate) enum Language {
     Zig,
 }
 
+#[cfg(test)]
 impl Language {
     /// Whether a handler is a single file that jobq runs itself, instead of a project that is compiled.
     pub(crate) fn is_script(self) -> bool {
-        matches!(self, Self::Js | Self::Ts)
+        matches!(self, Self::Js | Self::Python | Self::Ts)
     }
 }
 

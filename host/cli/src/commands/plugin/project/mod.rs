@@ -5,8 +5,9 @@ mod language;
 mod outputs;
 mod sdk;
 mod sources;
-pub(super) mod template;
+pub(crate) mod template;
 mod toolchain;
+mod unpack;
 
 use std::fs::{self, File};
 use std::path::Path;
@@ -16,7 +17,8 @@ pub(crate) use self::language::Language;
 pub(super) use self::outputs::Outputs;
 pub(super) use self::sdk::refresh_sdk;
 pub(crate) use self::sources::Sources;
-pub(super) use self::toolchain::{build_command, require, tools_cache};
+pub(crate) use self::toolchain::{build_command, python_with, require, tools_cache};
+pub(crate) use self::unpack::unpack;
 
 /// The directory in a project where jobq keeps its own files.
 pub(super) const STATE_DIR: &str = ".jobq";

@@ -135,22 +135,24 @@ mod tests {
     #[test]
     fn changed_and_obsolete_files_are_moved_away() {
         let dir = tempfile::tempdir().unwrap();
-        let project = project(dir.path(), Language::Python);
+        let project = project(dir.path(), Language::Rust);
         let path = |path| dir.path().join(path);
         let read = |path: PathBuf| fs::read_to_string(path).unwrap();
-        let original = read(path("jobq/__init__.py"));
-        fs::create_dir(path("jobq/__pycache__")).unwrap();
-        for file in ["jobq/__init__.py", "jobq/obsolete.py", "jobq/__pycache__/kept.pyc", "handler.py", "wit/my.wit"] {
+        let original = read(path("jobq-guest/src/lib.rs"));
+        let replaced = ["jobq-guest/src/lib.rs", "jobq-guest/src/obsolete.rs"];
+        let kept = ["jobq-guest/target/kept.o", "src/lib.rs", "wit/my.wit"];
+        fs::create_dir(path("jobq-guest/target")).unwrap();
+        for file in replaced.into_iter().chain(kept) {
             fs::write(path(file), "mine").unwrap();
         }
-        fs::remove_file(path("jobq/testing.py")).unwrap();
+        fs::remove_file(path("jobq-guest/README.md")).unwrap();
 
         let backup = dir.path().join(refresh_sdk(&project).unwrap().unwrap());
 
-        assert_eq!(read(path("jobq/__init__.py")), original);
-        assert!(path("jobq/testing.py").exists() && path("wit/my.wit").exists() && !path("jobq/obsolete.py").exists());
-        assert_eq!([backup.join("jobq/__init__.py"), backup.join("jobq/obsolete.py")].map(read), ["mine"; 2]);
-        assert_eq!([path("handler.py"), path("jobq/__pycache__/kept.pyc")].map(read), ["mine"; 2]);
+        assert_eq!(read(path("jobq-guest/src/lib.rs")), original);
+        assert!(path("jobq-guest/README.md").exists() && !path("jobq-guest/src/obsolete.rs").exists());
+        assert_eq!(replaced.map(|file| read(backup.join(file))), ["mine"; 2]);
+        assert_eq!(kept.map(|file| read(path(file))), ["mine"; 3]);
         assert_eq!(refresh_sdk(&project).unwrap(), None);
     }
 
@@ -158,19 +160,19 @@ mod tests {
     fn a_missing_sdk_is_restored_but_other_files_in_its_place_are_kept() {
         let dir = tempfile::tempdir().unwrap();
         fs::create_dir(dir.path().join("jobq")).unwrap();
-        ["handler.py", "jobq/jobq.db"].iter().for_each(|file| fs::write(dir.path().join(file), "").unwrap());
+        ["Makefile", "handler.c", "jobq/jobq.db"].iter().for_each(|file| fs::write(dir.path().join(file), "").unwrap());
         let project = Project::detect(dir.path()).unwrap();
         assert!(refresh_sdk(&project).unwrap_err().to_string().contains("jobq/jobq.db"));
         fs::remove_file(dir.path().join("jobq/jobq.db")).unwrap();
         assert_eq!(refresh_sdk(&project).unwrap(), None);
-        assert!(dir.path().join("jobq/testing.py").exists());
+        assert!(dir.path().join("jobq/jobq.h").exists());
     }
 
     #[test]
     fn a_linked_sdk_is_not_modified() {
         let dir = tempfile::tempdir().unwrap();
         let shared = tempfile::tempdir().unwrap();
-        let project = project(dir.path(), Language::Python);
+        let project = project(dir.path(), Language::C);
         fs::remove_dir_all(dir.path().join("jobq")).unwrap();
         std::os::unix::fs::symlink(shared.path(), dir.path().join("jobq")).unwrap();
         assert_eq!(refresh_sdk(&project).unwrap(), None);

@@ -97,8 +97,7 @@ pub(crate) fn files(language: Language, program: bool, name: &str) -> Vec<Templa
 pub(super) fn sdk(language: Language, name: &str) -> Vec<TemplateFile> {
     let mut files = match language {
         Language::Rust => copy_all("guest-sdk/rust/sdk/", &format!("{RUST_SDK}/")),
-        Language::Js | Language::Ts => return Vec::new(),
-        Language::Python => copy_all("guest-sdk/python/sdk/", ""),
+        Language::Js | Language::Python | Language::Ts => return Vec::new(),
         Language::C | Language::Zig => copy_all("guest-sdk/c/sdk/", ""),
         Language::Go => render_all("guest-sdk/go/sdk/", name),
     };
@@ -106,9 +105,9 @@ pub(super) fn sdk(language: Language, name: &str) -> Vec<TemplateFile> {
     files
 }
 
-/// Returns the pip requirements for the language's build tools.
-pub(super) fn tools(language: Language) -> Vec<&'static str> {
-    let path = format!("guest-sdk/{language}/tools.txt");
+/// Returns the pip requirements in the `tools.txt` of the embedded directory `dir`.
+pub(crate) fn tools(dir: &str) -> Vec<&'static str> {
+    let path = format!("{dir}/tools.txt");
     let lines = below(&path).filter_map(|(_, content)| std::str::from_utf8(content).ok()).flat_map(str::lines);
     lines.filter_map(|line| line.split('#').next()).map(str::trim).filter(|line| !line.is_empty()).collect()
 }
@@ -178,8 +177,7 @@ mod tests {
                 let files = files(language, program, "some-plugin");
                 assert!(files.iter().any(|file| file.path == "README.md"), "{language}");
                 assert_eq!(files.iter().any(|file| file.path == "wit/handler.wit"), !program, "{language}");
-                // Python's SDK is skipped, because `__name__` is also a built-in variable in Python.
-                for file in files.iter().filter(|file| language != Language::Python || file.root() != "jobq") {
+                for file in &files {
                     let open = [NAME, IDENTIFIER].map(|mark| String::from_utf8_lossy(&file.content).contains(mark));
                     assert_eq!(open, [false, false], "{language}: {}", file.path);
                 }
@@ -189,8 +187,8 @@ mod tests {
 
     #[test]
     fn tools_from_pypi_are_pinned() {
-        for language in [Language::Go, Language::Python, Language::Zig] {
-            let tools = tools(language);
+        for dir in ["engines/python", "guest-sdk/go", "guest-sdk/python", "guest-sdk/zig"] {
+            let tools = tools(dir);
             assert!(!tools.is_empty() && tools.iter().all(|tool| tool.contains("==")), "{tools:?}");
         }
     }

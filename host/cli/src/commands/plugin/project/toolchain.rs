@@ -21,12 +21,11 @@ const ZIG_CC: &str = "python3 -m ziglang cc -target wasm32-wasi";
 pub(crate) fn build_command(project: &Project) -> anyhow::Result<Command> {
     let is_set = |variable| env::var_os(variable).is_some();
     let (mut command, tools) = match project.language {
-        Language::Python => {
-            (command("python3", &["-m", "jobq.build", &project.name]), Some(template::tools(Language::Python)))
+        Language::Js | Language::Python | Language::Ts => {
+            anyhow::bail!("a script is not a project; please report this bug")
         }
-        Language::Js | Language::Ts => anyhow::bail!("a script is not a project; please report this bug"),
         Language::Go => {
-            let pinned = template::tools(Language::Go);
+            let pinned = template::tools("guest-sdk/go");
             let tools = if has_go(&pinned) { None } else { Some(pinned) };
             (command("sh", &["build.sh"]), tools)
         }
@@ -34,12 +33,12 @@ pub(crate) fn build_command(project: &Project) -> anyhow::Result<Command> {
             add_rust_target(&project.dir)?;
             (command("sh", &["build.sh"]), None)
         }
-        Language::Zig => (make()?, (!is_set("ZIG")).then(|| template::tools(Language::Zig))),
+        Language::Zig => (make()?, (!is_set("ZIG")).then(|| template::tools("guest-sdk/zig"))),
         Language::C if is_set("WASM_CC") || has_clang_for_wasi() => (make()?, None),
         Language::C => {
             let mut make = make()?;
             make.env("WASM_CC", ZIG_CC);
-            (make, Some(template::tools(Language::Zig)))
+            (make, Some(template::tools("guest-sdk/zig")))
         }
     };
     if let Some(requirements) = tools {
@@ -56,6 +55,13 @@ fn has_clang_for_wasi() -> bool {
     clang.args(["--target=wasm32-wasi", "-mexec-model=reactor", "-x", "c", "/dev/null", "-o"]);
     clang.arg(dir.path().join("empty.wasm"));
     clang.output().is_ok_and(|output| output.status.success())
+}
+
+/// Returns a command that starts a Python in which `requirements` are installed.
+pub(crate) fn python_with(requirements: &[&str]) -> anyhow::Result<Command> {
+    let mut command = Command::new("python3");
+    add_tools(&mut command, requirements)?;
+    Ok(command)
 }
 
 /// Installs `requirements` from PyPI, and puts the directory with their executables first on the command's `PATH`.

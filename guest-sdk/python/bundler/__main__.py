@@ -1,0 +1,64 @@
+"""Bundles each handler of an application. jobq copies this directory to its cache, and runs it.
+
+Messages go to stderr. The bundles go to stdout as a JSON array. A new bundle is only staged, and jobq moves it into the
+plugin directory.
+"""
+
+import sys
+
+if sys.version_info < (3, 11):
+    sys.exit(f"error: bundling needs Python 3.11 or newer, not {sys.version.split()[0]}")
+
+import argparse
+import fcntl
+import json
+from pathlib import Path
+
+import bundle
+import dependencies
+import plugin_dir
+import project_files
+from application import Application
+from bytecode import Compiler
+from errors import BuildError
+
+
+def parse_arguments() -> argparse.Namespace:
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("--jobq", type=Path, required=True, help="the executable, which compiles the bytecode")
+    parser.add_argument("--code-cache", type=Path, required=True, help="the directory with the engine's native code")
+    parser.add_argument("--settings", type=Path, help="jobq.toml, which names the files of secrets")
+    parser.add_argument("--private", type=Path, action="append", default=[], help="a path that no bundle may contain")
+    parser.add_argument("handler_dir", type=Path)
+    parser.add_argument("plugin_dir", type=Path)
+    return parser.parse_args()
+
+
+def build(arguments: argparse.Namespace) -> list[dict]:
+    application = Application(arguments.handler_dir, arguments.plugin_dir)
+    handlers = application.handlers()
+    plugin_dir.warn_about_leftovers(application, handlers)
+    if not handlers:
+        raise BuildError(application.no_handlers_message())
+
+    application.state_dir.mkdir(parents=True, exist_ok=True)
+    with (application.state_dir / "lock").open("w") as lock:
+        fcntl.flock(lock, fcntl.LOCK_EX)
+        compiler = Compiler(arguments.jobq, arguments.code_cache)
+        private = [*arguments.private, *project_files.named_in_settings(arguments.settings)]
+        files = project_files.read(application, handlers, private)
+        files |= compiler.compile_project(files, application.state_dir / "bytecode.zip")
+        packages = dependencies.install(application, compiler)
+
+        reports = []
+        for handler in handlers:
+            content = bundle.create(handler, bundle.without_other_handlers(files, handler, handlers), packages)
+            reports.append(plugin_dir.stage(application, handler, content))
+        return reports
+
+
+if __name__ == "__main__":
+    try:
+        print(json.dumps(build(parse_arguments())))
+    except (BuildError, OSError) as error:
+        sys.exit(f"error: {error}")

@@ -1,0 +1,158 @@
+"""Installs the dependencies of pyproject.toml for the sandbox, and reuses them until they change."""
+
+import hashlib
+import importlib.metadata
+import json
+import subprocess
+import sys
+import tempfile
+from pathlib import Path, PurePosixPath
+
+import bundle
+import native_code
+import versions
+from application import Application
+from bytecode import Compiler
+from errors import BuildError, read_toml
+from packaging.utils import canonicalize_name
+
+# Packages are resolved for Linux, because few have wheels for WASI. Their machine code is then left out.
+TARGET = ["--python-version", "3.14", "--python-platform", "x86_64-manylinux_2_28"]
+
+# The archives of the packages, which all applications share. jobq gives each version of the bundler its own directory.
+ARCHIVES = Path(__file__).with_name("archives")
+
+# The engine has the SDK, and the package `jobq` is the daemon's executable.
+NEVER_BUNDLED = {"jobq", "jobq-sdk"}
+
+OMITTED_SUFFIXES = {".pxd", ".pyx", ".so"}
+# These have paths of the build machine, or times.
+OMITTED_NAMES = {"direct_url.json", "uv_build.json", "uv_cache.json"}
+
+
+def install(application: Application, compiler: Compiler) -> bundle.Packages:
+    """Also prints notes about the dependencies that will differ from the application's own."""
+    lock_file = versions.find_lock_file(application.root)
+    key = hashlib.sha256(application.manifest.read_bytes() + (lock_file.read_bytes() if lock_file else b"")).hexdigest()
+    record_file = application.state_dir / "dependencies.json"
+    record = json.loads(record_file.read_text()) if record_file.exists() else {}
+    if not is_current(record, key):
+        record = {"key": key, **resolve(application, lock_file, compiler)}
+        partial = record_file.with_suffix(".partial")
+        partial.write_text(json.dumps(record))
+        partial.replace(record_file)
+
+    for note in record["notes"]:
+        print(f"note: {note}", file=sys.stderr)
+    return bundle.Packages([Path(archive) for archive in record["archives"]], record["left_out"])
+
+
+def is_current(record: dict, key: str) -> bool:
+    # A local package can change without a change to pyproject.toml.
+    if record.get("key") != key or record["has_local_package"]:
+        return False
+    return all(Path(archive).parent == ARCHIVES and Path(archive).exists() for archive in record["archives"])
+
+
+def resolve(application: Application, lock_file: Path | None, compiler: Compiler) -> dict:
+    with tempfile.TemporaryDirectory() as scratch:
+        target = Path(scratch, "packages")
+        if has_dependencies(read_toml(application.manifest)):
+            print("installing dependencies", file=sys.stderr)
+            constraints = Path(scratch, "constraints.txt")
+            constraints.write_text("\n".join(versions.constraints(lock_file)))
+            run_uv(application, constraints, target)
+        found = {canonicalize_name(each.name): each for each in importlib.metadata.distributions(path=[str(target)])}
+        installed = {name: found[name] for name in sorted(found) if name not in NEVER_BUNDLED}
+
+        left_out = native_code.find(installed)
+        differences = versions.differences(lock_file, {name: each.version for name, each in installed.items()})
+        return {
+            "archives": [str(archive) for archive in archives_of(list(installed.values()), compiler)],
+            "has_local_package": any(is_local(distribution) for distribution in installed.values()),
+            "left_out": left_out,
+            "notes": notes(left_out, differences, lock_file),
+        }
+
+
+def has_dependencies(manifest: dict) -> bool:
+    project = manifest.get("project", {})
+    is_declared_elsewhere = "dependencies" in project.get("dynamic", []) or "poetry" in manifest.get("tool", {})
+    return bool(project.get("dependencies")) or is_declared_elsewhere
+
+
+def run_uv(application: Application, constraints: Path, target: Path) -> None:
+    command = ["uv", "pip", "install", "--quiet", "--system-certs", "--python", sys.executable, *TARGET, "--no-editable"]
+    command += ["--requirements", "pyproject.toml", "--constraints", str(constraints), "--target", str(target)]
+    # uv would otherwise rebuild a local package only if its own pyproject.toml has changed.
+    for name in local_package_names(read_toml(application.manifest)):
+        command += ["--reinstall-package", name]
+    done = subprocess.run(command, cwd=application.root, capture_output=True, text=True, check=False)
+    if done.returncode != 0:
+        in_engine = versions.engine_versions(only_native=False)
+        fixed = [name for name in in_engine if name == "pydantic" or name in versions.engine_versions(only_native=True)]
+        raise BuildError(
+            f"cannot install the dependencies of pyproject.toml:\n{done.stderr}"
+            f"They have to suit Python 3.14, the lock file if there is one, and the versions that the sandbox has: "
+            f"{', '.join(f'{name} {in_engine[name]}' for name in fixed)}."
+        )
+
+
+def local_package_names(manifest: dict) -> list[str]:
+    sources = manifest.get("tool", {}).get("uv", {}).get("sources", {})
+    names = [name for name, source in sources.items() if "path" in source or "workspace" in source]
+    requirements = manifest.get("project", {}).get("dependencies", [])
+    return names + [each.partition("@")[0].partition("[")[0].strip() for each in requirements if "file:" in each]
+
+
+def is_local(distribution: importlib.metadata.Distribution) -> bool:
+    return json.loads(distribution.read_text("direct_url.json") or "{}").get("url", "").startswith("file:")
+
+
+def notes(left_out: dict[str, str], differences: list[str], lock_file: Path | None) -> list[str]:
+    found = []
+    if differences:
+        found.append(f"handlers get {', '.join(differences)}, to suit the sandbox, but {lock_file.name} has other versions")
+    if left_out:
+        packages = "".join(f"\n  {package}" for package in sorted(set(left_out.values())))
+        found.append(f"the sandbox lacks the native code of these packages, so they work only if it is optional:{packages}")
+    return found
+
+
+def archives_of(distributions: list[importlib.metadata.Distribution], compiler: Compiler) -> list[Path]:
+    """Returns an archive of each package, with its bytecode. It creates those that aren't cached."""
+    archives = [ARCHIVES / f"{each.name}-{each.version}-{fingerprint(each)}.zip" for each in distributions]
+    missing = {archive: read_files(each) for archive, each in zip(archives, distributions) if not archive.exists()}
+    if not missing:
+        return archives
+
+    print(f"compiling {len(missing)} of {len(archives)} dependencies", file=sys.stderr)
+    all_files = {path: content for files in missing.values() for path, content in files.items()}
+    bytecode = compiler.compile(all_files, bundle.PACKAGE_DIRECTORY)
+    ARCHIVES.mkdir(exist_ok=True)
+    for archive, files in missing.items():
+        paths = [bundle.bytecode_path(path) for path in files if path.endswith(".py")]
+        content = bundle.pack(files | {path: bytecode[path] for path in paths if path in bytecode}, stored={})
+        # Another application may be creating the same archive.
+        with tempfile.NamedTemporaryFile(dir=ARCHIVES, delete=False) as partial:
+            partial.write(content)
+        Path(partial.name).replace(archive)
+    return archives
+
+
+def fingerprint(distribution: importlib.metadata.Distribution) -> str:
+    hashes = [f"{file} {file.hash and file.hash.value}" for file in distribution.files if is_needed(file)]
+    return hashlib.sha256("\n".join(sorted(hashes)).encode()).hexdigest()[:16]
+
+
+def read_files(distribution: importlib.metadata.Distribution) -> dict[str, bytes]:
+    files = {str(file): file.read_binary() for file in distribution.files if is_needed(file)}
+    # The original lists the omitted files too, whose hashes depend on the build machine.
+    record = next(path for path in files if path.endswith(".dist-info/RECORD"))
+    return files | {record: "".join(f'"{path}",,\n' for path in sorted(files)).encode()}
+
+
+def is_needed(file: PurePosixPath) -> bool:
+    is_script = file.parts[0] in ("bin", "..")
+    is_native = file.suffix in OMITTED_SUFFIXES or (".so." in file.name and file.parent.name.endswith(".libs"))
+    return not (is_script or is_native or file.name in OMITTED_NAMES)

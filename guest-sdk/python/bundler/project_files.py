@@ -1,0 +1,118 @@
+"""Chooses the files of an application that its bundles contain."""
+
+import os
+from collections.abc import Iterator
+from pathlib import Path
+
+from application import Application, Handler
+from errors import BuildError, read_toml
+from pathspec import GitIgnoreSpec
+
+# Files that no handler needs, whatever a .gitignore says.
+TOOLING = GitIgnoreSpec.from_lines(
+    [".git", ".gitignore", ".jobq/", "__pycache__/", ".*_cache/", "node_modules/", "jobq*.toml", "jobq.db*"]
+)
+
+# Files that are likely to be secret, stale or changing. A .gitignore takes precedence, so `!name` includes one.
+EXCLUDED = GitIgnoreSpec.from_lines(
+    [
+        *(".*", "*.env", "*.env.*", "id_rsa*", "id_ecdsa*", "id_ed25519*"),
+        *("*.[Kk][Ee][Yy]", "*.[Pp][Ee][Mm]", "*.[Pp]12", "*.[Pp][Ff][Xx]"),
+        *("*.pyc", "*.wasm", "*~", "*.log", "nohup.out"),
+        *("*.db", "*.db-*", "*.sqlite", "*.sqlite-*", "*.sqlite3", "*.sqlite3-*"),
+    ]
+)
+
+# In bytes. Every bundle has its own copy of the files, and a daemon keeps its bundles in memory.
+MAX_SIZE = 64 << 20
+
+Rules = list[tuple[Path, GitIgnoreSpec]]
+
+
+def read(application: Application, handlers: list[Handler], private: list[Path]) -> dict[str, bytes]:
+    """Returns the contents of the files, by their paths relative to the application."""
+    root = application.root
+    files = choose(root, private)
+    if sum(file.stat().st_size for file in files) > MAX_SIZE:
+        largest = max(files, key=lambda file: file.stat().st_size).relative_to(root)
+        raise BuildError(
+            f"the application has more than {MAX_SIZE >> 20} MiB of files to bundle; the largest is {largest}. "
+            "List large data in .gitignore, and grant its directory with `dirs` in jobq.toml"
+        )
+
+    contents = {file.relative_to(root).as_posix(): file.read_bytes() for file in files}
+    for handler in handlers:
+        if handler.file not in contents:
+            raise BuildError(f"{handler.file} can't be bundled, because Git ignores it or handlers may write to it")
+    return contents
+
+
+def choose(root: Path, private: list[Path]) -> list[Path]:
+    """Returns the files below `root`, without those in `private`."""
+    hidden = {path.resolve() for path in private} - {root.resolve(), *root.resolve().parents}
+    files = []
+    outer_rules = [(root, EXCLUDED), *inherited_rules(root)]
+    top_rules = outer_rules + rules_of(root)
+
+    def walk(directory: Path, rules: Rules, ancestors: set[Path]) -> None:
+        rules = rules + rules_of(directory)
+        ancestors = ancestors | {directory.resolve()}
+        for path in sorted(directory.iterdir()):
+            target = path.resolve()
+            is_tooling = is_ignored(path, [(root, TOOLING)]) or os.path.exists(path / "pyvenv.cfg")
+            is_private = not hidden.isdisjoint([target, *target.parents])
+            if is_tooling or is_private or target in ancestors or is_ignored(path, rules):
+                continue
+            # A link doesn't make an omitted file acceptable.
+            if path.is_symlink() and is_ignored(target if target.is_relative_to(root) else root / target.name, top_rules):
+                continue
+            if path.is_dir():
+                walk(path, rules, ancestors)
+            elif path.is_file():
+                files.append(path)
+
+    walk(root, outer_rules, set())
+    return files
+
+
+def named_in_settings(settings_file: Path | None) -> list[Path]:
+    """Returns jobq.toml itself, and the files of the secrets that it names."""
+    if settings_file is None:
+        return []
+    return [settings_file, *(settings_file.parent / path for path in secret_files(read_toml(settings_file)))]
+
+
+def secret_files(settings: object) -> Iterator[str]:
+    match settings:
+        case {"file": str(path)}:
+            yield path
+        case dict():
+            yield from secret_files(list(settings.values()))
+        case list():
+            for each in settings:
+                yield from secret_files(each)
+
+
+def rules_of(directory: Path) -> Rules:
+    files = [file for file in (directory / ".git/info/exclude", directory / ".gitignore") if file.is_file()]
+    return [(directory, GitIgnoreSpec.from_lines(file.read_text(encoding="utf-8").splitlines())) for file in files]
+
+
+def inherited_rules(project: Path) -> Rules:
+    """The rules of the directories above the project in its Git repository, unless they ignore the whole project."""
+    rules: Rules = []
+    directory = project
+    while not (directory / ".git").exists():
+        if directory == directory.parent:
+            return []
+        directory = directory.parent
+        rules = rules_of(directory) + rules
+    return [] if is_ignored(project / "pyproject.toml", rules) else rules
+
+
+def is_ignored(path: Path, rules: Rules) -> bool:
+    for directory, spec in reversed(rules):
+        verdict = spec.check_file(path.relative_to(directory).as_posix() + "/" * path.is_dir()).include
+        if verdict is not None:
+            return verdict
+    return False

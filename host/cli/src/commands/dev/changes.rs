@@ -1,0 +1,83 @@
+//! Repeats a build whenever a file of its directory changes.
+
+use std::fs::File;
+use std::io::Read;
+use std::path::{Path, PathBuf};
+use std::thread;
+use std::time::Duration;
+
+use jobq_daemon::config::Settings;
+
+use super::builds::Builds;
+use crate::commands::plugin::project::Sources;
+use crate::context::Context;
+use crate::exit;
+use crate::print::output::print_stderr;
+
+/// How often the project is scanned for changes. A build starts only once two consecutive scans give the same result,
+/// so that an editor can finish saving several files.
+const POLL_INTERVAL: Duration = Duration::from_millis(100);
+
+/// The start of the line that is printed before the first build.
+const WATCHING: &str = "watching the project in";
+
+/// How much of a file is searched for the `WATCHING` line, which may follow the daemon's first lines.
+const LOG_START_BYTES: u64 = 16 << 10;
+
+/// Calls `build` now and after every change in `dir`, until `builds` is stopped.
+pub(super) fn watch(
+    dir: &Path,
+    builds: &Builds,
+    context: &Context,
+    build: impl Fn(&Settings) -> anyhow::Result<()>,
+) -> anyhow::Result<()> {
+    print_stderr(format!("{WATCHING} {}", dir.display()));
+    let (mut settings, _) = context.load_valid_parts()?;
+    loop {
+        let outputs = output_dirs(&settings);
+        let sources = Sources::scan(dir, &outputs);
+        if let Err(error) = build(&settings) {
+            exit::report(&error);
+        }
+
+        let Some(changed) = wait_for_change(dir, &outputs, &sources, builds) else { return Ok(()) };
+        print_stderr(format!("{} changed", changed.strip_prefix(dir).unwrap_or(&changed).display()));
+        if let Ok((current, _)) = context.load_valid_parts() {
+            settings = current;
+        }
+    }
+}
+
+/// Returns the directories that handlers and builds write to. Watching them would make every job or build trigger a
+/// build.
+fn output_dirs(settings: &Settings) -> Vec<PathBuf> {
+    let types = settings.plugins.types.keys().map(|name| settings.worker.job_types.of(name.as_str()));
+    let writable = types.flat_map(|options| &options.grants.dirs).filter(|grant| grant.write);
+    let dirs = writable.map(|grant| &grant.host).chain([&settings.plugins.dir]);
+    dirs.filter_map(|dir| dir.canonicalize().ok()).collect()
+}
+
+/// Blocks until the files differ from `built`, the snapshot taken for the last build, and have stopped changing.
+/// Returns the path of one changed file, or `None` if `builds` is stopped first.
+fn wait_for_change(dir: &Path, outputs: &[PathBuf], built: &Sources, builds: &Builds) -> Option<PathBuf> {
+    let mut previous = Sources::scan(dir, outputs);
+    while !builds.is_stopped() {
+        thread::sleep(POLL_INTERVAL);
+        let current = Sources::scan(dir, outputs);
+        if current == previous
+            && let Some(changed) = current.changed_since(built).find(|path| !is_own_log(path))
+        {
+            return Some(changed.to_owned());
+        }
+        previous = current;
+    }
+    None
+}
+
+/// Whether a file has the `WATCHING` line, and so is probably this command's own output, saved by `tee`. Treating it as
+/// a source would make each build trigger the next.
+fn is_own_log(path: &Path) -> bool {
+    let mut start = Vec::new();
+    let read = File::open(path).and_then(|file| file.take(LOG_START_BYTES).read_to_end(&mut start));
+    read.is_ok() && String::from_utf8_lossy(&start).lines().any(|line| line.starts_with(WATCHING))
+}

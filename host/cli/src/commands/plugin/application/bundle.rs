@@ -1,0 +1,53 @@
+//! A bundler's report of one handler.
+
+use std::fs;
+use std::path::{Path, PathBuf};
+
+use anyhow::Context as _;
+use bytesize::ByteSize;
+use serde::{Deserialize, Serialize};
+
+/// This is also the JSON output of `jobq plugin build`.
+#[derive(Debug, Deserialize, Serialize)]
+pub(crate) struct Bundle {
+    /// The path of the script in the plugin directory, relative to the current directory.
+    pub(crate) file: PathBuf,
+    bytes: u64,
+    /// Whether the bundle is new, as opposed to being up to date.
+    pub(crate) changed: bool,
+    /// Where the new bundle waits, if the bundler hasn't replaced `file` itself. It has the same file name.
+    #[serde(default, skip_serializing)]
+    staged: Option<PathBuf>,
+}
+
+impl Bundle {
+    /// Parses a bundler's stdout.
+    pub(crate) fn parse_all(report: &[u8]) -> anyhow::Result<Vec<Self>> {
+        serde_json::from_slice(report).context("cannot read the bundler's report")
+    }
+
+    /// Returns where the bundle is until it is published.
+    pub(crate) fn location(&self) -> &Path {
+        self.staged.as_deref().unwrap_or(&self.file)
+    }
+
+    /// Moves the bundle to the plugin directory in one step, so that a daemon never reads half of it.
+    pub(crate) fn publish(&self) -> anyhow::Result<()> {
+        let Some(staged) = &self.staged else { return Ok(()) };
+        fs::rename(staged, &self.file).with_context(|| format!("cannot write `{}`", self.file.display()))
+    }
+
+    /// Deletes the bundle, unless it is already in the plugin directory.
+    pub(crate) fn discard(&self) {
+        if let Some(staged) = &self.staged {
+            // A file that stays behind is hidden, and the next build replaces it.
+            _ = fs::remove_file(staged);
+        }
+    }
+
+    pub(crate) fn summary(&self) -> String {
+        let file = self.file.display();
+        let size = ByteSize::b(self.bytes).display().si();
+        if self.changed { format!("built {file} ({size})") } else { format!("{file} is up to date") }
+    }
+}
