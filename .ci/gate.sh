@@ -32,9 +32,15 @@ step_demo() {
   cargo run --locked -- demo
 }
 
+step python-engine "build the Python engine"
+step_python_engine() {
+  need_python_engine
+}
+
 step test "run the test suite, including PostgreSQL; skipped tests fail"
 step_test() {
   install_test_tools
+  need_python_engine
   JOBQ_TEST_NO_SKIP=1 cargo test --locked
   mark_binaries_built
 }

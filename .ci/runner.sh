@@ -10,6 +10,8 @@ export JOBQ_CI_CACHE CARGO_TARGET_DIR
 export CARGO_INCREMENTAL=${CARGO_INCREMENTAL:-0}
 export CARGO_PROFILE_DEV_DEBUG=${CARGO_PROFILE_DEV_DEBUG:-false}
 
+source tools/python-engine.sh
+
 steps=()
 declare -A descriptions
 failed=()
@@ -116,6 +118,14 @@ need_binaries() {
 # Steps run in subshells, so they share state through a file.
 mark_binaries_built() {
   touch "$scratch/built"
+}
+
+# Sets $JOBQ_PYTHON_ENGINE, and builds the engine unless it is cached. Only a release package has one of its own.
+need_python_engine() {
+  need_binaries
+  python3 -c 'import ensurepip' || apt_install python3-venv
+  JOBQ_PYTHON_ENGINE=$(build_python_engine "$JOBQ")
+  export JOBQ_PYTHON_ENGINE
 }
 
 # Sets $JOBQ to the released binary, and builds the packages unless an earlier step of this run did.
