@@ -15,7 +15,8 @@ REPO = Path(__file__).resolve().parents[2]
 CACHE = Path(os.environ.get("XDG_CACHE_HOME") or Path.home() / ".cache", "jobq-peers").resolve()
 JOBQ = Path(os.environ.get("JOBQ") or REPO / "target/release/jobq").resolve()
 
-TEMPLATES = {"go", "js", "python"}
+# The file extension of each template's plugin.
+TEMPLATES = {"go": "wasm", "js": "js", "python": "py"}
 PREBUILT_HANDLERS = {
     "noop": REPO / "tests/guests/noop.wasm",
     "sleep": REPO / "tests/guests/sleep.wasm",
@@ -76,14 +77,13 @@ def handler(name: str) -> Path:
     """Returns a prebuilt handler, or the unmodified template of the language `name` as this jobq builds it."""
     if name not in TEMPLATES:
         return PREBUILT_HANDLERS[name]
-    is_script = name == "js"
-    plugin = CACHE / (f"template-{name}.js" if is_script else f"template-{name}.wasm")
+    plugin = CACHE / f"template-{name}.{TEMPLATES[name]}"
 
     def build():
         with tempfile.TemporaryDirectory() as parent:
             run(JOBQ, "plugin", "new", "template", "--lang", name, cwd=parent)
-            if is_script:
-                shutil.copy(Path(parent, "plugins/template.js"), plugin)
+            if plugin.suffix != ".wasm":
+                shutil.copy(Path(parent, f"plugins/template{plugin.suffix}"), plugin)
                 return
             # Shows the warnings, since a build that skips an optimisation still succeeds.
             log(run(JOBQ, "plugin", "build", cwd=Path(parent, "template"), stderr=subprocess.STDOUT))

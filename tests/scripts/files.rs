@@ -37,7 +37,7 @@ fn an_unusable_file_gets_one_warning_and_a_companion_gets_none() {
     fs::create_dir(project.path("plugins/node_modules")).unwrap();
     let mut daemon = project.daemon();
 
-    let unusable = ["hello.py", "hello.mjs", "hello.tsx", "hello.txt", "no type.js"];
+    let unusable = ["hello.rb", "hello.mjs", "hello.tsx", "hello.txt", "no type.js"];
     for file in unusable {
         project.script(file, "text");
         daemon.await_line(&format!("`{file}` serves nothing: "));

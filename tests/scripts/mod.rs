@@ -7,6 +7,7 @@ mod failures;
 mod files;
 mod loading;
 mod network;
+mod python;
 mod support;
 
 pub(crate) use self::support::compile_engine;

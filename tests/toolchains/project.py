@@ -11,6 +11,40 @@ from tools import REPO, TOOLS, environment, execute
 
 
 @dataclasses.dataclass
+class Ecosystem:
+    """What an application looks like in a language with scripts."""
+
+    manifest: str
+    empty_manifest: str
+    bundle_extension: str
+    # An application has no generated README, so these stand in for its sections.
+    commands: dict[str, str]
+
+
+NPM = Ecosystem(
+    "package.json",
+    '{"type": "module"}',
+    "js",
+    {
+        "Build": "if grep -qsi dependencies package.json; then npm install; fi; jobq plugin build",
+        "Test": 'node --test; for plugin in plugins/*.js; do jobq plugin run "$plugin" @cases.ndjson; done',
+    },
+)
+
+PYPI = Ecosystem(
+    "pyproject.toml",
+    '[project]\nname = "app"\nversion = "0"\n',
+    "pyz",
+    {
+        "Build": "jobq plugin build",
+        "Test": "PYTHONPATH=.jobq/python-sdk python3 -m unittest; jobq plugin run plugins/*.pyz @cases.ndjson",
+    },
+)
+
+ECOSYSTEMS = {"js": NPM, "python": PYPI, "ts": NPM}
+
+
+@dataclasses.dataclass
 class Template:
     lang: str
     # The program that the build needs and jobq doesn't install.
@@ -29,7 +63,11 @@ class Template:
 
     @property
     def is_script(self) -> bool:
-        return self.lang in ("js", "ts")
+        return self.lang in ECOSYSTEMS
+
+    @property
+    def ecosystem(self) -> Ecosystem:
+        return ECOSYSTEMS[self.lang]
 
 
 TEMPLATES = {
@@ -47,15 +85,8 @@ TEMPLATES = {
     "zig-program": Template("zig", "make", set()),
 }
 
-# An application has no generated README, so these commands stand in for its sections.
-SCRIPT_COMMANDS = {
-    "Build": "if grep -qsi dependencies package.json; then npm install; fi; jobq plugin build",
-    "Test": 'node --test; for plugin in plugins/*.js; do jobq plugin run "$plugin" @cases.ndjson; done',
-}
-
-
 class Project:
-    """A new project. For JavaScript and TypeScript, that is an application whose one handler is jobs/NAME.js or .ts."""
+    """A new project. For a language with scripts, that is an application whose one handler is in jobs/."""
 
     def __init__(self, jobq: str, template: Template, name: str, parent: Path):
         self.template = template
@@ -63,9 +94,9 @@ class Project:
         self.dir = parent / name
         new = [jobq, "plugin", "new", name, "--lang", template.lang]
         if template.is_script:
-            self.plugin = self.dir / f"plugins/{name}.js"
+            self.plugin = self.dir / f"plugins/{name}.{template.ecosystem.bundle_extension}"
             self.dir.mkdir()
-            (self.dir / "package.json").write_text('{"type": "module"}')
+            (self.dir / template.ecosystem.manifest).write_text(template.ecosystem.empty_manifest)
             execute(*new, cwd=self.dir)
         else:
             self.plugin = self.dir / f"{name}.wasm"
@@ -97,7 +128,7 @@ class Project:
     def follow_readme(self, heading: str, env: dict, check=True):
         """Runs the commands under a heading of the README."""
         if self.template.is_script:
-            commands = SCRIPT_COMMANDS[heading]
+            commands = self.template.ecosystem.commands[heading]
         else:
             commands = re.search(rf"^## {heading}\n.*?^```sh\n(.*?)^```$", (self.dir / "README.md").read_text(), re.M | re.S)[1]
         env = env | {"PATH": f"{self.bin}{os.pathsep}{env['PATH']}"}

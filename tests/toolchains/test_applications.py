@@ -8,54 +8,23 @@ from pathlib import Path
 
 import pytest
 
+from application import Application, enqueue, wait_for_log, wait_for_result
 from daemon import wait
+from project import NPM
 from tools import HERE, REPO, TIMEOUT, environment, execute
 
 HANDLER = "export const handle = () => 1"
 
 
-class Application:
-    def __init__(self, jobq: str, dir: Path):
-        self.jobq = jobq
-        self.dir = dir
-        self.write({"package.json": '{"type": "module"}', "jobq.toml": '[server]\nlisten = "off"\n'})
-
-    def write(self, files: dict[str, str]) -> None:
-        for path, text in files.items():
-            file = self.dir / path
-            file.parent.mkdir(parents=True, exist_ok=True)
-            file.write_text(text)
-
+class JavaScriptApplication(Application):
     def add_package(self, name: str, files: dict[str, str], **manifest) -> None:
         files = files | {"package.json": json.dumps({"name": name} | manifest)}
         self.write({f"node_modules/{name}/{path}": text for path, text in files.items()})
 
-    def execute(self, *command: str, check=True) -> subprocess.CompletedProcess:
-        return execute(*command, cwd=self.dir, check=check)
-
-    def build(self) -> subprocess.CompletedProcess:
-        return self.execute(self.jobq, "plugin", "build")
-
-    def build_error(self) -> str:
-        built = self.execute(self.jobq, "plugin", "build", check=False)
-        assert built.returncode == 5, built
-        return built.stderr
-
-    def attempt(self, name: str) -> dict:
-        return json.loads(self.execute(self.jobq, "plugin", "run", f"plugins/{name}.js", "-o", "json", check=False).stdout)
-
-    def result(self, name: str):
-        attempt = self.attempt(name)
-        assert attempt["outcome"] == "completed", attempt
-        return json.loads(attempt["result"])
-
-    def plugins(self) -> list[str]:
-        return sorted(file.name for file in self.dir.glob("plugins/*"))
-
 
 @pytest.fixture
 def app(jobq, tmp_path):
-    return Application(jobq, tmp_path)
+    return JavaScriptApplication(jobq, NPM, tmp_path)
 
 
 def warnings(built: subprocess.CompletedProcess) -> list[str]:
@@ -189,7 +158,7 @@ class TestSdkPackage:
         tracked = app.execute("git", "ls-files", "--others", "--exclude-standard").stdout.split()
         assert tracked == ["a.test.js", "jobq.toml", "jobs/a.js", "package-lock.json", "package.json", "plugins/a.js"]
 
-        clone = Application(app.jobq, tmp_path_factory.mktemp("clone"))
+        clone = Application(app.jobq, NPM, tmp_path_factory.mktemp("clone"))
         clone.write({path: (app.dir / path).read_text() for path in tracked})
         clone.execute("npm", "ci", "--offline")
         assert "note:" not in clone.build().stderr
@@ -201,13 +170,9 @@ class TestDev:
     @pytest.fixture
     def dev(self, app):
         app.write({"jobs/a.js": "export { handle } from '../lib/shared.js'", "lib/shared.js": HANDLER})
-        with open(app.dir / "dev.log", "w") as log:
-            with subprocess.Popen([app.jobq, "dev"], cwd=app.dir, env=environment(), stdout=log, stderr=log) as process:
-                try:
-                    wait_for_result(app, process, "a", 1)
-                    yield process
-                finally:
-                    process.terminate()
+        with app.dev() as process:
+            wait_for_result(app, process, "a", 1)
+            yield process
 
     def test_shared_code_and_new_handlers(self, app, dev):
         app.write({"lib/shared.js": "export const handle = () => 2"})
@@ -234,24 +199,6 @@ class TestDev:
         getattr(dev, stop)()
         dev.wait(TIMEOUT)
         wait("the bundler to exit", lambda: not processes_in(app.dir))
-
-
-def wait_for_log(app: Application, dev: subprocess.Popen, text: str) -> None:
-    def is_logged():
-        log = (app.dir / "dev.log").read_text()
-        assert dev.poll() is None, log
-        return text in log
-
-    wait(f"{text!r} in the log", is_logged)
-
-
-def enqueue(app: Application, job_type: str):
-    return json.loads(app.execute(app.jobq, "enqueue", job_type, "{}", "--wait").stdout.splitlines()[-1])
-
-
-def wait_for_result(app: Application, dev: subprocess.Popen, job_type: str, expected) -> None:
-    wait_for_log(app, dev, f"plugin `{job_type}.js` serves")
-    wait(f"`{job_type}` to return {expected}", lambda: enqueue(app, job_type) == expected)
 
 
 def processes_in(dir: Path) -> list[Path]:

@@ -282,7 +282,7 @@ def test_panic(daemon, template):
     job = do(daemon, "panic")
     if "exceptions" in template.features:
         assert outcomes(job) == ["failed"]
-        assert re.match(rf"\w*Error: hostile to the end\n +at handle \(\S*(handler|{HOSTILE})\.\w+:[\d:]+\)", job["error"])
+        assert re.match(rf"\w*Error: hostile to the end\n +at handle \(\S*{HOSTILE}\.\w+:[\d:]+\)", job["error"])
     else:
         # A program may end a panic with an exit status, as Go's do.
         assert outcomes(job)[0] in (["trapped", "failed"] if template.is_program else ["trapped"])

@@ -5,13 +5,14 @@ import json
 import secrets
 import shutil
 import subprocess
+import sys
 import tomllib
 from pathlib import Path
 
 import pytest
 
-from project import TEMPLATES, Project
-from tools import HERE, environment, execute, python_with
+from project import ECOSYSTEMS, TEMPLATES, Project
+from tools import HERE, REPO, environment, execute, python_with
 
 LIBRARIES = HERE / "libraries"
 SPECS = {
@@ -25,16 +26,27 @@ CHECKS = [
 
 
 class Application:
-    """A JavaScript application, with one package.json and its handlers in jobs/."""
+    """A JavaScript or Python application, with one manifest and its handlers in jobs/."""
 
-    def __init__(self, jobq: str, name: str, parent: Path):
+    def __init__(self, jobq: str, language: str, name: str, parent: Path):
         self.jobq = jobq
+        self.language = language
         self.name = name
         self.dir = parent / name
 
     def build(self, check=True):
-        execute("npm", "install", "--ignore-scripts", cwd=self.dir)
+        if self.language == "js":
+            execute("npm", "install", "--ignore-scripts", cwd=self.dir)
+        else:
+            self.install_natively()
         return execute(self.jobq, "plugin", "build", cwd=self.dir, check=check)
+
+    def install_natively(self) -> None:
+        """Installs the dependencies for CPython, with the engine's versions of those that have native code."""
+        uv = [line for line in (REPO / "guest-sdk/python/tools.txt").read_text().split() if line.startswith("uv==")]
+        command = [python_with(uv), "-m", "uv", "pip", "install", "--system-certs", "--python", sys.executable, "--no-editable"]
+        command += ["--requirements", "pyproject.toml", "--constraints", REPO / "engines/python/packages.txt"]
+        execute(*command, "--target", ".jobq/native", cwd=self.dir)
 
 
 def plugin_of(project: Project | Application, check: str) -> Path:
@@ -42,7 +54,7 @@ def plugin_of(project: Project | Application, check: str) -> Path:
     if isinstance(project, Project):
         return project.plugin
     name = check if (project.dir / f"jobs/{check}.js").exists() else project.name
-    return project.dir / f"plugins/{name}.js"
+    return project.dir / f"plugins/{name}.{ECOSYSTEMS[project.language].bundle_extension}"
 
 
 @pytest.fixture(scope="module")
@@ -70,7 +82,8 @@ def build(jobq, tmp_path_factory):
     def build(path: str):
         language, name = path.split("/")
         parent = tmp_path_factory.mktemp(name)
-        project = Application(jobq, name, parent) if language == "js" else Project(jobq, TEMPLATES[language], name, parent)
+        is_application = language in ECOSYSTEMS
+        project = Application(jobq, language, name, parent) if is_application else Project(jobq, TEMPLATES[language], name, parent)
         shutil.copytree(LIBRARIES / path, project.dir, dirs_exist_ok=True, ignore=shutil.ignore_patterns("checks.toml"))
         return project, project.build(check=False)
 
@@ -95,13 +108,14 @@ def test_check(jobq, servers, authority, build, path, check, expected, tmp_path)
     project, built = build(path)
     assert built.returncode == 0, built.stdout + built.stderr
     plugin = plugin_of(project, check)
+    granted_secrets = SPECS[path].get("secrets", {})
 
     def payload(dir) -> str:
         return json.dumps({"check": check, "servers": servers, "dir": str(dir), "run": secrets.token_hex(6)})
 
     def run_natively() -> str:
         trust = dict.fromkeys(["SSL_CERT_FILE", "REQUESTS_CA_BUNDLE", "AWS_CA_BUNDLE", "NODE_EXTRA_CA_CERTS"], authority)
-        env = environment() | trust | {"GREETING": "hello", "TZ": "UTC"}
+        env = environment() | trust | {"GREETING": "hello", "TZ": "UTC"} | granted_secrets
         (tmp_path / "native").mkdir()
         native = (LIBRARIES / path).with_name("native")
         return execute(native, payload(tmp_path / "native"), plugin.stem, cwd=project.dir, env=env).stdout
@@ -115,14 +129,21 @@ def test_check(jobq, servers, authority, build, path, check, expected, tmp_path)
         tcp = {json.dumps(peers)}
         env.GREETING = "hello"
         dirs = [{{ host = "data", guest = "/data", write = true }}]
+        secrets = {{ {", ".join(f'{name} = {{ env = "{name}" }}' for name in granted_secrets)} }}
         {expected.get("config", "")}
     """)
-    env = environment() | {"SSL_CERT_FILE": authority}
-    done = execute(jobq, "plugin", "run", plugin, payload("/data"), "-o", "json", cwd=tmp_path, env=env, check=False)
+
+    def run_in_sandbox() -> subprocess.CompletedProcess:
+        env = environment() | {"SSL_CERT_FILE": authority} | granted_secrets
+        return execute(jobq, "plugin", "run", plugin, payload("/data"), "-o", "json", cwd=tmp_path, env=env, check=False)
+
+    done = run_in_sandbox()
     # pytest shows this, including the attempt's log, if the test fails.
     print(done.stdout, done.stderr)
     attempt = json.loads(done.stdout)
 
+    if path.startswith("python/"):
+        assert_keeps_its_snapshot(done.stderr, SPECS[path].get("note"))
     if "denials" in expected:
         denials = [line["message"] for line in attempt["log"] if line["level"] == "denial"]
         assert len(denials) == len(expected["denials"])
@@ -134,8 +155,18 @@ def test_check(jobq, servers, authority, build, path, check, expected, tmp_path)
         assert expected["error"] in (attempt["error"] or "")
         return
     assert attempt["outcome"] == expected.get("outcome", "completed"), attempt["error"]
-    if "outcome" not in expected:
+    if "differs" in expected:
+        assert attempt["result"] != json.loads(run_in_sandbox().stdout)["result"]
+    elif "outcome" not in expected:
         assert canonical(attempt["result"]) == canonical(expected.get("result") or run_natively())
+
+
+def assert_keeps_its_snapshot(stderr: str, expected_note: str | None) -> None:
+    """Attempts may run only the top-level code that the project expects, and never import a library themselves."""
+    notes = [line for line in stderr.splitlines() if line.startswith("note: top-level code")]
+    assert len(notes) == (expected_note is not None), notes
+    for note in notes:
+        assert expected_note in note and "from there on" in note and ", and " not in note
 
 
 def canonical(text: str | None) -> str:

@@ -19,6 +19,7 @@ import apis
 import httpbin
 import localstripe.server
 import postgres
+import redis_server
 import smtp
 import trustme
 from aiohttp import web
@@ -42,6 +43,7 @@ async def main() -> None:
     # Like a hosted database, PostgreSQL has an authority of its own, which a client must be given.
     postgres_authority = trustme.CA()
     _postgres, postgres_port = postgres.start(postgres_authority)
+    _redis, redis_port = redis_server.start()
     # Bound but not listening, so that nothing else takes the port.
     closed = socket.socket()
     closed.bind((HOST, 0))
@@ -60,7 +62,9 @@ async def main() -> None:
         "denied": await proxy(probe, None),
         "echo": await serve_echo(trusted),
         "echo_plain": await serve_echo(None),
-        "smtp": f"smtp://localhost:{await smtp.start(trusted)}",
+        "smtp": f"smtp://localhost:{await smtp.start(trusted, uses_starttls=True)}",
+        "smtps": f"smtps://localhost:{await smtp.start(trusted, uses_starttls=False)}",
+        "redis": (await proxy(redis_port, trusted)).replace("https", "rediss"),
         "postgres": f"postgres://localhost:{postgres_port}",
         "postgres_authority": postgres_authority.cert_pem.bytes().decode(),
     }

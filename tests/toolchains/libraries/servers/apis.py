@@ -6,6 +6,7 @@ GET  /jwks.json                 the public keys
 POST /openai/chat/completions   repeats the last message, as events if `stream` is set; the key is `sk-test`
 POST /openai/embeddings         returns one vector
 POST /openai/files              describes the uploaded file
+POST /anthropic/v1/messages     repeats the last message, as events if `stream` is set
 POST /slack/chat.postMessage    repeats the message; the token is `xoxb-test`
 GET  /push                      the keys of a Web Push subscription
 POST /push                      verifies and decrypts a notification
@@ -96,6 +97,27 @@ async def upload(request: web.Request) -> web.Response:
     form = await request.post()
     file = form["file"]
     return web.json_response({"purpose": form["purpose"], "filename": file.filename, "text": file.file.read().decode()})
+
+
+@routes.post("/anthropic/v1/messages")
+async def create_message(request: web.Request) -> web.Response:
+    question = await request.json()
+    text = question["messages"][-1]["content"]
+    message = {"id": "1", "type": "message", "role": "assistant", "usage": {"input_tokens": 1, "output_tokens": 1}}
+    if not question.get("stream"):
+        return web.json_response(message | {"content": [{"type": "text", "text": text}]})
+
+    deltas = [{"type": "text_delta", "text": word} for word in re.findall(r"\S+ ?", text)]
+    events = [
+        {"type": "message_start", "message": message | {"content": []}},
+        {"type": "content_block_start", "index": 0, "content_block": {"type": "text", "text": ""}},
+        *({"type": "content_block_delta", "index": 0, "delta": delta} for delta in deltas),
+        {"type": "content_block_stop", "index": 0},
+        {"type": "message_delta", "delta": {"stop_reason": "end_turn"}, "usage": {"output_tokens": 3}},
+        {"type": "message_stop"},
+    ]
+    body = "".join(f"event: {event['type']}\ndata: {json.dumps(event)}\n\n" for event in events)
+    return web.Response(text=body, content_type="text/event-stream")
 
 
 @routes.post("/slack/chat.postMessage")

@@ -1,4 +1,4 @@
-"""An SMTP server that requires STARTTLS and a login. It refuses `nobody@`, and replies to a message with its content."""
+"""An SMTP server that requires TLS and a login. It refuses `nobody@`, and replies to a message with its content."""
 
 import asyncio
 import email
@@ -28,12 +28,13 @@ def authenticate(_server, _session, _envelope, _mechanism, login) -> AuthResult:
     return AuthResult(success=(login.login, login.password) == (b"shop", b"correct horse battery"), handled=False)
 
 
-async def start(context: ssl.SSLContext) -> int:
-    """Returns the port."""
+async def start(context: ssl.SSLContext, uses_starttls: bool) -> int:
+    """Returns the port. Without STARTTLS, a connection is encrypted from its first byte."""
+    options = {"authenticator": authenticate, "auth_required": True}
+    options |= {"tls_context": context, "require_starttls": True} if uses_starttls else {"auth_require_tls": False}
 
     def session() -> SMTP:
-        login = {"authenticator": authenticate, "auth_required": True}
-        return SMTP(Mailbox(), hostname="mx.test", tls_context=context, require_starttls=True, **login)
+        return SMTP(Mailbox(), hostname="mx.test", **options)
 
-    server = await asyncio.get_running_loop().create_server(session, "127.0.0.1", 0)
+    server = await asyncio.get_running_loop().create_server(session, "127.0.0.1", 0, ssl=None if uses_starttls else context)
     return server.sockets[0].getsockname()[1]

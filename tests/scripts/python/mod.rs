@@ -1,0 +1,9 @@
+//! Python scripts. These tests need the engine of `jobq engine build` in `JOBQ_PYTHON_ENGINE`, and are skipped without it.
+
+mod files;
+mod loading;
+mod local_time;
+mod packages;
+mod sqlite;
+mod support;
+mod top_level;

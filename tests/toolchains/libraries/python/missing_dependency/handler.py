@@ -1,5 +1,0 @@
-import requests
-
-
-def handle(payload, ctx):
-    return requests.__version__

@@ -1,5 +1,0 @@
-from pydantic import BaseModel
-
-
-def handle(payload, ctx):
-    return BaseModel.__name__

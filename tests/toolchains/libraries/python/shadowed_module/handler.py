@@ -1,5 +1,0 @@
-import queue
-
-
-def handle(payload, ctx):
-    return queue.__file__

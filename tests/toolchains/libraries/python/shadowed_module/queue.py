@@ -1,1 +1,0 @@
-raise SystemExit("the build has run a module of the project in place of its own")
