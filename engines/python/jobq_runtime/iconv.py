@@ -6,8 +6,10 @@ import itertools
 
 import _libc_hooks
 
-# The most bytes that one call converts, and the most bytes of output for each byte of input.
-MAX_INPUT = 64 << 10
+# The most bytes that one call converts. It is small, because every character that the encoding lacks ends a call.
+MAX_INPUT = 1 << 10
+
+# The most bytes of output for each byte of input.
 MAX_EXPANSION = 4
 
 # Room for a byte order mark or an escape sequence.

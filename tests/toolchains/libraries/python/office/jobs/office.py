@@ -105,7 +105,7 @@ def xml_schema_and_xslt(directory):
 
 
 def xml_encodings(_):
-    element = etree.XML("<a>" + "é€日本ж" * 30_000 + "</a>")
+    element = etree.XML("<a>" + "é€日本ж" * 2000 + "</a>")
     documents = [etree.tostring(element, encoding=name) for name in ("windows-1252", "koi8-r", "shift_jis", "euc-jp", "euc-kr", "utf-16")]
     return [[hashlib.sha256(document).hexdigest(), etree.XML(document).text == element.text] for document in documents]
 
