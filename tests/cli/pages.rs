@@ -24,7 +24,7 @@ fn every_shell_gets_a_script_that_knows_the_commands() {
 fn bash_takes_its_script() {
     let project = TestProject::new("");
     fs::write(project.path("jobq.bash"), project.jobq(&["completions", "bash"]).stdout).unwrap();
-    let ask = ". ./jobq.bash; COMP_WORDS=(jobq en); COMP_CWORD=1; _jobq jobq en jobq; echo \"${COMPREPLY[@]}\"";
+    let ask = ". ./jobq.bash; COMP_WORDS=(jobq enq); COMP_CWORD=1; _jobq jobq enq jobq; echo \"${COMPREPLY[@]}\"";
     let Ok(output) = Command::new("bash").args(["-c", ask]).current_dir(project.path("")).output() else {
         skip("bash is not installed");
     };
