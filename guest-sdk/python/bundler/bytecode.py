@@ -24,7 +24,7 @@ SETTINGS = """
 cache_dir = {cache_dir}
 
 [jobs.compile_handler]
-dirs = [{{ host = "work", guest = "/work", write = true }}]
+dirs = [{{ host = "work", guest = "/exchange", write = true }}]
 memory = "1GiB"
 timeout = "1h"
 fuel = 1_000_000_000_000_000

@@ -1,4 +1,4 @@
-"""The handler with which the bundler compiles /work/sources.zip to /work/bytecode.zip. It runs in the engine."""
+"""The handler with which the bundler compiles /exchange/sources.zip to /exchange/bytecode.zip. It runs in the engine."""
 
 import importlib.util
 import marshal
@@ -11,7 +11,7 @@ HEADER = importlib.util.MAGIC_NUMBER + (1).to_bytes(4, "little") + bytes(8)
 
 def handle(payload, ctx):
     warnings.simplefilter("ignore")
-    with zipfile.ZipFile("/work/sources.zip") as sources, zipfile.ZipFile("/work/bytecode.zip", "w") as bytecode:
+    with zipfile.ZipFile("/exchange/sources.zip") as sources, zipfile.ZipFile("/exchange/bytecode.zip", "w") as bytecode:
         for path in sources.namelist():
             try:
                 code = compile(sources.read(path), f"{payload['directory']}/{path}", "exec", dont_inherit=True)
