@@ -167,3 +167,25 @@ class NothingIsDroppedTest(unittest.TestCase):
 
     def test_a_postponed_annotation_can_make_a_key_optional(self):
         self.assertEqual(read(Postponed, '{"name": "a"}'), {"name": "a"})
+
+    def test_a_decimal_keeps_every_digit_of_a_number(self):
+        for text in ("1234567890123456789.12", "100000000000000000000.01", "19.90", "1E+400"):
+            self.assertEqual(str(read(decimal.Decimal, text)), text)
+
+    def test_other_numbers_of_a_payload_with_a_decimal_are_floats(self):
+        order = read(Order, '{"items": [{"price": 0.10}], "total": 0.10, "more": {"a": [0.10]}}')
+        self.assertEqual([type(order.items[0].price), type(order.more["a"][0])], [float, float])
+        self.assertEqual([order.items[0].price, order.more["a"][0]], [0.1, 0.1])
+        self.assertEqual(read(tuple[Literal[0.5], decimal.Decimal], "[0.50, 1]"), (0.5, 1))
+        with self.assertRaisesRegex(Fatal, r"expected int, got 1\.5"):
+            read(tuple[int, decimal.Decimal], "[1.5, 1]")
+
+    def test_keys_are_read_as_json_dumps_writes_them(self):
+        self.assertEqual(read(dict[int, str], '{"1": "a", "-2": "b"}'), {1: "a", -2: "b"})
+        self.assertEqual(read(dict[str, int], '{"1": 1}'), {"1": 1})
+        with self.assertRaisesRegex(Fatal, r'at \["x"\]: expected int, got "x"'):
+            read(dict[int, str], '{"x": "a"}')
+
+    def test_two_keys_cannot_become_one(self):
+        with self.assertRaisesRegex(Fatal, r'at \["1.0"\]: .* same key'):
+            read(dict[float, str], '{"1": "a", "1.0": "b"}')

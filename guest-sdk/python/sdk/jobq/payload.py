@@ -1,6 +1,6 @@
 """Parses the payload into the handler's annotated type.
 
-`reader` looks at the type once, when the script is loaded, so that an attempt doesn't have to.
+`payload_reader` looks at the type once, when the script is loaded, so that an attempt doesn't have to.
 """
 
 import dataclasses
@@ -26,8 +26,6 @@ PYDANTIC_PACKAGES = ("annotated_types", "pydantic", "pydantic_core")
 
 Read = Callable[[Any], Any]
 
-raw_decode = json.JSONDecoder().raw_decode
-
 # `type X = …`, since Python 3.12.
 ALIAS: Any = getattr(typing, "TypeAliasType", ())
 
@@ -52,15 +50,30 @@ class Wrong(Exception):
         return self
 
 
+class Readers:
+    """What the readers for the parts of one type share."""
+
+    def __init__(self) -> None:
+        # The reader of each dataclass and TypedDict. The list is empty while that reader is being created.
+        self.objects: dict[Any, list[Read]] = {}
+        self.has_decimal = False
+        # The JSON text of the payload's floats, by their `id`. A Decimal needs the digits that a float loses.
+        self.float_texts: dict[int, str] = {}
+
+    def parse_float(self, text: str) -> float:
+        number = float(text)
+        self.float_texts[id(number)] = text
+        return number
+
+
 def payload_reader(handle: Callable[..., Any]) -> Callable[[str], Any]:
     """Reads JSON text into the type of the handler's first parameter; into what json.loads returns if it has no type."""
     kind = payload_type(handle)
-    validate = pydantic_validator(kind) if uses_pydantic(kind) else None
-    read = None if validate else reader(kind)
+    validate = pydantic_validator(kind) if uses_pydantic(kind) else validator(kind)
 
     def read_text(text: str) -> Any:
         try:
-            return validate(text) if validate else read(parse(text))
+            return validate(text)
         except Wrong as wrong:
             at = f" at {wrong.path.removeprefix('.')}" if wrong.path else ""
             raise Fatal(f"bad payload{at}: {wrong.problem}") from None
@@ -84,10 +97,10 @@ def payload_type(handle: Callable[..., Any]) -> Any:
     return typing.get_type_hints(annotated, namespace, include_extras=True)["payload"]
 
 
-def parse(text: str) -> Any:
+def parse(decoder: json.JSONDecoder, text: str) -> Any:
     """json.loads, without the calls that an attempt doesn't need."""
     text = text.strip()
-    value, end = raw_decode(text)
+    value, end = decoder.raw_decode(text)
     if end != len(text):
         raise json.JSONDecodeError("Extra data", text, end)
     return value
@@ -102,12 +115,16 @@ def read(kind: Any, text: str) -> Any:
     return payload_reader(handle)(text)
 
 
-def reader(kind: Any) -> Read:
+def validator(kind: Any) -> Callable[[str], Any]:
+    """A function that turns JSON text into a value of this type, or raises Wrong."""
+    known = Readers()
+    read = _reader(kind, known)
+    decoder = json.JSONDecoder(parse_float=known.parse_float if known.has_decimal else None)
+    return lambda text: read(parse(decoder, text))
+
+
+def _reader(kind: Any, known: Readers) -> Read:
     """A function that turns a value of json.loads into a value of this type, or raises Wrong."""
-    return _reader(kind, {})
-
-
-def _reader(kind: Any, known: dict[Any, list[Read]]) -> Read:
     if kind is Any or kind is object:
         return lambda value: value
     if uses_pydantic(kind):
@@ -141,6 +158,9 @@ def _reader(kind: Any, known: dict[Any, list[Read]]) -> Read:
             return _object(kind, known)
         if issubclass(kind, enum.Enum):
             return _enum(kind)
+        if kind is decimal.Decimal:
+            known.has_decimal = True
+            return _decimal(known.float_texts)
         if kind in PLAIN:
             return PLAIN[kind]
     raise TypeError(f"a payload can't have values of type {name(kind)}")
@@ -228,17 +248,22 @@ def _from_text(parse: Callable[[str], Any], what: str) -> Read:
     return read
 
 
-def _decimal(value: Any) -> decimal.Decimal:
+def _decimal(float_texts: dict[int, str]) -> Read:
     """Of a number or text, because JSON has no decimals."""
-    if type(value) in (int, float, str):
-        try:
-            number = decimal.Decimal(str(value))
-        except ArithmeticError:
-            pass
-        else:
-            if number.is_finite():
-                return number
-    raise expected("Decimal", value)
+
+    def read(value: Any) -> decimal.Decimal:
+        if type(value) in (int, float, str):
+            text = float_texts.get(id(value), value) if type(value) is float else value
+            try:
+                number = decimal.Decimal(text)
+            except ArithmeticError:
+                pass
+            else:
+                if number.is_finite():
+                    return number
+        raise expected("Decimal", value)
+
+    return read
 
 
 PLAIN: dict[type, Read] = {
@@ -246,7 +271,6 @@ PLAIN: dict[type, Read] = {
     int: _exactly(int, "int"),
     str: _exactly(str, "str"),
     float: _float,
-    decimal.Decimal: _decimal,
     datetime.datetime: _from_text(datetime.datetime.fromisoformat, "a datetime as in RFC 3339"),
     datetime.date: _from_text(datetime.date.fromisoformat, 'a date, such as "2026-12-31"'),
     datetime.time: _from_text(datetime.time.fromisoformat, 'a time, such as "18:30:00"'),
@@ -332,7 +356,10 @@ def _dict(key: Read, item: Read) -> Read:
         items: dict[Any, Any] = {}
         for name, each in value.items():
             try:
-                items[key(name)] = item(each)
+                converted = _key(key, name)
+                if converted in items:
+                    raise Wrong("an earlier member has the same key")
+                items[converted] = item(each)
             except Wrong as wrong:
                 raise wrong.within(f"[{json.dumps(name)}]")
         return items
@@ -340,12 +367,23 @@ def _dict(key: Read, item: Read) -> Read:
     return read
 
 
-def _object(kind: Any, known: dict[Any, list[Read]]) -> Read:
+def _key(read: Read, name: str) -> Any:
+    """JSON's keys are strings, so `json.dumps` writes the key 1 as "1"."""
+    try:
+        return read(name)
+    except Wrong as wrong:
+        try:
+            return read(json.loads(name))
+        except (ValueError, Wrong):
+            raise wrong from None
+
+
+def _object(kind: Any, known: Readers) -> Read:
     """Of a dataclass or a TypedDict. Members that aren't fields are ignored."""
-    if kind in known:
+    if kind in known.objects:
         # The type contains itself: its reader is there once the payload is read.
-        return lambda value: known[kind][0](value)
-    known[kind] = []
+        return lambda value: known.objects[kind][0](value)
+    known.objects[kind] = []
 
     hints = typing.get_type_hints(kind, include_extras=True)
     if typing.is_typeddict(kind):
@@ -383,7 +421,7 @@ def _object(kind: Any, known: dict[Any, list[Read]]) -> Read:
             raise Wrong(str(error)) from None
 
     setattr(read, "field_names", set(names))
-    known[kind].append(read)
+    known.objects[kind].append(read)
     return read
 
 
