@@ -156,7 +156,7 @@ static int open_embedded_or_host_file(const char *path, int flags) {
     return descriptor < 0 ? fail_with(-descriptor) : descriptor;
 }
 
-/* `open` has its own copy of the function above. */
+/* WASI ignores the mode. */
 static int open_with_mode(const char *path, int flags, void *mode) {
     return open_embedded_or_host_file(path, flags);
 }
@@ -273,13 +273,15 @@ static size_t convert(iconv_t converter, char **in, size_t *in_left, char **out,
     if (in == NULL || *in == NULL) return 0;
     struct buffer input = {in, in_left};
     struct buffer output = {out, out_left};
-    /* The result has the bytes read, the bytes written and the error number, in 20 bits each. */
-    long long result = call("convert", 0, "(kO&O&)", (uintptr_t)converter, view_of, &input, view_of, &output);
-    advance(input, result >> 40);
-    advance(output, result >> 20 & 0xFFFFF);
-    int error = result & 0xFFFFF;
-    if (error != 0) return fail_with(error);
-    return *in_left > 0 ? convert(converter, in, in_left, out, out_left) : 0;
+    do {
+        /* The result has the bytes read, the bytes written and the error number, in 20 bits each. */
+        long long result = call("convert", 0, "(kO&O&)", (uintptr_t)converter, view_of, &input, view_of, &output);
+        advance(input, result >> 40);
+        advance(output, result >> 20 & 0xFFFFF);
+        int error = result & 0xFFFFF;
+        if (error != 0) return fail_with(error);
+    } while (*in_left > 0);
+    return 0;
 }
 
 /* Local time. */
