@@ -12,7 +12,7 @@ from pathlib import Path
 import pytest
 
 from project import ECOSYSTEMS, TEMPLATES, Project
-from tools import HERE, REPO, environment, execute, python_with
+from tools import HERE, REPO, UV, environment, execute, python_with
 
 LIBRARIES = HERE / "libraries"
 SPECS = {
@@ -43,8 +43,7 @@ class Application:
 
     def install_natively(self) -> None:
         """Installs the dependencies for CPython, with the engine's versions of those that have native code."""
-        uv = [line for line in (REPO / "guest-sdk/python/tools.txt").read_text().split() if line.startswith("uv==")]
-        command = [python_with(uv), "-m", "uv", "pip", "install", "--system-certs", "--python", sys.executable, "--no-editable"]
+        command = [python_with(UV), "-m", "uv", "pip", "install", "--system-certs", "--python", sys.executable, "--no-editable"]
         command += ["--requirements", "pyproject.toml", "--constraints", REPO / "engines/python/packages.txt"]
         execute(*command, "--target", ".jobq/native", cwd=self.dir)
 

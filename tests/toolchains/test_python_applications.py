@@ -8,9 +8,8 @@ import pytest
 
 from application import Application, enqueue, wait_for_log, wait_for_result
 from project import PYPI
-from tools import REPO, environment, execute, python_with
+from tools import REPO, UV, environment, execute, python_with
 
-UV = [line for line in (REPO / "guest-sdk/python/tools.txt").read_text().split() if line.startswith("uv==")]
 ENGINE_VERSIONS = dict(re.findall(r"^([\w-]+)==(\S+)", (REPO / "engines/python/packages.txt").read_text(), re.M))
 
 

@@ -16,7 +16,10 @@ CACHE = Path(os.environ.get("JOBQ_CI_CACHE") or USER_CACHE / "jobq-ci").resolve(
 TOOLS = CACHE / "languages"
 PACKAGES = CACHE / "programs"
 
-# Seconds for one command or wait. Compiling a Python handler takes minutes on a busy machine.
+# The requirements that install the bundler's version of uv.
+UV = [line for line in (REPO / "guest-sdk/python/tools.txt").read_text().split() if line.startswith("uv==")]
+
+# Seconds for one command or wait. Compiling an engine takes minutes on a busy machine.
 TIMEOUT = 900
 
 # For each registry, a command that downloads version $2 of package $1 and unpacks it into the directory `package`.

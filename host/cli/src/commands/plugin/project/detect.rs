@@ -65,7 +65,7 @@ mod tests {
     #[test]
     fn every_template_is_recognised() {
         for is_program in [false, true] {
-            for language in template::languages(is_program).into_iter().filter(|language| !language.is_script()) {
+            for language in template::compiled_languages(is_program) {
                 let parent = tempfile::tempdir().unwrap();
                 let dir = parent.path().join("resize");
                 create(&dir, language, is_program);

@@ -19,14 +19,6 @@ pub(crate) enum Language {
     Zig,
 }
 
-#[cfg(test)]
-impl Language {
-    /// Whether a handler is a single file that jobq runs itself, instead of a project that is compiled.
-    pub(crate) fn is_script(self) -> bool {
-        matches!(self, Self::Js | Self::Python | Self::Ts)
-    }
-}
-
 impl fmt::Display for Language {
     /// Writes the name of its folder in `guest-sdk/`.
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {

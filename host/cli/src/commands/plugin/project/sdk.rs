@@ -126,7 +126,7 @@ mod tests {
 
     #[test]
     fn a_new_project_is_left_alone() {
-        for language in template::languages(false).into_iter().filter(|language| !language.is_script()) {
+        for language in template::compiled_languages(false) {
             let dir = tempfile::tempdir().unwrap();
             assert_eq!(refresh_sdk(&project(dir.path(), language)).unwrap(), None, "{language}");
         }

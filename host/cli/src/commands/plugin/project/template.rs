@@ -151,6 +151,14 @@ pub(super) fn identifier(name: &str) -> String {
     if identifier.starts_with(|c: char| c.is_ascii_digit()) { format!("_{identifier}") } else { identifier }
 }
 
+/// Like [`languages`], but only those whose template is a project.
+#[cfg(test)]
+pub(super) fn compiled_languages(program: bool) -> impl Iterator<Item = Language> {
+    use crate::commands::plugin::application::Ecosystem;
+
+    languages(program).into_iter().filter(|language| Ecosystem::of(*language).is_none())
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -173,7 +181,7 @@ mod tests {
     #[test]
     fn every_project_template_has_a_readme_and_leaves_no_placeholder() {
         for program in [false, true] {
-            for language in languages(program).into_iter().filter(|language| !language.is_script()) {
+            for language in compiled_languages(program) {
                 let files = files(language, program, "some-plugin");
                 assert!(files.iter().any(|file| file.path == "README.md"), "{language}");
                 assert_eq!(files.iter().any(|file| file.path == "wit/handler.wit"), !program, "{language}");
