@@ -11,6 +11,7 @@
 #include <stdarg.h>
 #include <stdbool.h>
 #include <stdint.h>
+#include <stdlib.h>
 #include <sys/stat.h>
 #include <time.h>
 #include <unistd.h>
@@ -300,6 +301,32 @@ static struct tm *localtime_in_zone(const time_t *instant, struct tm *local) {
     return local;
 }
 
+/* The heap. */
+
+/* Allocates blocks of `size` bytes until the memory has to grow. Returns them as a linked list. */
+static void **exhaust_heap(size_t size) {
+    size_t pages = __builtin_wasm_memory_size(0);
+    void **list = NULL;
+    while (__builtin_wasm_memory_size(0) == pages) {
+        void **block = malloc(size);
+        *(void *volatile *)block = list;
+        list = block;
+    }
+    return list;
+}
+
+static PyObject *fill_heap_gaps(PyObject *module, PyObject *unused) {
+    const size_t SMALLEST_USEFUL_GAP = 64 << 10;
+    void **reserved = exhaust_heap(SMALLEST_USEFUL_GAP);
+    exhaust_heap(sizeof(void *));
+    while (reserved != NULL) {
+        void **next = *reserved;
+        free(reserved);
+        reserved = next;
+    }
+    Py_RETURN_NONE;
+}
+
 /* The module. */
 
 /* The functions by their names inside wasi-libc. */
@@ -358,6 +385,7 @@ static PyObject *set_time_zone(PyObject *module, PyObject *value) {
 
 static PyMethodDef functions[] = {
     {"addresses", addresses, METH_NOARGS, "Returns the name, the hook's table index and the flag's address of each."},
+    {"fill_heap_gaps", fill_heap_gaps, METH_NOARGS, "Takes the small free blocks of the heap out of use."},
     {"set_sealed", set_sealed, METH_O, "Sets whether the C library must not call the host."},
     {"set_time_zone", set_time_zone, METH_O, "Sets whether local time differs from UTC."},
     {NULL},

@@ -6,6 +6,7 @@ import io
 import sys
 from datetime import datetime
 
+import _libc_hooks
 import jobq_interpreter
 
 # Modules that many handlers import. In the engine's own memory they cost an attempt nothing, unlike in a snapshot.
@@ -37,6 +38,7 @@ def run(extension_modules: list[str]) -> None:
     extensions.install(extension_modules)
 
     from . import exports, warm_up
+    from .script import assumptions
 
     jobq_interpreter.runtime = exports
     for name in COMMON_MODULES:
@@ -45,6 +47,7 @@ def run(extension_modules: list[str]) -> None:
     datetime.strptime("2026", "%Y")
     "é".encode("idna")
     warm_up.run()
+    assumptions.engine_modules.update(sys.modules)
 
     # A bundle adds to these directories.
     sys.path_importer_cache.clear()
@@ -52,6 +55,8 @@ def run(extension_modules: list[str]) -> None:
     # What was made so far is never collected, so that a collection doesn't touch all of its memory.
     gc.collect()
     gc.freeze()
+    # New objects would otherwise be scattered over hundreds of pages, each of which an attempt has to copy and reset.
+    _libc_hooks.fill_heap_gaps()
 
 
 def shrink_buffers() -> None:

@@ -14,7 +14,7 @@ from collections.abc import Collection, Iterator
 
 from .. import environment
 
-# The modules that were loaded before the script.
+# The modules that were loaded when the engine was built.
 engine_modules: set[str] = set()
 # Paths of the host that were treated as missing.
 missing_paths: set[str] = set()

@@ -18,7 +18,6 @@ from .recorder import Recorder
 
 def run(program: Program, secrets: Set[str]) -> Plan | None:
     """Returns None if the instance can be the snapshot, and otherwise the plan for another try."""
-    assumptions.engine_modules.update(sys.modules)
     plan = program.script.plan
     recorder = Recorder(plan, secrets)
     with recorder.recording(program.script.code):

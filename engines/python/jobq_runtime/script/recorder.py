@@ -236,10 +236,12 @@ def following_lines(code: CodeType, on_line: Callable[[int], None]) -> Iterator[
         on_line(line)
         return monitoring.DISABLE
 
+    # The id is never freed, because Python would then instrument each function again when an attempt first calls it.
     monitoring.use_tool_id(MONITOR, "jobq")
     monitoring.register_callback(MONITOR, monitoring.events.LINE, callback)
     monitoring.set_local_events(MONITOR, code, monitoring.events.LINE)
     try:
         yield
     finally:
-        monitoring.free_tool_id(MONITOR)
+        monitoring.set_local_events(MONITOR, code, monitoring.events.NO_EVENTS)
+        monitoring.register_callback(MONITOR, monitoring.events.LINE, None)
