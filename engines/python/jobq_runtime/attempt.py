@@ -11,6 +11,7 @@ from wit_world.imports import jobq_handler_types as types
 
 from . import event_loop, lost_work, shutdown, threads
 from .host_context import HostContext
+from .script.errors import advice_for
 from .script.program import Program
 
 
@@ -18,6 +19,8 @@ def run(program: Program, job: types.Job) -> str:
     try:
         result = call_handler(program, job)
     except BaseException as error:
+        if advice := advice_for(error):
+            error.add_note(advice)
         failure = job_error(answer_to(error))
         # The handler's own error says more than one from cleaning up after it.
         with contextlib.suppress(Exception):

@@ -42,5 +42,5 @@ def handle(lines: list[Line], ctx) -> Line:
 #[test]
 fn another_package_is_refused_with_the_way_to_add_it() {
     let attempt = project("").python(&format!("import requests\n{}", returning("1")));
-    assert!(attempt.load_error().contains("move the script to jobs/"));
+    assert!(attempt.load_error().contains("keep the script in jobs/"));
 }

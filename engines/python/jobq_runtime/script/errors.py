@@ -1,4 +1,4 @@
-"""Explains why a script doesn't load."""
+"""Explains why a script doesn't load, and what to do about it."""
 
 import sys
 import traceback
@@ -21,7 +21,9 @@ def explain(error: BaseException) -> str:
     if isinstance(error, SyntaxError) and error.filename:
         return f"{type(error).__name__}: {error.msg} at {shown(error.filename)}:{error.lineno}"
 
-    headline = f"{type(error).__qualname__}: {error}{advice_for(error)}"
+    headline = f"{type(error).__qualname__}: {error}"
+    if advice := advice_for(error):
+        headline += f". {advice}"
     if isinstance(error, Fatal):
         headline = str(error)
     if native := extensions.cause_of(error):
@@ -31,17 +33,21 @@ def explain(error: BaseException) -> str:
     return "\n".join([headline, *lines[::-1][:MAX_FRAMES]])
 
 
-def advice_for(error: BaseException) -> str:
+def advice_for(error: BaseException) -> str | None:
+    """Returns the remedy for an error that comes from running in jobq, during a load or in an attempt."""
     modules = [frame.f_globals.get("__name__") for frame, _ in traceback.walk_tb(error.__traceback__)]
     if isinstance(error, KeyError) and modules[-1:] == ["os"]:
-        return ". Add that variable to `env` or `secrets` for the job type in jobq.toml"
-    if not isinstance(error, ModuleNotFoundError) or not error.name:
-        return ""
+        return "Add that variable to `env` or `secrets` for the job type in jobq.toml"
+    if not isinstance(error, ModuleNotFoundError) or not error.name or extensions.cause_of(error):
+        return None
     if error.name.partition(".")[0] in sys.stdlib_module_names:
-        return f". CPython doesn't have it in WebAssembly. {extensions.REMEDY}"
+        return f"CPython doesn't have it in WebAssembly. {extensions.REMEDY}"
     if archive.PROJECT in sys.path:
-        return ". If it belongs to a package from PyPI, add that to `dependencies` in pyproject.toml"
-    return ". To use other files or packages, move the script to jobs/ beside a pyproject.toml, and run `jobq plugin build`"
+        return "If it belongs to a package from PyPI, add that to `dependencies` in pyproject.toml"
+    return (
+        "To import your own modules or pure Python packages, keep the script in jobs/ beside a pyproject.toml, "
+        "and run the bundle that `jobq plugin build` makes of it"
+    )
 
 
 def is_shown(code) -> bool:

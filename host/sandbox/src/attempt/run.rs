@@ -104,12 +104,10 @@ impl Sandbox {
         }
 
         let duration = start.elapsed();
-        let frames = match &result {
-            Ok(_) => String::new(),
-            // The interpreter's own frames say nothing about a script.
-            Err(_) if plugin.language().is_some_and(|language| !language.reports_frames) => String::new(),
-            Err(error) if plugin.language().is_some() => trace::script_frames(error, &store.data().script_frames),
-            Err(error) => trace::frames(error, plugin.debug_info(), output.handle()).await,
+        let frames = match (&result, plugin.language()) {
+            (Ok(_), _) => String::new(),
+            (Err(error), Some(language)) => trace::script_frames(error, language, &store.data().script_frames),
+            (Err(error), None) => trace::frames(error, plugin.debug_info(), output.handle()).await,
         };
         let mut report = report(plugin, &command, duration, &store, self.max_handles(limits), result, &frames);
 

@@ -10,6 +10,7 @@ use wasmtime::{Error, FrameInfo, Trap, WasmBacktrace};
 use super::debug_info::{Address, DebugInfo};
 use super::halt::Interrupt;
 use crate::attempt_handle::AttemptHandle;
+use crate::script::language::Language;
 
 /// The time limit for looking up the source lines of a backtrace. The attempt still occupies its slot during the
 /// lookup.
@@ -51,12 +52,12 @@ pub(crate) async fn frames(error: &Error, debug_info: Option<&Arc<DebugInfo>>, h
 /// Formats the stack of a script that `error` has ended. Its WebAssembly frames would show only the engine, so this
 /// uses the frames that the engine last `reported`. Those may be milliseconds old, which is good enough to find a long
 /// computation, but would mislead about any other trap.
-pub(crate) fn script_frames(error: &Error, reported: &str) -> String {
+pub(crate) fn script_frames(error: &Error, language: &Language, reported: &str) -> String {
     let is_exhausted = error.is::<Interrupt>() || error.downcast_ref() == Some(&Trap::OutOfFuel);
     if !is_exhausted {
         String::new()
     } else if reported.is_empty() && error.is::<WasmBacktrace>() {
-        "\n    at <native code>".to_owned()
+        format!("\n    at {}", language.unreported_frame)
     } else {
         script_lines(reported)
     }

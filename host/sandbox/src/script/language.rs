@@ -19,7 +19,7 @@ pub(crate) static LANGUAGES: [Language; 2] = [
         is_visible: |variable| variable == "NODE_ENV",
         load_timeout: Duration::from_secs(15),
         needs_extensions: false,
-        reports_frames: true,
+        unreported_frame: "<native code>",
     },
     Language {
         name: "Python",
@@ -30,7 +30,7 @@ pub(crate) static LANGUAGES: [Language; 2] = [
         // Importing two large SDKs takes ten seconds on an idle machine, and a load may do that more than once.
         load_timeout: Duration::from_secs(120),
         needs_extensions: true,
-        reports_frames: false,
+        unreported_frame: "<Python code>",
     },
 ];
 
@@ -51,8 +51,8 @@ pub struct Language {
     pub(crate) load_timeout: Duration,
     /// Whether the engine needs [`SandboxOptions::wasm_extensions`](crate::SandboxOptions::wasm_extensions).
     pub(crate) needs_extensions: bool,
-    /// Whether the engine calls `trace.report`.
-    pub(crate) reports_frames: bool,
+    /// What is computing when the engine hasn't reported any frames with `trace.report`.
+    pub(crate) unreported_frame: &'static str,
 }
 
 /// Where an engine's component is.

@@ -1,0 +1,21 @@
+//! The error of an attempt names its cause and the remedy.
+
+use super::support::{handler, project, returning};
+
+#[test]
+fn a_timeout_tells_computing_from_waiting() {
+    let project = project("timeout = \"1s\"");
+    let computing = project.python(&handler("    while True: pass")).error("timed_out");
+    assert!(computing.ends_with("at <Python code>"), "{computing}");
+    let waiting = project.python(&handler("    import time; time.sleep(3600)")).error("timed_out");
+    assert!(waiting.contains("while waiting"), "{waiting}");
+}
+
+#[test]
+fn a_missing_variable_or_module_comes_with_its_remedy() {
+    let project = project("");
+    let error = project.python(&format!("import os\n{}", returning("os.environ['KEY']"))).error("failed");
+    assert!(error.contains("`env` or `secrets`"), "{error}");
+    let error = project.python(&handler("    import helpers")).error("failed");
+    assert!(error.contains("`jobq plugin build`"), "{error}");
+}
