@@ -15,8 +15,11 @@ use super::is_generated;
 /// Directories at the top of a project that hold build output or installed packages.
 const IGNORED_DIRS: [&str; 3] = ["build", "venv", "zig-out"];
 
-/// Build output, editors' backups, and the files of a daemon that runs in the same directory.
-const IGNORED_SUFFIXES: [&str; 7] = [".wasm", "~", "#", ".log", ".db", ".db-wal", ".db-shm"];
+/// Build output, editors' backups and logs.
+const IGNORED_SUFFIXES: [&str; 4] = [".wasm", "~", "#", ".log"];
+
+/// The extensions of SQLite databases, which a daemon or the application writes while it runs.
+const DATABASE_EXTENSIONS: [&str; 3] = [".db", ".sqlite", ".sqlite3"];
 
 /// Lock files, which are ignored because a build may rewrite them. A new dependency is still noticed, because it also
 /// changes the project's manifest.
@@ -81,6 +84,12 @@ fn is_ignored(entry: &DirEntry) -> bool {
         || (entry.depth() == 1 && IGNORED_DIRS.contains(&&*name))
         || IGNORED_FILES.contains(&&*name)
         || IGNORED_SUFFIXES.iter().any(|suffix| name.ends_with(suffix))
+        || belongs_to_database(&name)
+}
+
+/// Whether `name` is that of a database, or of a file beside one, such as its log `a.db-wal` or a daemon's lock file.
+fn belongs_to_database(name: &str) -> bool {
+    DATABASE_EXTENSIONS.iter().any(|extension| name.ends_with(extension) || name.contains(&format!("{extension}-")))
 }
 
 #[cfg(test)]
@@ -92,8 +101,9 @@ mod tests {
         let dir = tempfile::tempdir().unwrap();
         let scan = || Sources::scan(dir.path(), &[dir.path().join("outbox")]);
         let sources = ["handler.py", "templates/mail.html", "src/build/mod.rs"];
-        let others = ["x.wasm", "build/x.o", "node_modules/x/x.js", ".handler.py.swp", "jobq.db-wal", "outbox/1.eml"];
-        for name in sources.iter().chain(&others) {
+        let others = ["x.wasm", "build/x.o", "node_modules/x/x.js", ".handler.py.swp", "outbox/1.eml"];
+        let databases = ["jobq.db-wal", "jobq.db-jobq-jobs-host.example-1-0a", "db.sqlite3", "db.sqlite3-journal"];
+        for name in sources.iter().chain(&others).chain(&databases) {
             let before = scan();
             let path = dir.path().join(name);
             let expected = if sources.contains(name) { Some(path.as_path()) } else { None };
