@@ -91,6 +91,13 @@ class TestFiles:
         app.build()
         assert app.bundled_files("a") == ["jobs/a.py", "pyproject.toml", "rates.db"]
 
+    def test_a_build_names_the_files_that_it_starts_to_omit(self, app):
+        app.write({".gitignore": "b.csv\nraw/", "data/a.csv": "", "data/b.csv": "", "raw/c": "", "jobs/a.py": returning("1")})
+        assert "handlers won't see data/b.csv, raw/." in app.build().stderr
+        assert "won't see" not in app.build().stderr
+        app.write({"data/x.log": ""})
+        assert "handlers won't see data/x.log." in app.build().stderr
+
     @pytest.mark.parametrize("rule, expected", [("credentials.json", []), ("shop/", ["credentials.json"])])
     def test_the_rules_of_the_repository_apply_unless_they_ignore_the_application(self, jobq, tmp_path, rule, expected):
         (tmp_path / ".git").mkdir()

@@ -94,7 +94,8 @@ def run_uv(application: Application, constraints: Path, target: Path) -> None:
         raise BuildError(
             f"cannot install the dependencies of pyproject.toml:\n{done.stderr}"
             f"They have to suit Python 3.14, the lock file if there is one, and the versions that the sandbox has: "
-            f"{', '.join(f'{name} {in_engine[name]}' for name in fixed)}."
+            f"{', '.join(f'{name} {in_engine[name]}' for name in fixed)}. "
+            "If you have changed a version in pyproject.toml, update the lock file too, as with `uv lock`."
         )
 
 

@@ -1,8 +1,11 @@
 """Chooses the files of an application that its bundles contain."""
 
+import json
 import os
+import sys
 from collections.abc import Iterator
 from pathlib import Path
+from typing import NamedTuple
 
 from application import Application, Handler
 from errors import BuildError, read_toml
@@ -26,13 +29,23 @@ EXCLUDED = GitIgnoreSpec.from_lines(
 # In bytes. Every bundle has its own copy of the files, and a daemon keeps its bundles in memory.
 MAX_SIZE = 64 << 20
 
+# The most omitted paths that a note names.
+MAX_LISTED = 10
+
 Rules = list[tuple[Path, GitIgnoreSpec]]
+
+
+class Choice(NamedTuple):
+    files: list[Path]
+    # The files and directories that are left out only because of their names, unless they are hidden.
+    omitted: list[Path]
 
 
 def read(application: Application, handlers: list[Handler], private: list[Path]) -> dict[str, bytes]:
     """Returns the contents of the files, by their paths relative to the application."""
     root = application.root
-    files = choose(root, private)
+    files, omitted = choose(root, private)
+    note_omissions(application, omitted)
     if sum(file.stat().st_size for file in files) > MAX_SIZE:
         largest = max(files, key=lambda file: file.stat().st_size).relative_to(root)
         raise BuildError(
@@ -47,10 +60,25 @@ def read(application: Application, handlers: list[Handler], private: list[Path])
     return contents
 
 
-def choose(root: Path, private: list[Path]) -> list[Path]:
-    """Returns the files below `root`, without those in `private`."""
+def note_omissions(application: Application, omitted: list[Path]) -> None:
+    """Names the paths that the last build didn't omit. A handler that lists their directory would silently skip them."""
+    record = application.state_dir / "omitted.json"
+    known = json.loads(record.read_text()) if record.exists() else []
+    paths = [path.relative_to(application.root).as_posix() + "/" * path.is_dir() for path in omitted]
+    if new := [path for path in paths if path not in known]:
+        more = f" and {len(new) - MAX_LISTED} more" if len(new) > MAX_LISTED else ""
+        remedy = "To bundle a file, add `!PATH` to .gitignore"
+        print(f"note: handlers won't see {', '.join(new[:MAX_LISTED])}{more}. {remedy}", file=sys.stderr)
+    partial = record.with_suffix(".partial")
+    partial.write_text(json.dumps(paths))
+    partial.replace(record)
+
+
+def choose(root: Path, private: list[Path]) -> Choice:
+    """Chooses among the files below `root`, without those in `private`."""
     hidden = {path.resolve() for path in private} - {root.resolve(), *root.resolve().parents}
     files = []
+    omitted = []
     outer_rules = [(root, EXCLUDED), *inherited_rules(root)]
     top_rules = outer_rules + rules_of(root)
 
@@ -61,7 +89,11 @@ def choose(root: Path, private: list[Path]) -> list[Path]:
             target = path.resolve()
             is_tooling = is_ignored(path, [(root, TOOLING)]) or os.path.exists(path / "pyvenv.cfg")
             is_private = not hidden.isdisjoint([target, *target.parents])
-            if is_tooling or is_private or target in ancestors or is_ignored(path, rules):
+            if is_tooling or is_private or target in ancestors:
+                continue
+            if is_ignored(path, rules):
+                if not path.name.startswith("."):
+                    omitted.append(path)
                 continue
             # A link doesn't make an omitted file acceptable.
             if path.is_symlink() and is_ignored(target if target.is_relative_to(root) else root / target.name, top_rules):
@@ -72,7 +104,7 @@ def choose(root: Path, private: list[Path]) -> list[Path]:
                 files.append(path)
 
     walk(root, outer_rules, set())
-    return files
+    return Choice(files, omitted)
 
 
 def named_in_settings(settings_file: Path | None) -> list[Path]:
