@@ -65,7 +65,7 @@ pub(crate) mod internal {
 
     pub(crate) mod runtime_services {
         use std::cell::RefCell;
-        use std::collections::HashMap;
+        use std::collections::{HashMap, HashSet};
         use std::fs::File;
         use std::io;
         use std::path::{Component, Path, PathBuf};
@@ -82,6 +82,7 @@ pub(crate) mod internal {
         /// The open files.
         pub(crate) struct FsServices {
             pub(crate) files: HashMap<i32, File>,
+            pub(crate) appending_fds: HashSet<i32>,
             pub(crate) next_fd: i32,
             pub(crate) path_mode_overrides: HashMap<String, u32>,
             pub(crate) fd_mode_overrides: HashMap<i32, u32>,
@@ -92,6 +93,7 @@ pub(crate) mod internal {
             fn default() -> Self {
                 Self {
                     files: HashMap::new(),
+                    appending_fds: HashSet::new(),
                     next_fd: 3,
                     path_mode_overrides: HashMap::new(),
                     fd_mode_overrides: HashMap::new(),

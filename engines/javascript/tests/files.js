@@ -16,6 +16,30 @@ async function positions(path) {
   assert.equal(fs.readFileSync(path, { encoding: 'utf8', flag: 'a+' }), 'Xbcde')
 }
 
+function readsAndWritesShareOnePosition(path) {
+  const buffer = Buffer.alloc(300_000)
+  const next = (fd, length = 100) => buffer.toString('utf8', 0, fs.readSync(fd, buffer, 0, length, null))
+  fs.writeFileSync(path, 'abc')
+  const fd = fs.openSync(path, 'r+')
+  assert.deepEqual([next(fd), next(fd)], ['abc', ''])
+  fs.appendFileSync(path, 'defghi')
+  assert.equal(next(fd, 1), 'd')
+  fs.writeSync(fd, 'E')
+  assert.equal(next(fd, 1), 'f')
+  fs.writeSync(fd, 'G')
+  assert.equal(read(path), 'abcdEfGhi')
+
+  const appending = fs.openSync(path, 'a+')
+  assert.equal(next(appending, 1), 'a')
+  fs.writeSync(appending, 'j')
+  assert.equal(next(appending), '')
+  fs.writeSync(appending, buffer)
+  assert.equal(fs.readSync(fd, buffer, 0, buffer.length, null), buffer.length)
+  assert.equal(fs.readSync(fd, buffer, 0, buffer.length, 0), buffer.length)
+  fs.closeSync(appending)
+  fs.closeSync(fd)
+}
+
 async function encodings(path) {
   await once(fs.createWriteStream(path, 'hex').end('61'), 'close')
   await fs.promises.appendFile(path, '62', 'hex')
@@ -90,6 +114,7 @@ function metadata(path, other) {
 export async function handle() {
   const directory = fs.mkdtempSync('/tmp/files-')
   await positions(`${directory}/positions`)
+  readsAndWritesShareOnePosition(`${directory}/shared`)
   await encodings(`${directory}/encodings`)
   await copies(`${directory}/from`, `${directory}/to`)
   await callbacks(`${directory}/callbacks`)
