@@ -1,5 +1,7 @@
 //! Limits: which outcome the daemon records and what happens to the job (I6, I9).
 
+use jobq_harness::eventually;
+
 use crate::project::TestProject;
 
 #[test]
@@ -10,7 +12,8 @@ fn loops_are_stopped_and_other_types_run_meanwhile() {
     project.plugin("spin", "spin").plugin("echo", "echo");
     let daemon = project.daemon();
     let loops: Vec<String> = (0..3).map(|_| project.enqueue("spin", "{}", &[])).collect();
-    project.await_status(&loops[0], "running");
+    // It runs for only a second, so a poll can miss that state.
+    eventually("a loop to start", || (project.show(&loops[0])["status"] != "pending").then_some(()));
     let output = project.jobq(&["enqueue", "echo", "1", "--wait=5m"]);
     assert_eq!(output.stdout, "1\n");
     for id in loops {
