@@ -1,27 +1,37 @@
 //! Limits: which outcome the daemon records and what happens to the job (I6, I9).
 
-use jobq_harness::eventually;
-
 use crate::project::TestProject;
 
 #[test]
-fn loops_are_stopped_and_other_types_run_meanwhile() {
-    let project = TestProject::new(
-        "[worker]\nconcurrency = 4\n[jobs.spin]\ntimeout = \"1s\"\nmax_attempts = 1\nconcurrency = 3\n",
-    );
-    project.plugin("spin", "spin").plugin("echo", "echo");
+fn loops_are_stopped_at_their_timeout() {
+    let project = TestProject::new("[jobs.spin]\ntimeout = \"1s\"\nmax_attempts = 1\n");
+    project.plugin("spin", "spin");
     let daemon = project.daemon();
     let loops: Vec<String> = (0..3).map(|_| project.enqueue("spin", "{}", &[])).collect();
-    // It runs for only a second, so a poll can miss that state.
-    eventually("a loop to start", || (project.show(&loops[0])["status"] != "pending").then_some(()));
-    let output = project.jobq(&["enqueue", "echo", "1", "--wait=5m"]);
-    assert_eq!(output.stdout, "1\n");
     for id in loops {
         let job = project.await_status(&id, "dead");
         assert_eq!(job["attempts_log"][0]["outcome"], "timed_out");
         assert!(job["attempts_log"][0]["duration_ms"].as_i64().unwrap() >= 1000);
     }
     daemon.stop();
+}
+
+#[test]
+fn other_types_run_beside_loops() {
+    let project = TestProject::new(
+        "[worker]\nconcurrency = 4\n[jobs.spin]\ntimeout = \"1h\"\nfuel = \"unlimited\"\nconcurrency = 3\n",
+    );
+    project.plugin("spin", "spin").plugin("echo", "echo");
+    let daemon = project.daemon();
+    let loops: Vec<String> = (0..3).map(|_| project.enqueue("spin", "{}", &[])).collect();
+    for id in &loops {
+        project.await_status(id, "running");
+    }
+
+    let output = project.jobq(&["enqueue", "echo", "1", "--wait=5m"]);
+    assert_eq!(output.stdout, "1\n");
+    assert_eq!(project.count("SELECT count(*) FROM jobs WHERE status = 'running' AND attempts = 1"), 3);
+    daemon.kill();
 }
 
 #[test]

@@ -1,6 +1,8 @@
 //! Steps in a daemon: what a retry skips, and how long the results are kept.
 
 use std::fs;
+use std::io::{Read, Write};
+use std::net::TcpListener;
 
 use jobq_harness::{eventually, guest};
 use serde_json::{Value, json};
@@ -114,14 +116,22 @@ fn a_killed_daemon_leaves_an_interrupted_step_that_the_next_one_repeats() {
 
 #[test]
 fn a_cancelled_job_stores_no_more_steps() {
-    let project = project("");
+    let listener = TcpListener::bind("127.0.0.1:0").unwrap();
+    listener.set_nonblocking(true).unwrap();
+    let origin = format!("http://{}", listener.local_addr().unwrap());
+    let project = project(&format!("http = [\"{origin}\"]\ntimeout = \"1h\""));
     let daemon = project.daemon();
-    let pause = json!({ "op": "sleep", "ms": 2_000 });
-    let id = project.enqueue("steps", &json!([begin("a"), pause, finish("a", "1")]).to_string(), &[]);
-    eventually("the step to begin", || (states(&project.show(&id)).len() == 1).then_some(()));
+    let request = json!({ "op": "run", "name": "a", "to": origin, "ms": 0 });
+    let id = project.enqueue("steps", &json!([request]).to_string(), &[]);
+
+    // The step can't finish until its request is answered.
+    let (mut connection, _) = eventually("the step's request", || listener.accept().ok());
+    connection.set_nonblocking(false).unwrap();
+    connection.read_exact(&mut [0]).unwrap();
     assert_eq!(project.jobq(&["cancel", &id]).code, 0);
-    let other = project.enqueue("steps", &json!([pause, run("b")]).to_string(), &[]);
-    project.await_status(&other, "completed");
+    connection.write_all(b"HTTP/1.1 200 OK\r\ncontent-length: 0\r\n\r\n").unwrap();
+
+    eventually("the guest to end", || project.show(&id)["attempts_log"][0]["fuel"].as_u64());
     assert_eq!(states(&project.show(&id)), [("a", "interrupted")]);
     daemon.stop();
 }
