@@ -163,7 +163,7 @@ fn a_compilation_is_stopped_when_its_file_is_replaced_or_removed() {
 }
 
 #[test]
-fn a_long_compilation_is_reported_in_the_log_and_to_a_waiting_command() {
+fn a_long_compilation_and_its_failure_are_reported_to_a_waiting_command() {
     let project = project_with_own_cache();
     let mut daemon = project.daemon();
     project.plugin_bytes("slow", &with_functions(MANY));
@@ -172,6 +172,9 @@ fn a_long_compilation_is_reported_in_the_log_and_to_a_waiting_command() {
     let mut waiting = project.start(project.command(&["enqueue", "slow", "{}", "--wait=5m"]));
     waiting.await_line("the plugin of `slow` is being compiled");
     daemon.await_line("plugin `slow.wasm` is still compiling, after");
+
+    send("KILL", compiler);
+    waiting.await_line("no running daemon can load the plugin of `slow`");
 
     project.plugin("slow", "echo");
     assert!(waiting.await_end().success());

@@ -27,8 +27,8 @@ const MAX_POLL: Duration = Duration::from_secs(1);
 
 const REDRAW_INTERVAL: Duration = Duration::from_millis(100);
 
-/// How long to wait before noting that the plugin is being compiled, if there is no progress line.
-const LONG_COMPILATION: Duration = Duration::from_secs(5);
+/// How long to wait before noting that the plugin isn't ready, if there is no progress line.
+const LONG_WAIT: Duration = Duration::from_secs(5);
 
 /// The maximum number of unfinished jobs to list when the wait ends early.
 const LISTED: usize = 10;
@@ -212,7 +212,8 @@ struct Watch {
     wait: Option<Wait>,
     /// The last change of the queue that was seen.
     seen: ChangeCursor,
-    has_noted_compilation: bool,
+    /// The last value of `service` that was explained in a note.
+    noted: Option<Service>,
 }
 
 impl Watch {
@@ -229,7 +230,7 @@ impl Watch {
             service: Service::Served,
             wait: None,
             seen: ChangeCursor::default(),
-            has_noted_compilation: false,
+            noted: None,
         })
     }
 
@@ -243,7 +244,7 @@ impl Watch {
             }
             if drawn.is_none_or(|drawn| drawn.elapsed() >= REDRAW_INTERVAL) {
                 self.draw(unfinished, store.now());
-                self.note_compilation(unfinished);
+                self.note_plugin_state(unfinished);
                 drawn = Some(Instant::now());
             }
             let pause = left.map_or(REDRAW_INTERVAL, |left| left.min(REDRAW_INTERVAL));
@@ -316,18 +317,19 @@ impl Watch {
         }
     }
 
-    /// Tells a caller without a terminal, once, that a long wait is due to compiling.
-    fn note_compilation(&mut self, unfinished: &[Job]) {
-        if self.terminal.is_some() || self.has_noted_compilation || self.started.elapsed() < LONG_COMPILATION {
+    /// Tells a caller without a terminal, once for each state, that a long wait is due to the plugin.
+    fn note_plugin_state(&mut self, unfinished: &[Job]) {
+        let is_noted = self.noted.as_ref() == Some(&self.service);
+        if self.terminal.is_some() || is_noted || self.started.elapsed() < LONG_WAIT {
             return;
         }
         if let Some(first) = unfinished.first()
             && first.status == Status::Pending
-            && self.service == Service::Compiling
+            && matches!(self.service, Service::Compiling | Service::Broken | Service::Refused | Service::Held)
             && let Some(advice) = self.service.advice(&first.job_type)
         {
             output::print_stderr(format!("note: {advice}"));
-            self.has_noted_compilation = true;
+            self.noted = Some(self.service.clone());
         }
     }
 
