@@ -35,7 +35,7 @@ const MEMORIES: u32 = 4;
 /// The maximum number of tables in a component.
 const TABLES: u32 = 8;
 
-/// The maximum number of core instances in a component. A Python component has 14.
+/// The maximum number of core instances in a component. One from componentize-py has 14.
 const CORE_INSTANCES: u32 = 32;
 
 /// The bytes allowed for wasmtime's own data about one guest's instances. Room for function references is added to this
