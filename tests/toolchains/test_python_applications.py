@@ -97,6 +97,11 @@ class TestFiles:
         assert "won't see" not in app.build().stderr
         app.write({"data/x.log": ""})
         assert "handlers won't see data/x.log." in app.build().stderr
+        app.write({".env": ""})
+        assert "handlers won't see .env." in app.build().stderr
+        app.write({f"data/{number}.log": "" for number in range(11)})
+        assert "and 1 more, which .jobq/python/omitted.json lists." in app.build().stderr
+        assert "data/9.log" in (app.dir / ".jobq/python/omitted.json").read_text()
 
     @pytest.mark.parametrize("rule, expected", [("credentials.json", []), ("shop/", ["credentials.json"])])
     def test_the_rules_of_the_repository_apply_unless_they_ignore_the_application(self, jobq, tmp_path, rule, expected):

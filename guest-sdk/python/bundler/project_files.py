@@ -37,7 +37,7 @@ Rules = list[tuple[Path, GitIgnoreSpec]]
 
 class Choice(NamedTuple):
     files: list[Path]
-    # The files and directories that are left out only because of their names, unless they are hidden.
+    # The files and directories that are left out only because of their names.
     omitted: list[Path]
 
 
@@ -63,14 +63,16 @@ def read(application: Application, handlers: list[Handler], private: list[Path])
 def note_omissions(application: Application, omitted: list[Path]) -> None:
     """Names the paths that the last build didn't omit. A handler that lists their directory would silently skip them."""
     record = application.state_dir / "omitted.json"
-    known = json.loads(record.read_text()) if record.exists() else []
+    known = set(json.loads(record.read_text())) if record.exists() else set()
     paths = [path.relative_to(application.root).as_posix() + "/" * path.is_dir() for path in omitted]
     if new := [path for path in paths if path not in known]:
-        more = f" and {len(new) - MAX_LISTED} more" if len(new) > MAX_LISTED else ""
-        remedy = "To bundle a file, add `!PATH` to .gitignore"
-        print(f"note: handlers won't see {', '.join(new[:MAX_LISTED])}{more}. {remedy}", file=sys.stderr)
+        listed = ", ".join(new[:MAX_LISTED])
+        if len(new) > MAX_LISTED:
+            listed += f" and {len(new) - MAX_LISTED} more, which {record.relative_to(application.root)} lists"
+        remedy = "To bundle one of these paths, remove its rule from .gitignore, or add `!PATH`"
+        print(f"note: handlers won't see {listed}. {remedy}", file=sys.stderr)
     partial = record.with_suffix(".partial")
-    partial.write_text(json.dumps(paths))
+    partial.write_text(json.dumps(paths, indent=2))
     partial.replace(record)
 
 
@@ -92,8 +94,7 @@ def choose(root: Path, private: list[Path]) -> Choice:
             if is_tooling or is_private or target in ancestors:
                 continue
             if is_ignored(path, rules):
-                if not path.name.startswith("."):
-                    omitted.append(path)
+                omitted.append(path)
                 continue
             # A link doesn't make an omitted file acceptable.
             if path.is_symlink() and is_ignored(target if target.is_relative_to(root) else root / target.name, top_rules):
