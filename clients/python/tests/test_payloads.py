@@ -31,6 +31,10 @@ class Invoice:
     customer: Customer
 
 
+class Price(pydantic.BaseModel):
+    amount: Decimal | None
+
+
 class Reminder(TypedDict):
     due: date
 
@@ -74,6 +78,19 @@ class EncodingTest(unittest.TestCase):
         cycle.append(cycle)
         with self.assertRaisesRegex(EncodingError, "contains itself"):
             encode(cycle, "payload")
+
+
+class DecodingTest(unittest.TestCase):
+    def test_a_number_is_never_rounded_on_its_way_to_a_decimal(self) -> None:
+        long = "1.123456789012345678"
+        with self.assertRaisesRegex(EncodingError, f"would round the number {long}; send it as a string"):
+            JobType("a", Price).decode(f'{{"amount": {long}}}')
+        with self.assertRaisesRegex(EncodingError, "would round"):
+            JobType("a", list[Price]).decode(f'[{{"amount": {long}}}]')
+        self.assertEqual(JobType("a", Price).decode(f'{{"amount": "{long}"}}').amount, Decimal(long))
+        self.assertEqual(JobType("a", Price).decode('{"amount": 19.99}').amount, Decimal("19.99"))
+        self.assertEqual(JobType("a", Decimal).decode(long), Decimal(long))
+        self.assertEqual(JobType("a", pydantic.RootModel[float]).decode(long).root, float(long))
 
 
 class TypedPayloadTest(DaemonTest):

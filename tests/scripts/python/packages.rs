@@ -40,6 +40,39 @@ def handle(lines: list[Line], ctx) -> Line:
 }
 
 #[test]
+fn a_number_is_never_rounded_on_its_way_to_the_decimal_of_a_model() {
+    let models = "
+from dataclasses import dataclass
+from decimal import Decimal
+from pydantic import BaseModel
+
+class Price(BaseModel):
+    amount: Decimal | None
+
+class Point(BaseModel):
+    amount: float
+
+@dataclass
+class Order:
+    price: Price
+";
+    let project = project("");
+    for (kind, field) in [("Price", "amount"), ("Point", "amount"), ("Order", "price.amount")] {
+        let handler = format!("def handle(payload: {kind}, ctx):\n    return str(payload.{field})");
+        project.script(&format!("{}.py", kind.to_lowercase()), &format!("{models}\n{handler}"));
+    }
+
+    let long = r#"{"amount": 1.123456789012345678}"#;
+    let error = r#"bad payload: pydantic would round the number 1.123456789012345678; send it as a string"#;
+    assert_eq!(project.attempt("price.py", long).error("failed"), error);
+    assert_eq!(project.attempt("order.py", &format!(r#"{{"price": {long}}}"#)).error("failed"), error);
+
+    assert_eq!(project.attempt("price.py", r#"{"amount": "1.123456789012345678"}"#).result(), "1.123456789012345678");
+    assert_eq!(project.attempt("price.py", r#"{"amount": 19.99}"#).result(), "19.99");
+    assert_eq!(project.attempt("point.py", long).result(), "1.1234567890123457");
+}
+
+#[test]
 fn another_package_is_refused_with_the_way_to_add_it() {
     let attempt = project("").python(&format!("import requests\n{}", returning("1")));
     assert!(attempt.load_error().contains("keep the script in jobs/"));

@@ -18,6 +18,7 @@ from dataclasses import MISSING
 from typing import Any
 
 from .answers import Fatal
+from .rounding import has_decimal, refuse_rounding
 
 # The maximum length of a wrong value in a message, in characters.
 MAX_SHOWN = 80
@@ -57,6 +58,7 @@ class Readers:
         # The reader of each dataclass and TypedDict. The list is empty while that reader is being created.
         self.objects: dict[Any, list[Read]] = {}
         self.has_decimal = False
+        self.has_pydantic_decimal = False
         # The JSON text of the payload's floats, by their `id`. A Decimal needs the digits that a float loses.
         self.float_texts: dict[int, str] = {}
 
@@ -69,11 +71,15 @@ class Readers:
 def payload_reader(handle: Callable[..., Any]) -> Callable[[str], Any]:
     """Reads JSON text into the type of the handler's first parameter; into what json.loads returns if it has no type."""
     kind = payload_type(handle)
-    validate = pydantic_validator(kind) if uses_pydantic(kind) else validator(kind)
+    known = Readers()
+    validate = pydantic_validator(kind, known) if uses_pydantic(kind) else validator(kind, known)
 
     def read_text(text: str) -> Any:
         try:
-            return validate(text)
+            payload = validate(text)
+            if known.has_pydantic_decimal:
+                refuse_rounding(text)
+            return payload
         except Wrong as wrong:
             at = f" at {wrong.path.removeprefix('.')}" if wrong.path else ""
             raise Fatal(f"bad payload{at}: {wrong.problem}") from None
@@ -115,9 +121,8 @@ def read(kind: Any, text: str) -> Any:
     return payload_reader(handle)(text)
 
 
-def validator(kind: Any) -> Callable[[str], Any]:
+def validator(kind: Any, known: Readers) -> Callable[[str], Any]:
     """A function that turns JSON text into a value of this type, or raises Wrong."""
-    known = Readers()
     read = _reader(kind, known)
     decoder = json.JSONDecoder(parse_float=known.parse_float if known.has_decimal else None)
     return lambda text: read(parse(decoder, text))
@@ -128,7 +133,7 @@ def _reader(kind: Any, known: Readers) -> Read:
     if kind is Any or kind is object:
         return lambda value: value
     if uses_pydantic(kind):
-        validate = pydantic_validator(kind)
+        validate = pydantic_validator(kind, known)
         return lambda value: validate(json.dumps(value))
     if kind is None or kind is type(None):
         return _exactly(type(None), "null")
@@ -176,11 +181,13 @@ def uses_pydantic(kind: Any) -> bool:
     return any(uses_pydantic(each) for each in (*typing.get_args(kind), *defaults))
 
 
-def pydantic_validator(kind: Any) -> Callable[[str], Any]:
+def pydantic_validator(kind: Any, known: Readers) -> Callable[[str], Any]:
     """A function that turns JSON text into a value of this type, or raises Wrong with the first mistake."""
     import pydantic
 
     adapter = pydantic.TypeAdapter(kind)
+    if has_decimal(adapter.core_schema):
+        known.has_pydantic_decimal = True
 
     def validate(text: str) -> Any:
         try:
