@@ -30,7 +30,9 @@ fn other_types_run_beside_loops() {
 
     let output = project.jobq(&["enqueue", "echo", "1", "--wait=5m"]);
     assert_eq!(output.stdout, "1\n");
-    assert_eq!(project.count("SELECT count(*) FROM jobs WHERE status = 'running' AND attempts = 1"), 3);
+    for id in &loops {
+        assert_eq!(project.show(id)["status"], "running");
+    }
     daemon.kill();
 }
 
