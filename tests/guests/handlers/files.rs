@@ -2,7 +2,7 @@
 //! Each gives a string: what it read, "ok", or "error: …".
 
 use std::fs;
-use std::io::{Error, Result as IoResult};
+use std::io::{Error, Read, Result as IoResult, Seek, SeekFrom, Write};
 
 use guests::{Job, JobError};
 
@@ -30,6 +30,10 @@ enum Kind {
     Open,
     /// Opens it to write from its beginning, which empties it.
     Truncate,
+    /// Opens it to read and to write, and gives what the actions in `text` read. See `transfer`.
+    Edit,
+    /// The same, but it is opened to read and to append.
+    Extend,
     /// Ends the attempt with a retryable failure.
     Fail,
     /// The names in a directory, sorted, one a line.
@@ -67,6 +71,8 @@ fn perform(Operation { op, path, text, to }: &Operation) -> IoResult<String> {
         Kind::Append => append(path, text)?,
         Kind::Open => drop(fs::OpenOptions::new().read(true).write(true).open(path)?),
         Kind::Truncate => drop(fs::OpenOptions::new().write(true).truncate(true).open(path)?),
+        Kind::Edit => return transfer(path, fs::OpenOptions::new().write(true), text),
+        Kind::Extend => return transfer(path, fs::OpenOptions::new().append(true), text),
         Kind::Fail => {}
         Kind::List => return list(path),
         Kind::Stat => return stat(path),
@@ -81,9 +87,28 @@ fn perform(Operation { op, path, text, to }: &Operation) -> IoResult<String> {
 }
 
 fn append(path: &str, text: &str) -> IoResult<()> {
-    use std::io::Write;
-
     fs::OpenOptions::new().append(true).create(true).open(path)?.write_all(text.as_bytes())
+}
+
+/// Performs actions, separated by spaces: `<N` reads up to N bytes, `>TEXT` writes, `@N` seeks, and `+TEXT` appends
+/// through another descriptor. Returns the text of each read, separated by `|`.
+fn transfer(path: &str, options: &mut fs::OpenOptions, actions: &str) -> IoResult<String> {
+    let mut file = options.read(true).open(path)?;
+    let mut reads = Vec::new();
+    for action in actions.split(' ') {
+        match action.split_at(1) {
+            ("<", len) => {
+                let mut buffer = vec![0; len.parse().map_err(Error::other)?];
+                let count = file.read(&mut buffer)?;
+                reads.push(String::from_utf8_lossy(&buffer[..count]).into_owned());
+            }
+            (">", text) => file.write_all(text.as_bytes())?,
+            ("@", offset) => _ = file.seek(SeekFrom::Start(offset.parse().map_err(Error::other)?))?,
+            ("+", text) => append(path, text)?,
+            _ => return Err(Error::other("unknown action")),
+        }
+    }
+    Ok(reads.join("|"))
 }
 
 fn list(path: &str) -> IoResult<String> {

@@ -11,6 +11,7 @@ mod contract;
 mod core_programs;
 mod denials;
 mod extensions;
+mod file_position;
 mod follow_ups;
 mod fuel;
 mod grants;

@@ -17,7 +17,8 @@ use super::gate::FileGate;
 use super::listing::Listing;
 use super::open_dir::OpenDir;
 use super::path::{MAX_DEPTH, MAX_LINK_DEPTH, is_too_long};
-use super::streams::{FileReader, FileWriter};
+use super::position::{Direction, Place};
+use super::streams::{FileReader, FileWriter, open_stream};
 use super::tmp;
 use crate::grants::DirGrant;
 use crate::limits::Limits;
@@ -134,6 +135,7 @@ impl Files<'_> {
         self.check_not_virtual(&fd)?;
         let meter = self.gate.meter(fd.rep());
         let is_device = self.gate.is_device(fd.rep());
+        let position = self.gate.new_stream(fd.rep(), Direction::Write, offset.map_or(Place::End, Place::Offset));
         let stream = match offset {
             Some(offset) => self.inner.write_via_stream(fd, offset),
             None => self.inner.append_via_stream(fd),
@@ -142,7 +144,7 @@ impl Files<'_> {
         if meter.is_none() && !is_device {
             return Err(ErrorCode::NotPermitted.into());
         }
-        let writer = FileWriter { inner, threads: self.gate.threads.clone(), meter, offset, charge: None };
+        let writer = FileWriter { inner, threads: self.gate.threads.clone(), meter, position, charge: None };
         Ok(self.inner.table.push::<DynOutputStream>(Box::new(writer))?)
     }
 }
@@ -386,8 +388,10 @@ impl HostDescriptor for Files<'_> {
 
     fn read_via_stream(&mut self, fd: Fd, offset: Filesize) -> FsResult<Resource<DynInputStream>> {
         self.check_not_virtual(&fd)?;
-        let stream = self.inner.read_via_stream(fd, offset)?;
-        let reader = FileReader { inner: self.inner.table.delete(stream)?, threads: self.gate.threads.clone() };
+        let Descriptor::File(file) = self.inner.table.get(&fd)? else { return Err(ErrorCode::IsDirectory.into()) };
+        let inner = Some(open_stream(file, offset)?);
+        let position = self.gate.new_stream(fd.rep(), Direction::Read, Place::Offset(offset));
+        let reader = FileReader { file: file.clone(), position, threads: self.gate.threads.clone(), inner };
         Ok(self.inner.table.push::<DynInputStream>(Box::new(reader))?)
     }
 

@@ -11,6 +11,7 @@ use wasmtime_wasi::filesystem::{Dir, OpenMode};
 
 use super::builtin::Builtin;
 use super::open_dir::OpenDir;
+use super::position::{Direction, LastStream, Place, Position};
 use super::system::{NoSystemFile, SystemFile};
 use super::tmp::{TMP, TmpDir, TmpDirs};
 use super::zones::Zones;
@@ -62,6 +63,7 @@ struct OpenFile {
     /// The meter that charges for writes to it. `None` if it can't use any disk space.
     meter: Option<Arc<FileMeter>>,
     is_device: bool,
+    last_stream: LastStream,
 }
 
 impl FileGate {
@@ -150,7 +152,7 @@ impl FileGate {
     pub(crate) fn opened(&mut self, parent: u32, fd: u32, size: u64) {
         let dir = self.dir(parent).map(OpenDir::inner);
         let meter = self.new_meter(size).map(Arc::new);
-        self.open.insert(fd, OpenFile { dir, meter, is_device: false });
+        self.open.insert(fd, OpenFile { dir, meter, ..OpenFile::default() });
     }
 
     pub(crate) fn opened_system_file(&mut self, fd: u32, file: &SystemFile) {
@@ -168,6 +170,14 @@ impl FileGate {
     /// Whether `fd` is one of the host's devices, whose timestamps the guest must not change.
     pub(crate) fn is_device(&self, fd: u32) -> bool {
         self.open.get(&fd).is_some_and(|file| file.is_device)
+    }
+
+    /// Returns the position of a new WASI 0.2 stream of `fd`.
+    pub(super) fn new_stream(&mut self, fd: u32, direction: Direction, place: Place) -> Position {
+        match self.open.get_mut(&fd) {
+            Some(file) if !file.is_device => file.last_stream.follow(direction, place),
+            _ => Position::independent(place),
+        }
     }
 
     pub(crate) fn renumbered(&mut self, from: u32, to: u32) {

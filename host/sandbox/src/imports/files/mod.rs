@@ -7,6 +7,7 @@ pub(super) mod listing;
 mod lookup;
 pub(crate) mod open_dir;
 pub(crate) mod path;
+mod position;
 mod streams;
 pub(crate) mod system;
 pub(crate) mod tmp;

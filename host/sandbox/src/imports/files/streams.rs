@@ -4,38 +4,92 @@ use std::sync::Arc;
 
 use async_trait::async_trait;
 use bytes::Bytes;
+use wasmtime::component::ResourceTable;
+use wasmtime_wasi::filesystem::{Descriptor, File, WasiFilesystemCtx, WasiFilesystemCtxView};
+use wasmtime_wasi::p2::bindings::filesystem::types::HostDescriptor;
 use wasmtime_wasi::p2::{
-    DynInputStream, DynOutputStream, InputStream, OutputStream, Pollable, StreamError, StreamResult,
+    DynInputStream, DynOutputStream, FsResult, InputStream, OutputStream, Pollable, StreamError, StreamResult,
 };
 
+use super::position::Position;
 use crate::limits::file_threads::FileThreads;
 use crate::limits::write::{Charge, FileMeter};
 
 pub(super) struct FileReader {
-    pub(super) inner: DynInputStream,
+    pub(super) file: File,
+    pub(super) position: Position,
     pub(super) threads: FileThreads,
+    /// wasmtime-wasi's stream. It stays closed once it has reached the end of the file, but C libraries keep using it
+    /// and expect to see what the file has gained. So it is dropped at the end, and opened again for the next read.
+    pub(super) inner: Option<DynInputStream>,
+}
+
+impl FileReader {
+    /// Returns the stream for the next read.
+    fn stream(&mut self) -> StreamResult<&mut DynInputStream> {
+        let stream = match self.inner.take() {
+            Some(stream) => stream,
+            None => {
+                let offset = self.position.catch_up().map_err(trap)?;
+                open_stream(&self.file, offset).map_err(trap)?
+            }
+        };
+        Ok(self.inner.insert(stream))
+    }
+
+    /// Updates the position after a read, and returns its result.
+    fn record(&mut self, result: StreamResult<Bytes>) -> StreamResult<Bytes> {
+        self.position.check().map_err(trap)?;
+        self.position.advance(result.as_ref().map_or(0, Bytes::len));
+        if matches!(result, Err(StreamError::Closed)) {
+            self.inner = None;
+        }
+        result
+    }
+}
+
+/// wasmtime-wasi's file streams are private, so one can only be created through a handle table.
+pub(super) fn open_stream(file: &File, offset: u64) -> FsResult<DynInputStream> {
+    let mut files = WasiFilesystemCtxView { ctx: &mut WasiFilesystemCtx::default(), table: &mut ResourceTable::new() };
+    let fd = files.table.push(Descriptor::File(file.clone()))?;
+    let stream = files.read_via_stream(fd, offset)?;
+    Ok(files.table.delete(stream)?)
+}
+
+fn trap(error: impl Into<wasmtime::Error>) -> StreamError {
+    StreamError::Trap(error.into())
 }
 
 #[async_trait]
 impl Pollable for FileReader {
     async fn ready(&mut self) {
-        self.threads.scope(self.inner.ready()).await;
+        let threads = self.threads.clone();
+        // After an error, the stream is ready at once, and the read reports it.
+        if let Ok(stream) = self.stream() {
+            threads.scope(stream.ready()).await;
+        }
     }
 }
 
 #[async_trait]
 impl InputStream for FileReader {
     fn read(&mut self, size: usize) -> StreamResult<Bytes> {
-        let _entered = self.threads.enter();
-        self.inner.read(size)
+        let threads = self.threads.clone();
+        let _entered = threads.enter();
+        let result = self.stream()?.read(size);
+        self.record(result)
     }
 
     async fn blocking_read(&mut self, size: usize) -> StreamResult<Bytes> {
-        self.threads.scope(self.inner.blocking_read(size)).await
+        let threads = self.threads.clone();
+        let result = threads.scope(self.stream()?.blocking_read(size)).await;
+        self.record(result)
     }
 
     async fn cancel(&mut self) {
-        self.inner.cancel().await;
+        if let Some(stream) = &mut self.inner {
+            stream.cancel().await;
+        }
     }
 }
 
@@ -44,8 +98,7 @@ pub(super) struct FileWriter {
     pub(super) threads: FileThreads,
     /// `None` for a device, which uses no disk space.
     pub(super) meter: Option<Arc<FileMeter>>,
-    /// The offset of the next write, or `None` to append.
-    pub(super) offset: Option<u64>,
+    pub(super) position: Position,
     /// The charge for the latest write, which may still be in progress.
     pub(super) charge: Option<Charge>,
 }
@@ -68,11 +121,11 @@ impl OutputStream for FileWriter {
             return Err(StreamError::trap("the guest wrote more than `check-write` permitted"));
         }
 
-        let len = bytes.len() as u64;
+        self.position.check().map_err(trap)?;
         if let Some(meter) = &self.meter {
-            self.charge = Some(meter.write(self.offset, len).map_err(|refused| StreamError::Trap(refused.into()))?);
+            self.charge = Some(meter.write(self.position.offset(), bytes.len() as u64).map_err(trap)?);
         }
-        self.offset = self.offset.map(|offset| offset.saturating_add(len));
+        self.position.advance(bytes.len());
         let _entered = self.threads.enter();
         self.inner.write(bytes)
     }
