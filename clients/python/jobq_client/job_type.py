@@ -1,13 +1,11 @@
 """Job types with typed payloads."""
 
-import functools
 from typing import Any, Generic
 
 import msgspec
 from typing_extensions import TypeVar
 
 from .errors import EncodingError
-from .rounding import has_decimal, refuse_rounding
 
 P = TypeVar("P", default=Any)
 
@@ -22,40 +20,20 @@ class JobType(Generic[P]):
     def __init__(self, name: str, payload: type[P]) -> None:
         self.name = name
         self.payload = payload
-        if not _is_model(payload):
-            # Fails now, not in the first job, if msgspec can't decode this type.
-            msgspec.json.Decoder(payload)
+        validator = getattr(payload, "__pydantic_validator__", None)
+        self._decode = validator.validate_json if validator else msgspec.json.Decoder(payload, dec_hook=_nested).decode
 
     def decode(self, text: bytes | str) -> P:
         """Parses and validates a payload. Raises `EncodingError` if it doesn't match."""
-        models: set[Any] = set()
-
-        def decode_nested(model: Any, value: object) -> object:
-            if not _is_model(model):
-                raise TypeError(f"{model} can't be decoded from JSON; use a dataclass, a TypedDict or a pydantic model")
-            return decode_model(model, msgspec.json.encode(value))
-
-        def decode_model(model: Any, json: bytes | str) -> Any:
-            models.add(model)
-            return model.__pydantic_validator__.validate_json(json)
-
-        payload: P
         try:
-            if _is_model(self.payload):
-                payload = decode_model(self.payload, text)
-            else:
-                payload = msgspec.json.decode(text, type=self.payload, dec_hook=decode_nested)
-            if any(_model_has_decimal(model) for model in models):
-                refuse_rounding(text)
+            payload: P = self._decode(text)
         except (ValueError, msgspec.MsgspecError) as error:
             raise EncodingError(f"invalid payload for `{self.name}`: {error}") from None
         return payload
 
 
-def _is_model(kind: object) -> bool:
-    return hasattr(kind, "__pydantic_validator__")
-
-
-@functools.cache
-def _model_has_decimal(model: Any) -> bool:
-    return has_decimal(model.__pydantic_core_schema__)
+def _nested(kind: Any, value: object) -> object:
+    """Decodes a pydantic model inside a type that msgspec decodes."""
+    if not hasattr(kind, "model_validate_json"):
+        raise TypeError(f"{kind} can't be decoded from JSON; use a dataclass, a TypedDict or a pydantic model")
+    return kind.model_validate_json(msgspec.json.encode(value))

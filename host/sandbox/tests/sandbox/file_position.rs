@@ -26,6 +26,7 @@ async fn reads_and_writes_share_one_position() {
         ("edit", ">A <1 <1", "b|c", "Abcdef"),
         ("edit", "<1 @1 >B @2 <1 @3 >D", "a|c", "aBcDef"),
         ("edit", "<9 <9 >g <9 >h +i <9", "abcdef|||i", "abcdefghi"),
+        ("extend", "<9 <9 >g <9", "abcdef||", "abcdefg"),
         ("extend", "<1 >g >h @0 <9", "a|abcdefgh", "abcdefgh"),
     ] {
         let (outcome, written) = transfer(op, actions).await;
@@ -41,7 +42,7 @@ async fn a_lost_position_fails_the_attempt() {
     {
         let (outcome, written) = transfer(op, actions).await;
         let GuestOutcome::Trapped(message) = &outcome else { panic!("{actions}: {outcome:?}") };
-        assert!(message.contains("seek before each switch"), "{message}");
+        assert!(message.contains("open the file twice"), "{message}");
         assert_eq!(written, text, "{actions}");
     }
 }

@@ -5,6 +5,7 @@
 //! that reads, writes and reads again therefore gets the wrong bytes, or overwrites them. No upstream report is known.
 //!
 //! The host can't move the stream instead, because a guest that uses WASI directly may rely on their independence.
+//! The exception is a reader that has reached the end of the file, for which WASI has no further use.
 
 use std::sync::{Arc, Weak};
 
@@ -15,7 +16,7 @@ use thiserror::Error;
 #[derive(Debug, Error)]
 #[error(
     "it alternated between reading and writing an open file, and its C library or WASI adapter lost the position; \
-     seek before each switch, or open the file twice"
+     use `pread` and `pwrite`, or open the file twice"
 )]
 pub(super) struct LostPosition;
 
@@ -73,10 +74,9 @@ impl Position {
         *self.cursor.lock() = Some(self.place);
     }
 
-    /// Moves to where the latest transfer of either stream ended, and returns that offset.
-    pub(super) fn catch_up(&mut self) -> Result<u64, LostPosition> {
+    /// Moves to where the latest transfer of either stream ended.
+    pub(super) fn catch_up(&mut self) {
         self.place = self.cursor.lock().unwrap_or(self.place);
-        self.offset().ok_or(LostPosition)
     }
 }
 

@@ -30,7 +30,8 @@ impl FileReader {
         let stream = match self.inner.take() {
             Some(stream) => stream,
             None => {
-                let offset = self.position.catch_up().map_err(trap)?;
+                self.position.catch_up();
+                let offset = self.position.offset().ok_or(StreamError::Closed)?;
                 open_stream(&self.file, offset).map_err(trap)?
             }
         };
@@ -63,10 +64,8 @@ fn trap(error: impl Into<wasmtime::Error>) -> StreamError {
 #[async_trait]
 impl Pollable for FileReader {
     async fn ready(&mut self) {
-        let threads = self.threads.clone();
-        // After an error, the stream is ready at once, and the read reports it.
-        if let Ok(stream) = self.stream() {
-            threads.scope(stream.ready()).await;
+        if let Some(stream) = &mut self.inner {
+            self.threads.scope(stream.ready()).await;
         }
     }
 }
