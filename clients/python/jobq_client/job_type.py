@@ -6,6 +6,7 @@ import msgspec
 from typing_extensions import TypeVar
 
 from .errors import EncodingError
+from .rounding import refuse_rounding
 
 P = TypeVar("P", default=Any)
 
@@ -27,6 +28,7 @@ class JobType(Generic[P]):
         """Parses and validates a payload. Raises `EncodingError` if it doesn't match."""
         try:
             payload: P = self._decode(text)
+            refuse_rounding(text if isinstance(text, str) else text.decode(), payload)
         except (ValueError, msgspec.MsgspecError) as error:
             raise EncodingError(f"invalid payload for `{self.name}`: {error}") from None
         return payload

@@ -1,24 +1,42 @@
-"""pydantic reads a JSON number as a float, even for a Decimal field. This detects the digits that it would lose."""
+"""pydantic reads a JSON number as a float, even for a Decimal field. This detects the digits that it loses."""
 
+import dataclasses
 import json
-from collections.abc import Mapping
+import re
+from collections import defaultdict, deque
+from collections.abc import Iterator, Mapping
 from decimal import Decimal
 
-
-def has_decimal(schema: object) -> bool:
-    """Whether a core schema of pydantic contains a Decimal."""
-    if isinstance(schema, Mapping):
-        return schema.get("type") == "decimal" or any(has_decimal(part) for part in schema.values())
-    if isinstance(schema, (list, tuple)):
-        return any(has_decimal(part) for part in schema)
-    return False
+# A float keeps 15 significant digits.
+_LONG_NUMBER = re.compile(r"[\d.]{16}")
 
 
-def refuse_rounding(text: bytes | str) -> None:
-    """Raises `ValueError` if the JSON text contains a number that a float can't hold."""
-    json.loads(text, parse_float=_check_number)
+def refuse_rounding(text: str, payload: object) -> None:
+    """Raises `ValueError` if a Decimal in `payload`, which was parsed from `text`, is a rounded number of that JSON."""
+    if not _LONG_NUMBER.search(text):
+        return
+    numbers: dict[float, list[str]] = defaultdict(list)
+    json.loads(text, parse_float=lambda number: numbers[float(number)].append(number))
+    for decimal in _decimals(payload):
+        sources = numbers[float(decimal)]
+        if sources and decimal not in map(Decimal, sources):
+            raise ValueError(f"pydantic would round the number {sources[0]}; send it as a string")
 
 
-def _check_number(number: str) -> None:
-    if Decimal(number) != Decimal(repr(float(number))):
-        raise ValueError(f"pydantic would round the number {number}; send it as a string")
+def _decimals(value: object) -> Iterator[Decimal]:
+    if isinstance(value, Decimal):
+        yield value
+    for part in _parts(value):
+        yield from _decimals(part)
+
+
+def _parts(value: object) -> list[object]:
+    if isinstance(value, Mapping):
+        return list(value.values())
+    if isinstance(value, (list, tuple, set, frozenset, deque)):
+        return list(value)
+    if dataclasses.is_dataclass(value):
+        return [getattr(value, field.name, None) for field in dataclasses.fields(value)]
+    if hasattr(type(value), "__pydantic_validator__"):
+        return [vars(value), getattr(value, "__pydantic_extra__", None)]
+    return []

@@ -87,6 +87,9 @@ class DecodingTest(unittest.TestCase):
             JobType("a", Price).decode(f'{{"amount": {long}}}')
         with self.assertRaisesRegex(EncodingError, "would round"):
             JobType("a", list[Price]).decode(f'[{{"amount": {long}}}]')
+        with self.assertRaisesRegex(EncodingError, "would round"):
+            JobType("a", Price).decode(b'{"amount": 562949953421312.2}')
+        self.assertEqual(JobType("a", Price).decode(f'{{"amount": 2.5, "other": {long}}}').amount, Decimal("2.5"))
         self.assertEqual(JobType("a", Price).decode(f'{{"amount": "{long}"}}').amount, Decimal(long))
         self.assertEqual(JobType("a", Price).decode('{"amount": 19.99}').amount, Decimal("19.99"))
         self.assertEqual(JobType("a", Decimal).decode(long), Decimal(long))

@@ -18,7 +18,7 @@ from dataclasses import MISSING
 from typing import Any
 
 from .answers import Fatal
-from .rounding import has_decimal, refuse_rounding
+from .rounding import refuse_rounding
 
 # The maximum length of a wrong value in a message, in characters.
 MAX_SHOWN = 80
@@ -58,7 +58,7 @@ class Readers:
         # The reader of each dataclass and TypedDict. The list is empty while that reader is being created.
         self.objects: dict[Any, list[Read]] = {}
         self.has_decimal = False
-        self.has_pydantic_decimal = False
+        self.has_pydantic = False
         # The JSON text of the payload's floats, by their `id`. A Decimal needs the digits that a float loses.
         self.float_texts: dict[int, str] = {}
 
@@ -77,8 +77,8 @@ def payload_reader(handle: Callable[..., Any]) -> Callable[[str], Any]:
     def read_text(text: str) -> Any:
         try:
             payload = validate(text)
-            if known.has_pydantic_decimal:
-                refuse_rounding(text)
+            if known.has_pydantic:
+                refuse_rounding(text, payload)
             return payload
         except Wrong as wrong:
             at = f" at {wrong.path.removeprefix('.')}" if wrong.path else ""
@@ -186,8 +186,7 @@ def pydantic_validator(kind: Any, known: Readers) -> Callable[[str], Any]:
     import pydantic
 
     adapter = pydantic.TypeAdapter(kind)
-    if has_decimal(adapter.core_schema):
-        known.has_pydantic_decimal = True
+    known.has_pydantic = True
 
     def validate(text: str) -> Any:
         try:
