@@ -46,7 +46,9 @@ pub use self::model::stats::activity::{Activities, Activity, ActivityPeriod};
 pub use self::model::stats::counts::{Counts, Outlook, Overview, TypeOverview, summary};
 pub use self::model::stats::histogram::Histogram;
 pub use self::model::stats::storage::{Storage, WriteTimes};
-pub use self::model::step::{DropSteps, StepBegin, StepFinish, StepRecord, StepWrite, StoredStep};
+pub use self::model::step::{
+    CaughtFailure, DropSteps, StepBegin, StepFail, StepFinish, StepRecord, StepTotals, StepWrite, StoredStep,
+};
 pub use self::model::value::digest::Digest;
 pub use self::model::value::id::{Id, JobRef, ParseIdError};
 pub use self::model::value::job_type::{JobType, TypeError};
@@ -56,7 +58,10 @@ pub use self::model::value::table_name::{TableName, TableNameError};
 pub use self::model::value::tags::{TagError, Tags};
 pub use self::model::value::timestamp::Timestamp;
 pub use self::model::value::trace_parent::{TraceParent, TraceParentError};
-pub use self::model::wait::{FinishedJob, StepWait, Wait, WaitCondition, WaitOutcome, WaitReply, WaitTarget, Waits};
+pub use self::model::wait::{
+    AwaitedJobs, AwaitedLink, FinishedJob, NamedWait, StepWait, Wait, WaitCondition, WaitKind, WaitOutcome, WaitReply,
+    Waits,
+};
 pub use self::open::{Backend, OpenError, check_tables, open};
 pub use self::policy::crash::{Crash, Suspect};
 pub use self::policy::dependency::{DependencyState, Relative, Relatives};
@@ -72,7 +77,7 @@ pub use self::postgres::PostgresOptions;
 pub use self::sqlite::files::owner::UnownedFile;
 pub use self::sqlite::{BackupError, ImportError, QueueOptions, backup, import};
 pub use self::store::Store;
-pub use self::store::admin::Admin;
+pub use self::store::admin::{Admin, Cascade};
 pub use self::store::error::StoreError;
 pub use self::store::executor::{CrashRecorder, Executor};
 pub use self::store::fleet::Fleet;

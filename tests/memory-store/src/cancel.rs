@@ -1,26 +1,26 @@
 //! Cancels jobs on an operator's request.
 
-use jobq_queue::policy::wait::abandoned_error;
-use jobq_queue::{BulkResult, Cancelled, CancelledBy, Event, Id, Job, JobRef, Outcome, Status, Timestamp};
+use jobq_queue::policy::wait::{abandoned_error, orphaned_error};
+use jobq_queue::{BulkResult, Cancelled, CancelledBy, Cascade, Event, Id, Job, JobRef, Outcome, Status, Timestamp};
 
 use crate::table::Table;
 
 impl Table {
     /// Cancels a pending, failed or running job. A running attempt ends with the outcome `cancelled`.
-    pub fn cancel(&mut self, id: &Id, now: Timestamp) -> Cancelled {
+    pub fn cancel(&mut self, id: &Id, cascade: Cascade, now: Timestamp) -> Cancelled {
         let Some(job) = self.indexes.of_id(id) else { return Cancelled::NotFound };
-        self.cancel_one(job, now)
+        self.cancel_one(job, cascade, now)
     }
 
     /// Cancels each job in `jobs` whose status is still in `from`.
-    pub fn cancel_many(&mut self, jobs: &[JobRef], from: &[Status], now: Timestamp) -> BulkResult {
+    pub fn cancel_many(&mut self, jobs: &[JobRef], from: &[Status], cascade: Cascade, now: Timestamp) -> BulkResult {
         let mut result = BulkResult::default();
         for job in jobs {
             if !self.has_status(*job, from) {
                 result.gone += 1;
                 continue;
             }
-            match self.cancel_one(*job, now) {
+            match self.cancel_one(*job, cascade, now) {
                 Cancelled::From(_) => result.moved += 1,
                 Cancelled::Forbidden(_) | Cancelled::NotFound => result.gone += 1,
             }
@@ -28,8 +28,8 @@ impl Table {
         result
     }
 
-    /// Cancels a job and, recursively, the jobs that its handler is waiting for.
-    fn cancel_one(&mut self, job: JobRef, now: Timestamp) -> Cancelled {
+    /// Cancels a job and, recursively, the jobs that `cascade` selects.
+    fn cancel_one(&mut self, job: JobRef, cascade: Cascade, now: Timestamp) -> Cancelled {
         let cancelled = self.cancel_alone(job, now);
         if !matches!(cancelled, Cancelled::From(_)) {
             return cancelled;
@@ -37,10 +37,16 @@ impl Table {
 
         let mut waiters = vec![job];
         while let Some(waiter) = waiters.pop() {
-            let error = abandoned_error(&self.rows[&waiter].job.id);
+            let id = &self.rows[&waiter].job.id;
+            let (jobs, error): (Vec<&Job>, _) = match cascade {
+                Cascade::Awaited => (self.awaited(waiter).collect(), abandoned_error(id)),
+                Cascade::Children => {
+                    (self.jobs().filter(|job| self.is_child_of(job, waiter)).collect(), orphaned_error(id))
+                }
+            };
             let is_cancellable =
                 |job: &&Job| !job.status.is_terminal() || job.cancelled_by == Some(CancelledBy::Parent);
-            let children = self.awaited(waiter).filter(is_cancellable).map(|job| (job.reference, job.status));
+            let children = jobs.into_iter().filter(is_cancellable).map(|job| (job.reference, job.status));
             for (child, status) in children.collect::<Vec<_>>() {
                 if status == Status::Running {
                     self.cancel_alone(child, now);

@@ -16,7 +16,11 @@ impl Table {
         let Some(parent) = self.indexes.of_id(&dependency.parent) else { return false };
         let any_end =
             dependency.any_end && self.dependencies.entries.get(&(child, parent)).is_none_or(|known| known.any_end);
-        self.insert_dependency(child, parent, Entry { any_end, is_awaited: false, state: DependencyState::Waiting });
+        self.insert_dependency(
+            child,
+            parent,
+            Entry { any_end, is_awaited: false, race: None, state: DependencyState::Waiting },
+        );
         true
     }
 
@@ -39,6 +43,7 @@ impl Table {
                 if DependencyState::outdated(status).contains(&state) {
                     self.dependencies.set_state(child, parent, DependencyState::of(status, any_end));
                     let is_revived = self.update_child(child, &error, now);
+                    self.wake(child, parent, now);
                     if is_revived {
                         revived.push(child);
                     }
@@ -130,7 +135,8 @@ impl Table {
     }
 
     pub(crate) fn update_blocked(&mut self, job: JobRef) {
-        let blocked = self.dependencies.has(job, DependencyState::Waiting);
+        let blocks = |entry: &Entry| entry.state == DependencyState::Waiting && entry.race.is_none();
+        let blocked = self.dependencies.parents_of(job).any(|(_, entry)| blocks(entry));
         self.change(job, |row| row.job.blocked = blocked);
     }
 

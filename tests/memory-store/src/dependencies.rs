@@ -21,6 +21,8 @@ pub(crate) struct Entry {
     pub(crate) any_end: bool,
     /// Whether the child's handler added this dependency by waiting for the parent. Such a dependency is temporary.
     pub(crate) is_awaited: bool,
+    /// Set if the child waits for other things too. It then isn't blocked, but wakes when one number's parents have finished.
+    pub(crate) race: Option<i64>,
     pub(crate) state: DependencyState,
 }
 

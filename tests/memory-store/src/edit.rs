@@ -18,10 +18,11 @@ impl Table {
         }
         self.change(job, |row| {
             row.history.changed("edited", edit.detail(now), now);
-            let job = &mut row.job;
             if let Some(due) = edit.due {
-                set_timing(job, |timing| timing.rescheduled(due.instant(now), now));
+                set_timing(&mut row.job, |timing| timing.rescheduled(due.instant(now), now));
+                row.move_sleep(row.job.scheduled_at);
             }
+            let job = &mut row.job;
             if let Some(payload) = edit.payload {
                 job.payload = payload.into_text();
             }

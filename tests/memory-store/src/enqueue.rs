@@ -207,7 +207,7 @@ impl Table {
             Replacement::Overwrite => {
                 let due = Due::At(replace::due(&new, holder.created_at, max_wait, now));
                 if let Some(creator) = replace::former_creator(holder.enqueued_by.as_ref(), &new) {
-                    self.disown(old, creator);
+                    self.disown(old, creator, now);
                 }
                 self.change(old, |row| row.is_untrusted |= new.is_untrusted);
                 let Job { id, created_at, blocked, lease, worker, enqueued_by, .. } = self.rows[&old].job.clone();

@@ -1,11 +1,11 @@
 //! The row that the table keeps for each job, with its last 100 attempts, their log lines, and its steps.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use jobq_queue::model::author::author;
 use jobq_queue::{
-    AttemptRecord, AttemptRules, Job, LogLine, ManualChange, Outcome, Receipt, SignalRecord, StepRecord, Timestamp,
+    AttemptRecord, AttemptRules, Id, Job, LogLine, ManualChange, Outcome, Receipt, SignalRecord, StepRecord, Timestamp,
 };
 
 /// A job with its attempts, log lines and steps.
@@ -31,12 +31,16 @@ pub(crate) struct Row {
 /// A step of one job.
 #[derive(Clone, Debug)]
 pub(crate) struct Step {
-    pub(crate) position: u32,
     pub(crate) record: StepRecord,
     pub(crate) value: Option<Vec<u8>>,
-    /// `None` unless the step waits for a signal. The inner value is the wait's deadline, or `None` if it has no
-    /// timeout.
-    pub(crate) signal_deadline: Option<Option<Timestamp>>,
+    /// What the handler's SDK has stored in order to rebuild the step's error.
+    pub(crate) details: String,
+    /// The step or wait with which the handler went on after the failure.
+    pub(crate) caught_by: Option<String>,
+    /// The jobs that the step waits for.
+    pub(crate) awaited: Option<BTreeSet<Id>>,
+    /// The holder of the key of each job that the step enqueued in vain.
+    pub(crate) aliases: BTreeMap<Id, Id>,
 }
 
 /// The attempts and log lines of one job, and its manual changes.

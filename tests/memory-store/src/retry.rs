@@ -66,6 +66,7 @@ impl Table {
             job.cancelled_by = None;
         });
         self.release_awaited(job);
+        self.reopen_waits(job);
         if status.is_terminal() {
             self.rejoin(job);
         }

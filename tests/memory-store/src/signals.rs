@@ -3,9 +3,9 @@
 use jobq_queue::model::author::author;
 use jobq_queue::policy::key::is_signal_ambiguous;
 use jobq_queue::policy::wait::Inbox;
-use jobq_queue::{Delivery, Id, Recipient, Signal, SignalRecord, Status, Timestamp};
+use jobq_queue::{Delivery, Id, Job, Recipient, Signal, SignalRecord, Status, Timestamp, WaitKind};
 
-use crate::history::Row;
+use crate::history::{Row, Step};
 use crate::table::Table;
 
 impl Table {
@@ -13,18 +13,23 @@ impl Table {
     pub fn signal(&mut self, recipient: &Recipient, signal: &Signal, now: Timestamp) -> Option<(Id, Delivery)> {
         let id = match recipient {
             Recipient::Id(id) => id,
-            Recipient::Key(job_type, key) => &self.key_holder(job_type.as_str(), key.as_str(), now)?.id,
+            Recipient::Key(job_type, key) => {
+                let holder = self.key_holder(job_type.as_str(), key.as_str(), now);
+                let has_key =
+                    |job: &&Job| job.job_type == job_type.as_str() && job.key.as_deref() == Some(key.as_str());
+                &holder.or_else(|| self.jobs().rev().filter(has_key).find(|job| job.status == Status::Dead))?.id
+            }
         };
         let row = self.row(id)?;
         let name = signal.name();
         let value = signal.value();
-        let wait = row.steps.iter().find(|step| step.record.name == name && step.signal_deadline.is_some());
+        let wait = row.steps.iter().find(|step| step.record.name == name && step.record.wait == Some(WaitKind::Signal));
         let inbox = Inbox {
             status: row.job.status,
             count: row.signals.len(),
             has_name: row.signals.contains_key(name),
             is_closed: wait.is_some_and(|step| {
-                step.value.is_some() || step.signal_deadline.flatten().is_some_and(|deadline| deadline <= now)
+                step.value.is_some() || step.record.deadline.is_some_and(|deadline| deadline <= now)
             }),
         };
         if let Recipient::Key(job_type, key) = recipient {
@@ -45,9 +50,9 @@ impl Table {
             };
             self.change(row.job.reference, |row| {
                 row.is_untrusted |= signal.is_untrusted;
-                let was_signalled = row.is_signalled();
+                let is_awaited = |step: &Step| step.record.name == name && step.record.wait == Some(WaitKind::Signal);
                 row.signals.insert(name.to_owned(), (record, value.to_owned()));
-                if row.job.status == Status::Pending && !was_signalled && row.is_signalled() {
+                if row.job.status == Status::Pending && row.open_waits().any(is_awaited) {
                     row.job.scheduled_at = row.job.scheduled_at.min(now);
                 }
             });
@@ -59,6 +64,7 @@ impl Table {
 impl Row {
     /// Returns whether the job's latest attempt is waiting for a signal that has since arrived.
     pub(crate) fn is_signalled(&self) -> bool {
-        self.open_waits().any(|step| step.signal_deadline.is_some() && self.signals.contains_key(&step.record.name))
+        self.open_waits()
+            .any(|step| step.record.wait == Some(WaitKind::Signal) && self.signals.contains_key(&step.record.name))
     }
 }

@@ -7,15 +7,16 @@ use std::time::Duration;
 use async_trait::async_trait;
 use jobq_queue::model::author::author;
 use jobq_queue::{
-    Activities, Admin, AttemptFailure, AttemptPage, AttemptWrite, BulkResult, Cancelled, ChangeCursor, Claim, Claims,
-    Counts, CrashRecorder, Daemon, DaemonRequests, Deleted, Delivery, Dependency, Digest, DropSteps, Edit, Edited,
-    Enqueued, Executor, Expired, ExternalAttempt, Filter, Fleet, HookAdvance, Id, Inspector, Job, JobLink, JobRef,
-    JobSummary, JobType, KeyedResponse, Lease, LeaseState, LogCursor, LogPage, LongPoll, Maintenance, ManualChange,
-    Monitor, NewJob, Obstacle, Outlook, Overview, Page, Pause, PauseScope, Payload, PendingHookEvents, Producer,
-    Progress, Pruned, PushedPlugin, Receipt, Recipient, Refund, Relatives, RequestKey, Rescued, Resolved, Retention,
-    Retried, RetryPolicies, RunningAttempt, ScheduleChanges, ScheduleSpec, Scheduler, Schedules, Selected, Signal,
-    StaleLease, Status, StepBegin, StepFinish, StepRecord, StepWait, StepWrite, Store, StoreError, StoredStep, Tick,
-    Ticked, Timestamp, TypeLimits, TypeOverview, TypeStates, VersionRecord, WaitReply, Waits, WorkerName,
+    Activities, Admin, AttemptFailure, AttemptPage, AttemptWrite, BulkResult, Cancelled, Cascade, ChangeCursor, Claim,
+    Claims, Counts, CrashRecorder, Daemon, DaemonRequests, Deleted, Delivery, Dependency, Digest, DropSteps, Edit,
+    Edited, Enqueued, Executor, Expired, ExternalAttempt, Filter, Fleet, HookAdvance, Id, Inspector, Job, JobLink,
+    JobRef, JobSummary, JobType, KeyedResponse, Lease, LeaseState, LogCursor, LogPage, LongPoll, Maintenance,
+    ManualChange, Monitor, NewJob, Obstacle, Outlook, Overview, Page, Pause, PauseScope, Payload, PendingHookEvents,
+    Producer, Progress, Pruned, PushedPlugin, Receipt, Recipient, Refund, Relatives, RequestKey, Rescued, Resolved,
+    Retention, Retried, RetryPolicies, RunningAttempt, ScheduleChanges, ScheduleSpec, Scheduler, Schedules, Selected,
+    Signal, StaleLease, Status, StepBegin, StepFail, StepFinish, StepRecord, StepTotals, StepWait, StepWrite, Store,
+    StoreError, StoredStep, Tick, Ticked, Timestamp, TypeLimits, TypeOverview, TypeStates, VersionRecord, WaitReply,
+    Waits, WorkerName,
 };
 use parking_lot::{Mutex, MutexGuard};
 use tokio::sync::watch;
@@ -216,8 +217,16 @@ impl Executor for MemoryStore {
         self.write(|state, now| state.table.finish_step(step, now))?
     }
 
+    async fn fail_step(&self, step: StepFail) -> Result<StepWrite, StoreError> {
+        self.write(|state, now| state.table.fail_step(step, now))
+    }
+
+    async fn retry_steps(&self, lease: Lease, names: Vec<String>) -> Result<StepWrite, StoreError> {
+        self.write(|state, _| state.table.retry_steps(&lease, &names))
+    }
+
     async fn wait(&self, wait: StepWait) -> Result<WaitReply, StoreError> {
-        self.write(|state, now| state.table.wait(wait, now))
+        self.write(|state, now| state.table.wait(&wait, now))
     }
 
     async fn forget_steps(&self, lease: Lease, names: Vec<String>) -> Result<StepWrite, StoreError> {
@@ -264,6 +273,10 @@ impl Inspector for MemoryStore {
         self.with_state(|state, _| state.table.resolve(id))
     }
 
+    async fn resolve_end(&self, end: &Id) -> Result<Resolved, StoreError> {
+        self.with_state(|state, _| state.table.resolve_end(end))
+    }
+
     async fn find(&self, id: &Id) -> Result<Option<Job>, StoreError> {
         self.with_state(|state, _| state.table.find(id).map(|job| state.shown(job)))
     }
@@ -306,6 +319,16 @@ impl Inspector for MemoryStore {
 
     async fn step_values(&self, id: &Id, names: Vec<String>) -> Result<Vec<StoredStep>, StoreError> {
         self.with_state(|state, _| state.table.step_values(id, &names))
+    }
+
+    async fn step_totals(&self, id: &Id) -> Result<StepTotals, StoreError> {
+        let mut totals = StepTotals::default();
+        for step in self.steps(id).await? {
+            totals.count += 1;
+            totals.next_position = totals.next_position.max(step.position + 1);
+            totals.size += step.size.unwrap_or(0);
+        }
+        Ok(totals)
     }
 
     async fn manual_changes(&self, id: &Id) -> Result<Vec<ManualChange>, StoreError> {
@@ -375,8 +398,8 @@ impl Monitor for MemoryStore {
 
 #[async_trait]
 impl Admin for MemoryStore {
-    async fn cancel(&self, id: &Id) -> Result<Cancelled, StoreError> {
-        self.write(|state, now| state.table.cancel(id, now))
+    async fn cancel_with(&self, id: &Id, cascade: Cascade) -> Result<Cancelled, StoreError> {
+        self.write(|state, now| state.table.cancel(id, cascade, now))
     }
 
     async fn retry(&self, id: &Id, policies: Arc<RetryPolicies>, steps: DropSteps) -> Result<Retried, StoreError> {
@@ -413,8 +436,13 @@ impl Admin for MemoryStore {
         self.write(|state, now| state.table.edit(id, edit, now))
     }
 
-    async fn cancel_many(&self, jobs: Vec<JobRef>, from: Vec<Status>) -> Result<BulkResult, StoreError> {
-        self.write(|state, now| state.table.cancel_many(&jobs, &from, now))
+    async fn cancel_many(
+        &self,
+        jobs: Vec<JobRef>,
+        from: Vec<Status>,
+        cascade: Cascade,
+    ) -> Result<BulkResult, StoreError> {
+        self.write(|state, now| state.table.cancel_many(&jobs, &from, cascade, now))
     }
 
     async fn retry_many(

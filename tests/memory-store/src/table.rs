@@ -69,6 +69,14 @@ impl Table {
         Resolved::of_candidates(self.indexes.ids_from(id).take(Resolved::LISTED).cloned().collect())
     }
 
+    /// Returns the job whose id ends with `end`.
+    pub fn resolve_end(&self, end: &Id) -> Resolved {
+        let ids = self.jobs().map(|job| &job.id).filter(|id| id.as_str().ends_with(end.as_str()));
+        let mut candidates: Vec<Id> = ids.take(Resolved::LISTED).cloned().collect();
+        candidates.sort();
+        Resolved::of_candidates(candidates)
+    }
+
     /// Returns a job's last 100 finished attempts, oldest first.
     pub fn attempts(&self, id: &Id) -> &[AttemptRecord] {
         self.row(id).map_or(&[], |row| &row.history.attempts)

@@ -1,11 +1,12 @@
-//! Waits for signals and for other jobs.
+//! Sleeps, and waits for signals and for other jobs.
 
-use std::collections::BTreeSet;
+use std::cmp::Reverse;
+use std::collections::{BTreeSet, HashMap};
 
-use jobq_queue::policy::wait::{self, BLOCKED, Candidate};
+use jobq_queue::policy::wait::{self, Candidate, OpenWait, StoredWait};
 use jobq_queue::{
-    DependencyState, FinishedJob, Id, Job, JobLink, JobRef, JobType, Relatives, Status, StepBegin, StepRecord,
-    StepWait, Timestamp, Wait, WaitCondition, WaitOutcome, WaitReply, WaitTarget, Waits,
+    AwaitedJobs, AwaitedLink, DependencyState, FinishedJob, Id, Job, JobLink, JobRef, NamedWait, Status, StepBegin,
+    StepRecord, StepWait, Timestamp, Wait, WaitCondition, WaitKind, WaitOutcome, WaitReply, Waits,
 };
 
 use crate::dependencies::Entry;
@@ -13,81 +14,150 @@ use crate::history::{Row, Step};
 use crate::table::Table;
 
 impl Table {
-    /// Finishes a step with the outcome of a wait if that is already known, and records the wait otherwise.
-    pub fn wait(&mut self, StepWait { step, condition, max_size }: StepWait, now: Timestamp) -> WaitReply {
-        let StepBegin { lease, attempt, digest, name, position } = step;
-        let Some(row) = self.held(&lease) else { return WaitReply::LeaseLost };
-        let stored = row.steps.iter().find(|step| step.record.name == name).cloned();
-        if let Some(value) = stored.as_ref().and_then(|step| step.value.clone()) {
-            return WaitReply::Done(value);
+    /// Finishes the first of several waits that is over, and records the others.
+    pub fn wait(&mut self, request: &StepWait, now: Timestamp) -> WaitReply {
+        let Some(row) = self.held(&request.lease) else { return WaitReply::LeaseLost };
+        let row = row.clone();
+        let stored: HashMap<_, _> = row.steps.iter().map(|step| (step.record.name.clone(), step.as_wait())).collect();
+        if let Some(reply) = wait::replay(request, &stored, now) {
+            return reply;
         }
-        let (signal_deadline, reply) = match condition {
-            WaitCondition::Signal { timeout } => {
-                let deadline = stored.as_ref().and_then(|step| step.signal_deadline);
-                let deadline = deadline.unwrap_or_else(|| wait::deadline(timeout, now));
-                let signal = row.signals.get(&name).map(|(_, value)| value.clone());
-                (Some(deadline), wait::for_signal(signal, deadline, now, max_size))
-            }
-            WaitCondition::Jobs { ids, readable } => (None, self.wait_for_jobs(lease.job, &ids, &readable, max_size)),
-        };
-        let value = match &reply {
-            WaitReply::Done(value) => Some(value.clone()),
-            WaitReply::Suspend(_) => None,
-            _ => return reply,
-        };
 
-        let position = stored.as_ref().map_or(position, |step| step.position);
-        let begun = stored.as_ref().map_or(0, |step| step.record.begun);
-        let begun_at = stored.as_ref().map_or(now, |step| step.record.begun_at);
-        let finished_at = if value.is_some() { Some(now) } else { None };
-        let size = value.as_ref().map(|value| value.len() as u64);
-        let record =
-            StepRecord { name, begun, attempt, lease: lease.token, begun_at, finished_at, digest, size, is_wait: true };
-        self.change(lease.job, |row| {
-            row.has_steps = true;
-            row.steps.retain(|step| step.record.name != record.name);
-            row.steps.push(Step { position, record, value, signal_deadline });
-            row.steps.sort_by_key(|step| step.position);
-        });
-        reply
+        let waiter = request.lease.job;
+        let ids: Vec<Vec<Id>> = request.waits.iter().map(|wait| self.awaited_ids(&row, wait)).collect();
+        let candidates = self.candidates(waiter, ids.iter().flatten());
+        let mut open = Vec::new();
+        for (NamedWait { name, condition, .. }, ids) in request.waits.iter().zip(&ids) {
+            let happened_at = match condition {
+                WaitCondition::Sleep(_) => None,
+                WaitCondition::Signal { .. } => row.signals.get(name).map(|(record, _)| record.sent_at),
+                WaitCondition::Jobs(_) => match wait::jobs_finished_at(ids, &candidates, &request.readable, now) {
+                    Ok(time) => time,
+                    Err(reason) => return WaitReply::Refused(reason),
+                },
+            };
+            open.push(OpenWait { deadline: wait::deadline(condition, stored.get(name), now), happened_at });
+        }
+
+        let first = wait::first_over(&open, now);
+        let outcome = first.map(|index| self.outcome(&row, &request.waits[index], &ids[index], open[index]));
+        if outcome.as_ref().is_some_and(|outcome| outcome.to_value().len() > request.max_size) {
+            return WaitReply::TooLarge;
+        }
+        self.change(waiter, |row| row.begin_waits(request, &open, &ids, now));
+        self.release_awaited(waiter);
+        if let Some((index, outcome)) = first.zip(outcome) {
+            self.change(waiter, |row| row.finish_wait(request, index, &outcome, &ids[index], now));
+            return WaitReply::Done(index, outcome.to_value());
+        }
+        if request.suspends {
+            self.suspend(request, &ids, &candidates);
+        }
+        wait::suspend(request, &open, now)
     }
 
-    fn wait_for_jobs(&mut self, waiter: JobRef, ids: &[Id], readable: &BTreeSet<JobType>, max: usize) -> WaitReply {
-        let jobs: Vec<Job> = ids.iter().filter_map(|id| self.find(id).cloned()).collect();
+    /// Returns the ids of the jobs that `wait` is for, with the alias of each child replaced by its id.
+    fn awaited_ids(&self, row: &Row, wait: &NamedWait) -> Vec<Id> {
+        let WaitCondition::Jobs(ids) = &wait.condition else { return Vec::new() };
+        let is_child = |id: &&Id| self.find(id).is_some_and(|job| self.is_child_of(job, row.job.reference));
+        let holder = |alias: &Id| row.steps.iter().find_map(|step| step.aliases.get(alias)).filter(is_child).cloned();
+        ids.iter().map(|id| holder(id).unwrap_or_else(|| id.clone())).collect()
+    }
+
+    fn candidates<'a>(&self, waiter: JobRef, ids: impl Iterator<Item = &'a Id>) -> HashMap<Id, Candidate> {
         let candidate = |job: &Job| Candidate {
             job_type: job.job_type.clone(),
             status: job.status,
+            completed_at: job.completed_at,
             size: [&job.result, &job.error].into_iter().flatten().map(String::len).sum(),
-            is_child: self.creator(job).is_some_and(|creator| creator.reference == waiter),
+            is_child: self.is_child_of(job, waiter),
             is_dependency: self.dependencies.entries.get(&(waiter, job.reference)).is_some_and(|it| !it.is_awaited),
             is_dependent: job.reference == waiter || self.ancestors(job.reference).contains(&waiter),
         };
-        let candidates = jobs.iter().map(|job| (job.id.clone(), candidate(job))).collect();
-        let reply = wait::for_jobs(ids, &candidates, readable, max).unwrap_or_else(|| {
-            jobs.iter().for_each(|job| self.mark_acted_on(job.reference));
-            let finished = |job: &Job| FinishedJob::new(&job.id, job.status, job.result.clone(), job.error.clone());
-            wait::done(&WaitOutcome::Jobs(jobs.iter().map(finished).collect()), max)
-        });
-        if matches!(reply, WaitReply::Done(_) | WaitReply::Suspend(_)) {
-            self.release_awaited(waiter);
-        }
-        if reply == BLOCKED {
-            for job in &jobs {
-                if !self.dependencies.entries.contains_key(&(waiter, job.reference)) {
-                    let entry = Entry { any_end: true, is_awaited: true, state: DependencyState::Waiting };
-                    self.insert_dependency(waiter, job.reference, entry);
+        ids.filter_map(|id| self.find(id)).map(|job| (job.id.clone(), candidate(job))).collect()
+    }
+
+    fn outcome(&mut self, row: &Row, wait: &NamedWait, ids: &[Id], open: OpenWait) -> WaitOutcome {
+        match &wait.condition {
+            WaitCondition::Sleep(_) => WaitOutcome::Elapsed(open.deadline.map_or(0, Timestamp::as_millis)),
+            WaitCondition::Signal { .. } => row
+                .signals
+                .get(&wait.name)
+                .map_or(WaitOutcome::TimedOut, |(_, value)| WaitOutcome::Signal(value.clone())),
+            WaitCondition::Jobs(requested) => {
+                let jobs: Vec<Job> = ids.iter().filter_map(|id| self.find(id).cloned()).collect();
+                let mut finished = Vec::new();
+                for (id, job) in requested.iter().zip(jobs) {
+                    self.mark_acted_on(job.reference);
+                    finished.push(FinishedJob::new(id, job.status, job.result, job.error));
                 }
+                WaitOutcome::Jobs(finished)
             }
         }
-        reply
+    }
+
+    fn suspend(&mut self, request: &StepWait, ids: &[Vec<Id>], candidates: &HashMap<Id, Candidate>) {
+        let waiter = request.lease.job;
+        self.change(waiter, |row| {
+            for wait in &request.waits {
+                if let Some(step) = row.step_mut(&wait.name) {
+                    step.record.attempt = request.attempt;
+                    step.record.lease = request.lease.token;
+                }
+            }
+            row.catch_failures(request.lease.token, &request.waits[0].name);
+        });
+        let parents: Vec<(&Id, Option<i64>)> = if wait::is_blocked_by_jobs(request) {
+            ids[0].iter().map(|id| (id, None)).collect()
+        } else {
+            let races = wait::races(ids.iter().map(Vec::as_slice), candidates);
+            races.into_iter().map(|(id, race)| (id, Some(race))).collect()
+        };
+        for (id, race) in parents {
+            if let Some(parent) = self.indexes.of_id(id)
+                && !self.dependencies.entries.contains_key(&(waiter, parent))
+            {
+                let entry = Entry { any_end: true, is_awaited: true, race, state: DependencyState::Waiting };
+                self.insert_dependency(waiter, parent, entry);
+            }
+        }
     }
 
     /// Returns whether a snooze of this job should ignore its delay. That is the case if the latest attempt is waiting
-    /// for other jobs, which block it instead, or for a signal that has since arrived.
+    /// for other jobs that block it instead or have since finished, or for a signal that has since arrived.
     pub(crate) fn skips_snooze(&self, job: JobRef) -> bool {
-        let has_awaited = self.dependencies.parents_of(job).any(|(_, entry)| entry.is_awaited);
-        let waits_for_jobs = |row: &Row| has_awaited && row.open_waits().any(|step| step.signal_deadline.is_none());
-        self.rows.get(&job).is_some_and(|row| row.is_signalled() || waits_for_jobs(row))
+        let mut awaited = self.dependencies.parents_of(job).filter(|(_, entry)| entry.is_awaited);
+        let needs_no_delay = awaited.any(|(_, entry)| entry.race.is_none_or(|race| self.is_race_over(job, race)));
+        let is_for_jobs = |step: &Step| step.record.wait == Some(WaitKind::Jobs);
+        self.rows.get(&job).is_some_and(|row| row.is_signalled() || needs_no_delay && row.open_waits().any(is_for_jobs))
+    }
+
+    fn is_race_over(&self, waiter: JobRef, race: i64) -> bool {
+        let mut entries = self.dependencies.parents_of(waiter).map(|(_, entry)| entry);
+        !entries.any(|entry| entry.race == Some(race) && entry.state == DependencyState::Waiting)
+    }
+
+    /// Wakes `waiter` if `finished` was the last job of one of its races.
+    pub(crate) fn wake(&mut self, waiter: JobRef, finished: JobRef, now: Timestamp) {
+        let race = self.dependencies.entries.get(&(waiter, finished)).and_then(|entry| entry.race);
+        if race.is_some_and(|race| self.is_race_over(waiter, race)) && self.has_status(waiter, &[Status::Pending]) {
+            self.change(waiter, |row| row.job.scheduled_at = row.job.scheduled_at.min(now));
+        }
+    }
+
+    /// Reopens the waits that found a job dead or cancelled, as far as a manual retry does.
+    pub(crate) fn reopen_waits(&mut self, job: JobRef) {
+        let steps = self.rows[&job].steps.clone();
+        let records: Vec<StepRecord> = steps.iter().map(|step| step.record.clone()).collect();
+        for mut step in steps {
+            let is_reopened = wait::reopened(&records).any(|record| *record == step.record);
+            if is_reopened && step.awaited.iter().flatten().all(|id| self.find(id).is_some()) {
+                step.value = None;
+                step.record =
+                    StepRecord { finished_at: None, size: None, turn: None, failures: 0, lease: 0, ..step.record };
+                self.change(job, |row| row.put_step(step));
+            }
+        }
     }
 
     /// Removes the dependencies that a wait has added.
@@ -97,12 +167,20 @@ impl Table {
     }
 
     /// Makes `child` no longer a child of the job with the id `creator`, and wakes that job if it is waiting for it.
-    pub(crate) fn disown(&mut self, child: JobRef, creator: &Id) {
+    pub(crate) fn disown(&mut self, child: JobRef, creator: &Id, now: Timestamp) {
         self.change(child, |row| row.job.enqueued_by = None);
         if let Some(creator) = self.find(creator).map(|job| job.reference)
             && self.awaited(creator).any(|job| job.reference == child)
         {
-            self.release_awaited(creator);
+            let racing = self.dependencies.parents_of(creator).filter(|(_, entry)| entry.race.is_some());
+            let racing: Vec<JobRef> = racing.map(|(parent, _)| parent).collect();
+            if racing.is_empty() {
+                self.release_awaited(creator);
+            }
+            for parent in racing {
+                self.dependencies.set_state(creator, parent, DependencyState::Met);
+            }
+            self.wake(creator, child, now);
         }
     }
 
@@ -117,6 +195,15 @@ impl Table {
         self.creator(&self.rows[&job].job).is_some_and(|creator| creator.status != Status::Completed)
     }
 
+    /// Returns whether the job that enqueued `job` hasn't finished.
+    pub(crate) fn has_unfinished_creator(&self, job: JobRef) -> bool {
+        self.creator(&self.rows[&job].job).is_some_and(|creator| !creator.status.is_terminal())
+    }
+
+    pub(crate) fn is_child_of(&self, job: &Job, creator: JobRef) -> bool {
+        self.creator(job).is_some_and(|job| job.reference == creator)
+    }
+
     fn creator(&self, job: &Job) -> Option<&Job> {
         self.find(job.enqueued_by.as_ref()?).filter(|creator| creator.reference < job.reference)
     }
@@ -126,33 +213,89 @@ impl Table {
         let Some(row) = self.row(id) else { return Waits::default() };
         let mut signals: Vec<_> = row.signals.values().map(|(record, _)| record.clone()).collect();
         signals.sort_by_key(|signal| signal.sent_at);
-        let open_wait = if row.job.status.is_waiting() { row.open_waits().next() } else { None };
-        let current = open_wait.and_then(|step| {
-            let target = match step.signal_deadline {
-                Some(deadline) => WaitTarget::signal(&step.record.name, deadline, &signals, now),
-                None => self.awaited_target(row.job.reference),
-            };
-            Some(Wait { name: step.record.name.clone(), since: step.record.begun_at, target: target? })
-        });
-        Waits { current, signals }
+        let wait = |Step { record, .. }: &Step| {
+            Some(Wait {
+                name: record.name.clone(),
+                kind: record.wait?,
+                since: record.begun_at,
+                deadline: record.deadline,
+            })
+        };
+        let unfinished =
+            if row.job.status.is_waiting() { row.open_waits().filter_map(wait).collect() } else { Vec::new() };
+        let mut awaited: Vec<AwaitedJobs> = row.steps.iter().filter_map(|step| self.awaited_jobs(step)).collect();
+        awaited.sort_by(|one, other| one.name.cmp(&other.name));
+        Waits::new(unfinished, awaited, signals, now)
     }
 
-    fn awaited_target(&self, job: JobRef) -> Option<WaitTarget> {
-        let link = |job: &Job| JobLink { id: job.id.clone(), job_type: job.job_type.clone(), status: job.status };
-        let mut listed: Vec<_> = self.awaited(job).filter(|job| !job.status.is_terminal()).map(link).collect();
-        let unfinished = listed.len();
-        listed.truncate(Relatives::LISTED);
-        if unfinished == 0 {
-            return None;
-        }
-        Some(WaitTarget::Jobs { total: self.awaited(job).count(), unfinished, listed })
+    fn awaited_jobs(&self, step: &Step) -> Option<AwaitedJobs> {
+        let link = |job: &Job| AwaitedLink {
+            job: JobLink { id: job.id.clone(), job_type: job.job_type.clone(), status: job.status },
+            error: job.error.as_ref().map(|error| error.chars().take(AwaitedLink::MAX_ERROR).collect()),
+        };
+        let links = step.awaited.as_ref()?.iter().filter_map(|id| self.find(id)).map(link).collect();
+        Some(AwaitedJobs::new(step.record.name.clone(), links))
+    }
+}
+
+impl Step {
+    fn as_wait(&self) -> StoredWait {
+        let StepRecord { wait: kind, deadline, turn, .. } = self.record;
+        StoredWait { kind, deadline, value: self.value.clone(), turn }
     }
 }
 
 impl Row {
-    /// Returns the unfinished waits of the latest attempt. The handler is suspended at the first of them.
+    /// Returns the unfinished waits that suspended the latest attempt.
     pub(crate) fn open_waits(&self) -> impl Iterator<Item = &Step> {
-        let is_open = |step: &&Step| step.record.is_wait && step.value.is_none() && step.record.lease == self.job.lease;
-        self.steps.iter().filter(is_open)
+        let is_open = |step: &&Step| step.value.is_none() && step.record.lease == self.job.lease;
+        self.steps.iter().filter(|step| step.record.wait.is_some()).filter(is_open)
     }
+
+    /// Makes the first of the sleeps that suspended the job end at `time`.
+    pub(crate) fn move_sleep(&mut self, time: Timestamp) {
+        let sleeps = self.open_waits().map(|step| &step.record).filter(|step| step.wait == Some(WaitKind::Sleep));
+        let next = sleeps.min_by_key(|step| (Reverse(step.begun_at), step.deadline, &step.name));
+        if let Some(name) = next.map(|step| step.name.clone())
+            && let Some(step) = self.step_mut(&name)
+        {
+            step.record.deadline = Some(time);
+        }
+    }
+
+    /// Records the waits that no earlier request has begun.
+    fn begin_waits(&mut self, request: &StepWait, open: &[OpenWait], ids: &[Vec<Id>], now: Timestamp) {
+        let StepWait { lease, attempt, digest, .. } = request.clone();
+        for (index, NamedWait { name, position, condition }) in request.waits.iter().cloned().enumerate() {
+            let known = self.step(&name).map(|step| &step.record);
+            if known.is_some_and(|step| step.wait == Some(condition.kind())) {
+                continue;
+            }
+            let begun_at = known.map_or(now, |step| step.begun_at);
+            let begin = StepBegin { lease: lease.clone(), attempt, digest, name: name.clone(), position };
+            let mut step = Step::new(begin, begun_at);
+            step.record.lease = 0;
+            step.record.wait = Some(condition.kind());
+            step.record.deadline = open[index].deadline;
+            step.awaited = awaited(&condition, &ids[index]);
+            self.put_step(step);
+            self.catch_failures(lease.token, &name);
+        }
+    }
+
+    fn finish_wait(&mut self, request: &StepWait, index: usize, outcome: &WaitOutcome, ids: &[Id], now: Timestamp) {
+        let wait = &request.waits[index];
+        let turn = self.next_turn(true);
+        let Some(step) = self.step_mut(&wait.name) else { return };
+        step.finish(outcome.to_value(), turn, now);
+        step.record.failures = outcome.failures();
+        step.record.attempt = request.attempt;
+        step.record.lease = request.lease.token;
+        step.record.digest = request.digest;
+        step.awaited = awaited(&wait.condition, ids);
+    }
+}
+
+fn awaited(condition: &WaitCondition, ids: &[Id]) -> Option<BTreeSet<Id>> {
+    if condition.kind() == WaitKind::Jobs { Some(ids.iter().cloned().collect()) } else { None }
 }

@@ -9,15 +9,15 @@ use super::backend::{BatchOrder, Engine};
 use crate::ops::dispatch::types;
 use crate::ops::lifecycle::{cancel, edit, retry};
 use crate::{
-    Admin, BulkResult, Cancelled, Deleted, DropSteps, Edit, Edited, Id, JobRef, Pause, PauseScope, Payload, Retried,
-    RetryPolicies, Status, StoreError,
+    Admin, BulkResult, Cancelled, Cascade, Deleted, DropSteps, Edit, Edited, Id, JobRef, Pause, PauseScope, Payload,
+    Retried, RetryPolicies, Status, StoreError,
 };
 
 #[async_trait]
 impl<E: Engine> Admin for E {
-    async fn cancel(&self, id: &Id) -> Result<Cancelled, StoreError> {
+    async fn cancel_with(&self, id: &Id, cascade: Cascade) -> Result<Cancelled, StoreError> {
         let id = id.clone();
-        self.write(BatchOrder::First, async move |tx| cancel::one(tx, &id).await).await
+        self.write(BatchOrder::First, async move |tx| cancel::one(tx, &id, cascade).await).await
     }
 
     async fn retry(&self, id: &Id, policies: Arc<RetryPolicies>, steps: DropSteps) -> Result<Retried, StoreError> {
@@ -59,9 +59,14 @@ impl<E: Engine> Admin for E {
         self.write(BatchOrder::First, async move |tx| edit::edit(tx, &id, &edit).await).await
     }
 
-    async fn cancel_many(&self, jobs: Vec<JobRef>, from: Vec<Status>) -> Result<BulkResult, StoreError> {
+    async fn cancel_many(
+        &self,
+        jobs: Vec<JobRef>,
+        from: Vec<Status>,
+        cascade: Cascade,
+    ) -> Result<BulkResult, StoreError> {
         let order = BatchOrder::to_change(jobs.len());
-        self.write(order, async move |tx| cancel::many(tx, &jobs, &from).await).await
+        self.write(order, async move |tx| cancel::many(tx, &jobs, &from, cascade).await).await
     }
 
     async fn retry_many(

@@ -10,8 +10,8 @@ use crate::ops::set_aside;
 use crate::sql::Tx;
 use crate::{
     AttemptFailure, AttemptWrite, Claim, Claims, CrashRecorder, Executor, ExternalAttempt, Lease, LeaseState, LongPoll,
-    NewJob, Progress, Receipt, StaleLease, StepBegin, StepFinish, StepWait, StepWrite, StoreError, StoredStep,
-    WaitReply, WorkerName,
+    NewJob, Progress, Receipt, StaleLease, StepBegin, StepFail, StepFinish, StepWait, StepWrite, StoreError,
+    StoredStep, WaitReply, WorkerName,
 };
 
 #[async_trait]
@@ -72,6 +72,14 @@ impl<E: Engine> Executor for E {
     async fn finish_step(&self, step: StepFinish) -> Result<StepWrite, StoreError> {
         let order = if step.follow_ups.is_empty() { BatchOrder::Row(step.lease.job) } else { BatchOrder::First };
         self.write(order, async move |tx| steps::finish(tx, &step).await).await
+    }
+
+    async fn fail_step(&self, step: StepFail) -> Result<StepWrite, StoreError> {
+        self.write(BatchOrder::Row(step.step.lease.job), async move |tx| steps::fail(tx, &step).await).await
+    }
+
+    async fn retry_steps(&self, lease: Lease, names: Vec<String>) -> Result<StepWrite, StoreError> {
+        self.write(BatchOrder::Row(lease.job), async move |tx| steps::retry(tx, &lease, &names).await).await
     }
 
     async fn wait(&self, wait: StepWait) -> Result<WaitReply, StoreError> {

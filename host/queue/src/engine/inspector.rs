@@ -7,11 +7,12 @@ use async_trait::async_trait;
 use super::backend::Engine;
 use crate::liveness::started::StartNotes;
 use crate::ops::dispatch::obstacle;
-use crate::ops::lifecycle::{attempts, changes, dependencies, logs, steps, waits};
+use crate::ops::lifecycle::{attempts, changes, dependencies, logs, steps, wait_state};
 use crate::ops::query::{find, list, origins, select};
 use crate::{
     AttemptPage, ChangeCursor, Filter, Id, Inspector, Job, JobLink, JobSummary, LogCursor, LogPage, ManualChange,
-    Obstacle, Page, Relatives, Resolved, ScheduleSpec, Selected, StepRecord, StoreError, StoredStep, Timestamp, Waits,
+    Obstacle, Page, Relatives, Resolved, ScheduleSpec, Selected, StepRecord, StepTotals, StoreError, StoredStep,
+    Timestamp, Waits,
 };
 
 #[async_trait]
@@ -23,6 +24,11 @@ impl<E: Engine> Inspector for E {
     async fn resolve(&self, id: &Id) -> Result<Resolved, StoreError> {
         let id = id.clone();
         self.read(async move |tx| find::resolve(tx, &id).await).await
+    }
+
+    async fn resolve_end(&self, end: &Id) -> Result<Resolved, StoreError> {
+        let end = end.clone();
+        self.read(async move |tx| find::resolve_end(tx, &end).await).await
     }
 
     async fn find(&self, id: &Id) -> Result<Option<Job>, StoreError> {
@@ -81,9 +87,14 @@ impl<E: Engine> Inspector for E {
         self.read(async move |tx| steps::values(tx, &id, &names).await).await
     }
 
+    async fn step_totals(&self, id: &Id) -> Result<StepTotals, StoreError> {
+        let id = id.clone();
+        self.read(async move |tx| steps::totals(tx, &id).await).await
+    }
+
     async fn waits(&self, id: &Id) -> Result<Waits, StoreError> {
         let id = id.clone();
-        self.read(async move |tx| waits::of_job(tx, &id).await).await
+        self.read(async move |tx| wait_state::of_job(tx, &id).await).await
     }
 
     async fn manual_changes(&self, id: &Id) -> Result<Vec<ManualChange>, StoreError> {

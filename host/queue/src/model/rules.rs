@@ -40,7 +40,7 @@ pub struct ExternalRules {
     pub max_retry_after: Duration,
     /// Whether such a delay holds the other jobs of the group too. Default: no.
     pub hold_group_on_retry_after: bool,
-    /// Whether the job's steps are kept when it completes. Default: no.
+    /// Whether the job's steps are kept when it completes. Default: yes.
     pub keep_steps: bool,
     /// The maximum size of the result or error, in bytes. Default 1 MiB.
     pub max_result: usize,
@@ -57,7 +57,7 @@ impl Default for ExternalRules {
             max_timeout: Duration::from_secs(3600),
             max_retry_after: Duration::from_secs(86_400),
             hold_group_on_retry_after: false,
-            keep_steps: false,
+            keep_steps: true,
             max_result: 1 << 20,
             max_log: 256 << 10,
             read_results: BTreeSet::new(),

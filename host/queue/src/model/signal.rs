@@ -73,7 +73,7 @@ impl Signal {
 pub enum Recipient {
     /// The job with this id.
     Id(Id),
-    /// The job of this type that currently holds this unique key.
+    /// The job of this type that currently holds this unique key or, if none does, the latest dead job with it.
     Key(JobType, Key),
 }
 
@@ -84,7 +84,7 @@ pub enum Delivery {
     Delivered,
     /// The job already has a signal with this name.
     Duplicate,
-    /// The job has finished with this status.
+    /// The job has completed or was cancelled. A dead job accepts signals, because it may be retried.
     Finished(Status),
     /// The job's wait for this signal has timed out.
     TimedOut,

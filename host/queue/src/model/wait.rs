@@ -1,4 +1,4 @@
-//! Waits: steps whose value is a signal, or the results of other jobs.
+//! Waits: steps whose value is a wake-up time, a signal, or the results of other jobs.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -6,43 +6,96 @@ use std::time::Duration;
 use serde::{Serialize, Serializer};
 use serde_json::value::RawValue;
 
-use crate::{Id, JobLink, JobType, SignalRecord, Status, StepBegin, Timestamp};
+use crate::{Digest, Id, JobLink, JobType, Lease, Relatives, SignalRecord, Status, Timestamp};
 
-/// A running job's request to wait.
+/// A running job's request for the first of its waits that is over.
 #[derive(Clone, Debug)]
 pub struct StepWait {
-    /// The step that stores the outcome.
-    pub step: StepBegin,
-    /// What to wait for.
-    pub condition: WaitCondition,
-    /// The maximum size of the step's value, in bytes.
+    /// The lease of the attempt.
+    pub lease: Lease,
+    /// Number of the attempt.
+    pub attempt: u32,
+    /// The digest of the plugin file that is running.
+    pub digest: Option<Digest>,
+    /// The waits, with distinct names. Of several that end at the same time, the first in the list is over first.
+    pub waits: Vec<NamedWait>,
+    /// The types of the job's dependencies whose results it may read.
+    pub readable: BTreeSet<JobType>,
+    /// The maximum size of the outcome, in bytes.
     pub max_size: usize,
+    /// Whether the caller ends the attempt if none of the waits is over.
+    pub suspends: bool,
 }
 
-/// What a job waits for.
+/// One wait of a [`StepWait`].
+#[derive(Clone, Debug)]
+pub struct NamedWait {
+    /// The name of the step that stores the outcome.
+    pub name: String,
+    /// The step's position among the job's steps. It is used only if no attempt has begun the step before.
+    pub position: u32,
+    /// What to wait for.
+    pub condition: WaitCondition,
+}
+
+/// What a job waits for. Durations count from the job's first request for the wait.
 #[derive(Clone, Debug)]
 pub enum WaitCondition {
+    /// The end of this duration.
+    Sleep(Duration),
     /// The signal that has the step's name.
     Signal {
-        /// How long to wait, measured from the job's first request for this wait. `None` waits indefinitely.
+        /// How long to wait. `None` waits indefinitely.
         timeout: Option<Duration>,
     },
-    /// The end of other jobs.
-    Jobs {
-        /// The jobs, in the order in which to return them. May contain repeats.
-        ids: Vec<Id>,
-        /// The types of the job's dependencies whose results it may read.
-        readable: BTreeSet<JobType>,
-    },
+    /// The end of the jobs with these ids, in the order in which to return them. May contain repeats.
+    Jobs(Vec<Id>),
+}
+
+impl WaitCondition {
+    /// Returns the kind of the condition.
+    pub const fn kind(&self) -> WaitKind {
+        match self {
+            Self::Sleep(_) => WaitKind::Sleep,
+            Self::Signal { .. } => WaitKind::Signal,
+            Self::Jobs(_) => WaitKind::Jobs,
+        }
+    }
+}
+
+/// The kind of a [`WaitCondition`].
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum WaitKind {
+    /// A sleep.
+    Sleep,
+    /// A wait for a signal.
+    Signal,
+    /// A wait for other jobs.
+    Jobs,
+}
+
+impl WaitKind {
+    /// Returns the word in the column `waits_for`.
+    pub const fn as_str(self) -> &'static str {
+        match self {
+            Self::Sleep => "sleep",
+            Self::Signal => "signal",
+            Self::Jobs => "jobs",
+        }
+    }
+
+    pub(crate) fn parse(word: &str) -> Option<Self> {
+        [Self::Sleep, Self::Signal, Self::Jobs].into_iter().find(|kind| kind.as_str() == word)
+    }
 }
 
 /// The response to a [`StepWait`].
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum WaitReply {
-    /// The wait is over, and its step has this value. See [`WaitOutcome`].
-    Done(Vec<u8>),
-    /// The caller must [snooze](crate::Executor::snooze) the job for this long. The job then runs again as soon as the
-    /// wait is over, which may be earlier or later.
+    /// The wait at this index is over, and its step has this value. See [`WaitOutcome`].
+    Done(usize, Vec<u8>),
+    /// None of the waits is over. To suspend the job, [snooze](crate::Executor::snooze) it for this long. It then runs
+    /// again as soon as a wait is over, which may be earlier or later.
     Suspend(Duration),
     /// The outcome exceeds [`StepWait::max_size`]. Nothing was written.
     TooLarge,
@@ -62,13 +115,23 @@ pub enum WaitOutcome {
     TimedOut,
     /// All awaited jobs have finished.
     Jobs(Vec<FinishedJob>),
+    /// The sleep ended at this time, in milliseconds since the Unix epoch.
+    #[serde(untagged)]
+    Elapsed(i64),
 }
 
 impl WaitOutcome {
-    /// Encodes the outcome as the value of its step: `{"signal": VALUE}`, `"timed_out"` or `{"jobs": [JOB, …]}`.
+    /// Encodes the outcome as the value of its step: `{"signal": VALUE}`, `"timed_out"`, `{"jobs": [JOB, …]}` or,
+    /// for a sleep, a number.
     pub fn to_value(&self) -> Vec<u8> {
         // Serializing strings and raw JSON can't fail.
         serde_json::to_vec(self).unwrap_or_default()
+    }
+
+    /// Returns how many of the awaited jobs are dead or cancelled.
+    pub fn failures(&self) -> u32 {
+        let Self::Jobs(jobs) = self else { return 0 };
+        jobs.iter().map(|job| u32::from(job.status != Status::Completed.as_str())).sum()
     }
 }
 
@@ -102,11 +165,13 @@ fn embed<S: Serializer>(text: &str, serializer: S) -> Result<S::Ok, S::Error> {
     }
 }
 
-/// What a job is waiting for, and the signals that it has received.
+/// What a job is waiting for or has waited for, and the signals that it has received.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Waits {
-    /// The wait that suspended the job, unless that wait is over.
-    pub current: Option<Wait>,
+    /// The waits that suspended the job, in the order in which they began. Empty once any of them is over.
+    pub current: Vec<Wait>,
+    /// The jobs of each wait for jobs, whether or not it is over.
+    pub awaited: Vec<AwaitedJobs>,
     /// The job's signals, oldest first.
     pub signals: Vec<SignalRecord>,
 }
@@ -116,40 +181,86 @@ pub struct Waits {
 pub struct Wait {
     /// The name of the wait's step.
     pub name: String,
+    /// What it waits for.
+    pub kind: WaitKind,
     /// When the wait began.
     pub since: Timestamp,
-    /// What the wait is waiting for.
-    pub target: WaitTarget,
+    /// When a sleep ends, or a wait for a signal times out.
+    pub deadline: Option<Timestamp>,
 }
 
-/// What a [`Wait`] is waiting for.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub enum WaitTarget {
-    /// The signal that has the wait's name.
-    Signal {
-        /// When the wait times out, if ever.
-        deadline: Option<Timestamp>,
-    },
-    /// Other jobs.
-    Jobs {
-        /// The number of awaited jobs.
-        total: usize,
-        /// The number of awaited jobs that haven't finished.
-        unfinished: usize,
-        /// The oldest unfinished jobs, up to [`Relatives::LISTED`](crate::Relatives::LISTED).
-        listed: Vec<JobLink>,
-    },
-}
-
-impl WaitTarget {
-    /// Returns the target of a wait for the signal `name`, or `None` if it has been `received` or has timed out.
-    pub fn signal(name: &str, deadline: Option<Timestamp>, received: &[SignalRecord], now: Timestamp) -> Option<Self> {
-        let has_arrived = received.iter().any(|signal| signal.name == name);
-        let has_timed_out = deadline.is_some_and(|deadline| deadline <= now);
-        if has_arrived || has_timed_out {
-            return None;
+impl Waits {
+    /// Builds the result from `unfinished`, the waits that suspended the job's latest attempt.
+    pub fn new(unfinished: Vec<Wait>, awaited: Vec<AwaitedJobs>, signals: Vec<SignalRecord>, now: Timestamp) -> Self {
+        let mut waits = Self { current: Vec::new(), awaited, signals };
+        if !unfinished.iter().any(|wait| waits.is_over(wait, now)) {
+            waits.current = unfinished;
         }
-        Some(Self::Signal { deadline })
+        waits
+    }
+
+    /// Returns the jobs of the wait `name`, if it is a wait for jobs.
+    pub fn jobs_of(&self, name: &str) -> Option<&AwaitedJobs> {
+        self.awaited.iter().find(|jobs| jobs.name == name)
+    }
+
+    fn is_over(&self, wait: &Wait, now: Timestamp) -> bool {
+        let is_due = wait.deadline.is_some_and(|deadline| deadline <= now);
+        match wait.kind {
+            WaitKind::Sleep => is_due,
+            WaitKind::Signal => is_due || self.signals.iter().any(|signal| signal.name == wait.name),
+            WaitKind::Jobs => self.jobs_of(&wait.name).is_none_or(|jobs| jobs.unfinished() == 0),
+        }
+    }
+}
+
+/// The jobs of one wait, as they are now. Deleted jobs are left out.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct AwaitedJobs {
+    /// The name of the wait's step.
+    pub name: String,
+    /// How many jobs have each status, in the order of `listed`. No count is zero.
+    pub counts: Vec<(Status, usize)>,
+    /// Up to [`Relatives::LISTED`] jobs: first those that need attention, and last those that have completed.
+    pub listed: Vec<AwaitedLink>,
+}
+
+/// One of [`AwaitedJobs`].
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct AwaitedLink {
+    /// The job.
+    pub job: JobLink,
+    /// The first [`AwaitedLink::MAX_ERROR`] characters of its error.
+    pub error: Option<String>,
+}
+
+impl AwaitedLink {
+    /// The maximum length of an error, in characters.
+    pub const MAX_ERROR: usize = 200;
+}
+
+impl AwaitedJobs {
+    const ORDER: [Status; 6] =
+        [Status::Dead, Status::Cancelled, Status::Failed, Status::Running, Status::Pending, Status::Completed];
+
+    /// Counts and sorts `jobs`.
+    pub fn new(name: String, mut jobs: Vec<AwaitedLink>) -> Self {
+        let rank = |link: &AwaitedLink| Self::ORDER.iter().position(|status| *status == link.job.status);
+        jobs.sort_by(|one, other| rank(one).cmp(&rank(other)).then_with(|| one.job.id.cmp(&other.job.id)));
+        let by_status = jobs.chunk_by(|one, other| one.job.status == other.job.status);
+        let counts = by_status.map(|same| (same[0].job.status, same.len())).collect();
+        jobs.truncate(Relatives::LISTED);
+        Self { name, counts, listed: jobs }
+    }
+
+    /// Returns the number of jobs.
+    pub fn total(&self) -> usize {
+        self.counts.iter().map(|(_, count)| count).sum()
+    }
+
+    /// Returns the number of jobs that haven't finished.
+    pub fn unfinished(&self) -> usize {
+        self.counts.iter().filter(|(status, _)| !status.is_terminal()).map(|(_, count)| count).sum()
     }
 }
 

@@ -48,6 +48,11 @@ impl Status {
         matches!(self, Self::Completed | Self::Dead | Self::Cancelled)
     }
 
+    /// Returns whether the job can receive signals. A dead job keeps them, because it may be retried.
+    pub const fn accepts_signals(self) -> bool {
+        !matches!(self, Self::Completed | Self::Cancelled)
+    }
+
     /// Returns whether a job in this state is waiting for an attempt: it is pending or failed.
     pub const fn is_waiting(self) -> bool {
         matches!(self, Self::Pending | Self::Failed)

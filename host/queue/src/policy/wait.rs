@@ -1,16 +1,27 @@
-//! Pure rules for waits: when a signal is accepted, when a wait is over, and which jobs a handler may read.
+//! Pure rules for waits: when a signal is accepted, which wait is over first, which jobs a handler may read, and which
+//! waits a retry reopens.
 
-use std::collections::{BTreeSet, HashMap};
+use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::time::Duration;
 
-use crate::{Delivery, Id, JobType, Signal, Status, Timestamp, WaitOutcome, WaitReply};
+use crate::{
+    Delivery, Id, JobType, Signal, Status, StepRecord, StepWait, Timestamp, WaitCondition, WaitKind, WaitReply,
+};
 
-/// The reason that pruning reports for keeping jobs whose creators could still wait for them.
+/// The maximum size of the ids in all of a job's waits for jobs, in bytes.
+pub const MAX_AWAITED_BYTES: usize = 16 << 20;
+
+/// The reason for keeping jobs whose creators could still wait for them.
 pub const CREATOR_REMAINS: &str = "the jobs that enqueued them haven't completed, and may still read their results";
 
 /// Returns the error message for a job that was cancelled together with the job that awaited it.
 pub fn abandoned_error(waiter: &Id) -> String {
     format!("job {waiter} was cancelled while waiting for this one")
+}
+
+/// Returns the error message for a job that was cancelled together with the job that enqueued it.
+pub fn orphaned_error(creator: &Id) -> String {
+    format!("job {creator} was cancelled together with the jobs that it had started")
 }
 
 /// What a job has stored about one signal name.
@@ -32,7 +43,7 @@ impl Inbox {
     /// A signal that arrives after the wait's deadline is rejected, even if the job hasn't run since and so hasn't seen
     /// the timeout yet.
     pub const fn accept(self) -> Delivery {
-        if self.status.is_terminal() {
+        if !self.status.accepts_signals() {
             Delivery::Finished(self.status)
         } else if self.has_name {
             Delivery::Duplicate
@@ -46,30 +57,131 @@ impl Inbox {
     }
 }
 
-/// Returns when a wait that begins `now` times out.
-pub fn deadline(timeout: Option<Duration>, now: Timestamp) -> Option<Timestamp> {
-    timeout.map(|timeout| now.after(timeout).min(Timestamp::LATEST_DUE))
+/// What is stored under the name of a wait.
+#[derive(Clone, Debug)]
+pub struct StoredWait {
+    /// The kind of wait, or `None` for another step.
+    pub kind: Option<WaitKind>,
+    /// When the sleep ends, or the wait for a signal times out.
+    pub deadline: Option<Timestamp>,
+    /// The outcome.
+    pub value: Option<Vec<u8>>,
+    /// The place of the outcome in the order in which the handler received outcomes.
+    pub turn: Option<u32>,
 }
 
-/// Decides a wait for a signal. `signal` is its value, if it has arrived.
-pub fn for_signal(signal: Option<String>, deadline: Option<Timestamp>, now: Timestamp, max_size: usize) -> WaitReply {
-    match (signal, deadline) {
-        (Some(value), _) => done(&WaitOutcome::Signal(value), max_size),
-        (None, Some(deadline)) if deadline <= now => done(&WaitOutcome::TimedOut, max_size),
-        (None, Some(deadline)) => WaitReply::Suspend(deadline.since(now)),
-        (None, None) => WaitReply::Suspend(Duration::MAX),
+impl StoredWait {
+    /// Returns the wake-up time of a sleep that began under jobq 0.1.0 and isn't over. That version stored the time as
+    /// the value of an ordinary step when the sleep began.
+    fn old_sleep(&self, condition: &WaitCondition, now: Timestamp) -> Option<Timestamp> {
+        if condition.kind() != WaitKind::Sleep || self.kind.is_some() {
+            return None;
+        }
+        let millis: u64 = serde_json::from_slice(self.value.as_ref()?).ok()?;
+        let wake_up = Timestamp::from_millis(i64::try_from(millis).unwrap_or(i64::MAX));
+        if wake_up > now { Some(wake_up.min(Timestamp::LATEST_DUE)) } else { None }
     }
 }
 
-/// Ends a wait with `outcome`, if that fits into `max_size` bytes.
-pub fn done(outcome: &WaitOutcome, max_size: usize) -> WaitReply {
-    let value = outcome.to_value();
-    if value.len() > max_size { WaitReply::TooLarge } else { WaitReply::Done(value) }
+/// Returns the reply to `request` if any of its waits has a stored outcome. Of several, the earliest is chosen, so that
+/// every attempt gets the same one.
+pub fn replay(request: &StepWait, stored: &HashMap<String, StoredWait>, now: Timestamp) -> Option<WaitReply> {
+    let mut outcomes = Vec::new();
+    for (index, wait) in request.waits.iter().enumerate() {
+        if let Some(step) = stored.get(&wait.name)
+            && let Some(value) = &step.value
+            && step.old_sleep(&wait.condition, now).is_none()
+        {
+            outcomes.push((step.turn, index, value));
+        }
+    }
+    let (_, index, value) = outcomes.into_iter().min()?;
+    Some(WaitReply::Done(index, value.clone()))
 }
 
-/// The reply to a wait for jobs that haven't all finished. The delay is zero because the awaited jobs become parents of
-/// the waiting job, which stays blocked until they finish.
-pub const BLOCKED: WaitReply = WaitReply::Suspend(Duration::ZERO);
+/// Returns when a sleep ends or a wait for a signal times out. It counts from the first attempt that reached the wait.
+pub fn deadline(condition: &WaitCondition, stored: Option<&StoredWait>, now: Timestamp) -> Option<Timestamp> {
+    if let Some(stored) = stored {
+        if stored.kind == Some(condition.kind()) {
+            return stored.deadline;
+        }
+        if let Some(wake_up) = stored.old_sleep(condition, now) {
+            return Some(wake_up);
+        }
+    }
+    let duration = match condition {
+        WaitCondition::Sleep(duration) => *duration,
+        WaitCondition::Signal { timeout } => (*timeout)?,
+        WaitCondition::Jobs(_) => return None,
+    };
+    Some(now.after(duration).min(Timestamp::LATEST_DUE))
+}
+
+/// What is known about a wait that has no outcome yet.
+#[derive(Clone, Copy, Debug)]
+pub struct OpenWait {
+    /// When the sleep ends, or the wait for a signal times out.
+    pub deadline: Option<Timestamp>,
+    /// When the signal was sent, or the last of the jobs finished.
+    pub happened_at: Option<Timestamp>,
+}
+
+/// Returns the index of the wait that was over first. The time of the event decides, and not the time at which the job
+/// got to run, so a backlog can't change the winner of a race.
+pub fn first_over(waits: &[OpenWait], now: Timestamp) -> Option<usize> {
+    let mut over = Vec::new();
+    for (index, wait) in waits.iter().enumerate() {
+        let passed = wait.deadline.filter(|deadline| *deadline <= now);
+        if let Some(time) = wait.happened_at.or(passed) {
+            over.push((time, index));
+        }
+    }
+    over.into_iter().min().map(|(_, index)| index)
+}
+
+/// Returns whether the jobs that a suspended job waits for block it, as its parents would. If it waits for anything
+/// else too, it is snoozed instead, because a signal or a deadline can't wake a blocked job.
+pub fn is_blocked_by_jobs(request: &StepWait) -> bool {
+    request.suspends && matches!(&request.waits[..], [only] if only.condition.kind() == WaitKind::Jobs)
+}
+
+/// Returns the reply to `request` if none of its waits is over.
+pub fn suspend(request: &StepWait, waits: &[OpenWait], now: Timestamp) -> WaitReply {
+    if is_blocked_by_jobs(request) {
+        return WaitReply::Suspend(Duration::ZERO);
+    }
+    let earliest = waits.iter().filter_map(|wait| wait.deadline).min();
+    WaitReply::Suspend(earliest.map_or(Duration::MAX, |deadline| deadline.since(now)))
+}
+
+/// Numbers the unfinished jobs of several waits, such that no wait is over before all jobs with some number have
+/// finished. The jobs of one wait share a number, except that a job of several waits has one of its own.
+pub fn races<'a>(waits: impl Iterator<Item = &'a [Id]>, candidates: &HashMap<Id, Candidate>) -> BTreeMap<&'a Id, i64> {
+    let mut races = BTreeMap::new();
+    let mut shared = 0;
+    for (race, ids) in (0..).zip(waits) {
+        for id in ids.iter().filter(|id| candidates.get(id).is_some_and(|job| !job.status.is_terminal())) {
+            let assigned = races.entry(id).or_insert(race);
+            if *assigned != race {
+                shared -= 1;
+                *assigned = shared;
+            }
+        }
+    }
+    races
+}
+
+/// Returns the waits that a manual retry reopens, so that the handler sees the jobs that were repaired since. These are
+/// the waits that found a job dead or cancelled, unless a later step has an outcome that may depend on that.
+pub fn reopened(steps: &[StepRecord]) -> impl Iterator<Item = &StepRecord> {
+    let last = steps.iter().rev().take_while(|step| step.wait == Some(WaitKind::Jobs) || !step.is_replayed());
+    last.filter(|step| has_failed_jobs(step))
+}
+
+/// Returns whether `step` is a wait that found a job dead or cancelled.
+pub fn has_failed_jobs(step: &StepRecord) -> bool {
+    step.wait == Some(WaitKind::Jobs) && step.failures > 0
+}
 
 /// An existing job that a handler asks to wait for.
 #[derive(Clone, Debug)]
@@ -78,6 +190,8 @@ pub struct Candidate {
     pub job_type: String,
     /// The job's status.
     pub status: Status,
+    /// When the job finished.
+    pub completed_at: Option<Timestamp>,
     /// The combined size of the job's result and error, in bytes.
     pub size: usize,
     /// Whether the waiting job created this job.
@@ -88,25 +202,30 @@ pub struct Candidate {
     pub is_dependent: bool,
 }
 
-/// Decides a wait for jobs without reading their results. Returns `None` if the wait is over, in which case the caller
-/// reads the results.
-pub fn for_jobs(
+/// Returns when the last of the jobs `ids` finished, or `None` if any of them hasn't. A wait for no jobs is over `now`.
+///
+/// # Errors
+///
+/// Returns the reason if the handler may not wait for one of the jobs.
+pub fn jobs_finished_at(
     ids: &[Id],
     candidates: &HashMap<Id, Candidate>,
     readable: &BTreeSet<JobType>,
-    max_size: usize,
-) -> Option<WaitReply> {
+    now: Timestamp,
+) -> Result<Option<Timestamp>, String> {
     if let Some(reason) = ids.iter().find_map(|id| refusal(id, candidates.get(id), readable)) {
-        return Some(WaitReply::Refused(reason));
+        return Err(reason);
     }
-    if candidates.values().any(|job| !job.status.is_terminal()) {
-        return Some(BLOCKED);
+    let jobs = || ids.iter().filter_map(|id| candidates.get(id));
+    if jobs().any(|job| !job.status.is_terminal()) {
+        return Ok(None);
     }
-    let size: usize = ids.iter().filter_map(|id| candidates.get(id)).map(|job| job.size).sum();
-    if size > max_size {
-        return Some(WaitReply::TooLarge);
-    }
-    None
+    Ok(Some(jobs().filter_map(|job| job.completed_at).max().unwrap_or(now)))
+}
+
+/// Returns the combined size of the results and errors of the jobs `ids`, in bytes.
+pub fn size_of_results(ids: &[Id], candidates: &HashMap<Id, Candidate>) -> usize {
+    ids.iter().filter_map(|id| candidates.get(id)).map(|job| job.size).sum()
 }
 
 /// Returns why a handler may not wait for the job `id`, or `None` if it may. `job` is `None` if there is no such job.

@@ -10,6 +10,23 @@ use crate::{
     RetryPolicies, Status, StoreError,
 };
 
+/// The jobs that are cancelled together with a job. The same applies to each of them in turn.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub enum Cascade {
+    /// The unfinished jobs that its handler is waiting for.
+    #[default]
+    Awaited,
+    /// All unfinished jobs that its handler has enqueued.
+    Children,
+}
+
+impl Cascade {
+    /// Returns [`Children`](Self::Children) if `includes_children` is true.
+    pub const fn of(includes_children: bool) -> Self {
+        if includes_children { Self::Children } else { Self::Awaited }
+    }
+}
+
 /// Changes jobs and job types on an operator's request.
 #[async_trait]
 pub trait Admin: Send + Sync + 'static {
@@ -17,11 +34,19 @@ pub trait Admin: Send + Sync + 'static {
     ///
     /// A running attempt ends and its lease becomes stale. The worker's final write still adds the guest's resource
     /// usage and logs to that attempt.
-    async fn cancel(&self, id: &Id) -> Result<Cancelled, StoreError>;
+    ///
+    /// The jobs that its handler is waiting for are cancelled too.
+    async fn cancel(&self, id: &Id) -> Result<Cancelled, StoreError> {
+        self.cancel_with(id, Cascade::Awaited).await
+    }
+
+    /// Like [`cancel`](Self::cancel), but `cascade` says which other jobs are cancelled too.
+    async fn cancel_with(&self, id: &Id, cascade: Cascade) -> Result<Cancelled, StoreError>;
 
     /// Makes a failed, dead or cancelled job pending and due now, with at least one attempt left.
     ///
     /// `policies` supplies the attempt limit for jobs without their own. `steps` are deleted in the same transaction.
+    /// A wait that found a job dead or cancelled is [reopened](crate::policy::wait::reopened).
     async fn retry(&self, id: &Id, policies: Arc<RetryPolicies>, steps: DropSteps) -> Result<Retried, StoreError>;
 
     /// Like [`retry`](Self::retry), for several jobs in one transaction. If `ids` has both a parent and its child, the
@@ -44,11 +69,17 @@ pub trait Admin: Send + Sync + 'static {
         payload: Payload,
     ) -> Result<Retried, StoreError>;
 
-    /// Changes the fields of a pending or failed job that are set in `edit`, and keeps the rest.
+    /// Changes the fields of a pending or failed job that are set in `edit`, and keeps the rest. If the job is
+    /// asleep, a new due time also becomes the end of its next sleep.
     async fn edit(&self, id: &Id, edit: Edit) -> Result<Edited, StoreError>;
 
     /// Cancels each job in `jobs` whose status is still in `from`, in one transaction. See [`cancel`](Self::cancel).
-    async fn cancel_many(&self, jobs: Vec<JobRef>, from: Vec<Status>) -> Result<BulkResult, StoreError>;
+    async fn cancel_many(
+        &self,
+        jobs: Vec<JobRef>,
+        from: Vec<Status>,
+        cascade: Cascade,
+    ) -> Result<BulkResult, StoreError>;
 
     /// Retries each job in `jobs` whose status is still in `from`, in one transaction. See [`retry`](Self::retry).
     async fn retry_many(

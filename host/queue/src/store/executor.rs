@@ -6,7 +6,8 @@ use async_trait::async_trait;
 
 use crate::{
     AttemptFailure, AttemptWrite, Claim, Claims, Crash, ExternalAttempt, Lease, LeaseState, LongPoll, NewJob, Progress,
-    Receipt, StaleLease, StepBegin, StepFinish, StepWait, StepWrite, StoreError, StoredStep, WaitReply, WorkerName,
+    Receipt, StaleLease, StepBegin, StepFail, StepFinish, StepWait, StepWrite, StoreError, StoredStep, WaitReply,
+    WorkerName,
 };
 
 /// Records a worker's crash. It neither allocates nor locks, so a signal handler can call it.
@@ -80,16 +81,24 @@ pub trait Executor: Send + Sync + 'static {
     /// Returns a running job's steps in the order they first began, or `None` if the lease is stale.
     async fn load_steps(&self, lease: Lease) -> Result<Option<Vec<StoredStep>>, StoreError>;
 
-    /// Begins a step of a running job. Idempotent within an attempt, and a no-op for a finished step.
+    /// Begins a step of a running job. Idempotent within an attempt, and a no-op for a step that has a value.
+    ///
+    /// The attempt's earlier failures are [caught](crate::CaughtFailure) from then on.
     async fn begin_step(&self, step: StepBegin) -> Result<StepWrite, StoreError>;
 
     /// Stores the value of a begun step and extends the lease. An existing value is never overwritten.
     async fn finish_step(&self, step: StepFinish) -> Result<StepWrite, StoreError>;
 
-    /// Waits for a signal or for other jobs, as a step. Idempotent.
+    /// Stores the failure of a begun step. Does nothing if the step has already ended.
+    async fn fail_step(&self, step: StepFail) -> Result<StepWrite, StoreError>;
+
+    /// Lets the next attempt run these steps again, although their failures were [caught](crate::CaughtFailure).
+    async fn retry_steps(&self, lease: Lease, names: Vec<String>) -> Result<StepWrite, StoreError>;
+
+    /// Waits for the first of several sleeps, signals and sets of jobs. Each is a step. Idempotent.
     ///
-    /// If the wait is already over, its outcome is stored as the step's value. Otherwise the wait is recorded, and the
-    /// reply tells the worker to suspend the job.
+    /// All waits are recorded. If any is over, the outcome of the first is stored as its step's value. Otherwise the
+    /// reply tells the worker how to suspend the job.
     async fn wait(&self, wait: StepWait) -> Result<WaitReply, StoreError>;
 
     /// Deletes the named steps of a running job, so that they run again when the handler next reaches them.
@@ -110,7 +119,7 @@ pub trait Executor: Send + Sync + 'static {
 
     /// Makes a running job pending again, due after `delay`. The attempt doesn't count towards the job's limit.
     ///
-    /// If the attempt is [waiting](Self::wait) for jobs, or for a signal that has since arrived, `delay` is ignored.
+    /// If the attempt is [waiting](Self::wait) only for jobs, or for something that has since happened, `delay` is ignored.
     async fn snooze(&self, receipt: Receipt, delay: Duration) -> Result<AttemptWrite, StoreError>;
 
     /// Returns a job that a shutdown interrupted to its original position in the queue.

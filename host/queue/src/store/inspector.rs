@@ -6,7 +6,8 @@ use async_trait::async_trait;
 
 use crate::{
     AttemptPage, AttemptRecord, ChangeCursor, Filter, Id, Job, JobLink, JobSummary, LogCursor, LogPage, ManualChange,
-    Obstacle, Page, Relatives, Resolved, ScheduleSpec, Selected, StepRecord, StoreError, StoredStep, Timestamp, Waits,
+    Obstacle, Page, Relatives, Resolved, ScheduleSpec, Selected, StepRecord, StepTotals, StoreError, StoredStep,
+    Timestamp, Waits,
 };
 
 /// Reads jobs and their history. Never writes.
@@ -20,6 +21,9 @@ pub trait Inspector: Send + Sync + 'static {
 
     /// Resolves a full id, or a unique prefix of at least [`Resolved::MIN_PREFIX`] characters.
     async fn resolve(&self, id: &Id) -> Result<Resolved, StoreError>;
+
+    /// Resolves the end of an id. No index can find it, so this reads the id of every job.
+    async fn resolve_end(&self, end: &Id) -> Result<Resolved, StoreError>;
 
     /// Returns the job with this id, or `None` if it doesn't exist.
     async fn find(&self, id: &Id) -> Result<Option<Job>, StoreError>;
@@ -69,7 +73,10 @@ pub trait Inspector: Send + Sync + 'static {
     /// sizes from [`steps`](Self::steps) to decide how many to request at once.
     async fn step_values(&self, id: &Id, names: Vec<String>) -> Result<Vec<StoredStep>, StoreError>;
 
-    /// Returns what a job is waiting for, and the signals that it has received.
+    /// Adds up a job's steps, which is much cheaper than listing them.
+    async fn step_totals(&self, id: &Id) -> Result<StepTotals, StoreError>;
+
+    /// Returns what a job is waiting for or has waited for, and the signals that it has received.
     async fn waits(&self, id: &Id) -> Result<Waits, StoreError>;
 
     /// Returns a job's last 100 manual retries, cancellations and edits, oldest first.

@@ -6,8 +6,8 @@ use std::time::Duration;
 
 use jobq_harness::Backend;
 use jobq_queue::{
-    AttemptFailure, AttemptWrite, Claimed, Dependency, Digest, DropSteps, Due, Edit, Group, Id, ManualClock, NewJob,
-    Next, Obstacle, OnDuplicate, Outcome, Progress, Receipt, Retention, Status, StoreError, Tags, Timestamp,
+    AttemptFailure, AttemptWrite, Cascade, Claimed, Dependency, Digest, DropSteps, Due, Edit, Group, Id, ManualClock,
+    NewJob, Next, Obstacle, OnDuplicate, Outcome, Progress, Receipt, Retention, Status, StoreError, Tags, Timestamp,
     TrialAttempt, TrialRules,
 };
 
@@ -314,7 +314,7 @@ async fn other_jobs_are_deleted() {
         let store = &it.queue.store;
         store.enqueue(vec![job("work"), bad(), job("work")]).await.unwrap();
         let jobs: Vec<_> = it.queue.all().await.iter().map(|job| job.reference).collect();
-        store.cancel_many(jobs.clone(), vec![Status::Pending]).await.unwrap();
+        store.cancel_many(jobs.clone(), vec![Status::Pending], Cascade::Awaited).await.unwrap();
         let (sqlite, postgres) = trigger("DELETE", "old", fault);
         it.application.execute(&sqlite, &postgres).await;
         it.wait(DAY).await;
@@ -350,7 +350,7 @@ async fn a_bulk_change_that_it_fails_names_it() {
             jobs.push(job.lease.job);
         }
         it.poison(fault).await;
-        let cancelled = store.cancel_many(jobs.clone(), vec![Status::Failed]).await;
+        let cancelled = store.cancel_many(jobs.clone(), vec![Status::Failed], Cascade::Awaited).await;
         let retried = store.retry_many(jobs, vec![Status::Failed], policies(), DropSteps::None).await;
         for error in [cancelled.unwrap_err(), retried.unwrap_err()] {
             assert!(error.to_string().contains("job bad: "), "{fault:?}: {error}");

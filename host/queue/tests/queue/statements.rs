@@ -79,7 +79,8 @@ fn every_set_of_states_in_the_sql_matches_the_state_machine() {
     let of = |is_in: fn(Status) -> bool| Status::ALL.into_iter().filter(|status| is_in(*status)).collect();
     let waiting: BTreeSet<Status> = of(|status| status.after(Event::Claim).is_some());
     let revivable = of(|status| status.is_terminal() && status.after(Event::Retry).is_some());
-    let known = [waiting, of(|status| !status.is_terminal()), of(Status::is_terminal), revivable];
+    let refusing_signals = of(|status| !status.accepts_signals());
+    let known = [waiting, of(|status| !status.is_terminal()), of(Status::is_terminal), revivable, refusing_signals];
 
     let texts = [Dialect::Sqlite, Dialect::Postgres].into_iter().flat_map(statements::all).map(|(_, text)| text);
     let mut seen = BTreeSet::new();

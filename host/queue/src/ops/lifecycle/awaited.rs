@@ -2,14 +2,16 @@
 //!
 //! Each becomes a [dependency](super::dependencies) of the waiting job until the wait is over, marked as `awaited`.
 //! The rules for dependencies then block the job, release it once, and keep the awaited jobs from being deleted.
+//!
+//! If the job waits for several things, its dependencies have a `race` number and don't block it. It is snoozed
+//! instead, and woken once all dependencies with one number are met.
 
 use std::collections::{BTreeMap, BTreeSet, HashMap, HashSet};
 
-use super::acted_on;
-use crate::ops::query::origins;
-use crate::policy::wait::{self, BLOCKED, Candidate};
-use crate::sql::{LocalFuture, Result, Row, Sql, Tx, sql};
-use crate::{FinishedJob, Id, JobRef, JobType, Relatives, Status, WaitOutcome, WaitReply, WaitTarget};
+use super::{acted_on, aliases};
+use crate::policy::wait::{self, Candidate};
+use crate::sql::{LocalFuture, Result, Row, Sql, Tx, column, sql};
+use crate::{FinishedJob, Id, JobRef, JobType, Status, StepWait, Timestamp, WaitCondition, WaitOutcome};
 
 /// Reads the jobs with the ids `$2`, which the handler of the job `$1` wants to wait for.
 ///
@@ -19,7 +21,7 @@ use crate::{FinishedJob, Id, JobRef, JobType, Relatives, Status, WaitOutcome, Wa
 /// doesn't prove that. The listed job must also have been inserted after `$1`.
 const CANDIDATES: Sql = sql!(
     r#"
-    SELECT job.seq, job.id, job.type, job.status,
+    SELECT job.seq, job.id, job.type, job.status, job.completed_at,
         coalesce(octet_length(job.result), 0) + coalesce(octet_length(job.error), 0) AS size,
         coalesce(job.seq > $1 AND job.enqueued_by = (SELECT id FROM "jobs" WHERE seq = $1), false) AS is_child,
         EXISTS (SELECT 1 FROM "jobs__after" WHERE seq = $1 AND parent = job.seq AND NOT awaited) AS is_dependency
@@ -56,6 +58,28 @@ const ADD: Sql = sql!(
     WHERE job.id = ANY ($2) AND NOT EXISTS (SELECT 1 FROM "jobs__after" WHERE seq = $1 AND parent = job.seq)"#
 );
 
+/// Like [`ADD`], but each dependency has the corresponding number in `$3`.
+const ADD_RACING: Sql = sql!(
+    r#"
+    INSERT INTO "jobs__after" (seq, parent, any_end, awaited, race)
+    {sqlite: SELECT $1, job.seq, true, true, $3 FROM "jobs" AS job WHERE job.id = $2}
+    {postgres: SELECT $1, job.seq, true, true, new.race FROM unnest($2::text[], $3::bigint[]) AS new (id, race)
+               CROSS JOIN LATERAL (SELECT seq FROM "jobs" WHERE id = new.id OFFSET 0) AS job WHERE true}
+      AND NOT EXISTS (SELECT 1 FROM "jobs__after" WHERE seq = $1 AND parent = job.seq)"#
+);
+
+/// Wakes those of the jobs `$1` whose dependency on `$2` is the last of its race to be met.
+const WAKE: Sql = sql!(
+    r#"
+    UPDATE "jobs" AS job SET scheduled_at = $now, deferred = false
+    WHERE seq = ANY ($1) AND status = 'pending' AND scheduled_at > $now AND EXISTS (
+        SELECT 1 FROM "jobs__after" AS after WHERE seq = job.seq AND parent = $2 AND race IS NOT NULL AND NOT EXISTS (
+            SELECT 1 FROM "jobs__after" WHERE seq = job.seq AND state = 'waiting' AND race = after.race {postgres: OFFSET 0})
+        {postgres: OFFSET 0})"#
+);
+
+const END_RACES: Sql = sql!(r#"UPDATE "jobs__after" SET state = 'met' WHERE seq = $1 AND race IS NOT NULL"#);
+
 const REMOVE: Sql = sql!(r#"DELETE FROM "jobs__after" WHERE seq = $1 AND awaited"#);
 
 const LOCK_CREATORS: Sql = sql!(r#"SELECT seq, id FROM "jobs" WHERE id = ANY ($1) {postgres: FOR NO KEY UPDATE}"#);
@@ -65,7 +89,9 @@ const FORGET_CREATORS: Sql = sql!(r#"UPDATE "jobs" SET enqueued_by = NULL WHERE 
 const WAITERS: Sql = sql!(r#"SELECT seq, parent FROM "jobs__after" WHERE parent = ANY ($1) AND awaited"#);
 
 const UPDATE_BLOCKED: Sql = sql!(
-    r#"UPDATE "jobs" SET blocked = EXISTS (SELECT 1 FROM "jobs__after" WHERE seq = $1 AND state = 'waiting') WHERE seq = $1"#
+    r#"
+    UPDATE "jobs" SET blocked = EXISTS (SELECT 1 FROM "jobs__after" WHERE seq = $1 AND state = 'waiting' AND race IS NULL)
+    WHERE seq = $1"#
 );
 
 /// Locks and lists the jobs that the job `$1` awaits and that have to be cancelled along with it.
@@ -74,82 +100,161 @@ const UPDATE_BLOCKED: Sql = sql!(
 /// parents. Cancelling these again overwrites `cancelled_by`, so that retrying that parent won't revive them.
 const CANCELLABLE: Sql = sql!(
     r#"
-    SELECT job.seq, job.id, job.status, EXISTS (SELECT 1 FROM "jobs__after" WHERE seq = job.seq AND awaited) AS is_waiter
+    SELECT job.seq, job.id, job.status, EXISTS (SELECT 1 FROM "jobs__after" WHERE seq = job.seq AND awaited) AS has_children
     FROM "jobs__after" AS after CROSS JOIN "jobs" AS job WHERE after.seq = $1 AND awaited AND job.seq = after.parent
       AND (job.completed_at IS NULL OR job.cancelled_by = 'parent')
     ORDER BY after.parent {postgres: FOR NO KEY UPDATE OF job}"#
 );
 
-const COUNT: Sql = sql!(
+/// Like [`CANCELLABLE`], for all jobs that the job `$1` with the id `$2` has enqueued.
+const STARTED: Sql = sql!(
     r#"
-    SELECT count(*) AS total, count(*) - count(job.completed_at) AS unfinished
-    FROM "jobs__after" AS after CROSS JOIN "jobs" AS job WHERE after.seq = $1 AND awaited AND job.seq = after.parent"#
+    SELECT job.seq, job.id, job.status,
+        EXISTS (SELECT 1 FROM "jobs" WHERE enqueued_by = job.id {postgres: OFFSET 0}) AS has_children
+    FROM "jobs" AS job {sqlite: INDEXED BY "jobs__enqueued_by"}
+    WHERE enqueued_by = $2 AND seq > $1 AND (completed_at IS NULL OR cancelled_by = 'parent')
+    ORDER BY seq {postgres: FOR NO KEY UPDATE OF job}"#
 );
 
-const UNFINISHED: Sql = sql!(
-    r#"
-    SELECT job.id, job.type, job.status
-    FROM "jobs__after" AS after CROSS JOIN "jobs" AS job WHERE after.seq = $1 AND awaited AND job.seq = after.parent
-      AND job.completed_at IS NULL
-    ORDER BY after.parent LIMIT $2"#
-);
-
-/// Decides the outcome of `job`'s wait for `ids`, and blocks `job` if the wait isn't over. The caller must have locked
-/// `job`.
-pub(super) async fn wait(
-    tx: &dyn Tx,
-    job: JobRef,
-    ids: &[Id],
-    readable: &BTreeSet<JobType>,
-    max_size: usize,
-) -> Result<WaitReply> {
-    let distinct: Vec<&Id> = ids.iter().collect::<BTreeSet<_>>().into_iter().collect();
-    let dependents: HashSet<JobRef> = tx.all(DEPENDENTS, &[&job], |row| row.get("seq")).await?.into_iter().collect();
-    let read = |row: &dyn Row| {
-        let candidate = Candidate {
-            job_type: row.get("type")?,
-            status: row.get("status")?,
-            size: row.get("size")?,
-            is_child: row.get("is_child")?,
-            is_dependency: row.get("is_dependency")?,
-            is_dependent: dependents.contains(&row.get("seq")?),
-        };
-        Ok((row.get("id")?, candidate))
-    };
-    let candidates = tx.all(CANDIDATES, &[&job, &distinct], read).await?.into_iter().collect();
-
-    let reply = match wait::for_jobs(ids, &candidates, readable, max_size) {
-        Some(reply) => reply,
-        None => match results(tx, ids, &distinct).await? {
-            Some(outcome) => wait::done(&outcome, max_size),
-            None => BLOCKED,
-        },
-    };
-    if matches!(reply, WaitReply::Done(_) | WaitReply::Suspend(_)) {
-        release(tx, job).await?;
-    }
-    if reply == BLOCKED {
-        tx.execute(ADD, &[&job, &distinct]).await?;
-    }
-    Ok(reply)
+/// The jobs that a request waits for.
+pub(super) struct Candidates {
+    /// The ids of each wait, with [aliases] resolved. `None` for another kind of wait.
+    ids: Vec<Option<Vec<Id>>>,
+    jobs: HashMap<Id, Candidate>,
 }
 
-/// Reads the results of the awaited jobs. Returns `None` if a concurrent transaction has just retried or deleted any of
-/// them.
-async fn results(tx: &dyn Tx, ids: &[Id], distinct: &[&Id]) -> Result<Option<WaitOutcome>> {
-    // Marking comes first, so that a concurrent revival either sees the mark or has committed before the read.
-    acted_on::mark(tx, distinct).await?;
-    let read = |row: &dyn Row| {
-        let id: Id = row.get("id")?;
-        let status: Status = row.get("status")?;
-        if !status.is_terminal() {
-            return Ok(None);
+impl Candidates {
+    /// Reads the jobs. The caller must have locked the waiting job.
+    pub(super) async fn read(tx: &dyn Tx, request: &StepWait) -> Result<Self> {
+        let job = request.lease.job;
+        let ids = request.waits.iter().map(|wait| match &wait.condition {
+            WaitCondition::Jobs(ids) => Some(ids.clone()),
+            WaitCondition::Sleep(_) | WaitCondition::Signal { .. } => None,
+        });
+        let mut found = Self { ids: ids.collect(), jobs: HashMap::new() };
+        found.read_jobs(tx, job).await?;
+        if found.ids.iter().flatten().flatten().any(|id| !found.jobs.contains_key(id)) {
+            let aliases = aliases::of_job(tx, job).await?;
+            for id in found.ids.iter_mut().flatten().flatten() {
+                if let Some(holder) = aliases.get(id) {
+                    id.clone_from(holder);
+                }
+            }
+            found.read_jobs(tx, job).await?;
+            found.hide_strangers(request);
         }
-        let job = FinishedJob::new(&id, status, row.any_text("result")?, row.any_text("error")?);
-        Ok(Some((id, job)))
+        Ok(found)
+    }
+
+    async fn read_jobs(&mut self, tx: &dyn Tx, job: JobRef) -> Result<()> {
+        let distinct = distinct(self.ids.iter().flatten().flatten());
+        if distinct.is_empty() {
+            return Ok(());
+        }
+        let dependents: HashSet<JobRef> =
+            tx.all(DEPENDENTS, &[&job], |row| row.get("seq")).await?.into_iter().collect();
+        let read = |row: &dyn Row| {
+            let candidate = Candidate {
+                job_type: row.get("type")?,
+                status: row.get("status")?,
+                completed_at: row.get("completed_at")?,
+                size: row.get("size")?,
+                is_child: row.get("is_child")?,
+                is_dependency: row.get("is_dependency")?,
+                is_dependent: dependents.contains(&row.get("seq")?),
+            };
+            Ok((row.get("id")?, candidate))
+        };
+        self.jobs = tx.all(CANDIDATES, &[&job, &distinct], read).await?.into_iter().collect();
+        Ok(())
+    }
+
+    /// Restores each alias whose job isn't a child, so that the refusal names the id that the handler knows.
+    fn hide_strangers(&mut self, request: &StepWait) {
+        for (wait, ids) in request.waits.iter().zip(&mut self.ids) {
+            let (WaitCondition::Jobs(requested), Some(ids)) = (&wait.condition, ids) else { continue };
+            for (alias, id) in requested.iter().zip(ids) {
+                if !self.jobs.get(id).is_some_and(|job| job.is_child) {
+                    id.clone_from(alias);
+                }
+            }
+        }
+    }
+
+    /// Returns the ids of the wait at `index`.
+    pub(super) fn ids(&self, index: usize) -> &[Id] {
+        self.ids[index].as_deref().unwrap_or_default()
+    }
+
+    /// Returns the distinct ids of the wait at `index` as a JSON array, if it is a wait for jobs.
+    pub(super) fn ids_as_json(&self, index: usize) -> Option<String> {
+        let ids: Vec<&str> = distinct(self.ids[index].as_ref()?).into_iter().map(Id::as_str).collect();
+        Some(serde_json::json!(ids).to_string())
+    }
+
+    /// See [`wait::jobs_finished_at`].
+    pub(super) fn finished_at(
+        &self,
+        index: usize,
+        readable: &BTreeSet<JobType>,
+        now: Timestamp,
+    ) -> Result<Option<Timestamp>, String> {
+        wait::jobs_finished_at(self.ids(index), &self.jobs, readable, now)
+    }
+
+    pub(super) fn size_of_results(&self, index: usize) -> usize {
+        wait::size_of_results(self.ids(index), &self.jobs)
+    }
+}
+
+fn distinct<'a>(ids: impl IntoIterator<Item = &'a Id>) -> Vec<&'a Id> {
+    ids.into_iter().collect::<BTreeSet<_>>().into_iter().collect()
+}
+
+/// Reads the results of the jobs `ids`, which the handler knows as `requested`. Returns `None` if a concurrent
+/// transaction has just retried or deleted any of them.
+pub(super) async fn results(tx: &dyn Tx, requested: &[Id], ids: &[Id]) -> Result<Option<WaitOutcome>> {
+    let distinct = distinct(ids);
+    // Marking comes first, so that a concurrent revival either sees the mark or has committed before the read.
+    acted_on::mark(tx, &distinct).await?;
+    let read = |row: &dyn Row| {
+        let status: Status = row.get("status")?;
+        Ok((row.get("id")?, (status, row.any_text("result")?, row.any_text("error")?)))
     };
-    let finished: HashMap<Id, FinishedJob> = tx.all(RESULTS, &[&distinct], read).await?.into_iter().flatten().collect();
-    Ok(ids.iter().map(|id| finished.get(id).cloned()).collect::<Option<_>>().map(WaitOutcome::Jobs))
+    let found: HashMap<Id, _> = tx.all(RESULTS, &[&distinct], read).await?.into_iter().collect();
+
+    let mut jobs = Vec::new();
+    for (requested, id) in requested.iter().zip(ids) {
+        match found.get(id) {
+            Some((status, result, error)) if status.is_terminal() => {
+                jobs.push(FinishedJob::new(requested, *status, result.clone(), error.clone()));
+            }
+            _ => return Ok(None),
+        }
+    }
+    Ok(Some(WaitOutcome::Jobs(jobs)))
+}
+
+/// Blocks `job`, which must be locked, until the jobs `ids` have finished.
+pub(super) async fn block(tx: &dyn Tx, job: JobRef, ids: &[Id]) -> Result<()> {
+    tx.execute(ADD, &[&job, &distinct(ids)]).await.map(drop)
+}
+
+/// Arranges for `job`, which must be locked, to wake when the jobs of one of its waits have finished.
+pub(super) async fn race(tx: &dyn Tx, job: JobRef, candidates: &Candidates) -> Result<()> {
+    let races = wait::races(candidates.ids.iter().flatten().map(Vec::as_slice), &candidates.jobs);
+    let races: Vec<(&Id, i64)> = races.into_iter().collect();
+    if races.is_empty() {
+        return Ok(());
+    }
+    tx.execute(ADD_RACING, &[&job, &column(&races, |(id, _)| id), &column(&races, |(_, race)| race)]).await?;
+    // The trigger on dependencies has blocked the job.
+    tx.execute(UPDATE_BLOCKED, &[&job]).await.map(drop)
+}
+
+/// Wakes those of `waiters` for which `finished` was the last job of a race. The caller must have locked them.
+pub(super) async fn wake(tx: &dyn Tx, waiters: &[JobRef], finished: JobRef) -> Result<()> {
+    tx.execute(WAKE, &[&waiters, &finished]).await.map(drop)
 }
 
 /// Removes the dependencies that a wait has added to `job`, which must be locked.
@@ -170,37 +275,49 @@ pub(super) async fn disown(tx: &dyn Tx, creators: &BTreeMap<JobRef, &Id>) -> Res
     let locked: HashMap<JobRef, Id> = locked.into_iter().collect();
     tx.execute_on(children.len(), FORGET_CREATORS, &[&children]).await?;
 
-    let mut waiting = BTreeSet::new();
+    let mut waiting = BTreeMap::new();
     for (waiter, child) in tx.all(WAITERS, &[&children], |row| Ok((row.get("seq")?, row.get("parent")?))).await? {
         if locked.get(&waiter) == creators.get(&child).copied() {
-            waiting.insert(waiter);
+            waiting.insert(waiter, child);
         }
     }
-    tx.pipeline(waiting.into_iter().map(|creator| Box::pin(release(tx, creator)) as LocalFuture<'_, _>).collect()).await
+    let interrupt = |(creator, child)| Box::pin(interrupt(tx, creator, child)) as LocalFuture<'_, _>;
+    tx.pipeline(waiting.into_iter().map(interrupt).collect()).await
 }
 
-/// An awaited job that is cancelled together with the job that waits for it.
+/// Lets `waiter` run again although `awaited` hasn't finished.
+async fn interrupt(tx: &dyn Tx, waiter: JobRef, awaited: JobRef) -> Result<()> {
+    // The dependencies of a race stay, because the attempt may not have snoozed yet, and they then cut its snooze short.
+    if tx.execute(END_RACES, &[&waiter]).await? > 0 {
+        return wake(tx, &[waiter], awaited).await;
+    }
+    release(tx, waiter).await
+}
+
+/// A job that is cancelled together with the job that waits for it, or that enqueued it.
 pub(super) struct Cancellable {
     pub(super) job: JobRef,
     pub(super) id: Id,
     pub(super) status: Status,
-    /// Whether this job is itself waiting for other jobs, which are then cancelled too.
-    pub(super) is_waiter: bool,
+    /// Whether other jobs may have to be cancelled together with this one.
+    pub(super) has_children: bool,
 }
 
+/// Locks and returns the unfinished jobs that `job` is waiting for.
 pub(super) async fn lock_cancellable(tx: &dyn Tx, job: JobRef) -> Result<Vec<Cancellable>> {
-    tx.all(CANCELLABLE, &[&job], |row| {
-        let status = row.get("status")?;
-        let is_waiter = row.get("is_waiter")?;
-        Ok(Cancellable { job: row.get("seq")?, id: row.get("id")?, status, is_waiter })
-    })
-    .await
+    tx.all(CANCELLABLE, &[&job], read_cancellable).await
 }
 
-/// Returns the jobs that `job` is waiting for, or `None` if they have all finished.
-pub(super) async fn target(tx: &dyn Tx, job: JobRef) -> Result<Option<WaitTarget>> {
-    let counts = tx.first(COUNT, &[&job], |row| Ok((row.get("total")?, row.get("unfinished")?))).await?;
-    let Some((total, unfinished @ 1..)) = counts else { return Ok(None) };
-    let listed = tx.all(UNFINISHED, &[&job, &Relatives::LISTED], origins::link).await?;
-    Ok(Some(WaitTarget::Jobs { total, unfinished, listed }))
+/// Locks and returns the unfinished jobs that `job` has enqueued.
+pub(super) async fn lock_started(tx: &dyn Tx, job: JobRef, id: &Id) -> Result<Vec<Cancellable>> {
+    tx.all(STARTED, &[&job, id], read_cancellable).await
+}
+
+fn read_cancellable(row: &dyn Row) -> Result<Cancellable> {
+    Ok(Cancellable {
+        job: row.get("seq")?,
+        id: row.get("id")?,
+        status: row.get("status")?,
+        has_children: row.get("has_children")?,
+    })
 }

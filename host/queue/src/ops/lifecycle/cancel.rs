@@ -4,9 +4,9 @@ use super::attempts::Interrupted;
 use super::target::Target;
 use super::{awaited, changes, children, dependencies};
 use crate::ops::set_aside;
-use crate::policy::wait::abandoned_error;
+use crate::policy::wait::{abandoned_error, orphaned_error};
 use crate::sql::{Result, Sql, Tx, column, sql};
-use crate::{BulkResult, Cancelled, CancelledBy, Event, Id, JobRef, Outcome, Status};
+use crate::{BulkResult, Cancelled, CancelledBy, Cascade, Event, Id, JobRef, Outcome, Status};
 
 /// Cancels the job `$1`. If it is a [successor](super::successors), it stops being one.
 const CANCEL: Sql = sql!(
@@ -16,14 +16,14 @@ const CANCEL: Sql = sql!(
        WHERE seq = $1"#
 );
 
-pub(crate) async fn one(tx: &dyn Tx, id: &Id) -> Result<Cancelled> {
-    cancel(tx, Target::by_id(tx, id).await?).await
+pub(crate) async fn one(tx: &dyn Tx, id: &Id, cascade: Cascade) -> Result<Cancelled> {
+    cancel(tx, Target::by_id(tx, id).await?, cascade).await
 }
 
-pub(crate) async fn many(tx: &dyn Tx, jobs: &[JobRef], from: &[Status]) -> Result<BulkResult> {
+pub(crate) async fn many(tx: &dyn Tx, jobs: &[JobRef], from: &[Status], cascade: Cascade) -> Result<BulkResult> {
     let mut result = BulkResult::default();
     for &job in jobs {
-        match cancel(tx, Target::selected(tx, job, from).await?).await? {
+        match cancel(tx, Target::selected(tx, job, from).await?, cascade).await? {
             Cancelled::From(_) => result.moved += 1,
             Cancelled::Forbidden(_) | Cancelled::NotFound => result.gone += 1,
         }
@@ -31,27 +31,29 @@ pub(crate) async fn many(tx: &dyn Tx, jobs: &[JobRef], from: &[Status]) -> Resul
     Ok(result)
 }
 
-/// Cancels a job and, recursively, the jobs that its handler is waiting for.
-async fn cancel(tx: &dyn Tx, target: Option<Target>) -> Result<Cancelled> {
+/// Cancels a job and, recursively, the jobs that `cascade` selects.
+async fn cancel(tx: &dyn Tx, target: Option<Target>, cascade: Cascade) -> Result<Cancelled> {
     let Some(target) = target else { return Ok(Cancelled::NotFound) };
     let cancelled = cancel_alone(tx, &target).await?;
     if !matches!(cancelled, Cancelled::From(_)) {
         return Ok(cancelled);
     }
 
-    let mut waiters = vec![(target.job, target.id)];
-    while let Some((waiter, id)) = waiters.pop() {
-        let awaited = awaited::lock_cancellable(tx, waiter).await?;
-        for child in awaited.iter().filter(|child| child.status == Status::Running) {
+    let mut parents = vec![(target.job, target.id)];
+    while let Some((parent, id)) = parents.pop() {
+        let (jobs, error) = match cascade {
+            Cascade::Awaited => (awaited::lock_cancellable(tx, parent).await?, abandoned_error(&id)),
+            Cascade::Children => (awaited::lock_started(tx, parent, &id).await?, orphaned_error(&id)),
+        };
+        for child in jobs.iter().filter(|child| child.status == Status::Running) {
             if let Some(running) = Target::by_id(tx, &child.id).await? {
                 cancel_alone(tx, &running).await?;
             }
         }
-        children::cancel(tx, &column(&awaited, |child| child.job), CancelledBy::Operator, &abandoned_error(&id))
-            .await?;
-        for child in awaited {
-            if child.is_waiter {
-                waiters.push((child.job, child.id));
+        children::cancel(tx, &column(&jobs, |child| child.job), CancelledBy::Operator, &error).await?;
+        for child in jobs {
+            if child.has_children {
+                parents.push((child.job, child.id));
             }
         }
     }

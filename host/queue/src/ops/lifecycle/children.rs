@@ -3,7 +3,7 @@
 //! Each claim does a bounded amount of this work. The result depends only on stored state, so a crash loses nothing.
 
 use super::dependencies::{self, NewDependency};
-use super::{acted_on, holders, successors};
+use super::{acted_on, awaited, holders, successors};
 use crate::ops::locks;
 use crate::ops::query::job_row::timing;
 use crate::ops::set_aside::{self, not_set_aside};
@@ -83,7 +83,8 @@ const CHILDREN: Sql = sql!(
     r#"
     SELECT seq, status, cancelled_by, blocked, created_at, scheduled_at, start_by,
         coalesce(unique_key, exclusive_schedule) IS NOT NULL AS is_exclusive, next_key IS NOT NULL AS is_successor,
-        EXISTS (SELECT 1 FROM "jobs__after" WHERE seq = job.seq AND state = 'waiting' {postgres: OFFSET 0}) AS is_waiting,
+        EXISTS (SELECT 1 FROM "jobs__after" WHERE seq = job.seq AND state = 'waiting' AND race IS NULL {postgres: OFFSET 0})
+            AS is_waiting,
         EXISTS (SELECT 1 FROM "jobs__after" WHERE seq = job.seq AND state = 'broken' {postgres: OFFSET 0}) AS is_broken
     FROM "jobs" AS job WHERE seq = ANY ($1)"#
 );
@@ -235,7 +236,9 @@ async fn update_children(tx: &dyn Tx, job: JobRef, parent: Option<&Parent>, limi
             let jobs = column(same, |(child, _)| child);
             tx.execute(UPDATE_STATES, &[&jobs, &job, same[0].1, &if_any_end, &otherwise]).await?;
         }
-        reconcile(tx, &column(children, |(child, _)| *child), &error).await?;
+        let jobs = column(children, |(child, _)| *child);
+        reconcile(tx, &jobs, &error).await?;
+        awaited::wake(tx, &jobs, job).await?;
         Ok(Vec::<()>::new())
     };
     set_aside::each(tx, "update it after its parent changed", &children, |(child, _)| *child, update).await?;

@@ -53,7 +53,9 @@ const RECORD_CHANGES: Sql = sql!(
 );
 
 const WAIT_AGAIN: Sql = sql!(
-    r#"UPDATE "jobs__after" SET state = 'waiting' WHERE parent = ANY ($1) AND state IN ('met', 'waived') RETURNING seq"#
+    r#"
+    UPDATE "jobs__after" SET state = 'waiting' WHERE parent = ANY ($1) AND state IN ('met', 'waived')
+    RETURNING seq, race IS NULL AS is_blocking"#
 );
 
 const SET_BLOCKED: Sql = sql!(r#"UPDATE "jobs" SET blocked = $2 WHERE seq = ANY ($1)"#);
@@ -165,7 +167,8 @@ pub(crate) async fn parents_changed(tx: &dyn Tx, jobs: &[JobRef]) -> Result<()> 
 
 /// Blocks the children of `jobs` again. Call this when `jobs` had finished, but have now been retried or revived.
 pub(super) async fn parents_reopened(tx: &dyn Tx, jobs: &[JobRef]) -> Result<()> {
-    let children: Vec<JobRef> = tx.all(WAIT_AGAIN, &[&jobs], |row| row.get("seq")).await?;
+    let read = |row: &dyn Row| if row.get("is_blocking")? { row.get::<JobRef>("seq").map(Some) } else { Ok(None) };
+    let children: Vec<JobRef> = tx.all(WAIT_AGAIN, &[&jobs], read).await?.into_iter().flatten().collect();
     tx.execute(SET_BLOCKED, &[&children, &true]).await?;
     parents_changed(tx, jobs).await
 }

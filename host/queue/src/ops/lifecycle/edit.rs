@@ -3,8 +3,8 @@
 use std::time::Duration;
 
 use super::assignment::Assignment;
-use super::changes;
 use super::target::Target;
+use super::{changes, waits};
 use crate::policy::expiry::Timing;
 use crate::sql::{Result, Tx, sql};
 use crate::{Edit, Edited, Event, Id};
@@ -40,6 +40,9 @@ pub(crate) async fn edit(tx: &dyn Tx, id: &Id, edit: &Edit) -> Result<Edited> {
         edit.due.map_or(timing, |due| timing.rescheduled(due.instant(now), now));
     let timeout = edit.timeout.map(|timeout| timeout.max(Duration::from_millis(1)));
     EDIT.apply(tx, 1, &[&job, payload, priority, max_attempts, &timeout, group, &scheduled_at, &start_by]).await?;
+    if edit.due.is_some() {
+        waits::move_sleep(tx, job, scheduled_at).await?;
+    }
     changes::add(tx, job, "edited", &edit.detail(now)).await?;
     Ok(Edited::Done)
 }

@@ -19,15 +19,15 @@ pub(crate) async fn enqueue(tx: &dyn Tx, jobs: &[NewJob]) -> Result<Vec<Enqueued
 }
 
 /// Enqueues `follow_ups`, with the id of `job` as their `enqueued_by`.
-pub(super) async fn follow_ups(tx: &dyn Tx, job: JobRef, mut follow_ups: Vec<NewJob>) -> Result<()> {
+pub(super) async fn follow_ups(tx: &dyn Tx, job: JobRef, mut follow_ups: Vec<NewJob>) -> Result<Vec<Enqueued>> {
     if follow_ups.is_empty() {
-        return Ok(());
+        return Ok(Vec::new());
     }
     let id: Option<Id> = tx.first(ID, &[&job], |row| row.get("id")).await?;
     for follow_up in &mut follow_ups {
         follow_up.enqueued_by.clone_from(&id);
     }
-    enqueue(tx, &follow_ups).await.map(drop)
+    enqueue(tx, &follow_ups).await
 }
 
 /// Adds the jobs of many callers, with as few statements as possible.

@@ -2,6 +2,7 @@
 
 pub(crate) mod acted_on;
 mod add;
+mod aliases;
 mod assignment;
 pub(crate) mod attempts;
 mod awaited;
@@ -30,4 +31,5 @@ pub(crate) mod steps;
 mod successors;
 mod target;
 pub(crate) mod untrusted;
+pub(crate) mod wait_state;
 pub(crate) mod waits;

@@ -1,7 +1,7 @@
 //! Manual retry: failed, dead, cancelled → pending.
 
 use super::target::Target;
-use super::{awaited, changes, dependencies, holders, steps};
+use super::{awaited, changes, dependencies, holders, steps, wait_state};
 use crate::model::manual_change::retry_detail;
 use crate::ops::set_aside;
 use crate::sql::{Result, Sql, Tx, sql};
@@ -46,7 +46,7 @@ pub(crate) async fn many(
 }
 
 async fn retry(tx: &dyn Tx, target: Option<Target>, policies: &RetryPolicies, steps: &DropSteps) -> Result<Retried> {
-    let Some(Target { job, job_type, status, attempts, max_attempts, .. }) = target else {
+    let Some(Target { job, id, job_type, status, attempts, max_attempts, .. }) = target else {
         return Ok(Retried::NotFound);
     };
     if status.after(Event::Retry).is_none() {
@@ -66,6 +66,7 @@ async fn retry(tx: &dyn Tx, target: Option<Target>, policies: &RetryPolicies, st
     // If the job's handler was waiting for other jobs, remove the dependencies that the wait added, because the next
     // attempt may not wait for those jobs. If it does wait for them, the dependencies are added again.
     awaited::release(tx, job).await?;
+    wait_state::reopen(tx, job, &id).await?;
     if status.is_terminal() {
         dependencies::rejoin(tx, job).await?;
     }

@@ -205,7 +205,7 @@ mod tests {
         let spelled_out = r#"{"lease":15000,"max_attempts":3,"backoff":[5000,3600000,0.1],
             "trial":{"rollback":[5,["trapped","out_of_memory","out_of_fuel"]]},
             "external":{"timeout":30000,"max_timeout":3600000,"max_retry_after":86400000,"hold_group":false,
-                "keep_steps":false,"max_result":1048576,"max_log":262144}}"#;
+                "keep_steps":true,"max_result":1048576,"max_log":262144}}"#;
         let rules = decode(spelled_out);
         assert_eq!(encode(rules.lease, &rules.of_type), r#"{"external":{}}"#);
     }

@@ -3,12 +3,14 @@
 //! A job that waits for a signal is snoozed until its deadline. Inserting the signal fires a trigger that makes the job
 //! due, so a plain `INSERT` works too. The sender and the waiter both lock the job's row, so no wake-up is lost.
 
+use std::collections::HashMap;
+
 use super::target::Target;
 use super::{holders, successors, untrusted};
 use crate::policy::key::is_signal_ambiguous;
 use crate::policy::wait::Inbox;
 use crate::sql::{AnyText, Result, Row, Sql, Tx, sql};
-use crate::{Delivery, Id, JobRef, Recipient, Signal, SignalRecord};
+use crate::{Delivery, Id, JobRef, Recipient, Signal, SignalRecord, Timestamp};
 
 /// Reads the facts that decide whether the job `$1` accepts a signal named `$2`. `count` is how many signals the job
 /// has received, and `has_name` is true if one of them has this name. `is_closed` is true if the job's wait for this
@@ -30,6 +32,15 @@ const INSERT: Sql =
 
 const VALUE: Sql = sql!(r#"SELECT value FROM "jobs__signals" WHERE seq = $1 AND name = $2"#);
 
+const TIMES: Sql = sql!(r#"SELECT name, sent_at FROM "jobs__signals" WHERE seq = $1"#);
+
+const LATEST_DEAD: Sql = sql!(
+    r#"
+    SELECT id FROM (SELECT seq, id FROM "jobs" {sqlite: INDEXED BY "jobs__dead"}
+                    WHERE type = $1 AND status = 'dead' AND unique_key = $2 {postgres: OFFSET 0}) AS dead
+    ORDER BY seq DESC LIMIT 1"#
+);
+
 const INHERIT: Sql = sql!(
     r#"
     UPDATE "jobs__signals" {sqlite: SET seq = $2 WHERE seq = $1}
@@ -48,7 +59,10 @@ const OF_JOB: Sql = sql!(
 pub(crate) async fn send(tx: &dyn Tx, recipient: &Recipient, signal: &Signal) -> Result<Option<(Id, Delivery)>> {
     let id = match recipient {
         Recipient::Id(id) => Some(id.clone()),
-        Recipient::Key(job_type, key) => holders::current(tx, job_type, key.as_str()).await?,
+        Recipient::Key(job_type, key) => match holders::current(tx, job_type, key.as_str()).await? {
+            Some(holder) => Some(holder),
+            None => tx.first(LATEST_DEAD, &[job_type, key], |row| row.get("id")).await?,
+        },
     };
     let Some(id) = id else { return Ok(None) };
     let Some(Target { job, status, .. }) = Target::by_id(tx, &id).await? else { return Ok(None) };
@@ -79,6 +93,12 @@ pub(crate) async fn send(tx: &dyn Tx, recipient: &Recipient, signal: &Signal) ->
 /// Returns the value of a signal, if the job has received it.
 pub(super) async fn value(tx: &dyn Tx, job: JobRef, name: &str) -> Result<Option<String>> {
     tx.first(VALUE, &[&job, &AnyText(name)], |row| row.get("value")).await
+}
+
+/// Returns when each of a job's signals was sent, by name.
+pub(super) async fn times(tx: &dyn Tx, job: JobRef) -> Result<HashMap<String, Timestamp>> {
+    let read = |row: &dyn Row| Ok((row.any_text("name")?.unwrap_or_default(), row.get("sent_at")?));
+    Ok(tx.all(TIMES, &[&job], read).await?.into_iter().collect())
 }
 
 /// Moves the signals of each superseded job in `old` to its successor in `new`.

@@ -1,137 +1,253 @@
-//! Waits for [signals] and for [other jobs](awaited). A wait is a step that the queue finishes, not the handler.
+//! Sleeps, and waits for [signals] and for [other jobs](awaited). A wait is a step that the queue finishes, not the
+//! handler.
 
-use super::{awaited, signals, steps};
-use crate::policy::wait;
-use crate::sql::{AnyText, Blob, Params, Result, Row, Sql, Tx, sql};
-use crate::{Id, JobRef, Lease, StepBegin, StepWait, Timestamp, Wait, WaitCondition, WaitReply, WaitTarget, Waits};
+use std::collections::HashMap;
+use std::time::Duration;
 
-const STORED: Sql = sql!(r#"SELECT waits_for, deadline, value FROM "jobs__steps" WHERE seq = $1 AND name = $2"#);
+use super::awaited::{self, Candidates};
+use super::signals;
+use super::steps::{self, next_turn};
+use crate::policy::wait::{self, MAX_AWAITED_BYTES, OpenWait, StoredWait};
+use crate::sql::{AnyText, Blob, LocalFuture, Params, Result, Row, Sql, Tx, column, sql};
+use crate::{JobRef, Lease, NamedWait, StepWait, Timestamp, WaitCondition, WaitOutcome, WaitReply};
 
-/// Stores a wait as a step. Its `begun` count stays 0, because a wait has no side effects and so never counts as
-/// interrupted.
-const STORE: Sql = sql!(
+const STORED: Sql =
+    sql!(r#"SELECT name, waits_for, deadline, value, turn FROM "jobs__steps" WHERE seq = $1 AND name = ANY ($2)"#);
+
+/// Begins a wait. Its `begun` count is 0, because a wait has no side effects and so never counts as interrupted.
+const BEGIN: Sql = sql!(
     r#"
-    INSERT INTO "jobs__steps" (seq, name, position, begun, attempt, lease, begun_at, digest, waits_for, deadline, finished_at, value)
-    VALUES ($1, $2, $3, 0, $4, $5, $now, $6, $7, $8, $9, $10)
+    INSERT INTO "jobs__steps" (seq, name, position, begun, attempt, lease, begun_at, digest, waits_for, deadline, awaited)
+    VALUES ($1, $2, $3, 0, $4, 0, $now, $5, $6, $7, $8)
     ON CONFLICT (seq, name) DO UPDATE
-    SET attempt = $4, lease = $5, digest = $6, waits_for = $7, deadline = $8, finished_at = $9, value = $10"#
+    SET begun = 0, attempt = $4, lease = 0, digest = $5, waits_for = $6, deadline = $7, awaited = $8, finished_at = NULL,
+        value = NULL, turn = NULL, error = NULL, details = NULL, caught_by = NULL, failures = 0"#
 );
 
-/// Finds the unfinished wait that suspended the job's latest attempt.
-const CURRENT: Sql = sql!(
+const AWAITED_BYTES: Sql =
+    sql!(r#"SELECT coalesce(sum(octet_length(awaited)), 0) AS size FROM "jobs__steps" WHERE seq = $1"#);
+
+const FINISH: Sql = sql!(
     r#"
-    SELECT job.seq, step.name, step.begun_at, step.waits_for, step.deadline FROM "jobs" AS job CROSS JOIN "jobs__steps" AS step
-    WHERE job.id = $1 AND job.status IN ('pending', 'failed')
-      AND step.seq = job.seq AND step.lease = job.lease AND step.waits_for IS NOT NULL AND step.finished_at IS NULL"#
+    UPDATE "jobs__steps" SET value = $3, finished_at = $now, failures = $4, attempt = $5, lease = $6, digest = $7,
+        awaited = $8, turn = "#,
+    next_turn!(),
+    "WHERE seq = $1 AND name = $2"
 );
 
-/// Makes the job `$1` due now, if its attempt with the fencing token `$2` was suspended by one of two kinds of wait. If
-/// the wait is for a signal that has already arrived, the job can continue at once. If the wait is for other jobs,
-/// those block the job until they finish, so it needs no delay as well.
+/// Records that the waits `$2` suspend the attempt with the number `$3` and the fencing token `$4`.
+const SUSPEND: Sql = sql!(r#"UPDATE "jobs__steps" SET attempt = $3, lease = $4 WHERE seq = $1 AND name = ANY ($2)"#);
+
+/// Makes the job `$1` due now, if its attempt with the fencing token `$2` was suspended and needs no delay. It needs
+/// none if it waits for a signal that has already arrived, for jobs that block it until they finish, or for jobs that
+/// have already finished.
 const SKIP_SNOOZE: Sql = sql!(
     r#"
     UPDATE "jobs" SET scheduled_at = $now, deferred = false WHERE seq = $1 AND (
         EXISTS (SELECT 1 FROM "jobs__signals" AS signal CROSS JOIN "jobs__steps" AS step
                 WHERE signal.seq = $1 AND step.seq = $1 AND step.name = signal.name
                   AND step.lease = $2 AND step.waits_for = 'signal' AND step.finished_at IS NULL)
-        OR EXISTS (SELECT 1 FROM "jobs__after" WHERE seq = $1 AND awaited)
+        OR EXISTS (SELECT 1 FROM "jobs__after" AS after WHERE seq = $1 AND awaited AND NOT EXISTS (
+                   SELECT 1 FROM "jobs__after" WHERE seq = $1 AND state = 'waiting' AND race = after.race))
         AND EXISTS (SELECT 1 FROM "jobs__steps" WHERE seq = $1 AND lease = $2 AND waits_for = 'jobs' AND finished_at IS NULL))"#
 );
 
-/// The values of the `waits_for` column.
-const SIGNAL: &str = "signal";
-const JOBS: &str = "jobs";
+/// Moves the end of a sleep that suspended the job `$1` to `$2`. Of those that began last, it is the one that ends first.
+/// An older sleep has usually lost a race.
+const MOVE_SLEEP: Sql = sql!(
+    r#"
+    WITH sleep AS NOT MATERIALIZED (
+        SELECT name, begun_at, deadline FROM "jobs__steps"
+        WHERE seq = $1 AND lease = (SELECT lease FROM "jobs" WHERE seq = $1) AND finished_at IS NULL AND waits_for = 'sleep'),
+    latest AS NOT MATERIALIZED (SELECT name, deadline FROM sleep WHERE begun_at = (SELECT max(begun_at) FROM sleep))
+    UPDATE "jobs__steps" SET deadline = $2
+    WHERE seq = $1 AND name = (SELECT min(name) FROM latest WHERE deadline = (SELECT min(deadline) FROM latest))"#
+);
 
-/// The step row that an earlier call has stored under the wait's name.
-#[derive(Default)]
-struct Stored {
-    waits_for: Option<String>,
-    deadline: Option<Timestamp>,
-    value: Option<Vec<u8>>,
-}
-
-impl Stored {
-    fn read(row: &dyn Row) -> Result<Self> {
-        Ok(Self { waits_for: row.get("waits_for")?, deadline: row.get("deadline")?, value: row.get("value")? })
-    }
-}
-
-/// The unfinished wait that suspended a job's latest attempt.
-struct Current {
-    job: JobRef,
-    name: String,
-    since: Timestamp,
-    is_signal: bool,
-    deadline: Option<Timestamp>,
-}
-
-/// Finishes a wait if its outcome is known, and otherwise records what it waits for. Repeating the call is harmless.
-pub(crate) async fn wait(tx: &dyn Tx, StepWait { step, condition, max_size }: &StepWait) -> Result<WaitReply> {
-    let StepBegin { lease, attempt, digest, name, position } = step;
-    let Some(has_steps) = steps::lock(tx, lease).await? else { return Ok(WaitReply::LeaseLost) };
-    let job = lease.job;
-    let now = tx.now();
-
-    let stored = if has_steps { tx.first(STORED, &[&job, &AnyText(name)], Stored::read).await? } else { None };
-    let stored = stored.unwrap_or_default();
-    if let Some(value) = stored.value {
-        return Ok(WaitReply::Done(value));
+/// Finishes the first of several waits that is over, and records the others. Repeating the call is harmless.
+pub(crate) async fn wait(tx: &dyn Tx, request: &StepWait) -> Result<WaitReply> {
+    let Some(has_steps) = steps::lock(tx, &request.lease).await? else { return Ok(WaitReply::LeaseLost) };
+    let stored = if has_steps { read_stored(tx, request).await? } else { HashMap::new() };
+    if let Some(reply) = wait::replay(request, &stored, tx.now()) {
+        return Ok(reply);
     }
 
-    let mut deadline = None;
-    let reply = match condition {
-        WaitCondition::Signal { timeout } => {
-            // The timeout counts from the first attempt that reached this wait.
-            let has_waited = stored.waits_for.as_deref() == Some(SIGNAL);
-            deadline = if has_waited { stored.deadline } else { wait::deadline(*timeout, now) };
-            wait::for_signal(signals::value(tx, job, name).await?, deadline, now, *max_size)
+    let candidates = Candidates::read(tx, request).await?;
+    let open = match examine(tx, request, &stored, &candidates).await? {
+        Ok(open) => open,
+        Err(reason) => return Ok(WaitReply::Refused(reason)),
+    };
+    let new = new_waits(request, &stored, &open, &candidates);
+    if has_too_many_ids(tx, request.lease.job, &new).await? {
+        return Ok(WaitReply::TooLarge);
+    }
+
+    let mut first = None;
+    if let Some(index) = wait::first_over(&open, tx.now()) {
+        if candidates.size_of_results(index) > request.max_size {
+            return Ok(WaitReply::TooLarge);
         }
-        WaitCondition::Jobs { ids, readable } => awaited::wait(tx, job, ids, readable, *max_size).await?,
-    };
-    let value = match &reply {
-        WaitReply::Done(value) => Some(Blob(value)),
-        WaitReply::Suspend(_) => None,
-        _ => return Ok(reply),
-    };
+        // A concurrent transaction has retried or deleted an awaited job, so the handler has to ask again.
+        let Some(outcome) = outcome(tx, request, index, open[index], &candidates).await? else {
+            return Ok(WaitReply::Suspend(Duration::ZERO));
+        };
+        let value = outcome.to_value();
+        if value.len() > request.max_size {
+            return Ok(WaitReply::TooLarge);
+        }
+        first = Some(Ending { index, value, failures: outcome.failures() });
+    }
 
     if !has_steps {
-        steps::mark(tx, job).await?;
+        steps::mark(tx, request.lease.job).await?;
     }
-    let kind = match condition {
-        WaitCondition::Signal { .. } => SIGNAL,
-        WaitCondition::Jobs { .. } => JOBS,
-    };
-    let finished_at = if value.is_some() { Some(now) } else { None };
-    let row: Params<'_> =
-        &[&job, &AnyText(name), position, attempt, &lease.token, digest, &kind, &deadline, &finished_at, &value];
-    tx.execute(STORE, row).await?;
-    Ok(reply)
+    begin(tx, request, &new).await?;
+    awaited::release(tx, request.lease.job).await?;
+    if let Some(ending) = first {
+        return finish(tx, request, ending, &candidates).await;
+    }
+    if request.suspends {
+        suspend(tx, request, &candidates).await?;
+    }
+    Ok(wait::suspend(request, &open, tx.now()))
 }
 
-/// Cancels the delay of a snooze that has just suspended a job for a wait, if the delay isn't needed. That is the case
-/// if the signal arrived while the attempt was ending, or if the job waits for other jobs, which block it anyway.
+async fn read_stored(tx: &dyn Tx, request: &StepWait) -> Result<HashMap<String, StoredWait>> {
+    let read = |row: &dyn Row| {
+        let stored = StoredWait {
+            kind: row.get("waits_for")?,
+            deadline: row.get("deadline")?,
+            value: row.get("value")?,
+            turn: row.get("turn")?,
+        };
+        Ok((steps::name(row)?, stored))
+    };
+    let names = column(&request.waits, |wait| AnyText(&wait.name));
+    Ok(tx.all(STORED, &[&request.lease.job, &names], read).await?.into_iter().collect())
+}
+
+/// Returns the state of each wait, or the reason why one of them is refused.
+async fn examine(
+    tx: &dyn Tx,
+    request: &StepWait,
+    stored: &HashMap<String, StoredWait>,
+    candidates: &Candidates,
+) -> Result<Result<Vec<OpenWait>, String>> {
+    let signals = signals::times(tx, request.lease.job).await?;
+    let mut open = Vec::new();
+    for (index, NamedWait { name, condition, .. }) in request.waits.iter().enumerate() {
+        let happened_at = match condition {
+            WaitCondition::Sleep(_) => None,
+            WaitCondition::Signal { .. } => signals.get(name).copied(),
+            WaitCondition::Jobs(_) => match candidates.finished_at(index, &request.readable, tx.now()) {
+                Ok(time) => time,
+                Err(reason) => return Ok(Err(reason)),
+            },
+        };
+        open.push(OpenWait { deadline: wait::deadline(condition, stored.get(name), tx.now()), happened_at });
+    }
+    Ok(Ok(open))
+}
+
+/// A wait that no earlier request has begun.
+struct NewWait<'a> {
+    wait: &'a NamedWait,
+    deadline: Option<Timestamp>,
+    /// The value of the column `awaited`.
+    ids: Option<String>,
+}
+
+fn new_waits<'a>(
+    request: &'a StepWait,
+    stored: &HashMap<String, StoredWait>,
+    open: &[OpenWait],
+    candidates: &Candidates,
+) -> Vec<NewWait<'a>> {
+    let mut new = Vec::new();
+    for (index, wait) in request.waits.iter().enumerate() {
+        if stored.get(&wait.name).is_none_or(|stored| stored.kind != Some(wait.condition.kind())) {
+            new.push(NewWait { wait, deadline: open[index].deadline, ids: candidates.ids_as_json(index) });
+        }
+    }
+    new
+}
+
+async fn has_too_many_ids(tx: &dyn Tx, job: JobRef, new: &[NewWait<'_>]) -> Result<bool> {
+    let added: usize = new.iter().filter_map(|new| new.ids.as_ref()).map(String::len).sum();
+    if added == 0 {
+        return Ok(false);
+    }
+    let stored: Option<usize> = tx.first(AWAITED_BYTES, &[&job], |row| row.get("size")).await?;
+    Ok(stored.unwrap_or(0) + added > MAX_AWAITED_BYTES)
+}
+
+/// Reads the outcome of a wait that is over.
+async fn outcome(
+    tx: &dyn Tx,
+    request: &StepWait,
+    index: usize,
+    open: OpenWait,
+    candidates: &Candidates,
+) -> Result<Option<WaitOutcome>> {
+    let NamedWait { name, condition, .. } = &request.waits[index];
+    Ok(match condition {
+        WaitCondition::Sleep(_) => open.deadline.map(|deadline| WaitOutcome::Elapsed(deadline.as_millis())),
+        WaitCondition::Signal { .. } => {
+            let value = signals::value(tx, request.lease.job, name).await?;
+            Some(value.map_or(WaitOutcome::TimedOut, WaitOutcome::Signal))
+        }
+        WaitCondition::Jobs(requested) => awaited::results(tx, requested, candidates.ids(index)).await?,
+    })
+}
+
+async fn begin(tx: &dyn Tx, request: &StepWait, new: &[NewWait<'_>]) -> Result<()> {
+    let Some(first) = new.first() else { return Ok(()) };
+    let StepWait { lease, attempt, digest, .. } = request;
+    let insert = async |NewWait { wait, deadline, ids }: &NewWait<'_>| {
+        let kind = wait.condition.kind();
+        let row: Params<'_> =
+            &[&lease.job, &AnyText(&wait.name), &wait.position, attempt, digest, &kind, deadline, ids];
+        tx.execute(BEGIN, row).await.map(drop)
+    };
+    tx.pipeline(new.iter().map(|new| Box::pin(insert(new)) as LocalFuture<'_, _>).collect()).await?;
+    steps::catch_failures(tx, lease, &first.wait.name).await
+}
+
+/// The outcome of the wait at `index`.
+struct Ending {
+    index: usize,
+    value: Vec<u8>,
+    failures: u32,
+}
+
+async fn finish(tx: &dyn Tx, request: &StepWait, ending: Ending, candidates: &Candidates) -> Result<WaitReply> {
+    let StepWait { lease, attempt, digest, waits, .. } = request;
+    let Ending { index, value, failures } = ending;
+    let name = AnyText(&waits[index].name);
+    let ids = candidates.ids_as_json(index);
+    tx.execute(FINISH, &[&lease.job, &name, &Blob(&value), &failures, attempt, &lease.token, digest, &ids]).await?;
+    Ok(WaitReply::Done(index, value))
+}
+
+async fn suspend(tx: &dyn Tx, request: &StepWait, candidates: &Candidates) -> Result<()> {
+    let StepWait { lease, attempt, waits, .. } = request;
+    let Some(first) = waits.first() else { return Ok(()) };
+    tx.execute(SUSPEND, &[&lease.job, &column(waits, |wait| AnyText(&wait.name)), attempt, &lease.token]).await?;
+    steps::catch_failures(tx, lease, &first.name).await?;
+    if wait::is_blocked_by_jobs(request) {
+        awaited::block(tx, lease.job, candidates.ids(0)).await
+    } else {
+        awaited::race(tx, lease.job, candidates).await
+    }
+}
+
+/// Cancels the delay of a snooze that has just suspended a job, if the delay isn't needed. That is the case if a wait
+/// ended while the attempt was ending, or if the job waits for other jobs, which block it anyway.
 pub(super) async fn snoozed(tx: &dyn Tx, lease: &Lease) -> Result<()> {
     tx.execute(SKIP_SNOOZE, &[&lease.job, &lease.token]).await.map(drop)
 }
 
-pub(crate) async fn of_job(tx: &dyn Tx, id: &Id) -> Result<Waits> {
-    let read = |row: &dyn Row| {
-        Ok(Current {
-            job: row.get("seq")?,
-            name: row.any_text("name")?.unwrap_or_default(),
-            since: row.get("begun_at")?,
-            is_signal: row.get::<String>("waits_for")? == SIGNAL,
-            deadline: row.get("deadline")?,
-        })
-    };
-    let signals = signals::of_job(tx, id).await?;
-    let Some(Current { job, name, since, is_signal, deadline }) = tx.first(CURRENT, &[id], read).await? else {
-        return Ok(Waits { current: None, signals });
-    };
-    let target = if is_signal {
-        WaitTarget::signal(&name, deadline, &signals, tx.now())
-    } else {
-        awaited::target(tx, job).await?
-    };
-    Ok(Waits { current: target.map(|target| Wait { name, since, target }), signals })
+/// If `job` is asleep, makes its next sleep end at `time`. The caller must have locked `job`.
+pub(super) async fn move_sleep(tx: &dyn Tx, job: JobRef, time: Timestamp) -> Result<()> {
+    tx.execute(MOVE_SLEEP, &[&job, &time]).await.map(drop)
 }

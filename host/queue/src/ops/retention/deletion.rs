@@ -30,12 +30,13 @@ const REVIVABLE: Sql = sql!(
 );
 
 /// Finds those of the jobs `$1` whose result may still be read by their creator, the job that enqueued them. A creator
-/// can wait for its follow-ups until it has completed. A dead or cancelled creator counts too, because it may be
-/// retried.
+/// can wait for its follow-ups until it has finished. If `$2` is true, a dead or cancelled creator counts too, because
+/// it may be retried.
 const READABLE: Sql = sql!(
     r#"
     SELECT job.seq FROM "jobs" AS job CROSS JOIN "jobs" AS creator
-    WHERE job.seq = ANY ($1) AND creator.id = job.enqueued_by AND creator.seq < job.seq AND creator.status <> 'completed'"#
+    WHERE job.seq = ANY ($1) AND creator.id = job.enqueued_by AND creator.seq < job.seq
+      AND (creator.completed_at IS NULL OR $2::boolean AND creator.status <> 'completed')"#
 );
 
 /// Finds those of the jobs `$1` that have completed, but still hold their unique key.
@@ -56,14 +57,19 @@ pub(crate) struct Deletion {
 impl Deletion {
     /// Returns those of `jobs` that no other job needs, for the backend to delete.
     pub(crate) async fn unneeded(&mut self, tx: &dyn Tx, jobs: &[JobRef]) -> Result<Vec<JobRef>> {
-        self.keep(tx, jobs, AWAITED, CHILDREN_WAIT).await
+        self.unneeded_by_others(tx, jobs, false).await
+    }
+
+    async fn unneeded_by_others(&mut self, tx: &dyn Tx, jobs: &[JobRef], expects_retries: bool) -> Result<Vec<JobRef>> {
+        let unneeded = self.keep(tx, jobs, AWAITED, CHILDREN_WAIT).await?;
+        let readable = tx.all(READABLE, &[&unneeded, &expects_retries], |row| row.get("seq")).await?;
+        Ok(self.without(&unneeded, readable, CREATOR_REMAINS))
     }
 
     /// Returns those of `jobs` that retention may delete. A job is kept while a child needs it, while the job that
     /// enqueued it could wait for it, while it holds its unique key, or while retrying its parent would revive it.
     pub(crate) async fn prunable(&mut self, tx: &dyn Tx, jobs: &[JobRef]) -> Result<Vec<JobRef>> {
-        let unneeded = self.unneeded(tx, jobs).await?;
-        let unneeded = self.keep(tx, &unneeded, READABLE, CREATOR_REMAINS).await?;
+        let unneeded = self.unneeded_by_others(tx, jobs, true).await?;
         let unneeded = self.keep(tx, &unneeded, HOLDERS, KEY_IS_HELD).await?;
         self.keep(tx, &unneeded, REVIVABLE, PARENT_REMAINS).await
     }
@@ -83,11 +89,16 @@ impl Deletion {
     /// Runs `sql` to find which of `jobs` have to be kept, and returns the jobs that can still be deleted. If any job is
     /// kept, adds `reason` to `obstacles`.
     async fn keep(&mut self, tx: &dyn Tx, jobs: &[JobRef], sql: Sql, reason: &str) -> Result<Vec<JobRef>> {
-        let kept: HashSet<JobRef> = tx.all(sql, &[&jobs], |row| row.get("seq")).await?.into_iter().collect();
+        let kept = tx.all(sql, &[&jobs], |row| row.get("seq")).await?;
+        Ok(self.without(jobs, kept, reason))
+    }
+
+    fn without(&mut self, jobs: &[JobRef], kept: Vec<JobRef>, reason: &str) -> Vec<JobRef> {
+        let kept: HashSet<JobRef> = kept.into_iter().collect();
         if !kept.is_empty() {
             self.obstacles.insert(reason.to_owned());
         }
-        Ok(jobs.iter().copied().filter(|job| !kept.contains(job)).collect())
+        jobs.iter().copied().filter(|job| !kept.contains(job)).collect()
     }
 
     /// Records that a job is kept because a table of the application refers to it.

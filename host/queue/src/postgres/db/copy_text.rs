@@ -20,8 +20,18 @@ pub(crate) enum ColumnKind {
 
 /// The names of the text columns, in any table, that may contain NUL. PostgreSQL refuses NUL, so their values are
 /// stored escaped.
-const ANY_TEXT: [&str; 8] =
-    ["detail", "error", "first_error", "message", "name", "progress_message", "reason", "result"];
+const ANY_TEXT: [&str; 10] = [
+    "caught_by",
+    "detail",
+    "details",
+    "error",
+    "first_error",
+    "message",
+    "name",
+    "progress_message",
+    "reason",
+    "result",
+];
 
 impl ColumnKind {
     pub(crate) fn of(name: &str, column: &Type) -> Self {

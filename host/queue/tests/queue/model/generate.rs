@@ -124,6 +124,7 @@ fn work(swarm: &mut Swarm, spec: BoxedStrategy<Spec>) -> BoxedStrategy<Operation
     let step = prop_oneof![
             4 => (0..3_u8, any::<bool>(), swarm.option(vec(spec, 1..3)))
     .prop_map(|(name, finishes, jobs)| Work::Step { name, finishes, follow_ups: jobs.unwrap_or_default() }),
+            1 => (0..3_u8, any::<bool>()).prop_map(|(name, retries)| Work::FailStep { name, retries }),
             1 => (0..3_u8).prop_map(|name| Work::ForgetStep { name }),
         ];
     let others = [Work::Snooze, Work::Requeue, Work::Unclaim, Work::ExpireClaimed, Work::Heartbeat];

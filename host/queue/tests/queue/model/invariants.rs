@@ -357,9 +357,11 @@ impl Oracle {
             _ if !is_written => {}
             Work::Complete { .. } | Work::Fail { .. } | Work::Snooze | Work::Requeue => known.ended.push(token),
             Work::Unclaim | Work::ExpireClaimed => {}
-            Work::Heartbeat | Work::Step { .. } | Work::ForgetStep { .. } | Work::Wait { .. } => {
-                _ = known.begun.insert(token)
-            }
+            Work::Heartbeat
+            | Work::Step { .. }
+            | Work::FailStep { .. }
+            | Work::ForgetStep { .. }
+            | Work::Wait { .. } => _ = known.begun.insert(token),
         }
         match work {
             _ if !is_written => {}

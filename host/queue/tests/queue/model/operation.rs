@@ -139,6 +139,8 @@ pub(super) enum Work {
     ExpireClaimed,
     Heartbeat,
     Step { name: u8, finishes: bool, follow_ups: Vec<Spec> },
+    // Begins a step and stores its failure. If `retries`, the failure then ends the attempt.
+    FailStep { name: u8, retries: bool },
     ForgetStep { name: u8 },
     // If the job has to wait, `snoozes` ends its attempt at once. Otherwise other operations can come in between.
     Wait { name: u8, condition: Condition, snoozes: bool },

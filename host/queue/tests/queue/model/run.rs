@@ -7,11 +7,11 @@ use std::time::Duration;
 
 use jobq_harness::Backend;
 use jobq_queue::{
-    AttemptFailure, AttemptWrite, Cancelled, Claimed, Claims, Dependency, Digest, DropSteps, Edit, Edited, Filter,
-    Group, HookAdvance, HookState, Id, Job, JobRef, JobType, Key, KeyedResponse, ManualClock, NewJob, OnDuplicate,
-    PauseScope, Payload, Progress, Receipt, Recipient, RequestKey, Retention, Retried, ScheduleSpec, Signal, Status,
-    StepBegin, StepFinish, StepWait, StepWrite, Store, StoreError, Tags, Tick, Ticked, Timestamp, TrialAttempt,
-    TrialRules, TypeLimits, WaitCondition, WaitReply, Want,
+    AttemptFailure, AttemptWrite, Cancelled, Cascade, Claimed, Claims, Dependency, Digest, DropSteps, Edit, Edited,
+    Filter, Group, HookAdvance, HookState, Id, Job, JobRef, JobType, Key, KeyedResponse, ManualClock, NamedWait,
+    NewJob, OnDuplicate, PauseScope, Payload, Progress, Receipt, Recipient, RequestKey, Retention, Retried,
+    ScheduleSpec, Signal, Status, StepBegin, StepFail, StepFinish, StepWait, StepWrite, Store, StoreError, Tags, Tick,
+    Ticked, Timestamp, TrialAttempt, TrialRules, TypeLimits, WaitCondition, WaitReply, Want,
 };
 
 use super::backend::{self, Application};
@@ -340,9 +340,9 @@ impl Run {
                     let name = step_name(name);
                     let value = self.payload().into_text().into_bytes();
                     let stored = store.steps(&job.id).await?;
-                    let is_first = stored.iter().any(|step| step.name == name && step.finished_at.is_none());
+                    let is_first = stored.iter().any(|step| step.name == name && step.size.is_none());
                     let jobs = self.new_jobs(specs, false);
-                    let finish = StepFinish { lease, name, value, follow_ups: jobs.clone() };
+                    let finish = StepFinish { lease, name, value, follow_ups: jobs.clone(), is_ordered: true };
                     if self.noted(unless_cycle(store.finish_step(finish).await)?).is_none() {
                         let work = Work::Step { name: 0, finishes: false, follow_ups: Vec::new() };
                         return Ok(Fact::Worked { job: Box::new(job), work, is_written, follow_ups });
@@ -358,6 +358,16 @@ impl Run {
                     }
                 }
                 is_written
+            }
+            Work::FailStep { name, retries } => {
+                let step = self.next_step(&job, step_name(name)).await?;
+                store.begin_step(step.clone()).await?;
+                let failure = StepFail { step, error: "no luck".into(), details: "{}".into(), is_ordered: true };
+                let written = store.fail_step(failure).await?;
+                if retries {
+                    self.note(&store.retry_steps(lease, vec![step_name(name)]).await?);
+                }
+                written == StepWrite::Done
             }
             Work::ForgetStep { name } => store.forget_steps(lease, vec![step_name(name)]).await? == StepWrite::Done,
         };
@@ -394,7 +404,7 @@ impl Run {
                 let name = signal_name(name);
                 let timeout = minutes.map(|it| it * MINUTE);
                 let now = self.clock.now();
-                let reply = self.request(job, &name, WaitCondition::Signal { timeout }).await?;
+                let reply = self.request(job, &name, WaitCondition::Signal { timeout }, false).await?;
                 if reply != WaitReply::LeaseLost {
                     self.oracle.waits(&job.id).waited_for_signal(job, &name, timeout, &reply, now)?;
                 }
@@ -410,9 +420,8 @@ impl Run {
         let is_allowed = jobs.iter().all(|other| is_child(other) || may_read && is_dependency(other));
         let children = jobs.iter().filter(|other| !is_dependency(other)).map(|other| other.id.clone()).collect();
         let ids = jobs.iter().map(|other| other.id.clone()).collect();
-        let readable = if may_read { (0..TYPES.len()).map(named).collect() } else { Default::default() };
-        let reply = self.request(job, &name, WaitCondition::Jobs { ids, readable }).await?;
-        if matches!(reply, WaitReply::Done(_)) && !self.oracle.waits(&job.id).has_ended(&name) {
+        let reply = self.request(job, &name, WaitCondition::Jobs(ids), may_read).await?;
+        if matches!(reply, WaitReply::Done(..)) && !self.oracle.waits(&job.id).has_ended(&name) {
             jobs.iter().for_each(|other| self.oracle.revivals.acted_on(other, &job.id, job.lease.token));
         }
         let waits = self.oracle.waits(&job.id);
@@ -427,8 +436,17 @@ impl Run {
         Ok(reply)
     }
 
-    async fn request(&mut self, job: &Claimed, name: &str, condition: WaitCondition) -> Checked<WaitReply> {
-        let wait = StepWait { step: self.next_step(job, name.to_owned()).await?, condition, max_size: 1 << 20 };
+    async fn request(
+        &mut self,
+        job: &Claimed,
+        name: &str,
+        condition: WaitCondition,
+        may_read: bool,
+    ) -> Checked<WaitReply> {
+        let StepBegin { lease, attempt, digest, name, position } = self.next_step(job, name.to_owned()).await?;
+        let waits = vec![NamedWait { name, position, condition }];
+        let readable = if may_read { (0..TYPES.len()).map(named).collect() } else { BTreeSet::new() };
+        let wait = StepWait { lease, attempt, digest, waits, readable, max_size: 1 << 20, suspends: true };
         let reply = self.store.wait(wait).await?;
         Ok(self.noted(reply))
     }
@@ -464,6 +482,13 @@ impl Run {
         Ok(Fact::Signalled(id))
     }
 
+    async fn reopen_waits(&mut self, id: &Id) -> Checked {
+        let steps = self.store.steps(id).await?;
+        let ids: BTreeSet<Id> = self.oracle.jobs().iter().map(|job| job.id.clone()).collect();
+        self.oracle.waits(id).reopen(&steps, |id| ids.contains(id));
+        Ok(())
+    }
+
     async fn retry(&mut self, job: Pick, drop_steps: Option<u8>, new_payload: bool) -> Checked<Fact> {
         let can_retry = |status| matches!(status, Status::Failed | Status::Dead | Status::Cancelled);
         let Some(id) = self.pick(job, can_retry) else { return Ok(Fact::Nothing) };
@@ -480,6 +505,7 @@ impl Run {
         for id in &ids {
             let kept = self.store.steps(id).await?;
             self.oracle.waits(id).keep(|name| drop_steps.is_none() || kept.iter().any(|step| step.name == *name));
+            self.reopen_waits(id).await?;
         }
         Ok(Fact::Retried { ids, drops_steps: drop_steps.is_some() })
     }
@@ -492,11 +518,20 @@ impl Run {
         let selected = self.noted(store.select(filter).await?);
         Ok(match action {
             Bulk::Cancel => {
-                let result = self.noted(store.cancel_many(selected.jobs, from).await?);
+                let result = self.noted(store.cancel_many(selected.jobs, from, Cascade::Awaited).await?);
                 Fact::Cancelled(if result.moved > 0 { selected.first } else { Vec::new() })
             }
             Bulk::Retry => {
                 self.note(&store.retry_many(selected.jobs, from, policies(), DropSteps::None).await?);
+                for id in &selected.first {
+                    if store
+                        .find(id)
+                        .await?
+                        .is_some_and(|job| Some(job.status) != self.oracle.job(id).map(|it| it.status))
+                    {
+                        self.reopen_waits(id).await?;
+                    }
+                }
                 Fact::Retried { ids: selected.first, drops_steps: false }
             }
             Bulk::Delete => {

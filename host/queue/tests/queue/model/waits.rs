@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use jobq_queue::{Claimed, Delivery, Id, Job, Signal, Status, Timestamp, WaitReply};
+use jobq_queue::{Claimed, Delivery, Id, Job, Signal, Status, StepRecord, Timestamp, WaitReply};
 use serde_json::{Value, json};
 
 use super::stop::{Checked, ensure};
@@ -44,7 +44,7 @@ impl Waits {
         let name = signal.name();
         let is_late = self.outcomes.contains_key(name) || self.is_past_deadline(name, now);
         let expected = match job.status {
-            status if status.is_terminal() => Delivery::Finished(status),
+            status @ (Status::Completed | Status::Cancelled) => Delivery::Finished(status),
             _ if self.delivered.contains_key(name) => Delivery::Duplicate,
             _ if is_late => Delivery::TimedOut,
             _ => Delivery::Delivered,
@@ -122,7 +122,7 @@ impl Waits {
         signal: Option<String>,
     ) -> Checked {
         let expected = self.outcomes.get(name).cloned().or(expected);
-        let found = if let WaitReply::Done(value) = reply { Some(value.clone()) } else { None };
+        let found = if let WaitReply::Done(_, value) = reply { Some(value.clone()) } else { None };
         let text = |value: &Option<Vec<u8>>| value.as_deref().map(|it| serde_json::from_slice::<Value>(it).unwrap());
         ensure!(
             found == expected || self.is_uncertain,
@@ -151,6 +151,20 @@ impl Waits {
     pub(super) fn retried(&mut self) {
         self.rescheduled();
         self.awaited.clear();
+    }
+
+    /// Forgets the outcomes that a manual retry must reopen: those of waits that found a job dead or cancelled, if no
+    /// later step has an outcome and all the jobs still exist.
+    pub(super) fn reopen(&mut self, steps: &[StepRecord], exists: impl Fn(&Id) -> bool) {
+        for step in steps.iter().rev().take_while(|step| step.name.starts_with("jobs") || !step.is_replayed()) {
+            let Some(value) = self.outcomes.get(&step.name) else { continue };
+            let value: Value = serde_json::from_slice(value).unwrap();
+            let jobs = value["jobs"].as_array().cloned().unwrap_or_default();
+            let all_exist = jobs.iter().all(|job| exists(&Id::stored(job["id"].as_str().unwrap())));
+            if all_exist && jobs.iter().any(|job| job["status"] != "completed") {
+                self.outcomes.remove(&step.name);
+            }
+        }
     }
 
     /// Forgets the waits whose steps a manual retry has deleted.

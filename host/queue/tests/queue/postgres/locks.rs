@@ -384,5 +384,5 @@ async fn a_timeout_waits_for_a_signal_that_was_accepted_but_isnt_committed() {
     let job = queue.running().await;
     begin_signal(&application, &job.id).await;
     let (reply, ()) = tokio::join!(wait(&queue, &job, Some(Duration::ZERO)), commit_once_it_blocks(&application));
-    assert_eq!(reply, WaitReply::Done(br#"{"signal":null}"#.into()));
+    assert_eq!(reply, WaitReply::Done(0, br#"{"signal":null}"#.into()));
 }

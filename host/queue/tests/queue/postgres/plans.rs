@@ -9,7 +9,7 @@ use jobq_queue::postgres::{PostgresStore, PostgresUrl};
 use jobq_queue::prelude::*;
 use jobq_queue::{
     ChangeCursor, Claimed, DropSteps, Due, Edit, Filter, Id, LogCursor, NewJob, Next, OnDuplicate, OpenMode, Order,
-    PauseScope, Recipient, Retention, Signal, Status, StepBegin, StepWait, WaitCondition,
+    PauseScope, Recipient, Retention, Signal, Status, WaitCondition,
 };
 
 use super::external::connect;
@@ -148,12 +148,12 @@ async fn replace_holders_in_every_state(store: &PostgresStore) {
 
 async fn wait_for_a_child_and_a_signal(store: &PostgresStore, parent: &Claimed) {
     let child = NewJob { enqueued_by: Some(parent.id.clone()), ..job("child") };
-    let jobs = WaitCondition::Jobs { ids: vec![child.id.clone()], readable: [].into() };
+    let jobs = ("children", WaitCondition::Jobs(vec![child.id.clone()]));
     store.enqueue(vec![child]).await.unwrap();
     store.signal(Recipient::Id(parent.id.clone()), Signal::new("go".into(), "1".into()).unwrap()).await.unwrap();
-    for (name, condition) in [("go", WaitCondition::Signal { timeout: None }), ("children", jobs)] {
-        let step = StepBegin { lease: parent.lease.clone(), attempt: 1, digest: None, name: name.into(), position: 0 };
-        store.wait(StepWait { step, condition, max_size: 99 }).await.unwrap();
+    let signal = |name| (name, WaitCondition::Signal { timeout: None });
+    for waits in [vec![signal("go")], vec![jobs.clone(), signal("stop")], vec![jobs]] {
+        store.wait(crate::store::signals::first_of(parent, waits)).await.unwrap();
     }
 }
 

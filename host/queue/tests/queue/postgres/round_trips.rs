@@ -1,6 +1,6 @@
 //! An operation on many jobs doesn't hold up the writer for a round trip per job.
 
-use jobq_queue::{Dependency, Group, Id, JobRef, NewJob, OnDuplicate, Status};
+use jobq_queue::{Cascade, Dependency, Group, Id, JobRef, NewJob, OnDuplicate, Status};
 use tokio_postgres::Client;
 
 use super::locks::{child_of, close_gate, open, open_gate, run_another_job, until_at_gate, with_application};
@@ -127,7 +127,8 @@ async fn a_bulk_change_does_not_delay_the_writer() {
     let (queue, application) = with_application().await;
     queue.store.enqueue((0..20).map(|_| job("work")).collect()).await.unwrap();
     close_gate(&application, "jobs__changes", "true").await;
-    let cancel = queue.store.cancel_many((1..=20).map(JobRef::from_seq).collect(), vec![Status::Pending]);
+    let cancel =
+        queue.store.cancel_many((1..=20).map(JobRef::from_seq).collect(), vec![Status::Pending], Cascade::Awaited);
     let meanwhile = async {
         until_at_gate(&application).await;
         run_another_job(&queue).await;

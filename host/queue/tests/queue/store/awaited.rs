@@ -3,12 +3,13 @@
 use std::time::Duration;
 
 use jobq_queue::{
-    Claimed, Dependency, DropSteps, Id, NewJob, Next, OnDuplicate, Retention, Status, StepFinish, StepWait,
-    WaitCondition, WaitReply, WaitTarget,
+    Cascade, Claimed, Dependency, DropSteps, Id, NewJob, Next, OnDuplicate, Retention, Status, StepFinish, StepWait,
+    StepWrite, WaitCondition, WaitReply,
 };
 use serde_json::{Value, json};
 
-use super::steps::{begin, begun, finished};
+use super::signals::first_of;
+use super::steps::{begin, finish, finished};
 use super::{HOUR, Queue, claim, failure, job, job_type, keyed, policies, receipt};
 
 /// A job of type `child` that runs after `parent`, however that ends.
@@ -17,7 +18,7 @@ fn after(parent: &Id) -> NewJob {
 }
 
 /// Creates children in a step.
-async fn spawn(queue: &Queue, parent: &Claimed, follow_ups: Vec<NewJob>) -> Vec<Id> {
+pub(super) async fn spawn(queue: &Queue, parent: &Claimed, follow_ups: Vec<NewJob>) -> Vec<Id> {
     let ids = follow_ups.iter().map(|job| job.id.clone()).collect();
     begin(queue, parent, "spawn", 0).await;
     queue.store.finish_step(StepFinish { follow_ups, ..finished(parent, "spawn", b"") }).await.unwrap();
@@ -25,9 +26,8 @@ async fn spawn(queue: &Queue, parent: &Claimed, follow_ups: Vec<NewJob>) -> Vec<
 }
 
 fn request(job: &Claimed, ids: &[Id], readable: &[&str]) -> StepWait {
-    let condition =
-        WaitCondition::Jobs { ids: ids.to_vec(), readable: readable.iter().map(|it| job_type(it)).collect() };
-    StepWait { step: begun(job, "join", 1), condition, max_size: 1 << 20 }
+    let readable = readable.iter().map(|it| job_type(it)).collect();
+    StepWait { readable, ..first_of(job, vec![("join", WaitCondition::Jobs(ids.to_vec()))]) }
 }
 
 async fn wait(queue: &Queue, job: &Claimed, ids: &[Id]) -> WaitReply {
@@ -40,16 +40,16 @@ async fn suspend(queue: &Queue, job: &Claimed, ids: &[Id]) {
     queue.store.snooze(receipt(job), delay).await.unwrap();
 }
 
-async fn claim_children(queue: &Queue) -> Vec<Claimed> {
+pub(super) async fn claim_children(queue: &Queue) -> Vec<Claimed> {
     queue.store.claim(claim("child", 999)).await.unwrap().jobs
 }
 
-async fn complete(queue: &Queue, job: &Claimed, result: &str) {
+pub(super) async fn complete(queue: &Queue, job: &Claimed, result: &str) {
     queue.store.complete(receipt(job), result.into(), Vec::new()).await.unwrap();
 }
 
 fn jobs(reply: WaitReply) -> Value {
-    let WaitReply::Done(value) = reply else { panic!("{reply:?}") };
+    let WaitReply::Done(_, value) = reply else { panic!("{reply:?}") };
     serde_json::from_slice::<Value>(&value).unwrap()["jobs"].take()
 }
 
@@ -69,12 +69,10 @@ async fn the_parent_wakes_after_its_last_child_and_keeps_the_outcome() {
     complete(&queue, &children[0], "[1]").await;
     queue.store.fail(receipt(&children[1]), failure(Next::Dead)).await.unwrap();
     assert!(queue.claim(1).await.is_empty());
-    let WaitTarget::Jobs { total, unfinished, listed } =
-        queue.store.waits(&parent.id).await.unwrap().current.unwrap().target
-    else {
-        panic!()
-    };
-    assert_eq!((total, unfinished, &listed[0].id), (3, 1, &c));
+    let waits = queue.store.waits(&parent.id).await.unwrap();
+    let awaited = waits.jobs_of(&waits.current[0].name).unwrap();
+    assert_eq!(awaited.counts, [(Status::Dead, 1), (Status::Running, 1), (Status::Completed, 1)]);
+    assert_eq!((&awaited.listed[0].job.id, awaited.listed[0].error.as_deref()), (&b, Some("no luck")));
     assert_eq!(queue.store.relatives(&parent.id).await.unwrap().parents, []);
 
     queue.store.cancel(&c).await.unwrap();
@@ -263,4 +261,74 @@ async fn a_parent_that_overwrites_its_own_child_keeps_it() {
     let ids = spawn(&queue, &parent, vec![replacing_child(), replacing_child()]).await;
     complete(&queue, &claim_children(&queue).await[0], "7").await;
     assert_eq!(jobs(wait(&queue, &parent, &ids[..1]).await)[0]["result"], 7);
+}
+
+/// Returns a running parent whose wait has found its only child dead, and the child's id.
+async fn with_dead_child(queue: &Queue) -> (Claimed, Vec<Id>) {
+    let parent = queue.running().await;
+    let ids = spawn(queue, &parent, vec![job("child")]).await;
+    queue.store.fail(receipt(&claim_children(queue).await[0]), failure(Next::Dead)).await.unwrap();
+    assert_eq!(jobs(wait(queue, &parent, &ids).await)[0]["status"], "dead");
+    (parent, ids)
+}
+
+/// Lets `parent` die, repairs its child and retries the parent. Returns the status that its wait then reports.
+async fn status_after_repair(queue: &Queue, parent: &Claimed, ids: &[Id]) -> Value {
+    queue.store.fail(receipt(parent), failure(Next::Dead)).await.unwrap();
+    queue.store.retry(&ids[0], policies(), DropSteps::None).await.unwrap();
+    complete(queue, &claim_children(queue).await[0], "1").await;
+    queue.store.retry(&parent.id, policies(), DropSteps::None).await.unwrap();
+    jobs(wait(queue, &queue.claim(1).await[0], ids).await)[0]["status"].take()
+}
+
+#[test]
+async fn a_manual_retry_reopens_a_wait_unless_a_later_step_has_an_outcome() {
+    let queue = Queue::fresh();
+    let (parent, ids) = with_dead_child(&queue).await;
+    begin(&queue, &parent, "unfinished", 2).await;
+    assert_eq!(status_after_repair(&queue, &parent, &ids).await, "completed");
+
+    let (parent, ids) = with_dead_child(&queue).await;
+    begin(&queue, &parent, "refund", 2).await;
+    assert_eq!(finish(&queue, &parent, "refund", b"1").await, StepWrite::Done);
+    assert_eq!(status_after_repair(&queue, &parent, &ids).await, "dead");
+}
+
+#[test]
+async fn a_wait_for_a_deleted_job_keeps_its_outcome_in_a_retry() {
+    let queue = Queue::fresh();
+    let (parent, ids) = with_dead_child(&queue).await;
+    let child = vec![queue.job(&ids[0]).await.reference];
+    assert_eq!(queue.store.delete_many(child.clone(), vec![Status::Dead]).await.unwrap().kept, 1);
+    queue.store.fail(receipt(&parent), failure(Next::Dead)).await.unwrap();
+    assert_eq!(queue.store.delete_many(child, vec![Status::Dead]).await.unwrap().deleted, 1);
+    queue.store.retry(&parent.id, policies(), DropSteps::None).await.unwrap();
+    assert_eq!(jobs(wait(&queue, &queue.claim(1).await[0], &ids).await)[0]["status"], "dead");
+}
+
+#[test]
+async fn two_children_with_one_key_are_one_job_under_both_ids() {
+    let queue = Queue::fresh();
+    let parent = queue.running().await;
+    let child = || NewJob { job_type: job_type("child"), ..keyed("same") };
+    let ids = spawn(&queue, &parent, vec![child(), child()]).await;
+    suspend(&queue, &parent, &ids).await;
+    let [only] = claim_children(&queue).await.try_into().unwrap();
+    complete(&queue, &only, "7").await;
+    let found = jobs(wait(&queue, &queue.claim(1).await[0], &ids).await);
+    for (index, id) in ids.iter().enumerate() {
+        assert_eq!((found[index]["id"].as_str(), &found[index]["result"]), (Some(id.as_str()), &json!(7)));
+    }
+}
+
+#[test]
+async fn children_that_are_not_awaited_are_cancelled_only_on_request() {
+    let queue = Queue::fresh();
+    for (cascade, expected) in [(Cascade::Children, Status::Cancelled), (Cascade::Awaited, Status::Pending)] {
+        let parent = queue.running().await;
+        spawn(&queue, &parent, vec![job("child")]).await;
+        let grandchild = spawn(&queue, &claim_children(&queue).await[0], vec![job("grandchild")]).await;
+        queue.store.cancel_with(&parent.id, cascade).await.unwrap();
+        assert_eq!(queue.job(&grandchild[0]).await.status, expected);
+    }
 }

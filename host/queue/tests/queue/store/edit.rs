@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use jobq_queue::{Dependency, DropSteps, Due, Edit, Edited, Group, Id, NewJob, Payload, Status, Timestamp};
+use jobq_queue::{Cascade, Dependency, DropSteps, Due, Edit, Edited, Group, Id, NewJob, Payload, Status, Timestamp};
 
 use super::{DAY, HOUR, Queue, due_in, is_since, job, policies};
 
@@ -97,7 +97,7 @@ async fn every_manual_change_is_recorded() {
     queue.store.cancel(&id).await.unwrap();
     queue.store.retry(&id, policies(), DropSteps::None).await.unwrap();
     let reference = queue.job(&id).await.reference;
-    queue.store.cancel_many(vec![reference], vec![Status::Pending]).await.unwrap();
+    queue.store.cancel_many(vec![reference], vec![Status::Pending], Cascade::Awaited).await.unwrap();
     queue.store.retry_many(vec![reference], vec![Status::Cancelled], policies(), DropSteps::All).await.unwrap();
     let expected = [
         ("cancelled", "was pending"),

@@ -281,3 +281,16 @@ async fn a_job_and_its_attempts_come_from_one_snapshot() {
         end.await.unwrap().unwrap();
     }
 }
+
+#[test]
+async fn the_end_of_an_id_is_resolved() {
+    let queue = Queue::fresh();
+    let ids = ["a-one", "b-one", "c-two"].map(Id::stored);
+    for id in &ids {
+        queue.add(NewJob { id: id.clone(), ..job("work") }).await;
+    }
+    let resolve = async |end| queue.store.resolve_end(&Id::stored(end)).await.unwrap();
+    assert_eq!(resolve("two").await, Resolved::Job(ids[2].clone()));
+    assert_eq!(resolve("one").await, Resolved::Ambiguous(ids[..2].to_vec()));
+    assert_eq!(resolve("a-").await, Resolved::NotFound);
+}

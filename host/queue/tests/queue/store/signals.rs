@@ -3,11 +3,10 @@
 use std::time::Duration;
 
 use jobq_queue::{
-    Claimed, Delivery, DropSteps, Id, Key, NewJob, Next, OnDuplicate, Recipient, Signal, Status, StepWait,
-    WaitCondition, WaitReply, WaitTarget,
+    Claimed, Delivery, DropSteps, Id, Key, NamedWait, NewJob, Next, OnDuplicate, Recipient, Signal, StepWait,
+    WaitCondition, WaitKind, WaitReply,
 };
 
-use super::steps::begun;
 use super::{DAY, HOUR, Queue, claim, failure, job, job_type, keyed, next_in, policies, receipt};
 
 pub(crate) async fn send(queue: &Queue, id: &Id, name: &str, value: &str) -> Delivery {
@@ -15,8 +14,23 @@ pub(crate) async fn send(queue: &Queue, id: &Id, name: &str, value: &str) -> Del
     queue.store.signal(Recipient::Id(id.clone()), signal).await.unwrap().unwrap().1
 }
 
+/// A request that suspends `job` unless one of `waits` is over. They follow the job's first step.
+pub(crate) fn first_of(job: &Claimed, waits: Vec<(&str, WaitCondition)>) -> StepWait {
+    let named =
+        |((name, condition), position): ((&str, _), _)| NamedWait { name: name.to_owned(), position, condition };
+    StepWait {
+        lease: job.lease.clone(),
+        attempt: job.attempt,
+        digest: receipt(job).digest,
+        waits: waits.into_iter().zip(1..).map(named).collect(),
+        readable: [].into(),
+        max_size: 1 << 20,
+        suspends: true,
+    }
+}
+
 pub(super) fn request(job: &Claimed, name: &str, timeout: Option<Duration>) -> StepWait {
-    StepWait { step: begun(job, name, 0), condition: WaitCondition::Signal { timeout }, max_size: 1 << 20 }
+    first_of(job, vec![(name, WaitCondition::Signal { timeout })])
 }
 
 pub(crate) async fn wait(queue: &Queue, job: &Claimed, timeout: Option<Duration>) -> WaitReply {
@@ -30,7 +44,7 @@ pub(crate) async fn suspend(queue: &Queue, job: &Claimed, timeout: Option<Durati
 }
 
 fn done(value: &str) -> WaitReply {
-    WaitReply::Done(value.into())
+    WaitReply::Done(0, value.into())
 }
 
 #[test]
@@ -39,13 +53,13 @@ async fn a_signal_wakes_its_job_without_using_an_attempt() {
     let watch = queue.other_jobs().await;
     let first = queue.running().await;
     suspend(&queue, &first, None).await;
-    let current = queue.store.waits(&first.id).await.unwrap().current.unwrap();
-    assert_eq!((current.name.as_str(), current.target), ("go", WaitTarget::Signal { deadline: None }));
+    let current = queue.store.waits(&first.id).await.unwrap().current.remove(0);
+    assert_eq!((current.name.as_str(), current.kind, current.deadline), ("go", WaitKind::Signal, None));
     assert_eq!(send(&queue, &first.id, "other", "0").await, Delivery::Delivered);
     assert!(queue.claim(1).await.is_empty());
 
     assert_eq!(send(&queue, &first.id, "go", r#"{"n": 12345678901234567890}"#).await, Delivery::Delivered);
-    assert_eq!(queue.store.waits(&first.id).await.unwrap().current, None);
+    assert_eq!(queue.store.waits(&first.id).await.unwrap().current, []);
     let second = queue.claim(1).await.remove(0);
     assert_eq!(second.attempt, 1);
     assert_eq!(wait(&queue, &second, None).await, done(r#"{"signal":{"n": 12345678901234567890}}"#));
@@ -131,7 +145,7 @@ async fn a_fresh_retry_restarts_the_timeout_and_keeps_the_signals() {
     send(&queue, &job.id, "early", "1").await;
     assert_eq!(wait(&queue, &job, Some(Duration::ZERO)).await, done(r#""timed_out""#));
     queue.store.fail(receipt(&job), failure(Next::Dead)).await.unwrap();
-    assert_eq!(send(&queue, &job.id, "go", "1").await, Delivery::Finished(Status::Dead));
+    assert_eq!(send(&queue, &job.id, "go", "1").await, Delivery::TimedOut);
     queue.store.retry(&job.id, policies(), DropSteps::All).await.unwrap();
     assert_eq!(send(&queue, &job.id, "go", "1").await, Delivery::Delivered);
     assert_eq!(send(&queue, &job.id, "early", "2").await, Delivery::Duplicate);
@@ -177,4 +191,20 @@ async fn the_number_and_size_of_signals_are_limited() {
     }
     assert_eq!(send(&queue, &job.id, "one more", "1").await, Delivery::TooMany);
     assert_eq!(send(&queue, &job.id, "7", "1").await, Delivery::Duplicate);
+}
+
+#[test]
+async fn a_dead_job_keeps_a_signal_for_its_retry_also_by_key() {
+    let queue = Queue::fresh();
+    let mut dead = Vec::new();
+    for _ in 0..2 {
+        dead.push(queue.add(keyed("order")).await);
+        queue.store.fail(receipt(&queue.claim(1).await[0]), failure(Next::Dead)).await.unwrap();
+    }
+    let recipient = Recipient::Key(job_type("work"), Key::parse("order").unwrap());
+    let sent = queue.store.signal(recipient, Signal::new("go".into(), "1".into()).unwrap()).await.unwrap();
+    assert_eq!(sent, Some((dead[1].clone(), Delivery::Delivered)));
+    assert!(queue.claim(1).await.is_empty());
+    queue.store.retry(&dead[1], policies(), DropSteps::None).await.unwrap();
+    assert_eq!(wait(&queue, &queue.claim(1).await[0], None).await, done(r#"{"signal":1}"#));
 }

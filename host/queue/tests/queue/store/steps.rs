@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use jobq_queue::{
     AttemptWrite, BulkResult, Claimed, Dependency, DropSteps, Id, Lease, NewJob, Next, Receipt, Retention, Retried,
-    Status, StepBegin, StepFinish, StepRecord, StepWrite, StoreError, Timestamp, WorkerName,
+    Status, StepBegin, StepFinish, StepRecord, StepTotals, StepWrite, StoreError, Timestamp, WorkerName,
 };
 
 use super::{DAY, EXPIRED, HOUR, Queue, failure, is_since, job, keyed, policies, receipt};
@@ -17,7 +17,13 @@ pub(super) fn begun(claimed: &Claimed, name: &str, position: u32) -> StepBegin {
 }
 
 pub(super) fn finished(claimed: &Claimed, name: &str, value: &[u8]) -> StepFinish {
-    StepFinish { lease: claimed.lease.clone(), name: name.to_owned(), value: value.to_vec(), follow_ups: Vec::new() }
+    StepFinish {
+        lease: claimed.lease.clone(),
+        name: name.to_owned(),
+        value: value.to_vec(),
+        follow_ups: Vec::new(),
+        is_ordered: true,
+    }
 }
 
 pub(super) async fn begin(queue: &Queue, claimed: &Claimed, name: &str, position: u32) -> StepWrite {
@@ -80,6 +86,17 @@ async fn a_finished_step_is_there_in_the_next_attempt() {
     assert!(is_since(*begun_at, start) && is_since(*finished_at, *begun_at));
     assert_eq!((open.finished_at, open.size), (None, None));
     watch.are_unchanged(&queue).await;
+}
+
+#[test]
+async fn the_totals_include_unfinished_steps() {
+    let queue = Queue::fresh();
+    let job = queue.running().await;
+    assert_eq!(queue.store.step_totals(&job.id).await.unwrap(), StepTotals::default());
+    begin(&queue, &job, "finished", 0).await;
+    finish(&queue, &job, "finished", b"value").await;
+    begin(&queue, &job, "open", 7).await;
+    assert_eq!(queue.store.step_totals(&job.id).await.unwrap(), StepTotals { count: 2, next_position: 8, size: 5 });
 }
 
 #[test]

@@ -2,7 +2,9 @@
 
 use std::time::Duration;
 
-use jobq_queue::{DropSteps, Event, Id, Lease, LogCursor, Next, Progress, Receipt, StaleLease, Status, WorkerName};
+use jobq_queue::{
+    Cascade, DropSteps, Event, Id, Lease, LogCursor, Next, Progress, Receipt, StaleLease, Status, WorkerName,
+};
 
 use super::{DAY, EXPIRED, Queue, failure, line, policies, receipt};
 
@@ -40,7 +42,7 @@ async fn bulk_operations_and_rescue_follow_the_state_machine() {
             let any = Status::ALL.to_vec();
             match event {
                 Event::Requeue => store.unclaim(vec![claimed.lease]).await.unwrap(),
-                Event::Cancel => drop(store.cancel_many(one, any).await.unwrap()),
+                Event::Cancel => drop(store.cancel_many(one, any, Cascade::Awaited).await.unwrap()),
                 Event::Retry => drop(store.retry_many(one, any, policies(), DropSteps::None).await.unwrap()),
                 _ => drop(store.rescue(EXPIRED, 9).await.unwrap()),
             }
