@@ -78,6 +78,24 @@ extern void __wasm_import_jobq_handler_steps_wait_for_signal(uint8_t *, size_t, 
 __attribute__((__import_module__("jobq:handler/steps@0.1.1"), __import_name__("wait-for-jobs")))
 extern void __wasm_import_jobq_handler_steps_wait_for_jobs(uint8_t *, size_t, uint8_t *, size_t, uint8_t *);
 
+__attribute__((__import_module__("jobq:handler/steps@0.1.1"), __import_name__("start")))
+extern void __wasm_import_jobq_handler_steps_start(uint8_t *, size_t, uint8_t *);
+
+__attribute__((__import_module__("jobq:handler/steps@0.1.1"), __import_name__("end")))
+extern void __wasm_import_jobq_handler_steps_end(uint8_t *, size_t, int32_t, uint8_t *, size_t, uint8_t *, size_t, int32_t, uint8_t *);
+
+__attribute__((__import_module__("jobq:handler/steps@0.1.1"), __import_name__("retry")))
+extern void __wasm_import_jobq_handler_steps_retry(uint8_t *, size_t, uint8_t *);
+
+__attribute__((__import_module__("jobq:handler/steps@0.1.1"), __import_name__("history")))
+extern void __wasm_import_jobq_handler_steps_history(uint8_t *);
+
+__attribute__((__import_module__("jobq:handler/steps@0.1.1"), __import_name__("wait-for-first")))
+extern void __wasm_import_jobq_handler_steps_wait_for_first(uint8_t *, size_t, uint8_t *);
+
+__attribute__((__import_module__("jobq:handler/steps@0.1.1"), __import_name__("poll-waits")))
+extern void __wasm_import_jobq_handler_steps_poll_waits(uint8_t *, size_t, uint8_t *);
+
 // Exported Functions from `jobq:handler/handler@0.1.1`
 
 __attribute__((__weak__, __export_name__("cabi_post_jobq:handler/handler@0.1.1#handle")))
@@ -326,6 +344,117 @@ void jobq_handler_steps_finished_job_free(jobq_handler_steps_finished_job_t *ptr
   job_handler_option_string_free(&ptr->error);
 }
 
+void jobq_handler_steps_failure_free(jobq_handler_steps_failure_t *ptr) {
+  job_handler_string_free(&ptr->message);
+  job_handler_string_free(&ptr->details);
+}
+
+void jobq_handler_steps_caught_failure_free(jobq_handler_steps_caught_failure_t *ptr) {
+  jobq_handler_steps_failure_free(&ptr->failure);
+  job_handler_string_free(&ptr->caught_by);
+}
+
+void jobq_handler_steps_step_state_free(jobq_handler_steps_step_state_t *ptr) {
+  switch ((int32_t) ptr->tag) {
+    case 0: {
+      break;
+    }
+    case 1: {
+      job_handler_list_u8_free(&ptr->val.finished);
+      break;
+    }
+    case 2: {
+      jobq_handler_steps_caught_failure_free(&ptr->val.failed);
+      break;
+    }
+  }
+}
+
+void jobq_handler_steps_step_outcome_free(jobq_handler_steps_step_outcome_t *ptr) {
+  switch ((int32_t) ptr->tag) {
+    case 0: {
+      job_handler_list_u8_free(&ptr->val.finished);
+      break;
+    }
+    case 1: {
+      jobq_handler_steps_failure_free(&ptr->val.failed);
+      break;
+    }
+  }
+}
+
+void job_handler_list_string_free(job_handler_list_string_t *ptr) {
+  size_t list_len = ptr->len;
+  if (list_len > 0) {
+    job_handler_string_t *list_ptr = ptr->ptr;
+    for (size_t i = 0; i < list_len; i++) {
+      job_handler_string_free(&list_ptr[i]);
+    }
+    free(list_ptr);
+  }
+}
+
+void jobq_handler_steps_condition_free(jobq_handler_steps_condition_t *ptr) {
+  switch ((int32_t) ptr->tag) {
+    case 0: {
+      break;
+    }
+    case 1: {
+      job_handler_option_u64_free(&ptr->val.signal);
+      break;
+    }
+    case 2: {
+      job_handler_list_string_free(&ptr->val.jobs);
+      break;
+    }
+  }
+}
+
+void jobq_handler_steps_wait_free(jobq_handler_steps_wait_t *ptr) {
+  job_handler_string_free(&ptr->name);
+  jobq_handler_steps_condition_free(&ptr->condition);
+}
+
+void jobq_handler_steps_list_finished_job_free(jobq_handler_steps_list_finished_job_t *ptr) {
+  size_t list_len = ptr->len;
+  if (list_len > 0) {
+    jobq_handler_steps_finished_job_t *list_ptr = ptr->ptr;
+    for (size_t i = 0; i < list_len; i++) {
+      jobq_handler_steps_finished_job_free(&list_ptr[i]);
+    }
+    free(list_ptr);
+  }
+}
+
+void jobq_handler_steps_wait_outcome_free(jobq_handler_steps_wait_outcome_t *ptr) {
+  switch ((int32_t) ptr->tag) {
+    case 1: {
+      job_handler_string_free(&ptr->val.signal);
+      break;
+    }
+    case 3: {
+      jobq_handler_steps_list_finished_job_free(&ptr->val.jobs);
+      break;
+    }
+  }
+}
+
+void jobq_handler_steps_first_wait_free(jobq_handler_steps_first_wait_t *ptr) {
+  jobq_handler_steps_wait_outcome_free(&ptr->outcome);
+}
+
+void jobq_handler_steps_polled_free(jobq_handler_steps_polled_t *ptr) {
+  switch ((int32_t) ptr->tag) {
+    case 0: {
+      jobq_handler_steps_first_wait_free(&ptr->val.over);
+      break;
+    }
+    case 1: {
+      break;
+    }
+  }
+}
+
 void jobq_handler_steps_result_started_step_error_free(jobq_handler_steps_result_started_step_error_t *ptr) {
   if (!ptr->is_err) {
     jobq_handler_steps_started_free(&ptr->val.ok);
@@ -349,31 +478,52 @@ void jobq_handler_steps_result_option_string_step_error_free(jobq_handler_steps_
   }
 }
 
-void job_handler_list_string_free(job_handler_list_string_t *ptr) {
-  size_t list_len = ptr->len;
-  if (list_len > 0) {
-    job_handler_string_t *list_ptr = ptr->ptr;
-    for (size_t i = 0; i < list_len; i++) {
-      job_handler_string_free(&list_ptr[i]);
-    }
-    free(list_ptr);
-  }
-}
-
-void jobq_handler_steps_list_finished_job_free(jobq_handler_steps_list_finished_job_t *ptr) {
-  size_t list_len = ptr->len;
-  if (list_len > 0) {
-    jobq_handler_steps_finished_job_t *list_ptr = ptr->ptr;
-    for (size_t i = 0; i < list_len; i++) {
-      jobq_handler_steps_finished_job_free(&list_ptr[i]);
-    }
-    free(list_ptr);
-  }
-}
-
 void jobq_handler_steps_result_list_finished_job_step_error_free(jobq_handler_steps_result_list_finished_job_step_error_t *ptr) {
   if (!ptr->is_err) {
     jobq_handler_steps_list_finished_job_free(&ptr->val.ok);
+  } else {
+    jobq_handler_steps_step_error_free(&ptr->val.err);
+  }
+}
+
+void jobq_handler_steps_result_step_state_step_error_free(jobq_handler_steps_result_step_state_step_error_t *ptr) {
+  if (!ptr->is_err) {
+    jobq_handler_steps_step_state_free(&ptr->val.ok);
+  } else {
+    jobq_handler_steps_step_error_free(&ptr->val.err);
+  }
+}
+
+void jobq_handler_steps_result_list_string_step_error_free(jobq_handler_steps_result_list_string_step_error_t *ptr) {
+  if (!ptr->is_err) {
+    job_handler_list_string_free(&ptr->val.ok);
+  } else {
+    jobq_handler_steps_step_error_free(&ptr->val.err);
+  }
+}
+
+void jobq_handler_steps_list_wait_free(jobq_handler_steps_list_wait_t *ptr) {
+  size_t list_len = ptr->len;
+  if (list_len > 0) {
+    jobq_handler_steps_wait_t *list_ptr = ptr->ptr;
+    for (size_t i = 0; i < list_len; i++) {
+      jobq_handler_steps_wait_free(&list_ptr[i]);
+    }
+    free(list_ptr);
+  }
+}
+
+void jobq_handler_steps_result_first_wait_step_error_free(jobq_handler_steps_result_first_wait_step_error_t *ptr) {
+  if (!ptr->is_err) {
+    jobq_handler_steps_first_wait_free(&ptr->val.ok);
+  } else {
+    jobq_handler_steps_step_error_free(&ptr->val.err);
+  }
+}
+
+void jobq_handler_steps_result_polled_step_error_free(jobq_handler_steps_result_polled_step_error_t *ptr) {
+  if (!ptr->is_err) {
+    jobq_handler_steps_polled_free(&ptr->val.ok);
   } else {
     jobq_handler_steps_step_error_free(&ptr->val.err);
   }
@@ -1216,6 +1366,406 @@ bool jobq_handler_steps_wait_for_jobs(job_handler_string_t *name, job_handler_li
       }
 
       result.val.err = variant;
+      break;
+    }
+  }
+  if (!result.is_err) {
+    *ret = result.val.ok;
+    return 1;
+  } else {
+    *err = result.val.err;
+    return 0;
+  }
+}
+
+bool jobq_handler_steps_start(job_handler_string_t *name, jobq_handler_steps_step_state_t *ret, jobq_handler_steps_step_error_t *err) {
+  __attribute__((__aligned__(8)))
+  uint8_t ret_area[(16+6*sizeof(void*))];
+  uint8_t *ptr = (uint8_t *) &ret_area;
+  __wasm_import_jobq_handler_steps_start((uint8_t *) (*name).ptr, (*name).len, ptr);
+  jobq_handler_steps_result_step_state_step_error_t result;
+  switch ((int32_t) *((uint8_t*) (ptr + 0))) {
+    case 0: {
+      result.is_err = false;
+      jobq_handler_steps_step_state_t variant;
+      variant.tag = (int32_t) *((uint8_t*) (ptr + 8));
+      switch ((int32_t) variant.tag) {
+        case 0: {
+          variant.val.open = (uint32_t) (*((int32_t*) (ptr + (8+1*sizeof(void*)))));
+          break;
+        }
+        case 1: {
+          variant.val.finished = (job_handler_list_u8_t) { (uint8_t*)(*((uint8_t **) (ptr + (8+1*sizeof(void*))))), (*((size_t*) (ptr + (8+2*sizeof(void*))))) };
+          break;
+        }
+        case 2: {
+          variant.val.failed = (jobq_handler_steps_caught_failure_t) {
+            (jobq_handler_steps_failure_t) (jobq_handler_steps_failure_t) {
+              (job_handler_string_t) (job_handler_string_t) { (uint8_t*)(*((uint8_t **) (ptr + (8+1*sizeof(void*))))), (*((size_t*) (ptr + (8+2*sizeof(void*))))) },
+              (job_handler_string_t) (job_handler_string_t) { (uint8_t*)(*((uint8_t **) (ptr + (8+3*sizeof(void*))))), (*((size_t*) (ptr + (8+4*sizeof(void*))))) },
+            },
+            (job_handler_string_t) (job_handler_string_t) { (uint8_t*)(*((uint8_t **) (ptr + (8+5*sizeof(void*))))), (*((size_t*) (ptr + (8+6*sizeof(void*))))) },
+          };
+          break;
+        }
+      }
+
+      result.val.ok = variant;
+      break;
+    }
+    case 1: {
+      result.is_err = true;
+      jobq_handler_steps_step_error_t variant0;
+      variant0.tag = (int32_t) *((uint8_t*) (ptr + 8));
+      switch ((int32_t) variant0.tag) {
+        case 0: {
+          variant0.val.too_large = (uint64_t) (*((int64_t*) (ptr + 16)));
+          break;
+        }
+        case 1: {
+          variant0.val.too_many = (uint32_t) (*((int32_t*) (ptr + 16)));
+          break;
+        }
+        case 2: {
+          break;
+        }
+        case 3: {
+          break;
+        }
+        case 4: {
+          variant0.val.invalid = (job_handler_string_t) { (uint8_t*)(*((uint8_t **) (ptr + 16))), (*((size_t*) (ptr + (16+1*sizeof(void*))))) };
+          break;
+        }
+      }
+
+      result.val.err = variant0;
+      break;
+    }
+  }
+  if (!result.is_err) {
+    *ret = result.val.ok;
+    return 1;
+  } else {
+    *err = result.val.err;
+    return 0;
+  }
+}
+
+bool jobq_handler_steps_end(job_handler_string_t *name, jobq_handler_steps_step_outcome_t *outcome, bool ordered, jobq_handler_steps_step_error_t *err) {
+  __attribute__((__aligned__(8)))
+  uint8_t ret_area[(16+2*sizeof(void*))];
+  int32_t variant;
+  uint8_t * variant1;
+  size_t variant2;
+  uint8_t * variant3;
+  size_t variant4;
+  switch ((int32_t) (*outcome).tag) {
+    case 0: {
+      const job_handler_list_u8_t *payload = &(*outcome).val.finished;
+      variant = 0;
+      variant1 = (uint8_t *) (*payload).ptr;
+      variant2 = (*payload).len;
+      variant3 = 0;
+      variant4 = 0;
+      break;
+    }
+    case 1: {
+      const jobq_handler_steps_failure_t *payload0 = &(*outcome).val.failed;
+      variant = 1;
+      variant1 = (uint8_t *) ((*payload0).message).ptr;
+      variant2 = ((*payload0).message).len;
+      variant3 = (uint8_t *) ((*payload0).details).ptr;
+      variant4 = ((*payload0).details).len;
+      break;
+    }
+  }
+  uint8_t *ptr = (uint8_t *) &ret_area;
+  __wasm_import_jobq_handler_steps_end((uint8_t *) (*name).ptr, (*name).len, variant, variant1, variant2, variant3, variant4, ordered, ptr);
+  jobq_handler_steps_result_void_step_error_t result;
+  switch ((int32_t) *((uint8_t*) (ptr + 0))) {
+    case 0: {
+      result.is_err = false;
+      break;
+    }
+    case 1: {
+      result.is_err = true;
+      jobq_handler_steps_step_error_t variant5;
+      variant5.tag = (int32_t) *((uint8_t*) (ptr + 8));
+      switch ((int32_t) variant5.tag) {
+        case 0: {
+          variant5.val.too_large = (uint64_t) (*((int64_t*) (ptr + 16)));
+          break;
+        }
+        case 1: {
+          variant5.val.too_many = (uint32_t) (*((int32_t*) (ptr + 16)));
+          break;
+        }
+        case 2: {
+          break;
+        }
+        case 3: {
+          break;
+        }
+        case 4: {
+          variant5.val.invalid = (job_handler_string_t) { (uint8_t*)(*((uint8_t **) (ptr + 16))), (*((size_t*) (ptr + (16+1*sizeof(void*))))) };
+          break;
+        }
+      }
+
+      result.val.err = variant5;
+      break;
+    }
+  }
+  if (!result.is_err) {
+    return 1;
+  } else {
+    *err = result.val.err;
+    return 0;
+  }
+}
+
+bool jobq_handler_steps_retry(job_handler_string_t *name, jobq_handler_steps_step_error_t *err) {
+  __attribute__((__aligned__(8)))
+  uint8_t ret_area[(16+2*sizeof(void*))];
+  uint8_t *ptr = (uint8_t *) &ret_area;
+  __wasm_import_jobq_handler_steps_retry((uint8_t *) (*name).ptr, (*name).len, ptr);
+  jobq_handler_steps_result_void_step_error_t result;
+  switch ((int32_t) *((uint8_t*) (ptr + 0))) {
+    case 0: {
+      result.is_err = false;
+      break;
+    }
+    case 1: {
+      result.is_err = true;
+      jobq_handler_steps_step_error_t variant;
+      variant.tag = (int32_t) *((uint8_t*) (ptr + 8));
+      switch ((int32_t) variant.tag) {
+        case 0: {
+          variant.val.too_large = (uint64_t) (*((int64_t*) (ptr + 16)));
+          break;
+        }
+        case 1: {
+          variant.val.too_many = (uint32_t) (*((int32_t*) (ptr + 16)));
+          break;
+        }
+        case 2: {
+          break;
+        }
+        case 3: {
+          break;
+        }
+        case 4: {
+          variant.val.invalid = (job_handler_string_t) { (uint8_t*)(*((uint8_t **) (ptr + 16))), (*((size_t*) (ptr + (16+1*sizeof(void*))))) };
+          break;
+        }
+      }
+
+      result.val.err = variant;
+      break;
+    }
+  }
+  if (!result.is_err) {
+    return 1;
+  } else {
+    *err = result.val.err;
+    return 0;
+  }
+}
+
+bool jobq_handler_steps_history(job_handler_list_string_t *ret, jobq_handler_steps_step_error_t *err) {
+  __attribute__((__aligned__(8)))
+  uint8_t ret_area[(16+2*sizeof(void*))];
+  uint8_t *ptr = (uint8_t *) &ret_area;
+  __wasm_import_jobq_handler_steps_history(ptr);
+  jobq_handler_steps_result_list_string_step_error_t result;
+  switch ((int32_t) *((uint8_t*) (ptr + 0))) {
+    case 0: {
+      result.is_err = false;
+      result.val.ok = (job_handler_list_string_t) { (job_handler_string_t*)(*((uint8_t **) (ptr + 8))), (*((size_t*) (ptr + (8+1*sizeof(void*))))) };
+      break;
+    }
+    case 1: {
+      result.is_err = true;
+      jobq_handler_steps_step_error_t variant;
+      variant.tag = (int32_t) *((uint8_t*) (ptr + 8));
+      switch ((int32_t) variant.tag) {
+        case 0: {
+          variant.val.too_large = (uint64_t) (*((int64_t*) (ptr + 16)));
+          break;
+        }
+        case 1: {
+          variant.val.too_many = (uint32_t) (*((int32_t*) (ptr + 16)));
+          break;
+        }
+        case 2: {
+          break;
+        }
+        case 3: {
+          break;
+        }
+        case 4: {
+          variant.val.invalid = (job_handler_string_t) { (uint8_t*)(*((uint8_t **) (ptr + 16))), (*((size_t*) (ptr + (16+1*sizeof(void*))))) };
+          break;
+        }
+      }
+
+      result.val.err = variant;
+      break;
+    }
+  }
+  if (!result.is_err) {
+    *ret = result.val.ok;
+    return 1;
+  } else {
+    *err = result.val.err;
+    return 0;
+  }
+}
+
+bool jobq_handler_steps_wait_for_first(jobq_handler_steps_list_wait_t *waits, jobq_handler_steps_first_wait_t *ret, jobq_handler_steps_step_error_t *err) {
+  __attribute__((__aligned__(8)))
+  uint8_t ret_area[(8+4*sizeof(void*))];
+  uint8_t *ptr = (uint8_t *) &ret_area;
+  __wasm_import_jobq_handler_steps_wait_for_first((uint8_t *) (*waits).ptr, (*waits).len, ptr);
+  jobq_handler_steps_result_first_wait_step_error_t result;
+  switch ((int32_t) *((uint8_t*) (ptr + 0))) {
+    case 0: {
+      result.is_err = false;
+      jobq_handler_steps_wait_outcome_t variant;
+      variant.tag = (int32_t) *((uint8_t*) (ptr + (8+1*sizeof(void*))));
+      switch ((int32_t) variant.tag) {
+        case 0: {
+          break;
+        }
+        case 1: {
+          variant.val.signal = (job_handler_string_t) { (uint8_t*)(*((uint8_t **) (ptr + (8+2*sizeof(void*))))), (*((size_t*) (ptr + (8+3*sizeof(void*))))) };
+          break;
+        }
+        case 2: {
+          break;
+        }
+        case 3: {
+          variant.val.jobs = (jobq_handler_steps_list_finished_job_t) { (jobq_handler_steps_finished_job_t*)(*((uint8_t **) (ptr + (8+2*sizeof(void*))))), (*((size_t*) (ptr + (8+3*sizeof(void*))))) };
+          break;
+        }
+      }
+
+      result.val.ok = (jobq_handler_steps_first_wait_t) {
+        (uint32_t) (uint32_t) (*((int32_t*) (ptr + 8))),
+        (jobq_handler_steps_wait_outcome_t) variant,
+      };
+      break;
+    }
+    case 1: {
+      result.is_err = true;
+      jobq_handler_steps_step_error_t variant5;
+      variant5.tag = (int32_t) *((uint8_t*) (ptr + 8));
+      switch ((int32_t) variant5.tag) {
+        case 0: {
+          variant5.val.too_large = (uint64_t) (*((int64_t*) (ptr + 16)));
+          break;
+        }
+        case 1: {
+          variant5.val.too_many = (uint32_t) (*((int32_t*) (ptr + 16)));
+          break;
+        }
+        case 2: {
+          break;
+        }
+        case 3: {
+          break;
+        }
+        case 4: {
+          variant5.val.invalid = (job_handler_string_t) { (uint8_t*)(*((uint8_t **) (ptr + 16))), (*((size_t*) (ptr + (16+1*sizeof(void*))))) };
+          break;
+        }
+      }
+
+      result.val.err = variant5;
+      break;
+    }
+  }
+  if (!result.is_err) {
+    *ret = result.val.ok;
+    return 1;
+  } else {
+    *err = result.val.err;
+    return 0;
+  }
+}
+
+bool jobq_handler_steps_poll_waits(jobq_handler_steps_list_wait_t *waits, jobq_handler_steps_polled_t *ret, jobq_handler_steps_step_error_t *err) {
+  __attribute__((__aligned__(8)))
+  uint8_t ret_area[(16+4*sizeof(void*))];
+  uint8_t *ptr = (uint8_t *) &ret_area;
+  __wasm_import_jobq_handler_steps_poll_waits((uint8_t *) (*waits).ptr, (*waits).len, ptr);
+  jobq_handler_steps_result_polled_step_error_t result;
+  switch ((int32_t) *((uint8_t*) (ptr + 0))) {
+    case 0: {
+      result.is_err = false;
+      jobq_handler_steps_polled_t variant5;
+      variant5.tag = (int32_t) *((uint8_t*) (ptr + 8));
+      switch ((int32_t) variant5.tag) {
+        case 0: {
+          jobq_handler_steps_wait_outcome_t variant;
+          variant.tag = (int32_t) *((uint8_t*) (ptr + (16+1*sizeof(void*))));
+          switch ((int32_t) variant.tag) {
+            case 0: {
+              break;
+            }
+            case 1: {
+              variant.val.signal = (job_handler_string_t) { (uint8_t*)(*((uint8_t **) (ptr + (16+2*sizeof(void*))))), (*((size_t*) (ptr + (16+3*sizeof(void*))))) };
+              break;
+            }
+            case 2: {
+              break;
+            }
+            case 3: {
+              variant.val.jobs = (jobq_handler_steps_list_finished_job_t) { (jobq_handler_steps_finished_job_t*)(*((uint8_t **) (ptr + (16+2*sizeof(void*))))), (*((size_t*) (ptr + (16+3*sizeof(void*))))) };
+              break;
+            }
+          }
+          variant5.val.over = (jobq_handler_steps_first_wait_t) {
+            (uint32_t) (uint32_t) (*((int32_t*) (ptr + 16))),
+            (jobq_handler_steps_wait_outcome_t) variant,
+          };
+          break;
+        }
+        case 1: {
+          variant5.val.pending = (uint64_t) (*((int64_t*) (ptr + 16)));
+          break;
+        }
+      }
+
+      result.val.ok = variant5;
+      break;
+    }
+    case 1: {
+      result.is_err = true;
+      jobq_handler_steps_step_error_t variant6;
+      variant6.tag = (int32_t) *((uint8_t*) (ptr + 8));
+      switch ((int32_t) variant6.tag) {
+        case 0: {
+          variant6.val.too_large = (uint64_t) (*((int64_t*) (ptr + 16)));
+          break;
+        }
+        case 1: {
+          variant6.val.too_many = (uint32_t) (*((int32_t*) (ptr + 16)));
+          break;
+        }
+        case 2: {
+          break;
+        }
+        case 3: {
+          break;
+        }
+        case 4: {
+          variant6.val.invalid = (job_handler_string_t) { (uint8_t*)(*((uint8_t **) (ptr + 16))), (*((size_t*) (ptr + (16+1*sizeof(void*))))) };
+          break;
+        }
+      }
+
+      result.val.err = variant6;
       break;
     }
   }

@@ -242,6 +242,112 @@ typedef struct jobq_handler_steps_finished_job_t {
   job_handler_option_string_t   error;
 } jobq_handler_steps_finished_job_t;
 
+// Why a step failed. Secrets are redacted.
+typedef struct jobq_handler_steps_failure_t {
+  // For operators. It is cut to 1 KiB.
+  job_handler_string_t   message;
+  // What the SDK needs in order to rebuild the error. It is dropped if it exceeds 8 KiB.
+  job_handler_string_t   details;
+} jobq_handler_steps_failure_t;
+
+// A failure that the handler has moved past.
+typedef struct jobq_handler_steps_caught_failure_t {
+  jobq_handler_steps_failure_t   failure;
+  // The step or wait with which the handler went on.
+  job_handler_string_t   caught_by;
+} jobq_handler_steps_caught_failure_t;
+
+typedef struct jobq_handler_steps_step_state_t {
+  uint8_t tag;
+  union {
+    uint32_t     open;
+    job_handler_list_u8_t     finished;
+    jobq_handler_steps_caught_failure_t     failed;
+  } val;
+} jobq_handler_steps_step_state_t;
+
+// Run the step. The number is `started.interrupted`, and includes attempts in which the step failed.
+#define JOBQ_HANDLER_STEPS_STEP_STATE_OPEN 0
+// An earlier attempt stored this value.
+#define JOBQ_HANDLER_STEPS_STEP_STATE_FINISHED 1
+// The step failed in an earlier attempt. Don't run it, but fail in the same way.
+#define JOBQ_HANDLER_STEPS_STEP_STATE_FAILED 2
+
+typedef struct jobq_handler_steps_step_outcome_t {
+  uint8_t tag;
+  union {
+    job_handler_list_u8_t     finished;
+    jobq_handler_steps_failure_t     failed;
+  } val;
+} jobq_handler_steps_step_outcome_t;
+
+#define JOBQ_HANDLER_STEPS_STEP_OUTCOME_FINISHED 0
+#define JOBQ_HANDLER_STEPS_STEP_OUTCOME_FAILED 1
+
+typedef struct {
+  job_handler_string_t *ptr;
+  size_t len;
+} job_handler_list_string_t;
+
+// Durations are in milliseconds, and count from the first call that names the wait.
+typedef struct jobq_handler_steps_condition_t {
+  uint8_t tag;
+  union {
+    uint64_t     sleep;
+    job_handler_option_u64_t     signal;
+    job_handler_list_string_t     jobs;
+  } val;
+} jobq_handler_steps_condition_t;
+
+#define JOBQ_HANDLER_STEPS_CONDITION_SLEEP 0
+// The signal that has the wait's name, with an optional timeout.
+#define JOBQ_HANDLER_STEPS_CONDITION_SIGNAL 1
+// The ids of jobs, as for `wait-for-jobs`.
+#define JOBQ_HANDLER_STEPS_CONDITION_JOBS 2
+
+typedef struct jobq_handler_steps_wait_t {
+  job_handler_string_t   name;
+  jobq_handler_steps_condition_t   condition;
+} jobq_handler_steps_wait_t;
+
+typedef struct {
+  jobq_handler_steps_finished_job_t *ptr;
+  size_t len;
+} jobq_handler_steps_list_finished_job_t;
+
+typedef struct jobq_handler_steps_wait_outcome_t {
+  uint8_t tag;
+  union {
+    job_handler_string_t     signal;
+    jobq_handler_steps_list_finished_job_t     jobs;
+  } val;
+} jobq_handler_steps_wait_outcome_t;
+
+#define JOBQ_HANDLER_STEPS_WAIT_OUTCOME_ELAPSED 0
+// The value as JSON text.
+#define JOBQ_HANDLER_STEPS_WAIT_OUTCOME_SIGNAL 1
+#define JOBQ_HANDLER_STEPS_WAIT_OUTCOME_TIMED_OUT 2
+#define JOBQ_HANDLER_STEPS_WAIT_OUTCOME_JOBS 3
+
+// The wait that was over first.
+typedef struct jobq_handler_steps_first_wait_t {
+  // Its position in the list.
+  uint32_t   index;
+  jobq_handler_steps_wait_outcome_t   outcome;
+} jobq_handler_steps_first_wait_t;
+
+typedef struct jobq_handler_steps_polled_t {
+  uint8_t tag;
+  union {
+    jobq_handler_steps_first_wait_t     over;
+    uint64_t     pending;
+  } val;
+} jobq_handler_steps_polled_t;
+
+#define JOBQ_HANDLER_STEPS_POLLED_OVER 0
+// No wait is over. Ask again after this many milliseconds.
+#define JOBQ_HANDLER_STEPS_POLLED_PENDING 1
+
 typedef struct {
   bool is_err;
   union {
@@ -266,22 +372,49 @@ typedef struct {
 } jobq_handler_steps_result_option_string_step_error_t;
 
 typedef struct {
-  job_handler_string_t *ptr;
-  size_t len;
-} job_handler_list_string_t;
-
-typedef struct {
-  jobq_handler_steps_finished_job_t *ptr;
-  size_t len;
-} jobq_handler_steps_list_finished_job_t;
-
-typedef struct {
   bool is_err;
   union {
     jobq_handler_steps_list_finished_job_t ok;
     jobq_handler_steps_step_error_t err;
   } val;
 } jobq_handler_steps_result_list_finished_job_step_error_t;
+
+typedef struct {
+  bool is_err;
+  union {
+    jobq_handler_steps_step_state_t ok;
+    jobq_handler_steps_step_error_t err;
+  } val;
+} jobq_handler_steps_result_step_state_step_error_t;
+
+typedef struct {
+  bool is_err;
+  union {
+    job_handler_list_string_t ok;
+    jobq_handler_steps_step_error_t err;
+  } val;
+} jobq_handler_steps_result_list_string_step_error_t;
+
+typedef struct {
+  jobq_handler_steps_wait_t *ptr;
+  size_t len;
+} jobq_handler_steps_list_wait_t;
+
+typedef struct {
+  bool is_err;
+  union {
+    jobq_handler_steps_first_wait_t ok;
+    jobq_handler_steps_step_error_t err;
+  } val;
+} jobq_handler_steps_result_first_wait_step_error_t;
+
+typedef struct {
+  bool is_err;
+  union {
+    jobq_handler_steps_polled_t ok;
+    jobq_handler_steps_step_error_t err;
+  } val;
+} jobq_handler_steps_result_polled_step_error_t;
 
 // One attempt of a job.
 typedef struct jobq_handler_types_job_t {
@@ -390,15 +523,15 @@ extern bool jobq_handler_http_send(jobq_handler_http_request_t *request, jobq_ha
 extern bool jobq_handler_tls_start(jobq_handler_tls_connection_t *connection, jobq_handler_tls_options_t *options, jobq_handler_tls_tls_error_t *err);
 
 // Imported Functions from `jobq:handler/steps@0.1.1`
-// Begins a step. Names are unique within an attempt and are 1 to 128 bytes long.
+// Begins a step. Names are unique within an attempt and are 1 to 128 bytes long. Prefer `start`, because this
+// function can't replay a failure.
 extern bool jobq_handler_steps_begin(job_handler_string_t *name, jobq_handler_steps_started_t *ret, jobq_handler_steps_step_error_t *err);
 // Stores the value of a step that was begun, and commits the jobs that were enqueued in it. Both are durable when
 // this returns.
 extern bool jobq_handler_steps_finish(job_handler_string_t *name, job_handler_list_u8_t *value, jobq_handler_steps_step_error_t *err);
 // Deletes a step, so that it can begin again, in this attempt or a later one. Jobs that it has committed are kept.
 extern bool jobq_handler_steps_forget(job_handler_string_t *name, jobq_handler_steps_step_error_t *err);
-// Waits durably. The first call stores the wake-up time as the value of the step `name`, in milliseconds since the
-// Unix epoch. Returns once that time has passed.
+// Waits durably. The first call stores the wake-up time in the step `name`. Returns once that time has passed.
 // 
 // Until then, the call doesn't return: the host ends the attempt as snoozed, so a handler can't ignore the sleep.
 // Nothing is unwound or flushed, and other open steps are interrupted. If the sleep can't be stored, the attempt
@@ -417,6 +550,26 @@ extern bool jobq_handler_steps_wait_for_signal(job_handler_string_t *name, uint6
 // listed in `read_results`. Any other id is `invalid`, and so is a job that waits for this one. At most 10,000
 // ids are allowed. The results count towards the size limit for all steps of the job.
 extern bool jobq_handler_steps_wait_for_jobs(job_handler_string_t *name, job_handler_list_string_t *ids, jobq_handler_steps_list_finished_job_t *ret, jobq_handler_steps_step_error_t *err);
+// Like `begin`, but also replays failures. End an open step with `end`.
+extern bool jobq_handler_steps_start(job_handler_string_t *name, jobq_handler_steps_step_state_t *ret, jobq_handler_steps_step_error_t *err);
+// Stores how a step ended. A value is stored as `finish` stores it. If `ordered` is true, the outcome becomes part
+// of the `history`.
+// 
+// A failure discards the step's jobs. It is replayed once this attempt has begun another step or wait, or has been
+// suspended. Until then, the next attempt runs the step again.
+extern bool jobq_handler_steps_end(job_handler_string_t *name, jobq_handler_steps_step_outcome_t *outcome, bool ordered, jobq_handler_steps_step_error_t *err);
+// Lets the next attempt run a failed step again. Call this if the attempt is about to end with that step's failure.
+extern bool jobq_handler_steps_retry(job_handler_string_t *name, jobq_handler_steps_step_error_t *err);
+// Returns the names of the waits and the ordered steps that earlier attempts have ended, in the order in which they
+// ended. An SDK that runs steps concurrently hands their outcomes to the handler in this order, one at a time, so
+// that every race has the same winner again.
+extern bool jobq_handler_steps_history(job_handler_list_string_t *ret, jobq_handler_steps_step_error_t *err);
+// Waits until the first of several waits is over. Each is a step, and later attempts get the same winner. The others
+// keep running, and may be passed to a later call. Until one is over, the call doesn't return: the host ends the
+// attempt, as it does for `sleep`.
+extern bool jobq_handler_steps_wait_for_first(jobq_handler_steps_list_wait_t *waits, jobq_handler_steps_first_wait_t *ret, jobq_handler_steps_step_error_t *err);
+// Like `wait-for-first`, but always returns. For a handler that has other work to do meanwhile.
+extern bool jobq_handler_steps_poll_waits(jobq_handler_steps_list_wait_t *waits, jobq_handler_steps_polled_t *ret, jobq_handler_steps_step_error_t *err);
 
 // Exported Functions from `jobq:handler/handler@0.1.1`
 bool exports_jobq_handler_handler_handle(exports_jobq_handler_handler_job_t *job, job_handler_string_t *ret, exports_jobq_handler_handler_job_error_t *err);
@@ -467,17 +620,45 @@ void jobq_handler_steps_started_free(jobq_handler_steps_started_t *ptr);
 
 void jobq_handler_steps_finished_job_free(jobq_handler_steps_finished_job_t *ptr);
 
+void jobq_handler_steps_failure_free(jobq_handler_steps_failure_t *ptr);
+
+void jobq_handler_steps_caught_failure_free(jobq_handler_steps_caught_failure_t *ptr);
+
+void jobq_handler_steps_step_state_free(jobq_handler_steps_step_state_t *ptr);
+
+void jobq_handler_steps_step_outcome_free(jobq_handler_steps_step_outcome_t *ptr);
+
+void job_handler_list_string_free(job_handler_list_string_t *ptr);
+
+void jobq_handler_steps_condition_free(jobq_handler_steps_condition_t *ptr);
+
+void jobq_handler_steps_wait_free(jobq_handler_steps_wait_t *ptr);
+
+void jobq_handler_steps_list_finished_job_free(jobq_handler_steps_list_finished_job_t *ptr);
+
+void jobq_handler_steps_wait_outcome_free(jobq_handler_steps_wait_outcome_t *ptr);
+
+void jobq_handler_steps_first_wait_free(jobq_handler_steps_first_wait_t *ptr);
+
+void jobq_handler_steps_polled_free(jobq_handler_steps_polled_t *ptr);
+
 void jobq_handler_steps_result_started_step_error_free(jobq_handler_steps_result_started_step_error_t *ptr);
 
 void jobq_handler_steps_result_void_step_error_free(jobq_handler_steps_result_void_step_error_t *ptr);
 
 void jobq_handler_steps_result_option_string_step_error_free(jobq_handler_steps_result_option_string_step_error_t *ptr);
 
-void job_handler_list_string_free(job_handler_list_string_t *ptr);
-
-void jobq_handler_steps_list_finished_job_free(jobq_handler_steps_list_finished_job_t *ptr);
-
 void jobq_handler_steps_result_list_finished_job_step_error_free(jobq_handler_steps_result_list_finished_job_step_error_t *ptr);
+
+void jobq_handler_steps_result_step_state_step_error_free(jobq_handler_steps_result_step_state_step_error_t *ptr);
+
+void jobq_handler_steps_result_list_string_step_error_free(jobq_handler_steps_result_list_string_step_error_t *ptr);
+
+void jobq_handler_steps_list_wait_free(jobq_handler_steps_list_wait_t *ptr);
+
+void jobq_handler_steps_result_first_wait_step_error_free(jobq_handler_steps_result_first_wait_step_error_t *ptr);
+
+void jobq_handler_steps_result_polled_step_error_free(jobq_handler_steps_result_polled_step_error_t *ptr);
 
 void jobq_handler_types_job_free(jobq_handler_types_job_t *ptr);
 

@@ -49,13 +49,15 @@ pub enum Owner {
     Innermost,
 }
 
-/// Why a follow-up is refused. The guest gets this error.
+/// Why a follow-up is refused. The guest gets this error, except for [`TooMany`](Self::TooMany).
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum FollowUpError {
     /// There is no such type, the payload isn't JSON, or an option is wrong.
     Invalid(String),
-    /// The job's type isn't granted, the job contains a secret, or the attempt has reached a limit.
+    /// The job's type isn't granted, the job contains a secret, or a limit in the settings is reached.
     Denied(String),
+    /// The attempt has enqueued as much as an attempt may. Another attempt would do the same, so the job is dead.
+    TooMany(String),
 }
 
 /// Accepts the follow-ups of one attempt.
@@ -94,7 +96,7 @@ impl FollowUpGate {
         let bytes: usize = texts().map(String::len).sum();
         if self.bytes + bytes > MAX_BYTES {
             let limit = bytesize::ByteSize::b(MAX_BYTES as u64);
-            return Err(FollowUpError::Denied(format!(
+            return Err(FollowUpError::TooMany(format!(
                 "the follow-up jobs of one attempt are limited to {limit} in total"
             )));
         }

@@ -1,6 +1,7 @@
 //! The services that the caller provides to a running guest: follow-up jobs and durable steps.
 
 pub(crate) mod follow_ups;
+pub(crate) mod memory_steps;
 pub(crate) mod step_gate;
 pub(crate) mod steps;
 pub(crate) mod waits;
@@ -8,7 +9,8 @@ pub(crate) mod waits;
 use std::sync::Arc;
 
 use self::follow_ups::FollowUps;
-use self::steps::{MemorySteps, Steps};
+use self::memory_steps::MemorySteps;
+use self::steps::Steps;
 
 /// Accepts the follow-ups and keeps the steps of one attempt.
 #[derive(Clone)]

@@ -1,25 +1,32 @@
 //! Validates a handler's step calls before they reach the queue.
 
-use std::collections::BTreeSet;
+use std::collections::BTreeMap;
 use std::sync::Arc;
-use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
-use super::steps::{StartedStep, StepError, StepLimits, Steps, WaitFor, Waited};
-use super::waits::{AwaitedJob, wake_up_time};
+use super::steps::{StartedStep, StepError, StepFailure, StepLimits, StepOrder, Steps, Wait, WaitMode, Waited};
+use super::waits::FirstWait;
 use crate::grants::secrets::Secrets;
 
 /// Validates the step calls of one attempt before passing them to [`Steps`].
 pub struct StepGate {
     steps: Arc<dyn Steps>,
     secrets: Secrets,
-    /// The steps that this attempt has begun.
-    begun: BTreeSet<String>,
+    /// The names that this attempt has used.
+    names: BTreeMap<String, Usage>,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Usage {
+    Step,
+    /// A wait whose outcome the handler hasn't received, so it may ask again.
+    PendingWait,
+    EndedWait,
 }
 
 impl StepGate {
     /// Wraps `steps` for a new attempt. Step names and values must not contain any of `secrets`.
     pub fn new(steps: Arc<dyn Steps>, secrets: Secrets) -> Self {
-        Self { steps, secrets, begun: BTreeSet::new() }
+        Self { steps, secrets, names: BTreeMap::new() }
     }
 
     /// Begins the step `name` and returns what earlier attempts recorded for it.
@@ -29,10 +36,23 @@ impl StepGate {
     /// Fails if the name is invalid or contains a secret, if this attempt has already begun the step, or if the
     /// underlying [`Steps`] fails.
     pub async fn begin(&mut self, name: String) -> Result<StartedStep, StepError> {
-        self.check_new(&name)?;
+        self.check_name(&name)?;
+        if self.names.contains_key(&name) {
+            return Err(StepError::Duplicate);
+        }
         let started = self.steps.begin(&name).await?;
-        self.begun.insert(name);
+        self.names.insert(name, Usage::Step);
         Ok(started)
+    }
+
+    /// Like [`begin`](Self::begin), for a guest that can't replay a failure, and runs the step again instead.
+    pub(crate) async fn begin_despite_failure(&mut self, name: String) -> Result<StartedStep, StepError> {
+        let started = self.begin(name.clone()).await?;
+        if started.failure.is_none() {
+            return Ok(started);
+        }
+        self.steps.retry(&name).await?;
+        self.steps.begin(&name).await
     }
 
     /// Stores `value` as the result of the step `name`.
@@ -41,88 +61,90 @@ impl StepGate {
     ///
     /// Fails if this attempt hasn't begun the step, if the value exceeds [`StepLimits::VALUE`] bytes or contains a
     /// secret, or if the underlying [`Steps`] fails.
-    pub async fn finish(&self, name: &str, value: Vec<u8>) -> Result<(), StepError> {
-        if !self.begun.contains(name) {
+    pub async fn finish(&self, name: &str, value: Vec<u8>, order: StepOrder) -> Result<(), StepError> {
+        if self.names.get(name) != Some(&Usage::Step) {
             let (name, _) = self.secrets.redact_truncated(name.to_owned(), StepLimits::NAME);
             return Err(StepError::Invalid(format!("this attempt has not begun a step `{name}`")));
         }
         StepLimits::check_value(&value)?;
         self.check_text("value", &value)?;
-        self.steps.finish(name, value).await
+        self.steps.finish(name, value, order).await
     }
 
-    /// Returns the time by the clock that decides when a sleeping job wakes up.
-    pub fn now(&self) -> SystemTime {
-        self.steps.now()
+    /// Stores that the step `name` has failed, with any secrets redacted. The step may have been forgotten.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the name is invalid or belongs to a wait, or if the underlying [`Steps`] fails.
+    pub async fn fail(&self, name: &str, failure: StepFailure, order: StepOrder) -> Result<(), StepError> {
+        self.check_name(name)?;
+        if self.names.get(name).is_some_and(|usage| *usage != Usage::Step) {
+            return Err(StepError::Duplicate);
+        }
+        let (message, _) = self.secrets.redact_truncated(failure.message, StepLimits::MESSAGE);
+        let (details, cut) = self.secrets.redact_truncated(failure.details, StepLimits::DETAILS);
+        let details = if cut > 0 { String::new() } else { details };
+        self.steps.fail(name, StepFailure { message, details }.within_limits(), order).await
     }
 
-    /// Returns how much of the sleep `name` is left. The first attempt to reach the sleep stores its wake-up
-    /// time as the value of a step, and later attempts read that time.
-    pub(crate) async fn sleep(&mut self, name: &str, duration_ms: u64) -> Result<Duration, StepError> {
-        let started = self.begin(name.to_owned()).await?;
-        let now_ms =
-            self.now().duration_since(UNIX_EPOCH).map_or(0, |now| u64::try_from(now.as_millis()).unwrap_or(u64::MAX));
-        let wake_up_ms: u64 = match started.value {
-            Some(value) => wake_up_time(&value)?,
-            None => {
-                let wake_up_ms = now_ms.saturating_add(duration_ms);
-                // Skip the check for secrets, because the digits of the wake-up time could match a numeric secret by
-                // chance.
-                self.steps.finish(name, wake_up_ms.to_string().into_bytes()).await?;
-                wake_up_ms
+    /// Lets the next attempt run the failed step `name` again.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the name is invalid, or if the underlying [`Steps`] fails.
+    pub async fn retry(&self, name: &str) -> Result<(), StepError> {
+        StepLimits::check_name(name)?;
+        self.steps.retry(name).await
+    }
+
+    pub(crate) async fn history(&self) -> Result<Vec<String>, StepError> {
+        self.steps.history().await
+    }
+
+    /// Returns the first of `waits` that is over. The others may be passed again.
+    ///
+    /// # Errors
+    ///
+    /// Fails like [`begin`](Self::begin), if an earlier attempt used a name for another kind of step, or if a job can't
+    /// be awaited.
+    pub async fn wait(&mut self, waits: &[Wait], mode: WaitMode) -> Result<Waited<FirstWait>, StepError> {
+        StepLimits::check_waits(waits)?;
+        for Wait { name, .. } in waits {
+            match self.names.get(name) {
+                None => self.check_name(name)?,
+                Some(Usage::PendingWait) => {}
+                Some(Usage::Step | Usage::EndedWait) => return Err(StepError::Duplicate),
             }
-        };
-        Ok(Duration::from_millis(wake_up_ms.saturating_sub(now_ms)))
+        }
+        let waited = self.steps.wait(waits, mode).await?;
+        match &waited {
+            // A replay returns before the limit on steps is checked, so remembering the other names would be unbounded.
+            Waited::Done((index, _)) => _ = self.names.insert(waits[*index].name.clone(), Usage::EndedWait),
+            Waited::Suspend(_) => self.names.extend(waits.iter().map(|wait| (wait.name.clone(), Usage::PendingWait))),
+        }
+        waited.decode(waits, mode)
     }
 
-    /// Waits for the signal `name`. The outcome is its value as JSON text, or `None` if the wait timed out.
-    ///
-    /// # Errors
-    ///
-    /// Fails like [`begin`](Self::begin), or if an earlier attempt used the name for another kind of step.
-    pub async fn wait_for_signal(
-        &mut self,
-        name: &str,
-        timeout: Option<Duration>,
-    ) -> Result<Waited<Option<String>>, StepError> {
-        self.wait(name, &WaitFor::Signal { timeout }).await?.into_signal()
-    }
-
-    /// Waits for other jobs. The outcome lists them in the order of `ids`.
-    ///
-    /// # Errors
-    ///
-    /// Fails like [`wait_for_signal`](Self::wait_for_signal), or if one of the jobs can't be awaited.
-    pub async fn wait_for_jobs(&mut self, name: &str, ids: &[String]) -> Result<Waited<Vec<AwaitedJob>>, StepError> {
-        StepLimits::check_awaited(ids)?;
-        self.wait(name, &WaitFor::Jobs(ids.to_vec())).await?.into_jobs(ids)
-    }
-
-    async fn wait(&mut self, name: &str, condition: &WaitFor) -> Result<Waited, StepError> {
-        self.check_new(name)?;
-        let waited = self.steps.wait(name, condition).await?;
-        self.begun.insert(name.to_owned());
-        Ok(waited)
-    }
-
-    pub(crate) fn skips_sleeps(&self) -> bool {
-        self.steps.skips_sleeps()
+    /// Ends a pending sleep now, if the store [skips sleeps](Steps::skips_sleeps). Returns whether it did.
+    pub(crate) async fn skip_sleep(&mut self, name: &str) -> Result<bool, StepError> {
+        if !self.steps.skips_sleeps() {
+            return Ok(false);
+        }
+        self.steps.finish(name, b"0".to_vec(), StepOrder::Ordered).await?;
+        self.names.insert(name.to_owned(), Usage::EndedWait);
+        Ok(true)
     }
 
     pub(crate) async fn forget(&mut self, name: &str) -> Result<(), StepError> {
         StepLimits::check_name(name)?;
         self.steps.forget(name).await?;
-        self.begun.remove(name);
+        self.names.remove(name);
         Ok(())
     }
 
-    fn check_new(&self, name: &str) -> Result<(), StepError> {
+    fn check_name(&self, name: &str) -> Result<(), StepError> {
         StepLimits::check_name(name)?;
-        self.check_text("name", name.as_bytes())?;
-        if self.begun.contains(name) {
-            return Err(StepError::Duplicate);
-        }
-        Ok(())
+        self.check_text("name", name.as_bytes())
     }
 
     /// Fails if `bytes` contains a secret, because steps are stored in the database and secrets must not be.

@@ -1,10 +1,10 @@
 //! Steps of a job: results that a guest stores so that a later attempt doesn't repeat the work.
 
-use std::collections::BTreeMap;
-use std::time::{Duration, SystemTime};
+use std::collections::BTreeSet;
+use std::time::Duration;
 
 use async_trait::async_trait;
-use parking_lot::Mutex;
+use serde::{Deserialize, Serialize};
 
 /// Limits of the steps of one job.
 #[derive(Clone, Copy, Debug)]
@@ -13,13 +13,17 @@ pub struct StepLimits;
 impl StepLimits {
     /// The maximum length of a name, in bytes.
     pub const NAME: usize = 128;
-    /// The maximum size of one value, in bytes.
-    pub const VALUE: usize = 256 << 10;
+    /// The maximum size of one value, in bytes. It has room for the ids of [`AWAITED`](Self::AWAITED) jobs.
+    pub const VALUE: usize = 512 << 10;
+    /// The length to which the message of a failure is cut, in bytes.
+    pub const MESSAGE: usize = 1 << 10;
+    /// The maximum size of the details of a failure, in bytes.
+    pub const DETAILS: usize = 8 << 10;
     /// The maximum number of steps per job, including unfinished ones.
     pub const STEPS: usize = 1_000;
     /// The maximum total size of a job's values, in bytes.
     pub const TOTAL: usize = 16 << 20;
-    /// The maximum number of jobs that one step can wait for.
+    /// The maximum number of jobs that can be awaited at once, and that one attempt can enqueue.
     pub const AWAITED: usize = 10_000;
 
     /// Checks the length of a step's name.
@@ -38,17 +42,30 @@ impl StepLimits {
         }
     }
 
-    /// Checks the number of jobs that a step waits for.
+    /// Checks the names of waits, and how many jobs they wait for.
     ///
     /// # Errors
     ///
-    /// Returns [`StepError::Invalid`] if it exceeds [`AWAITED`](Self::AWAITED).
-    pub fn check_awaited(ids: &[String]) -> Result<(), StepError> {
-        let len = ids.len();
+    /// Fails if there is no wait, a name is invalid or repeated, or there are more than [`AWAITED`](Self::AWAITED) jobs.
+    pub fn check_waits(waits: &[Wait]) -> Result<(), StepError> {
+        if waits.is_empty() {
+            return Err(StepError::Invalid("there is nothing to wait for".to_owned()));
+        }
+        let mut names = BTreeSet::new();
+        let mut jobs = 0;
+        for Wait { name, condition } in waits {
+            Self::check_name(name)?;
+            if !names.insert(name) {
+                return Err(StepError::Duplicate);
+            }
+            if let WaitFor::Jobs(ids) = condition {
+                jobs += ids.len();
+            }
+        }
         let limit = Self::AWAITED;
-        if len > limit {
+        if jobs > limit {
             return Err(StepError::Invalid(format!(
-                "can't wait for {len} jobs at once; split them into waits of {limit}"
+                "can't wait for {jobs} jobs at once; split them into waits of {limit}, one after the other"
             )));
         }
         Ok(())
@@ -69,8 +86,56 @@ impl StepLimits {
 pub struct StartedStep {
     /// The value that an earlier attempt stored. The step must not run again.
     pub value: Option<Vec<u8>>,
+    /// The failure that an earlier attempt has moved past. The step must not run again.
+    pub failure: Option<CaughtFailure>,
     /// The number of earlier attempts that began the step and didn't finish it.
     pub interrupted: u32,
+}
+
+/// Why a step failed.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct StepFailure {
+    /// The message, for operators.
+    pub message: String,
+    /// What the handler's SDK needs in order to rebuild the error. May be empty.
+    pub details: String,
+}
+
+impl StepFailure {
+    /// Cuts the message to [`StepLimits::MESSAGE`], and drops details that exceed [`StepLimits::DETAILS`].
+    #[must_use]
+    pub fn within_limits(mut self) -> Self {
+        self.message.truncate(self.message.floor_char_boundary(StepLimits::MESSAGE));
+        if self.details.len() > StepLimits::DETAILS {
+            self.details = String::new();
+        }
+        self
+    }
+}
+
+/// A failure that the handler has moved past.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct CaughtFailure {
+    /// The failure.
+    pub failure: StepFailure,
+    /// The name of the step or wait with which the handler went on.
+    pub caught_by: String,
+}
+
+/// Whether the outcome of a step becomes part of the job's [history](Steps::history).
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum StepOrder {
+    /// The handler gets the outcome in turn with those of other steps and waits.
+    Ordered,
+    /// The handler gets the outcome as soon as it asks for it.
+    Unordered,
+}
+
+impl StepOrder {
+    /// Returns [`Ordered`](Self::Ordered) if `is_ordered` is true.
+    pub const fn of(is_ordered: bool) -> Self {
+        if is_ordered { Self::Ordered } else { Self::Unordered }
+    }
 }
 
 /// Why a call about a step failed. The guest gets this error.
@@ -93,9 +158,20 @@ pub enum StepError {
     Invalid(String),
 }
 
+/// A step that waits.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Wait {
+    /// The name of the step.
+    pub name: String,
+    /// What it waits for.
+    pub condition: WaitFor,
+}
+
 /// What a step waits for.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum WaitFor {
+    /// The end of this duration, counted from when an attempt first reaches the sleep.
+    Sleep(Duration),
     /// The signal that has the step's name.
     Signal {
         /// The timeout, counted from when an attempt first reaches the wait. `None` waits indefinitely.
@@ -105,12 +181,26 @@ pub enum WaitFor {
     Jobs(Vec<String>),
 }
 
-/// The state of a wait.
+/// What happens to the job if none of its waits is over.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum WaitMode {
+    /// The caller ends the attempt.
+    Suspend,
+    /// The handler goes on with other work, and asks again.
+    Poll,
+}
+
+impl WaitMode {
+    /// The longest time between two polls, and so the longest that a busy handler takes to notice a signal.
+    pub const POLL_INTERVAL: Duration = Duration::from_millis(250);
+}
+
+/// The state of several waits. By default, an outcome is the index of the first wait and the value of its step.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Waited<T = Vec<u8>> {
-    /// The wait is over, with this outcome.
+pub enum Waited<T = (usize, Vec<u8>)> {
+    /// A wait is over, with this outcome.
     Done(T),
-    /// The attempt must end by snoozing for this long. The queue runs the job again when the wait is over.
+    /// No wait is over. To suspend the job, snooze it for this long; the queue runs it again when a wait is over.
     Suspend(Duration),
 }
 
@@ -129,7 +219,30 @@ pub trait Steps: Send + Sync {
     /// # Errors
     ///
     /// Fails if all values together are too large, or the lease is lost.
-    async fn finish(&self, name: &str, value: Vec<u8>) -> Result<(), StepError>;
+    async fn finish(&self, name: &str, value: Vec<u8>, order: StepOrder) -> Result<(), StepError>;
+
+    /// Durably stores that a step has failed. Later attempts get the failure once this attempt has begun another step
+    /// or wait, or has been suspended.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the job has too many steps, or the lease is lost.
+    async fn fail(&self, name: &str, failure: StepFailure, order: StepOrder) -> Result<(), StepError>;
+
+    /// Lets a failed step run again. Does nothing to any other step.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the lease is lost.
+    async fn retry(&self, name: &str) -> Result<(), StepError>;
+
+    /// Returns the names of the waits and the [ordered](StepOrder::Ordered) steps whose outcomes are replayed, in the
+    /// order in which they ended.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the lease is lost.
+    async fn history(&self) -> Result<Vec<String>, StepError>;
 
     /// Deletes a step. Does nothing if there is none.
     ///
@@ -138,78 +251,18 @@ pub trait Steps: Send + Sync {
     /// Fails if the lease is lost.
     async fn forget(&self, name: &str) -> Result<(), StepError>;
 
-    /// Finishes the step `name` with the outcome of a wait and returns its value, unless the job has to keep waiting.
+    /// Begins `waits`, and finishes the one that was over first, if any is.
     ///
-    /// The value is JSON: `{"signal": VALUE}`, `"timed_out"`, or `{"jobs": [JOB, …]}` with the fields of
-    /// [`AwaitedJob`](crate::AwaitedJob).
+    /// Its value is JSON: a sleep's wake-up time in milliseconds since the Unix epoch, `{"signal": VALUE}`,
+    /// `"timed_out"`, or `{"jobs": [JOB, …]}` with the fields of [`AwaitedJob`](crate::AwaitedJob).
     ///
     /// # Errors
     ///
-    /// Fails if a job can't be awaited, a limit is exceeded, or the lease is lost. The step isn't begun in that case.
-    async fn wait(&self, name: &str, condition: &WaitFor) -> Result<Waited, StepError>;
-
-    /// Returns the time by the clock that decides when a sleeping job wakes up. The default is this host's clock.
-    fn now(&self) -> SystemTime {
-        SystemTime::now()
-    }
+    /// Fails if a job can't be awaited, a limit is exceeded, or the lease is lost. No wait is begun in that case.
+    async fn wait(&self, waits: &[Wait], mode: WaitMode) -> Result<Waited, StepError>;
 
     /// Whether a sleep returns immediately instead of snoozing the job. For debugging; the default is `false`.
     fn skips_sleeps(&self) -> bool {
         false
-    }
-}
-
-/// A [`Steps`] store that keeps steps in memory, for running a handler without a queue.
-#[derive(Debug, Default)]
-pub struct MemorySteps(Mutex<BTreeMap<String, MemoryStep>>);
-
-#[derive(Debug, Default)]
-struct MemoryStep {
-    value: Option<Vec<u8>>,
-    begun: u32,
-}
-
-impl MemorySteps {
-    /// Adds a step that earlier attempts started `begun` times. It has a `value` if one of them finished it.
-    pub fn insert(&self, name: String, begun: u32, value: Option<Vec<u8>>) {
-        self.0.lock().insert(name, MemoryStep { value, begun });
-    }
-}
-
-#[async_trait]
-impl Steps for MemorySteps {
-    async fn begin(&self, name: &str) -> Result<StartedStep, StepError> {
-        let mut steps = self.0.lock();
-        if steps.len() >= StepLimits::STEPS && !steps.contains_key(name) {
-            return Err(StepError::TooMany(StepLimits::STEPS as u32));
-        }
-        let step = steps.entry(name.to_owned()).or_default();
-        if step.value.is_some() {
-            return Ok(StartedStep { value: step.value.clone(), interrupted: 0 });
-        }
-        let interrupted = step.begun;
-        step.begun = interrupted.saturating_add(1);
-        Ok(StartedStep { value: None, interrupted })
-    }
-
-    async fn finish(&self, name: &str, value: Vec<u8>) -> Result<(), StepError> {
-        let mut steps = self.0.lock();
-        let total: usize = steps.values().filter_map(|step| step.value.as_ref()).map(Vec::len).sum();
-        if total + value.len() > StepLimits::TOTAL {
-            return Err(StepError::TooLarge(StepLimits::TOTAL as u64));
-        }
-        steps.entry(name.to_owned()).or_default().value.get_or_insert(value);
-        Ok(())
-    }
-
-    async fn forget(&self, name: &str) -> Result<(), StepError> {
-        self.0.lock().remove(name);
-        Ok(())
-    }
-
-    /// Without a queue nothing can end a wait, so the job is suspended forever unless an outcome is already stored.
-    async fn wait(&self, name: &str, _: &WaitFor) -> Result<Waited, StepError> {
-        let stored = self.0.lock().get(name).and_then(|step| step.value.clone());
-        Ok(stored.map_or(Waited::Suspend(Duration::MAX), Waited::Done))
     }
 }

@@ -3,7 +3,7 @@
 use serde::Deserialize;
 use serde_json::value::RawValue;
 
-use super::steps::{StepError, Waited};
+use super::steps::{StepError, Wait, WaitFor, WaitMode, Waited};
 
 /// How an awaited job ended.
 #[derive(Clone, Debug, Deserialize)]
@@ -31,85 +31,93 @@ pub enum FinalStatus {
     Cancelled,
 }
 
-/// How a wait ended. It is stored as JSON in the step that has the wait's name.
+/// How a wait ended.
+#[derive(Clone, Debug)]
+pub enum WaitOutcome {
+    /// The sleep is over.
+    Elapsed,
+    /// The signal has arrived. Contains its value as JSON text.
+    Signal(String),
+    /// No signal arrived before the timeout.
+    TimedOut,
+    /// The jobs have finished. They are in the order of their ids in the request.
+    Jobs(Vec<AwaitedJob>),
+}
+
+/// The wait that was over first.
+#[derive(Clone, Debug)]
+pub struct FirstWait {
+    /// Its position among the waits.
+    pub index: usize,
+    /// How it ended.
+    pub outcome: WaitOutcome,
+}
+
+/// The value of a step that waits for a signal or for jobs.
 #[derive(Deserialize)]
 #[serde(rename_all = "snake_case")]
-enum Outcome {
+enum Stored {
     Signal(Box<RawValue>),
     TimedOut,
     Jobs(Vec<AwaitedJob>),
 }
 
 impl Waited {
-    /// Decodes a wait for a signal. The outcome is the signal's value as JSON text, or `None` if the wait timed out.
-    ///
-    /// # Errors
-    ///
-    /// Returns [`StepError::Invalid`] if the value belongs to another kind of step.
-    pub fn into_signal(self) -> Result<Waited<Option<String>>, StepError> {
-        self.decode("a wait for a signal", |outcome| match outcome {
-            Outcome::Signal(value) => Some(Some(value.get().to_owned())),
-            Outcome::TimedOut => Some(None),
-            Outcome::Jobs(_) => None,
-        })
-    }
-
-    /// Decodes a wait for the jobs `ids`.
+    /// Decodes the reply to `waits`. If the handler polls, the delay is when it should ask again.
     ///
     /// # Errors
     ///
     /// Returns [`StepError::Invalid`] if the value belongs to another kind of step, or to a wait for other ids.
-    pub fn into_jobs(self, ids: &[String]) -> Result<Waited<Vec<AwaitedJob>>, StepError> {
-        self.decode("a wait for the same jobs in the same order", |outcome| match outcome {
-            Outcome::Jobs(jobs) if jobs.iter().map(|job| &job.id).eq(ids) => Some(jobs),
-            _ => None,
-        })
-    }
-
-    fn decode<T>(self, expected: &str, select: impl FnOnce(Outcome) -> Option<T>) -> Result<Waited<T>, StepError> {
-        let value = match self {
-            Self::Done(value) => value,
-            Self::Suspend(delay) => return Ok(Waited::Suspend(delay)),
-        };
-        let Some(outcome) = serde_json::from_slice(&value).ok().and_then(select) else {
-            let message = format!("an earlier attempt used this name for a step that isn't {expected}");
-            return Err(StepError::Invalid(message));
-        };
-        Ok(Waited::Done(outcome))
+    pub fn decode(self, waits: &[Wait], mode: WaitMode) -> Result<Waited<FirstWait>, StepError> {
+        match (self, mode) {
+            (Self::Done((index, value)), _) => {
+                Ok(Waited::Done(FirstWait { index, outcome: decode(&waits[index], &value)? }))
+            }
+            (Self::Suspend(delay), WaitMode::Suspend) => Ok(Waited::Suspend(delay)),
+            (Self::Suspend(delay), WaitMode::Poll) => Ok(Waited::Suspend(delay.min(WaitMode::POLL_INTERVAL))),
+        }
     }
 }
 
-/// Decodes the value of a sleep: its wake-up time, in milliseconds since the Unix epoch.
-///
-/// # Errors
-///
-/// Returns [`StepError::Invalid`] if the value belongs to another kind of step.
-pub fn wake_up_time(value: &[u8]) -> Result<u64, StepError> {
-    serde_json::from_slice(value)
-        .map_err(|_| StepError::Invalid("an earlier attempt used this name for a step that isn't a sleep".to_owned()))
+fn decode(Wait { name, condition }: &Wait, value: &[u8]) -> Result<WaitOutcome, StepError> {
+    let expected = match (condition, serde_json::from_slice(value)) {
+        (WaitFor::Sleep(_), _) if serde_json::from_slice::<u64>(value).is_ok() => return Ok(WaitOutcome::Elapsed),
+        (WaitFor::Signal { .. }, Ok(Stored::Signal(value))) => return Ok(WaitOutcome::Signal(value.get().to_owned())),
+        (WaitFor::Signal { .. }, Ok(Stored::TimedOut)) => return Ok(WaitOutcome::TimedOut),
+        (WaitFor::Jobs(ids), Ok(Stored::Jobs(jobs))) if jobs.iter().map(|job| &job.id).eq(ids) => {
+            return Ok(WaitOutcome::Jobs(jobs));
+        }
+        (WaitFor::Sleep(_), _) => "a sleep",
+        (WaitFor::Signal { .. }, _) => "a wait for a signal",
+        (WaitFor::Jobs(_), _) => "a wait for the same jobs in the same order",
+    };
+    Err(StepError::Invalid(format!("an earlier attempt used this name for a step that isn't {expected}: `{name}`")))
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
 
-    fn done(value: &str) -> Waited {
-        Waited::Done(value.into())
+    const SIGNAL: WaitFor = WaitFor::Signal { timeout: None };
+
+    fn outcome(condition: WaitFor, value: &str) -> Result<WaitOutcome, StepError> {
+        decode(&Wait { name: "wait".to_owned(), condition }, value.as_bytes())
     }
 
     #[test]
     fn a_null_signal_differs_from_a_timeout() {
-        assert_eq!(done(r#"{"signal":null}"#).into_signal(), Ok(Waited::Done(Some("null".to_owned()))));
-        assert_eq!(done(r#""timed_out""#).into_signal(), Ok(Waited::Done(None)));
+        assert!(matches!(outcome(SIGNAL, r#"{"signal":null}"#), Ok(WaitOutcome::Signal(value)) if value == "null"));
+        assert!(matches!(outcome(SIGNAL, r#""timed_out""#), Ok(WaitOutcome::TimedOut)));
     }
 
     #[test]
     fn the_value_of_a_different_step_is_refused() {
         let jobs = r#"{"jobs":[{"id":"a","status":"dead","result":null,"error":"boom"}]}"#;
-        assert!(done(jobs).into_jobs(&["a".to_owned()]).is_ok());
-        assert!(done(jobs).into_jobs(&["b".to_owned()]).is_err());
-        assert!(done(jobs).into_jobs(&[]).is_err());
-        assert!(done(jobs).into_signal().is_err());
-        assert!(done("1798355382000").into_signal().is_err());
+        assert!(outcome(WaitFor::Jobs(vec!["a".to_owned()]), jobs).is_ok());
+        assert!(outcome(WaitFor::Jobs(vec!["b".to_owned()]), jobs).is_err());
+        assert!(outcome(WaitFor::Jobs(Vec::new()), jobs).is_err());
+        assert!(outcome(SIGNAL, jobs).is_err());
+        assert!(outcome(SIGNAL, "1798355382000").is_err());
+        assert!(outcome(WaitFor::Sleep(std::time::Duration::ZERO), jobs).is_err());
     }
 }

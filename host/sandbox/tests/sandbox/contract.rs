@@ -4,7 +4,7 @@ use std::io::{BufRead, BufReader, Read, Write};
 use std::net::TcpListener;
 use std::time::Duration;
 
-use jobq_sandbox::{FollowUp, GuestOutcome, HttpGrant, Metering};
+use jobq_sandbox::{FollowUp, GuestOutcome, HttpGrant, Metering, StepLimits, StepOrder, Steps};
 
 use super::support::{Run, load};
 
@@ -140,12 +140,18 @@ async fn the_steps_of_0_1_1_still_work() {
             "begin forgotten: None interrupted 0",
             "finish never begun: invalid",
             "begin : invalid",
-            "finish open: too large 262144",
+            "finish open: too large 16777216",
         ];
         GuestOutcome::Completed(reported.join("\n"))
     };
     for form in FORMS {
         let run = guest("0.1.1", form, "\"steps\"");
+        // This leaves no room for the guest's large value.
+        for number in 0..32 {
+            let name = format!("filler {number}");
+            run.steps.begin(&name).await.unwrap();
+            run.steps.finish(&name, vec![0; StepLimits::VALUE - 100], StepOrder::Unordered).await.unwrap();
+        }
         let first = "begin kept: None interrupted 0\nfinish kept: ok";
         assert_eq!(run.alone().await.outcome, attempt(first, 0), "{form}");
         let second = "begin kept: Some(\"a value\") interrupted 0\nfinish kept: ok";

@@ -67,10 +67,10 @@ async fn a_name_has_1_to_128_bytes() {
 }
 
 #[test]
-async fn a_value_has_at_most_256_kib() {
+async fn a_value_has_at_most_512_kib() {
     let operations =
-        json!([begin("a"), finish("a", json!({ "len": (256 << 10) + 1 })), finish("a", json!({ "len": 256 << 10 })),]);
-    assert_eq!(results(&operations).await, ["new", "too large: 262144", "ok"]);
+        json!([begin("a"), finish("a", json!({ "len": (512 << 10) + 1 })), finish("a", json!({ "len": 512 << 10 })),]);
+    assert_eq!(results(&operations).await, ["new", "too large: 524288", "ok"]);
 }
 
 #[test]
@@ -84,7 +84,7 @@ async fn all_values_of_a_job_have_at_most_16_mib() {
     for number in 0..64 {
         let name = format!("large {number}");
         steps.begin(&name).await.unwrap();
-        steps.finish(&name, vec![0; 256 << 10]).await.unwrap();
+        steps.finish(&name, vec![0; 256 << 10], jobq_sandbox::StepOrder::Unordered).await.unwrap();
     }
     let mut run = Run::guest("steps", &json!([begin("a"), finish("a", "1"), finish("a", "")]).to_string());
     run.steps = steps;

@@ -54,9 +54,10 @@ func run(job jobq_handler_types.Job) (string, error) {
 	}
 	info := jobq.Job{ID: job.Id, JobType: job.JobType, Attempt: job.Attempt, MaxAttempts: job.MaxAttempts}
 	goroutines := runtime.NumGoroutine()
-	result, err := handler.Handle(jobq.NewContext(info, attempt{}), payload)
+	ctx := jobq.NewContext(info, attempt{})
+	result, err := handler.Handle(ctx, payload)
 	if err != nil {
-		return "", err
+		return "", ctx.Settle(err)
 	}
 	text, err := json.Marshal(result)
 	if err != nil {

@@ -10,19 +10,44 @@ import (
 )
 
 func (attempt) BeginStep(name string) (jobq.Started, *jobq.StepError) {
-	answer := hostcall.Receive(func() Result[jobq_handler_steps.Started, jobq_handler_steps.StepError] {
-		return jobq_handler_steps.Begin(name)
+	answer := hostcall.Receive(func() Result[jobq_handler_steps.StepState, jobq_handler_steps.StepError] {
+		return jobq_handler_steps.Start(name)
 	})
 	if answer.IsErr() {
 		return jobq.Started{}, stepError(answer.Err())
 	}
-	started := answer.Ok()
-	return jobq.Started{Value: started.Value.SomeOr(nil), Interrupted: started.Interrupted}, nil
+	switch state := answer.Ok(); state.Tag() {
+	case jobq_handler_steps.StepState_Finished:
+		return jobq.Started{Value: state.Finished()}, nil
+	case jobq_handler_steps.StepState_Failed:
+		caught := state.Failed()
+		failure := jobq.StepFailure{Message: caught.Failure.Message, Details: caught.Failure.Details}
+		return jobq.Started{Failure: &jobq.CaughtFailure{StepFailure: failure, CaughtBy: caught.CaughtBy}}, nil
+	default:
+		return jobq.Started{Interrupted: state.Open()}, nil
+	}
 }
 
 func (attempt) FinishStep(name string, value []byte) *jobq.StepError {
+	return end(name, jobq_handler_steps.MakeStepOutcomeFinished(value))
+}
+
+func (attempt) FailStep(name string, failure jobq.StepFailure) *jobq.StepError {
+	valid := jobq_handler_steps.Failure{Message: hostcall.Text(failure.Message), Details: failure.Details}
+	return end(name, jobq_handler_steps.MakeStepOutcomeFailed(valid))
+}
+
+func end(name string, outcome jobq_handler_steps.StepOutcome) *jobq.StepError {
+	// The SDK doesn't schedule goroutines, so it has no use for the history.
+	const ordered = false
 	return stored(hostcall.Receive(func() Result[Unit, jobq_handler_steps.StepError] {
-		return jobq_handler_steps.Finish(name, value)
+		return jobq_handler_steps.End(name, outcome, ordered)
+	}))
+}
+
+func (attempt) RetryStep(name string) *jobq.StepError {
+	return stored(hostcall.Receive(func() Result[Unit, jobq_handler_steps.StepError] {
+		return jobq_handler_steps.Retry(name)
 	}))
 }
 

@@ -17,12 +17,8 @@ var finalStatuses = [...]jobq.FinalStatus{
 }
 
 func (attempt) SignalStep(name string, timeout time.Duration) (json.RawMessage, *jobq.StepError) {
-	timeoutMs := None[uint64]()
-	if timeout != 0 {
-		timeoutMs = Some(milliseconds(timeout))
-	}
 	answer := hostcall.Receive(func() Result[Option[string], jobq_handler_steps.StepError] {
-		return jobq_handler_steps.WaitForSignal(name, timeoutMs)
+		return jobq_handler_steps.WaitForSignal(name, timeoutMs(timeout))
 	})
 	if answer.IsErr() {
 		return nil, stepError(answer.Err())
@@ -31,18 +27,67 @@ func (attempt) SignalStep(name string, timeout time.Duration) (json.RawMessage, 
 }
 
 func (attempt) JobsStep(name string, ids []string) ([]jobq.FinishedJob[json.RawMessage], *jobq.StepError) {
-	texts := make([]string, len(ids))
-	for i, id := range ids {
-		texts[i] = hostcall.Text(id)
-	}
+	valid := texts(ids)
 	answer := hostcall.Receive(func() Result[[]jobq_handler_steps.FinishedJob, jobq_handler_steps.StepError] {
-		return jobq_handler_steps.WaitForJobs(name, texts)
+		return jobq_handler_steps.WaitForJobs(name, valid)
 	})
 	if answer.IsErr() {
 		return nil, stepError(answer.Err())
 	}
-	jobs := make([]jobq.FinishedJob[json.RawMessage], len(answer.Ok()))
-	for i, job := range answer.Ok() {
+	return finishedJobs(answer.Ok()), nil
+}
+
+func (attempt) FirstStep(waits []jobq.Wait) (jobq.WaitOutcome, *jobq.StepError) {
+	list := make([]jobq_handler_steps.Wait, len(waits))
+	for i, wait := range waits {
+		list[i] = jobq_handler_steps.Wait{Name: wait.Name, Condition: condition(wait)}
+	}
+	answer := hostcall.Receive(func() Result[jobq_handler_steps.FirstWait, jobq_handler_steps.StepError] {
+		return jobq_handler_steps.WaitForFirst(list)
+	})
+	if answer.IsErr() {
+		return jobq.WaitOutcome{}, stepError(answer.Err())
+	}
+	first := answer.Ok()
+	outcome := jobq.WaitOutcome{Index: int(first.Index)}
+	switch first.Outcome.Tag() {
+	case jobq_handler_steps.WaitOutcome_Signal:
+		outcome.Signal = json.RawMessage(first.Outcome.Signal())
+	case jobq_handler_steps.WaitOutcome_Jobs:
+		outcome.Jobs = finishedJobs(first.Outcome.Jobs())
+	}
+	return outcome, nil
+}
+
+func condition(wait jobq.Wait) jobq_handler_steps.Condition {
+	switch wait.Kind {
+	case jobq.WaitSignal:
+		return jobq_handler_steps.MakeConditionSignal(timeoutMs(wait.Duration))
+	case jobq.WaitJobs:
+		return jobq_handler_steps.MakeConditionJobs(texts(wait.IDs))
+	default:
+		return jobq_handler_steps.MakeConditionSleep(milliseconds(wait.Duration))
+	}
+}
+
+func timeoutMs(timeout time.Duration) Option[uint64] {
+	if timeout == 0 {
+		return None[uint64]()
+	}
+	return Some(milliseconds(timeout))
+}
+
+func texts(ids []string) []string {
+	valid := make([]string, len(ids))
+	for i, id := range ids {
+		valid[i] = hostcall.Text(id)
+	}
+	return valid
+}
+
+func finishedJobs(finished []jobq_handler_steps.FinishedJob) []jobq.FinishedJob[json.RawMessage] {
+	jobs := make([]jobq.FinishedJob[json.RawMessage], len(finished))
+	for i, job := range finished {
 		jobs[i] = jobq.FinishedJob[json.RawMessage]{
 			ID:     job.Id,
 			Status: finalStatuses[job.Status],
@@ -50,7 +95,7 @@ func (attempt) JobsStep(name string, ids []string) ([]jobq.FinishedJob[json.RawM
 			Error:  job.Error.SomeOr(""),
 		}
 	}
-	return jobs, nil
+	return jobs
 }
 
 func rawJSON(text Option[string]) json.RawMessage {

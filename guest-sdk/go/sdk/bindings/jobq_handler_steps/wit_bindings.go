@@ -106,6 +106,261 @@ Result witTypes.Option[string]
 Error witTypes.Option[string]
 }
 
+// Why a step failed. Secrets are redacted.
+type Failure struct {
+        // For operators. It is cut to 1 KiB.
+Message string
+// What the SDK needs in order to rebuild the error. It is dropped if it exceeds 8 KiB.
+Details string
+}
+
+// A failure that the handler has moved past.
+type CaughtFailure struct {
+        Failure Failure
+// The step or wait with which the handler went on.
+CaughtBy string
+}
+
+const (
+// Run the step. The number is `started.interrupted`, and includes attempts in which the step failed.
+StepState_Open uint8 = 0
+// An earlier attempt stored this value.
+StepState_Finished uint8 = 1
+// The step failed in an earlier attempt. Don't run it, but fail in the same way.
+StepState_Failed uint8 = 2
+)
+
+type StepState struct {
+        tag uint8
+        value any
+}
+
+func (self StepState) Tag() uint8 {
+        return self.tag
+}
+
+
+                            func (self StepState) Open() uint32 {
+        if self.tag != StepState_Open {
+                panic("tag mismatch")
+        }
+        return self.value.(uint32)
+}
+
+                            func (self StepState) Finished() []uint8 {
+        if self.tag != StepState_Finished {
+                panic("tag mismatch")
+        }
+        return self.value.([]uint8)
+}
+
+                            func (self StepState) Failed() CaughtFailure {
+        if self.tag != StepState_Failed {
+                panic("tag mismatch")
+        }
+        return self.value.(CaughtFailure)
+}
+
+func MakeStepStateOpen(value uint32) StepState {
+        return StepState{StepState_Open, value}
+}
+func MakeStepStateFinished(value []uint8) StepState {
+        return StepState{StepState_Finished, value}
+}
+func MakeStepStateFailed(value CaughtFailure) StepState {
+        return StepState{StepState_Failed, value}
+}
+
+
+
+const (
+StepOutcome_Finished uint8 = 0
+StepOutcome_Failed uint8 = 1
+)
+
+type StepOutcome struct {
+        tag uint8
+        value any
+}
+
+func (self StepOutcome) Tag() uint8 {
+        return self.tag
+}
+
+
+                            func (self StepOutcome) Finished() []uint8 {
+        if self.tag != StepOutcome_Finished {
+                panic("tag mismatch")
+        }
+        return self.value.([]uint8)
+}
+
+                            func (self StepOutcome) Failed() Failure {
+        if self.tag != StepOutcome_Failed {
+                panic("tag mismatch")
+        }
+        return self.value.(Failure)
+}
+
+func MakeStepOutcomeFinished(value []uint8) StepOutcome {
+        return StepOutcome{StepOutcome_Finished, value}
+}
+func MakeStepOutcomeFailed(value Failure) StepOutcome {
+        return StepOutcome{StepOutcome_Failed, value}
+}
+
+
+
+const (
+Condition_Sleep uint8 = 0
+// The signal that has the wait's name, with an optional timeout.
+Condition_Signal uint8 = 1
+// The ids of jobs, as for `wait-for-jobs`.
+Condition_Jobs uint8 = 2
+)
+
+// Durations are in milliseconds, and count from the first call that names the wait.
+type Condition struct {
+        tag uint8
+        value any
+}
+
+func (self Condition) Tag() uint8 {
+        return self.tag
+}
+
+
+                            func (self Condition) Sleep() uint64 {
+        if self.tag != Condition_Sleep {
+                panic("tag mismatch")
+        }
+        return self.value.(uint64)
+}
+
+                            func (self Condition) Signal() witTypes.Option[uint64] {
+        if self.tag != Condition_Signal {
+                panic("tag mismatch")
+        }
+        return self.value.(witTypes.Option[uint64])
+}
+
+                            func (self Condition) Jobs() []string {
+        if self.tag != Condition_Jobs {
+                panic("tag mismatch")
+        }
+        return self.value.([]string)
+}
+
+func MakeConditionSleep(value uint64) Condition {
+        return Condition{Condition_Sleep, value}
+}
+func MakeConditionSignal(value witTypes.Option[uint64]) Condition {
+        return Condition{Condition_Signal, value}
+}
+func MakeConditionJobs(value []string) Condition {
+        return Condition{Condition_Jobs, value}
+}
+
+
+
+type Wait struct {
+        Name string
+Condition Condition
+}
+
+const (
+WaitOutcome_Elapsed uint8 = 0
+// The value as JSON text.
+WaitOutcome_Signal uint8 = 1
+WaitOutcome_TimedOut uint8 = 2
+WaitOutcome_Jobs uint8 = 3
+)
+
+type WaitOutcome struct {
+        tag uint8
+        value any
+}
+
+func (self WaitOutcome) Tag() uint8 {
+        return self.tag
+}
+
+
+                            func (self WaitOutcome) Signal() string {
+        if self.tag != WaitOutcome_Signal {
+                panic("tag mismatch")
+        }
+        return self.value.(string)
+}
+
+                            func (self WaitOutcome) Jobs() []FinishedJob {
+        if self.tag != WaitOutcome_Jobs {
+                panic("tag mismatch")
+        }
+        return self.value.([]FinishedJob)
+}
+
+func MakeWaitOutcomeElapsed() WaitOutcome {
+        return WaitOutcome{WaitOutcome_Elapsed, nil}
+}
+func MakeWaitOutcomeSignal(value string) WaitOutcome {
+        return WaitOutcome{WaitOutcome_Signal, value}
+}
+func MakeWaitOutcomeTimedOut() WaitOutcome {
+        return WaitOutcome{WaitOutcome_TimedOut, nil}
+}
+func MakeWaitOutcomeJobs(value []FinishedJob) WaitOutcome {
+        return WaitOutcome{WaitOutcome_Jobs, value}
+}
+
+
+
+// The wait that was over first.
+type FirstWait struct {
+        // Its position in the list.
+Index uint32
+Outcome WaitOutcome
+}
+
+const (
+Polled_Over uint8 = 0
+// No wait is over. Ask again after this many milliseconds.
+Polled_Pending uint8 = 1
+)
+
+type Polled struct {
+        tag uint8
+        value any
+}
+
+func (self Polled) Tag() uint8 {
+        return self.tag
+}
+
+
+                            func (self Polled) Over() FirstWait {
+        if self.tag != Polled_Over {
+                panic("tag mismatch")
+        }
+        return self.value.(FirstWait)
+}
+
+                            func (self Polled) Pending() uint64 {
+        if self.tag != Polled_Pending {
+                panic("tag mismatch")
+        }
+        return self.value.(uint64)
+}
+
+func MakePolledOver(value FirstWait) Polled {
+        return Polled{Polled_Over, value}
+}
+func MakePolledPending(value uint64) Polled {
+        return Polled{Polled_Pending, value}
+}
+
+
+
 //go:wasmimport jobq:handler/steps@0.1.1 begin
 func wasm_import_begin(arg0 uintptr, arg1 uint32, arg2 uintptr) 
 
@@ -473,5 +728,642 @@ default:
 }
 result7 := result6;
 return result7
+
+}
+
+//go:wasmimport jobq:handler/steps@0.1.1 start
+func wasm_import_start(arg0 uintptr, arg1 uint32, arg2 uintptr) 
+
+
+func Start(name string) witTypes.Result[StepState, StepError] {
+        pinner := &runtime.Pinner{}
+defer pinner.Unpin()
+
+        returnArea := uintptr(witRuntime.Allocate(pinner, (16+6*4), 8))
+        utf8 := unsafe.Pointer(unsafe.StringData(name))
+pinner.Pin(utf8)
+wasm_import_start(uintptr(utf8), uint32(len(name)), returnArea)
+var result witTypes.Result[StepState, StepError]
+switch uint8(*(*uint32)(unsafe.Add(unsafe.Pointer(returnArea), 0))) {
+case 0:
+        var variant StepState
+switch uint8(*(*uint32)(unsafe.Add(unsafe.Pointer(returnArea), 8))) {
+case 0:
+        
+        variant = MakeStepStateOpen(uint32(*(*int32)(unsafe.Add(unsafe.Pointer(returnArea), (8+1*4)))))
+
+case 1:
+        value := unsafe.Slice((*uint8)(unsafe.Pointer(uintptr(*(*uint32)(unsafe.Add(unsafe.Pointer(returnArea), (8+1*4)))))), *(*uint32)(unsafe.Add(unsafe.Pointer(returnArea), (8+2*4))))
+
+        variant = MakeStepStateFinished(value)
+
+case 2:
+        value0 := unsafe.String((*uint8)(unsafe.Pointer(uintptr(*(*uint32)(unsafe.Add(unsafe.Pointer(returnArea), (8+1*4)))))), *(*uint32)(unsafe.Add(unsafe.Pointer(returnArea), (8+2*4))))
+value1 := unsafe.String((*uint8)(unsafe.Pointer(uintptr(*(*uint32)(unsafe.Add(unsafe.Pointer(returnArea), (8+3*4)))))), *(*uint32)(unsafe.Add(unsafe.Pointer(returnArea), (8+4*4))))
+value2 := unsafe.String((*uint8)(unsafe.Pointer(uintptr(*(*uint32)(unsafe.Add(unsafe.Pointer(returnArea), (8+5*4)))))), *(*uint32)(unsafe.Add(unsafe.Pointer(returnArea), (8+6*4))))
+
+        variant = MakeStepStateFailed(CaughtFailure{Failure: Failure{Message: value0, Details: value1}, CaughtBy: value2})
+
+default:
+        panic("unreachable")
+}
+
+        result = witTypes.Ok[StepState, StepError](variant)
+case 1:
+        var variant4 StepError
+switch uint8(*(*uint32)(unsafe.Add(unsafe.Pointer(returnArea), 8))) {
+case 0:
+        
+        variant4 = MakeStepErrorTooLarge(uint64(*(*int64)(unsafe.Add(unsafe.Pointer(returnArea), 16))))
+
+case 1:
+        
+        variant4 = MakeStepErrorTooMany(uint32(*(*int32)(unsafe.Add(unsafe.Pointer(returnArea), 16))))
+
+case 2:
+        
+        variant4 = MakeStepErrorDuplicate()
+
+case 3:
+        
+        variant4 = MakeStepErrorLeaseLost()
+
+case 4:
+        value3 := unsafe.String((*uint8)(unsafe.Pointer(uintptr(*(*uint32)(unsafe.Add(unsafe.Pointer(returnArea), 16))))), *(*uint32)(unsafe.Add(unsafe.Pointer(returnArea), (16+1*4))))
+
+        variant4 = MakeStepErrorInvalid(value3)
+
+default:
+        panic("unreachable")
+}
+
+        result = witTypes.Err[StepState, StepError](variant4)
+default:
+        panic("unreachable")
+}
+result5 := result;
+return result5
+
+}
+
+//go:wasmimport jobq:handler/steps@0.1.1 end
+func wasm_import_end(arg0 uintptr, arg1 uint32, arg2 int32, arg3 uintptr, arg4 uint32, arg5 uintptr, arg6 uint32, arg7 int32, arg8 uintptr) 
+
+
+func End(name string, outcome StepOutcome, ordered bool) witTypes.Result[witTypes.Unit, StepError] {
+        pinner := &runtime.Pinner{}
+defer pinner.Unpin()
+
+        returnArea := uintptr(witRuntime.Allocate(pinner, (16+2*4), 8))
+        utf8 := unsafe.Pointer(unsafe.StringData(name))
+pinner.Pin(utf8)
+var variant int32
+var variant2 uintptr
+var variant3 uint32
+var variant4 uintptr
+var variant5 uint32
+switch outcome.Tag() {
+case StepOutcome_Finished:
+        payload := outcome.Finished()
+        data := unsafe.Pointer(unsafe.SliceData(payload))
+pinner.Pin(data)
+
+        variant = int32(0)
+variant2 = uintptr(data)
+variant3 = uint32(len(payload))
+variant4 = 0
+variant5 = 0
+
+case StepOutcome_Failed:
+        payload := outcome.Failed()
+        utf80 := unsafe.Pointer(unsafe.StringData((payload).Message))
+pinner.Pin(utf80)
+utf81 := unsafe.Pointer(unsafe.StringData((payload).Details))
+pinner.Pin(utf81)
+
+        variant = int32(1)
+variant2 = uintptr(utf80)
+variant3 = uint32(len((payload).Message))
+variant4 = uintptr(utf81)
+variant5 = uint32(len((payload).Details))
+
+default:
+        panic("unreachable")
+}
+var result int32
+if ordered {
+        result = 1
+} else {
+        result = 0
+}
+wasm_import_end(uintptr(utf8), uint32(len(name)), variant, variant2, variant3, variant4, variant5, result, returnArea)
+var result7 witTypes.Result[witTypes.Unit, StepError]
+switch uint8(*(*uint32)(unsafe.Add(unsafe.Pointer(returnArea), 0))) {
+case 0:
+        
+        result7 = witTypes.Ok[witTypes.Unit, StepError](witTypes.Unit{})
+case 1:
+        var variant6 StepError
+switch uint8(*(*uint32)(unsafe.Add(unsafe.Pointer(returnArea), 8))) {
+case 0:
+        
+        variant6 = MakeStepErrorTooLarge(uint64(*(*int64)(unsafe.Add(unsafe.Pointer(returnArea), 16))))
+
+case 1:
+        
+        variant6 = MakeStepErrorTooMany(uint32(*(*int32)(unsafe.Add(unsafe.Pointer(returnArea), 16))))
+
+case 2:
+        
+        variant6 = MakeStepErrorDuplicate()
+
+case 3:
+        
+        variant6 = MakeStepErrorLeaseLost()
+
+case 4:
+        value := unsafe.String((*uint8)(unsafe.Pointer(uintptr(*(*uint32)(unsafe.Add(unsafe.Pointer(returnArea), 16))))), *(*uint32)(unsafe.Add(unsafe.Pointer(returnArea), (16+1*4))))
+
+        variant6 = MakeStepErrorInvalid(value)
+
+default:
+        panic("unreachable")
+}
+
+        result7 = witTypes.Err[witTypes.Unit, StepError](variant6)
+default:
+        panic("unreachable")
+}
+result8 := result7;
+return result8
+
+}
+
+//go:wasmimport jobq:handler/steps@0.1.1 retry
+func wasm_import_retry(arg0 uintptr, arg1 uint32, arg2 uintptr) 
+
+
+func Retry(name string) witTypes.Result[witTypes.Unit, StepError] {
+        pinner := &runtime.Pinner{}
+defer pinner.Unpin()
+
+        returnArea := uintptr(witRuntime.Allocate(pinner, (16+2*4), 8))
+        utf8 := unsafe.Pointer(unsafe.StringData(name))
+pinner.Pin(utf8)
+wasm_import_retry(uintptr(utf8), uint32(len(name)), returnArea)
+var result witTypes.Result[witTypes.Unit, StepError]
+switch uint8(*(*uint32)(unsafe.Add(unsafe.Pointer(returnArea), 0))) {
+case 0:
+        
+        result = witTypes.Ok[witTypes.Unit, StepError](witTypes.Unit{})
+case 1:
+        var variant StepError
+switch uint8(*(*uint32)(unsafe.Add(unsafe.Pointer(returnArea), 8))) {
+case 0:
+        
+        variant = MakeStepErrorTooLarge(uint64(*(*int64)(unsafe.Add(unsafe.Pointer(returnArea), 16))))
+
+case 1:
+        
+        variant = MakeStepErrorTooMany(uint32(*(*int32)(unsafe.Add(unsafe.Pointer(returnArea), 16))))
+
+case 2:
+        
+        variant = MakeStepErrorDuplicate()
+
+case 3:
+        
+        variant = MakeStepErrorLeaseLost()
+
+case 4:
+        value := unsafe.String((*uint8)(unsafe.Pointer(uintptr(*(*uint32)(unsafe.Add(unsafe.Pointer(returnArea), 16))))), *(*uint32)(unsafe.Add(unsafe.Pointer(returnArea), (16+1*4))))
+
+        variant = MakeStepErrorInvalid(value)
+
+default:
+        panic("unreachable")
+}
+
+        result = witTypes.Err[witTypes.Unit, StepError](variant)
+default:
+        panic("unreachable")
+}
+result0 := result;
+return result0
+
+}
+
+//go:wasmimport jobq:handler/steps@0.1.1 history
+func wasm_import_history(arg0 uintptr) 
+
+
+func History() witTypes.Result[[]string, StepError] {
+        pinner := &runtime.Pinner{}
+defer pinner.Unpin()
+
+        returnArea := uintptr(witRuntime.Allocate(pinner, (16+2*4), 8))
+        wasm_import_history(returnArea)
+var result1 witTypes.Result[[]string, StepError]
+switch uint8(*(*uint32)(unsafe.Add(unsafe.Pointer(returnArea), 0))) {
+case 0:
+        result := make([]string, 0, *(*uint32)(unsafe.Add(unsafe.Pointer(returnArea), (8+1*4))))
+for index := 0; index < int(*(*uint32)(unsafe.Add(unsafe.Pointer(returnArea), (8+1*4)))); index++ {
+        base := unsafe.Add(unsafe.Pointer(uintptr(*(*uint32)(unsafe.Add(unsafe.Pointer(returnArea), 8)))), index * (2*4))
+        value := unsafe.String((*uint8)(unsafe.Pointer(uintptr(*(*uint32)(unsafe.Add(unsafe.Pointer(base), 0))))), *(*uint32)(unsafe.Add(unsafe.Pointer(base), 4)))
+
+        result = append(result, value)
+}
+
+
+        result1 = witTypes.Ok[[]string, StepError](result)
+case 1:
+        var variant StepError
+switch uint8(*(*uint32)(unsafe.Add(unsafe.Pointer(returnArea), 8))) {
+case 0:
+        
+        variant = MakeStepErrorTooLarge(uint64(*(*int64)(unsafe.Add(unsafe.Pointer(returnArea), 16))))
+
+case 1:
+        
+        variant = MakeStepErrorTooMany(uint32(*(*int32)(unsafe.Add(unsafe.Pointer(returnArea), 16))))
+
+case 2:
+        
+        variant = MakeStepErrorDuplicate()
+
+case 3:
+        
+        variant = MakeStepErrorLeaseLost()
+
+case 4:
+        value0 := unsafe.String((*uint8)(unsafe.Pointer(uintptr(*(*uint32)(unsafe.Add(unsafe.Pointer(returnArea), 16))))), *(*uint32)(unsafe.Add(unsafe.Pointer(returnArea), (16+1*4))))
+
+        variant = MakeStepErrorInvalid(value0)
+
+default:
+        panic("unreachable")
+}
+
+        result1 = witTypes.Err[[]string, StepError](variant)
+default:
+        panic("unreachable")
+}
+result2 := result1;
+return result2
+
+}
+
+//go:wasmimport jobq:handler/steps@0.1.1 wait-for-first
+func wasm_import_wait_for_first(arg0 uintptr, arg1 uint32, arg2 uintptr) 
+
+
+func WaitForFirst(waits []Wait) witTypes.Result[FirstWait, StepError] {
+        pinner := &runtime.Pinner{}
+defer pinner.Unpin()
+
+        returnArea := uintptr(witRuntime.Allocate(pinner, (8+4*4), 8))
+        slice1 := waits
+length3 := uint32(len(slice1))
+result2 := witRuntime.Allocate(pinner, uintptr(length3 * (24+2*4)), 8)
+for index, element := range slice1 {
+        base := unsafe.Add(result2, index * (24+2*4))
+        utf8 := unsafe.Pointer(unsafe.StringData((element).Name))
+pinner.Pin(utf8)
+*(*uint32)(unsafe.Add(unsafe.Pointer(base), 4)) = uint32(uint32(len((element).Name)))
+*(*uint32)(unsafe.Add(unsafe.Pointer(base), 0)) = uint32(uintptr(uintptr(utf8)))
+
+switch (element).Condition.Tag() {
+case Condition_Sleep:
+        payload := (element).Condition.Sleep()
+        *(*int8)(unsafe.Add(unsafe.Pointer(base), (2*4))) = int8(int32(0))
+*(*int64)(unsafe.Add(unsafe.Pointer(base), (8+2*4))) = int64(payload)
+
+        
+
+case Condition_Signal:
+        payload := (element).Condition.Signal()
+        *(*int8)(unsafe.Add(unsafe.Pointer(base), (2*4))) = int8(int32(1))
+
+switch payload.Tag() {
+case witTypes.OptionNone:
+        *(*int8)(unsafe.Add(unsafe.Pointer(base), (8+2*4))) = int8(int32(0))
+
+        
+case witTypes.OptionSome:
+        payload := payload.Some()
+        *(*int8)(unsafe.Add(unsafe.Pointer(base), (8+2*4))) = int8(int32(1))
+*(*int64)(unsafe.Add(unsafe.Pointer(base), (16+2*4))) = int64(payload)
+
+        
+default:
+        panic("unreachable")
+}
+
+        
+
+case Condition_Jobs:
+        payload := (element).Condition.Jobs()
+        *(*int8)(unsafe.Add(unsafe.Pointer(base), (2*4))) = int8(int32(2))
+slice := payload
+length := uint32(len(slice))
+result := witRuntime.Allocate(pinner, uintptr(length * (2*4)), 4)
+for index, element := range slice {
+        base := unsafe.Add(result, index * (2*4))
+        utf80 := unsafe.Pointer(unsafe.StringData(element))
+pinner.Pin(utf80)
+*(*uint32)(unsafe.Add(unsafe.Pointer(base), 4)) = uint32(uint32(len(element)))
+*(*uint32)(unsafe.Add(unsafe.Pointer(base), 0)) = uint32(uintptr(uintptr(utf80)))
+
+}
+
+*(*uint32)(unsafe.Add(unsafe.Pointer(base), (8+3*4))) = uint32(length)
+*(*uint32)(unsafe.Add(unsafe.Pointer(base), (8+2*4))) = uint32(uintptr(uintptr(result)))
+
+        
+
+default:
+        panic("unreachable")
+}
+
+}
+
+wasm_import_wait_for_first(uintptr(result2), length3, returnArea)
+var result11 witTypes.Result[FirstWait, StepError]
+switch uint8(*(*uint32)(unsafe.Add(unsafe.Pointer(returnArea), 0))) {
+case 0:
+        var variant WaitOutcome
+switch uint8(*(*uint32)(unsafe.Add(unsafe.Pointer(returnArea), (8+1*4)))) {
+case 0:
+        
+        variant = MakeWaitOutcomeElapsed()
+
+case 1:
+        value := unsafe.String((*uint8)(unsafe.Pointer(uintptr(*(*uint32)(unsafe.Add(unsafe.Pointer(returnArea), (8+2*4)))))), *(*uint32)(unsafe.Add(unsafe.Pointer(returnArea), (8+3*4))))
+
+        variant = MakeWaitOutcomeSignal(value)
+
+case 2:
+        
+        variant = MakeWaitOutcomeTimedOut()
+
+case 3:
+        result8 := make([]FinishedJob, 0, *(*uint32)(unsafe.Add(unsafe.Pointer(returnArea), (8+3*4))))
+for index := 0; index < int(*(*uint32)(unsafe.Add(unsafe.Pointer(returnArea), (8+3*4)))); index++ {
+        base := unsafe.Add(unsafe.Pointer(uintptr(*(*uint32)(unsafe.Add(unsafe.Pointer(returnArea), (8+2*4))))), index * (9*4))
+        value4 := unsafe.String((*uint8)(unsafe.Pointer(uintptr(*(*uint32)(unsafe.Add(unsafe.Pointer(base), 0))))), *(*uint32)(unsafe.Add(unsafe.Pointer(base), 4)))
+var option witTypes.Option[string]
+switch uint8(*(*uint32)(unsafe.Add(unsafe.Pointer(base), (3*4)))) {
+case 0:
+        
+        option = witTypes.None[string]()
+case 1:
+        value5 := unsafe.String((*uint8)(unsafe.Pointer(uintptr(*(*uint32)(unsafe.Add(unsafe.Pointer(base), (4*4)))))), *(*uint32)(unsafe.Add(unsafe.Pointer(base), (5*4))))
+
+        option = witTypes.Some[string](value5)
+default:
+        panic("unreachable")
+}
+var option7 witTypes.Option[string]
+switch uint8(*(*uint32)(unsafe.Add(unsafe.Pointer(base), (6*4)))) {
+case 0:
+        
+        option7 = witTypes.None[string]()
+case 1:
+        value6 := unsafe.String((*uint8)(unsafe.Pointer(uintptr(*(*uint32)(unsafe.Add(unsafe.Pointer(base), (7*4)))))), *(*uint32)(unsafe.Add(unsafe.Pointer(base), (8*4))))
+
+        option7 = witTypes.Some[string](value6)
+default:
+        panic("unreachable")
+}
+
+        result8 = append(result8, FinishedJob{Id: value4, Status: uint8(uint8(*(*uint32)(unsafe.Add(unsafe.Pointer(base), (2*4))))), Result: option, Error: option7})
+}
+
+
+        variant = MakeWaitOutcomeJobs(result8)
+
+default:
+        panic("unreachable")
+}
+
+        result11 = witTypes.Ok[FirstWait, StepError](FirstWait{Index: uint32(*(*int32)(unsafe.Add(unsafe.Pointer(returnArea), 8))), Outcome: variant})
+case 1:
+        var variant10 StepError
+switch uint8(*(*uint32)(unsafe.Add(unsafe.Pointer(returnArea), 8))) {
+case 0:
+        
+        variant10 = MakeStepErrorTooLarge(uint64(*(*int64)(unsafe.Add(unsafe.Pointer(returnArea), 16))))
+
+case 1:
+        
+        variant10 = MakeStepErrorTooMany(uint32(*(*int32)(unsafe.Add(unsafe.Pointer(returnArea), 16))))
+
+case 2:
+        
+        variant10 = MakeStepErrorDuplicate()
+
+case 3:
+        
+        variant10 = MakeStepErrorLeaseLost()
+
+case 4:
+        value9 := unsafe.String((*uint8)(unsafe.Pointer(uintptr(*(*uint32)(unsafe.Add(unsafe.Pointer(returnArea), 16))))), *(*uint32)(unsafe.Add(unsafe.Pointer(returnArea), (16+1*4))))
+
+        variant10 = MakeStepErrorInvalid(value9)
+
+default:
+        panic("unreachable")
+}
+
+        result11 = witTypes.Err[FirstWait, StepError](variant10)
+default:
+        panic("unreachable")
+}
+result12 := result11;
+return result12
+
+}
+
+//go:wasmimport jobq:handler/steps@0.1.1 poll-waits
+func wasm_import_poll_waits(arg0 uintptr, arg1 uint32, arg2 uintptr) 
+
+
+func PollWaits(waits []Wait) witTypes.Result[Polled, StepError] {
+        pinner := &runtime.Pinner{}
+defer pinner.Unpin()
+
+        returnArea := uintptr(witRuntime.Allocate(pinner, (16+4*4), 8))
+        slice1 := waits
+length3 := uint32(len(slice1))
+result2 := witRuntime.Allocate(pinner, uintptr(length3 * (24+2*4)), 8)
+for index, element := range slice1 {
+        base := unsafe.Add(result2, index * (24+2*4))
+        utf8 := unsafe.Pointer(unsafe.StringData((element).Name))
+pinner.Pin(utf8)
+*(*uint32)(unsafe.Add(unsafe.Pointer(base), 4)) = uint32(uint32(len((element).Name)))
+*(*uint32)(unsafe.Add(unsafe.Pointer(base), 0)) = uint32(uintptr(uintptr(utf8)))
+
+switch (element).Condition.Tag() {
+case Condition_Sleep:
+        payload := (element).Condition.Sleep()
+        *(*int8)(unsafe.Add(unsafe.Pointer(base), (2*4))) = int8(int32(0))
+*(*int64)(unsafe.Add(unsafe.Pointer(base), (8+2*4))) = int64(payload)
+
+        
+
+case Condition_Signal:
+        payload := (element).Condition.Signal()
+        *(*int8)(unsafe.Add(unsafe.Pointer(base), (2*4))) = int8(int32(1))
+
+switch payload.Tag() {
+case witTypes.OptionNone:
+        *(*int8)(unsafe.Add(unsafe.Pointer(base), (8+2*4))) = int8(int32(0))
+
+        
+case witTypes.OptionSome:
+        payload := payload.Some()
+        *(*int8)(unsafe.Add(unsafe.Pointer(base), (8+2*4))) = int8(int32(1))
+*(*int64)(unsafe.Add(unsafe.Pointer(base), (16+2*4))) = int64(payload)
+
+        
+default:
+        panic("unreachable")
+}
+
+        
+
+case Condition_Jobs:
+        payload := (element).Condition.Jobs()
+        *(*int8)(unsafe.Add(unsafe.Pointer(base), (2*4))) = int8(int32(2))
+slice := payload
+length := uint32(len(slice))
+result := witRuntime.Allocate(pinner, uintptr(length * (2*4)), 4)
+for index, element := range slice {
+        base := unsafe.Add(result, index * (2*4))
+        utf80 := unsafe.Pointer(unsafe.StringData(element))
+pinner.Pin(utf80)
+*(*uint32)(unsafe.Add(unsafe.Pointer(base), 4)) = uint32(uint32(len(element)))
+*(*uint32)(unsafe.Add(unsafe.Pointer(base), 0)) = uint32(uintptr(uintptr(utf80)))
+
+}
+
+*(*uint32)(unsafe.Add(unsafe.Pointer(base), (8+3*4))) = uint32(length)
+*(*uint32)(unsafe.Add(unsafe.Pointer(base), (8+2*4))) = uint32(uintptr(uintptr(result)))
+
+        
+
+default:
+        panic("unreachable")
+}
+
+}
+
+wasm_import_poll_waits(uintptr(result2), length3, returnArea)
+var result12 witTypes.Result[Polled, StepError]
+switch uint8(*(*uint32)(unsafe.Add(unsafe.Pointer(returnArea), 0))) {
+case 0:
+        var variant9 Polled
+switch uint8(*(*uint32)(unsafe.Add(unsafe.Pointer(returnArea), 8))) {
+case 0:
+        var variant WaitOutcome
+switch uint8(*(*uint32)(unsafe.Add(unsafe.Pointer(returnArea), (16+1*4)))) {
+case 0:
+        
+        variant = MakeWaitOutcomeElapsed()
+
+case 1:
+        value := unsafe.String((*uint8)(unsafe.Pointer(uintptr(*(*uint32)(unsafe.Add(unsafe.Pointer(returnArea), (16+2*4)))))), *(*uint32)(unsafe.Add(unsafe.Pointer(returnArea), (16+3*4))))
+
+        variant = MakeWaitOutcomeSignal(value)
+
+case 2:
+        
+        variant = MakeWaitOutcomeTimedOut()
+
+case 3:
+        result8 := make([]FinishedJob, 0, *(*uint32)(unsafe.Add(unsafe.Pointer(returnArea), (16+3*4))))
+for index := 0; index < int(*(*uint32)(unsafe.Add(unsafe.Pointer(returnArea), (16+3*4)))); index++ {
+        base := unsafe.Add(unsafe.Pointer(uintptr(*(*uint32)(unsafe.Add(unsafe.Pointer(returnArea), (16+2*4))))), index * (9*4))
+        value4 := unsafe.String((*uint8)(unsafe.Pointer(uintptr(*(*uint32)(unsafe.Add(unsafe.Pointer(base), 0))))), *(*uint32)(unsafe.Add(unsafe.Pointer(base), 4)))
+var option witTypes.Option[string]
+switch uint8(*(*uint32)(unsafe.Add(unsafe.Pointer(base), (3*4)))) {
+case 0:
+        
+        option = witTypes.None[string]()
+case 1:
+        value5 := unsafe.String((*uint8)(unsafe.Pointer(uintptr(*(*uint32)(unsafe.Add(unsafe.Pointer(base), (4*4)))))), *(*uint32)(unsafe.Add(unsafe.Pointer(base), (5*4))))
+
+        option = witTypes.Some[string](value5)
+default:
+        panic("unreachable")
+}
+var option7 witTypes.Option[string]
+switch uint8(*(*uint32)(unsafe.Add(unsafe.Pointer(base), (6*4)))) {
+case 0:
+        
+        option7 = witTypes.None[string]()
+case 1:
+        value6 := unsafe.String((*uint8)(unsafe.Pointer(uintptr(*(*uint32)(unsafe.Add(unsafe.Pointer(base), (7*4)))))), *(*uint32)(unsafe.Add(unsafe.Pointer(base), (8*4))))
+
+        option7 = witTypes.Some[string](value6)
+default:
+        panic("unreachable")
+}
+
+        result8 = append(result8, FinishedJob{Id: value4, Status: uint8(uint8(*(*uint32)(unsafe.Add(unsafe.Pointer(base), (2*4))))), Result: option, Error: option7})
+}
+
+
+        variant = MakeWaitOutcomeJobs(result8)
+
+default:
+        panic("unreachable")
+}
+
+        variant9 = MakePolledOver(FirstWait{Index: uint32(*(*int32)(unsafe.Add(unsafe.Pointer(returnArea), 16))), Outcome: variant})
+
+case 1:
+        
+        variant9 = MakePolledPending(uint64(*(*int64)(unsafe.Add(unsafe.Pointer(returnArea), 16))))
+
+default:
+        panic("unreachable")
+}
+
+        result12 = witTypes.Ok[Polled, StepError](variant9)
+case 1:
+        var variant11 StepError
+switch uint8(*(*uint32)(unsafe.Add(unsafe.Pointer(returnArea), 8))) {
+case 0:
+        
+        variant11 = MakeStepErrorTooLarge(uint64(*(*int64)(unsafe.Add(unsafe.Pointer(returnArea), 16))))
+
+case 1:
+        
+        variant11 = MakeStepErrorTooMany(uint32(*(*int32)(unsafe.Add(unsafe.Pointer(returnArea), 16))))
+
+case 2:
+        
+        variant11 = MakeStepErrorDuplicate()
+
+case 3:
+        
+        variant11 = MakeStepErrorLeaseLost()
+
+case 4:
+        value10 := unsafe.String((*uint8)(unsafe.Pointer(uintptr(*(*uint32)(unsafe.Add(unsafe.Pointer(returnArea), 16))))), *(*uint32)(unsafe.Add(unsafe.Pointer(returnArea), (16+1*4))))
+
+        variant11 = MakeStepErrorInvalid(value10)
+
+default:
+        panic("unreachable")
+}
+
+        result12 = witTypes.Err[Polled, StepError](variant11)
+default:
+        panic("unreachable")
+}
+result13 := result12;
+return result13
 
 }

@@ -5,10 +5,12 @@ mod steps;
 
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
+use crate::attempt::outcome::EarlyReturn;
 use crate::attempt::state::Host;
 use crate::bindings::jobq::handler::context::Host as Context;
 use crate::bindings::jobq::handler::log::{Host as Log, Level};
 use crate::bindings::jobq::handler::queue::{EnqueueError, Host as Queue, NewJob};
+use crate::bindings::jobq::handler::types::JobError;
 use crate::services::follow_ups::{FollowUp, FollowUpError, Owner};
 
 impl Log for Host {
@@ -77,7 +79,7 @@ impl Queue for Host {
     }
 
     async fn enqueue_with(&mut self, job: NewJob, options: String) -> wasmtime::Result<Result<String, EnqueueError>> {
-        Ok(self.follow_up(job, options, Owner::Innermost).await)
+        self.follow_up(job, options, Owner::Innermost).await
     }
 
     async fn enqueue_in(
@@ -86,27 +88,27 @@ impl Queue for Host {
         job: NewJob,
         options: String,
     ) -> wasmtime::Result<Result<String, EnqueueError>> {
-        Ok(self.follow_up(job, options, step.map_or(Owner::Attempt, Owner::Step)).await)
+        self.follow_up(job, options, step.map_or(Owner::Attempt, Owner::Step)).await
     }
 }
 
 impl Host {
-    async fn follow_up(&mut self, job: NewJob, options: String, owner: Owner) -> Result<String, EnqueueError> {
+    async fn follow_up(
+        &mut self,
+        job: NewJob,
+        options: String,
+        owner: Owner,
+    ) -> wasmtime::Result<Result<String, EnqueueError>> {
         let NewJob { job_type, payload, priority, delay_ms, max_attempts, unique_key } = job;
         let job = FollowUp { job_type, payload, priority, delay_ms, max_attempts, unique_key, options };
-        let enqueued = self.follow_ups.enqueue(job, owner).await;
-        if let Err(FollowUpError::Denied(reason)) = &enqueued {
-            self.denials.deny_follow_up(reason);
-        }
-        enqueued.map_err(EnqueueError::from)
-    }
-}
-
-impl From<FollowUpError> for EnqueueError {
-    fn from(error: FollowUpError) -> Self {
-        match error {
-            FollowUpError::Invalid(reason) => Self::Invalid(reason),
-            FollowUpError::Denied(reason) => Self::Denied(reason),
+        match self.follow_ups.enqueue(job, owner).await {
+            Ok(id) => Ok(Ok(id)),
+            Err(FollowUpError::Invalid(reason)) => Ok(Err(EnqueueError::Invalid(reason))),
+            Err(FollowUpError::Denied(reason)) => {
+                self.denials.deny_follow_up(&reason);
+                Ok(Err(EnqueueError::Denied(reason)))
+            }
+            Err(FollowUpError::TooMany(reason)) => Err(EarlyReturn(JobError::Fatal(reason)).into()),
         }
     }
 }

@@ -4,21 +4,24 @@ use std::time::Duration;
 
 use crate::attempt::outcome::EarlyReturn;
 use crate::attempt::state::Host;
+use crate::bindings::jobq::handler::steps as wit;
 use crate::bindings::jobq::handler::steps::{
     FinalStatus as WitStatus, FinishedJob, Host as StepsHost, Started, StepError as WitError,
 };
 use crate::bindings::jobq::handler::types::JobError;
-use crate::services::steps::{StartedStep, StepError, StepLimits, Waited};
-use crate::services::waits::{AwaitedJob, FinalStatus};
+use crate::services::steps::{
+    CaughtFailure, StartedStep, StepError, StepFailure, StepLimits, StepOrder, Wait, WaitFor, WaitMode, Waited,
+};
+use crate::services::waits::{AwaitedJob, FinalStatus, FirstWait, WaitOutcome};
 
 impl StepsHost for Host {
     async fn begin(&mut self, name: String) -> wasmtime::Result<Result<Started, WitError>> {
-        let started = self.steps.begin(name).await;
-        Ok(started.map(|StartedStep { value, interrupted }| Started { value, interrupted }).map_err(WitError::from))
+        let started = self.steps.begin_despite_failure(name).await;
+        Ok(started.map(|StartedStep { value, interrupted, .. }| Started { value, interrupted }).map_err(WitError::from))
     }
 
     async fn finish(&mut self, name: String, value: Vec<u8>) -> wasmtime::Result<Result<(), WitError>> {
-        Ok(self.steps.finish(&name, value).await.map_err(WitError::from))
+        Ok(self.steps.finish(&name, value, StepOrder::Unordered).await.map_err(WitError::from))
     }
 
     async fn forget(&mut self, name: String) -> wasmtime::Result<Result<(), WitError>> {
@@ -26,19 +29,11 @@ impl StepsHost for Host {
     }
 
     async fn sleep(&mut self, name: String, duration_ms: u64) -> wasmtime::Result<()> {
-        let left = self.steps.sleep(&name, duration_ms).await;
-        let (name, _) = self.output.secrets().redact_truncated(name, StepLimits::NAME);
-        let error = match left.map(super::millis) {
-            Ok(0) => return Ok(()),
-            Ok(left_ms) if self.steps.skips_sleeps() => {
-                let left = jobq_duration::format(Duration::from_millis(left_ms));
-                self.output.log("info", format!("skipped the remaining {left} of sleep `{name}`"));
-                return Ok(());
-            }
-            Ok(left_ms) => JobError::Snooze(left_ms),
-            Err(error @ StepError::LeaseLost) => JobError::Retry(format!("sleep `{name}` failed: {error}")),
-            Err(error) => JobError::Fatal(format!("sleep `{name}` failed: {error}")),
-        };
+        let wait = Wait { name, condition: WaitFor::Sleep(Duration::from_millis(duration_ms)) };
+        let Err(error) = self.first_or_suspend(std::slice::from_ref(&wait)).await? else { return Ok(()) };
+        let (name, _) = self.output.secrets().redact_truncated(wait.name, StepLimits::NAME);
+        let message = format!("sleep `{name}` failed: {error}");
+        let error = if error == StepError::LeaseLost { JobError::Retry(message) } else { JobError::Fatal(message) };
         Err(EarlyReturn(error).into())
     }
 
@@ -47,7 +42,12 @@ impl StepsHost for Host {
         name: String,
         timeout_ms: Option<u64>,
     ) -> wasmtime::Result<Result<Option<String>, WitError>> {
-        return_or_suspend(self.steps.wait_for_signal(&name, timeout_ms.map(Duration::from_millis)).await)
+        let condition = WaitFor::Signal { timeout: timeout_ms.map(Duration::from_millis) };
+        Ok(match self.first_or_suspend(&[Wait { name, condition }]).await? {
+            Ok(FirstWait { outcome: WaitOutcome::Signal(value), .. }) => Ok(Some(value)),
+            Ok(_) => Ok(None),
+            Err(error) => Err(error.into()),
+        })
     }
 
     async fn wait_for_jobs(
@@ -55,17 +55,121 @@ impl StepsHost for Host {
         name: String,
         ids: Vec<String>,
     ) -> wasmtime::Result<Result<Vec<FinishedJob>, WitError>> {
-        let jobs = return_or_suspend(self.steps.wait_for_jobs(&name, &ids).await)?;
-        Ok(jobs.map(|jobs| jobs.into_iter().map(FinishedJob::from).collect()))
+        Ok(match self.first_or_suspend(&[Wait { name, condition: WaitFor::Jobs(ids) }]).await? {
+            Ok(FirstWait { outcome: WaitOutcome::Jobs(jobs), .. }) => {
+                Ok(jobs.into_iter().map(FinishedJob::from).collect())
+            }
+            Ok(_) => Ok(Vec::new()),
+            Err(error) => Err(error.into()),
+        })
+    }
+
+    async fn start(&mut self, name: String) -> wasmtime::Result<Result<wit::StepState, WitError>> {
+        Ok(self.steps.begin(name).await.map(wit::StepState::from).map_err(WitError::from))
+    }
+
+    async fn end(
+        &mut self,
+        name: String,
+        outcome: wit::StepOutcome,
+        ordered: bool,
+    ) -> wasmtime::Result<Result<(), WitError>> {
+        let order = StepOrder::of(ordered);
+        let stored = match outcome {
+            wit::StepOutcome::Finished(value) => self.steps.finish(&name, value, order).await,
+            wit::StepOutcome::Failed(wit::Failure { message, details }) => {
+                self.steps.fail(&name, StepFailure { message, details }, order).await
+            }
+        };
+        Ok(stored.map_err(WitError::from))
+    }
+
+    async fn retry(&mut self, name: String) -> wasmtime::Result<Result<(), WitError>> {
+        Ok(self.steps.retry(&name).await.map_err(WitError::from))
+    }
+
+    async fn history(&mut self) -> wasmtime::Result<Result<Vec<String>, WitError>> {
+        Ok(self.steps.history().await.map_err(WitError::from))
+    }
+
+    async fn wait_for_first(&mut self, waits: Vec<wit::Wait>) -> wasmtime::Result<Result<wit::FirstWait, WitError>> {
+        let waits: Vec<Wait> = waits.into_iter().map(Wait::from).collect();
+        Ok(self.first_or_suspend(&waits).await?.map(wit::FirstWait::from).map_err(WitError::from))
+    }
+
+    async fn poll_waits(&mut self, waits: Vec<wit::Wait>) -> wasmtime::Result<Result<wit::Polled, WitError>> {
+        let waits: Vec<Wait> = waits.into_iter().map(Wait::from).collect();
+        Ok(match self.steps.wait(&waits, WaitMode::Poll).await {
+            Ok(Waited::Done(first)) => Ok(wit::Polled::Over(first.into())),
+            Ok(Waited::Suspend(delay)) => Ok(wit::Polled::Pending(super::millis(delay))),
+            Err(error) => Err(error.into()),
+        })
     }
 }
 
-/// Returns the outcome of a wait to the guest. If the wait isn't over, ends the attempt with a snooze instead.
-fn return_or_suspend<T>(waited: Result<Waited<T>, StepError>) -> wasmtime::Result<Result<T, WitError>> {
-    match waited {
-        Ok(Waited::Done(outcome)) => Ok(Ok(outcome)),
-        Ok(Waited::Suspend(delay)) => Err(EarlyReturn(JobError::Snooze(super::millis(delay))).into()),
-        Err(error) => Ok(Err(error.into())),
+impl Host {
+    /// Returns the first of `waits` that is over. If none is, ends the attempt with a snooze instead.
+    async fn first_or_suspend(&mut self, waits: &[Wait]) -> wasmtime::Result<Result<FirstWait, StepError>> {
+        let delay = match self.steps.wait(waits, WaitMode::Suspend).await {
+            Ok(Waited::Done(first)) => return Ok(Ok(first)),
+            Ok(Waited::Suspend(delay)) => delay,
+            Err(error) => return Ok(Err(error)),
+        };
+        if let Some(index) = shortest_sleep(waits) {
+            let name = &waits[index].name;
+            match self.steps.skip_sleep(name).await {
+                Ok(false) => {}
+                Ok(true) => {
+                    let left = jobq_duration::format(delay);
+                    self.output.log("info", format!("skipped the remaining {left} of sleep `{name}`"));
+                    return Ok(Ok(FirstWait { index, outcome: WaitOutcome::Elapsed }));
+                }
+                Err(error) => return Ok(Err(error)),
+            }
+        }
+        Err(EarlyReturn(JobError::Snooze(super::millis(delay))).into())
+    }
+}
+
+fn shortest_sleep(waits: &[Wait]) -> Option<usize> {
+    let sleep = |(index, wait): (usize, &Wait)| match wait.condition {
+        WaitFor::Sleep(duration) => Some((duration, index)),
+        WaitFor::Signal { .. } | WaitFor::Jobs(_) => None,
+    };
+    waits.iter().enumerate().filter_map(sleep).min().map(|(_, index)| index)
+}
+
+impl From<StartedStep> for wit::StepState {
+    fn from(StartedStep { value, failure, interrupted }: StartedStep) -> Self {
+        if let Some(value) = value {
+            return Self::Finished(value);
+        }
+        let Some(CaughtFailure { failure, caught_by }) = failure else { return Self::Open(interrupted) };
+        let failure = wit::Failure { message: failure.message, details: failure.details };
+        Self::Failed(wit::CaughtFailure { failure, caught_by })
+    }
+}
+
+impl From<wit::Wait> for Wait {
+    fn from(wit::Wait { name, condition }: wit::Wait) -> Self {
+        let condition = match condition {
+            wit::Condition::Sleep(duration_ms) => WaitFor::Sleep(Duration::from_millis(duration_ms)),
+            wit::Condition::Signal(timeout_ms) => WaitFor::Signal { timeout: timeout_ms.map(Duration::from_millis) },
+            wit::Condition::Jobs(ids) => WaitFor::Jobs(ids),
+        };
+        Self { name, condition }
+    }
+}
+
+impl From<FirstWait> for wit::FirstWait {
+    fn from(FirstWait { index, outcome }: FirstWait) -> Self {
+        let outcome = match outcome {
+            WaitOutcome::Elapsed => wit::WaitOutcome::Elapsed,
+            WaitOutcome::Signal(value) => wit::WaitOutcome::Signal(value),
+            WaitOutcome::TimedOut => wit::WaitOutcome::TimedOut,
+            WaitOutcome::Jobs(jobs) => wit::WaitOutcome::Jobs(jobs.into_iter().map(FinishedJob::from).collect()),
+        };
+        Self { index: u32::try_from(index).unwrap_or(u32::MAX), outcome }
     }
 }
 
