@@ -26,7 +26,7 @@ mod telemetry;
 pub use self::attempt::end::{AttemptEnd, decide};
 pub use self::external::attempts::{external_name, is_external, lease_owner};
 pub use self::external::claims::{ExternalJob, Wanted};
-pub use self::external::steps::StepResponse;
+pub use self::external::steps::StepRequestError;
 pub use self::external::workers::{ExternalWorkers, LeaseEndReason, Report, Reported};
 pub use self::handlers::native::{JobError, NativeHandlers, NativeJob};
 pub use self::handlers::{Handler, Handlers, PluginHandlers};

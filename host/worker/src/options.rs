@@ -213,7 +213,7 @@ pub struct JobTypeOptions {
     pub max_retry_after: Duration,
     /// Whether a delay that a handler asks for after a failure holds the other jobs of its group too. Default: no.
     pub hold_group_on_retry_after: bool,
-    /// Whether the steps of a job are kept when it completes. Default: no.
+    /// Whether the steps of a job are kept when it completes. Default: yes.
     pub keep_steps: bool,
     /// The job types whose results its jobs may read, if they were enqueued to run after such a job. Default: none.
     pub read_results: BTreeSet<JobType>,
@@ -245,7 +245,7 @@ impl Default for JobTypeOptions {
             max_timeout: Duration::from_secs(3600),
             max_retry_after: Duration::from_secs(86_400),
             hold_group_on_retry_after: false,
-            keep_steps: false,
+            keep_steps: true,
             read_results: BTreeSet::new(),
             step_reuse: StepReuse::AnyVersion,
             start_within: None,

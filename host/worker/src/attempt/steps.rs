@@ -2,13 +2,14 @@
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
-use std::time::{Instant, SystemTime};
+use std::time::Instant;
 
 use async_trait::async_trait;
 use jobq_queue::{
-    Claimed, Digest, Id, JobType, Lease, StepBegin, StepFinish, StepWait, StepWrite, StoreError, WaitCondition,
+    Claimed, Digest, Id, JobType, Lease, StepBegin, StepFail, StepFinish, StepWait, StepWrite, StoreError,
+    WaitCondition,
 };
-use jobq_sandbox::{StartedStep, StepError, Steps, WaitFor, Waited};
+use jobq_sandbox::{StartedStep, StepError, StepFailure, StepOrder, Steps, Wait, WaitMode, Waited};
 use tokio::sync::{MappedMutexGuard, Mutex, MutexGuard};
 
 use super::outbox::Outbox;
@@ -123,14 +124,13 @@ impl JobSteps {
 
 #[async_trait]
 impl Steps for JobSteps {
-    fn now(&self) -> SystemTime {
-        self.pool.store.now().into()
-    }
-
     async fn begin(&self, name: &str) -> Result<StartedStep, StepError> {
         let mut cache = self.cache().await?;
         let (position, started) = match cache.begin(name)? {
-            Begin::Replay(value) => return Ok(StartedStep { value: Some(value), interrupted: 0 }),
+            Begin::Replay(value) => return Ok(StartedStep { value: Some(value), ..StartedStep::default() }),
+            Begin::ReplayFailure(failure) => {
+                return Ok(StartedStep { failure: Some(failure), ..StartedStep::default() });
+            }
             Begin::Write { position, started } => (position, started),
         };
 
@@ -141,7 +141,7 @@ impl Steps for JobSteps {
         Ok(started)
     }
 
-    async fn finish(&self, name: &str, value: Vec<u8>) -> Result<(), StepError> {
+    async fn finish(&self, name: &str, value: Vec<u8>, order: StepOrder) -> Result<(), StepError> {
         let mut cache = self.cache().await?;
         if !cache.finish(name, value.len())? {
             return Ok(());
@@ -152,7 +152,8 @@ impl Steps for JobSteps {
         let finish = || {
             let lease = self.lease.clone();
             let name = name.to_owned();
-            let finish = StepFinish { lease, name, value: value.clone(), follow_ups: follow_ups.clone() };
+            let is_ordered = order == StepOrder::Ordered;
+            let finish = StepFinish { lease, name, value: value.clone(), follow_ups: follow_ups.clone(), is_ordered };
             with_follow_ups(&self.pool, &follow_ups, self.pool.store.finish_step(finish))
         };
         written(self.retried("store a step", finish).await?)?;
@@ -163,6 +164,27 @@ impl Steps for JobSteps {
         Ok(())
     }
 
+    async fn fail(&self, name: &str, failure: StepFailure, order: StepOrder) -> Result<(), StepError> {
+        let mut cache = self.cache().await?;
+        let position = cache.positions([name].into_iter())?[0];
+        let step = self.step(name, position);
+        let is_ordered = order == StepOrder::Ordered;
+        let request = StepFail { step, error: failure.message, details: failure.details, is_ordered };
+        written(self.retried("store a step", || self.pool.store.fail_step(request.clone())).await?)?;
+        cache.begun(name, position);
+        self.outbox.jobs().forgotten(name);
+        Ok(())
+    }
+
+    async fn retry(&self, name: &str) -> Result<(), StepError> {
+        let retry = || self.pool.store.retry_steps(self.lease.clone(), vec![name.to_owned()]);
+        written(self.retried("store a step", retry).await?)
+    }
+
+    async fn history(&self) -> Result<Vec<String>, StepError> {
+        Ok(self.cache().await?.history())
+    }
+
     async fn forget(&self, name: &str) -> Result<(), StepError> {
         let mut cache = self.cache().await?;
         self.forget_all(&[name.to_owned()]).await?;
@@ -171,23 +193,33 @@ impl Steps for JobSteps {
         Ok(())
     }
 
-    async fn wait(&self, name: &str, wait_for: &WaitFor) -> Result<Waited, StepError> {
-        let condition = wait::condition(wait_for, &self.readable)?;
-        if let WaitCondition::Jobs { ids, .. } = &condition {
-            self.outbox.jobs().check_committed(ids)?;
-        }
+    async fn wait(&self, waits: &[Wait], mode: WaitMode) -> Result<Waited, StepError> {
         let mut cache = self.cache().await?;
-        let position = match cache.begin(name)? {
-            Begin::Replay(value) => return Ok(Waited::Done(value)),
-            Begin::Write { position, .. } => position,
-        };
+        if let Some(first) = cache.replay_wait(waits) {
+            return Ok(Waited::Done(first));
+        }
 
-        let request = StepWait { step: self.step(name, position), condition, max_size: cache.room() };
+        let request = StepWait {
+            lease: self.lease.clone(),
+            attempt: self.attempt,
+            digest: self.digest,
+            waits: wait::named_waits(waits, &cache)?,
+            readable: self.readable.clone(),
+            max_size: cache.room(),
+            suspends: mode == WaitMode::Suspend,
+        };
+        for wait in &request.waits {
+            if let WaitCondition::Jobs(ids) = &wait.condition {
+                self.outbox.jobs().check_committed(ids)?;
+            }
+        }
         let reply = self.retried("store a wait", || self.pool.store.wait(request.clone())).await?;
         let waited = wait::waited(reply)?;
-        cache.begun(name, position);
-        if let Waited::Done(value) = &waited {
-            cache.finished(name, value.len());
+        for wait in &request.waits {
+            cache.begun(&wait.name, wait.position);
+        }
+        if let Waited::Done((index, value)) = &waited {
+            cache.finished(&waits[*index].name, value.len());
         }
         Ok(waited)
     }

@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 
 use jobq_queue::{Id, JobType};
+use jobq_sandbox::StepLimits;
 
 use super::denial::Denial;
 use crate::JobTypes;
@@ -82,13 +83,19 @@ impl Caller {
                 is_untrusted: !token.may_operate,
                 ..Rights::UNLIMITED
             },
-            Self::Worker(_) => {
-                Rights { max_jobs: 10_000, is_bound_by_max_pending: true, is_untrusted: true, ..Rights::UNLIMITED }
-            }
+            Self::Worker(_) => Rights {
+                max_jobs: StepLimits::AWAITED,
+                is_bound_by_max_pending: true,
+                is_untrusted: true,
+                ..Rights::UNLIMITED
+            },
             // A guest's jobs and dependencies may all be written in one transaction, which has to stay short.
-            Self::Guest(_) => {
-                Rights { max_jobs: 1_000, max_dependencies: 2_000, is_untrusted: true, ..Rights::UNLIMITED }
-            }
+            Self::Guest(_) => Rights {
+                max_jobs: StepLimits::AWAITED,
+                max_dependencies: 2 * StepLimits::AWAITED,
+                is_untrusted: true,
+                ..Rights::UNLIMITED
+            },
         }
     }
 

@@ -87,6 +87,9 @@ impl From<Denial> for FollowUpError {
                 "{denial}; a plugin can name only its own job, and jobs of the types in its `enqueue` setting"
             )),
             Denial::FinishedParent(..) => Self::Invalid(format!("{denial}; retry it first, or use `after_settled`")),
+            Denial::TooManyJobs(_) | Denial::TooManyDependencies(_) => {
+                Self::TooMany(format!("{denial}; let several jobs enqueue a part each"))
+            }
             _ => Self::Denied(denial.to_string()),
         }
     }

@@ -12,11 +12,12 @@ use std::time::{Duration, Instant, SystemTime};
 use async_trait::async_trait;
 use jobq_queue::{Digest, PluginReport, Timestamp};
 use jobq_sandbox::{
-    AttemptHandle, AttemptReport, AwaitedJob, Call, FollowUp, FollowUpError, FollowUps, Grants, GuestOutcome, Limits,
-    Line, Owner, Services, Source, StartedStep, StepError, StepGate, Waited,
+    AttemptHandle, AttemptReport, AwaitedJob, Call, FirstWait, FollowUp, FollowUpError, FollowUps, Grants,
+    GuestOutcome, Limits, Line, Owner, Services, Source, StartedStep, StepError, StepFailure, StepGate, StepOrder,
+    Wait, WaitFor, WaitMode, WaitOutcome, Waited,
 };
-use serde::Serialize;
 use serde::de::DeserializeOwned;
+use serde::{Deserialize, Serialize};
 use tokio::sync::{Mutex, watch};
 
 use super::{Handler, Handlers};
@@ -29,7 +30,7 @@ tokio::task_local! {
 }
 
 /// Why a handler didn't complete its job. The `?` operator converts any error into [`Retry`](Self::Retry).
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum JobError {
     /// The attempt failed. The job is retried after its type's backoff.
     Retry(String),
@@ -64,13 +65,17 @@ impl<E: std::error::Error> From<E> for JobError {
     }
 }
 
+/// The name and the error of each step that has failed in an attempt, in order.
+type Failures = parking_lot::Mutex<Vec<(String, JobError)>>;
+
 /// The argument of a handler function, which represents one attempt of one job.
 pub struct NativeJob {
     /// The job's id, type, payload and attempt number.
     pub call: Call,
     handle: Arc<AttemptHandle>,
     follow_ups: Arc<dyn FollowUps>,
-    steps: Mutex<StepGate>,
+    steps: Arc<Mutex<StepGate>>,
+    failures: Arc<Failures>,
     deadline: Instant,
 }
 
@@ -115,6 +120,9 @@ impl NativeJob {
     ///
     /// If the process dies after `run` takes effect but before its result is stored, a later attempt calls `run` again.
     /// Send the [`step_key`](Self::step_key) to external services so that they can detect the duplicate.
+    ///
+    /// If `run` fails and the handler goes on to another step or wait, later attempts get the same error without calling
+    /// `run`. If the handler returns that error unchanged, the next attempt calls `run` again.
     ///
     /// # Errors
     ///
@@ -161,16 +169,9 @@ impl NativeJob {
     ///
     /// # Errors
     ///
-    /// Returns [`JobError::Snooze`] until the time is up; the handler must propagate it. Otherwise fails like
-    /// [`step`](Self::step).
+    /// Fails like [`wait_for_first`](Self::wait_for_first).
     pub async fn sleep(&self, name: &str, duration: Duration) -> Result<(), JobError> {
-        let now = async || Timestamp::from(self.steps.lock().await.now());
-        let until = || async { Ok::<i64, JobError>(now().await.after(duration).as_millis()) };
-        let until = Timestamp::from_millis(self.step(name, until).await?);
-        match until.since(now().await) {
-            Duration::ZERO => Ok(()),
-            left => Err(JobError::Snooze(left)),
-        }
+        self.wait(name, WaitFor::Sleep(duration)).await.map(drop)
     }
 
     /// Waits for the signal `name` without holding a slot. Returns its value, or `None` if the wait timed out.
@@ -186,9 +187,10 @@ impl NativeJob {
         name: &str,
         timeout: Option<Duration>,
     ) -> Result<Option<T>, JobError> {
-        let value = outcome(self.steps.lock().await.wait_for_signal(name, timeout).await)?;
-        let value = value.map(|json| serde_json::from_str(&json)).transpose();
-        value.map_err(|error| JobError::Fatal(format!("the value of signal `{name}`: {error}")))
+        let WaitOutcome::Signal(json) = self.wait(name, WaitFor::Signal { timeout }).await? else { return Ok(None) };
+        serde_json::from_str(&json)
+            .map(Some)
+            .map_err(|error| JobError::Fatal(format!("the value of signal `{name}`: {error}")))
     }
 
     /// Waits until other jobs have finished, without holding a slot, and returns them in the order of `ids`.
@@ -200,7 +202,46 @@ impl NativeJob {
     ///
     /// Fails like [`wait_for_signal`](Self::wait_for_signal), and with [`JobError::Fatal`] if a job can't be awaited.
     pub async fn wait_for_jobs(&self, name: &str, ids: &[String]) -> Result<Vec<AwaitedJob>, JobError> {
-        outcome(self.steps.lock().await.wait_for_jobs(name, ids).await)
+        match self.wait(name, WaitFor::Jobs(ids.to_vec())).await? {
+            WaitOutcome::Jobs(jobs) => Ok(jobs),
+            _ => Ok(Vec::new()),
+        }
+    }
+
+    /// Waits until the first of several waits is over, without holding a slot. Later attempts get the same one. The
+    /// others keep running, and may be passed to a later call.
+    ///
+    /// # Errors
+    ///
+    /// Returns [`JobError::Snooze`] while the job has to wait; the handler must propagate it. Otherwise fails like
+    /// [`step`](Self::step).
+    pub async fn wait_for_first(&self, waits: &[Wait]) -> Result<FirstWait, JobError> {
+        match self.steps.lock().await.wait(waits, WaitMode::Suspend).await.map_err(JobError::of_step)? {
+            Waited::Done(first) => Ok(first),
+            Waited::Suspend(delay) => Err(JobError::Snooze(delay)),
+        }
+    }
+
+    async fn wait(&self, name: &str, condition: WaitFor) -> Result<WaitOutcome, JobError> {
+        Ok(self.wait_for_first(&[Wait { name: name.to_owned(), condition }]).await?.outcome)
+    }
+
+    /// Stores that the step `name` has failed, and returns the error for the handler.
+    async fn fail_step(&self, name: &str, error: JobError) -> JobError {
+        let message = match &error {
+            JobError::Retry(message) | JobError::RetryAfter(_, message) | JobError::Fatal(message) => message.clone(),
+            JobError::Snooze(_) => return error,
+        };
+        let failure = StepFailure { message, details: serde_json::json!(error).to_string() };
+        match self.steps.lock().await.fail(name, failure, StepOrder::Unordered).await {
+            Ok(()) => self.failed(name, error),
+            Err(refusal) => JobError::of_step(refusal),
+        }
+    }
+
+    fn failed(&self, name: &str, error: JobError) -> JobError {
+        self.failures.lock().push((name.to_owned(), error.clone()));
+        error
     }
 
     async fn finish_step<T, E, F>(
@@ -215,13 +256,21 @@ impl NativeJob {
         F: Future<Output = Result<T, E>>,
     {
         let unfit = |error: serde_json::Error| JobError::Fatal(format!("the value of step `{name}`: {error}"));
+        if let Some(caught) = started.failure {
+            let StepFailure { message, details } = caught.failure;
+            return Err(self.failed(name, serde_json::from_str(&details).unwrap_or(JobError::Retry(message))));
+        }
         let json = match started.value {
             Some(json) => json,
             None => {
-                let value =
-                    OWNER.scope(Owner::Step(name.to_owned()), async { run().await }).await.map_err(Into::into)?;
+                let work = async { run().await.map_err(Into::into) };
+                let value = match OWNER.scope(Owner::Step(name.to_owned()), work).await {
+                    Ok(value) => value,
+                    Err(error) => return Err(self.fail_step(name, error).await),
+                };
                 let json = serde_json::to_vec(&value).map_err(unfit)?;
-                self.steps.lock().await.finish(name, json.clone()).await.map_err(JobError::of_step)?;
+                let steps = self.steps.lock().await;
+                steps.finish(name, json.clone(), StepOrder::Unordered).await.map_err(JobError::of_step)?;
                 json
             }
         };
@@ -231,10 +280,14 @@ impl NativeJob {
     }
 }
 
-fn outcome<T>(waited: Result<Waited<T>, StepError>) -> Result<T, JobError> {
-    match waited.map_err(JobError::of_step)? {
-        Waited::Done(outcome) => Ok(outcome),
-        Waited::Suspend(delay) => Err(JobError::Snooze(delay)),
+/// If `error` is the failure of a step, lets the next attempt run that step again. Of several steps with equal errors,
+/// only the last is meant: the handler has moved past the others.
+async fn retry_failed_step(steps: &Mutex<StepGate>, failures: &Failures, error: JobError) -> JobError {
+    let name = failures.lock().iter().rfind(|(_, failure)| *failure == error).map(|(name, _)| name.clone());
+    let Some(name) = name else { return error };
+    match steps.lock().await.retry(&name).await {
+        Ok(()) => error,
+        Err(refusal) => JobError::of_step(refusal),
     }
 }
 
@@ -327,10 +380,24 @@ impl Handler for Native {
     ) -> AttemptReport {
         let started = Instant::now();
         let deadline = started + limits.timeout;
-        let steps = Mutex::new(StepGate::new(services.steps, grants.secrets.clone()));
-        let job = NativeJob { call, handle: handle.clone(), follow_ups: services.follow_ups, steps, deadline };
+        let steps = Arc::new(Mutex::new(StepGate::new(services.steps, grants.secrets.clone())));
+        let failures = Arc::<Failures>::default();
+        let handling = (self.function)(NativeJob {
+            call,
+            handle: handle.clone(),
+            follow_ups: services.follow_ups,
+            steps: steps.clone(),
+            failures: failures.clone(),
+            deadline,
+        });
+        let attempt = async move {
+            match handling.await {
+                Ok(result) => Ok(result),
+                Err(error) => Err(retry_failed_step(&steps, &failures, error).await),
+            }
+        };
         // The function runs in its own task, so that a panic ends only the attempt.
-        let mut running = tokio::spawn(OWNER.scope(Owner::Attempt, (self.function)(job)));
+        let mut running = tokio::spawn(OWNER.scope(Owner::Attempt, attempt));
         let outcome = tokio::select! {
             ended = &mut running => match ended {
                 Ok(Ok(result)) => GuestOutcome::Completed(result),

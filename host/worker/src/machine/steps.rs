@@ -2,13 +2,15 @@
 
 use std::collections::BTreeMap;
 
-use jobq_queue::{Digest, StoredStep};
-use jobq_sandbox::{StartedStep, StepError, StepLimits};
+use jobq_queue::{Digest, StepTotals, StoredStep};
+use jobq_sandbox::{CaughtFailure, StartedStep, StepError, StepFailure, StepLimits, Wait};
 
 /// The steps of a job, as its running attempt knows them. Only that attempt may change them.
 #[derive(Debug, Default)]
 pub(crate) struct StepCache {
     steps: BTreeMap<String, Known>,
+    /// The number of the job's steps that aren't in `steps`.
+    omitted: usize,
     /// The position of the next new step.
     next: u32,
     /// The combined size of all values, in bytes.
@@ -21,6 +23,8 @@ struct Known {
     /// How many earlier attempts began the step.
     begun: u32,
     value: Value,
+    /// The place in the job's history of the outcome that an earlier attempt stored.
+    turn: Option<u32>,
     is_reached: bool,
 }
 
@@ -31,6 +35,24 @@ enum Value {
     Stored(Vec<u8>),
     /// The value is in the store, and the cache keeps only its length in bytes.
     Known(usize),
+    /// An earlier attempt has moved past this failure.
+    Failed(CaughtFailure),
+}
+
+impl Value {
+    const fn len(&self) -> usize {
+        match self {
+            Self::Stored(value) => value.len(),
+            Self::Known(len) => *len,
+            Self::None | Self::Failed(_) => 0,
+        }
+    }
+}
+
+/// Converts a failure from the store's form to the handler's.
+pub(crate) fn caught_failure(stored: jobq_queue::CaughtFailure) -> CaughtFailure {
+    let jobq_queue::CaughtFailure { error, details, caught_by } = stored;
+    CaughtFailure { failure: StepFailure { message: error, details }, caught_by }
 }
 
 /// What happens when a guest begins a step.
@@ -38,6 +60,8 @@ enum Value {
 pub(crate) enum Begin {
     /// An earlier attempt has finished the step.
     Replay(Vec<u8>),
+    /// An earlier attempt has moved past the step's failure.
+    ReplayFailure(CaughtFailure),
     /// The step has to run, and the store must record that it has begun before the guest continues.
     Write {
         /// The step's position among the steps of its job.
@@ -65,17 +89,76 @@ impl StepCache {
     pub(crate) fn load(stored: Vec<StoredStep>, digest: Option<Digest>, reuse: StepReuse) -> (Self, Vec<String>) {
         let mut cache = Self::default();
         let mut dropped = Vec::new();
-        for StoredStep { name, position, begun, digest: of, value } in stored {
+        for StoredStep { name, position, begun, digest: of, value, failure, turn, .. } in stored {
             cache.next = cache.next.max(position.saturating_add(1));
-            if reuse == StepReuse::SameVersion && value.is_some() && of != digest {
+            if reuse == StepReuse::SameVersion && (value.is_some() || failure.is_some()) && of != digest {
                 dropped.push(name);
                 continue;
             }
-            cache.total += value.as_ref().map_or(0, Vec::len);
-            let value = value.map_or(Value::None, Value::Stored);
-            cache.steps.insert(name, Known { position, begun, value, is_reached: false });
+            let value = match (value, failure) {
+                (Some(value), _) => Value::Stored(value),
+                (None, Some(failure)) => Value::Failed(caught_failure(failure)),
+                (None, None) => Value::None,
+            };
+            cache.total += value.len();
+            cache.steps.insert(name, Known { position, begun, value, turn, is_reached: false });
         }
         (cache, dropped)
+    }
+
+    /// Builds a cache that holds only `some` of the steps, for a request that concerns no others.
+    pub(crate) fn partial(some: Vec<StoredStep>, totals: StepTotals) -> Self {
+        let (mut cache, _) = Self::load(some, None, StepReuse::AnyVersion);
+        cache.omitted = (totals.count as usize).saturating_sub(cache.steps.len());
+        cache.next = totals.next_position;
+        cache.total = totals.size as usize;
+        cache
+    }
+
+    /// Returns the names of the steps that have a turn and haven't been replayed, in the order of their turns.
+    pub(crate) fn history(&self) -> Vec<String> {
+        let mut steps = Vec::new();
+        for (name, step) in &self.steps {
+            if let Some(turn) = step.turn
+                && matches!(step.value, Value::Stored(_) | Value::Failed(_))
+            {
+                steps.push((turn, name.clone()));
+            }
+        }
+        steps.sort();
+        steps.into_iter().map(|(_, name)| name).collect()
+    }
+
+    /// Returns the index and the value of the wait that an earlier attempt saw end first. Returns `None` if the store
+    /// has to decide, which includes outcomes without a turn.
+    pub(crate) fn replay_wait(&mut self, waits: &[Wait]) -> Option<(usize, Vec<u8>)> {
+        let stored = |(index, wait): (usize, &Wait)| {
+            let step = self.steps.get(&wait.name)?;
+            if matches!(step.value, Value::Stored(_)) { Some((step.turn, index)) } else { None }
+        };
+        let (Some(_), index) = waits.iter().enumerate().filter_map(stored).min()? else { return None };
+        match self.begin(&waits[index].name) {
+            Ok(Begin::Replay(value)) => Some((index, value)),
+            _ => None,
+        }
+    }
+
+    /// Returns the position of each of the steps `names`, which are about to begin together.
+    pub(crate) fn positions<'a>(&self, names: impl Iterator<Item = &'a str>) -> Result<Vec<u32>, StepError> {
+        let mut positions = Vec::new();
+        let mut added = 0;
+        for name in names {
+            if let Some(known) = self.steps.get(name) {
+                positions.push(known.position);
+            } else {
+                positions.push(self.next.saturating_add(added));
+                added += 1;
+            }
+        }
+        if self.omitted + self.steps.len() + added as usize > StepLimits::STEPS {
+            return Err(StepError::TooMany(StepLimits::STEPS as u32));
+        }
+        Ok(positions)
     }
 
     /// Decides whether the step `name` is replayed or has to run.
@@ -95,9 +178,13 @@ impl StepCache {
                 step.is_reached = true;
                 Ok(Begin::Replay(value))
             }
+            Value::Failed(failure) => {
+                step.is_reached = true;
+                Ok(Begin::ReplayFailure(failure))
+            }
             value => {
                 step.value = value;
-                let started = StartedStep { value: None, interrupted: step.begun };
+                let started = StartedStep { interrupted: step.begun, ..StartedStep::default() };
                 Ok(Begin::Write { position: step.position, started })
             }
         }
@@ -106,7 +193,7 @@ impl StepCache {
     /// Records that the store has written the beginning of a step.
     pub(crate) fn begun(&mut self, name: &str, position: u32) {
         self.next = self.next.max(position.saturating_add(1));
-        let new = Known { position, begun: 0, value: Value::None, is_reached: true };
+        let new = Known { position, begun: 0, value: Value::None, turn: None, is_reached: true };
         self.steps.entry(name.to_owned()).or_insert(new).is_reached = true;
     }
 
@@ -114,7 +201,7 @@ impl StepCache {
     /// be stored, and `false` if the step already has a value. Fails if the job's values would exceed their combined
     /// limit.
     pub(crate) fn finish(&self, name: &str, len: usize) -> Result<bool, StepError> {
-        if self.steps.get(name).is_some_and(|step| !matches!(step.value, Value::None)) {
+        if self.steps.get(name).is_some_and(|step| matches!(step.value, Value::Stored(_) | Value::Known(_))) {
             return Ok(false);
         }
         if self.total + len > StepLimits::TOTAL {
@@ -131,17 +218,15 @@ impl StepCache {
     /// Records that the store has written a step's value of `len` bytes.
     pub(crate) fn finished(&mut self, name: &str, len: usize) {
         if let Some(step) = self.steps.get_mut(name) {
+            self.total = self.total - step.value.len() + len;
             step.value = Value::Known(len);
-            self.total += len;
         }
     }
 
     /// Records that the store has deleted a step.
     pub(crate) fn forgotten(&mut self, name: &str) {
-        match self.steps.remove(name).map(|step| step.value) {
-            Some(Value::Stored(value)) => self.total -= value.len(),
-            Some(Value::Known(len)) => self.total -= len,
-            Some(Value::None) | None => {}
+        if let Some(step) = self.steps.remove(name) {
+            self.total -= step.value.len();
         }
     }
 
@@ -149,9 +234,11 @@ impl StepCache {
         self.steps.is_empty()
     }
 
-    /// The stored steps that this attempt has not begun, in the order in which they were first begun.
+    /// The stored steps that this attempt has not begun, in the order in which they were first begun. Waits that never
+    /// ended are left out, because a replay doesn't ask for the losers of a race.
     pub(crate) fn unreached(&self) -> Vec<&str> {
-        let mut steps: Vec<_> = self.steps.iter().filter(|(_, step)| !step.is_reached).collect();
+        let is_open_wait = |step: &Known| step.begun == 0 && matches!(step.value, Value::None);
+        let mut steps: Vec<_> = self.steps.iter().filter(|(_, step)| !step.is_reached && !is_open_wait(step)).collect();
         steps.sort_by_key(|(_, step)| step.position);
         steps.into_iter().map(|(name, _)| name.as_str()).collect()
     }
@@ -163,7 +250,8 @@ mod tests {
 
     fn stored(name: &str, position: u32, value: Option<&[u8]>) -> StoredStep {
         let digest = Some(Digest([1; 32]));
-        StoredStep { name: name.to_owned(), position, begun: 2, digest, value: value.map(<[u8]>::to_vec) }
+        let value = value.map(<[u8]>::to_vec);
+        StoredStep { name: name.to_owned(), position, begun: 2, digest, value, ..StoredStep::default() }
     }
 
     fn cache(stored: Vec<StoredStep>) -> StepCache {
@@ -171,7 +259,7 @@ mod tests {
     }
 
     fn written(position: u32, interrupted: u32) -> Begin {
-        Begin::Write { position, started: StartedStep { value: None, interrupted } }
+        Begin::Write { position, started: StartedStep { interrupted, ..StartedStep::default() } }
     }
 
     #[test]

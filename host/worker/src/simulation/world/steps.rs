@@ -63,6 +63,7 @@ impl World<'_> {
                         return Err(format!("steps: step {step} of {key:?} replays another value than {recorded:?}"));
                     }
                 }
+                Begin::ReplayFailure(failure) => return Err(format!("steps: no step has failed with {failure:?}")),
                 Begin::Write { position, started } => {
                     guest.steps.interrupted = started.interrupted;
                     self.call_step(daemon, key, StepOperation::Begin { position });
@@ -96,7 +97,8 @@ impl World<'_> {
             }
             StepOperation::Finish => {
                 let value = bytes(lease.token);
-                let finish = StepFinish { lease: lease.clone(), name, value, follow_ups: Vec::new() };
+                let finish =
+                    StepFinish { lease: lease.clone(), name, value, follow_ups: Vec::new(), is_ordered: false };
                 let written = self.table.finish_step(finish, now).unwrap();
                 if written == StepWrite::Done {
                     self.check_recorded(lease, *step)?;
