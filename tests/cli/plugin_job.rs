@@ -116,7 +116,7 @@ fn another_build_runs_with_the_limits_of_the_job() {
 
 #[test]
 fn a_completed_job_warns_that_its_steps_are_gone() {
-    let project = project("");
+    let project = project("keep_steps = false");
     let id = run_in_daemon(&project, &json!([effect("charge", "/trace/all")]), "completed");
     let output = rerun(&project, &id, &[]);
     assert!(output.stderr.contains("any steps will run again"), "{output:?}");

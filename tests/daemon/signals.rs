@@ -2,7 +2,6 @@
 
 use std::fs;
 
-use jobq_harness::eventually;
 use serde_json::{Value, json};
 
 use crate::project::TestProject;
@@ -117,15 +116,13 @@ fn a_deadline_that_passes_while_no_daemon_runs_refuses_a_signal() {
 }
 
 #[test]
-fn making_a_job_due_by_hand_does_not_end_its_wait() {
+fn a_job_that_waits_for_a_signal_cannot_be_made_due_by_hand() {
     let project = project();
     let _daemon = project.daemon();
     let id = start(&project, &[wait("go", Some(3_600_000))], &[]);
     let before = project.await_wait(&id, "go");
-    project.assert_exit(&["edit", &id, "--in", "0s"], 0, "edited");
-    let after =
-        eventually("a second snooze", || Some(project.show(&id)).filter(|job| job["attempts_log"][1] != Value::Null));
-    assert_eq!((&after["wait"], &after["attempts_log"][1]["outcome"]), (&before["wait"], &json!("snoozed")));
+    project.assert_exit(&["edit", &id, "--in", "0s"], 4, "a new due time can't change");
+    assert_eq!(project.show(&id), before);
 }
 
 #[test]
@@ -153,7 +150,7 @@ fn the_commands_say_what_a_job_waits_for_and_until_when() {
 
     project.assert_exit(&["cancel", &timed], 0, "");
     let job = project.show(&timed);
-    assert_eq!((&job["wait"], &job["steps"][0]["state"]), (&Value::Null, &json!("interrupted")));
+    assert_eq!((&job["wait"], &job["steps"][0]["state"]), (&Value::Null, &json!("abandoned")));
 }
 
 #[test]
@@ -167,8 +164,8 @@ fn bad_input_is_explained_and_changes_nothing() {
     }
     for (args, code, message) in [
         (&["0193a5c2-0000", "go"][..], 3, "no job has the id"),
-        (&["--type", "steps", "--key", "b", "go"], 3, "no unfinished job of type `steps` has the key `b`"),
-        (&["--type", "other", "--key", "a", "go"], 3, "no unfinished job"),
+        (&["--type", "steps", "--key", "b", "go"], 3, "no unfinished or dead job of type `steps` has the key `b`"),
+        (&["--type", "other", "--key", "a", "go"], 3, "no unfinished or dead job"),
         (&[&cancelled, "go"], 4, "is cancelled and cannot receive signals"),
         (&[&id, "go", "{"], 2, "JSON"),
         (&[&id, "go", "@large"], 2, "256 KiB"),

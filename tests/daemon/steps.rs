@@ -58,7 +58,7 @@ fn states(job: &Value) -> Vec<(&str, &str)> {
 
 #[test]
 fn a_retry_skips_the_steps_that_are_done() {
-    let project = project("");
+    let project = project("keep_steps = false");
     let daemon = project.daemon();
     let payload = json!([run("a"), run("b"), fail(1), run("c"), { "op": "trap", "attempt": 2 }, run("d")]).to_string();
     let id = project.enqueue("steps", &payload, &[]);
@@ -84,7 +84,7 @@ fn a_snoozed_job_goes_on_after_the_snooze() {
 
 #[test]
 fn kept_steps_stay_until_the_job_is_deleted() {
-    let project = project("keep_steps = true");
+    let project = project("");
     let daemon = project.daemon();
     let id = project.enqueue("steps", &json!([run("a")]).to_string(), &[]);
     let job = project.await_status(&id, "completed");

@@ -69,19 +69,21 @@ fn a_successor_and_finite_fan_out_ignore_the_backlog() {
 fn options_and_dependencies_are_limited() {
     let project = TestProject::new("[jobs.follow]\nenqueue = ['leaf']");
     let _daemon = project.plugin("follow", "follow").daemon();
-    for (parents, expected) in [(2_001, "2000 dependencies"), (100_000, "limited to 128.0 KiB")] {
+    for (parents, expected) in [(20_001, "20000 dependencies"), (100_000, "limited to 128.0 KiB")] {
         let payload =
             json!({ "jobs": [{ "type": "leaf", "options": json!({ "after": vec!["a"; parents] }).to_string() }] });
         let output = project.jobq_with_input(&["enqueue", "follow", "-", "--wait=1m"], payload.to_string().as_bytes());
-        assert!(output.stdout.contains(expected), "{output:?}");
+        assert!(output.stdout.contains(expected) || output.stderr.contains(expected), "{output:?}");
     }
 }
 
 #[test]
-fn an_attempt_may_enqueue_at_most_a_thousand_jobs() {
+fn an_attempt_that_enqueues_too_many_jobs_is_dead_at_once() {
     let project = TestProject::new("[jobs.follow]\nenqueue = ['leaf']");
     let _daemon = project.plugin("follow", "follow").daemon();
-    let fates = result(&project, &json!({ "jobs": [{ "type": "leaf" }], "count": 1001 }));
-    assert_eq!(fates[1000], json!({ "denied": "one attempt may enqueue at most 1000 follow-up jobs" }));
-    assert_eq!(project.count("SELECT count(*) FROM jobs WHERE type = 'leaf'"), 1000);
+    let payload = json!({ "jobs": [{ "type": "leaf" }], "count": 10_001 });
+    let job = project.await_status(&project.enqueue("follow", &payload.to_string(), &[]), "dead");
+    assert!(job["error"].as_str().unwrap().contains("at most 10000 follow-up jobs"), "{job}");
+    assert_eq!(job["attempts"], 1);
+    assert_eq!(project.count("SELECT count(*) FROM jobs WHERE type = 'leaf'"), 0);
 }

@@ -183,7 +183,7 @@ fn a_schedule_lists_its_latest_jobs() {
 
 #[test]
 fn a_job_shows_its_step_values_its_worker_and_its_follow_ups() {
-    let served = Served::external("[defaults]\nkeep_steps = true");
+    let served = Served::external("");
     let id = served.add(&json!({ "payload": "é".repeat(500) }));
     let lease = served.lease();
     for (name, value) in [("small", json!(7)), ("large", json!("é".repeat(10_000)))] {

@@ -58,7 +58,7 @@ fn a_finished_step_is_not_repeated_and_an_interrupted_one_reports_it() {
     assert_eq!(begin(&second, "mail"), (Value::Null, json!(1)));
     assert_eq!(served.job(&id)["steps"][0]["name"], "charge");
     served.done("complete", &second, &json!({}));
-    assert_eq!(served.job(&id)["steps"], json!([]), "a completed job needs none");
+    assert_eq!(served.job(&id)["steps"][0]["state"], "finished", "a completed job keeps its steps");
 }
 
 #[test]

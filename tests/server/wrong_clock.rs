@@ -62,10 +62,10 @@ fn a_sleep_wakes_up_by_the_clock_of_the_database() {
         assert_eq!(response.json()["suspended"], true);
         project.enqueue("steps", r#"[{"op": "wait", "name": "nap", "ms": 86400000}]"#, &[]);
         eventually("both sleeps to be stored", || {
-            (project.count("SELECT count(value) FROM jobs__steps") == 2).then_some(())
+            (project.count("SELECT count(deadline) FROM jobs__steps") == 2).then_some(())
         });
 
-        let length = format!("convert_from(value, 'UTF8')::bigint - {}", project.millis("begun_at"));
+        let length = format!("{} - {}", project.millis("deadline"), project.millis("begun_at"));
         let error = project.count(&format!("SELECT max(abs({length} - 86400000))::bigint FROM jobs__steps"));
         assert!(error < 1_800_000, "a wake-up time is off by {error} ms with the offset {offset}");
     }

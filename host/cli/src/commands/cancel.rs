@@ -1,6 +1,7 @@
 //! `jobq cancel`: stop unfinished jobs.
 
 use jobq_daemon::api::jobs::change::Change;
+use jobq_queue::Cascade;
 
 use super::many::Selector;
 use crate::context::Context;
@@ -12,7 +13,8 @@ Filters select pending, running and failed jobs, unless you pass `--status`.
 
 A running handler is notified within a second, and stopped if it is still
 running 5 seconds later. If a job is waiting for the results of its follow-up
-jobs, the unfinished ones are cancelled too.
+jobs, the unfinished ones are cancelled too. Its other follow-up jobs, such as
+a receipt, still run unless you pass `--children`.
 
 Examples:
   jobq cancel 0193a5c2-7f3b-7c1e-9d0a-3f6b8c2d4e10
@@ -28,8 +30,11 @@ pub(crate) const USAGE: &str =
 pub(crate) struct Args {
     #[command(flatten)]
     which: Selector,
+    /// Also cancel the unfinished jobs that a job has enqueued but isn't waiting for
+    #[arg(long)]
+    children: bool,
 }
 
 pub(crate) fn run(args: &Args, context: &Context) -> anyhow::Result<Code> {
-    args.which.run(&Change::Cancel, context)
+    args.which.run(&Change::Cancel(Cascade::of(args.children)), context)
 }

@@ -7,7 +7,7 @@ use jobq_daemon::api::fleet::known_types::{unknown_type, unserved};
 use jobq_daemon::api::format::cell::first_line;
 use jobq_daemon::api::format::when;
 use jobq_daemon::api::jobs::job;
-use jobq_daemon::api::jobs::waits::Wait;
+use jobq_daemon::api::jobs::waits::Suspension;
 use jobq_daemon::config::Settings;
 use jobq_queue::{
     Daemon, Filter, Id, Inspector, JobSummary, JobTime, Order, Page, Resolved, Status, Store, Timestamp, Waiting,
@@ -252,14 +252,14 @@ fn id_prefix(id: &Id, length: usize) -> Option<Id> {
     Id::parse(&id.as_str()[..end]).ok()
 }
 
-/// Returns the signal or the jobs that each job's handler is waiting for, if any. The lookup is skipped unless the job
+/// Returns what each job's handler is waiting for, if anything. The lookup is skipped unless the job
 /// has been claimed before and is now scheduled or blocked, because no other job can have such a wait.
-async fn waits(store: &dyn Inspector, jobs: &[JobSummary]) -> anyhow::Result<Vec<Option<Wait>>> {
+async fn waits(store: &dyn Inspector, jobs: &[JobSummary]) -> anyhow::Result<Vec<Option<Suspension>>> {
     let now = store.now();
     let mut waits = Vec::with_capacity(jobs.len());
     for job in jobs {
         let may_wait = job.lease > 0 && matches!(job.waiting(now), Some(Waiting::Scheduled | Waiting::Blocked));
-        waits.push(if may_wait { Wait::read(store, &job.id).await? } else { None });
+        waits.push(if may_wait { Suspension::read(store, &job.id).await? } else { None });
     }
     Ok(waits)
 }
@@ -267,7 +267,7 @@ async fn waits(store: &dyn Inspector, jobs: &[JobSummary]) -> anyhow::Result<Vec
 fn table(
     jobs: &[JobSummary],
     ids: Vec<String>,
-    waits: &[Option<Wait>],
+    waits: &[Option<Suspension>],
     running: &[Daemon],
     settings: &Settings,
     now: Timestamp,
@@ -281,10 +281,10 @@ fn table(
         Column::Extra("PRIO"),
         Column::Optional("NOTE"),
     ];
-    let row = |((job, id), wait): ((&JobSummary, String), &Option<Wait>)| {
+    let row = |((job, id), wait): ((&JobSummary, String), &Option<Suspension>)| {
         let (when, note) = match wait {
             Some(wait) => {
-                let until = wait.until.map_or_else(|| "-".to_owned(), |until| when::relative(until.0, now));
+                let until = wait.until().map_or_else(|| "-".to_owned(), |until| when::relative(until, now));
                 (until, cell(&format!("waits for {}", wait.subject()), 60))
             }
             None => (when::of_summary(job, now), note(job, running, settings, now)),

@@ -3,6 +3,7 @@
 use jobq_daemon::api::format::when;
 use jobq_daemon::api::jobs::job::JobDetails;
 use jobq_daemon::api::jobs::lookup::job_id;
+use jobq_daemon::api::jobs::waits::Suspension;
 use jobq_daemon::config::Settings;
 use jobq_queue::{Id, Job, JobSummary, Relatives, Status, Timestamp, VersionRecord, VersionState};
 use jobq_worker::quarantine;
@@ -11,7 +12,7 @@ use super::list;
 use crate::context::Context;
 use crate::exit::Code;
 use crate::print::output::cell;
-use crate::print::{output, render, terminal};
+use crate::print::{output, render, run, terminal};
 
 /// The maximum number of jobs to show in each list of related jobs, such as parents or follow-ups.
 const MAX_RELATIVES_SHOWN: usize = 5;
@@ -25,7 +26,7 @@ Examples:
 
 #[derive(Debug, clap::Args)]
 pub(crate) struct Args {
-    /// The job's id, or a unique prefix of it
+    /// The job's id, a unique prefix of it, or its end as the dashboard shows it
     #[arg(value_parser = Id::parse)]
     id: Id,
 }
@@ -37,11 +38,19 @@ pub(crate) fn run(args: &Args, context: &Context) -> anyhow::Result<Code> {
         let id = job_id(&*store, &args.id).await?;
         let (job, details) = JobDetails::read(&*store, &id).await?;
         let quarantine = quarantine_reason(&job, &details, &store.versions().await?);
+        let suspension = Suspension::read(&*store, &id).await?;
+        let notes = Notes { quarantine, suspension };
         output::one_coloured(context.format(), &details, || {
-            render_text(&job, &settings, &details, quarantine.as_deref(), store.now())
+            render_text(&job, &settings, &details, &notes, store.now())
         })?;
         Ok(Code::Ok)
     })
+}
+
+/// What the text shows besides the job's details.
+struct Notes {
+    quarantine: Option<String>,
+    suspension: Option<Suspension>,
 }
 
 /// Returns the reason if the plugin version that ran the job's latest attempt is quarantined.
@@ -52,19 +61,13 @@ fn quarantine_reason(job: &Job, details: &JobDetails, versions: &[VersionRecord]
     if version.state == VersionState::Quarantined { Some(quarantine(version)) } else { None }
 }
 
-fn render_text(
-    job: &Job,
-    settings: &Settings,
-    details: &JobDetails,
-    quarantine: Option<&str>,
-    now: Timestamp,
-) -> String {
-    let mut sections = vec![fields(job, settings, details, quarantine, now)];
+fn render_text(job: &Job, settings: &Settings, details: &JobDetails, notes: &Notes, now: Timestamp) -> String {
+    let mut sections = vec![fields(job, settings, details, notes, now)];
     if !details.attempts_log.is_empty() {
-        sections.push(render::attempts(&details.attempts_log));
+        sections.push(render::attempts(&run::without_suspensions(details)));
     }
     if !details.steps.is_empty() {
-        sections.push(render::steps(&details.steps));
+        sections.push(run::steps(details, now));
     }
     if !details.signals.is_empty() {
         sections.push(render::signals(&details.signals));
@@ -79,7 +82,7 @@ fn render_text(
 }
 
 /// Formats the job's fields, one per line. Fields that don't apply to the job are left out.
-fn fields(job: &Job, settings: &Settings, details: &JobDetails, quarantine: Option<&str>, now: Timestamp) -> String {
+fn fields(job: &Job, settings: &Settings, details: &JobDetails, notes: &Notes, now: Timestamp) -> String {
     let JobDetails { attempts_log: attempts, wait, parents, children, follow_ups, .. } = details;
     let summary = JobSummary::from(job);
     let mut lines = Vec::new();
@@ -91,8 +94,11 @@ fn fields(job: &Job, settings: &Settings, details: &JobDetails, quarantine: Opti
     if attempts.last().is_some_and(|attempt| attempt.denied) {
         line("denied", "the latest attempt was denied access, so work may be missing; `jobq logs` shows what to grant");
     }
-    if let Some(wait) = wait {
-        line("waits_for", &wait.describe(now));
+    if let Some(suspension) = &notes.suspension {
+        line("waits_for", &suspension.describe(now));
+    }
+    if let Some(time) = run::time(job, details, now) {
+        line("time", &time);
     }
     if job.status == Status::Running
         && let Some((percent, message)) = &job.progress
@@ -154,11 +160,6 @@ fn fields(job: &Job, settings: &Settings, details: &JobDetails, quarantine: Opti
     if !follow_ups.is_empty() {
         line("follow_ups", &relatives(follow_ups.iter().map(|job| (&*job.id, job.status.0))));
     }
-    if let Some(wait) = wait
-        && !wait.jobs.is_empty()
-    {
-        line("awaited", &relatives(wait.jobs.iter().map(|job| (&*job.id, job.status.0))));
-    }
 
     if let Some(worker) = &job.worker {
         let claimed = job.status == Status::Pending && job.lease_until.is_some();
@@ -167,7 +168,7 @@ fn fields(job: &Job, settings: &Settings, details: &JobDetails, quarantine: Opti
     if let Some(digest) = attempts.last().and_then(|attempt| attempt.digest.as_deref()) {
         line("digest", &format!("{} (latest attempt)", render::short_digest(digest)));
     }
-    if let Some(quarantine) = quarantine {
+    if let Some(quarantine) = &notes.quarantine {
         line("plugin", &cell(quarantine, 800));
     }
     line("payload", &cell(&job.payload, 400));

@@ -8,7 +8,7 @@ use jobq_daemon::api::fleet::daemons::Service;
 use jobq_daemon::api::format::when;
 use jobq_daemon::api::jobs::job;
 use jobq_daemon::api::jobs::lookup::job_id;
-use jobq_daemon::api::jobs::waits::Wait;
+use jobq_daemon::api::jobs::waits::Suspension;
 use jobq_queue::{ChangeCursor, Id, Job, Status, Store, Timestamp};
 use tokio::signal::unix::{Signal, SignalKind, signal};
 
@@ -107,7 +107,7 @@ pub(crate) async fn await_end(
 
         let Some(first) = unfinished.first() else { return printer.finish() };
         if first.status == Status::Pending {
-            watch.wait = Wait::read(store, &first.id).await?;
+            watch.wait = Suspension::read(store, &first.id).await?;
             watch.service = Service::of(&first.job_type, &daemons::running(store).await?);
         }
         // A timeout or Ctrl-C takes effect only here, after one more read, so that a job that ended just in time isn't
@@ -209,7 +209,7 @@ struct Watch {
     /// Whether a running daemon serves the type of the first unfinished job. Only updated while that job is pending.
     service: Service,
     /// What the handler of the first unfinished job is waiting for.
-    wait: Option<Wait>,
+    wait: Option<Suspension>,
     /// The last change of the queue that was seen.
     seen: ChangeCursor,
     /// The last value of `service` that was explained in a note.

@@ -6,4 +6,5 @@ pub(crate) mod loading;
 pub(crate) mod log;
 pub(crate) mod output;
 pub(crate) mod render;
+pub(crate) mod run;
 pub(crate) mod terminal;

@@ -6,7 +6,7 @@ use bytesize::ByteSize;
 use comfy_table::Cell;
 use jobq_daemon::api::format::cell::first_line;
 use jobq_daemon::api::format::when;
-use jobq_daemon::api::jobs::job::{Attempt, Change, Step};
+use jobq_daemon::api::jobs::job::{Attempt, Change};
 use jobq_daemon::api::jobs::waits::Signal;
 use jobq_queue::LogLine;
 
@@ -43,32 +43,6 @@ pub(crate) fn attempts(records: &[Attempt]) -> String {
         ]
     };
     table(columns, records.iter().map(row))
-}
-
-/// Formats steps for display, one line each.
-pub(crate) fn steps(steps: &[Step]) -> String {
-    let columns = [
-        Column::Cut("STEP"),
-        Column::Whole("STATE"),
-        Column::Extra("BEGUN"),
-        Column::Whole("TOOK"),
-        Column::Optional("ATTEMPT"),
-        Column::Whole("INTERRUPTED"),
-        Column::Optional("SIZE"),
-    ];
-    let dash = || "-".to_owned();
-    let row = |step: &Step| {
-        [
-            Cell::new(cell(&step.name, 128)),
-            Cell::new(step.state),
-            Cell::new(step.begun_at),
-            Cell::new(step.took().map_or_else(dash, when::took)),
-            Cell::new(step.attempt),
-            Cell::new(step.interrupted),
-            Cell::new(step.size_bytes.map_or_else(dash, |bytes| ByteSize(bytes).display().iec().to_string())),
-        ]
-    };
-    table(columns, steps.iter().map(row))
 }
 
 /// Formats signals for display, one line each.

@@ -335,6 +335,30 @@ fn working(routes: Routes) -> Routes {
             work_steps::finish,
         )
         .post(
+            "/v1/work/step/fail",
+            "Store a step's failure",
+            |it| it.details(details::FAIL_STEP).scoped().for_role(Role::Work).lock_timeout(),
+            work_steps::fail,
+        )
+        .post(
+            "/v1/work/step/retry",
+            "Let the next attempt run a failed step again",
+            |it| it.scoped().for_role(Role::Work).lock_timeout(),
+            work_steps::retry,
+        )
+        .post(
+            "/v1/work/step/history",
+            "Get the order in which a job's steps have ended",
+            |it| it.details(details::STEP_HISTORY).scoped().for_role(Role::Work).repeatable().lock_timeout(),
+            work_steps::history,
+        )
+        .post(
+            "/v1/work/step/wait-for-first",
+            "Get the first of several waits that is over, or suspend the job until one is",
+            |it| it.details(details::SUSPEND).scoped().for_role(Role::Work).repeatable().lock_timeout(),
+            work_waits::first,
+        )
+        .post(
             "/v1/work/step/sleep",
             "Suspend the job until its wake-up time",
             |it| it.details(details::SUSPEND).scoped().for_role(Role::Work).lock_timeout(),

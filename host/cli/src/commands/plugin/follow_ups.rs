@@ -7,7 +7,10 @@ use std::time::Duration;
 
 use async_trait::async_trait;
 use jobq_queue::{Id, JobType, NewJob, OnDuplicate, WaitOutcome, snooze_delay};
-use jobq_sandbox::{FollowUp, FollowUpError, FollowUps, Owner, StartedStep, StepError, Steps, WaitFor, Waited};
+use jobq_sandbox::{
+    FollowUp, FollowUpError, FollowUps, Owner, StartedStep, StepError, StepFailure, StepOrder, Steps, Wait, WaitFor,
+    WaitMode, Waited,
+};
 use jobq_worker::authorization::{Caller, Facts, Guest, Parent, Totals, authorize};
 use jobq_worker::{JobTypes, Uncommitted};
 use parking_lot::Mutex;
@@ -87,6 +90,7 @@ impl Collector {
 
     fn outcome(&self, name: &str, condition: &WaitFor) -> Result<Option<WaitOutcome>, StepError> {
         match condition {
+            WaitFor::Sleep(_) => Ok(None),
             WaitFor::Signal { timeout } => self.outcomes.of_signal(name, *timeout),
             WaitFor::Jobs(ids) => {
                 let ids: Vec<Id> = ids.iter().map(|id| Id::stored(id)).collect();
@@ -139,13 +143,13 @@ impl FollowUps for Collector {
 impl Steps for Collector {
     async fn begin(&self, name: &str) -> Result<StartedStep, StepError> {
         let started = self.steps.begin(name).await?;
-        if started.value.is_none() {
+        if started.value.is_none() && started.failure.is_none() {
             self.uncommitted.lock().begun(name);
         }
         Ok(started)
     }
 
-    async fn finish(&self, name: &str, value: Vec<u8>) -> Result<(), StepError> {
+    async fn finish(&self, name: &str, value: Vec<u8>, order: StepOrder) -> Result<(), StepError> {
         let jobs = self.uncommitted.lock().of_step(name)?;
         let ids = || jobs.iter().map(|job| job.id.clone());
         // `finish` saves the steps file, and never returns if it simulates a crash. The ids of the follow-up jobs are
@@ -153,12 +157,26 @@ impl Steps for Collector {
         if let Some(file) = &self.steps_file {
             file.add_children(ids());
         }
-        self.steps.finish(name, value).await?;
+        self.steps.finish(name, value, order).await?;
 
         self.children.lock().extend(ids());
         self.uncommitted.lock().finished(name, &jobs);
         self.committed.lock().extend(jobs);
         Ok(())
+    }
+
+    async fn fail(&self, name: &str, failure: StepFailure, order: StepOrder) -> Result<(), StepError> {
+        self.steps.fail(name, failure, order).await?;
+        self.uncommitted.lock().forgotten(name);
+        Ok(())
+    }
+
+    async fn retry(&self, name: &str) -> Result<(), StepError> {
+        self.steps.retry(name).await
+    }
+
+    async fn history(&self) -> Result<Vec<String>, StepError> {
+        self.steps.history().await
     }
 
     async fn forget(&self, name: &str) -> Result<(), StepError> {
@@ -167,26 +185,37 @@ impl Steps for Collector {
         Ok(())
     }
 
-    async fn wait(&self, name: &str, condition: &WaitFor) -> Result<Waited, StepError> {
-        if let stored @ Waited::Done(_) = self.steps.wait(name, condition).await? {
-            return Ok(stored);
+    async fn wait(&self, waits: &[Wait], mode: WaitMode) -> Result<Waited, StepError> {
+        let sleep = match self.steps.wait(waits, mode).await? {
+            Waited::Done(first) => return Ok(Waited::Done(first)),
+            Waited::Suspend(delay) => delay,
+        };
+        for (index, Wait { name, condition }) in waits.iter().enumerate() {
+            if let Some(outcome) = self.outcome(name, condition)? {
+                let value = outcome.to_value();
+                self.steps.finish(name, value.clone(), StepOrder::Ordered).await?;
+                return Ok(Waited::Done((index, value)));
+            }
         }
 
-        let Some(outcome) = self.outcome(name, condition)? else {
-            *self.suspended_by.lock() = Some((name.to_owned(), condition.clone()));
-            return Ok(Waited::Suspend(match condition {
-                WaitFor::Signal { timeout } => timeout.unwrap_or_else(|| snooze_delay(Duration::MAX)),
-                WaitFor::Jobs(_) => Duration::ZERO,
-            }));
-        };
-
-        let value = outcome.to_value();
-        self.steps.begin(name).await?;
-        self.steps.finish(name, value.clone()).await?;
-        Ok(Waited::Done(value))
+        let needs_flag = waits.iter().find(|wait| !matches!(wait.condition, WaitFor::Sleep(_)));
+        if mode == WaitMode::Suspend {
+            *self.suspended_by.lock() = needs_flag.map(|wait| (wait.name.clone(), wait.condition.clone()));
+        }
+        Ok(Waited::Suspend(snooze(waits, sleep, mode)))
     }
 
     fn skips_sleeps(&self) -> bool {
         self.skips_sleeps
     }
+}
+
+/// Returns the delay with which a daemon would snooze the job. `sleep` is what is left of its first sleep.
+fn snooze(waits: &[Wait], sleep: Duration, mode: WaitMode) -> Duration {
+    if let ([Wait { condition: WaitFor::Jobs(_), .. }], WaitMode::Suspend) = (waits, mode) {
+        return Duration::ZERO;
+    }
+    let timeout = |wait: &Wait| if let WaitFor::Signal { timeout } = wait.condition { timeout } else { None };
+    let earliest = waits.iter().filter_map(timeout).fold(sleep, Duration::min);
+    if earliest == Duration::MAX { snooze_delay(earliest) } else { earliest }
 }

@@ -6,7 +6,7 @@ use std::time::SystemTime;
 
 use jobq_daemon::api::jobs::lookup::{job_id, no_such_job};
 use jobq_queue::{Filter, Id, Inspector, Job, Payload, Status, StoreError, StoredStep};
-use jobq_sandbox::{MemorySteps, Steps};
+use jobq_sandbox::{MemoryStep, MemorySteps, StepFailure, Steps};
 
 use super::outcomes::Outcomes;
 use super::steps_file::StepsFile;
@@ -81,10 +81,7 @@ impl StoredJob {
     pub(super) fn into_local(self, attempt: Option<u32>) -> LocalJob {
         let Self { job, steps, children } = self;
         let is_waiting = !job.status.is_terminal() && job.status != Status::Running;
-        let copy = MemorySteps::default();
-        for step in steps {
-            copy.insert(step.name, step.begun, step.value);
-        }
+        let copy = MemorySteps::new(steps.into_iter().map(memory_step).collect());
         LocalJob {
             id: job.id.to_string(),
             payload: job.payload,
@@ -97,6 +94,15 @@ impl StoredJob {
             outcomes: Outcomes::default(),
         }
     }
+}
+
+fn memory_step(StoredStep { name, begun, value, failure, turn, .. }: StoredStep) -> MemoryStep {
+    let mut step = MemoryStep { name, begun, value, turn, ..MemoryStep::default() };
+    if let Some(caught) = failure {
+        step.failure = Some(StepFailure { message: caught.error, details: caught.details });
+        step.caught_by = Some(caught.caught_by);
+    }
+    step
 }
 
 /// Returns the ids of all follow-ups of a job.

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use jobq_queue::policy::wait::{self, Candidate};
-use jobq_queue::{FinishedJob, Id, JobType, Signal, Status, WaitOutcome, WaitReply};
+use jobq_queue::{FinishedJob, Id, JobType, Signal, Status, Timestamp, WaitOutcome};
 use jobq_sandbox::{FinalStatus, StepError};
 use serde::Deserialize;
 use serde_json::value::RawValue;
@@ -135,6 +135,7 @@ impl Outcomes {
             let parent = job.and_then(|job| job.parent.clone());
             let candidate = Candidate {
                 status: job.map_or(Status::Pending, JobOutcome::status),
+                completed_at: None,
                 size: 0,
                 is_child: children.contains(id),
                 is_dependency: parent.is_some(),
@@ -144,11 +145,10 @@ impl Outcomes {
             (id.clone(), candidate)
         };
         let candidates = ids.iter().enumerate().map(candidate).collect();
-        match wait::for_jobs(ids, &candidates, readable, usize::MAX) {
-            None => Ok(Some(WaitOutcome::Jobs(ids.iter().zip(given).map(|(id, job)| job.finished(id)).collect()))),
-            Some(WaitReply::Refused(reason)) => Err(StepError::Invalid(reason)),
-            Some(_) => Ok(None),
+        if wait::jobs_finished_at(ids, &candidates, readable, Timestamp::now()).map_err(StepError::Invalid)?.is_none() {
+            return Ok(None);
         }
+        Ok(Some(WaitOutcome::Jobs(ids.iter().zip(given).map(|(id, job)| job.finished(id)).collect())))
     }
 }
 

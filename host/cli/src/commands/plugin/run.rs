@@ -220,9 +220,7 @@ fn introduce(StoredJob { job, steps, .. }: &StoredJob, are_grants_withheld: bool
     let status = job.status.as_str();
     print_stderr(format!("rerunning a copy of job {id} ({status}); steps with a stored result: {finished}"));
     if job.status == Status::Completed && steps.is_empty() {
-        print_stderr(
-            "note: any steps will run again, because a completed job keeps them only with `keep_steps = true`",
-        );
+        print_stderr("note: any steps will run again, because the job has kept none");
     }
     if are_grants_withheld {
         print_stderr("note: network access and writes are denied, whatever jobq.toml grants; `--live` allows them");

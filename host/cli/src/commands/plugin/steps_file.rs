@@ -2,12 +2,13 @@
 
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
-use std::time::Duration;
 use std::{fs, io};
 
 use async_trait::async_trait;
 use jobq_queue::Id;
-use jobq_sandbox::{StartedStep, StepError, StepLimits, Steps, WaitFor, Waited};
+use jobq_sandbox::{
+    MemoryStep, MemorySteps, StartedStep, StepError, StepFailure, StepOrder, Steps, Wait, WaitMode, Waited,
+};
 use parking_lot::Mutex;
 use serde::{Deserialize, Deserializer, Serialize};
 use serde_json::value::RawValue;
@@ -19,6 +20,8 @@ use crate::exit::Failure;
 pub(super) struct StepsFile {
     path: PathBuf,
     document: Mutex<Document>,
+    /// The steps, which are copied to the document whenever it is saved.
+    steps: MemorySteps,
     crash: Option<Crash>,
     crashed: Notify,
     has_crashed: Mutex<bool>,
@@ -49,7 +52,7 @@ struct Document {
 }
 
 /// A durable step. Once it has finished, exactly one of `value`, `text` and `hex` holds its result.
-#[derive(Debug, Serialize, Deserialize)]
+#[derive(Debug, Default, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 struct Step {
     name: String,
@@ -64,6 +67,18 @@ struct Step {
     /// A result that isn't valid UTF-8.
     #[serde(default, skip_serializing_if = "Option::is_none", with = "hexadecimal")]
     hex: Option<Vec<u8>>,
+    /// Why the step failed.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    failure: Option<StepFailure>,
+    /// The step with which the handler went on after the failure.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    caught_by: Option<String>,
+    /// The place of the outcome in the order in which the handler received outcomes.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    turn: Option<u32>,
+    /// When a sleep ends, in milliseconds since the Unix epoch.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    wake_up_ms: Option<u64>,
 }
 
 /// Deserialises `null` as `Some`, because a step's result can be `null`.
@@ -82,6 +97,30 @@ mod hexadecimal {
     pub(super) fn deserialize<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Option<Vec<u8>>, D::Error> {
         let text = String::deserialize(deserializer)?;
         hex::decode(text).map(Some).map_err(D::Error::custom)
+    }
+}
+
+impl From<MemoryStep> for Step {
+    fn from(MemoryStep { name, begun, value, failure, caught_by, turn, wake_up_ms }: MemoryStep) -> Self {
+        let mut step = Self { name, begun, failure, caught_by, turn, wake_up_ms, ..Self::default() };
+        if let Some(value) = value {
+            step.store(value);
+        }
+        step
+    }
+}
+
+impl From<&Step> for MemoryStep {
+    fn from(step: &Step) -> Self {
+        Self {
+            name: step.name.clone(),
+            begun: step.begun,
+            value: step.stored(),
+            failure: step.failure.clone(),
+            caught_by: step.caught_by.clone(),
+            turn: step.turn,
+            wake_up_ms: step.wake_up_ms,
+        }
     }
 }
 
@@ -115,7 +154,7 @@ impl StepsFile {
     /// Fails if the file can't be read, or isn't a steps file.
     pub(super) fn open(path: &Path, crash: Option<Crash>) -> Result<Self, Failure> {
         let shown = path.display();
-        let document = match fs::read_to_string(path) {
+        let document: Document = match fs::read_to_string(path) {
             Ok(text) => serde_json::from_str(&text).map_err(|error| {
                 Failure::usage(format!("`{shown}` is not a valid steps file: {error}"))
                     .hint("delete it to start over; `jobq plugin run --steps` creates it")
@@ -125,10 +164,11 @@ impl StepsFile {
             }
             Err(error) => return Err(Failure::usage(format!("cannot read `{shown}`: {error}"))),
         };
+        let steps = MemorySteps::new(document.steps.iter().map(MemoryStep::from).collect());
         let document = Mutex::new(document);
         let crashed = Notify::new();
         let has_crashed = Mutex::new(false);
-        Ok(Self { path: path.to_owned(), document, crash, crashed, has_crashed })
+        Ok(Self { path: path.to_owned(), document, steps, crash, crashed, has_crashed })
     }
 
     pub(super) fn job(&self) -> String {
@@ -203,82 +243,62 @@ impl StepsFile {
         write().map_err(|error| format!("cannot write `{}`: {error}", self.path.display()))
     }
 
-    fn save(&self, document: &Document) -> Result<(), StepError> {
-        self.write(document).map_err(StepError::Invalid)
-    }
-}
-
-impl Document {
-    fn find(&mut self, name: &str) -> Option<&mut Step> {
-        self.steps.iter_mut().find(|step| step.name == name)
+    fn save(&self) -> Result<(), StepError> {
+        let mut document = self.document.lock();
+        document.steps = self.steps.steps().into_iter().map(Step::from).collect();
+        self.write(&document).map_err(StepError::Invalid)
     }
 
-    fn total_bytes(&self) -> usize {
-        self.steps.iter().filter_map(|step| step.stored()).map(|value| value.len()).sum()
+    /// Saves the file after `end` has stored the outcome of the step `name`, and crashes where that was requested.
+    async fn end_step(&self, name: &str, end: impl Future<Output = Result<(), StepError>>) -> Result<(), StepError> {
+        if self.crash == Some(Crash::AfterEffect(name.to_owned())) {
+            self.crash().await;
+        }
+        end.await?;
+        self.save()?;
+        if self.crash == Some(Crash::AfterFinish(name.to_owned())) {
+            self.crash().await;
+        }
+        Ok(())
     }
 }
 
 #[async_trait]
 impl Steps for StepsFile {
     async fn begin(&self, name: &str) -> Result<StartedStep, StepError> {
-        let mut document = self.document.lock();
-        let is_full = document.steps.len() >= StepLimits::STEPS;
-        let started = match document.find(name) {
-            Some(step) => match step.stored() {
-                Some(value) => return Ok(StartedStep { value: Some(value), interrupted: 0 }),
-                None => {
-                    let interrupted = step.begun;
-                    step.begun += 1;
-                    StartedStep { value: None, interrupted }
-                }
-            },
-            None if is_full => return Err(StepError::TooMany(StepLimits::STEPS as u32)),
-            None => {
-                document.steps.push(Step { name: name.to_owned(), begun: 1, value: None, text: None, hex: None });
-                StartedStep::default()
-            }
-        };
-        self.save(&document)?;
+        let started = self.steps.begin(name).await?;
+        if started.value.is_none() && started.failure.is_none() {
+            self.save()?;
+        }
         Ok(started)
     }
 
-    async fn finish(&self, name: &str, value: Vec<u8>) -> Result<(), StepError> {
-        if self.crash == Some(Crash::AfterEffect(name.to_owned())) {
-            self.crash().await;
-        }
-        self.store(name, value)?;
-        if self.crash == Some(Crash::AfterFinish(name.to_owned())) {
-            self.crash().await;
-        }
-        Ok(())
+    async fn finish(&self, name: &str, value: Vec<u8>, order: StepOrder) -> Result<(), StepError> {
+        self.end_step(name, self.steps.finish(name, value, order)).await
+    }
+
+    async fn fail(&self, name: &str, failure: StepFailure, order: StepOrder) -> Result<(), StepError> {
+        self.end_step(name, self.steps.fail(name, failure, order)).await
+    }
+
+    async fn retry(&self, name: &str) -> Result<(), StepError> {
+        self.steps.retry(name).await?;
+        self.save()
+    }
+
+    async fn history(&self) -> Result<Vec<String>, StepError> {
+        self.steps.history().await
     }
 
     async fn forget(&self, name: &str) -> Result<(), StepError> {
-        let mut document = self.document.lock();
-        document.steps.retain(|step| step.name != name);
-        self.save(&document)
+        self.steps.forget(name).await?;
+        self.save()
     }
 
-    /// Returns the outcome that an earlier attempt has stored for this wait. If there is none, suspends the job.
-    async fn wait(&self, name: &str, _: &WaitFor) -> Result<Waited, StepError> {
-        let stored = self.document.lock().find(name).and_then(|step| step.stored());
-        Ok(stored.map_or(Waited::Suspend(Duration::MAX), Waited::Done))
-    }
-}
-
-impl StepsFile {
-    fn store(&self, name: &str, value: Vec<u8>) -> Result<(), StepError> {
-        let mut document = self.document.lock();
-        let total = document.total_bytes();
-        let Some(step) = document.find(name) else { return Ok(()) };
-        if step.stored().is_some() {
-            return Ok(());
-        }
-        if total + value.len() > StepLimits::TOTAL {
-            return Err(StepError::TooLarge(StepLimits::TOTAL as u64));
-        }
-        step.store(value);
-        self.save(&document)
+    async fn wait(&self, waits: &[Wait], mode: WaitMode) -> Result<Waited, StepError> {
+        let waited = self.steps.wait(waits, mode).await?;
+        self.save()?;
+        Ok(waited)
     }
 }
 
@@ -295,13 +315,13 @@ mod tests {
         let file = StepsFile::open(&path, None).unwrap();
         for (number, value) in values.iter().enumerate() {
             file.begin(&number.to_string()).await.unwrap();
-            file.finish(&number.to_string(), value.to_vec()).await.unwrap();
+            file.finish(&number.to_string(), value.to_vec(), StepOrder::Unordered).await.unwrap();
         }
         let again = StepsFile::open(&path, None).unwrap();
         assert_eq!(again.job(), file.job());
         for (number, value) in values.iter().enumerate() {
             let started = again.begin(&number.to_string()).await.unwrap();
-            assert_eq!(started, StartedStep { value: Some(value.to_vec()), interrupted: 0 });
+            assert_eq!(started, StartedStep { value: Some(value.to_vec()), ..StartedStep::default() });
         }
     }
 }

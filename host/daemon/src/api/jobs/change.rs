@@ -4,8 +4,8 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use jobq_queue::{
-    BulkResult, Cancelled, Deleted, DropSteps, Id, JobRef, Payload, Retried, RetryPolicies, Selected, Status, Store,
-    StoreError,
+    BulkResult, Cancelled, Cascade, Deleted, DropSteps, Id, JobRef, Payload, Retried, RetryPolicies, Selected, Status,
+    Store, StoreError,
 };
 use schemars::JsonSchema;
 use serde::Serialize;
@@ -28,8 +28,8 @@ const LISTED_STEPS: usize = 20;
 pub enum Change {
     /// Retries the jobs, after deleting the given steps.
     Retry(DropSteps),
-    /// Cancels the jobs.
-    Cancel,
+    /// Cancels the jobs, and the jobs that depend on them in the given way.
+    Cancel(Cascade),
     /// Deletes the jobs with their attempts and logs.
     Delete,
 }
@@ -129,7 +129,7 @@ impl Change {
     pub const fn operation(&self) -> &'static OperationWords {
         match self {
             Self::Retry(_) => &RETRY,
-            Self::Cancel => &CANCEL,
+            Self::Cancel(_) => &CANCEL,
             Self::Delete => &DELETE,
         }
     }
@@ -143,7 +143,7 @@ impl Change {
         let id = job_id(&*queue.store, &typed).await?;
         match self {
             Self::Retry(steps) => retry(&queue, &id, steps, None, true).await,
-            Self::Cancel => cancel(&queue, &id).await,
+            Self::Cancel(cascade) => cancel(&queue, &id, cascade).await,
             Self::Delete => delete(&queue, &id).await,
         }
     }
@@ -206,7 +206,7 @@ impl Change {
         let Queue { store, policies } = queue;
         Ok(match self {
             Self::Retry(steps) => store.retry_many(jobs, from, policies.clone(), steps.clone()).await?.into(),
-            Self::Cancel => store.cancel_many(jobs, from).await?.into(),
+            Self::Cancel(cascade) => store.cancel_many(jobs, from, *cascade).await?.into(),
             Self::Delete => store.delete_many(jobs, from).await?.into(),
         })
     }
@@ -221,7 +221,7 @@ impl Change {
                 no_step: sum.no_step,
                 changed_meanwhile,
             }),
-            Self::Cancel => ChangedJobs::Cancelled(CancelledJobs { cancelled: sum.changed, changed_meanwhile }),
+            Self::Cancel(_) => ChangedJobs::Cancelled(CancelledJobs { cancelled: sum.changed, changed_meanwhile }),
             Self::Delete => {
                 ChangedJobs::Deleted(DeletedJobs { deleted: sum.changed, changed_meanwhile, kept: sum.kept })
             }
@@ -337,8 +337,8 @@ fn no_such_step(id: &Id, steps: &DropSteps, names: &[String]) -> Failure {
     failure.hint(hint)
 }
 
-async fn cancel(queue: &Queue, id: &Id) -> Result<Status, RequestError> {
-    match queue.store.cancel(id).await? {
+async fn cancel(queue: &Queue, id: &Id, cascade: Cascade) -> Result<Status, RequestError> {
+    match queue.store.cancel_with(id, cascade).await? {
         Cancelled::From(status) => Ok(status),
         Cancelled::NotFound => Err(no_such_job(id).into()),
         Cancelled::Forbidden(Status::Cancelled) => {

@@ -9,6 +9,7 @@ use serde_json::value::RawValue;
 
 use super::lookup::no_such_job;
 use super::new_job::{deserialize_some, due, timeout, usage};
+use super::waits::Suspension;
 use crate::api::{Code, Failure, RequestError};
 use crate::config::Settings;
 
@@ -19,7 +20,8 @@ use crate::config::Settings;
 pub struct EditFields {
     /// The earliest start time: an RFC 3339 timestamp, or a local time such as `2026-12-01 03:00`.
     pub at: Option<String>,
-    /// The delay from now until the earliest start, such as `10s` or `2h`. `0s` makes the job due immediately.
+    /// The delay from now until the earliest start, such as `10s` or `2h`. `0s` makes the job due immediately,
+    /// which ends a sleep.
     pub r#in: Option<String>,
     /// Jobs with a higher priority are claimed first.
     pub priority: Option<Priority>,
@@ -53,6 +55,15 @@ impl EditFields {
         if edit == Edit::default() {
             let failure = Failure::usage(format!("no changes were given for job {id}"));
             return Err(failure.hint("give a new value, such as `--in 2h` or `--priority 5`").into());
+        }
+        if edit.due.is_some()
+            && let Some(waiting) = Suspension::read(store, id).await?
+            && !waiting.includes_sleep()
+        {
+            let message = format!("job {id} is waiting for {}, which a new due time can't change", waiting.subject());
+            return Err(Failure::new(Code::Conflict, message)
+                .hint(format!("`jobq why {id}` says what wakes it"))
+                .into());
         }
         match store.edit(id, edit).await? {
             Edited::Done => Ok(()),

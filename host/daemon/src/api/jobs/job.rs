@@ -1,15 +1,15 @@
 //! A job as JSON, with what belongs to it: attempts, steps, signals, manual changes, parents, children and log lines.
 
 use std::collections::BTreeMap;
-use std::time::Duration;
 
-use jobq_queue::{AttemptPage, Id, Inspector, Status, StoreError, Timestamp};
+use jobq_queue::{AttemptPage, Id, Inspector, StoreError, Timestamp};
 use schemars::JsonSchema;
 use serde::Serialize;
 
 use super::link::JobLink;
 use super::lookup::no_such_job;
-use super::waits::{Signal, Wait};
+use super::step::Step;
+use super::waits::{Signal, Suspension, Wait};
 use crate::api::RequestError;
 use crate::api::format::cell::{cell, first_line};
 use crate::api::format::enums::{AttemptOutcome, Dependency, JobStatus, LineSource, WaitingFor};
@@ -166,7 +166,8 @@ pub struct JobDetails {
     pub attempts_log: Vec<Attempt>,
     /// Its steps, in the order in which they first began.
     pub steps: Vec<Step>,
-    /// The signal or the jobs that its handler is waiting for; `null` if it isn't waiting for any.
+    /// What its handler is waiting for; `null` unless it is suspended. Of several waits, this is the first for a signal
+    /// or for jobs, or else the sleep that ends first. `steps` has them all.
     pub wait: Option<Wait>,
     /// The signals that it has received, oldest first.
     pub signals: Vec<Signal>,
@@ -230,8 +231,8 @@ impl JobDetails {
         let details = Self {
             job: Job::new(&job, store.now()),
             attempts_log: attempts.into_iter().map(Attempt::from).collect(),
-            steps: steps.into_iter().map(|step| Step::of(&job, step)).collect(),
-            wait: waits.current.map(Wait::from),
+            steps: Step::all(&job, steps, &waits),
+            wait: Suspension::of(&waits).map(|waiting| waiting.main),
             signals: waits.signals.into_iter().map(Signal::from).collect(),
             changes: changes.into_iter().map(Change::from).collect(),
             parents: relatives.parents.iter().map(Relative::from).collect(),
@@ -286,60 +287,6 @@ impl From<jobq_queue::AttemptRecord> for Attempt {
             digest: record.digest.map(|digest| digest.to_string()),
             worker: record.worker,
         }
-    }
-}
-
-/// A durable step. Its result is stored, so that a later attempt doesn't repeat the work.
-#[derive(Clone, Debug, Serialize, JsonSchema)]
-pub struct Step {
-    /// The name that the handler gave the step, unique within the job.
-    pub name: String,
-    /// `finished`, `running`, `waiting` or `interrupted`.
-    pub state: &'static str,
-    /// The number of the latest attempt that began it.
-    pub attempt: u32,
-    /// The fencing token of that attempt.
-    lease: i64,
-    /// The number of attempts that began it.
-    attempts: u32,
-    /// The number of those attempts that ended without storing a result.
-    pub interrupted: u32,
-    /// When the step began.
-    pub begun_at: Instant,
-    /// When the step finished; `null` if it hasn't.
-    finished_at: Option<Instant>,
-    /// The size of the stored value in bytes, or `null` if the step hasn't finished.
-    pub size_bytes: Option<u64>,
-    /// The SHA-256 of the plugin file that began it.
-    digest: Option<String>,
-}
-
-impl Step {
-    fn of(job: &jobq_queue::Job, step: jobq_queue::StepRecord) -> Self {
-        let running = if job.status == Status::Running { Some(job.lease) } else { None };
-        let state = match step.finished_at {
-            Some(_) => "finished",
-            None if step.is_wait && !job.status.is_terminal() => "waiting",
-            None if running == Some(step.lease) => "running",
-            None => "interrupted",
-        };
-        Self {
-            state,
-            attempt: step.attempt,
-            lease: step.lease,
-            attempts: step.begun,
-            interrupted: step.interrupted(running),
-            begun_at: Instant(step.begun_at),
-            finished_at: step.finished_at.map(Instant),
-            size_bytes: step.size,
-            digest: step.digest.map(|digest| digest.to_string()),
-            name: step.name,
-        }
-    }
-
-    /// Returns how long the step took in the attempt that finished it.
-    pub fn took(&self) -> Option<Duration> {
-        self.finished_at.map(|at| at.0.since(self.begun_at.0))
     }
 }
 

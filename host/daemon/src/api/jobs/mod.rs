@@ -12,5 +12,6 @@ pub mod lookup;
 pub mod new_job;
 pub mod selection;
 pub mod signal;
+pub mod step;
 pub mod waits;
 pub mod why;

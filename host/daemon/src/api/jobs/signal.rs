@@ -55,7 +55,7 @@ fn explain(id: &Id, name: String, delivery: Delivery) -> Result<SentSignal, Refu
         Delivery::Finished(status) => {
             let message = format!("job {id} is {status} and cannot receive signals");
             let hint = match status {
-                Status::Completed => "only pending, running and failed jobs can receive signals",
+                Status::Completed => "only unfinished and dead jobs can receive signals",
                 _ => "retry the job, with `--from STEP` if its wait has timed out, and then send the signal again",
             };
             Err(Refusal { code: "job_finished", failure: conflict(message).hint(hint) })
@@ -84,8 +84,10 @@ fn not_found(recipient: &Recipient) -> Failure {
     match recipient {
         Recipient::Id(id) => no_such_job(id),
         Recipient::Key(job_type, key) => {
-            let message =
-                format!("no unfinished job of type `{job_type}` has the key `{}`", cell(key.as_str(), Key::MAX_LEN));
+            let message = format!(
+                "no unfinished or dead job of type `{job_type}` has the key `{}`",
+                cell(key.as_str(), Key::MAX_LEN)
+            );
             Failure::new(Code::NotFound, message).hint("the job may have finished, or may not have been enqueued yet")
         }
     }

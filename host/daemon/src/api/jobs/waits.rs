@@ -1,16 +1,22 @@
 //! What a job is waiting for and which signals it has received, as JSON and as text.
 
-use jobq_queue::{Id, Inspector, SignalRecord, StoreError, Timestamp, WaitTarget};
+use std::cmp::Reverse;
+
+use jobq_queue::{AwaitedLink, Id, Inspector, SignalRecord, StoreError, Timestamp, Waits};
 use jobq_sandbox::StepLimits;
 use schemars::JsonSchema;
 use serde::Serialize;
 
 use super::link::JobLink;
-use crate::api::format::cell::cell;
+use crate::api::format::cell::{cell, first_line};
+use crate::api::format::enums::JobStatus;
 use crate::api::format::instant::Instant;
 use crate::api::format::when;
 
-/// A signal or other jobs that a handler is waiting for.
+/// The maximum number of waits that a message names.
+const NAMED: usize = 3;
+
+/// A sleep, a signal or other jobs that a handler is waiting for.
 #[derive(Clone, Debug, Serialize, JsonSchema)]
 pub struct Wait {
     /// What it is waiting for.
@@ -19,11 +25,11 @@ pub struct Wait {
     pub(crate) name: String,
     /// When the wait began.
     since: Instant,
-    /// When the wait for a signal times out; `null` if it has no timeout, or is a wait for jobs.
+    /// When the sleep ends or the wait for a signal times out; `null` if it has no timeout, or is a wait for jobs.
     pub until: Option<Instant>,
-    /// How many jobs are awaited; `null` for a signal.
+    /// How many jobs are awaited; `null` unless it is a wait for jobs.
     total: Option<usize>,
-    /// How many of them haven't finished; `null` for a signal.
+    /// How many of them haven't finished; `null` unless it is a wait for jobs.
     unfinished: Option<usize>,
     /// Up to 100 of the unfinished jobs.
     pub jobs: Vec<JobLink>,
@@ -35,63 +41,154 @@ pub struct Wait {
 #[schemars(inline)]
 #[expect(missing_docs, reason = "doc comments would turn the schema's enum into a `oneOf`")]
 pub enum WaitKind {
+    Sleep,
     Signal,
     Jobs,
 }
 
-impl From<jobq_queue::Wait> for Wait {
-    fn from(jobq_queue::Wait { name, since, target }: jobq_queue::Wait) -> Self {
-        let since = Instant(since);
-        match target {
-            WaitTarget::Signal { deadline } => Self {
-                kind: WaitKind::Signal,
-                name,
-                since,
-                until: deadline.map(Instant),
-                total: None,
-                unfinished: None,
-                jobs: Vec::new(),
-            },
-            WaitTarget::Jobs { total, unfinished, listed } => Self {
-                kind: WaitKind::Jobs,
-                name,
-                since,
-                until: None,
-                total: Some(total),
-                unfinished: Some(unfinished),
-                jobs: listed.into_iter().map(JobLink::from).collect(),
-            },
+impl From<jobq_queue::WaitKind> for WaitKind {
+    fn from(kind: jobq_queue::WaitKind) -> Self {
+        match kind {
+            jobq_queue::WaitKind::Sleep => Self::Sleep,
+            jobq_queue::WaitKind::Signal => Self::Signal,
+            jobq_queue::WaitKind::Jobs => Self::Jobs,
         }
     }
 }
 
 impl Wait {
+    fn new(wait: &jobq_queue::Wait, jobs: Option<&jobq_queue::AwaitedJobs>) -> Self {
+        let listed = jobs.iter().flat_map(|jobs| &jobs.listed).map(|link| &link.job);
+        Self {
+            kind: wait.kind.into(),
+            name: wait.name.clone(),
+            since: Instant(wait.since),
+            until: wait.deadline.map(Instant),
+            total: jobs.map(jobq_queue::AwaitedJobs::total),
+            unfinished: jobs.map(jobq_queue::AwaitedJobs::unfinished),
+            jobs: listed.filter(|job| !job.status.is_terminal()).cloned().map(JobLink::from).collect(),
+        }
+    }
+
+    /// Returns what is awaited: "the signal `approved`", or "2 of 5 jobs in the step `resized`".
+    fn subject(&self) -> String {
+        let name = cell(&self.name, StepLimits::NAME);
+        match (self.kind, self.unfinished.zip(self.total)) {
+            (WaitKind::Sleep, _) => format!("the end of the sleep `{name}`"),
+            (_, None) => format!("the signal `{name}`"),
+            (_, Some((_, 1))) => format!("1 job in the step `{name}`"),
+            (_, Some((unfinished, total))) => format!("{unfinished} of {total} jobs in the step `{name}`"),
+        }
+    }
+
+    fn describe(&self, now: Timestamp) -> String {
+        match (self.kind, self.until) {
+            (WaitKind::Jobs, _) => self.subject(),
+            (_, None) => format!("{}, without a timeout", self.subject()),
+            (WaitKind::Sleep, Some(until)) => format!("{} at {}", self.subject(), when::both(until.0, now)),
+            (WaitKind::Signal, Some(until)) => format!("{} until {}", self.subject(), when::both(until.0, now)),
+        }
+    }
+}
+
+/// Everything that a suspended job is waiting for. It runs again as soon as any of these waits is over.
+#[derive(Clone, Debug)]
+pub struct Suspension {
+    /// One of the waits that began last, because older ones have usually lost a race. It is the first for a signal or
+    /// for jobs or, if there is none, the sleep that ends first.
+    pub main: Wait,
+    others: Vec<Wait>,
+}
+
+impl Suspension {
     /// Reads what the handler of a job is waiting for, if anything.
     ///
     /// # Errors
     ///
     /// Fails if the store fails.
     pub async fn read(store: &dyn Inspector, id: &Id) -> Result<Option<Self>, StoreError> {
-        Ok(store.waits(id).await?.current.map(Self::from))
+        Ok(Self::of(&store.waits(id).await?))
     }
 
-    /// Returns what is awaited: "the signal `approved`", or "2 of 5 jobs in the step `resized`".
+    pub(crate) fn of(waits: &Waits) -> Option<Self> {
+        let mut current: Vec<_> = waits.current.iter().collect();
+        current.sort_by_key(|wait| {
+            let wake_up = if wait.kind == jobq_queue::WaitKind::Sleep { wait.deadline } else { None };
+            (Reverse(wait.since), wake_up)
+        });
+        let mut all = current.into_iter().map(|wait| Wait::new(wait, waits.jobs_of(&wait.name)));
+        Some(Self { main: all.next()?, others: all.collect() })
+    }
+
+    /// Returns when the job runs again at the latest, if any wait has a deadline.
+    pub fn until(&self) -> Option<Timestamp> {
+        self.all().filter_map(|wait| wait.until).map(|until| until.0).min()
+    }
+
+    pub(crate) fn includes_sleep(&self) -> bool {
+        self.all().any(|wait| wait.kind == WaitKind::Sleep)
+    }
+
+    /// Returns what is awaited, such as "the signal `approved` or the end of the sleep `deadline`".
     pub fn subject(&self) -> String {
-        let name = cell(&self.name, StepLimits::NAME);
-        match self.unfinished.zip(self.total) {
-            None => format!("the signal `{name}`"),
-            Some((_, 1)) => format!("1 job in the step `{name}`"),
-            Some((unfinished, total)) => format!("{unfinished} of {total} jobs in the step `{name}`"),
-        }
+        self.join(Wait::subject, " or ")
     }
 
-    /// Returns the [`subject`](Self::subject), followed by the deadline if it is a signal.
+    /// Like [`subject`](Self::subject), with the deadlines.
     pub fn describe(&self, now: Timestamp) -> String {
-        match (self.kind, self.until) {
-            (WaitKind::Jobs, _) => self.subject(),
-            (WaitKind::Signal, None) => format!("{}, without a timeout", self.subject()),
-            (WaitKind::Signal, Some(until)) => format!("{} until {}", self.subject(), when::both(until.0, now)),
+        self.join(|wait| wait.describe(now), "; or ")
+    }
+
+    fn all(&self) -> impl Iterator<Item = &Wait> {
+        [&self.main].into_iter().chain(&self.others)
+    }
+
+    fn join(&self, text: impl Fn(&Wait) -> String, separator: &str) -> String {
+        let mut texts: Vec<String> = self.all().take(NAMED).map(text).collect();
+        let more = self.all().skip(NAMED).count();
+        if more > 0 {
+            texts.push(format!("{more} more"));
         }
+        texts.join(separator)
+    }
+}
+
+/// The jobs that a step waits for or has waited for, as they are now.
+#[derive(Clone, Debug, Serialize, JsonSchema)]
+pub struct AwaitedJobs {
+    /// How many of them have each status, failures first. Deleted jobs aren't counted.
+    pub counts: Vec<StatusCount>,
+    /// Up to 100 of them, in the same order.
+    pub listed: Vec<AwaitedJob>,
+}
+
+/// The number of jobs with one status.
+#[derive(Clone, Debug, Serialize, JsonSchema)]
+pub struct StatusCount {
+    /// The status.
+    pub status: JobStatus,
+    /// The number of jobs.
+    pub count: usize,
+}
+
+/// A job that a step waits for or has waited for.
+#[derive(Clone, Debug, Serialize, JsonSchema)]
+pub struct AwaitedJob {
+    /// The job.
+    #[serde(flatten)]
+    pub job: JobLink,
+    /// The first line of its error, unless it has completed.
+    pub error: Option<String>,
+}
+
+impl From<&jobq_queue::AwaitedJobs> for AwaitedJobs {
+    fn from(jobs: &jobq_queue::AwaitedJobs) -> Self {
+        let count = |&(status, count)| StatusCount { status: JobStatus(status), count };
+        let job = |link: &AwaitedLink| AwaitedJob {
+            job: link.job.clone().into(),
+            error: link.error.as_deref().map(|error| first_line(error, AwaitedLink::MAX_ERROR)),
+        };
+        Self { counts: jobs.counts.iter().map(count).collect(), listed: jobs.listed.iter().map(job).collect() }
     }
 }
 

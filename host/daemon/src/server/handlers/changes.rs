@@ -6,7 +6,7 @@ use std::sync::Arc;
 use axum::Json;
 use axum::extract::{Path, State};
 use axum::response::NoContent;
-use jobq_queue::{DropSteps, JobTime, Payload, Selected};
+use jobq_queue::{Cascade, DropSteps, JobTime, Payload, Selected};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::value::RawValue;
@@ -53,6 +53,14 @@ impl RetryOptions {
     }
 }
 
+/// Options for cancelling a job.
+#[derive(Debug, Default, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields, default)]
+pub(crate) struct CancelOptions {
+    /// Also cancel the unfinished jobs that its handler has enqueued but isn't waiting for.
+    children: bool,
+}
+
 /// Selects the jobs to change.
 #[derive(Debug, Default, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, default)]
@@ -72,6 +80,8 @@ pub(crate) struct SelectionBody {
     limit: Option<usize>,
     /// Delete the results of all steps. Only valid for a retry.
     fresh: bool,
+    /// Also cancel the unfinished jobs that their handlers have enqueued. Only valid for a cancellation.
+    children: bool,
 }
 
 /// The result of a bulk change or of its dry run.
@@ -149,8 +159,18 @@ pub(crate) async fn cancel(
     client: Client,
     Path(id): Path<String>,
     author: Author,
+    JsonBody(options): JsonBody<CancelOptions>,
 ) -> Result<Json<ChangedJob>, Problem> {
-    one(&app, &client, &id, author, Change::Cancel).await.map(Json)
+    let cascade = cascade(&client, options.children)?;
+    one(&app, &client, &id, author, Change::Cancel(cascade)).await.map(Json)
+}
+
+/// A job's children can be of any type, so a limited token may not ask to cancel them.
+fn cascade(client: &Client, includes_children: bool) -> Result<Cascade, Problem> {
+    if includes_children {
+        client.check_all_types()?;
+    }
+    Ok(Cascade::of(includes_children))
 }
 
 async fn one(app: &App, client: &Client, typed: &str, author: Author, change: Change) -> Result<ChangedJob, Problem> {
@@ -183,7 +203,8 @@ pub(crate) async fn cancel_many(
     author: Author,
     JsonBody(body): JsonBody<SelectionBody>,
 ) -> Result<Json<Changed>, Problem> {
-    many(&app, &client, author, body, Change::Cancel).await
+    let cascade = cascade(&client, body.children)?;
+    many(&app, &client, author, body, Change::Cancel(cascade)).await
 }
 
 /// Deletes the jobs that match a filter. Selects finished jobs by default.
@@ -206,6 +227,9 @@ async fn many(
     let operation = change.operation();
     if body.fresh && !matches!(change, Change::Retry(_)) {
         return Err(Problem::bad_request("`fresh` is only valid for retries"));
+    }
+    if body.children && !matches!(change, Change::Cancel(_)) {
+        return Err(Problem::bad_request("`children` is only valid for cancellations"));
     }
     let hint = format!("provide a `filter`, or `\"all\": true` for every job that is {}", words(operation.default));
     let view = View::new(app, client);

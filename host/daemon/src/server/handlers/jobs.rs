@@ -169,6 +169,9 @@ pub(crate) async fn one(
     if let Some(wait) = &mut details.wait {
         wait.jobs.retain(|job| client.covers(&job.r#type));
     }
+    for awaited in details.steps.iter_mut().filter_map(|step| step.jobs.as_mut()) {
+        awaited.listed.retain(|awaited| client.covers(&awaited.job.r#type));
+    }
     Ok(Paged::new(details, later, &app.reads))
 }
 

@@ -6,13 +6,13 @@ use std::time::Duration;
 use axum::Json;
 use axum::extract::State;
 use jobq_queue::Status;
-use jobq_sandbox::{AwaitedJob, FinalStatus};
+use jobq_sandbox::{AwaitedJob, FinalStatus, FirstWait, Wait, WaitFor, WaitMode, WaitOutcome, Waited};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::work_lease::WorkLease;
-use super::work_steps::to_response;
 use crate::api::format::enums::JobStatus;
+use crate::api::format::instant::millis;
 use crate::server::app::App;
 use crate::server::problem::Problem;
 use crate::server::request::access::Client;
@@ -45,8 +45,7 @@ pub(crate) async fn sleep(
     client: Client,
     JsonBody(WorkSleep { lease, name, for_ms }): JsonBody<WorkSleep>,
 ) -> Result<Json<WorkSleepOutcome>, Problem> {
-    let lease = lease.authorize(&app, &client).await?;
-    let outcome = to_response(app.external.sleep(&lease, &name, Duration::from_millis(for_ms)).await?)?;
+    let outcome = one(&app, &client, lease, name, WaitFor::Sleep(Duration::from_millis(for_ms))).await?;
     Ok(Json(WorkSleepOutcome { suspended: outcome.is_none() }))
 }
 
@@ -79,10 +78,9 @@ pub(crate) async fn signal(
     client: Client,
     JsonBody(WorkSignalWait { lease, name, timeout_ms }): JsonBody<WorkSignalWait>,
 ) -> Result<Json<WorkSignalOutcome>, Problem> {
-    let lease = lease.authorize(&app, &client).await?;
     let timeout = timeout_ms.map(Duration::from_millis);
-    let outcome = to_response(app.external.wait_for_signal(&lease, &name, timeout).await?)?;
-    Ok(Json(WorkSignalOutcome { suspended: outcome.is_none(), value: outcome.flatten() }))
+    let outcome = one(&app, &client, lease, name, WaitFor::Signal { timeout }).await?;
+    Ok(Json(WorkSignalOutcome { suspended: outcome.is_none(), value: outcome.and_then(signal_value) }))
 }
 
 /// A wait for other jobs.
@@ -138,9 +136,112 @@ pub(crate) async fn jobs(
     client: Client,
     JsonBody(WorkJobsWait { lease, name, ids }): JsonBody<WorkJobsWait>,
 ) -> Result<Json<WorkJobsOutcome>, Problem> {
+    let outcome = one(&app, &client, lease, name, WaitFor::Jobs(ids)).await?;
+    Ok(Json(WorkJobsOutcome { suspended: outcome.is_none(), jobs: outcome.map(finished_jobs).unwrap_or_default() }))
+}
+
+/// Several waits, of which the handler needs the first that is over.
+#[derive(Debug, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct WorkWaits {
+    /// The `lease` of the claimed job.
+    lease: WorkLease,
+    /// The waits, with distinct names and at most 10,000 ids in all.
+    waits: Vec<WorkWait>,
+    /// If `true`, the job is never suspended, because the handler has other work to do. Defaults to `false`.
+    #[serde(default)]
+    poll: bool,
+}
+
+/// A sleep if it has `for_ms`, a wait for jobs if it has `ids`, and otherwise a wait for the signal `name`.
+#[derive(Debug, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+struct WorkWait {
+    /// The name of the step, 1 to 128 bytes.
+    name: String,
+    /// How long to sleep, counted from the first request with this name.
+    for_ms: Option<u64>,
+    /// The jobs to wait for.
+    ids: Option<Vec<String>>,
+    /// How long to wait for the signal, counted from the first request with this name. By default, indefinitely.
+    timeout_ms: Option<u64>,
+}
+
+impl TryFrom<WorkWait> for Wait {
+    type Error = Problem;
+
+    fn try_from(WorkWait { name, for_ms, ids, timeout_ms }: WorkWait) -> Result<Self, Problem> {
+        let condition = match (for_ms, ids, timeout_ms) {
+            (Some(duration), None, None) => WaitFor::Sleep(Duration::from_millis(duration)),
+            (None, Some(ids), None) => WaitFor::Jobs(ids),
+            (None, None, timeout) => WaitFor::Signal { timeout: timeout.map(Duration::from_millis) },
+            _ => return Err(Problem::bad_request("a wait can have only one of `for_ms`, `ids` and `timeout_ms`")),
+        };
+        Ok(Self { name, condition })
+    }
+}
+
+/// The first of several waits.
+#[derive(Debug, Default, Serialize, JsonSchema)]
+pub(crate) struct FirstWorkWait {
+    /// Whether the job was suspended, which ends the attempt as snoozed. If so, stop working on the job and don't
+    /// report a result.
+    suspended: bool,
+    /// The position in `waits` of the wait that was over first; `null` if none is over.
+    index: Option<usize>,
+    /// The signal's value as JSON text; `null` if that wait has timed out, or isn't for a signal.
+    value: Option<String>,
+    /// The jobs in the order of `ids`, if that wait is for jobs.
+    jobs: Vec<FinishedJob>,
+    /// When to poll again; `null` if a wait is over or the job was suspended.
+    poll_in_ms: Option<u64>,
+}
+
+/// Responds with the first of several waits that is over. If none is, suspends the job, unless the worker only polls.
+pub(crate) async fn first(
+    State(app): State<Arc<App>>,
+    client: Client,
+    JsonBody(WorkWaits { lease, waits, poll }): JsonBody<WorkWaits>,
+) -> Result<Json<FirstWorkWait>, Problem> {
     let lease = lease.authorize(&app, &client).await?;
-    let outcome = to_response(app.external.wait_for_jobs(&lease, &name, &ids).await?)?;
-    let suspended = outcome.is_none();
-    let jobs = outcome.unwrap_or_default().into_iter().map(FinishedJob::from).collect();
-    Ok(Json(WorkJobsOutcome { suspended, jobs }))
+    let waits: Vec<Wait> = waits.into_iter().map(Wait::try_from).collect::<Result<_, _>>()?;
+    let mode = if poll { WaitMode::Poll } else { WaitMode::Suspend };
+    let mut response = FirstWorkWait::default();
+    match app.external.wait(&lease, &waits, mode).await? {
+        Waited::Done(FirstWait { index, outcome: WaitOutcome::Signal(value) }) => {
+            response.index = Some(index);
+            response.value = Some(value);
+        }
+        Waited::Done(FirstWait { index, outcome }) => {
+            response.index = Some(index);
+            response.jobs = finished_jobs(outcome);
+        }
+        Waited::Suspend(delay) if poll => response.poll_in_ms = Some(millis(delay)),
+        Waited::Suspend(_) => response.suspended = true,
+    }
+    Ok(Json(response))
+}
+
+/// Returns the outcome of one wait, or `None` if the job was suspended.
+async fn one(
+    app: &App,
+    client: &Client,
+    lease: WorkLease,
+    name: String,
+    condition: WaitFor,
+) -> Result<Option<WaitOutcome>, Problem> {
+    let lease = lease.authorize(app, client).await?;
+    match app.external.wait(&lease, &[Wait { name, condition }], WaitMode::Suspend).await? {
+        Waited::Done(first) => Ok(Some(first.outcome)),
+        Waited::Suspend(_) => Ok(None),
+    }
+}
+
+fn signal_value(outcome: WaitOutcome) -> Option<String> {
+    if let WaitOutcome::Signal(value) = outcome { Some(value) } else { None }
+}
+
+fn finished_jobs(outcome: WaitOutcome) -> Vec<FinishedJob> {
+    let WaitOutcome::Jobs(jobs) = outcome else { return Vec::new() };
+    jobs.into_iter().map(FinishedJob::from).collect()
 }

@@ -113,7 +113,7 @@ pub(in crate::server) const WHY: &str = "\
 | `completed`, `dead`, `cancelled` | has finished |
 | `running`, `starting` | is running, or has been claimed |
 | `parents` | is waiting for its dependencies |
-| `signal`, `jobs` | is suspended until a signal arrives, or until other jobs finish |
+| `sleep`, `signal`, `jobs` | is suspended until a sleep ends, a signal arrives, or other jobs finish |
 | `not_due`, `retry` | is scheduled for later, or is waiting for a retry |
 | `paused`, `type_limit`, `group_limit` | is of a paused type, or its type or group is throttled |
 | `group_held` | is in a group that a `retry_after` has put on hold |
@@ -137,7 +137,15 @@ only the sending side of the connection, read until it closes, and run or snooze
 pub(in crate::server) const FINISH_STEP: &str = "\
 If any follow-up job is invalid, nothing is stored and the attempt continues. To wait for follow-up jobs later, give \
 each an `id` and include the ids in `value`, so that later attempts have them too. If another job holds a follow-up's \
-unique key, no job gets its `id`.";
+unique key, no job gets its `id`, and a wait for that id is a wait for the holder.";
+
+pub(in crate::server) const FAIL_STEP: &str = "\
+Later attempts get the failure from `step/begin` once this attempt has begun another step or wait, or has been \
+suspended. If the attempt is about to end with this failure after all, call `step/retry` before you report it.";
+
+pub(in crate::server) const STEP_HISTORY: &str = "\
+A worker that runs steps concurrently hands their stored outcomes to the handler in this order, one at a time, so that \
+every race has the same winner again.";
 
 pub(in crate::server) const SUSPEND: &str = "\
 If the response has `\"suspended\": true`, drop the job without a report. When the job is claimed again, rerun the \

@@ -46,12 +46,12 @@ mod tests {
 
     use jobq_memory::Table;
     use jobq_queue::{
-        CancelledBy, Daemon, DependencyState, Id, Job, JobLink, JobType, NewJob, Obstacle, Pause, Payload,
-        PluginReport, Quota, Relative, Status, Timestamp, WaitTarget,
+        AwaitedJobs, AwaitedLink, CancelledBy, Daemon, DependencyState, Id, Job, JobLink, JobType, NewJob, Obstacle,
+        Pause, Payload, PluginReport, Quota, Relative, Status, Timestamp, Wait, WaitKind, Waits,
     };
 
     use super::*;
-    use crate::api::jobs::waits::Wait;
+    use crate::api::jobs::waits::Suspension;
 
     fn plugin(state: &str, digest: Option<&str>) -> PluginReport {
         PluginReport {
@@ -91,6 +91,7 @@ mod tests {
             job,
             parents: Vec::new(),
             wait: None,
+            steps: Vec::new(),
             obstacle: None,
             daemons: vec![daemon],
             concurrency: None,
@@ -99,8 +100,9 @@ mod tests {
         }
     }
 
-    fn waiting_for(target: WaitTarget) -> Option<Wait> {
-        Some(jobq_queue::Wait { name: "go".into(), since: Timestamp::now(), target }.into())
+    fn waiting_for(kind: WaitKind, awaited: Vec<AwaitedJobs>) -> Option<Suspension> {
+        let wait = Wait { name: "go".into(), kind, since: Timestamp::now(), deadline: None };
+        Suspension::of(&Waits { current: vec![wait], awaited, signals: Vec::new() })
     }
 
     type Change = fn(&mut Facts);
@@ -136,12 +138,13 @@ mod tests {
                 facts.job.blocked = true;
             }),
             ("signal", |facts| {
-                facts.wait = waiting_for(WaitTarget::Signal { deadline: None });
+                facts.wait = waiting_for(WaitKind::Signal, Vec::new());
                 facts.job.scheduled_at = facts.now.after(Duration::from_secs(9));
             }),
             ("jobs", |facts| {
-                let listed = vec![JobLink { id: Id::stored("c"), job_type: "mail".into(), status: Status::Running }];
-                facts.wait = waiting_for(WaitTarget::Jobs { total: 2, unfinished: 1, listed });
+                let job = JobLink { id: Id::stored("c"), job_type: "mail".into(), status: Status::Running };
+                let awaited = AwaitedJobs::new("go".into(), vec![AwaitedLink { job, error: None }]);
+                facts.wait = waiting_for(WaitKind::Jobs, vec![awaited]);
                 facts.job.blocked = true;
             }),
             ("not_due", |facts| {

@@ -2,12 +2,12 @@
 
 use std::num::NonZeroU32;
 
-use jobq_queue::{Daemon, Filter, Id, Job, JobSummary, Obstacle, Relative, Status, Store, Timestamp};
+use jobq_queue::{Daemon, Filter, Id, Job, JobSummary, Obstacle, Relative, Status, StepRecord, Store, Timestamp};
 
 use crate::api::RequestError;
 use crate::api::fleet::daemons;
 use crate::api::jobs::lookup::no_such_job;
-use crate::api::jobs::waits::Wait;
+use crate::api::jobs::waits::Suspension;
 use crate::config::Settings;
 
 /// Counting the running jobs of a type stops at this number, to bound the cost of the query.
@@ -25,8 +25,9 @@ pub(super) struct Facts {
     pub(super) job: Job,
     /// The jobs that this job depends on.
     pub(super) parents: Vec<Relative>,
-    /// The signal or jobs that the job's handler is waiting for.
-    pub(super) wait: Option<Wait>,
+    /// What the job's handler is waiting for.
+    pub(super) wait: Option<Suspension>,
+    pub(super) steps: Vec<StepRecord>,
     /// The pause, limit or other obstacle that makes claims skip the job, if there is one.
     pub(super) obstacle: Option<Obstacle>,
     pub(super) daemons: Vec<Daemon>,
@@ -44,7 +45,8 @@ impl Facts {
         let job = store.find(id).await?.ok_or_else(|| no_such_job(id))?;
         let parents = store.relatives(id).await?.parents;
         let obstacle = store.obstacle(id).await?;
-        let wait = Wait::read(store, id).await?;
+        let wait = Suspension::read(store, id).await?;
+        let steps = store.steps(id).await?;
         let concurrency = settings.worker.job_types.of(&job.job_type).concurrency;
 
         let all_running = Filter { states: vec![Status::Running], ..Filter::default() };
@@ -53,6 +55,6 @@ impl Facts {
         let latest = store.summaries(Filter { limit: SAMPLED, ..all_running }).await?.jobs;
 
         let daemons = daemons::running(store).await?;
-        Ok(Self { now: store.now(), job, parents, wait, obstacle, daemons, concurrency, running, latest })
+        Ok(Self { now: store.now(), job, parents, wait, steps, obstacle, daemons, concurrency, running, latest })
     }
 }

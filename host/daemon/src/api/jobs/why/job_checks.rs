@@ -2,7 +2,8 @@
 //!
 //! Each check returns `None` if its reason doesn't apply.
 
-use jobq_queue::{CancelledBy, DependencyState, Obstacle, Quota, Relative, Status, Timestamp};
+use jobq_queue::policy::wait::{has_failed_jobs, reopened};
+use jobq_queue::{CancelledBy, DependencyState, Obstacle, Quota, Relative, Status, StepRecord, Timestamp};
 
 use super::facts::Facts;
 use super::reason::{MAX_ERROR, Reason};
@@ -14,7 +15,7 @@ use crate::api::jobs::waits::WaitKind;
 
 /// Returns a reason if the job has finished, is running, or has been claimed but not yet started.
 pub(super) fn state(facts: &Facts) -> Option<Reason> {
-    let Facts { now, job, .. } = facts;
+    let Facts { now, job, steps, .. } = facts;
     let ended = job.completed_at.map_or(String::new(), |at| format!(" {}", when::relative(at, *now)));
     let error = job.error.as_deref().map_or(String::new(), |error| format!(" ({})", first_line(error, MAX_ERROR)));
     let worker = cell(job.worker.as_deref().unwrap_or("a daemon"), 80);
@@ -22,14 +23,14 @@ pub(super) fn state(facts: &Facts) -> Option<Reason> {
 
     Some(match job.status {
         Status::Completed => Reason::new("completed", format!("it completed{ended}")),
-        Status::Dead => Reason::new("dead", format!("it died{ended}{error}: `jobq retry {id}` runs it again")),
+        Status::Dead => Reason::new("dead", format!("it died{ended}{error}: {}", recovery(&id, steps))),
         Status::Cancelled => {
             let remedy = match job.cancelled_by {
                 Some(CancelledBy::Parent) => {
                     format!(": retry that parent, or run this job without it: `jobq retry {id}`")
                 }
                 Some(CancelledBy::Replacement | CancelledBy::Queue) => String::new(),
-                _ => format!(": `jobq retry {id}` runs it again"),
+                _ => format!(": {}", recovery(&id, steps)),
             };
             Reason::new("cancelled", format!("it was cancelled{ended}{error}{remedy}"))
         }
@@ -47,6 +48,41 @@ pub(super) fn state(facts: &Facts) -> Option<Reason> {
         }
         Status::Pending | Status::Failed => return None,
     })
+}
+
+/// Says how to run a dead or cancelled job again. `id` is already safe to print.
+fn recovery(id: &str, steps: &[StepRecord]) -> String {
+    let is_reopened = |step: &StepRecord| reopened(steps).any(|other| other.name == step.name);
+    let from = |step: &StepRecord| format!("`jobq retry {id} --from {}`", argument(&step.name));
+    let waits = || steps.iter().filter(|step| has_failed_jobs(step));
+    let repair = |step: &StepRecord| {
+        let name = cell(&step.name, 128);
+        let jobs = if step.failures == 1 { "1 job".to_owned() } else { format!("{} jobs", step.failures) };
+        format!("its wait `{name}` found {jobs} dead or cancelled; retry any that `jobq show {id}` still lists")
+    };
+    if let Some(step) = waits().rfind(|step| !is_reopened(step)) {
+        return format!("{}, and then {} repeats that wait and the later steps", repair(step), from(step));
+    }
+    if let Some(step) = waits().next() {
+        return format!("{}, and then `jobq retry {id}` waits again", repair(step));
+    }
+    match steps.iter().rfind(|step| step.is_caught) {
+        None => format!("`jobq retry {id}` runs it again"),
+        Some(step) => {
+            let name = cell(&step.name, 128);
+            format!(
+                "`jobq retry {id}` runs it again and replays the failure of `{name}`; {} runs that step too",
+                from(step)
+            )
+        }
+    }
+}
+
+/// Returns a step's name for a suggested command. The user may paste the command into a shell, and the handler chose the
+/// name, so it is included only if it is safe without quoting.
+fn argument(name: &str) -> &str {
+    let is_word = !name.starts_with('-') && name.chars().all(|c| c.is_ascii_alphanumeric() || "-_.:".contains(c));
+    if is_word { name } else { "NAME" }
 }
 
 /// Explains a job in the state `running`, whose daemon may be gone. `id` and `worker` are already safe to print.
@@ -86,28 +122,24 @@ pub(super) fn set_aside(Facts { now, obstacle, .. }: &Facts) -> Option<Reason> {
     Some(Reason { until: Some(*retry_at), ..Reason::new("set_aside", message) })
 }
 
-/// Returns a reason if the job's handler is waiting for a signal or for the results of other jobs.
+/// Returns a reason if the job's handler is asleep, or waiting for a signal or for the results of other jobs.
 pub(super) fn wait(Facts { now, job, wait, .. }: &Facts) -> Option<Reason> {
-    let wait = wait.as_ref()?;
-    let waits = format!("it is waiting for {}", wait.describe(*now));
-    Some(match wait.kind {
-        WaitKind::Signal => {
-            // The user may paste the suggested command into a shell, and the handler chose the signal's name. So the
-            // command includes the name only if it is safe without quoting.
-            let is_word = !wait.name.starts_with('-')
-                && wait.name.chars().all(|c| c.is_ascii_alphanumeric() || "-_.:".contains(c));
-            let id = cell(job.id.as_str(), 255);
-            let name = if is_word { &wait.name } else { "NAME" };
-            let message = format!("{waits}: `jobq signal {id} {name}` sends it");
-            Reason { until: wait.until.map(|until| until.0), ..Reason::new("signal", message) }
+    let waiting = wait.as_ref()?;
+    let id = cell(job.id.as_str(), 255);
+    let waits = format!("it is waiting for {}", waiting.describe(*now));
+    let reason = match (waiting.main.kind, waiting.main.jobs.first()) {
+        (WaitKind::Sleep, _) => Reason::new("sleep", format!("{waits}: `jobq edit {id} --in 0s` wakes it now")),
+        (WaitKind::Signal, _) => {
+            Reason::new("signal", format!("{waits}: `jobq signal {id} {}` sends it", argument(&waiting.main.name)))
         }
-        WaitKind::Jobs => {
-            let first = wait.jobs.first()?;
+        (WaitKind::Jobs, None) => Reason::new("jobs", waits),
+        (WaitKind::Jobs, Some(first)) => {
             let id = cell(&first.id, 255);
             let status = first.status.0;
             Reason::new("jobs", format!("{waits}, including {id}, which is {status}: `jobq why {id}` shows why"))
         }
-    })
+    };
+    Some(Reason { until: waiting.until(), ..reason })
 }
 
 /// Returns a reason if the job is blocked until its parents finish.

@@ -1,0 +1,104 @@
+//! A job's steps as JSON.
+
+use std::time::Duration;
+
+use jobq_queue::{Job, Status, StepRecord, Timestamp, Waits};
+use schemars::JsonSchema;
+use serde::Serialize;
+
+use super::waits::{AwaitedJobs, WaitKind};
+use crate::api::format::instant::Instant;
+
+/// A durable step, sleep or wait. Its outcome is stored, so that a later attempt doesn't repeat the work.
+#[derive(Clone, Debug, Serialize, JsonSchema)]
+pub struct Step {
+    /// The name that the handler gave the step, unique within the job.
+    pub name: String,
+    /// What it waits for; `null` if it runs the handler's code.
+    pub waits_for: Option<WaitKind>,
+    /// `running` or `waiting` until it ends, and then `finished`, `failed` or `timed_out`. A step whose attempt ended
+    /// first is `interrupted`, and a wait that the handler no longer needs is `abandoned`.
+    pub state: &'static str,
+    /// Why it failed; `null` unless its state is `failed`.
+    pub error: Option<String>,
+    /// Whether the handler has moved past the failure, so that later attempts get it without running the step.
+    pub caught: bool,
+    /// The number of the latest attempt that began it.
+    pub attempt: u32,
+    /// The fencing token of that attempt.
+    lease: i64,
+    /// The number of attempts that began it.
+    attempts: u32,
+    /// The number of those attempts in which it failed. For a wait, the number of jobs that it found dead or cancelled.
+    pub failures: u32,
+    /// The number of those attempts that ended while it was running.
+    pub interrupted: u32,
+    /// When the step began.
+    pub begun_at: Instant,
+    /// When the step finished, failed or timed out; `null` if it hasn't.
+    finished_at: Option<Instant>,
+    /// When a sleep ends, or a wait for a signal times out.
+    pub until: Option<Instant>,
+    /// The jobs that it waits for or has waited for; `null` unless it is a wait for jobs.
+    pub jobs: Option<AwaitedJobs>,
+    /// The size of the stored value in bytes, or `null` if there is none.
+    pub size_bytes: Option<u64>,
+    /// The SHA-256 of the plugin file that began it.
+    digest: Option<String>,
+}
+
+impl Step {
+    /// Describes the steps of `job`.
+    pub(super) fn all(job: &Job, steps: Vec<StepRecord>, waits: &Waits) -> Vec<Self> {
+        let is_suspended = steps.iter().any(|step| suspends(step, job));
+        steps.into_iter().map(|step| Self::new(job, step, waits, is_suspended)).collect()
+    }
+
+    fn new(job: &Job, step: StepRecord, waits: &Waits, is_suspended: bool) -> Self {
+        let running = if job.status == Status::Running { Some(job.lease) } else { None };
+        let is_signal = step.wait == Some(jobq_queue::WaitKind::Signal);
+        let has_signal = waits.signals.iter().any(|signal| signal.name == step.name);
+        let is_needed = !job.status.is_terminal() && (!is_suspended || suspends(&step, job));
+        let state = match (step.finished_at, step.wait) {
+            (Some(_), _) if step.error.is_some() => "failed",
+            (Some(_), _) if is_signal && !has_signal => "timed_out",
+            (Some(_), _) => "finished",
+            (None, Some(_)) if is_needed => "waiting",
+            (None, Some(_)) => "abandoned",
+            (None, None) if running == Some(step.lease) => "running",
+            (None, None) => "interrupted",
+        };
+        Self {
+            state,
+            waits_for: step.wait.map(WaitKind::from),
+            caught: step.is_caught,
+            attempt: step.attempt,
+            lease: step.lease,
+            attempts: step.begun,
+            failures: step.failures,
+            interrupted: step.interrupted(running),
+            begun_at: Instant(step.begun_at),
+            finished_at: step.finished_at.map(Instant),
+            until: step.deadline.map(Instant),
+            jobs: waits.jobs_of(&step.name).map(AwaitedJobs::from),
+            size_bytes: step.size,
+            digest: step.digest.map(|digest| digest.to_string()),
+            error: step.error,
+            name: step.name,
+        }
+    }
+
+    /// Returns how long the step took or has taken so far. For one that ran in several attempts, only the last counts.
+    pub fn took(&self, now: Timestamp) -> Option<Duration> {
+        match self.finished_at {
+            Some(end) => Some(end.0.since(self.begun_at.0)),
+            None if matches!(self.state, "running" | "waiting") => Some(now.since(self.begun_at.0)),
+            None => None,
+        }
+    }
+}
+
+/// Returns whether `step` is one of the waits that suspended the latest attempt of `job`.
+fn suspends(step: &StepRecord, job: &Job) -> bool {
+    step.wait.is_some() && step.finished_at.is_none() && step.lease == job.lease
+}
