@@ -82,15 +82,21 @@ class Scenario(unittest.TestCase):
         wait_until(f"job {id} has ended", lambda: bool(self.query(sql, id)))
         return self.query(sql, id)[0]
 
+    def result(self, id: str) -> Any:
+        """Waits until a job has ended, and returns its result. Fails unless it has completed."""
+        job = self.ended(id)
+        self.assertEqual(job["status"], "completed", job["error"])
+        return json.loads(job["result"])
+
     def outcomes(self, id: str) -> list[str]:
         """Waits until a job has ended, and returns the outcome of each attempt."""
         rows = self.query("SELECT outcome FROM jobs__attempts WHERE seq = ? ORDER BY lease", self.ended(id)["seq"])
         return [outcome for (outcome,) in rows]
 
-    def suspended(self, id: str) -> None:
-        """Waits until an attempt of a job has ended in a sleep or a wait."""
+    def suspended(self, id: str, times: int = 1) -> None:
+        """Waits until this many attempts of a job have ended in a sleep or a wait."""
         sql = "SELECT 1 FROM jobs__attempts JOIN jobs USING (seq) WHERE id = ? AND outcome = 'snoozed'"
-        wait_until(f"job {id} is suspended", lambda: bool(self.query(sql, id)))
+        wait_until(f"job {id} is suspended", lambda: len(self.query(sql, id)) >= times)
 
     def follow_ups(self, id: str) -> int:
         """Counts the jobs that a job has added with the action `enqueue`."""

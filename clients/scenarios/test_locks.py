@@ -72,7 +72,7 @@ class PythonLocks(Scenario):
 
     def test_a_handler_cannot_skip_a_wait_by_catching_the_error(self) -> None:
         locked = faults.early(503, b'{"code": "database_locked", "detail": "locked"}')
-        self.proxy.once("/v1/work/step/wait-for-signal", locked)
+        self.proxy.once("/v1/work/step/wait-for-first", locked)
         self.start_worker()
         id = self.add(["catch", [["signal", "approval", None]]], STEP)
         self.suspended(id)

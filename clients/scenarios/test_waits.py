@@ -1,21 +1,22 @@
 """Handlers that sleep, and that wait for signals and jobs."""
 
 import json
+import time
 from typing import Any
 
+from tests.daemon import wait_until
+
 from . import proxy as faults
+from .adapter import Language
 from .proxy import FAULTS
 from .scenario import FAIL_ONCE, Scenario, value
 
 GO: list[Any] = ["signal", "go", None]
+DECISION: list[Any] = ["race", ["signal", "approve", None], ["signal", "reject", None], ["sleep", "deadline", "3d"]]
+WAIT = "/v1/work/step/wait-for-first"
 
 
 class PythonWaits(Scenario):
-    def result(self, id: str) -> Any:
-        job = self.ended(id)
-        self.assertEqual(job["status"], "completed", job["error"])
-        return json.loads(job["result"])
-
     def logs(self, id: str) -> str:
         return json.dumps(self.daemon.client.request("GET", f"/v1/jobs/{id}/logs"))
 
@@ -66,10 +67,8 @@ class PythonWaits(Scenario):
         self.adapter.open("end")
         self.adapter.wait_for_log("has ended: suspended")
         self.assertEqual((self.daemon.client.get(id).status, self.notes("paid", id)), ("pending", []))
-        reports = [path for path in self.proxy.paths if not path.endswith(("/claim", "/renew"))]
-        self.assertEqual(
-            [path.removesuffix("/batch") for path in reports], ["/v1/work/step/sleep", "/v1/work/complete"]
-        )
+        reports = [path for path in self.proxy.paths if not path.endswith(("/claim", "/renew", "/history"))]
+        self.assertEqual([path.removesuffix("/batch") for path in reports], [WAIT, "/v1/work/complete"])
 
     def test_a_wait_lets_a_running_step_finish(self) -> None:
         self.start_worker()
@@ -85,17 +84,18 @@ class PythonWaits(Scenario):
         self.daemon.client.send_signal(id, "go")
         self.assertEqual((self.outcomes(id), len(self.notes("ran", id))), (["snoozed", "completed"], 1))
 
-    def test_a_step_does_not_begin_while_a_wait_is_being_sent(self) -> None:
+    def test_a_step_does_not_begin_while_the_job_is_being_suspended(self) -> None:
         def start_step() -> None:
             self.adapter.open("step")
             self.adapter.wait_for(note="starts")
             self.ended(self.add(FAIL_ONCE))
 
-        self.proxy.once("/v1/work/step/wait-for-signal", faults.delay_request(start_step))
+        self.proxy.once(WAIT, faults.delay_request(start_step))
         self.start_worker()
         id = self.add(["together", [GO], [["wait", "step"], ["note", "starts"], ["step", "pay", [["note", "paid"]]]]])
         self.suspended(id)
-        self.assertNotIn("/v1/work/step/begin", self.proxy.paths)
+        # asyncio shows that the other branch is busy, so that worker only polls until the step has run.
+        self.assertEqual("/v1/work/step/begin" in self.proxy.paths, self.language == "asyncio")
         self.daemon.client.send_signal(id, "go")
         self.ended(id)
         self.assertEqual([note["interrupted"] for note in self.notes("paid", id)], [0])
@@ -107,6 +107,56 @@ class PythonWaits(Scenario):
         for name in "ba":
             self.daemon.client.send_signal(id, name, name)
         self.assertCountEqual(self.result(id), ["a", "b"])
+
+    def test_either_signal_or_the_deadline_wins_a_race(self) -> None:
+        self.start_worker()
+        for name in ("approve", "reject"):
+            id = self.add(DECISION)
+            self.suspended(id)
+            self.daemon.client.send_signal(id, name)
+            self.assertEqual((self.result(id), self.outcomes(id)), (name, ["snoozed", "completed"]))
+        self.assertEqual(self.result(self.add([*DECISION[:-1], ["sleep", "deadline", "50ms"]])), "deadline")
+
+    def test_a_replay_picks_the_same_winner_after_a_loser_has_ended(self) -> None:
+        self.start_worker()
+        id = self.add(DECISION, ["note", "decided"], GO)
+        self.suspended(id)
+        self.daemon.client.send_signal(id, "reject")
+        self.suspended(id, times=2)
+        for name in ("approve", "go"):
+            self.daemon.client.send_signal(id, name)
+        self.result(id)
+        decisions = [json.loads(note["value"]) for note in self.notes("decided", id)]
+        self.assertGreater(len(decisions), 1)
+        self.assertEqual(set(decisions), {"reject"})
+
+    def test_the_earlier_of_two_signals_wins_if_both_arrive_before_the_race(self) -> None:
+        id = self.add(DECISION)
+        self.daemon.client.send_signal(id, "reject")
+        # A signal's time has a resolution of one millisecond.
+        sent = time.time()
+        wait_until("the clock has advanced", lambda: time.time() > sent + 0.002)
+        self.daemon.client.send_signal(id, "approve")
+        self.start_worker()
+        self.assertEqual(self.result(id), "reject")
+
+    def test_a_dead_job_keeps_a_signal_for_its_retry(self) -> None:
+        self.start_worker()
+        id = self.add(["until", "fixed", [["throw", "fatal", "a bad release"]]], GO)
+        self.assertEqual(self.ended(id)["status"], "dead")
+        sent = self.adapter.start("signal", url=self.proxy.url, timeout="10m", job=id, name="go", value="7")()
+        self.assertEqual((sent["id"], self.daemon.client.get(id).status), (id, "dead"))
+        self.adapter.open("fixed")
+        self.daemon.client.retry(id)
+        self.assertEqual(self.result(id), 7)
+
+    def test_a_step_does_not_run_after_a_refused_wait(self) -> None:
+        self.start_worker()
+        refused = ["catch", [value(["stranger"]), ["join", "children"]]]
+        for following in (["step", "pay", [["note", "paid"]]], GO):
+            id = self.add(refused, following, timeout="1h")
+            self.assertIn("`children` was refused", self.ended(id)["error"])
+            self.assertEqual(self.notes("paid", id), [])
 
     def test_a_refused_wait_makes_the_job_dead_even_if_it_is_caught(self) -> None:
         self.start_worker()
@@ -129,8 +179,11 @@ class PythonWaits(Scenario):
         runs = []
         for n, (name, fault) in enumerate(FAULTS.items()):
             proxy = self.new_proxy()
-            for action in ("sleep", "finish", "wait-for-jobs", "wait-for-signal"):
-                proxy.once(f"/v1/work/step/{action}", fault)
+            proxy.once("/v1/work/step/finish", fault)
+            # Each wait takes at least one request that gets through.
+            proxy.once(WAIT, fault, faults.relay, fault, faults.relay, fault)
+            if self.language != "python":
+                proxy.once("/v1/work/step/history", fault)
             id = self.daemon.client.enqueue(f"type-{n}", {"script": [*script, ["note", "child"], GO]}).id
             self.start_worker(url=proxy.url, types=[f"type-{n}"])
             runs.append((name, proxy, id))
@@ -145,8 +198,37 @@ class PythonWaits(Scenario):
 
 
 class AsyncioWaits(PythonWaits):
-    language = "asyncio"
+    language: Language = "asyncio"
+
+    def test_parallel_sleeps_begin_together(self) -> None:
+        self.start_worker()
+        id = self.add(["together", *([["sleep", name, "1h"]] for name in "abcd")])
+        self.suspended(id)
+        deadlines = [deadline for (deadline,) in self.query("SELECT deadline FROM jobs__steps")]
+        self.assertEqual(deadlines, [deadlines[0]] * 4)
+
+    def test_parallel_sleeps_end_in_one_resumption(self) -> None:
+        self.start_worker()
+        id = self.add(["together", *([["sleep", name, "300ms"]] for name in "abcd")])
+        self.assertIn(self.outcomes(id), (["snoozed", "completed"], ["completed"]))
+
+    def test_a_branch_goes_on_while_another_waits(self) -> None:
+        self.start_worker()
+        id = self.add(["together", [GO], [["sleep", "nap", "50ms"], ["step", "remind", [["note", "reminded"]]]]])
+        self.adapter.wait_for(note="reminded")
+        self.daemon.client.send_signal(id, "go")
+        self.result(id)
+        self.assertEqual(len(self.notes("reminded", id)), 1)
+
+    def test_a_signal_arrives_while_a_step_is_running(self) -> None:
+        self.start_worker()
+        id = self.add(["together", [["step", "slow", [["note", "ran"], ["wait", "slow"]]]], [GO, ["note", "got"]]])
+        self.adapter.wait_for(note="ran")
+        self.daemon.client.send_signal(id, "go")
+        self.adapter.wait_for(note="got")
+        self.adapter.open("slow")
+        self.assertEqual((self.outcomes(id), len(self.notes("ran", id))), (["completed"], 1))
 
 
-class NodeWaits(PythonWaits):
+class NodeWaits(AsyncioWaits):
     language = "node"

@@ -283,10 +283,13 @@ export class Client {
   /**
    * Cancels a job. If it is running, its handler is asked to stop. Throws `WrongState` if it has finished.
    * @param {string} id
+   * @param {{ children?: boolean }} [options] `children` also cancels the unfinished jobs that its handler has enqueued
+   *   but isn't waiting for
    */
-  async cancel(id) {
+  async cancel(id, options = {}) {
+    checkOptions('`cancel`', options, ['children'])
     const path = `${pathOf(id)}/cancel?${lockTimeoutParameter(this.api.timeout)}`
-    await this.api.send({ path, body: '{}', isExpected: isChange })
+    await this.api.send({ path, body: JSON.stringify({ children: options.children }), isExpected: isChange })
   }
 
   /**

@@ -104,7 +104,7 @@ export class Forbidden extends ApiError {}
 export class NotFound extends ApiError {}
 /** The job's state doesn't allow this. */
 export class WrongState extends ApiError {}
-/** The signal was refused because its job has finished. */
+/** The signal was refused because its job has completed or was cancelled. */
 export class JobFinished extends WrongState {}
 /** The signal was refused because the job's wait for it has timed out. */
 export class SignalTooLate extends WrongState {}

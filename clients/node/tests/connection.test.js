@@ -3,7 +3,9 @@ import { readFileSync } from 'node:fs'
 import { after, before, describe, test } from 'node:test'
 
 import Database from 'better-sqlite3'
-import { BadRequest, Client, JobFinished, NotFound, SignalTooLate, TooManySignals, Worker, WrongState } from 'jobq-client'
+import {
+  BadRequest, Client, Fatal, JobFailed, JobFinished, NotFound, SignalTooLate, TooManySignals, Worker, WrongState,
+} from 'jobq-client'
 import pg from 'pg'
 
 import { Daemon, reservePort, WAIT_TIMEOUT, waitUntil } from './daemon.js'
@@ -172,6 +174,27 @@ function commonTests(fixture) {
       assert.equal((await offline.sendSignal(key, 'go', 1, { connection })).id, holder.id)
       await assert.rejects(async () => offline.sendSignal(key, 'go', 2, { connection }), WrongState)
     })
+  })
+
+  test('a dead job gets signals, unless another job holds its key', async (t) => {
+    const { daemon: { client }, connection } = fixture()
+    const key = { type: 'other', key: 'dead' }
+    const worker = new Worker(client, { logger: { info() {}, warn() {}, error() {} } })
+    const running = worker.handle('other', () => Promise.reject(new Fatal('a bad release'))).run()
+    t.after(() => (worker.stop(), running))
+    const addDead = async () => {
+      const { id } = await client.enqueue(key.type, {}, { key: key.key })
+      await assert.rejects(client.wait(id), JobFailed)
+      return id
+    }
+    const older = await addDead()
+    const latest = await addDead()
+    await offline.sendSignal(older, 'by id', 1, { connection })
+    await offline.sendSignal(key, 'by key', 2, { connection })
+    assert.deepEqual([await signalsOf(older), await signalsOf(latest)], [[['by id', 1]], [['by key', 2]]])
+    assert.equal((await client.sendSignal(key, 'over HTTP')).id, latest)
+    const holder = await client.enqueue(key.type, {}, { key: key.key, in: '1h' })
+    assert.equal((await offline.sendSignal(key, 'go', 3, { connection })).id, holder.id)
   })
 
   test('a missing table is explained', async () => {

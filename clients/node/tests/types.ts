@@ -13,6 +13,7 @@ const client = new Client({ timeout: '5s' })
 const { id } = await client.enqueue('invoice', { order: 1 } satisfies Invoice, { in: '5m', tags: { customer: '42' } })
 const job: Job = await client.wait(id)
 const ended: Date | null = job.completedAt
+await client.cancel(id, { children: true })
 // @ts-expect-error There is no such option.
 await client.enqueue('invoice', {}, { prio: 1 })
 

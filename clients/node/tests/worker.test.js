@@ -2,61 +2,14 @@ import assert from 'node:assert/strict'
 import { AsyncResource } from 'node:async_hooks'
 import { EventEmitter, once } from 'node:events'
 import { appendFile } from 'node:fs/promises'
-import { after, before, test } from 'node:test'
-import { setImmediate } from 'node:timers/promises'
+import { test } from 'node:test'
 
-import { BadRequest, Fatal, JobFailed, Retry, Snooze, Worker } from 'jobq-client'
+import { BadRequest, Fatal, Retry, Snooze, Worker } from 'jobq-client'
 
-import { Daemon, WAIT_TIMEOUT, Program, waitUntil } from './daemon.js'
+import { Program, waitUntil } from './daemon.js'
+import { client, daemon, ended, quiet, signal, start } from './workers.js'
 
-/** @import { Client, Job, RunningJob } from 'jobq-client' */
-
-/** @type {Daemon} */
-let daemon
-/** @type {Client} */
-let client
-
-before(async () => {
-  daemon = await Daemon.start()
-  client = daemon.client
-})
-after(() => daemon.close())
-
-const quiet = { info() {}, warn() {}, error() {} }
-
-/**
- * Runs a worker until the end of the test.
- * @param {import('node:test').TestContext} t
- * @param {(job: RunningJob) => unknown} handler
- * @param {{ concurrency?: number }} [options]
- */
-function start(t, handler, options = {}) {
-  const worker = new Worker(client, { grace: 0, cancelGrace: '1d', logger: quiet, ...options }).handle('work', handler)
-  const running = worker.run()
-  t.after(() => {
-    worker.stop()
-    return running
-  })
-  return worker
-}
-
-/**
- * @param {string} id
- * @returns {Promise<Job>}
- */
-const ended = (id) =>
-  client.wait(id, { timeout: WAIT_TIMEOUT }).catch((error) => {
-    if (error instanceof JobFailed) return error.job
-    throw error
-  })
-
-/** A promise with its `resolve`. */
-function signal() {
-  let resolve = () => {}
-  /** @type {Promise<void>} */
-  const promise = new Promise((done) => (resolve = done))
-  return { promise, resolve }
-}
+/** @import { RunningJob } from 'jobq-client' */
 
 test('a handler gets its job and returns the result', async (t) => {
   /** @type {RunningJob[]} */
@@ -290,7 +243,7 @@ test('work that is unfinished or cannot be recorded makes the job dead at once',
   /** @type {[(job: RunningJob) => unknown, RegExp][]} */
   const cases = [
     [(job) => job.step('a', () => new Set()).catch(() => 'ignored'), /step `a` has run.*value has the type Set/],
-    [(job) => job.step('b', () => 'x'.repeat(300_000)), /step `b` has run/],
+    [(job) => job.step('b', () => 'x'.repeat(600_000)), /step `b` has run/],
     [(job) => void job.step('c', () => 1), /before step `c` had finished/],
     // @ts-expect-error: it takes no options
     [(job) => job.waitForJobs('d', [], { timeout: '1s' }).catch(() => 'ignored'), /a wait for jobs has no timeout/],
@@ -335,80 +288,6 @@ test('a handler that hangs ends the process, after the other jobs have finished'
   assert.deepEqual(await program.exit, [1, null])
   assert.match(await program.stderr, new RegExp(`job ${hung.id} of type work has hung`))
   assert.deepEqual([(await ended(other.id)).status, (await ended(hung.id)).status], ['completed', 'dead'])
-})
-
-test('a handler waits for an approval and for its children, with one slot', async (t) => {
-  /** @type {unknown[]} */
-  const unwound = []
-  start(t, async (job) => {
-    if (typeof job.payload === 'number') return job.payload * 2
-    const approval = await job.waitForSignal('approved', { timeout: '3d' }).finally(() => unwound.push(job.signal.reason?.reason))
-    const ids = await job.step('resize', () => Promise.all([1, 2].map((image) => job.enqueue('work', image))))
-    const jobs = await job.waitForJobs('resized', ids)
-    return [approval.by, ...jobs.map(({ result }) => result)]
-  }, { concurrency: 1 })
-  const { id } = await client.enqueue('work')
-  await waitUntil('the job waits', () => unwound.length > 0)
-  await client.sendSignal(id, 'approved', { by: 'finance' })
-  assert.deepEqual((await ended(id)).result, ['finance', 2, 4])
-  assert.equal(unwound.at(-1), undefined)
-})
-
-test('a wait hides neither the failure of a concurrent step nor a missing await', async (t) => {
-  start(t, (job) => {
-    const step = job.payload === 'step' && job.step('charge', () => Promise.reject(new Fatal('declined')))
-    const sleep = job.sleep('nap', '1d')
-    if (step) return Promise.all([step, sleep])
-  })
-  assert.equal((await ended((await client.enqueue('work', 'step')).id)).error, 'declined')
-  assert.match((await ended((await client.enqueue('work')).id)).error ?? '', /returned before step `nap`/)
-})
-
-test('a step is held back by the waits that were called before it, even without an await', async (t) => {
-  /** @type {string[]} */
-  const ran = []
-  start(t, async (job) => {
-    const steps = ['pay', 'ship'].map((name) => {
-      job.waitForSignal(`may-${name}`)
-      return job.step(name, () => ran.push(name))
-    })
-    for (const step of steps) await step
-  })
-  const { id } = await client.enqueue('work')
-  for (const [index, name] of ['pay', 'ship'].entries()) {
-    await waitUntil('the job is suspended', async () => {
-      const { status, raw } = await client.get(id)
-      return status === 'pending' && raw.attempts_log.length > index
-    })
-    assert.deepEqual(ran, ['pay'].slice(0, index))
-    await client.sendSignal(id, `may-${name}`)
-  }
-  assert.deepEqual([(await ended(id)).status, ran], ['completed', ['pay', 'ship']])
-})
-
-test('a step does not run after a wait that is refused or abandoned', async (t) => {
-  let paid = 0
-  start(t, async (job) => {
-    const wait = job.waitForJobs('checks', ['stranger'])
-    job.step('pay', () => paid++)
-    if (job.payload === 'refused') await wait
-  })
-  assert.match((await ended((await client.enqueue('work', 'refused')).id)).error ?? '', /`checks` was refused/)
-  assert.match((await ended((await client.enqueue('work')).id)).error ?? '', /returned before step `checks`/)
-  assert.equal(paid, 0)
-})
-
-test('a suspension rejects no wait unhandled, even if the handler would have awaited it later', async (t) => {
-  const unwound = signal()
-  start(t, async (job) => {
-    const waits = [job.waitForSignal('a'), job.waitForSignal('b')]
-    await waits[0].finally(() => setImmediate().then(() => setImmediate()).then(unwound.resolve))
-    return waits[1]
-  })
-  const { id } = await client.enqueue('work')
-  await unwound.promise
-  for (const name of ['b', 'a']) await client.sendSignal(id, name, name)
-  assert.equal((await ended(id)).result, 'b')
 })
 
 test('the handler of a cancelled job has until its timeout', async (t) => {

@@ -42,10 +42,11 @@ from .job_type import JobType
 from .new_job import JobOptions, NewJob
 from .new_signal import JobKey, SentSignal
 from .outcomes import Fatal, Retry, SignalTimeout, Snooze, Suspended
-from .worker import Worker
+from .worker import Worker, waits
+from .worker.async_running import AsyncRunningJob
 from .worker.job_log import JobLogHandler
-from .worker.running import AsyncRunningJob, RunningJob
-from .worker.waits import FinishedJob
+from .worker.running import RunningJob
+from .worker.waits import FinishedJob, FirstWait
 
 __all__ = [
     "ApiError",
@@ -59,6 +60,7 @@ __all__ = [
     "Enqueued",
     "Fatal",
     "FinishedJob",
+    "FirstWait",
     "Forbidden",
     "Job",
     "JobFailed",
@@ -90,4 +92,5 @@ __all__ = [
     "WaitTimeout",
     "Worker",
     "WrongState",
+    "waits",
 ]

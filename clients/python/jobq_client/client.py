@@ -114,13 +114,16 @@ class Client(BaseClient):
         """
         return _result(self._run(operations.wait, id, timeout))
 
-    def cancel(self, id: str) -> None:
-        """Cancels a job, and tells its handler to stop if it is running. Raises `WrongState` if it has finished."""
-        _result(self._run(operations.change, id, "cancel"))
+    def cancel(self, id: str, *, children: bool = False) -> None:
+        """Cancels a job, and tells its handler to stop if it is running. Raises `WrongState` if it has finished.
+
+        `children` also cancels the unfinished jobs that its handler has enqueued but isn't waiting for.
+        """
+        _result(self._run(operations.cancel, id, children))
 
     def retry(self, id: str) -> None:
         """Retries a failed, dead or cancelled job now. Raises `WrongState` in any other state."""
-        _result(self._run(operations.change, id, "retry"))
+        _result(self._run(operations.retry, id))
 
     def request(
         self,
@@ -199,13 +202,13 @@ class AsyncClient(BaseClient):
         """See `Client.wait`."""
         return await asyncio.wrap_future(self._run(operations.wait, id, timeout))
 
-    async def cancel(self, id: str) -> None:
+    async def cancel(self, id: str, *, children: bool = False) -> None:
         """See `Client.cancel`."""
-        await asyncio.wrap_future(self._run(operations.change, id, "cancel"))
+        await asyncio.wrap_future(self._run(operations.cancel, id, children))
 
     async def retry(self, id: str) -> None:
         """See `Client.retry`."""
-        await asyncio.wrap_future(self._run(operations.change, id, "retry"))
+        await asyncio.wrap_future(self._run(operations.retry, id))
 
     async def request(
         self,

@@ -90,7 +90,7 @@ class WrongState(ApiError):
 
 
 class JobFinished(WrongState):
-    """The signal was refused because its job has finished."""
+    """The signal was refused because its job has completed or was cancelled."""
 
 
 class SignalTooLate(WrongState):

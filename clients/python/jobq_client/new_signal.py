@@ -13,7 +13,7 @@ MAX_VALUE_BYTES = 256 * 1024
 
 @dataclass(frozen=True)
 class JobKey:
-    """Identifies an unfinished job by its type and unique key."""
+    """Identifies the unfinished job of a type that holds a unique key or, if there is none, the latest dead one."""
 
     type: str | JobType
     key: str

@@ -19,20 +19,12 @@ class AsyncTest(DaemonTest):
         self.assertEqual(asyncio.run(client.get(added.id)).payload, [1])
         self.assertEqual(asyncio.run(client.request("GET", f"/v1/jobs/{added.id}"))["status"], "pending")
 
-    def test_a_handler_that_abandons_a_wait_does_not_complete(self) -> None:
+    def test_a_handler_that_never_awaits_a_wait_does_not_complete(self) -> None:
         async def handler(job: AsyncRunningJob) -> None:
-            async def abandon_wait() -> None:
-                await asyncio.sleep(0)
-                waiting.cancel()
-
-            if job.payload == "never awaited":
-                return job.sleep("nap", "1d").close()
-            waiting = asyncio.create_task(job.sleep("nap", 0))
-            await asyncio.gather(abandon_wait(), waiting, return_exceptions=True)
+            job.sleep("nap", "1d").close()
 
         self.start(handler)
-        for how in ("never awaited", "cancelled"):
-            self.assertIn("before step `nap` had finished", self.ended(self.client.enqueue("work", how).id).error or "")
+        self.assertIn("before step `nap` had finished", self.ended(self.client.enqueue("work").id).error or "")
 
     def test_concurrent_steps_run_once_and_keep_their_own_follow_ups(self) -> None:
         ran = []

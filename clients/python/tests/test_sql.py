@@ -13,6 +13,7 @@ import psycopg
 from jobq_client import (
     AsyncClient,
     BadRequest,
+    Fatal,
     JobFinished,
     JobKey,
     JobqError,
@@ -161,6 +162,24 @@ class SqliteTest(DaemonTest):
                 self.assertEqual(db.send_signal(key, "go").id, holder)
                 self.assertRaisesRegex(WrongState, "neither is waiting for `go`", db.send_signal, key, "go")
                 db.end("rollback")
+
+    def test_a_dead_job_gets_signals_unless_another_job_holds_its_key(self) -> None:
+        def handler(job: Any) -> None:
+            raise Fatal("a bad release")
+
+        self.start(handler)
+        key = JobKey("work", "dead")
+        older, latest = (self.ended(self.client.enqueue("work", key="dead").id).id for _ in range(2))
+        self.assertEqual(self.client.send_signal(key, "http").id, latest)
+        for name in self.libraries:
+            with self.subTest(name), connect(name, self.database) as db:
+                self.assertEqual([db.send_signal(job, name).id for job in (older, key)], [older, latest])
+                db.end("commit")
+        self.assertCountEqual(self.signals(older), self.libraries)
+        self.assertCountEqual(self.signals(latest), ["http", *self.libraries])
+        holder = self.client.enqueue("work", key="dead", in_="1h").id
+        for connection in (None, self.autocommit()):
+            self.assertEqual(self.client.send_signal(key, "go", connection=connection).id, holder)
 
     def test_a_missing_table_is_explained(self) -> None:
         for name in self.libraries:

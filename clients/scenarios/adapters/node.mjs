@@ -17,6 +17,13 @@ const NATIVE = {
   $text: (length) => 'x'.repeat(length),
 }
 
+class Declined extends Error {
+  constructor(message) {
+    super(message)
+    this.code = 51
+  }
+}
+
 const gates = new Map()
 
 const emit = (event) => console.log(JSON.stringify(event))
@@ -100,6 +107,20 @@ async function run(job, script, interrupted = 0) {
     together: async (...scripts) => (value = await Promise.all(scripts.map((inner) => run(job, inner)))),
     catch: async (inner) => (value = await run(job, inner).catch(() => value)),
     catch_all: (inner) => actions.catch(inner),
+    try: (inner, recovery) =>
+      run(job, inner).catch(async (error) => {
+        if (!(error instanceof Declined)) throw error
+        await run(job, recovery)
+        value = [error.message, error.code]
+      }),
+    on_error: (inner, cleanup) =>
+      run(job, inner).catch(async (error) => {
+        await run(job, cleanup)
+        throw error
+      }),
+    finally: (inner, cleanup) => run(job, inner).finally(() => run(job, cleanup)),
+    race: async (...waits) => (value = await Promise.race(waits.map((wait) => run(job, [wait]).then(() => wait[1])))),
+    until: (name, inner) => gate(name).signal.aborted || run(job, inner),
     sleep: (name, duration) => job.sleep(name, duration),
     signal: async (name, timeout) => (value = await job.waitForSignal(name, { timeout: timeout ?? undefined })),
     spawn: (...scripts) => void (value = scripts.map((script) => job.enqueue('work', { script }))),
@@ -113,7 +134,7 @@ async function run(job, script, interrupted = 0) {
     log: (line) => job.log(line),
     enqueue: (type) => job.enqueue(type, { parent: job.id }),
     throw(kind, message) {
-      throw kind === 'falsy' ? undefined : new { error: Error, fatal: Fatal }[kind](message)
+      throw kind === 'falsy' ? undefined : new { error: Error, fatal: Fatal, declined: Declined }[kind](message)
     },
     hang(how) {
       if (how === 'blocking') Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0)

@@ -16,7 +16,7 @@ from functools import partial
 from typing import Any
 from uuid import UUID
 
-from jobq_client import AsyncClient, AsyncRunningJob, Client, Enqueued, Fatal, JobKey, RunningJob, Worker
+from jobq_client import AsyncClient, AsyncRunningJob, Client, Enqueued, Fatal, JobKey, RunningJob, Worker, waits
 
 IS_ASYNC = sys.argv[1:] == ["asyncio"]
 
@@ -38,6 +38,12 @@ output = threading.Lock()
 class FalsyError(Exception):
     def __len__(self) -> int:
         return 0
+
+
+class Declined(Exception):
+    def __init__(self, message: str) -> None:
+        super().__init__(message)
+        self.code = 51
 
 
 def emit(**event: object) -> None:
@@ -156,6 +162,29 @@ def run(job: RunningJob, script: list[Any] | None = None) -> object:
             case ["catch" | "catch_all" as kind, inner]:
                 with suppress(Exception if kind == "catch" else BaseException):
                     value = run(job, inner)
+            case ["try", inner, recovery]:
+                try:
+                    run(job, inner)
+                except Declined as error:
+                    run(job, recovery)
+                    value = [str(error), error.code]
+            case ["on_error", inner, cleanup]:
+                try:
+                    run(job, inner)
+                except Exception:
+                    run(job, cleanup)
+                    raise
+            case ["finally", inner, cleanup]:
+                try:
+                    run(job, inner)
+                finally:
+                    run(job, cleanup)
+            case ["until", name, inner]:
+                if not gate(name).done():
+                    run(job, inner)
+            case ["race", *candidates]:
+                kinds: dict[str, Any] = {"sleep": waits.sleep, "signal": waits.signal}
+                value = job.wait_for_first(*(kinds[kind](*arguments) for kind, *arguments in candidates)).name
             case ["first_attempt", inner]:
                 value = run(job, inner) if job.attempt == 1 else value
             case ["wait", name]:
@@ -186,6 +215,30 @@ async def run_async(job: AsyncRunningJob, script: list[Any] | None = None) -> ob
             case ["catch" | "catch_all" as kind, inner]:
                 with suppress(Exception if kind == "catch" else BaseException):
                     value = await run_async(job, inner)
+            case ["try", inner, recovery]:
+                try:
+                    await run_async(job, inner)
+                except Declined as error:
+                    await run_async(job, recovery)
+                    value = [str(error), error.code]
+            case ["on_error", inner, cleanup]:
+                try:
+                    await run_async(job, inner)
+                except Exception:
+                    await run_async(job, cleanup)
+                    raise
+            case ["finally", inner, cleanup]:
+                try:
+                    await run_async(job, inner)
+                finally:
+                    await run_async(job, cleanup)
+            case ["until", name, inner]:
+                if not gate(name).done():
+                    await run_async(job, inner)
+            case ["race", *candidates]:
+                tasks = [asyncio.create_task(run_async(job, [each]), name=each[1]) for each in candidates]
+                [first], _ = await asyncio.wait(tasks, return_when=asyncio.FIRST_COMPLETED)
+                value = first.get_name()
             case ["first_attempt", inner]:
                 value = await run_async(job, inner) if job.attempt == 1 else value
             case ["wait", name]:
@@ -219,7 +272,7 @@ def act(job: RunningJob | AsyncRunningJob, action: list[Any], value: object) -> 
         case ["throw", "falsy"]:
             raise FalsyError
         case ["throw", kind, message]:
-            raise {"error": RuntimeError, "fatal": Fatal}[kind](message)
+            raise {"error": RuntimeError, "fatal": Fatal, "declined": Declined}[kind](message)
         case ["hang", "blocking"]:
             gate("never").result()
         case ["hang", "spinning"]:

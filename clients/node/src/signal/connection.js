@@ -10,7 +10,7 @@ import { refusal } from '../enqueue/validate.js'
 /** A part of each message of the table's trigger, and the daemon's response in that case. */
 const REFUSALS = /** @type {const} */ ([
   ['there is no such job', 404, 'not_found', 'with `connection`, ids must be given in full'],
-  ['the job has finished', 409, 'job_finished', 'only unfinished jobs accept signals'],
+  ['the job has finished', 409, 'job_finished', 'only unfinished and dead jobs accept signals'],
   ['has timed out', 409, 'signal_timed_out', 'the job continues without it'],
   ['too many signals', 409, 'too_many_signals', 'the limit is 100 per job'],
 ])
@@ -25,8 +25,9 @@ export function signalOnSqlite(database, { table }, { job, name, value }) {
   const jobs = `"${table}"`
   const signals = `"${table}__signals"`
   const holder = holderOf(jobs, `"${table}__steps"`, signals, ['?', '?', '?', `${Date.now()}`])
+  const parameters = (/** @type {any} */ { type, key }) => [name, type, key, type, key]
   const run = () => {
-    const id = typeof job === 'string' ? job : idOf(job, name, database.prepare(holder).all(name, job.type, job.key))
+    const id = typeof job === 'string' ? job : idOf(job, name, database.prepare(holder).all(...parameters(job)))
     const rows = database.prepare(insertOf(jobs, signals, ['?', '?', '?'])).all(id, name, value)
     return { id, name, duplicate: rows.length === 0 }
   }
@@ -84,7 +85,8 @@ async function insertOnPostgres(client, insert, name) {
 }
 
 /**
- * Finds the holder of a key, and whether the signal could also be meant for the holder's successor.
+ * Finds the holder of a key or else the latest dead job with it, and whether the signal could also be meant for the
+ * holder's successor.
  * @type {(jobs: string, steps: string, signals: string, values: string[]) => string}
  */
 const holderOf = (jobs, steps, signals, [name, type, key, now]) =>
@@ -93,7 +95,9 @@ const holderOf = (jobs, steps, signals, [name, type, key, now]) =>
         WHERE seq = job.seq AND name = ${name} AND waits_for = 'signal' AND finished_at IS NULL
           AND (deadline IS NULL OR deadline > ${now})
           AND NOT EXISTS (SELECT 1 FROM ${signals} WHERE seq = step.seq AND name = step.name)) AS is_ambiguous
-    FROM ${jobs} AS job WHERE type = ${type} AND unique_key = ${key} AND ${UNFINISHED}`
+    FROM ${jobs} AS job WHERE seq = coalesce(
+      (SELECT seq FROM ${jobs} WHERE type = ${type} AND unique_key = ${key} AND ${UNFINISHED}),
+      (SELECT max(seq + 0) FROM ${jobs} WHERE type = ${type} AND unique_key = ${key} AND status = 'dead'))`
 
 /** Returns no row for a duplicate. @type {(jobs: string, signals: string, values: string[]) => string} */
 const insertOf = (jobs, signals, [id, name, value]) =>
@@ -106,7 +110,7 @@ const insertOf = (jobs, signals, [id, name, value]) =>
  * @param {{ id: string, is_ambiguous: boolean | number }[]} holders
  */
 function idOf({ type, key }, name, [holder]) {
-  if (!holder) throw refusal(404, 'not_found', `no unfinished job of type \`${type}\` has the key \`${key}\``)
+  if (!holder) throw refusal(404, 'not_found', `no unfinished or dead job of type \`${type}\` has the key \`${key}\``)
   if (holder.is_ambiguous) {
     const detail = `job ${holder.id} and its successor have this key, and neither is waiting for \`${name}\``
     throw refusal(409, 'ambiguous_signal', `${detail} (send the signal again later, or address the job by its id)`)

@@ -2,6 +2,7 @@ import { inspect } from 'node:util'
 
 import { ApiError, JobCancelled, LeaseLost } from '../errors.js'
 import { encode, jsonArray } from '../json.js'
+import { Activity, unwatched } from './activity.js'
 import { Fatal, Retry, Snooze } from './outcomes.js'
 import { RunningJob } from './running-job.js'
 import { Steps } from './steps.js'
@@ -39,6 +40,7 @@ export class Attempt {
   /** Set once the attempt is over, whatever its handler does. @type {JobCancelled['reason'] | undefined} */
   cancelled
   hasReturned = false
+  activity = new Activity((timer) => (this.hasReturned || this.cancelled ? undefined : this.steps.addTimer(timer)))
 
   /**
    * @param {any} raw a job of a claim
@@ -79,7 +81,10 @@ export class Attempt {
     if (reason !== 'cancelled' && reason !== 'suspended') this.deadline = Math.min(this.deadline, performance.now())
     this.#controller ??= new AbortController()
     this.#controller.abort(new JobCancelled(reason))
-    if (reason === 'suspended') this.#onSuspended(this)
+    this.#steps?.abort()
+    if (reason !== 'suspended') return
+    this.activity.release()
+    this.#onSuspended(this)
   }
 
   /**
@@ -90,15 +95,14 @@ export class Attempt {
   async run(handler) {
     try {
       if (!handler) throw new Retry(`this worker has no handler for ${this.#raw.type}`)
-      const result = await handler(new RunningJob(this.#raw, this))
+      const result = await this.activity.watch(() => handler(new RunningJob(this.#raw, this)))
       if (this.#steps) await this.#steps.requireFinished()
       if (this.#steps?.fatal) throw this.#steps.fatal
       if (this.#steps?.locked) throw this.#steps.locked
       if (result instanceof Retry || result instanceof Fatal || result instanceof Snooze) throw result
       return completion(result, this.#steps?.followUps ?? [])
     } catch (error) {
-      if (this.#steps) await this.#steps.close()
-      return failure(this.#steps?.fatal ?? this.#steps?.locked ?? error)
+      return failure(this.#steps ? await this.#steps.fail(error) : error)
     } finally {
       this.hasReturned = true
       // No timer can fire while a handler blocks the event loop.
@@ -116,7 +120,7 @@ export class Attempt {
    * @param {{ outlastsLock?: boolean }} [options]
    */
   flushAll(options) {
-    return this.#reporter.persist(this, 0, async () => this.flush(), options)
+    return unwatched(() => this.#reporter.persist(this, 0, async () => this.flush(), options))
   }
 
   /**
@@ -149,7 +153,7 @@ export class Attempt {
    * @param {string} fields
    */
   request(action, fields) {
-    return this.#reporter.persist(this, fields.length, () => this.#send(action, fields))
+    return unwatched(() => this.#reporter.persist(this, fields.length, () => this.#send(action, fields)))
   }
 
   /**
@@ -162,7 +166,7 @@ export class Attempt {
 
   /** @param {string} fields */
   #body(fields) {
-    return `{"lease":${JSON.stringify(this.lease)},${fields}}`
+    return `{"lease":${JSON.stringify(this.lease)}${fields && ','}${fields}}`
   }
 }
 

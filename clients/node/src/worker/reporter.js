@@ -135,9 +135,8 @@ const hasValue = (body) => body.value === null || typeof body.value === 'string'
 /** Checks the response to each action that has one. @type {Record<string, (body: any) => boolean>} */
 const RESPONSES = {
   'step/begin': (body) => typeof body?.interrupted === 'number' && hasValue(body),
-  'step/sleep': (body) => typeof body?.suspended === 'boolean',
-  'step/wait-for-signal': (body) => typeof body?.suspended === 'boolean' && hasValue(body),
-  'step/wait-for-jobs': (body) => typeof body?.suspended === 'boolean' && Array.isArray(body.jobs),
+  'step/history': (body) => Array.isArray(body?.names),
+  'step/wait-for-first': (body) => typeof body?.suspended === 'boolean' && hasValue(body) && Array.isArray(body.jobs),
 }
 
 /** @param {any} problem */

@@ -83,6 +83,9 @@ export class RunningJob {
    * JSON, so a `Date` comes back as a string. `work` gets the number of earlier attempts that left the step unfinished,
    * in which case its side effects may have happened.
    *
+   * If `work` throws and the handler goes on to another step or wait, later attempts get the same error without running
+   * it. If the attempt ends with that error, the next one runs `work` again.
+   *
    * Jobs that `work` enqueues are added together with the value. Throws `Fatal` if this attempt has already used
    * `name`, or if the value can't be stored.
    * @template Value
@@ -97,8 +100,9 @@ export class RunningJob {
   /**
    * Waits for `duration`, counted from the first attempt that gets here, without holding a slot or using an attempt.
    *
-   * Until then, this ends the attempt and throws `JobCancelled`. The next attempt runs the handler from the top, so
-   * wrap earlier work in steps. A sleep is itself a step: it needs its own `name`, and can't be inside another step.
+   * Once the handler has nothing else to do, this ends the attempt and throws `JobCancelled`. The next attempt runs the
+   * handler from the top, so wrap earlier work in steps. A sleep is itself a step: it needs its own `name`, and can't be
+   * inside another step. Sleeps, waits and steps can be raced and combined like any promises.
    * @param {string} name
    * @param {Duration} duration
    * @returns {Promise<void>}
@@ -135,10 +139,7 @@ export class RunningJob {
   waitForJobs(name, ids, options) {
     if (options !== undefined) {
       return this.#attempt.steps.refuse(
-        new Fatal(
-          `the wait \`${name}\` takes no options: a wait for jobs has no timeout; ` +
-            'give the jobs a `timeout` and a `start_within` instead',
-        ),
+        new Fatal(`the wait \`${name}\` takes no options: a wait for jobs has no timeout; race it with a sleep instead`),
       )
     }
     return this.#attempt.steps.wait(waits.forJobs(name, ids))
@@ -146,7 +147,7 @@ export class RunningJob {
 
   /**
    * Adds a job in the transaction that finishes the current step or, outside steps, completes this job. Returns its id.
-   * If another job holds the `key` by then, no job gets that id.
+   * If another job holds the `key` by then, no job gets that id, and a wait for it is a wait for the holder.
    *
    * Throws `Fatal` if called from a step that has ended, or from outside any step while one is running.
    * @template {keyof Jobs & string} Type

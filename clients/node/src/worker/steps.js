@@ -4,11 +4,23 @@ import { setImmediate } from 'node:timers/promises'
 
 import { ApiError, DatabaseLocked, LeaseLost } from '../errors.js'
 import { decode, encode, jsonArray } from '../json.js'
-import { Fatal } from './outcomes.js'
+import { unwatched } from './activity.js'
+import { Failures, notCaughtAgain } from './failures.js'
+import { collectGarbage } from './garbage.js'
+import { Fatal, Retry, Snooze } from './outcomes.js'
+import { Scheduler } from './scheduler.js'
+import { watchedPromise } from './watched-promise.js'
 
 /** @import { Attempt } from './attempt.js' */
 /** @import { FollowUp } from './follow-up.js' */
+/** @import { Timer, Wait as Request } from './scheduler.js' */
 /** @import { Wait } from './waits.js' */
+
+/** How long work that can't be seen, such as a query, is given to reach a stored step, in milliseconds. */
+const BLIND_MS = 1000
+
+/** The errors that decide how an attempt ends. */
+const KNOWN_ERRORS = [Fatal, Retry, Snooze]
 
 /** The step whose work is running. @type {AsyncLocalStorage<{ owner: Steps, name: string, jobs: FollowUp[] }>} */
 const currentStep = new AsyncLocalStorage()
@@ -20,16 +32,23 @@ export class Steps {
   #used = new Set()
   /** The steps whose work is running. @type {Set<string>} */
   #working = new Set()
-  /** The steps and waits that haven't settled. @type {Map<string, Promise<unknown>>} */
+  /** The steps that haven't settled. @type {Map<Promise<unknown>, { name: string, hasBegun: boolean, isAwaited: boolean }>} */
   #pending = new Map()
-  /** The waits, and the steps that a wait is holding back. @type {Set<string>} */
-  #waiting = new Set()
-  /** Resolves when all waits so far are over. Rejects if one is suspended or refused. @type {Promise<unknown>} */
-  #lastWait = Promise.resolve()
+  /** The promise of each wait that isn't over. @type {Map<string, Promise<unknown>>} */
+  #waits = new Map()
+  /** What the handler got for each wait that it hasn't awaited. @type {Map<string, WeakRef<object>>} */
+  #unawaited = new Map()
+  /** The waits of `#unawaited` whose promise the handler is known to have kept. @type {Set<string>} */
+  #kept = new Set()
+  #failures = new Failures()
+  #scheduler
   /** The ids of the follow-up jobs that haven't been added. @type {Set<string>} */
   #uncommitted = new Set()
-  #isClosed = false
-  #allowsWaits = true
+  /**
+   * `raced` if the handler has returned and left the losers of a race behind.
+   * @type {'running' | 'raced' | 'ended' | 'failed'}
+   */
+  #state = 'running'
   /** The jobs to add when the attempt completes. @type {FollowUp[]} */
   followUps = []
   /**
@@ -47,6 +66,17 @@ export class Steps {
   /** @param {Attempt} attempt */
   constructor(attempt) {
     this.#attempt = attempt
+    this.#scheduler = new Scheduler({
+      history: () => this.#history(),
+      first: (waits, suspends) => this.#first(waits, suspends),
+      isBusy: () => this.#isBusy(),
+      blindMs: BLIND_MS,
+      nextTask: () => unwatched(() => setImmediate()),
+      delay(ms, callback) {
+        const timer = unwatched(() => setTimeout(callback, ms))
+        return () => clearTimeout(timer)
+      },
+    })
   }
 
   /**
@@ -55,11 +85,14 @@ export class Steps {
    * @returns {Promise<any>}
    */
   run(name, work) {
-    const error = this.locked ?? this.#reserve(name)
+    const isNested = this.#enclosingStep() !== undefined
+    const error = this.locked ?? this.fatal ?? this.#reserve(name, isNested)
     if (error) return Promise.reject(error)
-    const step = this.#run(name, work)
-    this.#pending.set(name, step)
-    return step
+    const state = { name, hasBegun: false, isAwaited: false }
+    /** @type {Promise<unknown>} */
+    const step = unwatched(() => this.#run(name, work, isNested, state).finally(() => this.#pending.delete(step)))
+    this.#pending.set(step, state)
+    return watchedPromise(step, () => (state.isAwaited = true))
   }
 
   /**
@@ -67,24 +100,48 @@ export class Steps {
    * @param {Wait} wait
    * @returns {Promise<any>}
    */
-  wait(wait) {
+  wait({ name, fields, outcome }) {
     if (this.locked) return Promise.reject(this.locked)
-    const { name } = wait
+    if (this.#attempt.cancelled) return Promise.reject(this.#attempt.signal.reason)
+    // Another branch has ended the handler, and this one is dropped.
+    if (this.#state === 'raced' || this.#state === 'failed') return new Promise(() => {})
     const step = this.#enclosingStep()
     const error = step
       ? new Fatal(`the wait \`${name}\` is inside step \`${step.name}\`, which would run again; move it out`)
-      : this.#reserve(name)
+      : (this.fatal ?? this.#reserve(name, false))
     if (error) return this.refuse(error)
-    const response = this.#lastWait.then(() => this.#sendWhenIdle(wait))
-    this.#lastWait = response
-    response.catch(() => {
-      // The handler may never get to await these, and an unhandled rejection would end the process.
-      for (const pending of this.#pending.values()) pending.catch(() => {})
+
+    const response = unwatched(() => this.#scheduler.wait({ name, ...fields })).finally(() => this.#waits.delete(name))
+    const promise = response.then((first) => {
+      this.#failures.moveOn()
+      return outcome(first)
     })
-    const outcome = response.finally(() => this.#pending.delete(name)).then(wait.outcome)
-    this.#waiting.add(name)
-    this.#pending.set(name, outcome)
-    return outcome
+    this.#waits.set(name, promise)
+    const watched = watchedPromise(promise, () => this.#unawaited.delete(name))
+    this.#unawaited.set(name, new WeakRef(watched))
+    return watched
+  }
+
+  /**
+   * Like `Scheduler.addTimer`, unless the handler has ended.
+   * @param {Timer} timer
+   */
+  addTimer(timer) {
+    if (this.#state !== 'running') return undefined
+    const expire = unwatched(() => this.#scheduler.addTimer(timer))
+    return () => unwatched(expire)
+  }
+
+  /** Called when the attempt is over, whatever the handler does. */
+  abort() {
+    if (this.#waits.size + this.#pending.size > 0) this.#attempt.activity.ignoreRejections()
+    this.#silencePending()
+    this.#scheduler.abort(this.#attempt.signal.reason)
+  }
+
+  /** The handler may never get to await these, and an unhandled rejection would end the process. */
+  #silencePending() {
+    for (const promise of [...this.#waits.values(), ...this.#pending.keys()]) promise.catch(() => {})
   }
 
   /**
@@ -104,88 +161,179 @@ export class Steps {
   /**
    * Marks a name as used, or returns why the step can't start.
    * @param {string} name
+   * @param {boolean} isNested
    */
-  #reserve(name) {
-    if (this.#isClosed || this.#attempt.hasReturned) return startedTooLate(name)
+  #reserve(name, isNested) {
+    const hasEnded = this.#state === 'ended' || this.#state === 'failed'
+    if (this.#attempt.hasReturned || (hasEnded && !isNested)) return startedTooLate(name)
     if (this.#used.has(name)) {
       return new Fatal(`duplicate step: \`${name}\` was used twice in this attempt; give each step its own name`)
     }
     this.#used.add(name)
   }
 
-  /**
-   * Sends a wait once no step is running, because a suspension would interrupt it.
-   * @param {Wait} wait
-   */
-  async #sendWhenIdle(wait) {
-    const running = () => [...this.#pending].filter(([name]) => !this.#waiting.has(name)).map(([, step]) => step)
-    do {
-      await this.#settled(running())
-      // Lets the handler react to a step that has just ended, for example by failing.
-      await setImmediate()
-      this.#attempt.signal.throwIfAborted()
-      if (this.locked) throw this.locked
-      if (!this.#allowsWaits) throw startedTooLate(wait.name)
-    } while (running().length > 0)
-    return this.#send(wait)
+  /** A handler that hasn't awaited any of its waits is busy with something else, even if that can't be seen. */
+  #isBusy() {
+    const isUnawaited = (/** @type {string} */ name) => this.#unawaited.has(name)
+    const awaitsNothing = this.#waits.size > 0 && [...this.#waits.keys()].every(isUnawaited)
+    return this.#working.size > 0 || awaitsNothing || this.#attempt.activity.isBusy()
   }
 
-  /** @param {Wait} wait */
-  async #send({ name, action, fields }) {
-    const uncommitted = fields.ids?.find((id) => this.#uncommitted.has(id))
-    if (uncommitted !== undefined) {
-      throw (this.fatal ??= new Fatal(
-        `\`${name}\` can't wait for job ${uncommitted}, which isn't committed yet; ` +
-          'enqueue it inside a step, and wait for it after that step has finished',
-      ))
+  /** Throws if the handler has thrown away the promise of a wait, and so would carry on without waiting. */
+  #checkNoWaitIsSkipped() {
+    const unchecked = [...this.#unawaited].filter(([name]) => !this.#kept.has(name))
+    if (unchecked.length > 0) collectGarbage()
+    for (const [name, promise] of unchecked) {
+      if (promise.deref() === undefined) this.fatal ??= new Fatal(`the wait \`${name}\` isn't awaited; write \`await\``)
+      this.#kept.add(name)
     }
+    if (this.fatal) throw this.fatal
+  }
+
+  /** Throws if a replayed failure has led the handler elsewhere. It could then do a second thing in place of that step. */
+  #checkSamePath() {
+    const step = this.#failures.handledDifferently((name) => this.#hasReached(name))
+    if (step !== undefined) throw (this.fatal ??= new Fatal(notCaughtAgain(step)))
+  }
+
+  /**
+   * A timer can be the first thing after a failure, and its name isn't the handler's.
+   * @param {string} name
+   */
+  #hasReached(name) {
+    return this.#used.has(name) || name.startsWith('timer:')
+  }
+
+  /** If this throws, the scheduler begins nothing more, so later steps and waits have to be refused. */
+  async #history() {
     try {
-      await this.#attempt.flushAll()
-      const response = await this.#attempt.request(action, JSON.stringify({ name, ...fields }).slice(1, -1))
-      if (!response.suspended) return response
+      return (await this.#request('history', 'history', '')).names
+    } catch (error) {
+      if (error instanceof LeaseLost) this.#attempt.cancel('lost')
+      if (this.#attempt.cancelled || this.locked) throw error
+      throw (this.fatal ??= new Fatal(`the job's steps can't be read: ${/** @type {Error} */ (error).message}`))
+    }
+  }
+
+  /**
+   * @param {Request[]} waits
+   * @param {boolean} suspends
+   */
+  async #first(waits, suspends) {
+    try {
+      if (this.locked) throw this.locked
+      for (const wait of waits) this.#checkCommitted(wait)
+      if (suspends) {
+        this.#checkSamePath()
+        await this.#attempt.flushAll()
+      }
+      const fields = JSON.stringify({ waits, poll: !suspends }).slice(1, -1)
+      const response = await this.#attempt.request('step/wait-for-first', fields)
+      if (!response.suspended) return { index: response.index ?? undefined, outcome: response, pollInMs: response.poll_in_ms }
       this.#attempt.cancel('suspended')
     } catch (error) {
-      if (error instanceof DatabaseLocked) throw this.#giveUpOnLock(name)
+      this.#silencePending()
+      const names = waits.slice(0, 3).map(({ name }) => name).join('`, `')
+      if (error instanceof DatabaseLocked) throw this.#giveUpOnLock(names)
       if (error instanceof LeaseLost) this.#attempt.cancel('lost')
       if (!this.#attempt.cancelled) {
-        throw (this.fatal ??= new Fatal(`the wait \`${name}\` was refused: ${/** @type {Error} */ (error).message}`))
+        throw (this.fatal ??= new Fatal(`the wait \`${names}\` was refused: ${/** @type {Error} */ (error).message}`))
       }
     }
     throw this.#attempt.signal.reason
   }
 
+  /** @param {Request} wait */
+  #checkCommitted({ name, ids }) {
+    const uncommitted = ids?.find((id) => this.#uncommitted.has(id))
+    if (uncommitted === undefined) return
+    throw (this.fatal ??= new Fatal(
+      `\`${name}\` can't wait for job ${uncommitted}, which isn't committed yet; ` +
+        'enqueue it inside a step, and wait for it after that step has finished',
+    ))
+  }
+
   /**
    * @param {string} name
    * @param {(interrupted: number) => unknown} work
+   * @param {boolean} isNested
+   * @param {{ hasBegun: boolean }} state
    */
-  async #run(name, work) {
+  async #run(name, work, isNested, state) {
+    const begin = async () => {
+      this.#checkNoWaitIsSkipped()
+      if (this.locked) throw this.locked
+      state.hasBegun = true
+      const begun = await this.#request('begin', name, `"name":${JSON.stringify(name)}`)
+      const isNew = begun.value === null && begun.failure === null && begun.interrupted === 0
+      if (isNew && !isNested) this.#checkSamePath()
+      this.#failures.moveOn()
+      return begun
+    }
+    this.#attempt.signal.throwIfAborted()
+    // A nested step has no turn, because a replay of the outer step never reaches it.
+    const { value, failure, interrupted } = await (isNested ? begin() : this.#scheduler.begin(name, begin))
+    if (value !== null || failure !== null) {
+      this.#scheduler.drop(name)
+      if (value !== null) return decode(value)
+      const stored = { message: failure.error, details: failure.details, caughtBy: failure.caught_by }
+      const error = this.#failures.replay(name, stored, isNested)
+      // This gives the error its class.
+      KNOWN_ERRORS.some((type) => error instanceof type)
+      throw error
+    }
+
+    this.#attempt.signal.throwIfAborted()
     const step = { owner: this, name, jobs: [] }
+    /** @param {() => Promise<any>} request */
+    const end = (request) => {
+      this.#working.delete(name)
+      this.#failures.moveOn()
+      return isNested ? request() : this.#scheduler.end(name, request)
+    }
+    this.#working.add(name)
+    let result
     try {
-      this.#waiting.add(name)
-      // Holding back a nested step would deadlock, because the wait isn't sent until the outer step has finished.
-      await (this.#enclosingStep() ? undefined : this.#lastWait)
-      this.#waiting.delete(name)
-      this.#attempt.signal.throwIfAborted()
-      const begun = await this.#attempt.request('step/begin', `"name":${JSON.stringify(name)}`).catch((error) => {
-        throw error instanceof DatabaseLocked ? this.#giveUpOnLock(name) : error
-      })
-      if (begun.value !== null) return decode(begun.value)
-      this.#attempt.signal.throwIfAborted()
-      this.#working.add(name)
-      const value = await currentStep.run(step, work, begun.interrupted)
-      this.#working.delete(name)
-      return decode(await this.#store(step, value))
-    } finally {
-      this.#working.delete(name)
-      this.#pending.delete(name)
+      result = await currentStep.run(step, work, interrupted)
+    } catch (error) {
+      await end(() => this.#storeFailure(name, error, isNested))
+      throw error
+    }
+    return decode(await end(() => this.#store(step, result, isNested)))
+  }
+
+  /**
+   * @param {string} name
+   * @param {unknown} error
+   * @param {boolean} isNested
+   */
+  async #storeFailure(name, error, isNested) {
+    // The error may only say that the attempt is over.
+    if (this.#attempt.cancelled || this.locked) return
+    const { message, details } = this.#failures.add(name, error, isNested)
+    const fields = JSON.stringify({ name, error: message, details, ordered: !isNested }).slice(1, -1)
+    await this.#request('fail', name, fields)
+  }
+
+  /**
+   * @param {string} action the path below `/v1/work/step`
+   * @param {string} name of the step
+   * @param {string} fields
+   */
+  async #request(action, name, fields) {
+    try {
+      return await this.#attempt.request(`step/${action}`, fields)
+    } catch (error) {
+      throw error instanceof DatabaseLocked ? this.#giveUpOnLock(name) : error
     }
   }
 
   /**
    * @param {{ name: string, jobs: FollowUp[] }} step
    * @param {unknown} value
+   * @param {boolean} isNested
    */
-  async #store({ name, jobs }, value) {
+  async #store({ name, jobs }, value, isNested) {
     /** @param {any} error */
     const unstorable = (error) =>
       (this.fatal ??= new Fatal(`step \`${name}\` has run, but its value can't be stored: ${error?.message}`))
@@ -195,7 +343,7 @@ export class Steps {
     } catch (error) {
       throw unstorable(error)
     }
-    const fields = `"name":${JSON.stringify(name)},"value":${json},"enqueue":${jsonArray(jobs)}`
+    const fields = `"name":${JSON.stringify(name)},"value":${json},"enqueue":${jsonArray(jobs)},"ordered":${!isNested}`
     await this.#attempt.request('step/finish', fields).catch((error) => {
       // The value isn't stored later either, because the step's writes may be in the transaction that holds the lock,
       // which this error rolls back.
@@ -241,23 +389,49 @@ export class Steps {
     this.#uncommitted.add(job.id)
   }
 
-  /** Called when the handler has returned. If it left steps running, waits for them and throws. */
+  /**
+   * Called when the handler has returned. Lets the steps that have lost a race finish. If the handler left anything else
+   * behind, waits for the running steps and throws.
+   */
   async requireFinished() {
-    const [name] = this.#pending.keys()
-    if (name === undefined) return
-    this.#allowsWaits = false
-    while (this.#pending.size > 0) await Promise.allSettled(this.#pending.values())
-    throw new Fatal(`the handler returned before step \`${name}\` had finished; await every step`)
+    const steps = [...this.#pending.values()].filter(({ isAwaited }) => !isAwaited).map(({ name }) => name)
+    const [name] = [...steps, ...this.#unawaited.keys(), ...this.#scheduler.strays()]
+    if (name !== undefined) throw new Fatal(`the handler returned before step \`${name}\` had finished; await every step`)
+    this.#checkSamePath()
+    this.#state = 'raced'
+    this.#scheduler.dropWaits()
+    while (this.#pending.size > 0 && !this.#attempt.cancelled) {
+      await this.#settled(this.#pending.keys())
+      // Lets the loser go on to its next step.
+      await setImmediate()
+    }
+    this.#state = 'ended'
   }
 
   /**
-   * Called when the handler has thrown. Refuses further steps and, unless the attempt is over, waits for the running
-   * ones, which a retry would otherwise repeat.
+   * Called when the handler has thrown `error`. Refuses further steps and, unless the attempt is over, waits for the
+   * running ones, which a retry would otherwise repeat. Returns what the attempt fails with.
+   * @param {unknown} error
    */
-  async close() {
-    this.#isClosed = true
-    this.#allowsWaits = false
-    await this.#settled(this.#pending.values())
+  async fail(error) {
+    this.#state = 'failed'
+    this.#scheduler.close()
+    this.#silencePending()
+    const before = this.#failures.names()
+    await this.#settled([...this.#pending].filter(([, { hasBegun }]) => hasBegun).map(([step]) => step))
+    if (this.fatal || this.locked || this.#attempt.cancelled) return this.fatal ?? this.locked ?? error
+
+    const steps = this.#failures.behind(error)
+    const diverged = steps.find(({ caughtBy }) => caughtBy !== undefined && !this.#hasReached(caughtBy))
+    if (diverged !== undefined) return new Fatal(notCaughtAgain(diverged), { cause: error })
+    // The handler never saw the later failures, whichever nested steps began after them.
+    const names = [...steps.map(({ name }) => name), ...this.#failures.names().slice(before.length)]
+    try {
+      for (const name of names) await this.#request('retry', name, `"name":${JSON.stringify(name)}`)
+    } catch (refusal) {
+      return refusal
+    }
+    return error
   }
 
   /**

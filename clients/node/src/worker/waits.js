@@ -19,7 +19,6 @@ import { SignalTimeout } from './outcomes.js'
 /**
  * @typedef {object} Wait
  * @property {string} name
- * @property {string} action the path below `/v1/work`
  * @property {{ for_ms?: number, timeout_ms?: number, ids?: string[] }} fields
  * @property {(response: any) => any} outcome returns or throws what the handler gets if it isn't suspended
  */
@@ -27,7 +26,6 @@ import { SignalTimeout } from './outcomes.js'
 /** @type {(name: string, duration: Duration) => Wait} */
 export const sleep = (name, duration) => ({
   name,
-  action: 'step/sleep',
   fields: { for_ms: milliseconds(duration) },
   outcome: () => undefined,
 })
@@ -35,7 +33,6 @@ export const sleep = (name, duration) => ({
 /** @type {(name: string, timeout: Duration | undefined) => Wait} */
 export const forSignal = (name, timeout) => ({
   name,
-  action: 'step/wait-for-signal',
   fields: timeout === undefined ? {} : { timeout_ms: milliseconds(timeout) },
   outcome({ value }) {
     if (value === null) throw new SignalTimeout(name)
@@ -50,5 +47,5 @@ export function forJobs(name, ids) {
   }
   /** @type {(job: any) => FinishedJob} */
   const finished = ({ id, status, result, error }) => ({ id, status, result: decode(result ?? 'null'), error })
-  return { name, action: 'step/wait-for-jobs', fields: { ids: [...ids] }, outcome: ({ jobs }) => jobs.map(finished) }
+  return { name, fields: { ids: [...ids] }, outcome: ({ jobs }) => jobs.map(finished) }
 }

@@ -160,6 +160,11 @@ export class Worker {
     /** @param {Attempt} attempt */
     const onSuspended = (attempt) => {
       running.freeSlot(attempt)
+      // The handler may be left waiting for a timer, as in `Promise.any`, which doesn't mean that it has hung.
+      if (attempt.activity.hasTimers()) {
+        running.delete(attempt)
+        this.#leases.delete(attempt)
+      }
       this.#onChange()
     }
     let delays

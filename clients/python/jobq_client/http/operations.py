@@ -54,9 +54,17 @@ async def wait(transport: Transport, id: str, timeout: Duration | None) -> Job:
         await asyncio.sleep(0.05)
 
 
-async def change(transport: Transport, id: str, action: Literal["cancel", "retry"]) -> None:
+async def cancel(transport: Transport, id: str, children: bool) -> None:
+    await _change(transport, id, "cancel", {"children": True} if children else {})
+
+
+async def retry(transport: Transport, id: str) -> None:
+    await _change(transport, id, "retry", {})
+
+
+async def _change(transport: Transport, id: str, action: Literal["cancel", "retry"], options: dict[str, bool]) -> None:
     path = f"{_job_path(id)}/{action}?{transport.endpoint.lock_timeout_parameter()}"
-    await transport.send("POST", path, b"{}", json_as(_Changed))
+    await transport.send("POST", path, json.dumps(options).encode(), json_as(_Changed))
 
 
 async def send_signal(transport: Transport, signal: NewSignal) -> SentSignal:

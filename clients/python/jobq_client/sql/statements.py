@@ -36,7 +36,7 @@ _PLAIN_COLUMNS = {
 # A part of each message of the trigger on signals, and the daemon's response in that case.
 _SIGNAL_REFUSALS = [
     ("there is no such job", 404, "not_found", "with `connection=`, ids must be given in full"),
-    ("the job has finished", 409, "job_finished", "only unfinished jobs accept signals"),
+    ("the job has finished", 409, "job_finished", "only unfinished and dead jobs accept signals"),
     ("has timed out", 409, "signal_timed_out", "the job continues without it"),
     ("too many signals", 409, "too_many_signals", "the limit is 100 per job"),
 ]
@@ -217,7 +217,10 @@ class Statements:
         return SentSignal(id, signal.name, duplicate=not rows)
 
     def _find_recipient(self, signal: NewSignal) -> Script[str]:
-        """Returns the holder of the signal's key, unless the signal could also be meant for the holder's successor."""
+        """Returns the holder of the signal's key, or else the latest dead job with that key.
+
+        Raises if the signal could also be meant for the holder's successor.
+        """
         type = signal.target["type"]
         key = signal.target["key"]
         sql = (
@@ -226,11 +229,13 @@ class Statements:
             " WHERE seq = job.seq AND name = :name AND waits_for = 'signal' AND finished_at IS NULL"
             f" AND (deadline IS NULL OR deadline > {self._time(self._now)})"
             f" AND NOT EXISTS (SELECT 1 FROM {self._signals} WHERE seq = job.seq AND name = :name))"
-            f" FROM {self._jobs} AS job WHERE {_SAME_KEY} AND {_UNFINISHED}"
+            f" FROM {self._jobs} AS job WHERE seq = coalesce("
+            f"(SELECT seq FROM {self._jobs} WHERE {_SAME_KEY} AND {_UNFINISHED}),"
+            f" (SELECT max(seq + 0) FROM {self._jobs} WHERE {_SAME_KEY} AND status = 'dead'))"
         )
         rows = yield sql, {"type": type, "key": key, "name": signal.name}
         if not rows:
-            detail = f"no unfinished job of type `{type}` has the key `{key}`"
+            detail = f"no unfinished or dead job of type `{type}` has the key `{key}`"
             raise api_error(404, {"code": "not_found", "detail": detail})
         holder, is_ambiguous = rows[0]
         if is_ambiguous:

@@ -15,8 +15,9 @@ from ..client import AsyncClient, BaseClient, Client
 from ..duration import Duration, seconds
 from ..job_type import JobType, P
 from ..threads import LoopThread
+from .async_running import AsyncRunningJob
 from .handler import Handler
-from .running import AsyncRunningJob, RunningJob
+from .running import RunningJob
 from .supervisor import Settings, Supervisor
 
 H = TypeVar("H", bound=Callable[[Any], object])

@@ -4,7 +4,7 @@ import asyncio
 import inspect
 import json
 import threading
-from collections.abc import Callable, Iterator, Mapping
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from concurrent.futures import Future
 from contextlib import contextmanager
 from contextvars import ContextVar
@@ -24,12 +24,14 @@ from ..new_job import JobOptions, NewJob, json_array
 from ..outcomes import Fatal
 from ..threads import LoopThread
 from .attempt import Attempt, CancelReason, current_attempt
+from .failures import Failures, StepFailure
 from .follow_up import FollowUp
 from .job_log import Level, add_line
 from .report import Report, completed, raised
 from .reporter import Reporter, is_transient
+from .scheduler import Wait
 from .wait_gate import WaitGate
-from .waits import Response, Wait
+from .waits import Response
 
 T = TypeVar("T")
 
@@ -38,9 +40,20 @@ _current_step: ContextVar["tuple[BaseRunningJob, str] | None"] = ContextVar("cur
 
 
 @dataclass
-class _Begun:
+class _StoredFailure:
+    error: str
+    details: str
+    caught_by: str
+
+
+@dataclass
+class Begun:
     value: str | None
+    failure: _StoredFailure | None
     interrupted: int
+
+    def has_outcome(self) -> bool:
+        return self.value is not None or self.failure is not None
 
 
 @dataclass
@@ -51,7 +64,8 @@ class _Work:
     follow_ups: list[FollowUp]
 
 
-_parse_begun = json_as(_Begun)
+_parse_begun = json_as(Begun)
+_parse_response = json_as(Response)
 
 
 class BaseRunningJob(Generic[P]):
@@ -78,11 +92,15 @@ class BaseRunningJob(Generic[P]):
         self._uncommitted_ids: set[str] = set()
         self._step_names: set[str] = set()
         self._unfinished_steps: set[str] = set()
+        # The waits that have lost a race or were cancelled, and that may therefore be made again.
+        self._losers: set[str] = set()
         # One future for each step that has started, which is done when the step has ended.
         self._started_steps: set[Future[None]] = set()
         self._started_waits: set[Future[None]] = set()
         self._gate = WaitGate(attempt, self._running_steps)
-        self._step_tasks: set[asyncio.Task[Any]] = set()
+        self._failures = Failures()
+        # How many steps had failed when the handler did. It never saw the later failures.
+        self._seen_failures = 0
         self._working: dict[str, _Work] = {}
         # An error that ends the job even if the handler catches it.
         self._fatal: Fatal | None = None
@@ -120,7 +138,8 @@ class BaseRunningJob(Generic[P]):
     def enqueue(self, type: str | JobType[T], payload: T | None = None, **options: Unpack[JobOptions]) -> str:
         """Adds a job in the transaction that finishes the current step or, outside steps, completes this job.
 
-        Returns its id. If another job holds the `key` by then, no job gets that id.
+        Returns its id. If another job holds the `key` by then, no job gets that id, and a wait for it is a wait for
+        the holder.
 
         Raises `Fatal` if the step or the job has already ended, or if called from a thread without the job's context
         while several steps are running.
@@ -157,6 +176,8 @@ class BaseRunningJob(Generic[P]):
 
     def _reserve(self, name: str) -> None:
         self._raise_if_locked()
+        if self._fatal is not None:
+            raise self._fatal
         with self._lock:
             if name in self._step_names:
                 raise Fatal(f"duplicate step: `{name}` was used twice in this attempt; give each step its own name")
@@ -190,13 +211,39 @@ class BaseRunningJob(Generic[P]):
         """Refuses further steps and waits, and returns a future for the end of each running one."""
         with self._lock:
             self._allows_steps = False
+            self._seen_failures = len(self._failures.steps)
             return [*self._started_steps, *self._started_waits]
 
-    def _begin_step(self, name: str) -> Future[_Begun]:
-        return self._post_step("begin", name, {}, _parse_begun)
+    def _begin_step(self, name: str) -> Future[Begun]:
+        is_nested = self._is_in_step()
+
+        def parse(body: bytes | None) -> Begun:
+            begun = _parse_begun(body)
+            if not (begun.has_outcome() or begun.interrupted or is_nested):
+                self._check_same_path()
+            self._failures.move_on()
+            return begun
+
+        return self._post_step("begin", name, {}, parse)
+
+    def _check_same_path(self) -> None:
+        """Raises if a replayed failure has led the handler elsewhere. It could then do a second thing in its place."""
+        if step := self._failures.handled_differently(self._step_names):
+            self._fatal = Fatal(step.not_caught_again())
+            raise self._fatal
+
+    def _is_in_step(self) -> bool:
+        step = _current_step.get()
+        return step is not None and step[0] is self and step[1] in self._working
+
+    def _replay(self, name: str, begun: Begun, is_nested: bool) -> Any:
+        """Returns or raises the outcome that an earlier attempt has stored."""
+        if (stored := begun.failure) is not None:
+            raise self._failures.replay(name, StepFailure(stored.error, stored.details, stored.caught_by), is_nested)
+        return json.loads(begun.value or "null")
 
     @contextmanager
-    def _step_work(self, name: str, begun: _Begun) -> Iterator[list[FollowUp]]:
+    def _step_work(self, name: str, begun: Begun) -> Iterator[list[FollowUp]]:
         """Collects the jobs that are enqueued while the step's work runs."""
         if self.cancel_reason:
             raise _attempt_is_over(self.cancel_reason)
@@ -210,7 +257,7 @@ class BaseRunningJob(Generic[P]):
             with self._lock:
                 del self._working[name]
 
-    def _finish_step(self, name: str, value: object, jobs: list[FollowUp]) -> Future[Any]:
+    def _finish_step(self, name: str, value: object, jobs: list[FollowUp], is_ordered: bool) -> Future[Any]:
         """Stores the value. The future's result is the value as a later attempt would get it."""
         try:
             text = encode(require_evaluated(value, f"step `{name}`"), "its value")
@@ -219,12 +266,33 @@ class BaseRunningJob(Generic[P]):
 
         def parse(body: bytes | None) -> Any:
             no_content(body)
+            self._failures.move_on()
             with self._lock:
                 self._uncommitted_ids.difference_update(job.id for job in jobs)
             return json.loads(text)
 
-        fields = {"value": msgspec.Raw(text), "enqueue": msgspec.Raw(json_array(jobs))}
+        fields = {"value": msgspec.Raw(text), "enqueue": msgspec.Raw(json_array(jobs)), "ordered": is_ordered}
         return self._post_step("finish", name, fields, parse)
+
+    def _fail_step(self, name: str, error: Exception, is_nested: bool, is_ordered: bool) -> Future[None]:
+        """Stores the failure, unless it only says that the attempt is over."""
+        if self.cancel_reason or self._locked_step is not None:
+            return self._io.submit(asyncio.sleep(0))
+        failure = self._failures.add(name, error, is_nested)
+        fields = {"error": failure.message, "details": failure.details, "ordered": is_ordered}
+        return self._post_step("fail", name, fields, no_content)
+
+    def _retry_failed_steps(self, error: BaseException) -> list[Future[None]]:
+        """If the attempt ends with the failures of steps, lets the next attempt run those steps again."""
+        if self.cancel_reason or self._fatal or self._locked_step is not None:
+            return []
+        failed = self._failures.behind(error)
+        for step in failed:
+            if step.was_left_differently(self._step_names):
+                self._fatal = Fatal(step.not_caught_again())
+                return []
+        unseen = self._failures.steps[self._seen_failures :]
+        return [self._post_step("retry", step.name, {}, no_content) for step in (*failed, *unseen)]
 
     def _post_step(
         self, action: str, name: str, fields: Mapping[str, object], parse: Callable[[bytes | None], T]
@@ -259,50 +327,64 @@ class BaseRunningJob(Generic[P]):
     def _declare_wait(self, name: str) -> None:
         """Its errors end the job even if they are caught, because the handler would otherwise skip the wait."""
         try:
-            if (step := _current_step.get()) and step[0] is self and step[1] in self._working:
+            if self._is_in_step() and (step := _current_step.get()):
                 raise Fatal(f"the wait `{name}` is inside step `{step[1]}`, which would run again; move it out")
+            if name in self._losers:
+                self._losers.remove(name)
+                self._step_names.remove(name)
             self._reserve(name)
         except Fatal as error:
             self._fatal = error
             raise
 
-    def _start_wait(self, wait: Wait[T]) -> Future[Response | None]:
-        """The future's result is `None` if the attempt is over."""
+    def _start_wait(self, waits: Sequence[Wait]) -> Future[Response | None]:
+        """Suspends the job once no step is running. The future's result is `None` if the attempt is over."""
+
+        async def send() -> Response | None:
+            async with self._gate.admit_wait():
+                return await self._send_waits(waits, suspends=True)
+
         ended: Future[None] = Future()
         with self._lock:
-            response = self._io.submit(self._send_wait(wait))
+            response = self._io.submit(send())
             self._started_waits.add(ended)
         response.add_done_callback(lambda _: ended.set_result(None))
         return response
 
-    async def _send_wait(self, wait: Wait[T]) -> Response | None:
+    async def _send_waits(self, waits: Sequence[Wait], suspends: bool) -> Response | None:
         attempt = self._attempt
-        async with self._gate.admit_wait():
-            if attempt.cancel_reason:
-                return None
+        if attempt.cancel_reason:
+            return None
+        for wait in waits:
             self._check_wait(wait)
-            body = msgspec.json.encode({"lease": attempt.job.lease, "name": wait.name, **wait.fields})
-            try:
+        if suspends:
+            self._check_same_path()
+        names = "`, `".join(wait.name for wait in waits[:3])
+        body = msgspec.json.encode({"lease": attempt.job.lease, "waits": waits, "poll": not suspends})
+        try:
+            if suspends:
                 await self._reporter.flush_updates(attempt)
-                response = await self._reporter.post(attempt, f"step/{wait.action}", body, wait.parse)
-            except DatabaseLocked:
-                self._locked_step = wait.name
-                raise _database_locked(wait.name) from None
-            except JobqError as error:
-                if not isinstance(error, LeaseLost) and not is_transient(error):
-                    self._fatal = Fatal(f"the wait `{wait.name}` was refused: {error}")
-                    raise self._fatal from None
-                attempt.cancel("lost")
-            else:
-                if response.suspended:
-                    attempt.cancel("suspended")
-            return None if attempt.cancel_reason else response
+            response = await self._reporter.post(attempt, "step/wait-for-first", body, _parse_response)
+        except DatabaseLocked:
+            self._locked_step = names
+            raise _database_locked(names) from None
+        except JobqError as error:
+            if not isinstance(error, LeaseLost) and not is_transient(error):
+                self._fatal = Fatal(f"the wait `{names}` was refused: {error}")
+                raise self._fatal from None
+            attempt.cancel("lost")
+        else:
+            if response.suspended:
+                attempt.cancel("suspended")
+            elif response.index is not None:
+                self._failures.move_on()
+        return None if attempt.cancel_reason else response
 
-    def _check_wait(self, wait: Wait[T]) -> None:
+    def _check_wait(self, wait: Wait) -> None:
         self._raise_if_locked()
         if not self._allows_steps:
             raise _started_too_late(wait.name)
-        for id in wait.fields.get("ids", ()):
+        for id in wait.ids or ():
             if id in self._uncommitted_ids:
                 self._fatal = Fatal(
                     f"`{wait.name}` can't wait for job {id}, which isn't committed yet; "
@@ -310,11 +392,10 @@ class BaseRunningJob(Generic[P]):
                 )
                 raise self._fatal
 
-    def _end_wait(self, wait: Wait[T], response: Response) -> T:
-        """A wait that never gets here, for example because its task was cancelled, keeps the job from completing."""
+    def _settle(self, name: str) -> None:
+        """Records that a step or wait no longer keeps the job from completing."""
         with self._lock:
-            self._unfinished_steps.discard(wait.name)
-        return wait.outcome(response)
+            self._unfinished_steps.discard(name)
 
     def _end(self, result: object, error: BaseException | None) -> Report:
         """Returns the report for a handler that has returned `result` or raised `error`."""
@@ -328,6 +409,7 @@ class BaseRunningJob(Generic[P]):
             return raised(error)
         try:
             require_evaluated(result, "the handler")
+            self._check_same_path()
             if unfinished is not None:
                 raise Fatal(f"the handler returned before step `{unfinished}` had finished; await every step")
             return completed(encode(result, "result"), json_array(self._follow_ups) if self._follow_ups else None)

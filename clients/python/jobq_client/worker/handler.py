@@ -9,7 +9,8 @@ from ..errors import EncodingError
 from ..job import parse_stored
 from ..job_type import JobType
 from ..outcomes import Fatal
-from .running import AsyncRunningJob, RunningJob
+from .async_running import AsyncRunningJob
+from .running import RunningJob
 
 
 class Handler:

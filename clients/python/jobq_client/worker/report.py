@@ -8,6 +8,7 @@ import msgspec
 
 from ..encoding import printable
 from ..outcomes import Fatal, Retry, Snooze
+from .failures import leaves_of
 
 # The most characters of an error.
 MAX_ERROR_LEN = 4000
@@ -32,7 +33,23 @@ def snoozed(delay: float) -> Report:
     return Report("snooze", {"for_ms": round(delay * 1000)})
 
 
+def decisive(error: BaseException) -> BaseException:
+    """Returns the exception that decides the outcome. Of a task group's exceptions, the most severe one does."""
+    most_severe = min(leaves_of(error), key=_severity)
+    return most_severe if isinstance(most_severe, (Retry, Fatal, Snooze)) else error
+
+
+def _severity(error: BaseException) -> tuple[int, float]:
+    """Sorts fatal errors first, then the retry with the longest delay, and last the snoozes, the shortest first."""
+    if isinstance(error, Fatal):
+        return 0, 0
+    if isinstance(error, Snooze):
+        return 2, error.delay
+    return 1, -(error.after or 0) if isinstance(error, Retry) else 0
+
+
 def raised(error: BaseException) -> Report:
+    error = decisive(error)
     if isinstance(error, Snooze):
         return snoozed(error.delay)
     text = _describe(error.__cause__, str(error)) if isinstance(error, (Retry, Fatal)) else _describe(error)

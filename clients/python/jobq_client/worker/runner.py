@@ -11,12 +11,13 @@ from typing import Any, TypeVar
 
 from ..outcomes import Fatal, Retry, Snooze
 from ..threads import DaemonExecutor, LoopThread
+from .async_running import AsyncRunningJob
 from .attempt import Attempt, current_attempt
 from .base_job import BaseRunningJob
 from .handler import Handler
-from .report import Report, raised, snoozed
+from .report import Report, decisive, raised, snoozed
 from .reporter import Reporter
-from .running import AsyncRunningJob, RunningJob
+from .running import RunningJob
 
 T = TypeVar("T")
 J = TypeVar("J", bound=BaseRunningJob)
@@ -83,6 +84,7 @@ class Runner:
             report = job._end(handler.function(job), None)
         except BaseException as error:
             wait(_on_failure(attempt, job, error))
+            wait(job._retry_failed_steps(error) if job else [])
             report = job._end(None, error) if job else raised(error)
         self._io.call(self._on_end, attempt, report)
 
@@ -90,13 +92,10 @@ class Runner:
         job = None
         try:
             job = self._enter(AsyncRunningJob, handler, attempt)
-            result = await handler.function(job)
-            job._raise_unnoticed_error()
-            return job._end(result, None)
+            return job._end(await job._supervise(handler.function), None)
         except BaseException as error:
-            if steps := _on_failure(attempt, job, error):
-                with suppress(asyncio.CancelledError):
-                    await asyncio.wait([asyncio.wrap_future(step) for step in steps])
+            await _wait_for(_on_failure(attempt, job, error))
+            await _wait_for(job._retry_failed_steps(error) if job else [])
             return job._end(None, error) if job else raised(error)
         finally:
             if attempt.cancel_reason:
@@ -129,10 +128,16 @@ class Runner:
             loop.call_soon_threadsafe(function, *args)
 
 
+async def _wait_for(futures: list[Future[None]]) -> None:
+    if futures:
+        with suppress(asyncio.CancelledError):
+            await asyncio.wait([asyncio.wrap_future(future) for future in futures])
+
+
 def _on_failure(attempt: Attempt, job: BaseRunningJob | None, error: BaseException) -> list[Future[None]]:
     """Logs the error, and returns the steps that must end before it is reported, or else a retry would repeat them."""
     if attempt.cancel_reason:
         return []
-    if not isinstance(error, (Retry, Fatal, Snooze)):
+    if not isinstance(decisive(error), (Retry, Fatal, Snooze)):
         log.error("%s has failed", attempt, exc_info=(type(error), error, error.__traceback__))
     return job._close_steps() if job else []

@@ -1,4 +1,4 @@
-"""Keeps steps and waits apart, because a suspension would interrupt the steps that are running."""
+"""Keeps the steps and waits of a blocking handler's threads apart, because a suspension would interrupt the steps."""
 
 import asyncio
 from collections.abc import AsyncIterator, Callable

@@ -1,15 +1,13 @@
-"""The requests that make a job wait, and what their responses mean to the handler."""
+"""What a handler can wait for, and what the daemon's responses mean to it."""
 
 import json
-from collections.abc import Callable, Iterable, Mapping
+from collections.abc import Iterable
 from dataclasses import dataclass
-from typing import Any, Generic, Literal, TypeVar
+from typing import Any, Literal
 
 from ..duration import Duration, milliseconds
-from ..http.transport import json_as
 from ..outcomes import SignalTimeout
-
-T = TypeVar("T")
+from .scheduler import Wait
 
 
 @dataclass(frozen=True)
@@ -24,55 +22,49 @@ class FinishedJob:
     """Why the job is dead or cancelled, if that is known."""
 
 
+@dataclass(frozen=True)
+class FirstWait:
+    """The wait that was over first."""
+
+    name: str
+    value: Any
+    """What the call for a single wait would have returned: `None`, the signal's value, or a list of `FinishedJob`."""
+
+
 @dataclass
 class Response:
     suspended: bool
-
-
-@dataclass
-class _SignalResponse(Response):
+    index: int | None
     value: str | None
-
-
-@dataclass
-class _JobsResponse(Response):
     jobs: list[FinishedJob]
     """Each `result` is still JSON text."""
+    poll_in_ms: int | None
 
 
-@dataclass(frozen=True)
-class Wait(Generic[T]):
-    name: str
-    action: str
-    """The path below `/v1/work/step`."""
-    fields: Mapping[str, Any]
-    parse: Callable[[bytes | None], Response]
-    outcome: Callable[[Any], T]
-    """Returns or raises what the handler gets for a response that doesn't suspend the job."""
+def sleep(name: str, duration: Duration) -> Wait:
+    """A sleep, for `RunningJob.wait_for_first`."""
+    return Wait(name, for_ms=milliseconds(duration))
 
 
-_parse_sleep, _parse_signal, _parse_jobs = json_as(Response), json_as(_SignalResponse), json_as(_JobsResponse)
+def signal(name: str, timeout: Duration | None = None) -> Wait:
+    """A wait for a signal, for `RunningJob.wait_for_first`."""
+    return Wait(name, timeout_ms=None if timeout is None else milliseconds(timeout))
 
 
-def sleep(name: str, duration: Duration) -> Wait[None]:
-    return Wait(name, "sleep", {"for_ms": milliseconds(duration)}, _parse_sleep, lambda _: None)
-
-
-def for_signal(name: str, timeout: Duration | None) -> Wait[Any]:
-    def outcome(response: _SignalResponse) -> Any:
-        if response.value is None:
-            raise SignalTimeout(name)
-        return json.loads(response.value)
-
-    fields = {} if timeout is None else {"timeout_ms": milliseconds(timeout)}
-    return Wait(name, "wait-for-signal", fields, _parse_signal, outcome)
-
-
-def for_jobs(name: str, ids: Iterable[str]) -> Wait[list[FinishedJob]]:
-    def outcome(response: _JobsResponse) -> list[FinishedJob]:
-        return [FinishedJob(job.id, job.status, json.loads(job.result or "null"), job.error) for job in response.jobs]
-
+def jobs(name: str, ids: Iterable[str]) -> Wait:
+    """A wait for other jobs, for `RunningJob.wait_for_first`."""
     listed = list(ids)
     if isinstance(ids, str) or not all(isinstance(id, str) for id in listed):
         raise TypeError("expected a name and a list of job ids: call `job.wait_for_jobs(name, ids)`")
-    return Wait(name, "wait-for-jobs", {"ids": listed}, _parse_jobs, outcome)
+    return Wait(name, ids=listed)
+
+
+def outcome(wait: Wait, response: Response) -> Any:
+    """Returns or raises what the handler gets when `wait` is over."""
+    if wait.for_ms is not None:
+        return None
+    if wait.ids is not None:
+        return [FinishedJob(job.id, job.status, json.loads(job.result or "null"), job.error) for job in response.jobs]
+    if response.value is None:
+        raise SignalTimeout(wait.name)
+    return json.loads(response.value)

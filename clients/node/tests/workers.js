@@ -1,0 +1,56 @@
+// A daemon for all tests of the importing file, and workers that run in the test's process.
+
+import { after, before } from 'node:test'
+
+import { JobFailed, Worker } from 'jobq-client'
+
+import { Daemon, WAIT_TIMEOUT } from './daemon.js'
+
+/** @import { Client, Job, RunningJob } from 'jobq-client' */
+
+/** @type {Daemon} */
+export let daemon
+/** @type {Client} */
+export let client
+
+before(async () => {
+  daemon = await Daemon.start()
+  client = daemon.client
+})
+after(() => daemon.close())
+
+export const quiet = { info() {}, warn() {}, error() {} }
+
+/**
+ * Runs a worker until the end of the test.
+ * @param {import('node:test').TestContext} t
+ * @param {(job: RunningJob) => unknown} handler
+ * @param {{ concurrency?: number }} [options]
+ */
+export function start(t, handler, options = {}) {
+  const worker = new Worker(client, { grace: 0, cancelGrace: '1d', logger: quiet, ...options }).handle('work', handler)
+  const running = worker.run()
+  t.after(() => {
+    worker.stop()
+    return running
+  })
+  return worker
+}
+
+/**
+ * @param {string} id
+ * @returns {Promise<Job>}
+ */
+export const ended = (id) =>
+  client.wait(id, { timeout: WAIT_TIMEOUT }).catch((error) => {
+    if (error instanceof JobFailed) return error.job
+    throw error
+  })
+
+/** A promise with its `resolve`. */
+export function signal() {
+  let resolve = () => {}
+  /** @type {Promise<void>} */
+  const promise = new Promise((done) => (resolve = done))
+  return { promise, resolve }
+}

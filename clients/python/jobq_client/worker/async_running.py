@@ -1,0 +1,175 @@
+"""The job object that is passed to an async handler."""
+
+import asyncio
+import inspect
+import sys
+from collections.abc import Awaitable, Callable, Coroutine, Iterable
+from concurrent.futures import Future
+from contextlib import ExitStack
+from dataclasses import dataclass
+from types import FrameType
+from typing import Any
+
+import msgspec
+
+from ..duration import Duration
+from ..http.transport import json_as
+from ..job_type import P
+from ..outcomes import Fatal
+from ..threads import LoopThread
+from . import waits
+from .activity import Activity, is_never_awaited, watch_loop
+from .attempt import Attempt
+from .base_job import BaseRunningJob, Begun
+from .reporter import Reporter
+from .scheduler import Environment, First, Scheduler, Timer, Wait
+from .waits import FinishedJob
+
+
+@dataclass
+class _History:
+    names: list[str]
+
+
+_parse_history = json_as(_History)
+
+
+class AsyncRunningJob(BaseRunningJob[P]):
+    """The argument of a handler that is defined with `async def`. The type parameter is the type of `payload`.
+
+    Steps, sleeps and waits can be combined through `asyncio.wait`, `wait_for`, `gather` and task groups. The job is
+    suspended only when none of the handler's tasks can make progress, and every attempt sees the same order of events.
+    """
+
+    def __init__(self, attempt: Attempt, payload: P, reporter: Reporter, io: LoopThread) -> None:
+        super().__init__(attempt, payload, reporter, io)
+        self._scheduler = Scheduler(Environment(self._history, self._first, self._is_busy))
+        self._activity = Activity(self._add_timer, self._is_library)
+        self._step_tasks: set[asyncio.Task[Any]] = set()
+        # The top-level package of the handler, whose code is never taken for a library's.
+        self._package = ""
+        self._has_returned = False
+
+    def step(self, name: str, work: Callable[[], Awaitable[object] | object]) -> Coroutine[Any, Any, Any]:
+        """Like `RunningJob.step`, but must be awaited. If `work` returns an awaitable, that is awaited."""
+        # Declaring it before the coroutine starts lets us notice a step that is never awaited.
+        self._declare_step(name, work)
+        return self._step(name, work)
+
+    def sleep(self, name: str, duration: Duration) -> Coroutine[Any, Any, None]:
+        """Like `RunningJob.sleep`, but must be awaited. A suspension cancels the handler's task."""
+        return self._wait(waits.sleep(name, duration), sys._getframe(1))
+
+    def wait_for_signal(self, name: str, timeout: Duration | None = None) -> Coroutine[Any, Any, Any]:
+        """Like `RunningJob.wait_for_signal`, but must be awaited."""
+        return self._wait(waits.signal(name, timeout), sys._getframe(1))
+
+    def wait_for_jobs(self, name: str, ids: Iterable[str]) -> Coroutine[Any, Any, list[FinishedJob]]:
+        """Like `RunningJob.wait_for_jobs`, but must be awaited."""
+        return self._wait(waits.jobs(name, ids), sys._getframe(1))
+
+    async def _supervise(self, handler: Callable[["AsyncRunningJob[P]"], Awaitable[object]]) -> object:
+        """Runs the handler. If it returns, lets the steps that have lost a race finish, and drops such waits."""
+        watch_loop(asyncio.get_running_loop())
+        self._package = str(getattr(handler, "__module__", "")).partition(".")[0]
+        if task := asyncio.current_task():
+            self._activity.add(task)
+        try:
+            with self._activity.watching():
+                result = await handler(self)
+            self._has_returned = True
+            if strays := self._scheduler.strays():
+                raise Fatal(f"the handler returned before step `{strays[0]}` had finished; await every step")
+            self._raise_unnoticed_error()
+            self._scheduler.drop_waits()
+            await self._scheduler.drain()
+            self._raise_unnoticed_error()
+        finally:
+            self._has_returned = True
+            self._scheduler.close()
+        return result
+
+    def _raise_unnoticed_error(self) -> None:
+        """Raises the error of a task that has run a step, if nothing has retrieved it."""
+        for task in self._step_tasks:
+            # asyncio has no public way to ask. This is the flag behind "Task exception was never retrieved".
+            if getattr(task, "_log_traceback", False):
+                task.result()
+
+    async def _step(self, name: str, work: Callable[[], object]) -> Any:
+        if task := asyncio.current_task():
+            self._step_tasks.add(task)
+        is_nested = self._is_in_step()
+        with ExitStack() as running:
+
+            async def begin() -> Begun:
+                running.enter_context(self._step_started(name))
+                return await asyncio.wrap_future(self._begin_step(name))
+
+            running.callback(self._settle, name)
+            # A nested step has no turn, because a replay of the outer step never reaches it.
+            if not is_nested:
+                running.enter_context(self._scheduler.unsettled(name))
+            begun = await (begin() if is_nested else self._scheduler.begin(name, begin))
+            if begun.has_outcome():
+                return self._replay(name, begun, is_nested)
+            return await self._perform(name, work, begun, is_nested)
+
+    async def _perform(self, name: str, work: Callable[[], object], begun: Begun, is_nested: bool) -> Any:
+        async def end(store: Callable[[], Future[Any]]) -> Any:
+            def request() -> Awaitable[Any]:
+                return asyncio.wrap_future(store())
+
+            return await (request() if is_nested else self._scheduler.end(name, request))
+
+        try:
+            with self._step_work(name, begun) as jobs, self._activity.watching(is_in_step=True):
+                value = work()
+                if inspect.isawaitable(value):
+                    value = await value
+        except Exception as error:
+            failure = error
+            await end(lambda: self._fail_step(name, failure, is_nested, is_ordered=not is_nested))
+            raise
+        return await end(lambda: self._finish_step(name, value, jobs, is_ordered=not is_nested))
+
+    def _wait(self, wait: Wait, caller: FrameType) -> Coroutine[Any, Any, Any]:
+        async def run() -> Any:
+            if task := asyncio.current_task():
+                self._step_tasks.add(task)
+            try:
+                if self._has_returned:
+                    raise asyncio.CancelledError
+                return waits.outcome(wait, await self._scheduler.wait(wait))
+            except asyncio.CancelledError:
+                self._losers.add(wait.name)
+                raise
+            finally:
+                self._settle(wait.name)
+
+        if is_never_awaited(caller):
+            self._fatal = Fatal(f"the wait `{wait.name}` isn't awaited; write `await`")
+            raise self._fatal
+        self._declare_wait(wait.name)
+        return run()
+
+    async def _history(self) -> list[str]:
+        body = msgspec.json.encode({"lease": self._attempt.job.lease})
+        request = self._io.submit(self._reporter.post(self._attempt, "step/history", body, _parse_history))
+        return (await asyncio.wrap_future(request)).names
+
+    async def _first(self, candidates: list[Wait], suspends: bool) -> First:
+        response = await asyncio.wrap_future(self._io.submit(self._send_waits(candidates, suspends)))
+        if response is None:
+            raise asyncio.CancelledError
+        return First(response.index, response, response.poll_in_ms or 0)
+
+    def _is_busy(self) -> bool:
+        return bool(self._working) or self._activity.is_busy()
+
+    def _add_timer(self, timer: Timer) -> Callable[[], None] | None:
+        return None if self._has_returned else self._scheduler.add_timer(timer)
+
+    def _is_library(self, frame: FrameType) -> bool:
+        package = str(frame.f_globals.get("__name__", "")).partition(".")[0]
+        return "-packages" in frame.f_code.co_filename and package not in (self._package, "jobq_client")
