@@ -11,6 +11,7 @@ from wit_world.imports import jobq_handler_types as types
 
 from . import event_loop, lost_work, shutdown, threads
 from .host_context import HostContext
+from .host_steps import HostSteps
 from .script.errors import advice_for
 from .script.program import Program
 
@@ -35,11 +36,18 @@ def run(program: Program, job: types.Job) -> str:
 
 def call_handler(program: Program, job: types.Job) -> str:
     handler = program.resume()
-    ctx = HostContext(job.id, job.job_type, job.attempt, job.max_attempts)
-    result = handler.handle(handler.read_payload(job.payload), ctx)
-    if not isinstance(result, dict) and inspect.isawaitable(result):
-        result = event_loop.run(result)
-    ctx._check_steps_were_awaited()
+    ctx = HostContext(job.id, job.job_type, job.attempt, job.max_attempts, HostSteps())
+    workflow = ctx._workflow
+    try:
+        with workflow.activity.watching():
+            result = handler.handle(handler.read_payload(job.payload), ctx)
+            if not isinstance(result, dict) and inspect.isawaitable(result):
+                result = event_loop.run(result, workflow)
+        workflow.check_settled()
+    except Exception as error:
+        if (final := workflow.fail(error)) is not error:
+            raise final from error
+        raise
     lost_work.check()
     threads.raise_unnoticed()
     return "" if result is None else result_text(result)

@@ -9,6 +9,9 @@ import logging
 from collections.abc import Awaitable, Coroutine
 from typing import Any
 
+from jobq.activity import watch_loop
+from jobq.workflow import Workflow
+
 # Seconds after which the log names the tasks that keep the attempt from ending.
 REPORT_AFTER = 1
 
@@ -65,10 +68,11 @@ def is_unretrieved(task: asyncio.Task[Any]) -> bool:
     return task._log_traceback
 
 
-def run(handling: Awaitable[Any]) -> Any:
+def run(handling: Awaitable[Any], workflow: Workflow) -> Any:
     async def main() -> Any:
-        result = await handling
+        result = await workflow.supervise(handling)
         await supervisor.join()
+        await workflow.drain()
         return result
 
     with asyncio.Runner() as runner:
@@ -79,3 +83,14 @@ def run(handling: Awaitable[Any]) -> Any:
     # Only now, because the last callbacks run while the loop shuts down.
     supervisor.raise_unhandled()
     return result
+
+
+def install() -> None:
+    """Watches every event loop from the start, including one that a handler runs itself."""
+    initialize = asyncio.BaseEventLoop.__init__
+
+    def initialize_and_watch(loop: asyncio.BaseEventLoop) -> None:
+        initialize(loop)
+        watch_loop(loop)
+
+    asyncio.BaseEventLoop.__init__ = initialize_and_watch

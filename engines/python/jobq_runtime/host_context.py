@@ -1,24 +1,17 @@
 """The `Context` of an attempt that runs in the host."""
 
-import json
-from collections.abc import Callable
 from datetime import datetime, timezone
-from typing import Any
 
 from componentize_py_types import Err
 from wit_world.imports import context, http, queue
-from wit_world.imports import steps as host_steps
 
 import jobq
 
-from jobq import steps
 from jobq.answers import unicode
 from jobq.context import instant
 from jobq.duration import milliseconds
 from jobq.encoding import to_json
 from jobq.follow_up import FollowUp
-from . import lost_work, threads
-from .shutdown import flush_output
 
 
 class HostContext(jobq.Context):
@@ -70,18 +63,6 @@ class HostContext(jobq.Context):
         except Err as error:
             raise jobq.Refused(error.value.value) from None
 
-    def _sleep(self, name: str, duration_ms: int) -> None:
-        suspend(host_steps.sleep, name, duration_ms)
-
-    def _wait_for_signal(self, name: str, timeout_ms: int | None) -> str | None:
-        return suspend(host_steps.wait_for_signal, name, timeout_ms)
-
-    def _wait_for_jobs(self, name: str, ids: list[str]) -> list[jobq.FinishedJob]:
-        return [
-            jobq.FinishedJob(job.id, job.status.name.lower(), json.loads(job.result or "null"), job.error)
-            for job in suspend(host_steps.wait_for_jobs, name, [unicode(id) for id in ids])
-        ]
-
     def _send(self, request: jobq.Request) -> jobq.Response:
         timeout_ms = None if request.timeout is None else min(milliseconds(request.timeout), 2**32 - 1)
         sent = http.Request(
@@ -92,36 +73,6 @@ class HostContext(jobq.Context):
         except Err as error:
             raise http_error(request, error.value) from None
         return jobq.Response(response.status, response.headers, response.body, response.url)
-
-    def _begin(self, name: str) -> steps.Started:
-        try:
-            started = host_steps.begin(unicode(name))
-        except Err as error:
-            raise step_error(name, error.value) from None
-        return steps.Started(started.value, started.interrupted)
-
-    def _finish(self, name: str, value: bytes) -> None:
-        lost_work.check()
-        threads.raise_unnoticed(name)
-        try:
-            host_steps.finish(unicode(name), value)
-        except Err as error:
-            raise step_error(name, error.value) from None
-
-    def _forget(self, name: str) -> None:
-        try:
-            host_steps.forget(unicode(name))
-        except Err as error:
-            raise step_error(name, error.value) from None
-
-
-def suspend(host_function: Callable[[str, Any], Any], name: str, argument: Any) -> Any:
-    """Calls a function with which the host may end the attempt instead of returning."""
-    flush_output()
-    try:
-        return host_function(unicode(name), argument)
-    except Err as error:
-        raise step_error(name, error.value) from None
 
 
 def http_error(request: jobq.Request, error: http.HttpError) -> jobq.HttpError:
@@ -142,17 +93,3 @@ def http_error(request: jobq.Request, error: http.HttpError) -> jobq.HttpError:
             return jobq.http.TlsError(label, f": {why}")
         case http.HttpError_Broken(why):
             return jobq.http.ProtocolError(label, f": {why}")
-
-
-def step_error(name: str, error: host_steps.StepError) -> jobq.Answer:
-    match error:
-        case host_steps.StepError_TooLarge(limit):
-            return steps.too_large(name, limit)
-        case host_steps.StepError_TooMany(limit):
-            return steps.too_many(name, limit)
-        case host_steps.StepError_Duplicate():
-            return steps.duplicate(name)
-        case host_steps.StepError_LeaseLost():
-            return steps.LeaseLost(name)
-        case host_steps.StepError_Invalid(why):
-            return steps.invalid(name, why)

@@ -26,14 +26,15 @@ def run(extension_modules: list[str]) -> None:
     sys.modules["_ssl"] = tls
     sys.modules["mmap"] = memory_maps
 
-    from . import c_library, environment, extensions, iconv, key_derivation, local_time, logs, lost_work, shutdown, threads
+    from . import c_library, environment, event_loop, extensions, iconv, key_derivation, local_time, logs, lost_work
+    from . import shutdown, threads
     from .files import permissions
     from .sqlite import connection as sqlite
 
     shrink_buffers()
     for layer in (c_library, local_time, environment, permissions, sqlite):
         layer.install()
-    for layer in (iconv, key_derivation, logs, lost_work, shutdown, threads):
+    for layer in (event_loop, iconv, key_derivation, logs, lost_work, shutdown, threads):
         layer.install()
     extensions.install(extension_modules)
 

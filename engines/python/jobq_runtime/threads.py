@@ -7,7 +7,7 @@ import threading
 import time
 from concurrent.futures import Future, ThreadPoolExecutor, thread
 
-from jobq.context import current_step
+from jobq.workflow import current_step
 from . import lost_work
 from .files.archive import is_library
 
@@ -84,7 +84,8 @@ def submit(self: ThreadPoolExecutor, function, /, *args, **kwargs) -> Future:
     finally:
         asyncio._set_running_loop(loop)
     if future.exception() is not None:
-        unnoticed[future] = current_step.get()
+        step = current_step.get()
+        unnoticed[future] = None if step is None else step.name
     return future
 
 

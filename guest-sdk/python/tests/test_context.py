@@ -64,8 +64,8 @@ class StepTest(unittest.TestCase):
         for name, why in (("page:1", "used twice"), ("", "1 to 128 bytes"), ("é" * 65, "1 to 128 bytes")):
             with self.assertRaisesRegex(steps.StepRefused, why):
                 ctx.step(name, lambda: None)
-        with self.assertRaisesRegex(steps.StepRefused, "more than 262144 bytes"):
-            ctx.step("big", lambda: "x" * 300_000)
+        with self.assertRaisesRegex(steps.StepRefused, "more than 524288 bytes"):
+            ctx.step("big", lambda: "x" * 600_000)
 
     def test_a_key_is_the_same_in_every_attempt(self):
         self.assertEqual(FakeContext(job_id="7", attempt=2).step_key("charge"), "7:charge")
@@ -92,7 +92,7 @@ class StepTest(unittest.TestCase):
         ctx = FakeContext()
         with self.assertRaises(Snooze):
             ctx.run(handle, None)
-        self.assertEqual(list(ctx.steps.values), ["before", "grace"])
+        self.assertEqual(list(ctx.steps.values), ["before"])
         self.assertEqual(([job.type for job in ctx.follow_ups], ctx.shown), (["kept"], []))
 
     def test_an_async_step_is_awaited_in_every_attempt(self):
@@ -188,8 +188,8 @@ class EncodingTest(unittest.TestCase):
                 to_json(value, "the result")
 
     def test_datetimes_and_the_like_become_text(self):
-        value = {"at": datetime.date(2026, 1, 2), "step": steps.Started({1}, 0)}
-        self.assertEqual(to_json(value, "x"), '{"at": "2026-01-02", "step": {"value": [1], "interrupted": 0}}')
+        value = {"at": datetime.date(2026, 1, 2), "step": steps.Started(value={1})}
+        self.assertEqual(to_json(value, "x"), '{"at": "2026-01-02", "step": {"value": [1], "failure": null, "interrupted": 0}}')
 
     def test_text_is_not_escaped_and_instants_are_in_utc(self):
         value = ["é😀\udc80", datetime.datetime.fromisoformat("2026-01-02T13:00+01:00")]

@@ -61,7 +61,7 @@ class WaitTest(unittest.TestCase):
     def test_a_wait_cannot_be_swallowed_and_works_in_an_async_handler(self):
         async def handle(_, ctx):
             with contextlib.suppress(BaseException):
-                return approval(None, ctx)
+                return await approval(None, ctx)
 
         self.snoozed_seconds(handle)
         self.store.send_signal("approved", 1)

@@ -5,17 +5,19 @@ import sys
 if sys.version_info < (3, 11):
     raise ImportError(f"jobq needs Python 3.11 or newer, not {sys.version.split()[0]}")
 
+from . import waits
 from .answers import Answer, Fatal, Retry, RetryAfter, Snooze
 from .context import Context
 from .follow_up import JobOptions, Refused
 from .http import HttpError, Request, Response, StatusError
-from .waits import FinishedJob, SignalTimeout
+from .waits import FinishedJob, FirstWait, SignalTimeout
 
 __all__ = [
     "Answer",
     "Context",
     "Fatal",
     "FinishedJob",
+    "FirstWait",
     "HttpError",
     "JobOptions",
     "Refused",
@@ -26,6 +28,7 @@ __all__ = [
     "SignalTimeout",
     "Snooze",
     "StatusError",
+    "waits",
 ]
 
 

@@ -2,6 +2,8 @@
 
 import traceback
 
+from .failures import leaves_of
+
 # The maximum length of the text of an exception, in characters.
 MAX_TEXT = 4000
 
@@ -43,9 +45,9 @@ class Failure(Exception):
 
 def answer_to(error: BaseException) -> Answer:
     """Maps an exception to an outcome. One that was raised `from` a Failure takes that Failure's outcome."""
-    # An `asyncio.TaskGroup` wraps the exception of a task.
-    while isinstance(error, BaseExceptionGroup) and len(error.exceptions) == 1:
-        error = error.exceptions[0]
+    # An `asyncio.TaskGroup` wraps the exceptions of its tasks. Their most severe outcome counts.
+    if isinstance(error, BaseExceptionGroup):
+        return min(map(answer_to, leaves_of(error)), key=severity)
     if isinstance(error, Answer):
         return error
     if isinstance(error, Failure):
@@ -59,6 +61,15 @@ def answer_to(error: BaseException) -> Answer:
             return answer
         cause = cause.__cause__
     return Retry(described(error))
+
+
+def severity(answer: Answer) -> tuple[int, float]:
+    """Sorts fatal errors first, then the retry with the longest delay, and last the snoozes, the shortest first."""
+    if isinstance(answer, Fatal):
+        return 0, 0
+    if isinstance(answer, Snooze):
+        return 2, answer.seconds
+    return 1, -getattr(answer, "seconds", 0)
 
 
 def described(error: BaseException) -> str:

@@ -6,6 +6,8 @@ from typing import Any
 
 from . import steps
 from .encoding import to_json
+from .failures import StepFailure
+from .scheduler import Wait
 from .waits import FinalStatus
 
 # The limit of the host.
@@ -25,7 +27,10 @@ class FakeSteps:
         self.crash_in = crash_in
         self.crash_after = crash_after
         self._interrupted: dict[str, int] = {}
-        # The deadline of each wait for a signal, in seconds since the Unix epoch.
+        self._failures: dict[str, StepFailure] = {}
+        # The names of the ordered outcomes, in order.
+        self._history: list[str] = []
+        # The deadline of each wait, in seconds since the Unix epoch.
         self._deadlines: dict[str, float] = {}
         self._signals: dict[str, Any] = {}
         self._timed_out: set[str] = set()
@@ -63,30 +68,32 @@ class FakeSteps:
         self._job_ids.append(f"follow-up {len(self._job_ids) + 1}")
         return self._job_ids[-1]
 
-    def _signal_outcome(self, name: str, now: float, timeout: float) -> Any:
-        """The step value of a wait for a signal, or None if the job has to wait. `timeout` may be infinite."""
-        if name in self.values:
-            match self.values[name]:
-                case "timed_out" | {"signal": _} as stored:
-                    return stored
-            raise steps.invalid(name, "an earlier attempt used this name for another kind of step")
-        deadline = self._deadlines.setdefault(name, now + timeout)
-        if name in self._signals:
-            return {"signal": self._signals[name]}
-        if deadline <= now or (deadline < math.inf and name in self._timed_out):
-            return "timed_out"
-        return None
+    def _check(self, wait: Wait) -> None:
+        """Raises if the host would refuse the wait."""
+        if wait.name not in self.values:
+            if refusal := self._refusal(wait.ids or []):
+                raise steps.invalid(wait.name, refusal)
+            return
+        match self.values[wait.name]:
+            case int() if wait.for_ms is not None:
+                return
+            case "timed_out" | {"signal": _} if wait.for_ms is None and wait.ids is None:
+                return
+            case {"jobs": list(jobs)} if [job["id"] for job in jobs] == wait.ids:
+                return
+        raise steps.invalid(wait.name, "an earlier attempt used this name for other jobs, or for another kind of step")
 
-    def _jobs_outcome(self, name: str, ids: list[str]) -> Any:
-        """The step value of a wait for jobs, or None if the job has to wait."""
-        if name in self.values:
-            match self.values[name]:
-                case {"jobs": list(jobs)} as stored if [job["id"] for job in jobs] == ids:
-                    return stored
-            raise steps.invalid(name, "an earlier attempt used this name for other jobs, or for another kind of step")
-        if refusal := self._refusal(ids):
-            raise steps.invalid(name, refusal)
-        return {"jobs": [self._outcomes[id] for id in ids]} if self._outcomes.keys() >= set(ids) else None
+    def _deadline(self, wait: Wait, now: float) -> float:
+        duration_ms = wait.timeout_ms if wait.for_ms is None else wait.for_ms
+        return self._deadlines.setdefault(wait.name, math.inf if duration_ms is None else now + duration_ms / 1000)
+
+    def _event(self, wait: Wait) -> Any:
+        """The step value of a wait that the test has ended, or None."""
+        if wait.ids is not None:
+            return {"jobs": [self._outcomes[id] for id in wait.ids]} if self._outcomes.keys() >= set(wait.ids) else None
+        if wait.for_ms is None and wait.name in self._signals:
+            return {"signal": self._signals[wait.name]}
+        return "timed_out" if wait.timeout_ms is not None and wait.name in self._timed_out else None
 
     def _refusal(self, ids: list[str]) -> str | None:
         if len(ids) > MAX_AWAITED:
@@ -103,5 +110,5 @@ class FakeSteps:
         return {*self.values, *self._interrupted, *self._deadlines}
 
     def _forget(self, name: str) -> None:
-        for by_name in (self.values, self._interrupted, self._deadlines):
+        for by_name in (self.values, self._interrupted, self._failures, self._deadlines):
             by_name.pop(name, None)

@@ -3,6 +3,7 @@
 from dataclasses import dataclass
 
 from .answers import Fatal, Retry
+from .failures import StepFailure
 
 
 @dataclass
@@ -10,9 +11,14 @@ class Started:
     """A step that the host has begun."""
 
     # The JSON text that an earlier attempt stored.
-    value: bytes | None
+    value: bytes | None = None
+    # The failure that an earlier attempt has moved past.
+    failure: StepFailure | None = None
     # Earlier attempts that began the step and didn't finish it.
-    interrupted: int
+    interrupted: int = 0
+
+    def has_outcome(self) -> bool:
+        return self.value is not None or self.failure is not None
 
 
 class StepRefused(Fatal):

@@ -1,49 +1,33 @@
 """A fake host for tests that run natively."""
 
 import asyncio
-import copy
 import inspect
 import json
-import math
 import os
 import pathlib
 import socket
 import urllib.error
 import urllib.request
-from collections.abc import Callable, Iterable
+from collections.abc import Awaitable, Callable, Iterable
 from datetime import datetime, timezone
 from typing import Any
 from unittest import mock
 
-from . import http, steps
-from .answers import Snooze
+from . import http
+from .activity import watch_loop
 from .context import Context
 from .encoding import to_json
+from .fake_host import Asleep as Asleep
+from .fake_host import Crash as Crash
+from .fake_host import FakeHost
 from .fake_steps import FakeSteps
-from .follow_up import FollowUp, Refused
+from .follow_up import FollowUp
 from .http import Request, Response
-from .waits import FinishedJob
 
 NOON = datetime(2026, 1, 1, 12, tzinfo=timezone.utc)
 
-# The limits of the host.
-MAX_NAME = 128
-MAX_VALUE = 256 * 1024
-MAX_STEPS = 1000
-
-# The snooze of a wait that has no deadline, in seconds.
-INDEFINITELY = 366 * 86_400
-
 # What sends the requests of a handler in a test.
 Send = Callable[[Request], Response]
-
-
-class Crash(BaseException):
-    """A crash simulated by FakeSteps. `except Exception` doesn't catch it."""
-
-
-class Asleep(BaseException):
-    """A sleep or a wait has ended the attempt. `FakeContext.run` raises `Snooze`, even if the handler catches this."""
 
 
 class FakeContext(Context):
@@ -72,11 +56,12 @@ class FakeContext(Context):
         http: Send | Iterable[Response] = (),
         network: bool = False,
     ) -> None:
-        super().__init__(job_id, job_type, attempt, max_attempts)
+        self.steps = steps or FakeSteps()
+        self._host = FakeHost(self.steps, lambda: self.now.timestamp())
+        super().__init__(job_id, job_type, attempt, max_attempts, self._host)
         self.remaining = remaining
         self.cancelled = cancelled
         self.now = now
-        self.steps = steps or FakeSteps()
         # What the handler did.
         self.requests: list[Request] = []
         self.shown: list[tuple[float, str]] = []
@@ -85,37 +70,43 @@ class FakeContext(Context):
         self._timeout, self._memory_limit, self._fuel_limit = timeout, memory_limit, fuel_limit
         self._answer: Send = http if callable(http) else in_order(http)
         self._may_connect = network
-        self._begun: set[str] = set()
-        # The job ids of each step that has begun and not finished. Those of None were enqueued outside steps.
-        self._uncommitted: dict[str | None, list[str]] = {None: []}
-        self._enqueued: dict[str, FollowUp] = {}
-        self._committed: list[str] = []
-        self._snooze: Snooze | None = None
 
     def run(self, handle: Callable[[Any, Context], Any], payload: Any) -> Any:
         """Calls a handler, which may be async, and returns its result. Raises Snooze if it has to sleep or wait."""
         try:
             with mock.patch.object(socket.socket, "connect", self._guard(socket.socket.connect)):
-                result = handle(payload, self)
-                result = asyncio.run(result) if inspect.iscoroutine(result) else result
-        except BaseException:
-            if self._snooze is None:
+                with self._workflow.activity.watching():
+                    result = handle(payload, self)
+                    result = asyncio.run(self._run_async(result)) if inspect.iscoroutine(result) else result
+            self._workflow.check_settled()
+        except BaseException as error:
+            if self._host.snooze is None:
+                if (final := self._workflow.fail(error)) is not error:
+                    raise final from error
                 raise
-        if self._snooze is not None:
-            raise self._snooze
-        self._check_steps_were_awaited()
+        if self._host.snooze is not None:
+            raise self._host.snooze
+        return result
+
+    async def _run_async(self, handling: Awaitable[Any]) -> Any:
+        loop = asyncio.get_running_loop()
+        watch_loop(loop)
+        loop.set_exception_handler(_report_unless_asleep)
+        result = await self._workflow.supervise(handling)
+        await self._workflow.drain()
         return result
 
     @property
     def follow_ups(self) -> list[FollowUp]:
         """The jobs of finished steps and, unless the attempt had to sleep or wait, those enqueued outside steps."""
-        return [self._enqueued[id] for id in self.follow_up_ids]
+        return [self._host.enqueued[id] for id in self.follow_up_ids]
 
     @property
     def follow_up_ids(self) -> list[str]:
         """The ids of `follow_ups`, in the same order."""
-        kept = self._committed if self._snooze else self._committed + self._uncommitted[None]
-        return [id for id in self._enqueued if id in kept]
+        host = self._host
+        kept = host.committed if host.snooze else host.committed + host.uncommitted[None]
+        return [id for id in host.enqueued if id in kept]
 
     @property
     def enqueued_at(self) -> datetime:
@@ -148,7 +139,7 @@ class FakeContext(Context):
         return self.cancelled
 
     def progress(self, percent: float, message: str = "") -> None:
-        self._check_awake()
+        self._host.check_awake()
         self.shown.append((percent, message))
 
     def _guard(self, connect: Callable[[socket.socket, Any], None]) -> Callable[[socket.socket, Any], None]:
@@ -166,101 +157,16 @@ class FakeContext(Context):
         return self.now
 
     def _enqueue(self, step: str | None, job: FollowUp) -> str:
-        self._check_awake()
-        if step not in self._uncommitted:
-            raise Refused(f"step `{step}` isn't open")
-        id = self.steps._new_job_id()
-        self._uncommitted[step].append(id)
-        self._enqueued[id] = job
-        return id
-
-    def _sleep(self, name: str, duration_ms: int) -> None:
-        now_ms = int(self.now.timestamp() * 1000)
-        if (left_ms := self.step(name, lambda: now_ms + duration_ms) - now_ms) > 0:
-            self._suspend(left_ms / 1000)
-
-    def _wait_for_signal(self, name: str, timeout_ms: int | None) -> str | None:
-        self._check_name(name)
-        now = self.now.timestamp()
-        outcome = self.steps._signal_outcome(name, now, math.inf if timeout_ms is None else timeout_ms / 1000)
-        if outcome is None:
-            self._suspend(min(self.steps._deadlines[name] - now, INDEFINITELY))
-        self._end_wait(name, outcome)
-        return None if outcome == "timed_out" else json.dumps(outcome["signal"])
-
-    def _wait_for_jobs(self, name: str, ids: list[str]) -> list[FinishedJob]:
-        self._check_name(name)
-        if (outcome := self.steps._jobs_outcome(name, ids)) is None:
-            self._suspend(INDEFINITELY)
-        self._end_wait(name, outcome)
-        return [FinishedJob(**copy.deepcopy(job)) for job in outcome["jobs"]]
-
-    def _end_wait(self, name: str, outcome: Any) -> None:
-        self._begun.add(name)
-        if name not in self.steps.values:
-            self._commit(name, outcome)
-
-    def _suspend(self, seconds: float) -> None:
-        self._snooze = Snooze(seconds=seconds)
-        self._check_awake()
-
-    def _check_awake(self) -> None:
-        if self._snooze is not None:
-            raise Asleep(f"{self._snooze}; call the handler with FakeContext.run to get this as Snooze")
+        return self._host.enqueue(step, job)
 
     def _send(self, request: Request) -> Response:
-        self._check_awake()
+        self._host.check_awake()
         self.requests.append(request)
         # Recording sends real requests.
         with mock.patch.object(self, "_may_connect", True):
             response = self._answer(request)
         response.url = response.url or request.url
         return response
-
-    def _check_name(self, name: str) -> None:
-        self._check_awake()
-        if not 0 < len(name.encode()) <= MAX_NAME:
-            raise steps.invalid(name, f"a name must be 1 to {MAX_NAME} bytes")
-        if name in self._begun:
-            raise steps.duplicate(name)
-        if len(self.steps._names() | {name}) > MAX_STEPS:
-            raise steps.too_many(name, MAX_STEPS)
-
-    def _begin(self, name: str) -> steps.Started:
-        self._check_name(name)
-        store = self.steps
-        self._begun.add(name)
-        if name in store.values:
-            return steps.Started(json.dumps(store.values[name]).encode(), 0)
-        interrupted = store._interrupted.get(name, 0)
-        store._interrupted[name] = interrupted + 1
-        self._uncommitted[name] = []
-        return steps.Started(None, interrupted)
-
-    def _finish(self, name: str, value: bytes) -> None:
-        self._check_awake()
-        if len(value) > MAX_VALUE:
-            raise steps.too_large(name, MAX_VALUE)
-        self._commit(name, json.loads(value))
-
-    def _commit(self, name: str, value: Any) -> None:
-        store = self.steps
-        if store.crash_in == name:
-            store.crash_in = None
-            raise Crash(f"before step `{name}` was stored")
-        store.values[name] = value
-        store._interrupted.pop(name, None)
-        children = self._uncommitted.pop(name, [])
-        self._committed += children
-        store._readable.update(children)
-        if store.crash_after == name:
-            store.crash_after = None
-            raise Crash(f"after step `{name}` was stored")
-
-    def _forget(self, name: str) -> None:
-        self._check_awake()
-        self.steps._forget(name)
-        self._begun.discard(name)
 
 
 def response(status_code: int = 200, *, json: Any = None, text: str = "", headers: dict[str, str] | None = None) -> Response:
@@ -352,3 +258,9 @@ def _really_send(request: Request) -> Response:
         raise http.ConnectError(request.label, f": failed to connect: {error}") from None
     with answer:
         return Response(answer.status, answer.headers.items(), answer.read(), answer.url)
+
+
+def _report_unless_asleep(loop: asyncio.AbstractEventLoop, context: dict[str, Any]) -> None:
+    """A suspension ends all waiting tasks, and the handler doesn't await them all."""
+    if not isinstance(context.get("exception"), Asleep):
+        loop.default_exception_handler(context)

@@ -1,0 +1,196 @@
+"""What an async handler does outside its steps. A job must not be suspended while any of it can still make progress.
+
+asyncio doesn't say which tasks and timers belong to a handler, so `watch_loop` wraps the methods that create them.
+
+The sandbox's SDK and the Python client have identical copies of this file.
+"""
+
+import asyncio
+import contextvars
+import dis
+import functools
+import gc
+import sys
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager
+from types import AsyncGeneratorType, FrameType
+from typing import Any
+
+from .scheduler import Timer, Turn
+
+# The modules in which a task waits for other tasks or for a timer, and not for the world outside.
+_COORDINATION = ("asyncio.futures", "asyncio.locks", "asyncio.queues", "asyncio.taskgroups", "asyncio.tasks")
+
+# The modules and packages that implement sleeps and timeouts for their callers.
+_TIMEOUTS = ("asyncio.futures", "asyncio.tasks", "asyncio.timeouts", "anyio.", "async_timeout")
+
+# The instructions that throw a value away, or only test its truth.
+_NOT_AWAITING = ("POP_TOP", "POP_JUMP", "TO_BOOL", "UNARY_NOT")
+
+# The activity that the running code belongs to, and whether it runs in a step.
+_current: contextvars.ContextVar["tuple[Activity, bool] | None"] = contextvars.ContextVar("activity", default=None)
+
+
+class Activity:
+    def __init__(
+        self, add_timer: Callable[[Timer], Callable[[], None] | None], is_library: Callable[[FrameType], bool]
+    ) -> None:
+        """`add_timer` takes over a timer, and returns what to call when it expires."""
+        self.add_timer = add_timer
+        self.is_library = is_library
+        # The handler's unfinished tasks and calls in threads, and whether a step started each.
+        self._futures: dict[asyncio.Future[Any], bool] = {}
+
+    @contextmanager
+    def watching(self, *, is_in_step: bool = False) -> Iterator[None]:
+        """Counts everything that the enclosed code starts as part of this activity."""
+        token = _current.set((self, is_in_step))
+        try:
+            yield
+        finally:
+            _current.reset(token)
+
+    def add(self, future: asyncio.Future[Any], is_in_step: bool = False) -> None:
+        self._futures[future] = is_in_step
+        future.add_done_callback(self._futures.pop)
+
+    def is_busy(self) -> bool:
+        return any(self._can_progress(future, is_in_step) for future, is_in_step in self._futures.items())
+
+    def _can_progress(self, future: asyncio.Future[Any], is_in_step: bool) -> bool:
+        if future.done():
+            return False
+        if not isinstance(future, asyncio.Task):
+            return True
+        # asyncio has no public way to ask what a task is waiting for.
+        awaited = getattr(future, "_fut_waiter", None)
+        if awaited is None or awaited.done():
+            return True
+        if isinstance(awaited, Turn):
+            return False
+        if is_in_step or _is_from_thread(awaited):
+            return True
+        for frame in reversed(_frames_of(future.get_coro())):
+            if not _module_of(frame).startswith("asyncio."):
+                return self.is_library(frame)
+            if _module_of(frame) not in _COORDINATION:
+                return True
+        return False
+
+
+def watch_loop(loop: Any) -> None:
+    """Makes `loop` report the tasks, calls in threads and timers that belong to an activity."""
+    if "create_task" in vars(loop):
+        return
+    loop.create_task = _reporting_futures(loop.create_task, counts_for_libraries=False)
+    loop.run_in_executor = _reporting_futures(loop.run_in_executor, counts_for_libraries=True)
+    loop.call_at = _reporting_timers(loop, loop.call_at)
+    loop.call_later = _reporting_timers(loop, loop.call_later)
+    if not hasattr(asyncio.as_completed, "__wrapped__"):
+        asyncio.as_completed = _starting_in_order(asyncio.as_completed)
+
+
+def _starting_in_order(as_completed: Callable[..., Any]) -> Callable[..., Any]:
+    """`as_completed` starts its coroutines in the order of their addresses, which differs between attempts."""
+
+    @functools.wraps(as_completed)
+    def start(fs: Any, **options: Any) -> Any:
+        if _current.get() is not None:
+            fs = [asyncio.ensure_future(each) for each in dict.fromkeys(fs)]
+        return as_completed(fs, **options)
+
+    return start
+
+
+def is_never_awaited(caller: FrameType) -> bool:
+    """Whether the code in `caller` will use the result of its current call in a way that can't be awaiting it."""
+    code = caller.f_code.co_code
+    for offset in range(caller.f_lasti + 2, len(code), 2):
+        instruction = dis.opname[code[offset]]
+        if instruction not in ("CACHE", "EXTENDED_ARG"):
+            return instruction.startswith(_NOT_AWAITING)
+    return False
+
+
+def _reporting_futures(create: Callable[..., Any], counts_for_libraries: bool) -> Callable[..., Any]:
+    def report(*args: Any, **options: Any) -> Any:
+        future = create(*args, **options)
+        if current := _current.get():
+            activity, is_in_step = current
+            # A library's task may serve a pool and never end. If the handler needs it, one of its own tasks is busy.
+            if counts_for_libraries or not activity.is_library(_caller()):
+                activity.add(future, is_in_step)
+        return future
+
+    return report
+
+
+def _reporting_timers(loop: asyncio.AbstractEventLoop, schedule: Callable[..., Any]) -> Callable[..., Any]:
+    def report(time: float, callback: Callable[..., object], *args: Any, **options: Any) -> Any:
+        activity, is_in_step = _current.get() or (None, False)
+        is_timeout = str(getattr(callback, "__module__", "")).startswith(_TIMEOUTS)
+        if activity is None or is_in_step or not is_timeout or activity.is_library(_caller()):
+            return schedule(time, callback, *args, **options)
+        timer = _LoopTimer(loop, callback, args)
+        expire = activity.add_timer(timer)
+        if expire is None:
+            return schedule(time, callback, *args, **options)
+        timer.handle = schedule(time, expire, **options)
+        return timer.handle
+
+    return report
+
+
+class _LoopTimer:
+    handle: asyncio.TimerHandle
+
+    def __init__(self, loop: asyncio.AbstractEventLoop, callback: Callable[..., object], args: tuple[Any, ...]) -> None:
+        self.is_timeout = callback.__module__ != "asyncio.futures"
+        self._loop = loop
+        self._callback = callback
+        self._args = args
+        self._context = contextvars.copy_context()
+
+    def is_active(self) -> bool:
+        return not self.handle.cancelled()
+
+    def remaining(self) -> float:
+        return max(0.0, self.handle.when() - self._loop.time())
+
+    def fire(self) -> None:
+        self.handle.cancel()
+        self._context.run(self._callback, *self._args)
+
+
+def _caller() -> FrameType:
+    """Returns the code that has called asyncio, or a library for timeouts."""
+    frame = sys._getframe(1)
+    while frame.f_back is not None and _module_of(frame).startswith((__name__, "asyncio.", "contextlib", *_TIMEOUTS)):
+        frame = frame.f_back
+    return frame
+
+
+def _module_of(frame: FrameType) -> str:
+    return str(frame.f_globals.get("__name__", ""))
+
+
+def _frames_of(coroutine: Any) -> list[FrameType]:
+    """Returns the frames of a suspended coroutine and of those that it awaits, the outermost first."""
+    frames = []
+    while frame := _first_attribute(coroutine, "cr_frame", "gi_frame", "ag_frame"):
+        frames.append(frame)
+        coroutine = _first_attribute(coroutine, "cr_await", "gi_yieldfrom", "ag_await")
+        if type(coroutine).__name__.startswith("async_generator_a"):
+            # What `async for` and `async with` await has no attribute for its generator.
+            coroutine = next(each for each in gc.get_referents(coroutine) if isinstance(each, AsyncGeneratorType))
+    return frames
+
+
+def _first_attribute(value: object, *names: str) -> Any:
+    return next((getattr(value, name) for name in names if hasattr(value, name)), None)
+
+
+def _is_from_thread(future: asyncio.Future[Any]) -> bool:
+    """Whether `asyncio.wrap_future` has made `future`."""
+    callbacks = getattr(future, "_callbacks", None) or []
+    return any(getattr(callback, "__name__", "") == "_call_check_cancel" for callback, _ in callbacks)
