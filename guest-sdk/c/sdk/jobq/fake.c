@@ -10,7 +10,9 @@
 #include <string.h>
 
 #define MAX_STEPS 100
+#define MAX_STEP_VALUE (512 << 10)
 #define MAX_AWAITED_JOBS 10000
+#define MAX_FOLLOW_UPS 10000
 // The snooze of a wait without a timeout.
 #define MAX_SNOOZE_MS (366ULL * 24 * 60 * 60 * 1000)
 
@@ -21,7 +23,15 @@ static struct step {
     char *value;
     unsigned interrupted;
     bool begun;
-    // The outcome of the wait with this name, if it is known: JSON text, or NULL for a timeout.
+    // Its message is NULL unless the step has failed, and its caught_by until the handler has moved past that.
+    struct host_failure failure;
+    // When the wait with this name expires, once it has begun; JOBQ_NO_TIMEOUT if it never does.
+    bool has_deadline;
+    uint64_t deadline_ms;
+    // The place of the wait in the order in which waits ended, and whether its deadline ended it.
+    unsigned turn;
+    bool has_expired;
+    // The outcome that the test has supplied for the wait with this name, if any: JSON text, or NULL for a timeout.
     bool has_signal_outcome;
     char *signal;
 } steps[MAX_STEPS];
@@ -39,6 +49,8 @@ static struct other_job {
 
 static unsigned attempts;
 static unsigned enqueued;
+static unsigned enqueued_in_attempt;
+static unsigned turns;
 // The answer of the attempt. stop sets it and jumps back to fake_attempt.
 static struct jobq_answer answer;
 static jmp_buf stopped;
@@ -73,15 +85,18 @@ void fake_reset(void) {
     fake = (struct fake){0};
     memset(steps, 0, sizeof steps);
     other_jobs = NULL;
-    attempts = enqueued = 0;
+    attempts = enqueued = turns = 0;
 }
 
 struct jobq_answer fake_attempt(const char *payload) {
     for (struct step *step = steps; step < steps + MAX_STEPS; step++) {
         step->begun = false;
+        if (!step->failure.caught_by)
+            step->failure = (struct host_failure){0};
         settle(step, UNRELATED);
     }
     attempts++;
+    enqueued_in_attempt = 0;
     fake.waiting_for = NULL;
     struct jobq_job job = {"0193a5c2-7f3b-7c1e-9d0a-3f6b8c2d4e10", "test", payload, attempts, 3};
     if (!setjmp(stopped))
@@ -164,17 +179,36 @@ static struct step *find(const char *name) {
     return step;
 }
 
-bool host_step_begin(const char *name, struct jobq_step *step, struct jobq_answer *failure) {
-    struct step *known = find(name);
-    if (known->begun) {
-        *failure = jobq_fatal("step `%s` was used twice in this attempt; give each its own name", name);
-        return false;
+// Records that the handler has moved past the failures of this attempt, to this step or wait.
+static void catch_failures(const char *caught_by) {
+    for (struct step *step = steps; step < steps + MAX_STEPS; step++) {
+        if (step->failure.message && !step->failure.caught_by)
+            step->failure.caught_by = copy(caught_by);
     }
+}
+
+static bool used_twice(const char *name, struct jobq_answer *failure) {
+    *failure = jobq_fatal("step `%s` was used twice in this attempt; give each its own name", name);
+    return false;
+}
+
+bool host_step_begin(const char *name, struct jobq_step *step, struct host_failure *caught, struct jobq_answer *failure) {
+    struct step *known = find(name);
+    if (known->begun)
+        return used_twice(name, failure);
     known->begun = true;
-    *step = (struct jobq_step){.interrupted = known->value ? 0 : known->interrupted++};
     if (known->value) {
         step->length = strlen(known->value);
         step->value = text_copy(known->value, step->length);
+    } else if (known->failure.caught_by) {
+        step->failed = true;
+        caught->message = copy(known->failure.message);
+        caught->details = copy(known->failure.details);
+        caught->caught_by = copy(known->failure.caught_by);
+    } else {
+        step->interrupted = known->interrupted++;
+        known->failure = (struct host_failure){0};
+        catch_failures(name);
     }
     return true;
 }
@@ -186,10 +220,28 @@ bool host_step_finish(const char *name, const char *value, struct jobq_answer *f
         *failure = jobq_fatal("step `%s` was refused: it was not begun", name);
         return false;
     }
-    step->value = text_copy(value, strlen(value));
+    if (strlen(value) > MAX_STEP_VALUE) {
+        *failure = jobq_fatal("step `%s` would store more than %d bytes", name, MAX_STEP_VALUE);
+        return false;
+    }
+    step->value = copy(value);
     step->interrupted = 0;
     settle(step, COMMITTED);
     crash_at(fake.crash_after, name);
+    return true;
+}
+
+bool host_step_fail(const char *name, const char *message, const char *details, struct jobq_answer *failure) {
+    (void)failure;
+    struct step *step = find(name);
+    step->failure = (struct host_failure){.message = copy(message), .details = copy(details)};
+    settle(step, UNRELATED);
+    return true;
+}
+
+bool host_step_retry(const char *name, struct jobq_answer *failure) {
+    (void)failure;
+    find(name)->failure = (struct host_failure){0};
     return true;
 }
 
@@ -199,21 +251,6 @@ bool host_step_forget(const char *name, struct jobq_answer *failure) {
     *step = (struct step){.name = step->name, .has_signal_outcome = step->has_signal_outcome, .signal = step->signal};
     settle(step, UNRELATED);
     return true;
-}
-
-void jobq_sleep(const char *name, uint64_t milliseconds) {
-    struct jobq_answer failure;
-    struct jobq_step step;
-    if (!host_step_begin(name, &step, &failure))
-        stop(failure);
-    if (!step.value) {
-        step.value = jobq_print("%llu", (unsigned long long)(fake.now_ms + milliseconds));
-        host_step_finish(name, step.value, &failure);
-    }
-    uint64_t until = strtoull(step.value, NULL, 10);
-    free(step.value);
-    if (until > fake.now_ms)
-        stop(jobq_snooze(until - fake.now_ms));
 }
 
 static struct other_job *find_job(const char *id) {
@@ -231,6 +268,9 @@ static struct other_job *find_job(const char *id) {
 char *host_enqueue(const char *step, const char *job_type, const char *payload, const struct jobq_job_options *options,
                    char **error) {
     (void)job_type, (void)payload, (void)options, (void)error;
+    if (enqueued_in_attempt++ == MAX_FOLLOW_UPS)
+        stop(jobq_fatal("one attempt may enqueue at most %d follow-up jobs; let several jobs enqueue a part each",
+                        MAX_FOLLOW_UPS));
     char *id = jobq_print("0193a5c2-7f3b-7c1e-a000-%012u", ++enqueued);
     struct other_job *job = find_job(id);
     job->relation = UNCOMMITTED;
@@ -284,36 +324,6 @@ static bool refuse(const char *name, char *why, struct jobq_answer *failure) {
     return false;
 }
 
-// Stores what a wait is for as its step or, given a snooze, ends the attempt. Outcomes never change, so they needn't be
-// stored.
-static bool record_wait(const char *name, const char *subject, uint64_t snooze_ms, struct jobq_answer *failure) {
-    struct jobq_step step;
-    if (!host_step_begin(name, &step, failure))
-        return false;
-    if (step.value) {
-        bool same = strcmp(step.value, subject) == 0;
-        free(step.value);
-        return same || refuse(name, copy("an earlier attempt used this name for a different step or wait"), failure);
-    }
-    if (snooze_ms == 0)
-        return host_step_finish(name, subject, failure);
-    fake.waiting_for = find(name)->name;
-    stop(jobq_snooze(snooze_ms));
-}
-
-bool host_wait_for_signal(const char *name, uint64_t timeout_ms, char **value, struct jobq_answer *failure) {
-    if (timeout_ms == 0)
-        fake_time_out(name);
-    const struct step *step = find(name);
-    bool timed_out = step->has_signal_outcome && !step->signal;
-    assert(!(timed_out && timeout_ms == JOBQ_NO_TIMEOUT) && "a wait without a timeout can't time out");
-    uint64_t snooze_ms = timeout_ms == JOBQ_NO_TIMEOUT ? MAX_SNOOZE_MS : timeout_ms;
-    if (!record_wait(name, "wait for a signal", step->has_signal_outcome ? 0 : snooze_ms, failure))
-        return false;
-    *value = copy(step->signal);
-    return true;
-}
-
 // Returns NULL if the job can be awaited.
 static char *why_not_awaitable(const struct other_job *job) {
     const char *id = job->outcome.id;
@@ -325,31 +335,142 @@ static char *why_not_awaitable(const struct other_job *job) {
     return jobq_print("job `%s` is not a child or a dependency of this job", id);
 }
 
-bool jobq_wait_for_jobs(const char *name, const char *const *ids, size_t count, struct jobq_finished_job *jobs,
-                        struct jobq_answer *failure) {
-    if (count > MAX_AWAITED_JOBS) {
-        char *why = jobq_print("can't wait for %zu jobs at once; split them into waits of %d", count, MAX_AWAITED_JOBS);
-        return refuse(name, why, failure);
+static bool check_waits(const struct jobq_wait *waits, size_t count, struct jobq_answer *failure) {
+    size_t jobs = 0;
+    for (const struct jobq_wait *wait = waits; wait < waits + count; wait++) {
+        if (find(wait->name)->begun)
+            return used_twice(wait->name, failure);
+        for (const struct jobq_wait *earlier = waits; earlier < wait; earlier++) {
+            if (strcmp(earlier->name, wait->name) == 0)
+                return used_twice(wait->name, failure);
+        }
+        if (wait->kind != JOBQ_WAIT_JOBS)
+            continue;
+        jobs += wait->count;
+        if (jobs > MAX_AWAITED_JOBS) {
+            char *why = jobq_print("can't wait for %zu jobs at once; split them into waits of %d", jobs, MAX_AWAITED_JOBS);
+            return refuse(wait->name, why, failure);
+        }
+        for (size_t i = 0; i < wait->count; i++) {
+            char *why = why_not_awaitable(find_job(wait->ids[i]));
+            if (why)
+                return refuse(wait->name, why, failure);
+        }
     }
-    bool finished = true;
-    for (size_t i = 0; i < count; i++) {
-        const struct other_job *job = find_job(ids[i]);
-        char *why = why_not_awaitable(job);
-        if (why)
-            return refuse(name, why, failure);
-        finished &= job->finished;
-    }
+    return true;
+}
+
+// What a wait is for, which is the value of its step. Outcomes never change, so they needn't be stored.
+static char *subject_of(const struct jobq_wait *wait) {
+    if (wait->kind != JOBQ_WAIT_JOBS)
+        return copy(wait->kind == JOBQ_WAIT_SLEEP ? "sleep" : "wait for a signal");
     char *subject = copy("wait for the jobs");
-    for (size_t i = 0; i < count; i++) {
-        char *longer = jobq_print("%s %s", subject, ids[i]);
+    for (size_t i = 0; i < wait->count; i++) {
+        char *longer = jobq_print("%s %s", subject, wait->ids[i]);
         free(subject);
         subject = longer;
     }
-    bool recorded = record_wait(name, subject, finished ? 0 : MAX_SNOOZE_MS, failure);
-    free(subject);
-    for (size_t i = 0; recorded && i < count; i++) {
-        const struct jobq_finished_job *job = &find_job(ids[i])->outcome;
-        jobs[i] = (struct jobq_finished_job){copy(job->id), job->status, copy(job->result), copy(job->error)};
+    return subject;
+}
+
+// Returns the wait that earlier attempts have ended first, or NULL.
+static const struct jobq_wait *first_stored(const struct jobq_wait *waits, size_t count) {
+    const struct jobq_wait *first = NULL;
+    for (const struct jobq_wait *wait = waits; wait < waits + count; wait++) {
+        const struct step *step = find(wait->name);
+        if (step->value && (!first || step->turn < find(first->name)->turn))
+            first = wait;
     }
-    return recorded;
+    return first;
+}
+
+// Returns when a wait expires. That counts from the first call.
+static uint64_t deadline_of(const struct jobq_wait *wait) {
+    struct step *step = find(wait->name);
+    bool is_endless = wait->kind == JOBQ_WAIT_JOBS || wait->ms >= JOBQ_NO_TIMEOUT - fake.now_ms;
+    if (step->has_signal_outcome && !step->signal) {
+        assert(!is_endless && "a wait without a timeout can't time out");
+        return fake.now_ms;
+    }
+    if (!step->has_deadline)
+        step->deadline_ms = is_endless ? JOBQ_NO_TIMEOUT : fake.now_ms + wait->ms;
+    step->has_deadline = true;
+    return step->deadline_ms;
+}
+
+// Whether the signal has arrived, or the jobs have finished.
+static bool has_happened(const struct jobq_wait *wait) {
+    if (wait->kind != JOBQ_WAIT_JOBS)
+        return wait->kind == JOBQ_WAIT_SIGNAL && find(wait->name)->signal;
+    for (size_t i = 0; i < wait->count; i++) {
+        if (!find_job(wait->ids[i])->finished)
+            return false;
+    }
+    return true;
+}
+
+// Begins the waits, and returns the first that is over. If none is, ends the attempt.
+static const struct jobq_wait *first_over(const struct jobq_wait *waits, size_t count) {
+    const struct jobq_wait *earliest = waits;
+    for (const struct jobq_wait *wait = waits; wait < waits + count; wait++) {
+        if (deadline_of(wait) < deadline_of(earliest))
+            earliest = wait;
+    }
+    for (const struct jobq_wait *wait = waits; wait < waits + count; wait++) {
+        if (has_happened(wait))
+            return wait;
+    }
+    uint64_t deadline_ms = deadline_of(earliest);
+    if (deadline_ms <= fake.now_ms)
+        return earliest;
+    for (const struct jobq_wait *wait = waits; wait < waits + count && !fake.waiting_for; wait++) {
+        if (wait->kind != JOBQ_WAIT_SLEEP)
+            fake.waiting_for = find(wait->name)->name;
+    }
+    stop(jobq_snooze(deadline_ms == JOBQ_NO_TIMEOUT ? MAX_SNOOZE_MS : deadline_ms - fake.now_ms));
+}
+
+static void end_wait(const struct jobq_wait *wait) {
+    struct step *step = find(wait->name);
+    crash_at(fake.crash_in, wait->name);
+    step->value = subject_of(wait);
+    step->turn = ++turns;
+    step->has_expired = !has_happened(wait);
+    crash_at(fake.crash_after, wait->name);
+}
+
+bool host_wait_for_first(const struct jobq_wait *waits, size_t count, struct jobq_first_wait *first,
+                         struct jobq_answer *failure) {
+    if (!check_waits(waits, count, failure))
+        return false;
+    const struct jobq_wait *wait = first_stored(waits, count);
+    if (!wait) {
+        catch_failures(waits[0].name);
+        wait = first_over(waits, count);
+        end_wait(wait);
+    }
+    struct step *step = find(wait->name);
+    step->begun = true;
+    char *subject = subject_of(wait);
+    bool is_same = strcmp(step->value, subject) == 0;
+    free(subject);
+    if (!is_same)
+        return refuse(wait->name, copy("an earlier attempt used this name for a different step or wait"), failure);
+
+    first->index = (size_t)(wait - waits);
+    if (wait->kind == JOBQ_WAIT_SIGNAL)
+        first->signal = (struct jobq_signal){step->has_expired ? NULL : copy(step->signal), step->has_expired};
+    for (size_t i = 0; wait->kind == JOBQ_WAIT_JOBS && i < wait->count; i++) {
+        const struct jobq_finished_job *job = &find_job(wait->ids[i])->outcome;
+        wait->jobs[i] = (struct jobq_finished_job){copy(job->id), job->status, copy(job->result), copy(job->error)};
+    }
+    return true;
+}
+
+void host_sleep(const char *name, uint64_t milliseconds) {
+    struct jobq_wait wait = {.kind = JOBQ_WAIT_SLEEP, .name = name, .ms = milliseconds};
+    struct jobq_first_wait first;
+    struct jobq_answer failure;
+    if (!host_wait_for_first(&wait, 1, &first, &failure))
+        stop(failure);
 }

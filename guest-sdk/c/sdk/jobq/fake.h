@@ -21,7 +21,7 @@ struct fake {
     bool cancelled;
     unsigned requests;        // the number that was sent
     unsigned follow_ups;      // the number of jobs committed by finished steps and completed attempts
-    const char *waiting_for;  // the name of the wait that ended the last attempt, or NULL
+    const char *waiting_for;  // the first wait other than a sleep that ended the last attempt, or NULL
     char logged[1024];        // the last log line
 };
 extern struct fake fake;
@@ -32,11 +32,12 @@ struct jobq_answer fake_attempt(const char *payload);
 // Resets the fake for a new job.
 void fake_reset(void);
 
-// These supply the outcomes of waits, before or between attempts. The first outcome of a signal or job wins.
+// These supply the outcomes of waits, before or between attempts. The first outcome of a signal or job wins. In a
+// race, signals and jobs win in the order of the list, and then the earliest deadline.
 
 // Sends a signal. `value` is JSON text; NULL is `null`.
 void fake_send_signal(const char *name, const char *value);
-// Makes the wait for this signal time out. The test aborts if that wait has no timeout.
+// Makes the wait for this signal time out, or ends the sleep with this name. The test aborts if that wait has no timeout.
 void fake_time_out(const char *name);
 // Ends a child or parent. `text` is the result of a completed job, as JSON, or the error of another; it may be NULL.
 void fake_finish_job(const char *id, enum jobq_final_status status, const char *text);

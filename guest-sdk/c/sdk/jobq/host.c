@@ -287,24 +287,58 @@ static bool step_failure(const char *name, const jobq_handler_steps_step_error_t
     return false;
 }
 
-bool host_step_begin(const char *name, struct jobq_step *step, struct jobq_answer *failure) {
+bool host_step_begin(const char *name, struct jobq_step *step, struct host_failure *caught, struct jobq_answer *failure) {
     job_handler_string_t of_step = borrow(name);
-    jobq_handler_steps_started_t started;
+    jobq_handler_steps_step_state_t state;
     jobq_handler_steps_step_error_t error;
-    if (!jobq_handler_steps_begin(&of_step, &started, &error))
+    if (!jobq_handler_steps_start(&of_step, &state, &error))
         return step_failure(name, &error, failure);
-    step->interrupted = started.interrupted;
-    step->length = started.value.is_some ? started.value.val.len : 0;
-    step->value = started.value.is_some ? text_copy(started.value.val.ptr, step->length) : NULL;
-    jobq_handler_steps_started_free(&started);
+    switch (state.tag) {
+    case JOBQ_HANDLER_STEPS_STEP_STATE_FINISHED:
+        step->length = state.val.finished.len;
+        step->value = text_copy(state.val.finished.ptr, step->length);
+        break;
+    case JOBQ_HANDLER_STEPS_STEP_STATE_FAILED:
+        step->failed = true;
+        caught->message = to_text(state.val.failed.failure.message);
+        caught->details = to_text(state.val.failed.failure.details);
+        caught->caught_by = to_text(state.val.failed.caught_by);
+        break;
+    default:
+        step->interrupted = state.val.open;
+    }
+    jobq_handler_steps_step_state_free(&state);
     return true;
 }
 
-bool host_step_finish(const char *name, const char *value, struct jobq_answer *failure) {
+static bool end_step(const char *name, jobq_handler_steps_step_outcome_t outcome, struct jobq_answer *failure) {
     job_handler_string_t of_step = borrow(name);
-    job_handler_list_u8_t bytes = {(uint8_t *)value, strlen(value)};
     jobq_handler_steps_step_error_t error;
-    return jobq_handler_steps_finish(&of_step, &bytes, &error) || step_failure(name, &error, failure);
+    // Steps run one at a time, so a replay needs no history to put them in order.
+    const bool ordered = false;
+    return jobq_handler_steps_end(&of_step, &outcome, ordered, &error) || step_failure(name, &error, failure);
+}
+
+bool host_step_finish(const char *name, const char *value, struct jobq_answer *failure) {
+    jobq_handler_steps_step_outcome_t outcome = {
+        .tag = JOBQ_HANDLER_STEPS_STEP_OUTCOME_FINISHED,
+        .val.finished = {(uint8_t *)value, strlen(value)},
+    };
+    return end_step(name, outcome, failure);
+}
+
+bool host_step_fail(const char *name, const char *message, const char *details, struct jobq_answer *failure) {
+    jobq_handler_steps_step_outcome_t outcome = {
+        .tag = JOBQ_HANDLER_STEPS_STEP_OUTCOME_FAILED,
+        .val.failed = {borrow(message), borrow(details)},
+    };
+    return end_step(name, outcome, failure);
+}
+
+bool host_step_retry(const char *name, struct jobq_answer *failure) {
+    job_handler_string_t of_step = borrow(name);
+    jobq_handler_steps_step_error_t error;
+    return jobq_handler_steps_retry(&of_step, &error) || step_failure(name, &error, failure);
 }
 
 bool host_step_forget(const char *name, struct jobq_answer *failure) {
@@ -313,7 +347,7 @@ bool host_step_forget(const char *name, struct jobq_answer *failure) {
     return jobq_handler_steps_forget(&of_step, &error) || step_failure(name, &error, failure);
 }
 
-void jobq_sleep(const char *name, uint64_t milliseconds) {
+void host_sleep(const char *name, uint64_t milliseconds) {
     // The call may end the attempt.
     fflush(NULL);
     job_handler_string_t of_step = borrow(name);
@@ -324,37 +358,32 @@ static char *to_optional_text(job_handler_option_string_t string) {
     return string.is_some ? to_text(string.val) : NULL;
 }
 
-bool host_wait_for_signal(const char *name, uint64_t timeout_ms, char **value, struct jobq_answer *failure) {
-    // The call may end the attempt.
-    fflush(NULL);
-    job_handler_string_t of_step = borrow(name);
-    job_handler_option_string_t json;
-    jobq_handler_steps_step_error_t error;
-    uint64_t *timeout = timeout_ms == JOBQ_NO_TIMEOUT ? NULL : &timeout_ms;
-    if (!jobq_handler_steps_wait_for_signal(&of_step, timeout, &json, &error))
-        return step_failure(name, &error, failure);
-    *value = to_optional_text(json);
-    job_handler_option_string_free(&json);
-    return true;
+// The caller frees the list of ids, whose strings are borrowed.
+static jobq_handler_steps_condition_t to_condition(const struct jobq_wait *wait) {
+    jobq_handler_steps_condition_t condition;
+    switch (wait->kind) {
+    case JOBQ_WAIT_SLEEP:
+        condition.tag = JOBQ_HANDLER_STEPS_CONDITION_SLEEP;
+        condition.val.sleep = wait->ms;
+        return condition;
+    case JOBQ_WAIT_SIGNAL:
+        condition.tag = JOBQ_HANDLER_STEPS_CONDITION_SIGNAL;
+        condition.val.signal = (job_handler_option_u64_t){wait->ms != JOBQ_NO_TIMEOUT, wait->ms};
+        return condition;
+    case JOBQ_WAIT_JOBS:
+        condition.tag = JOBQ_HANDLER_STEPS_CONDITION_JOBS;
+        condition.val.jobs = (job_handler_list_string_t){calloc(wait->count, sizeof(job_handler_string_t)), wait->count};
+        if (!condition.val.jobs.ptr && wait->count > 0)
+            abort();
+        for (size_t i = 0; i < wait->count; i++)
+            condition.val.jobs.ptr[i] = borrow(wait->ids[i]);
+        return condition;
+    }
+    abort();
 }
 
-bool jobq_wait_for_jobs(const char *name, const char *const *ids, size_t count, struct jobq_finished_job *jobs,
-                        struct jobq_answer *failure) {
-    // The call may end the attempt.
-    fflush(NULL);
-    job_handler_string_t of_step = borrow(name);
-    job_handler_list_string_t list = {calloc(count, sizeof *list.ptr), count};
-    if (!list.ptr && count > 0)
-        abort();
-    for (size_t i = 0; i < count; i++)
-        list.ptr[i] = borrow(ids[i]);
-    jobq_handler_steps_list_finished_job_t finished;
-    jobq_handler_steps_step_error_t error;
-    bool accepted = jobq_handler_steps_wait_for_jobs(&of_step, &list, &finished, &error);
-    free(list.ptr);
-    if (!accepted)
-        return step_failure(name, &error, failure);
-    for (size_t i = 0; i < count; i++) {
+static void copy_jobs(jobq_handler_steps_list_finished_job_t finished, struct jobq_finished_job *jobs) {
+    for (size_t i = 0; i < finished.len; i++) {
         jobs[i] = (struct jobq_finished_job){
             .id = to_text(finished.ptr[i].id),
             .status = (enum jobq_final_status)finished.ptr[i].status,
@@ -362,6 +391,35 @@ bool jobq_wait_for_jobs(const char *name, const char *const *ids, size_t count, 
             .error = to_optional_text(finished.ptr[i].error),
         };
     }
-    jobq_handler_steps_list_finished_job_free(&finished);
+}
+
+bool host_wait_for_first(const struct jobq_wait *waits, size_t count, struct jobq_first_wait *first,
+                         struct jobq_answer *failure) {
+    // The call may end the attempt.
+    fflush(NULL);
+    jobq_handler_steps_list_wait_t list = {calloc(count, sizeof *list.ptr), count};
+    if (!list.ptr)
+        abort();
+    for (size_t i = 0; i < count; i++)
+        list.ptr[i] = (jobq_handler_steps_wait_t){borrow(waits[i].name), to_condition(&waits[i])};
+    jobq_handler_steps_first_wait_t over;
+    jobq_handler_steps_step_error_t error;
+    bool accepted = jobq_handler_steps_wait_for_first(&list, &over, &error);
+    for (size_t i = 0; i < count; i++) {
+        if (waits[i].kind == JOBQ_WAIT_JOBS)
+            free(list.ptr[i].condition.val.jobs.ptr);
+    }
+    free(list.ptr);
+    // The host doesn't say which wait it refuses.
+    if (!accepted)
+        return step_failure(waits[0].name, &error, failure);
+
+    first->index = over.index;
+    first->signal.timed_out = over.outcome.tag == JOBQ_HANDLER_STEPS_WAIT_OUTCOME_TIMED_OUT;
+    if (over.outcome.tag == JOBQ_HANDLER_STEPS_WAIT_OUTCOME_SIGNAL)
+        first->signal.value = to_text(over.outcome.val.signal);
+    if (over.outcome.tag == JOBQ_HANDLER_STEPS_WAIT_OUTCOME_JOBS)
+        copy_jobs(over.outcome.val.jobs, waits[over.index].jobs);
+    jobq_handler_steps_first_wait_free(&over);
     return true;
 }

@@ -84,7 +84,7 @@ struct jobq_job_options {
 // never happens, the job is dropped.
 //
 // Returns the id and sets *error to NULL, or returns NULL and sets *error to the reason. The caller frees either
-// string.
+// string. An attempt may enqueue 10,000 jobs. With one more, the call doesn't return, and the job is dead.
 char *jobq_enqueue(const char *job_type, const char *payload, const struct jobq_job_options *options, char **error);
 
 // When the job was enqueued, when this attempt was due, and when it started, in milliseconds since the Unix epoch.
@@ -138,18 +138,27 @@ struct jobq_step {
     size_t length;
     // The number of earlier attempts that began this step and didn't finish it: its effects may have happened.
     unsigned interrupted;
+    // The step failed in an earlier attempt and must not run again; see jobq_step_fail_with.
+    bool failed;
 };
 
 // Begins a step: a part of the job whose value outlives the attempt. If step->value is NULL, the step is open: run it
-// and call jobq_step_finish or jobq_step_fail. If the host refuses, returns false and sets *failure to an error for the
-// handler to return.
+// and call jobq_step_finish or jobq_step_fail_with. If the host refuses, returns false and sets *failure to an error for
+// the handler to return. If a failure is replayed, returns false, sets step->failed, and sets *failure to that failure.
 //
 // The value is recorded exactly once, but the effects happen at least once: if an attempt dies before jobq_step_finish,
 // the next one repeats them. Pass jobq_step_key to external systems as an idempotency key.
 bool jobq_step_begin(const char *name, struct jobq_step *step, struct jobq_answer *failure);
-// Stores a string as the value of a step and commits its jobs. Both are durable when this returns.
+// Stores a string of up to 512 KiB as the value of a step and commits its jobs. Both are durable when this returns.
 bool jobq_step_finish(const char *name, const char *value, struct jobq_answer *failure);
-// Ends a step without a value and drops its jobs; the next attempt runs it again. Call it if the handler carries on.
+// Ends a step with the error in *failure, and drops its jobs. If the host refuses, replaces *failure with the reason.
+//
+// If the handler goes on to another step or wait, the failure is replayed: later attempts get it from jobq_step_begin,
+// with the first 1 KiB of its message, and so take the same path. If the handler returns it, as it is or at the end of a
+// message after ": ", the next attempt runs the step again.
+void jobq_step_fail_with(const char *name, struct jobq_answer *failure);
+// Ends a step and drops its jobs, but stores nothing: every later attempt runs the step again, even one that resumes
+// after a sleep. Prefer jobq_step_fail_with.
 void jobq_step_fail(const char *name);
 // Deletes a step, so that it runs again, in this attempt or a later one.
 bool jobq_step_forget(const char *name, struct jobq_answer *failure);
@@ -195,6 +204,32 @@ bool jobq_wait_for_jobs(const char *name, const char *const *ids, size_t count, 
                         struct jobq_answer *failure);
 // Frees the strings of one job.
 void jobq_finished_job_free(struct jobq_finished_job *job);
+
+enum jobq_wait_kind { JOBQ_WAIT_SLEEP, JOBQ_WAIT_SIGNAL, JOBQ_WAIT_JOBS };
+
+// A wait, with the arguments of jobq_sleep, jobq_wait_for_signal or jobq_wait_for_jobs.
+struct jobq_wait {
+    enum jobq_wait_kind kind;
+    const char *name;
+    uint64_t ms;                     // the length of a sleep, or the timeout of a signal, which may be JOBQ_NO_TIMEOUT
+    const char *const *ids;          // the jobs to wait for
+    size_t count;                    // the number of ids
+    struct jobq_finished_job *jobs;  // room for `count` jobs; filled in only if this wait is the first
+};
+
+struct jobq_first_wait {
+    size_t index;               // the position of the wait in the list
+    struct jobq_signal signal;  // its outcome, if it is a wait for a signal
+};
+
+// Waits until the first of `count` waits is over. Each is a step, and every later attempt gets the same winner. The
+// others keep running, and may be passed to a later call. Until one is over, the call doesn't return: the attempt ends
+// as it does in jobq_sleep.
+//
+// If the first is a wait for a signal that has timed out, or if the host refuses a wait, returns false and sets *failure
+// as jobq_wait_for_signal does.
+bool jobq_wait_for_first(const struct jobq_wait *waits, size_t count, struct jobq_first_wait *first,
+                         struct jobq_answer *failure);
 
 // Formats a string. The caller frees it.
 char *jobq_print(const char *format, ...) JOBQ_PRINTF(1, 2);

@@ -99,6 +99,58 @@ static struct jobq_answer join(const char *awaited) {
     return answer;
 }
 
+// How often the steps of `pay` have run.
+static unsigned cards, invoices;
+
+// A step that fails the first time it runs.
+static bool fail_once(const char *name, unsigned *runs, struct jobq_answer *failure) {
+    struct jobq_step step;
+    if (!jobq_step_begin(name, &step, failure))
+        return false;
+    if (step.value)
+        return true;
+    if (++*runs > 1)
+        return jobq_step_finish(name, "paid", failure);
+    *failure = jobq_retry_after(7, "down");
+    jobq_step_fail_with(name, failure);
+    return false;
+}
+
+// `reaction` says what the handler does when the step `card`, inside the step `pay`, has failed.
+static struct jobq_answer pay(const char *reaction) {
+    struct jobq_answer failure;
+    struct jobq_step step;
+    if (jobq_step_begin("pay", &step, &failure)) {
+        if (fail_once("card", &cards, &failure))
+            return jobq_done("by card");
+        jobq_step_fail_with("pay", &failure);
+    }
+    if (strcmp(reaction, "invoice") == 0)
+        return fail_once("invoice", &invoices, &failure) ? jobq_done("by invoice") : failure;
+    if (strcmp(reaction, "return") == 0)
+        return failure;
+    jobq_sleep("pause", 1000);
+    if (strcmp(reaction, "rethrow") == 0)
+        return jobq_retry("failed to pay: %s", failure.text);
+    return jobq_done("%d %s %d %d", failure.kind, failure.text, (int)failure.after_ms, step.failed);
+}
+
+static struct jobq_answer race(void) {
+    struct jobq_answer failure;
+    const char *id = "other";
+    struct jobq_finished_job job;
+    const struct jobq_wait waits[] = {
+        {.kind = JOBQ_WAIT_SLEEP, .name = "deadline", .ms = 1000},
+        {.kind = JOBQ_WAIT_JOBS, .name = "check", .ids = &id, .count = 1, .jobs = &job},
+        {.kind = JOBQ_WAIT_SIGNAL, .name = "go", .ms = 2000},
+    };
+    struct jobq_first_wait first;
+    if (!jobq_wait_for_first(waits, 3, &first, &failure))
+        return failure;
+    const char *outcomes[] = {"elapsed", first.index == 1 ? job.result : NULL, first.signal.value};
+    return jobq_done("%s %s", waits[first.index].name, outcomes[first.index]);
+}
+
 static bool once;
 
 struct jobq_answer handle(const struct jobq_job *job) {
@@ -106,6 +158,10 @@ struct jobq_answer handle(const struct jobq_job *job) {
         return approve();
     if (strncmp(job->payload, "join ", 5) == 0)
         return join(job->payload + 5);
+    if (strncmp(job->payload, "pay ", 4) == 0)
+        return pay(job->payload + 4);
+    if (strcmp(job->payload, "race") == 0)
+        return race();
     return job->payload[0] == '{' ? charge(job, once) : enqueue_twice(job->payload);
 }
 
@@ -234,6 +290,73 @@ static void only_children_and_parents_can_be_awaited(void) {
     expect("join other", JOBQ_DONE, "2 by request, 0 7");
 }
 
+// Starts a job whose step `card` fails, and which then sleeps.
+static void fail_and_sleep(void) {
+    fake_reset();
+    cards = 0;
+    struct jobq_answer answer = fake_attempt("pay sleep");
+    check(answer.kind == JOBQ_SNOOZE, "the sleep after a failure", &answer);
+}
+
+// Runs an attempt. `part` must be in its result or message, and the step `card` must have run `runs` times.
+static void expect_payment(const char *payload, enum jobq_answer_kind kind, const char *part, unsigned runs) {
+    struct jobq_answer answer = fake_attempt(payload);
+    check(answer.kind == kind && strstr(answer.text, part) && cards == runs, part, &answer);
+}
+
+static void a_caught_failure_is_replayed_after_a_sleep(void) {
+    fail_and_sleep();
+    expect_payment("pay sleep", JOBQ_DONE, "2 down 7 1", 1);
+}
+
+static void a_failing_step_after_a_catch_is_the_only_one_retried(void) {
+    fake_reset();
+    cards = invoices = 0;
+    expect_payment("pay invoice", JOBQ_RETRY_AFTER, "down", 1);
+    expect_payment("pay invoice", JOBQ_DONE, "by invoice", 1);
+}
+
+static void a_failure_that_is_returned_after_a_sleep_is_retried_with_its_nested_steps(void) {
+    fail_and_sleep();
+    expect_payment("pay rethrow", JOBQ_RETRY, "failed to pay: down", 1);
+    expect_payment("pay rethrow", JOBQ_DONE, "by card", 2);
+}
+
+static void a_failure_that_is_not_caught_again_is_fatal(void) {
+    fail_and_sleep();
+    expect_payment("pay return", JOBQ_FATAL, "went on to `pause`", 1);
+    expect_payment("pay return", JOBQ_FATAL, "--from pay", 1);
+}
+
+static void start_race(void) {
+    fake_reset();
+    fake_add_parent("other");
+    expect("race", JOBQ_SNOOZE, "check");
+}
+
+static void a_race_keeps_its_winner(void) {
+    start_race();
+    fake_time_out("deadline");
+    fake_send_signal("go", "1");
+    expect("race", JOBQ_DONE, "go 1");
+    fake_finish_job("other", JOBQ_COMPLETED, "7");
+    expect("race", JOBQ_DONE, "go 1");
+
+    start_race();
+    fake_finish_job("other", JOBQ_COMPLETED, "7");
+    expect("race", JOBQ_DONE, "check 7");
+
+    start_race();
+    fake_time_out("deadline");
+    expect("race", JOBQ_DONE, "deadline elapsed");
+    fake_send_signal("go", "1");
+    expect("race", JOBQ_DONE, "deadline elapsed");
+
+    start_race();
+    fake_time_out("go");
+    expect("race", JOBQ_FATAL, "timed out waiting for signal `go`");
+}
+
 int main(void) {
     a_status_decides_between_retry_and_fatal();
     a_finished_step_is_not_repeated();
@@ -243,5 +366,10 @@ int main(void) {
     the_first_outcome_of_a_signal_wins();
     jobs_are_returned_in_the_order_of_their_ids_once_all_have_finished();
     only_children_and_parents_can_be_awaited();
+    a_caught_failure_is_replayed_after_a_sleep();
+    a_failing_step_after_a_catch_is_the_only_one_retried();
+    a_failure_that_is_returned_after_a_sleep_is_retried_with_its_nested_steps();
+    a_failure_that_is_not_caught_again_is_fatal();
+    a_race_keeps_its_winner();
     return failures != 0;
 }

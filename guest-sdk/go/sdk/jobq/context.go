@@ -22,8 +22,9 @@ type Job struct {
 // cancelled.
 type Context struct {
 	Host
-	job    Job
-	owners owners
+	job      Job
+	owners   owners
+	failures failures
 
 	cancellation context.Context
 	cancel       context.CancelFunc

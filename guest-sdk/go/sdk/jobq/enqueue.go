@@ -52,6 +52,7 @@ type FollowUp struct {
 // happens, the job is dropped. A goroutine is inside the step that it runs, or in which it was started.
 //
 // Enqueue fails if jobq.toml doesn't allow the job, an option is invalid, or the goroutine's step has already ended.
+// An attempt may enqueue 10,000 jobs. With one more, Enqueue doesn't return, and the job is dead.
 func (ctx *Context) Enqueue(jobType string, payload any, options *JobOptions) (string, error) {
 	job := FollowUp{JobType: jobType}
 	if options != nil {

@@ -36,13 +36,15 @@ type Fake struct {
 	FollowUpIDs []string
 	// Steps are the values of the finished steps, as JSON.
 	Steps map[string]string
-	// WaitingFor is the name of the wait that ended the last attempt, or empty. Such an attempt ends with a snooze that
-	// doesn't advance the Clock. SendSignal, TimeOut and FinishJob supply the outcome.
+	// WaitingFor is the name of the wait that ended the last attempt, or empty. Of several, it is the first that isn't
+	// a sleep. Such an attempt ends with a snooze that doesn't advance the Clock. SendSignal, TimeOut and FinishJob supply
+	// the outcome. In a race, signals and jobs win in the order of the list, and then the earliest deadline.
 	WaitingFor string
 
 	mutex       sync.Mutex
 	enqueued    int
 	interrupted map[string]uint32
+	caught      map[string]CaughtFailure
 	waits       fakeWaits
 }
 
@@ -74,7 +76,9 @@ func Attempt[P, R any](fake *Fake, handle func(*Context, P) (R, error), payload 
 			}
 			done <- handled
 		}()
-		handled.result, handled.err = handle(NewContext(fake.nextAttempt(), host), payload)
+		ctx := NewContext(fake.nextAttempt(), host)
+		handled.result, handled.err = handle(ctx, payload)
+		handled.err = ctx.Settle(handled.err)
 		handled.returned = true
 	}()
 

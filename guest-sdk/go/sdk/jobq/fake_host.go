@@ -2,17 +2,26 @@ package jobq
 
 import (
 	"cmp"
-	"errors"
 	"fmt"
 	"runtime"
-	"strconv"
+	"slices"
 	"time"
+)
+
+// The limits of the real host.
+const (
+	maxStepValue = 512 << 10
+	maxFollowUps = 10_000
 )
 
 // fakeHost is one attempt on a Fake. The mutex of the Fake also guards these fields.
 type fakeHost struct {
 	*Fake
 	begun map[string]bool
+	// uncaught holds the failures of this attempt that the handler hasn't moved past.
+	uncaught map[string]StepFailure
+	// followUps is the number of jobs that this attempt has enqueued.
+	followUps int
 	// uncommitted holds the jobs of each open step, and under "" those of the attempt.
 	uncommitted map[string][]fakeFollowUp
 
@@ -51,6 +60,10 @@ func (host *fakeHost) RoundTrip(request Request) (Response, *HTTPError) {
 
 func (host *fakeHost) EnqueueIn(step string, job FollowUp) (string, error) {
 	defer host.lock()()
+	if host.followUps == maxFollowUps {
+		host.stop(Fatal("one attempt may enqueue at most %d follow-up jobs; let several jobs enqueue a part each", maxFollowUps))
+	}
+	host.followUps++
 	host.enqueued++
 	id := fmt.Sprintf("follow-up %d", host.enqueued)
 	host.uncommitted = with(host.uncommitted, step, append(host.uncommitted[step], fakeFollowUp{job, id}))
@@ -62,7 +75,20 @@ func (host *fakeHost) EnqueueIn(step string, job FollowUp) (string, error) {
 
 func (host *fakeHost) BeginStep(name string) (Started, *StepError) {
 	defer host.lock()()
-	return host.begin(name)
+	if failure := host.checkNew(name); failure != nil {
+		return Started{}, failure
+	}
+	host.begun = with(host.begun, name, true)
+	if value, ok := host.Steps[name]; ok {
+		return Started{Value: []byte(value)}, nil
+	}
+	if caught, ok := host.caught[name]; ok {
+		return Started{Failure: &caught}, nil
+	}
+	interrupted := host.interrupted[name]
+	host.interrupted = with(host.interrupted, name, interrupted+1)
+	host.catchFailures(name)
+	return Started{Interrupted: interrupted}, nil
 }
 
 func (host *fakeHost) FinishStep(name string, value []byte) *StepError {
@@ -70,7 +96,23 @@ func (host *fakeHost) FinishStep(name string, value []byte) *StepError {
 	if !host.begun[name] {
 		return invalid("it was not begun")
 	}
+	if len(value) > maxStepValue {
+		return &StepError{Kind: StepTooLarge, Limit: maxStepValue}
+	}
 	host.store(name, string(value))
+	return nil
+}
+
+func (host *fakeHost) FailStep(name string, failure StepFailure) *StepError {
+	defer host.lock()()
+	host.uncaught = with(host.uncaught, name, failure)
+	delete(host.uncommitted, name)
+	return nil
+}
+
+func (host *fakeHost) RetryStep(name string) *StepError {
+	defer host.lock()()
+	delete(host.caught, name)
 	return nil
 }
 
@@ -80,26 +122,11 @@ func (host *fakeHost) ForgetStep(name string) *StepError {
 	delete(host.uncommitted, name)
 	delete(host.Steps, name)
 	delete(host.interrupted, name)
+	delete(host.uncaught, name)
+	delete(host.caught, name)
+	delete(host.waits.deadlines, name)
+	host.waits.ended = slices.DeleteFunc(host.waits.ended, func(ended string) bool { return ended == name })
 	return nil
-}
-
-func (host *fakeHost) SleepStep(name string, duration time.Duration) {
-	defer host.lock()()
-	started, failure := host.begin(name)
-	if failure != nil {
-		host.stop(failure.of(name))
-	}
-	now := host.Now().UnixMilli()
-	if started.Value == nil {
-		host.store(name, strconv.FormatInt(now+duration.Milliseconds(), 10))
-	}
-	until, err := strconv.ParseInt(host.Steps[name], 10, 64)
-	if err != nil {
-		host.stop(Fatal("sleep `%s` failed: a step of this name has stored something else", name))
-	}
-	if until > now {
-		host.stop(Snooze(time.Duration(until-now) * time.Millisecond))
-	}
 }
 
 // lock locks the Fake and returns the function that unlocks it. If the attempt has ended, it ends the goroutine
@@ -113,20 +140,22 @@ func (host *fakeHost) lock() (unlock func()) {
 	return host.mutex.Unlock
 }
 
-func (host *fakeHost) begin(name string) (Started, *StepError) {
+func (host *fakeHost) checkNew(name string) *StepError {
 	if name == "" || len(name) > 128 {
-		return Started{}, invalid("its name must have 1 to 128 bytes")
+		return invalid("its name must have 1 to 128 bytes")
 	}
 	if host.begun[name] {
-		return Started{}, &StepError{Kind: StepDuplicate}
+		return &StepError{Kind: StepDuplicate}
 	}
-	host.begun = with(host.begun, name, true)
-	if value, ok := host.Steps[name]; ok {
-		return Started{Value: []byte(value)}, nil
+	return nil
+}
+
+// catchFailures records that the handler has moved past its failures, to this step or wait.
+func (host *fakeHost) catchFailures(caughtBy string) {
+	for name, failure := range host.uncaught {
+		host.caught = with(host.caught, name, CaughtFailure{failure, caughtBy})
 	}
-	interrupted := host.interrupted[name]
-	host.interrupted = with(host.interrupted, name, interrupted+1)
-	return Started{Interrupted: interrupted}, nil
+	clear(host.uncaught)
 }
 
 func (host *fakeHost) store(step, value string) {
@@ -168,11 +197,10 @@ func (host *fakeHost) finish(returned bool, err error) (stopReason error) {
 	host.mutex.Lock()
 	defer host.mutex.Unlock()
 	host.ended = true
-	var answer Answer
 	if err = cmp.Or(host.stopReason, err); returned && err == nil {
 		host.commit("")
-	} else if errors.As(err, &answer) && answer.Kind == KindSnooze && host.WaitingFor == "" {
-		host.Clock = host.Now().Add(answer.After)
+	} else if err != nil && AnswerOf(err).Kind == KindSnooze && host.WaitingFor == "" {
+		host.Clock = host.Now().Add(AnswerOf(err).After)
 	}
 	return host.stopReason
 }

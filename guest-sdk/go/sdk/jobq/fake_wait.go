@@ -4,7 +4,9 @@ import (
 	"cmp"
 	"encoding/json"
 	"fmt"
+	"math"
 	"slices"
+	"strconv"
 	"time"
 )
 
@@ -12,15 +14,21 @@ const (
 	maxAwaitedJobs = 10_000
 	// maxSnooze is the snooze of a wait without a timeout.
 	maxSnooze = 366 * 24 * time.Hour
+	// never is the deadline of such a wait.
+	never = math.MaxInt64
 )
 
-// fakeWaits holds what a fake job can wait for. Entries are never replaced, so every attempt sees the same outcome.
+// fakeWaits holds what a fake job can wait for, and the state of its waits.
 type fakeWaits struct {
 	// signals holds nil for a timeout.
 	signals  map[string]json.RawMessage
 	finished map[string]FinishedJob[json.RawMessage]
 	// awaitable holds the ids of children and parents.
 	awaitable map[string]bool
+	// deadlines holds when each wait expires, in milliseconds since the Unix epoch.
+	deadlines map[string]int64
+	// ended holds the names of the waits in the order in which they ended.
+	ended []string
 }
 
 // SendSignal sends a signal to the job. It has no effect after the first SendSignal or TimeOut with this name, and
@@ -31,7 +39,8 @@ func (fake *Fake) SendSignal(name string, value any) {
 	fake.waits.signals = withFirst(fake.waits.signals, name, mustMarshal(value))
 }
 
-// TimeOut makes the wait for this signal time out, unless it was sent. The attempt panics if the wait has no timeout.
+// TimeOut makes the wait for this signal time out, unless it was sent, or ends the sleep with this name. The attempt
+// panics if the wait has no timeout.
 func (fake *Fake) TimeOut(name string) {
 	fake.mutex.Lock()
 	defer fake.mutex.Unlock()
@@ -57,43 +66,71 @@ func (fake *Fake) FinishJob(job FinishedJob[any]) {
 	fake.waits.finished = withFirst(fake.waits.finished, job.ID, finished)
 }
 
+func (host *fakeHost) SleepStep(name string, duration time.Duration) {
+	if _, failure := host.FirstStep([]Wait{After(name, duration)}); failure != nil {
+		defer host.lock()()
+		host.stop(failure.of(name))
+	}
+}
+
 func (host *fakeHost) SignalStep(name string, timeout time.Duration) (json.RawMessage, *StepError) {
-	defer host.lock()()
-	if timeout < 0 {
-		host.waits.signals = withFirst(host.waits.signals, name, nil)
-	}
-	var outcome any
-	value, known := host.waits.signals[name]
-	switch {
-	case value != nil:
-		outcome = map[string]any{"signal": value}
-	case known && timeout == 0:
-		panic(fmt.Sprintf("the wait for signal `%s` has no timeout, so it can't time out", name))
-	case known:
-		outcome = "timed_out"
-	}
-	return value, host.wait(name, outcome, cmp.Or(timeout, maxSnooze))
+	outcome, failure := host.FirstStep([]Wait{Signal(name, timeout)})
+	return outcome.Signal, failure
 }
 
 func (host *fakeHost) JobsStep(name string, ids []string) ([]FinishedJob[json.RawMessage], *StepError) {
+	outcome, failure := host.FirstStep([]Wait{Jobs(name, ids)})
+	return outcome.Jobs, failure
+}
+
+func (host *fakeHost) FirstStep(waits []Wait) (WaitOutcome, *StepError) {
 	defer host.lock()()
-	if len(ids) > maxAwaitedJobs {
-		return nil, invalid("can't wait for %d jobs at once; split them into waits of %d", len(ids), maxAwaitedJobs)
+	if failure := host.checkWaits(waits); failure != nil {
+		return WaitOutcome{}, failure
 	}
-	jobs := make([]FinishedJob[json.RawMessage], 0, len(ids))
+	index := host.firstStored(waits)
+	if index < 0 {
+		host.catchFailures(waits[0].Name)
+		var value string
+		index, value = host.firstOver(waits)
+		host.waits.ended = append(host.waits.ended, waits[index].Name)
+		host.store(waits[index].Name, value)
+	}
+	wait := waits[index]
+	host.begun = with(host.begun, wait.Name, true)
+	outcome, ok := decodeWait(wait, host.Steps[wait.Name])
+	if !ok {
+		return WaitOutcome{}, invalid("an earlier attempt used this name for a different step or wait")
+	}
+	outcome.Index = index
+	return outcome, nil
+}
+
+func (host *fakeHost) checkWaits(waits []Wait) *StepError {
+	if len(waits) == 0 {
+		return invalid("there is nothing to wait for")
+	}
+	names := map[string]bool{}
+	var ids []string
+	for _, wait := range waits {
+		if failure := host.checkNew(wait.Name); failure != nil {
+			return failure
+		}
+		if names[wait.Name] {
+			return &StepError{Kind: StepDuplicate}
+		}
+		names[wait.Name] = true
+		ids = append(ids, wait.IDs...)
+	}
+	if len(ids) > maxAwaitedJobs {
+		return invalid("can't wait for %d jobs at once; split them into waits of %d", len(ids), maxAwaitedJobs)
+	}
 	for _, id := range ids {
 		if failure := host.checkAwaitable(id); failure != nil {
-			return nil, failure
-		}
-		if job, ok := host.waits.finished[id]; ok {
-			jobs = append(jobs, job)
+			return failure
 		}
 	}
-	var outcome any
-	if len(jobs) == len(ids) {
-		outcome = map[string]any{"jobs": jobs}
-	}
-	return jobs, host.wait(name, outcome, maxSnooze)
+	return nil
 }
 
 func (host *fakeHost) checkAwaitable(id string) *StepError {
@@ -109,21 +146,112 @@ func (host *fakeHost) checkAwaitable(id string) *StepError {
 	return invalid("job `%s` is not a child or a dependency of this job", id)
 }
 
-// wait stores the outcome of a wait as its step, or ends the attempt if the outcome is nil.
-func (host *fakeHost) wait(name string, outcome any, snooze time.Duration) *StepError {
-	started, failure := host.begin(name)
-	switch value := string(mustMarshal(outcome)); {
-	case failure != nil:
-		return failure
-	case started.Value == nil && outcome == nil:
-		host.WaitingFor = name
-		host.stop(Snooze(snooze))
-	case started.Value == nil:
-		host.store(name, value)
-	case outcome == nil || string(started.Value) != value:
-		return invalid("an earlier attempt used this name for a different step or wait")
+// firstStored returns the index of the wait that earlier attempts have ended first, or -1.
+func (host *fakeHost) firstStored(waits []Wait) int {
+	turn := func(index int) int { return slices.Index(host.waits.ended, waits[index].Name) }
+	first := -1
+	for index, wait := range waits {
+		if _, ok := host.Steps[wait.Name]; ok && (first < 0 || turn(index) < turn(first)) {
+			first = index
+		}
 	}
-	return nil
+	return first
+}
+
+// firstOver begins the waits, and returns the index and the value of the first that is over. If none is, it ends the
+// attempt.
+func (host *fakeHost) firstOver(waits []Wait) (int, string) {
+	now := host.Now().UnixMilli()
+	deadlines := make([]int64, len(waits))
+	for index, wait := range waits {
+		deadlines[index] = host.deadline(wait, now)
+	}
+	for index, wait := range waits {
+		if event := host.event(wait); event != nil {
+			return index, string(mustMarshal(event))
+		}
+	}
+	earliest := slices.Min(deadlines)
+	if earliest > now {
+		if index := slices.IndexFunc(waits, func(wait Wait) bool { return wait.Kind != WaitSleep }); index >= 0 {
+			host.WaitingFor = waits[index].Name
+		}
+		if earliest == never {
+			host.stop(Snooze(maxSnooze))
+		}
+		host.stop(Snooze(time.Duration(earliest-now) * time.Millisecond))
+	}
+	index := slices.Index(deadlines, earliest)
+	if waits[index].Kind == WaitSleep {
+		return index, strconv.FormatInt(earliest, 10)
+	}
+	return index, timedOut
+}
+
+// deadline returns when a wait expires. That counts from the first call.
+func (host *fakeHost) deadline(wait Wait, now int64) int64 {
+	hasDeadline := wait.Kind == WaitSleep || wait.Duration != 0
+	if value, ok := host.waits.signals[wait.Name]; ok && value == nil {
+		if !hasDeadline {
+			panic(fmt.Sprintf("the wait `%s` has no timeout, so it can't time out", wait.Name))
+		}
+		return now
+	}
+	if !hasDeadline {
+		return never
+	}
+	host.waits.deadlines = withFirst(host.waits.deadlines, wait.Name, now+wait.Duration.Milliseconds())
+	return host.waits.deadlines[wait.Name]
+}
+
+// event returns the value of a wait whose signal has arrived or whose jobs have finished, and otherwise nil.
+func (host *fakeHost) event(wait Wait) *storedEvent {
+	if value := host.waits.signals[wait.Name]; wait.Kind == WaitSignal && value != nil {
+		return &storedEvent{Signal: value}
+	}
+	if wait.Kind != WaitJobs {
+		return nil
+	}
+	jobs := make([]FinishedJob[json.RawMessage], len(wait.IDs))
+	for i, id := range wait.IDs {
+		job, ok := host.waits.finished[id]
+		if !ok {
+			return nil
+		}
+		jobs[i] = job
+	}
+	return &storedEvent{Jobs: jobs}
+}
+
+// storedEvent is the value of a wait that a signal or jobs have ended. That of a sleep is its wake-up time.
+type storedEvent struct {
+	Signal json.RawMessage                `json:"signal,omitzero"`
+	Jobs   []FinishedJob[json.RawMessage] `json:"jobs,omitzero"`
+}
+
+// timedOut is the value of a wait for a signal that has timed out.
+const timedOut = `"timed_out"`
+
+// decodeWait returns the outcome of a wait, or false if its value belongs to a different step or wait.
+func decodeWait(wait Wait, value string) (WaitOutcome, bool) {
+	if wait.Kind == WaitSleep {
+		_, err := strconv.ParseInt(value, 10, 64)
+		return WaitOutcome{}, err == nil
+	}
+	var event storedEvent
+	if json.Unmarshal([]byte(value), &event) != nil {
+		return WaitOutcome{}, wait.Kind == WaitSignal && value == timedOut
+	}
+	if wait.Kind == WaitSignal {
+		return WaitOutcome{Signal: event.Signal}, event.Signal != nil
+	}
+	for i, job := range event.Jobs {
+		if string(job.Result) == "null" {
+			event.Jobs[i].Result = nil
+		}
+	}
+	hasID := func(job FinishedJob[json.RawMessage], id string) bool { return job.ID == id }
+	return WaitOutcome{Jobs: event.Jobs}, event.Jobs != nil && slices.EqualFunc(event.Jobs, wait.IDs, hasID)
 }
 
 func invalid(format string, args ...any) *StepError {

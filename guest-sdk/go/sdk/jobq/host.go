@@ -40,6 +40,10 @@ type Host interface {
 	BeginStep(name string) (Started, *StepError)
 	// FinishStep stores the value of a step.
 	FinishStep(name string, value []byte) *StepError
+	// FailStep stores why a step failed, and drops its jobs.
+	FailStep(name string, failure StepFailure) *StepError
+	// RetryStep lets the next attempt run a failed step again.
+	RetryStep(name string) *StepError
 	// ForgetStep deletes a step. Handlers call Context.Forget.
 	ForgetStep(name string) *StepError
 	// SleepStep returns once the sleep is over, and ends the attempt before that. Handlers call Context.Sleep.
@@ -49,12 +53,41 @@ type Host interface {
 	SignalStep(name string, timeout time.Duration) (json.RawMessage, *StepError)
 	// JobsStep returns the jobs once all have finished, and ends the attempt before that. Handlers call WaitForJobs.
 	JobsStep(name string, ids []string) ([]FinishedJob[json.RawMessage], *StepError)
+	// FirstStep returns the first wait that is over, and ends the attempt if none is. Handlers call
+	// Context.WaitForFirst.
+	FirstStep(waits []Wait) (WaitOutcome, *StepError)
 }
 
 // Started is a step that has begun.
 type Started struct {
-	// Value is what an earlier attempt stored, or nil if the step is to be run.
+	// Value is what an earlier attempt stored, or nil.
 	Value []byte
+	// Failure is the failure that an earlier attempt has moved past, or nil. Without either, the step is to be run.
+	Failure *CaughtFailure
 	// Interrupted is the number of earlier attempts that began the step and didn't finish it.
 	Interrupted uint32
+}
+
+// StepFailure is the error of a step as the host stores it.
+type StepFailure struct {
+	Message string
+	// Details is what the SDK needs in order to rebuild the error.
+	Details string
+}
+
+// CaughtFailure is a failure that the handler has moved past.
+type CaughtFailure struct {
+	StepFailure
+	// CaughtBy is the step or wait with which the handler went on.
+	CaughtBy string
+}
+
+// WaitOutcome is how the first of several waits ended.
+type WaitOutcome struct {
+	// Index is the position of the wait in the list.
+	Index int
+	// Signal is the value of the signal, or nil for a timeout or another kind of wait.
+	Signal json.RawMessage
+	// Jobs are the finished jobs, if it is a wait for jobs.
+	Jobs []FinishedJob[json.RawMessage]
 }

@@ -7,7 +7,11 @@ import (
 )
 
 // Step runs a durable step. It returns the value that an earlier attempt stored under this name, or else calls run and
-// stores its result as JSON. If run returns an error, nothing is stored, and the next attempt calls it again.
+// stores its result as JSON.
+//
+// If run fails, Step returns an error that wraps run's. If the handler goes on to another step or wait, later attempts
+// get that error without calling run. It keeps its message, up to 1 KiB, and works with errors.Is and AnswerOf, but not
+// with errors.As. If the handler returns it, as it is or wrapped with %w, the next attempt calls run again.
 //
 // The result is recorded exactly once, but the effects happen at least once: if an attempt dies after an effect and
 // before the result is stored, the next attempt repeats it. Pass Context.StepKey to external systems as an idempotency
@@ -49,31 +53,33 @@ func (ctx *Context) Forget(name string) error {
 // Deferred calls don't run, recover has no effect, and other goroutines are stopped. Once that time has passed, Sleep
 // returns ctx.Err().
 func (ctx *Context) Sleep(name string, duration time.Duration) error {
+	ctx.failures.reach(name)
 	ctx.SleepStep(name, duration)
 	return ctx.Err()
 }
 
 func step[T any](ctx *Context, name string, mayRepeat bool, run func() (T, error)) (T, error) {
 	var value, none T
+	ctx.failures.reach(name)
+	earlierFailures := ctx.failures.count()
 	started, failure := ctx.BeginStep(name)
 	if failure != nil {
 		return none, failure.of(name)
 	}
+	if started.Failure != nil {
+		return none, ctx.failures.replay(name, *started.Failure)
+	}
 	stored := started.Value
 	if stored == nil {
+		var err error
 		if started.Interrupted > 0 && !mayRepeat {
-			return none, Fatal("step `%s` was interrupted in an earlier attempt, may have had its effects, and must not be "+
+			err = Fatal("step `%s` was interrupted in an earlier attempt, may have had its effects, and must not be "+
 				"repeated; if it had none, `jobq retry ID --from %s` runs it again", name, name)
+		} else {
+			stored, err = runAndStore(ctx, name, run)
 		}
-		fresh, err := runInStep(ctx, name, run)
 		if err != nil {
-			return none, err
-		}
-		if stored, err = json.Marshal(fresh); err != nil {
-			return none, Fatal("failed to write the value of step `%s` as JSON: %v", name, err)
-		}
-		if failure := ctx.FinishStep(name, stored); failure != nil {
-			return none, failure.of(name)
+			return none, ctx.fail(name, err, earlierFailures)
 		}
 	}
 	// What was just stored is read back too, so that every attempt sees the same.
@@ -82,6 +88,31 @@ func step[T any](ctx *Context, name string, mayRepeat bool, run func() (T, error
 			"handler stored it, `jobq retry ID --from %s` runs the step again", name, err, name)
 	}
 	return value, nil
+}
+
+// runAndStore runs an open step, stores its value, and returns that as JSON.
+func runAndStore[T any](ctx *Context, name string, run func() (T, error)) ([]byte, error) {
+	value, err := runInStep(ctx, name, run)
+	if err != nil {
+		return nil, err
+	}
+	stored, err := json.Marshal(value)
+	if err != nil {
+		return nil, Fatal("failed to write the value of step `%s` as JSON: %v", name, err)
+	}
+	if failure := ctx.FinishStep(name, stored); failure != nil {
+		return nil, failure.of(name)
+	}
+	return stored, nil
+}
+
+// fail stores that a step has failed, and returns the error for the handler.
+func (ctx *Context) fail(name string, err error, earlierFailures int) error {
+	failed, stored := ctx.failures.add(name, err, earlierFailures)
+	if failure := ctx.FailStep(name, stored); failure != nil {
+		return failure.of(name)
+	}
+	return failed
 }
 
 // StepErrorKind says why the host refused a step.

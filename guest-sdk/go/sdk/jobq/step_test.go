@@ -107,18 +107,31 @@ func TestRefusedStepsSayWhy(t *testing.T) {
 	}
 }
 
+func TestTheFakeHasTheLimitsOfTheHost(t *testing.T) {
+	expectFatal(t, run(&Fake{}, func(ctx *Context) error {
+		_, err := Step(ctx, "big", func() (string, error) { return strings.Repeat("x", 512<<10), nil })
+		return err
+	}), "more than 524288 bytes")
+	expectFatal(t, run(&Fake{}, func(ctx *Context) error {
+		for range 10_001 {
+			_ = enqueue(ctx, "child")
+		}
+		return nil
+	}), "at most 10000")
+}
+
 func TestSleepSnoozesUntilTheTimeIsOver(t *testing.T) {
 	fake := &Fake{Clock: time.UnixMilli(1_000)}
 	remind := func(ctx *Context, _ struct{}) (bool, error) { return true, ctx.Sleep("remind", 24*time.Hour) }
 	_, err := Attempt(fake, remind, struct{}{})
-	if AnswerOf(err) != (Answer{Kind: KindSnooze, After: 24 * time.Hour}) || fake.Steps["remind"] != "86401000" {
-		t.Fatalf("got %v, %v", err, fake.Steps)
+	if AnswerOf(err) != (Answer{Kind: KindSnooze, After: 24 * time.Hour}) {
+		t.Fatal(err)
 	}
 	fake.Clock = fake.Clock.Add(-time.Hour)
 	if _, err := Attempt(fake, remind, struct{}{}); AnswerOf(err).After != time.Hour {
 		t.Errorf("an hour early: got %v", err)
 	}
-	if done, err := Attempt(fake, remind, struct{}{}); err != nil || !done {
+	if done, err := Attempt(fake, remind, struct{}{}); err != nil || !done || fake.Steps["remind"] != "86401000" {
 		t.Errorf("when the time is over: got %v", err)
 	}
 }
@@ -141,7 +154,7 @@ func TestASleepCannotBeSwallowed(t *testing.T) {
 			_, err := Step(ctx, "after", func() (any, error) { return nil, enqueue(ctx, "after") })
 			return err
 		})
-		if err == nil || AnswerOf(err).Kind != KindSnooze || len(fake.Steps) != 1 || fake.Shown != nil {
+		if err == nil || AnswerOf(err).Kind != KindSnooze || len(fake.Steps) != 0 || fake.Shown != nil {
 			t.Errorf("got %v, %v, %v", err, fake.Steps, fake.Shown)
 		}
 		expectCommitted(t, fake)

@@ -3,11 +3,12 @@ package jobq
 import (
 	"encoding/json"
 	"fmt"
+	"strings"
 	"time"
 )
 
-// ErrSignalTimeout is wrapped by the error of a WaitForSignal that timed out. If the handler returns it, the job is
-// dead, because a retry would see the same timeout.
+// ErrSignalTimeout is wrapped by the error of a wait for a signal that timed out. If the handler returns it, the job
+// is dead, because a retry would see the same timeout.
 var ErrSignalTimeout = Fatal("timed out waiting for signal")
 
 // WaitForSignal waits for the signal with this name and returns its value, parsed from JSON. The timeout counts from
@@ -19,14 +20,24 @@ var ErrSignalTimeout = Fatal("timed out waiting for signal")
 //
 // It returns ErrSignalTimeout, a StepError if the host refuses the name, or a fatal error if the value isn't a T.
 func WaitForSignal[T any](ctx *Context, name string, timeout time.Duration) (T, error) {
-	var value, none T
+	var none T
+	ctx.failures.reach(name)
 	text, failure := ctx.SignalStep(name, timeout)
 	if failure != nil {
 		return none, failure.of(name)
 	}
 	if text == nil {
-		return none, fmt.Errorf("%w `%s`", ErrSignalTimeout, name)
+		return none, signalTimeout(name)
 	}
+	return parseSignal[T](name, text)
+}
+
+func signalTimeout(name string) error {
+	return fmt.Errorf("%w `%s`", ErrSignalTimeout, name)
+}
+
+func parseSignal[T any](name string, text json.RawMessage) (T, error) {
+	var value, none T
 	if err := json.Unmarshal(text, &value); err != nil {
 		return none, Fatal("the value of signal `%s` isn't what this handler expects: %v", name, err)
 	}
@@ -65,10 +76,15 @@ type FinishedJob[T any] struct {
 // It returns a StepError if the host refuses the name or an id, if there are more than 10,000 ids, or if an earlier
 // attempt passed different ids. It returns a fatal error if a result isn't a T.
 func WaitForJobs[T any](ctx *Context, name string, ids []string) ([]FinishedJob[T], error) {
+	ctx.failures.reach(name)
 	finished, failure := ctx.JobsStep(name, ids)
 	if failure != nil {
 		return nil, failure.of(name)
 	}
+	return parseResults[T](finished)
+}
+
+func parseResults[T any](finished []FinishedJob[json.RawMessage]) ([]FinishedJob[T], error) {
 	jobs := make([]FinishedJob[T], len(finished))
 	for i, job := range finished {
 		jobs[i] = FinishedJob[T]{ID: job.ID, Status: job.Status, Error: job.Error}
@@ -80,4 +96,95 @@ func WaitForJobs[T any](ctx *Context, name string, ids []string) ([]FinishedJob[
 		}
 	}
 	return jobs, nil
+}
+
+// WaitKind says what a Wait waits for.
+type WaitKind uint8
+
+const (
+	// WaitSleep is a sleep.
+	WaitSleep WaitKind = iota
+	// WaitSignal is a wait for a signal.
+	WaitSignal
+	// WaitJobs is a wait for other jobs.
+	WaitJobs
+)
+
+// Wait is one of the waits of Context.WaitForFirst. After, Signal and Jobs make one.
+type Wait struct {
+	Name string
+	Kind WaitKind
+	// Duration is the length of a sleep or the timeout of a signal. It counts from the first attempt that passes the wait.
+	Duration time.Duration
+	// IDs are the jobs to wait for.
+	IDs []string
+}
+
+// After is a sleep, as in Context.Sleep.
+func After(name string, duration time.Duration) Wait {
+	return Wait{Name: name, Kind: WaitSleep, Duration: duration}
+}
+
+// Signal is a wait for a signal, as in WaitForSignal. A timeout of zero means none.
+func Signal(name string, timeout time.Duration) Wait {
+	return Wait{Name: name, Kind: WaitSignal, Duration: timeout}
+}
+
+// Jobs is a wait for all of these jobs, as in WaitForJobs.
+func Jobs(name string, ids []string) Wait {
+	return Wait{Name: name, Kind: WaitJobs, IDs: ids}
+}
+
+// FirstWait is the wait that was over first. SignalOf and JobsOf read its outcome.
+type FirstWait struct {
+	// Index is the position of the wait in the list.
+	Index int
+	Name  string
+
+	kind    WaitKind
+	outcome WaitOutcome
+}
+
+// WaitForFirst waits until the first of several waits is over. Each is a step, and every later attempt gets the same
+// winner. The others keep running, and may be passed to a later call. Until one is over, WaitForFirst doesn't return,
+// like WaitForSignal.
+//
+// If the first is a wait for a signal that has timed out, it returns that wait together with ErrSignalTimeout. It returns
+// a StepError if there is no wait, or the host refuses one.
+func (ctx *Context) WaitForFirst(waits ...Wait) (FirstWait, error) {
+	names := make([]string, len(waits))
+	for i, wait := range waits {
+		names[i] = wait.Name
+		ctx.failures.reach(wait.Name)
+	}
+	outcome, failure := ctx.FirstStep(waits)
+	if failure != nil {
+		// The host doesn't say which wait it refuses.
+		return FirstWait{}, failure.of(strings.Join(names[:min(len(names), 3)], "`, `"))
+	}
+	wait := waits[outcome.Index]
+	first := FirstWait{Index: outcome.Index, Name: wait.Name, kind: wait.Kind, outcome: outcome}
+	if wait.Kind == WaitSignal && outcome.Signal == nil {
+		return first, signalTimeout(wait.Name)
+	}
+	return first, nil
+}
+
+// SignalOf returns the value of the signal that came first, parsed from JSON. It returns a fatal error if no signal came
+// first, or if the value isn't a T.
+func SignalOf[T any](first FirstWait) (T, error) {
+	if first.outcome.Signal == nil {
+		var none T
+		return none, Fatal("the wait `%s` didn't end with a signal", first.Name)
+	}
+	return parseSignal[T](first.Name, first.outcome.Signal)
+}
+
+// JobsOf returns the jobs that finished first, like WaitForJobs. It returns a fatal error if the first wait isn't one for
+// jobs, or if a result isn't a T.
+func JobsOf[T any](first FirstWait) ([]FinishedJob[T], error) {
+	if first.kind != WaitJobs {
+		return nil, Fatal("`%s` isn't a wait for jobs", first.Name)
+	}
+	return parseResults[T](first.outcome.Jobs)
 }

@@ -138,3 +138,61 @@ func TestOnlyChildrenAndParentsCanBeAwaited(t *testing.T) {
 	_, err = Attempt(fake, wait, "other")
 	expectFatal(t, err, "the result of job other isn't what this handler expects")
 }
+
+func decide(ctx *Context, _ any) (string, error) {
+	first, err := ctx.WaitForFirst(After("deadline", time.Hour), Signal("approve", 0), Signal("reject", 0))
+	return first.Name, err
+}
+
+func TestARaceKeepsItsWinner(t *testing.T) {
+	for want, end := range map[string]func(*Fake){
+		"deadline": func(fake *Fake) { fake.Clock = fake.Now().Add(time.Hour) },
+		"reject": func(fake *Fake) {
+			fake.TimeOut("deadline")
+			fake.SendSignal("reject", nil)
+		},
+	} {
+		fake := &Fake{}
+		if _, err := Attempt(fake, decide, nil); err != Snooze(time.Hour) || fake.WaitingFor != "approve" {
+			t.Fatalf("got %v, waiting for %q", err, fake.WaitingFor)
+		}
+		end(fake)
+		for range 2 {
+			if got, err := Attempt(fake, decide, nil); got != want || err != nil {
+				t.Errorf("got %q, %v, want %q", got, err, want)
+			}
+			fake.SendSignal("approve", nil)
+		}
+	}
+}
+
+func TestTheLoserOfARaceCanWinTheNext(t *testing.T) {
+	handle := func(ctx *Context, _ any) (int, error) {
+		child := Jobs("child", []string{"other"})
+		first, _ := ctx.WaitForFirst(child, Signal("go", 0))
+		second, _ := ctx.WaitForFirst(Signal("stop", 0), child)
+		value, signalErr := SignalOf[int](first)
+		jobs, jobsErr := JobsOf[int](second)
+		if err := errors.Join(signalErr, jobsErr); err != nil {
+			return 0, err
+		}
+		return value + jobs[0].Result, nil
+	}
+	fake := &Fake{}
+	fake.AddParent("other")
+	fake.SendSignal("go", 1)
+	_, _ = Attempt(fake, handle, nil)
+	fake.FinishJob(FinishedJob[any]{ID: "other", Result: 7})
+	for range 2 {
+		if sum, err := Attempt(fake, handle, nil); sum != 8 || err != nil {
+			t.Errorf("got %v, %v", sum, err)
+		}
+	}
+}
+
+func TestATimeoutIsNotMistakenForItsSignal(t *testing.T) {
+	first, err := (&Fake{}).Context().WaitForFirst(After("deadline", time.Hour), Signal("approve", -time.Second))
+	if first.Name != "approve" || !errors.Is(err, ErrSignalTimeout) {
+		t.Errorf("got %v, %v", first, err)
+	}
+}

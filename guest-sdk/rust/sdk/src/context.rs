@@ -4,13 +4,14 @@ use std::cell::RefCell;
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 use crate::dir::Dir;
-use crate::error::{Result, fatal};
+use crate::error::{Error, Result, fatal};
+use crate::failure::Failures;
 use crate::follow_up::{EnqueueError, FollowUp};
 use crate::host::{Host, Job};
 use crate::job_options::JobOptions;
 use crate::json::{FromJson, ToJson};
 use crate::step;
-use crate::wait::{self, FinishedJob, SignalError};
+use crate::wait::{self, FinishedJob, FirstWait, SignalError, Wait};
 
 /// The running attempt.
 pub struct Context {
@@ -18,11 +19,17 @@ pub struct Context {
     host: Host,
     /// The step whose work is running, which owns the jobs that are enqueued.
     step: RefCell<Option<String>>,
+    failures: Failures,
 }
 
 impl Context {
     pub(crate) fn new(job: Job, host: Host) -> Context {
-        Context { job, host, step: RefCell::default() }
+        Context { job, host, step: RefCell::default(), failures: Failures::default() }
+    }
+
+    /// Returns what to end the attempt with, given the handler's error.
+    pub(crate) fn end_attempt(&self, error: Error) -> Error {
+        self.failures.end_attempt(&self.host, error)
     }
 
     pub(crate) fn host(&self) -> &Host {
@@ -161,8 +168,9 @@ impl Context {
     ///
     /// # Errors
     /// Fails if the payload can't be serialized, or if the host doesn't accept the job: jobq.toml doesn't allow it, its
-    /// type doesn't exist, an option is invalid, or the attempt has reached its limit on follow-up jobs. The handler
-    /// may continue without it.
+    /// type doesn't exist, or an option is invalid. The handler may continue without it.
+    ///
+    /// An attempt may enqueue 10,000 jobs. With one more, this function doesn't return, and the job is dead.
     pub fn enqueue(
         &self,
         job_type: &str,
@@ -207,18 +215,22 @@ impl Context {
     ///
     /// The value is recorded exactly once, but the *effects* of `work` happen at least once: if an attempt dies between an effect
     /// and the record, the next attempt runs `work` again. Send other systems an idempotency key, such as
-    /// [`step_key`](Context::step_key). If `work` returns an error, nothing is stored, and the next attempt runs it again.
+    /// [`step_key`](Context::step_key).
+    ///
+    /// If `work` fails and the handler goes on to another step or wait, later attempts get the same error without running
+    /// `work`; its message is cut to 1 KiB. If the handler returns that error, as it is or at the end of a message after
+    /// `": "`, the next attempt runs `work` again.
     ///
     /// The value is stored as JSON and parsed from it in every attempt, including the first, so all attempts see the
     /// same value. Code outside of steps runs in every attempt. Names are unique within an attempt; in a loop, use
-    /// [`step_n`](Context::step_n). jobq stores at most 256 KiB per value, 16 MiB and 1,000 steps per job, and no value
+    /// [`step_n`](Context::step_n). jobq stores at most 512 KiB per value, 16 MiB and 1,000 steps per job, and no value
     /// that contains a secret.
     ///
     /// # Errors
     /// Returns the error of `work`, or a fatal error if the host refuses the name or the value, or if the stored value
     /// isn't a `T`.
     pub fn step<T: FromJson + ToJson>(&self, name: &str, work: impl FnOnce() -> Result<T>) -> Result<T> {
-        step::run(&self.host, &self.step, name, step::Repeat::Allowed, work)
+        step::run(&self.host, &self.step, &self.failures, name, step::Repeat::Allowed, work)
     }
 
     /// Like [`step`](Context::step), for effects that must not be repeated: if an earlier attempt began this step and didn't
@@ -242,7 +254,7 @@ impl Context {
     /// # Errors
     /// The same as [`step`](Context::step), and a fatal error if the step was interrupted.
     pub fn step_once<T: FromJson + ToJson>(&self, name: &str, work: impl FnOnce() -> Result<T>) -> Result<T> {
-        step::run(&self.host, &self.step, name, step::Repeat::Refused, work)
+        step::run(&self.host, &self.step, &self.failures, name, step::Repeat::Refused, work)
     }
 
     /// Runs a step in a loop: `ctx.step_n("page", number, || …)` is the step `page:7`.
@@ -296,6 +308,7 @@ impl Context {
     /// assert_eq!(fake.run(trial, "null"), Ok(r#""over""#.into())); // the fake's clock has moved on
     /// ```
     pub fn sleep(&self, name: &str, time: Duration) {
+        self.failures.reach(name);
         self.host.sleep(name, time);
     }
 
@@ -329,6 +342,7 @@ impl Context {
         name: &str,
         timeout: Option<Duration>,
     ) -> std::result::Result<T, SignalError> {
+        self.failures.reach(name);
         wait::signal(&self.host, name, timeout)
     }
 
@@ -365,7 +379,45 @@ impl Context {
         ids: impl IntoIterator<Item = impl AsRef<str>>,
     ) -> Result<Vec<FinishedJob<T>>> {
         let ids: Vec<String> = ids.into_iter().map(|id| id.as_ref().to_owned()).collect();
+        self.failures.reach(name);
         wait::jobs(&self.host, name, &ids)
+    }
+
+    /// Waits until the first of several waits is over. Each is a step, and every later attempt gets the same winner. The
+    /// others keep running, and may be passed to a later call.
+    ///
+    /// Until one is over, this function doesn't return: the attempt ends as it does in [`sleep`](Context::sleep).
+    ///
+    /// ```
+    /// # use jobq_guest::{Context, Result, Wait, testing::Fake};
+    /// # use std::time::Duration;
+    /// fn review((): (), ctx: &Context) -> Result<String> {
+    ///     let first = ctx.wait_for_first(&[
+    ///         Wait::signal("approve", None),
+    ///         Wait::signal("reject", None),
+    ///         Wait::sleep("deadline", Duration::from_secs(3 * 86_400)),
+    ///     ])?;
+    ///     Ok(match first.name() {
+    ///         "approve" => "approved".to_owned(),
+    ///         "reject" => format!("rejected: {}", first.signal::<String>()?),
+    ///         _ => "expired".to_owned(),
+    ///     })
+    /// }
+    ///
+    /// let fake = Fake::new();
+    /// assert!(fake.run(review, "null").is_err()); // snoozed
+    /// fake.send_signal("reject", "too dear");
+    /// assert_eq!(fake.run(review, "null"), Ok(r#""rejected: too dear""#.into()));
+    /// ```
+    ///
+    /// # Errors
+    /// [`SignalError::Timeout`] if the first is a wait for a signal that has timed out, or [`SignalError::Failed`] if
+    /// there is no wait or the host refuses one. With `?`, these are fatal.
+    pub fn wait_for_first(&self, waits: &[Wait]) -> std::result::Result<FirstWait, SignalError> {
+        for wait in waits {
+            self.failures.reach(&wait.name);
+        }
+        wait::first(&self.host, waits)
     }
 }
 

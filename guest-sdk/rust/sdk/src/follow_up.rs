@@ -35,8 +35,8 @@ impl FollowUp {
 pub enum EnqueueError {
     /// The job type doesn't exist, the payload isn't JSON, or an option is invalid.
     Invalid(String),
-    /// jobq.toml doesn't allow this job type to enqueue that one, or the attempt has reached its limit on follow-up
-    /// jobs.
+    /// jobq.toml doesn't allow this job type to enqueue that one, or the job exceeds a limit in its `follow_ups`
+    /// setting.
     Denied(String),
 }
 

@@ -67,6 +67,6 @@ pub(crate) fn attempt<P: FromJson, A: ToJson>(
     ctx: &Context,
 ) -> Result<String> {
     let payload = P::from_json(ctx.payload()).map_err(|error| Error::Fatal(format!("bad payload{error}")))?;
-    let result = function(payload, ctx)?;
+    let result = function(payload, ctx).map_err(|error| ctx.end_attempt(error))?;
     result.to_json().map_err(|error| Error::Fatal(format!("failed to serialize the result as JSON: {error}")))
 }

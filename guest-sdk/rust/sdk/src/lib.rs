@@ -52,8 +52,9 @@
 //! The second argument is the [`Context`]: the job and its attempt, [progress](Context::progress), the
 //! [remaining time](Context::remaining), [cancellation](Context::is_cancelled), [granted directories](Context::dir),
 //! [follow-up jobs](Context::enqueue), and [steps](Context::step), whose results outlive the attempt. A step can wait
-//! for a [signal](Context::wait_for_signal) or for [other jobs](Context::wait_for_jobs). The [`http`] module sends
-//! requests, with support for streamed bodies and concurrency.
+//! for a [signal](Context::wait_for_signal) or for [other jobs](Context::wait_for_jobs), or for the
+//! [first of several](Context::wait_for_first). The [`http`] module sends requests, with support for streamed bodies and
+//! concurrency.
 //!
 //! # Return values
 //!
@@ -92,6 +93,7 @@
 mod context;
 mod dir;
 mod error;
+mod failure;
 mod follow_up;
 mod handler;
 mod host;
@@ -112,7 +114,7 @@ pub use follow_up::{EnqueueError, FollowUp};
 pub use job_options::JobOptions;
 pub use json::{FromJson, RawJson, ToJson};
 pub use log;
-pub use wait::{FinalStatus, FinishedJob, SignalError};
+pub use wait::{FinalStatus, FinishedJob, FirstWait, SignalError, Wait};
 
 /// The version of the contract, `jobq:handler`, that this crate implements. Its text is in `wit/`.
 pub const CONTRACT: &str = "0.1.1";

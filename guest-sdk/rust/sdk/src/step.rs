@@ -3,15 +3,18 @@
 use std::cell::RefCell;
 
 use crate::error::{Error, Result};
+use crate::failure::{Failure, Failures};
 use crate::host::Host;
 use crate::json::{FromJson, ToJson};
 
-/// A step that the host has begun.
-pub(crate) struct Started {
-    /// The JSON text that an earlier attempt stored.
-    pub(crate) value: Option<Vec<u8>>,
-    /// The number of earlier attempts that began the step and didn't finish it.
-    pub(crate) interrupted: u32,
+/// What earlier attempts have left of a step.
+pub(crate) enum Started {
+    /// The step has to run. `interrupted` earlier attempts began it and didn't finish it.
+    Open { interrupted: u32 },
+    /// An earlier attempt stored this JSON text.
+    Finished(Vec<u8>),
+    /// The step failed, and the handler went on to the step or wait `caught_by`.
+    Failed { failure: Failure, caught_by: String },
 }
 
 /// Why the host refused a call.
@@ -31,32 +34,47 @@ pub(crate) enum Repeat {
     Refused,
 }
 
-/// Returns the step's stored value. If there is none, runs `work` and stores its value first.
+/// Returns the step's stored value or failure. If there is none, runs `work` and stores its outcome first.
 pub(crate) fn run<T: FromJson + ToJson>(
     host: &Host,
     current: &RefCell<Option<String>>,
+    failures: &Failures,
     name: &str,
     repeat: Repeat,
     work: impl FnOnce() -> Result<T>,
 ) -> Result<T> {
-    let started = host.begin_step(name).map_err(|error| error.into_answer(name))?;
-    let stored = match started.value {
-        Some(stored) => stored,
-        None if started.interrupted > 0 && repeat == Repeat::Refused => return Err(interrupted(name)),
-        None => {
+    failures.reach(name);
+    let earlier_failures = failures.count();
+    let outcome = match host.start_step(name).map_err(|error| error.into_answer(name))? {
+        Started::Finished(stored) => return parse(name, &stored),
+        Started::Failed { failure, caught_by } => return Err(failures.replay(name, failure, caught_by)),
+        Started::Open { interrupted: 1.. } if repeat == Repeat::Refused => Err(interrupted(name)),
+        Started::Open { .. } => {
             let outer = current.replace(Some(name.to_owned()));
             let value = work();
             current.replace(outer);
-            let json = value?.to_json().map_err(|error| {
-                Error::Fatal(format!("failed to serialize the value of step `{name}` as JSON: {error}"))
-            })?;
-            // An empty result is the JSON text `null`.
-            let value = if json.is_empty() { b"null".to_vec() } else { json.into_bytes() };
-            host.finish_step(name, &value).map_err(|error| error.into_answer(name))?;
-            value
+            value.and_then(|value| store(host, name, &value))
         }
     };
-    parse(name, &stored)
+    match outcome {
+        Ok(stored) => parse(name, &stored),
+        Err(error) => {
+            let failure = failures.add(name, &error, earlier_failures);
+            host.fail_step(name, failure).map_err(|refusal| refusal.into_answer(name))?;
+            Err(error)
+        }
+    }
+}
+
+/// Stores the value of a step, and returns its JSON text.
+fn store(host: &Host, name: &str, value: &impl ToJson) -> Result<Vec<u8>> {
+    let json = value
+        .to_json()
+        .map_err(|error| Error::Fatal(format!("failed to serialize the value of step `{name}` as JSON: {error}")))?;
+    // An empty result is the JSON text `null`.
+    let stored = if json.is_empty() { b"null".to_vec() } else { json.into_bytes() };
+    host.finish_step(name, &stored).map_err(|error| error.into_answer(name))?;
+    Ok(stored)
 }
 
 pub(crate) fn forget(host: &Host, name: &str) -> Result<()> {
@@ -132,7 +150,7 @@ mod tests {
     }
 
     #[test]
-    fn a_step_that_fails_stores_nothing_and_runs_again() {
+    fn a_step_whose_failure_ends_the_attempt_runs_again() {
         let fake = Fake::new();
         let runs = Cell::new(0);
         let handler = |ctx: &Context| {
@@ -244,7 +262,7 @@ mod tests {
             run(&Fake::new(), |ctx: &Context| ctx.step(&name, || Ok("x".repeat(bytes))).map(drop))
         };
         let fatal = |message: &str| Err(Error::Fatal(message.into()));
-        assert_eq!(step("big".into(), 256 << 10), fatal("step `big` would store more than 262144 bytes"));
+        assert_eq!(step("big".into(), 512 << 10), fatal("step `big` would store more than 524288 bytes"));
         assert_eq!(step(String::new(), 1), fatal("step `` was refused: the name of the step is empty"));
         let long = "n".repeat(129);
         let message = format!("step `{long}` was refused: the name of the step has 129 bytes, more than 128");
@@ -296,7 +314,7 @@ mod tests {
         };
         let fake = Fake::new();
         assert_eq!(run(&fake, handler), Err(Error::Snooze(month)));
-        assert_eq!((fake.steps().len(), fake.follow_ups(), fake.logs()), (1, vec![], vec![]));
+        assert_eq!((fake.steps().len(), fake.follow_ups(), fake.logs()), (0, vec![], vec![]));
         assert!(run(&fake, handler).is_ok());
         assert_eq!((fake.steps().len(), fake.follow_ups().len()), (2, 1));
     }
@@ -331,6 +349,19 @@ mod tests {
         assert_eq!(job_types(), ["of_inner"]);
         assert!(run(&fake, handler).is_ok());
         assert_eq!(job_types(), ["of_inner", "of_attempt"]);
+    }
+
+    #[test]
+    fn enqueueing_too_many_jobs_is_fatal_at_once() {
+        let handler = |count: u32, ctx: &Context| {
+            for n in 0..count {
+                _ = ctx.enqueue("child", n, JobOptions::new());
+            }
+            Ok(())
+        };
+        let fake = Fake::new();
+        assert!(matches!(fake.run(handler, "10001"), Err(Error::Fatal(message)) if message.contains("at most 10000")));
+        assert!(fake.run(handler, "10000").is_ok());
     }
 
     #[test]

@@ -1,4 +1,4 @@
-//! Steps that wait for a signal or for other jobs.
+//! Steps that wait for a signal, for other jobs, or for the first of several things.
 
 use std::fmt;
 use std::time::Duration;
@@ -7,7 +7,8 @@ use crate::error::{Error, Result};
 use crate::host::Host;
 use crate::json::FromJson;
 
-/// Why [`Context::wait_for_signal`](crate::Context::wait_for_signal) returned no value.
+/// Why [`Context::wait_for_signal`](crate::Context::wait_for_signal) or
+/// [`Context::wait_for_first`](crate::Context::wait_for_first) returned no value.
 ///
 /// `?` converts a timeout to a [fatal](Error::Fatal) error, because a retry would see the same timeout.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -43,6 +44,90 @@ pub enum FinalStatus {
     Cancelled,
 }
 
+/// One of the waits of [`Context::wait_for_first`](crate::Context::wait_for_first). Its time counts from the first
+/// attempt that passes it.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Wait {
+    pub(crate) name: String,
+    pub(crate) condition: Condition,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) enum Condition {
+    Sleep(Duration),
+    Signal { timeout: Option<Duration> },
+    Jobs(Vec<String>),
+}
+
+/// How a wait ended. Values and results are JSON text.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) enum Outcome {
+    Elapsed,
+    Signal(String),
+    TimedOut,
+    Jobs(Vec<FinishedJob<String>>),
+}
+
+/// The wait that was over first.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct FirstWait {
+    index: usize,
+    name: String,
+    outcome: Outcome,
+}
+
+impl Wait {
+    /// A sleep, as in [`Context::sleep`](crate::Context::sleep).
+    pub fn sleep(name: impl Into<String>, time: Duration) -> Wait {
+        Wait { name: name.into(), condition: Condition::Sleep(time) }
+    }
+
+    /// A wait for a signal, as in [`Context::wait_for_signal`](crate::Context::wait_for_signal).
+    pub fn signal(name: impl Into<String>, timeout: Option<Duration>) -> Wait {
+        Wait { name: name.into(), condition: Condition::Signal { timeout } }
+    }
+
+    /// A wait for all of these jobs, as in [`Context::wait_for_jobs`](crate::Context::wait_for_jobs).
+    pub fn jobs(name: impl Into<String>, ids: impl IntoIterator<Item = impl AsRef<str>>) -> Wait {
+        let ids = ids.into_iter().map(|id| id.as_ref().to_owned()).collect();
+        Wait { name: name.into(), condition: Condition::Jobs(ids) }
+    }
+}
+
+impl FirstWait {
+    /// The position of the wait in the list.
+    pub fn index(&self) -> usize {
+        self.index
+    }
+
+    /// The name of the wait.
+    pub fn name(&self) -> &str {
+        &self.name
+    }
+
+    /// The value of the signal, parsed from JSON.
+    ///
+    /// # Errors
+    /// Returns a fatal error if this isn't a wait for a signal, or if the value isn't a `T`.
+    pub fn signal<T: FromJson>(&self) -> Result<T> {
+        match &self.outcome {
+            Outcome::Signal(json) => parse_signal(&self.name, json),
+            _ => Err(Error::Fatal(format!("`{}` isn't a wait for a signal", self.name))),
+        }
+    }
+
+    /// The finished jobs in the order of their ids, with their results parsed from JSON.
+    ///
+    /// # Errors
+    /// Returns a fatal error if this isn't a wait for jobs, or if a result isn't a `T`.
+    pub fn jobs<T: FromJson>(&self) -> Result<Vec<FinishedJob<T>>> {
+        match &self.outcome {
+            Outcome::Jobs(jobs) => jobs.iter().cloned().map(parse_result).collect(),
+            _ => Err(Error::Fatal(format!("`{}` isn't a wait for jobs", self.name))),
+        }
+    }
+}
+
 pub(crate) fn signal<T: FromJson>(
     host: &Host,
     name: &str,
@@ -50,16 +135,34 @@ pub(crate) fn signal<T: FromJson>(
 ) -> std::result::Result<T, SignalError> {
     let json = host.wait_for_signal(name, timeout).map_err(|error| SignalError::Failed(error.into_answer(name)))?;
     let json = json.ok_or_else(|| SignalError::Timeout(name.into()))?;
-    parse(&json, format_args!("the value of signal `{name}`")).map_err(SignalError::Failed)
+    parse_signal(name, &json).map_err(SignalError::Failed)
 }
 
 pub(crate) fn jobs<T: FromJson>(host: &Host, name: &str, ids: &[String]) -> Result<Vec<FinishedJob<T>>> {
     let jobs = host.wait_for_jobs(name, ids).map_err(|error| error.into_answer(name))?;
-    let parse_result = |FinishedJob { id, status, result, error }: FinishedJob<String>| {
-        let result = result.map(|json| parse(&json, format_args!("the result of job {id}"))).transpose()?;
-        Ok(FinishedJob { id, status, result, error })
-    };
     jobs.into_iter().map(parse_result).collect()
+}
+
+pub(crate) fn first(host: &Host, waits: &[Wait]) -> std::result::Result<FirstWait, SignalError> {
+    let (index, outcome) = host.wait_for_first(waits).map_err(|error| {
+        // The host doesn't say which wait it refuses.
+        let names: Vec<&str> = waits.iter().take(3).map(|wait| wait.name.as_str()).collect();
+        SignalError::Failed(error.into_answer(&names.join("`, `")))
+    })?;
+    let name = waits[index].name.clone();
+    if outcome == Outcome::TimedOut {
+        return Err(SignalError::Timeout(name));
+    }
+    Ok(FirstWait { index, name, outcome })
+}
+
+fn parse_signal<T: FromJson>(name: &str, json: &str) -> Result<T> {
+    parse(json, format_args!("the value of signal `{name}`"))
+}
+
+fn parse_result<T: FromJson>(FinishedJob { id, status, result, error }: FinishedJob<String>) -> Result<FinishedJob<T>> {
+    let result = result.map(|json| parse(&json, format_args!("the result of job {id}"))).transpose()?;
+    Ok(FinishedJob { id, status, result, error })
 }
 
 fn parse<T: FromJson>(json: &str, subject: fmt::Arguments<'_>) -> Result<T> {
@@ -211,6 +314,60 @@ mod tests {
         assert_fatal(fake.run(wait, r#""other""#), "job `other` is not a child");
         fake.add_parent("other");
         assert_eq!(fake.run(wait, r#""other""#), Ok("7".into()));
+    }
+
+    fn decide((): (), ctx: &Context) -> Result<String> {
+        let waits = [Wait::sleep("deadline", DAY), Wait::signal("approve", None), Wait::signal("reject", None)];
+        Ok(ctx.wait_for_first(&waits)?.name().to_owned())
+    }
+
+    #[test]
+    fn a_race_keeps_its_winner() {
+        let fake = Fake::new();
+        assert_eq!(fake.run(decide, "null"), Err(Error::Snooze(DAY)));
+        assert_eq!(fake.waiting_for().as_deref(), Some("approve"));
+        fake.time_out("deadline");
+        fake.send_signal("reject", ());
+        assert_eq!(fake.run(decide, "null"), Ok(r#""reject""#.into()));
+        fake.send_signal("approve", ());
+        assert_eq!(fake.run(decide, "null"), Ok(r#""reject""#.into()));
+    }
+
+    #[test]
+    fn a_sleep_wins_a_race_once_its_time_has_passed() {
+        let fake = Fake::new();
+        let started = fake.context().started_at();
+        _ = fake.run(decide, "null");
+        let fake = fake.started_at(started + DAY);
+        assert_eq!(fake.run(decide, "null"), Ok(r#""deadline""#.into()));
+        fake.send_signal("approve", ());
+        assert_eq!(fake.run(decide, "null"), Ok(r#""deadline""#.into()));
+    }
+
+    #[test]
+    fn the_loser_of_a_race_can_win_the_next() {
+        let handler = |(): (), ctx: &Context| {
+            let child = Wait::jobs("child", ["other"]);
+            let first = ctx.wait_for_first(&[child.clone(), Wait::signal("go", None)])?;
+            let second = ctx.wait_for_first(&[Wait::signal("stop", None), child])?;
+            Ok((first.signal::<u32>()?, second.index(), second.jobs::<u32>()?[0].result))
+        };
+        let fake = Fake::new();
+        fake.add_parent("other");
+        fake.send_signal("go", 1);
+        assert!(matches!(fake.run(handler, "null"), Err(Error::Snooze(_))));
+        fake.complete_job("other", 7);
+        for _ in 0..2 {
+            assert_eq!(fake.run(handler, "null"), Ok("[1,1,7]".into()));
+        }
+    }
+
+    #[test]
+    fn a_timeout_is_not_mistaken_for_its_signal() {
+        let ctx = Fake::new().context();
+        let waits = [Wait::sleep("deadline", DAY), Wait::signal("approve", Some(Duration::ZERO))];
+        assert_eq!(ctx.wait_for_first(&waits), Err(SignalError::Timeout("approve".into())));
+        assert!(matches!(ctx.wait_for_first(&[]), Err(SignalError::Failed(Error::Fatal(_)))));
     }
 
     #[test]

@@ -7,6 +7,8 @@ pub(super) struct FakeFollowUps {
     committed: Vec<Entry>,
     pending: Vec<Entry>,
     last_id: u64,
+    /// The number of jobs that the running attempt has enqueued.
+    pub(super) in_attempt: usize,
 }
 
 #[derive(Clone, Debug)]
@@ -21,6 +23,7 @@ impl FakeFollowUps {
     /// Returns the id of the job.
     pub(super) fn add(&mut self, step: Option<&str>, job: FollowUp) -> String {
         self.last_id += 1;
+        self.in_attempt += 1;
         let id = format!("01934f6e-7a00-7000-9000-{:012}", self.last_id);
         self.pending.push(Entry { id: id.clone(), job, step: step.map(str::to_owned) });
         id
@@ -41,6 +44,7 @@ impl FakeFollowUps {
             self.commit(None);
         }
         self.pending.clear();
+        self.in_attempt = 0;
     }
 
     /// The committed jobs, and those that the running attempt will commit if it completes.

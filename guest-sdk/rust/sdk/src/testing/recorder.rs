@@ -7,17 +7,21 @@ use std::rc::Rc;
 use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 
 use super::steps::Crash;
-use super::waits::Outcome;
+use super::waits::expired;
 use super::{HttpRequest, State};
 use crate::error::Error;
+use crate::failure::Failure;
 use crate::follow_up::{EnqueueError, FollowUp};
 use crate::host::milliseconds;
 use crate::http::{ErrorKind, Outgoing, Response, Upload};
 use crate::step::{Started, StepError};
-use crate::wait::FinishedJob;
+use crate::wait::{Condition, FinishedJob, Outcome, Wait};
 
 /// The snooze of a wait without a timeout, which is the longest that the host allows.
 const MAX_SNOOZE: Duration = Duration::from_secs(366 * 86_400);
+
+/// The most jobs that the real host lets one attempt enqueue.
+const MAX_FOLLOW_UPS: usize = 10_000;
 
 /// The host behind the contexts of a [`Fake`](super::Fake).
 pub(crate) struct Recorder(pub(super) Rc<RefCell<State>>);
@@ -77,8 +81,8 @@ impl Recorder {
         self.0.borrow().fuel_limit
     }
 
-    pub(crate) fn begin_step(&self, name: &str) -> Result<Started, StepError> {
-        self.0.borrow_mut().steps.begin(name)
+    pub(crate) fn start_step(&self, name: &str) -> Result<Started, StepError> {
+        self.0.borrow_mut().steps.start(name)
     }
 
     pub(crate) fn finish_step(&self, name: &str, value: &[u8]) -> Result<(), StepError> {
@@ -90,6 +94,17 @@ impl Recorder {
         Ok(())
     }
 
+    pub(crate) fn fail_step(&self, name: &str, failure: Failure) -> Result<(), StepError> {
+        let mut state = self.0.borrow_mut();
+        state.steps.fail(name, failure)?;
+        state.follow_ups.discard(name);
+        Ok(())
+    }
+
+    pub(crate) fn retry_step(&self, name: &str) -> Result<(), StepError> {
+        self.0.borrow_mut().steps.retry(name)
+    }
+
     pub(crate) fn forget_step(&self, name: &str) -> Result<(), StepError> {
         let mut state = self.0.borrow_mut();
         state.steps.forget(name)?;
@@ -98,44 +113,55 @@ impl Recorder {
     }
 
     pub(crate) fn sleep(&self, name: &str, time: Duration) {
-        let now = unix(self.0.borrow().now);
-        let stored = self.0.borrow_mut().steps.sleep(name, now.saturating_add(milliseconds(time)));
-        let (wake_up, crash) = stored.unwrap_or_else(|error| self.end_attempt(error.into_answer(name)));
-        self.crash(crash);
-        if wake_up > now {
-            self.end_attempt(Error::Snooze(Duration::from_millis(wake_up - now)));
+        if let Err(error) = self.wait_for_first(&[Wait::sleep(name, time)]) {
+            self.end_attempt(error.into_answer(name));
         }
     }
 
     pub(crate) fn wait_for_signal(&self, name: &str, timeout: Option<Duration>) -> Result<Option<String>, StepError> {
-        let outcome = self.0.borrow_mut().waits.signal(name, timeout);
-        self.wait(name, outcome, timeout.unwrap_or(MAX_SNOOZE))
+        match self.wait_for_first(&[Wait::signal(name, timeout)])? {
+            (_, Outcome::Signal(json)) => Ok(Some(json)),
+            _ => Ok(None),
+        }
     }
 
     pub(crate) fn wait_for_jobs(&self, name: &str, ids: &[String]) -> Result<Vec<FinishedJob<String>>, StepError> {
-        let state = self.0.borrow();
-        let outcome = state.waits.jobs(ids, &state.follow_ups)?;
-        drop(state);
-        self.wait(name, outcome, MAX_SNOOZE)
+        match self.wait_for_first(&[Wait::jobs(name, ids)])? {
+            (_, Outcome::Jobs(jobs)) => Ok(jobs),
+            _ => Ok(Vec::new()),
+        }
     }
 
-    /// Stores the outcome of a wait as its step, or ends the attempt if there is none yet.
-    fn wait<T>(&self, name: &str, outcome: Option<Outcome<T>>, snooze: Duration) -> Result<T, StepError> {
-        match (self.begin_step(name)?.value, outcome) {
-            (None, None) => {
-                self.0.borrow_mut().waits.waiting_for = Some(name.into());
-                self.end_attempt(Error::Snooze(snooze))
-            }
-            (None, Some(outcome)) => {
-                let crash = self.0.borrow_mut().steps.store(name, outcome.stored.as_bytes())?;
-                self.crash(crash);
-                Ok(outcome.returned)
-            }
-            (Some(stored), Some(outcome)) if stored == outcome.stored.as_bytes() => Ok(outcome.returned),
-            (Some(_), _) => {
-                Err(StepError::Invalid("an earlier attempt used this name for a different step or wait".into()))
-            }
+    /// Returns the index and the outcome of the first wait that is over, or ends the attempt if none is.
+    pub(crate) fn wait_for_first(&self, waits: &[Wait]) -> Result<(usize, Outcome), StepError> {
+        if waits.is_empty() {
+            return Err(StepError::Invalid("there is nothing to wait for".into()));
         }
+        let mut state = self.0.borrow_mut();
+        if let Some((index, value)) = state.steps.replay_waits(waits)? {
+            return Ok((index, state.waits.replay(&waits[index], &value)?));
+        }
+        state.waits.check(waits, &state.follow_ups)?;
+        let deadline = state.begin_waits(waits)?;
+        let event = waits.iter().enumerate().find_map(|(index, wait)| Some((index, state.waits.event(wait)?)));
+        let now_ms = unix(state.now);
+        drop(state);
+
+        let (index, (outcome, value)) = match (event, deadline) {
+            (Some(event), _) => event,
+            (None, Some((time_ms, index))) if time_ms <= now_ms => (index, expired(&waits[index], time_ms)),
+            (None, Some((time_ms, _))) => self.suspend(waits, Duration::from_millis(time_ms - now_ms)),
+            (None, None) => self.suspend(waits, MAX_SNOOZE),
+        };
+        let crash = self.0.borrow_mut().steps.end_wait(&waits[index].name, value)?;
+        self.crash(crash);
+        Ok((index, outcome))
+    }
+
+    fn suspend(&self, waits: &[Wait], snooze: Duration) -> ! {
+        let awaited = waits.iter().find(|wait| !matches!(wait.condition, Condition::Sleep(_)));
+        self.0.borrow_mut().waits.waiting_for = awaited.map(|wait| wait.name.clone());
+        self.end_attempt(Error::Snooze(snooze))
     }
 
     fn crash(&self, crash: Option<Crash>) {
@@ -207,7 +233,30 @@ impl Recorder {
         if let Some(reason) = &state.refusal {
             return Err(reason.clone());
         }
+        if state.follow_ups.in_attempt == MAX_FOLLOW_UPS {
+            drop(state);
+            self.end_attempt(Error::Fatal(format!(
+                "one attempt may enqueue at most {MAX_FOLLOW_UPS} follow-up jobs; let several jobs enqueue a part each"
+            )));
+        }
         Ok(state.follow_ups.add(step, job))
+    }
+}
+
+impl State {
+    /// Begins `waits`. Returns the earliest deadline, in milliseconds since the Unix epoch, and the index of its wait.
+    fn begin_waits(&mut self, waits: &[Wait]) -> Result<Option<(u64, usize)>, StepError> {
+        let now_ms = unix(self.now);
+        let mut deadlines = Vec::new();
+        for (index, wait) in waits.iter().enumerate() {
+            let is_timed_out = self.waits.is_timed_out(&wait.name);
+            match self.steps.begin_wait(wait, now_ms)? {
+                Some(_) if is_timed_out => deadlines.push((now_ms, index)),
+                Some(time_ms) => deadlines.push((time_ms, index)),
+                None => assert!(!is_timed_out, "the wait `{}` has no timeout, so it can't time out", wait.name),
+            }
+        }
+        Ok(deadlines.into_iter().min())
     }
 }
 

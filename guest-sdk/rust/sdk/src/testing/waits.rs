@@ -1,7 +1,6 @@
 //! The signals and the other jobs that a fake job can wait for.
 
 use std::collections::{HashMap, HashSet};
-use std::time::Duration;
 
 use serde_json::Value;
 
@@ -9,14 +8,17 @@ use super::Fake;
 use super::follow_ups::FakeFollowUps;
 use crate::json::ToJson;
 use crate::step::StepError;
-use crate::wait::{FinalStatus, FinishedJob};
+use crate::wait::{Condition, FinalStatus, FinishedJob, Outcome, Wait};
 
 const MAX_IDS: usize = 10_000;
+
+/// The value of a wait for a signal that has timed out.
+const TIMED_OUT: &str = r#""timed_out""#;
 
 /// The signals and finished jobs that the test has supplied. None is ever replaced, so every attempt sees the same outcome.
 #[derive(Clone, Debug, Default)]
 pub(super) struct FakeWaits {
-    /// The value of each signal as JSON text, or `None` if its wait timed out.
+    /// The value of each signal as JSON text, or `None` if the test has timed out the wait with this name.
     signals: HashMap<String, Option<String>>,
     finished: HashMap<String, FinishedJob<String>>,
     parents: HashSet<String>,
@@ -24,58 +26,72 @@ pub(super) struct FakeWaits {
     pub(super) waiting_for: Option<String>,
 }
 
-/// The outcome of a wait.
-pub(super) struct Outcome<T> {
-    pub(super) returned: T,
-    /// The value of the wait's step.
-    pub(super) stored: String,
-}
-
 impl FakeWaits {
-    /// Returns `None` while the job has to wait.
-    pub(super) fn signal(&mut self, name: &str, timeout: Option<Duration>) -> Option<Outcome<Option<String>>> {
-        if timeout == Some(Duration::ZERO) {
-            self.signals.entry(name.into()).or_insert(None);
+    /// Fails if the host would refuse to wait for the jobs of `waits`.
+    pub(super) fn check(&self, waits: &[Wait], follow_ups: &FakeFollowUps) -> Result<(), StepError> {
+        let mut ids = Vec::new();
+        for wait in waits {
+            if let Condition::Jobs(awaited) = &wait.condition {
+                ids.extend(awaited);
+            }
         }
-        let value = self.signals.get(name)?.clone();
-        assert!(
-            value.is_some() || timeout.is_some(),
-            "the wait for signal `{name}` has no timeout, so it can't time out"
-        );
-        let stored = match &value {
-            Some(json) => format!(r#"{{"signal":{json}}}"#),
-            None => r#""timed_out""#.into(),
-        };
-        Some(Outcome { returned: value, stored })
-    }
-
-    /// Returns `None` while the job has to wait.
-    pub(super) fn jobs(
-        &self,
-        ids: &[String],
-        follow_ups: &FakeFollowUps,
-    ) -> Result<Option<Outcome<Vec<FinishedJob<String>>>>, StepError> {
         if ids.len() > MAX_IDS {
             return Err(StepError::Invalid(format!(
-                "can't wait for {} jobs at once; split them into waits of {MAX_IDS}",
+                "can't wait for {} jobs at once; split them into waits of {MAX_IDS}, one after the other",
                 ids.len()
             )));
         }
-        if let Some(id) = ids.iter().find(|id| !self.parents.contains(*id) && !follow_ups.is_child(id)) {
-            return Err(StepError::Invalid(if follow_ups.is_pending(id) {
-                format!(
-                    "job `{id}` isn't committed yet; enqueue it inside a step, and wait for it after that step has \
-                     finished"
-                )
-            } else {
-                format!("job `{id}` is not a child or a dependency of this job")
-            }));
+        let Some(id) = ids.iter().find(|id| !self.parents.contains(**id) && !follow_ups.is_child(id)) else {
+            return Ok(());
+        };
+        Err(StepError::Invalid(if follow_ups.is_pending(id) {
+            format!(
+                "job `{id}` isn't committed yet; enqueue it inside a step, and wait for it after that step has finished"
+            )
+        } else {
+            format!("job `{id}` is not a child or a dependency of this job")
+        }))
+    }
+
+    /// If the signal has arrived or the jobs have finished, returns the outcome and the value of the wait's step.
+    pub(super) fn event(&self, wait: &Wait) -> Option<(Outcome, String)> {
+        match &wait.condition {
+            Condition::Sleep(_) => None,
+            Condition::Signal { .. } => {
+                let json = self.signals.get(&wait.name)?.as_ref()?;
+                Some((Outcome::Signal(json.clone()), format!(r#"{{"signal":{json}}}"#)))
+            }
+            Condition::Jobs(ids) => {
+                let jobs: Vec<_> = ids.iter().map(|id| self.finished.get(id).cloned()).collect::<Option<_>>()?;
+                let stored_jobs: Vec<String> = jobs.iter().map(stored_job).collect();
+                Some((Outcome::Jobs(jobs), format!(r#"{{"jobs":[{}]}}"#, stored_jobs.join(","))))
+            }
         }
-        let jobs: Option<Vec<_>> = ids.iter().map(|id| self.finished.get(id).cloned()).collect();
-        let Some(jobs) = jobs else { return Ok(None) };
-        let stored_jobs: Vec<String> = jobs.iter().map(stored_job).collect();
-        let stored = format!(r#"{{"jobs":[{}]}}"#, stored_jobs.join(","));
-        Ok(Some(Outcome { returned: jobs, stored }))
+    }
+
+    pub(super) fn is_timed_out(&self, name: &str) -> bool {
+        self.signals.get(name) == Some(&None)
+    }
+
+    /// Returns the outcome of a wait for which an earlier attempt stored `value`.
+    pub(super) fn replay(&self, wait: &Wait, value: &str) -> Result<Outcome, StepError> {
+        let expected = match (&wait.condition, self.event(wait)) {
+            (_, Some((outcome, stored))) if stored == value => return Ok(outcome),
+            (Condition::Sleep(_), _) if value.parse::<u64>().is_ok() => return Ok(Outcome::Elapsed),
+            (Condition::Signal { .. }, _) if value == TIMED_OUT => return Ok(Outcome::TimedOut),
+            (Condition::Sleep(_), _) => "a sleep",
+            (Condition::Signal { .. }, _) => "a wait for a signal",
+            (Condition::Jobs(_), _) => "a wait for the same jobs in the same order",
+        };
+        Err(StepError::Invalid(format!("an earlier attempt used this name for a step that isn't {expected}")))
+    }
+}
+
+/// Returns the outcome and the value of a wait that has reached its deadline.
+pub(super) fn expired(wait: &Wait, deadline_ms: u64) -> (Outcome, String) {
+    match wait.condition {
+        Condition::Sleep(_) => (Outcome::Elapsed, deadline_ms.to_string()),
+        Condition::Signal { .. } | Condition::Jobs(_) => (Outcome::TimedOut, TIMED_OUT.into()),
     }
 }
 
@@ -86,9 +102,11 @@ fn stored_job(FinishedJob { id, status, result, error }: &FinishedJob<String>) -
     format!(r#"{{"id":{id},"status":"{status}","result":{result},"error":{error}}}"#)
 }
 
-/// Controls [`Context::wait_for_signal`](crate::Context::wait_for_signal) and
-/// [`Context::wait_for_jobs`](crate::Context::wait_for_jobs). Call these methods before or between runs. A wait without
-/// an outcome ends the run with a snooze, but doesn't advance the clock. The first outcome of a signal or job wins.
+/// Controls the waits for signals and for jobs. Call these methods before or between runs. A wait without an outcome ends
+/// the run with a snooze, but doesn't advance the clock. The first outcome of a signal or job wins.
+///
+/// If several waits of [`Context::wait_for_first`](crate::Context::wait_for_first) are over, signals and jobs win in the
+/// order of the list, and then the earliest deadline.
 impl Fake {
     /// Sends a signal to the job.
     ///
@@ -99,7 +117,7 @@ impl Fake {
         self.state.borrow_mut().waits.signals.entry(name.into()).or_insert(Some(json));
     }
 
-    /// Makes the wait for this signal time out. The run panics if that wait has no timeout.
+    /// Makes the wait for this signal time out, or ends the sleep with this name. The run panics if that wait has no timeout.
     pub fn time_out(&self, name: &str) {
         self.state.borrow_mut().waits.signals.entry(name.into()).or_insert(None);
     }
@@ -127,7 +145,7 @@ impl Fake {
         self.finish_job(id, FinalStatus::Cancelled, None, None);
     }
 
-    /// The name of the wait that ended the last run, if one did.
+    /// The name of the wait that ended the last run, if one did. Of several, it is the first that isn't a sleep.
     pub fn waiting_for(&self) -> Option<String> {
         self.state.borrow().waits.waiting_for.clone()
     }

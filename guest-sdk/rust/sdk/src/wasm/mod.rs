@@ -13,6 +13,7 @@ use log::{Level, LevelFilter, Log, Metadata, Record};
 
 use crate::context::Context;
 use crate::error::{Error, Result};
+use crate::failure::Failure;
 use crate::follow_up::{EnqueueError, FollowUp};
 use crate::handler::attempt;
 use crate::host::{self, milliseconds};
@@ -20,7 +21,7 @@ use crate::http::{ErrorKind, Outgoing, Response};
 use crate::job_options::JobOptions;
 use crate::json::{FromJson, ToJson};
 use crate::step::{Started, StepError};
-use crate::wait::{FinalStatus, FinishedJob};
+use crate::wait::{Condition, FinalStatus, FinishedJob, Outcome, Wait};
 
 pub(crate) use self::wasi_http::{Body, wait_for_io};
 pub use bindings::export_handler;
@@ -125,13 +126,27 @@ impl Imports {
         context::fuel_limit()
     }
 
-    pub(crate) fn begin_step(&self, name: &str) -> std::result::Result<Started, StepError> {
-        let started = steps::begin(name)?;
-        Ok(Started { value: started.value, interrupted: started.interrupted })
+    pub(crate) fn start_step(&self, name: &str) -> std::result::Result<Started, StepError> {
+        Ok(match steps::start(name)? {
+            steps::StepState::Open(interrupted) => Started::Open { interrupted },
+            steps::StepState::Finished(value) => Started::Finished(value),
+            steps::StepState::Failed(steps::CaughtFailure { failure, caught_by }) => {
+                Started::Failed { failure: Failure { message: failure.message, details: failure.details }, caught_by }
+            }
+        })
     }
 
     pub(crate) fn finish_step(&self, name: &str, value: &[u8]) -> std::result::Result<(), StepError> {
-        Ok(steps::finish(name, value)?)
+        end_step(name, &steps::StepOutcome::Finished(value.to_vec()))
+    }
+
+    pub(crate) fn fail_step(&self, name: &str, failure: Failure) -> std::result::Result<(), StepError> {
+        let Failure { message, details } = failure;
+        end_step(name, &steps::StepOutcome::Failed(steps::Failure { message, details }))
+    }
+
+    pub(crate) fn retry_step(&self, name: &str) -> std::result::Result<(), StepError> {
+        Ok(steps::retry(name)?)
     }
 
     pub(crate) fn forget_step(&self, name: &str) -> std::result::Result<(), StepError> {
@@ -159,6 +174,19 @@ impl Imports {
     ) -> std::result::Result<Vec<FinishedJob<String>>, StepError> {
         flush_stdout();
         Ok(steps::wait_for_jobs(name, ids)?.into_iter().map(FinishedJob::from).collect())
+    }
+
+    pub(crate) fn wait_for_first(&self, waits: &[Wait]) -> std::result::Result<(usize, Outcome), StepError> {
+        flush_stdout();
+        let waits: Vec<steps::Wait> = waits.iter().map(steps::Wait::from).collect();
+        let steps::FirstWait { index, outcome } = steps::wait_for_first(&waits)?;
+        let outcome = match outcome {
+            steps::WaitOutcome::Elapsed => Outcome::Elapsed,
+            steps::WaitOutcome::Signal(json) => Outcome::Signal(json),
+            steps::WaitOutcome::TimedOut => Outcome::TimedOut,
+            steps::WaitOutcome::Jobs(jobs) => Outcome::Jobs(jobs.into_iter().map(FinishedJob::from).collect()),
+        };
+        Ok((index as usize, outcome))
     }
 
     pub(crate) fn http(&self, request: Outgoing) -> std::result::Result<Response, ErrorKind> {
@@ -197,6 +225,23 @@ impl Imports {
             queue::EnqueueError::Invalid(why) => EnqueueError::Invalid(why),
             queue::EnqueueError::Denied(why) => EnqueueError::Denied(why),
         })
+    }
+}
+
+fn end_step(name: &str, outcome: &steps::StepOutcome) -> std::result::Result<(), StepError> {
+    // Steps run one at a time, so a replay needs no history to put them in order.
+    let is_ordered = false;
+    Ok(steps::end(name, outcome, is_ordered)?)
+}
+
+impl From<&Wait> for steps::Wait {
+    fn from(Wait { name, condition }: &Wait) -> steps::Wait {
+        let condition = match condition {
+            Condition::Sleep(time) => steps::Condition::Sleep(milliseconds(*time)),
+            Condition::Signal { timeout } => steps::Condition::Signal(timeout.map(milliseconds)),
+            Condition::Jobs(ids) => steps::Condition::Jobs(ids.clone()),
+        };
+        steps::Wait { name: name.clone(), condition }
     }
 }
 
