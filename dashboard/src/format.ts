@@ -25,6 +25,11 @@ export function plural(value: number, noun: string): string {
   return `${count(value)} ${noun}${value === 1 ? '' : 's'}`;
 }
 
+/** `once`, `2 times`. */
+export function times(value: number): string {
+  return value === 1 ? 'once' : plural(value, 'time');
+}
+
 export function percent(share: number): string {
   const value = share * 100;
   return `${value > 0 && value < 1 ? value.toFixed(1) : Math.round(value)}%`;

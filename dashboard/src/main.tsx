@@ -7,7 +7,7 @@ import './styles/dialog.css';
 import './styles/overview.css';
 import './styles/jobs.css';
 import './styles/job.css';
-import './styles/waterfall.css';
+import './styles/timeline.css';
 
 import { render } from 'preact';
 

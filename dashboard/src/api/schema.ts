@@ -47,8 +47,31 @@ export interface components {
         };
         /** @enum {string} */
         AttemptOutcome: "completed" | "failed" | "trapped" | "timed_out" | "out_of_fuel" | "out_of_memory" | "cancelled" | "lost" | "snoozed" | "requeued";
+        /** @description A job that a step waits for or has waited for. */
+        AwaitedJob: {
+            /** @description The first line of its error, unless it has completed. */
+            error: string | null;
+            /** @description Its id. */
+            id: string;
+            /** @description Its current status. */
+            status: components["schemas"]["JobStatus"];
+            /** @description Its type. */
+            type: string;
+        };
+        /** @description The jobs that a step waits for or has waited for, as they are now. */
+        AwaitedJobs: {
+            /** @description How many of them have each status, failures first. Deleted jobs aren't counted. */
+            counts: components["schemas"]["StatusCount"][];
+            /** @description Up to 100 of them, in the same order. */
+            listed: components["schemas"]["AwaitedJob"][];
+        };
         /** @description What earlier attempts recorded for a step. */
         BegunWorkStep: {
+            /**
+             * @description The failure that an earlier attempt has moved past, or `null` if there is none. If there is one, the step must
+             *     not run again, but fail in the same way.
+             */
+            failure: components["schemas"]["ReplayedFailure"] | null;
             /**
              * Format: uint32
              * @description The number of attempts that began the step without finishing it. Their side effects may have happened.
@@ -109,6 +132,14 @@ export interface components {
              * @description The 95th percentile of the same wait times.
              */
             wait_p95_ms: number | null;
+        };
+        /** @description Options for cancelling a job. */
+        CancelOptions: {
+            /**
+             * @description Also cancel the unfinished jobs that its handler has enqueued but isn't waiting for.
+             * @default false
+             */
+            children: boolean;
         };
         /** @description The counts for a bulk cancellation. */
         CancelledJobs: {
@@ -330,7 +361,10 @@ export interface components {
             at?: string | null;
             /** @description The job's group. Groups are served round-robin, and the jobs in a group share its limits. */
             group?: string | null;
-            /** @description The delay from now until the earliest start, such as `10s` or `2h`. `0s` makes the job due immediately. */
+            /**
+             * @description The delay from now until the earliest start, such as `10s` or `2h`. `0s` makes the job due immediately,
+             *     which ends a sleep.
+             */
             in?: string | null;
             /**
              * Format: uint32
@@ -376,6 +410,25 @@ export interface components {
             /** @description One result per job. */
             jobs: components["schemas"]["EnqueuedJob"][];
         };
+        /** @description The failure of a step. */
+        FailedWorkStep: {
+            /**
+             * @description Any text that the worker needs in order to rebuild the error. It is dropped if it exceeds 8 KiB.
+             * @default
+             */
+            details: string;
+            /** @description The message, for operators. It is cut to 1 KiB. */
+            error: string;
+            /** @description The `lease` of the claimed job. */
+            lease: components["schemas"]["WorkLease"];
+            /** @description The name of a step that this attempt has begun. */
+            name: string;
+            /**
+             * @description Whether the outcome becomes part of the job's step history. Defaults to `false`.
+             * @default false
+             */
+            ordered: boolean;
+        };
         /** @description How an awaited job ended. */
         FinishedJob: {
             /** @description Why the job is dead or cancelled, if that is known. */
@@ -396,10 +449,37 @@ export interface components {
             /** @description The name of a step that this attempt has begun. */
             name: string;
             /**
-             * @description Any JSON value, at most 256 KiB. Defaults to `null`.
+             * @description Whether the outcome becomes part of the job's step history. Defaults to `false`.
+             * @default false
+             */
+            ordered: boolean;
+            /**
+             * @description Any JSON value, at most 512 KiB. Defaults to `null`.
              * @default null
              */
             value: unknown;
+        };
+        /** @description The first of several waits. */
+        FirstWorkWait: {
+            /**
+             * Format: uint
+             * @description The position in `waits` of the wait that was over first; `null` if none is over.
+             */
+            index: number | null;
+            /** @description The jobs in the order of `ids`, if that wait is for jobs. */
+            jobs: components["schemas"]["FinishedJob"][];
+            /**
+             * Format: uint64
+             * @description When to poll again; `null` if a wait is over or the job was suspended.
+             */
+            poll_in_ms: number | null;
+            /**
+             * @description Whether the job was suspended, which ends the attempt as snoozed. If so, stop working on the job and don't
+             *     report a result.
+             */
+            suspended: boolean;
+            /** @description The signal's value as JSON text; `null` if that wait has timed out, or isn't for a signal. */
+            value: string | null;
         };
         /** @description The resources that a plugin may access. */
         Grants: {
@@ -612,7 +692,10 @@ export interface components {
             unique_key: string | null;
             /** @description The job holds its unique key until this time, even if it completes earlier. */
             unique_until: components["schemas"]["Instant"] | null;
-            /** @description The signal or the jobs that its handler is waiting for; `null` if it isn't waiting for any. */
+            /**
+             * @description What its handler is waiting for; `null` unless it is suspended. Of several waits, this is the first for a signal
+             *     or for jobs, or else the sleep that ends first. `steps` has them all.
+             */
             wait: components["schemas"]["Wait"] | null;
             /** @description What the job is waiting for; `null` unless it is pending or failed. */
             waiting: components["schemas"]["WaitingFor"] | null;
@@ -1103,6 +1186,15 @@ export interface components {
             /** @description The leases that were extended by `lease_ms`. */
             held: components["schemas"]["WorkLease"][];
         };
+        /** @description A failure of a step that the handler has moved past. */
+        ReplayedFailure: {
+            /** @description The step or wait with which the handler went on. */
+            caught_by: string;
+            /** @description The `details` that were stored; empty if there were none, or they were too large. */
+            details: string;
+            /** @description The `error` that was stored. */
+            error: string;
+        };
         /** @description The counts for a bulk retry. */
         RetriedJobs: {
             /**
@@ -1237,6 +1329,11 @@ export interface components {
              */
             all: boolean;
             /**
+             * @description Also cancel the unfinished jobs that their handlers have enqueued. Only valid for a cancellation.
+             * @default false
+             */
+            children: boolean;
+            /**
              * @description Report which jobs match without changing them.
              * @default false
              */
@@ -1350,7 +1447,17 @@ export interface components {
             /** @description The version of jobq. */
             version: string;
         };
-        /** @description A durable step. Its result is stored, so that a later attempt doesn't repeat the work. */
+        /** @description The number of jobs with one status. */
+        StatusCount: {
+            /**
+             * Format: uint
+             * @description The number of jobs.
+             */
+            count: number;
+            /** @description The status. */
+            status: components["schemas"]["JobStatus"];
+        };
+        /** @description A durable step, sleep or wait. Its outcome is stored, so that a later attempt doesn't repeat the work. */
         Step: {
             /**
              * Format: uint32
@@ -1364,15 +1471,26 @@ export interface components {
             attempts: number;
             /** @description When the step began. */
             begun_at: components["schemas"]["Instant"];
+            /** @description Whether the handler has moved past the failure, so that later attempts get it without running the step. */
+            caught: boolean;
             /** @description The SHA-256 of the plugin file that began it. */
             digest: string | null;
-            /** @description When the step finished; `null` if it hasn't. */
+            /** @description Why it failed; `null` unless its state is `failed`. */
+            error: string | null;
+            /**
+             * Format: uint32
+             * @description The number of those attempts in which it failed. For a wait, the number of jobs that it found dead or cancelled.
+             */
+            failures: number;
+            /** @description When the step finished, failed or timed out; `null` if it hasn't. */
             finished_at: components["schemas"]["Instant"] | null;
             /**
              * Format: uint32
-             * @description The number of those attempts that ended without storing a result.
+             * @description The number of those attempts that ended while it was running.
              */
             interrupted: number;
+            /** @description The jobs that it waits for or has waited for; `null` unless it is a wait for jobs. */
+            jobs: components["schemas"]["AwaitedJobs"] | null;
             /**
              * Format: int64
              * @description The fencing token of that attempt.
@@ -1382,11 +1500,21 @@ export interface components {
             name: string;
             /**
              * Format: uint64
-             * @description The size of the stored value in bytes, or `null` if the step hasn't finished.
+             * @description The size of the stored value in bytes, or `null` if there is none.
              */
             size_bytes: number | null;
-            /** @description `finished`, `running`, `waiting` or `interrupted`. */
+            /**
+             * @description `running` or `waiting` until it ends, and then `finished`, `failed` or `timed_out`. A step whose attempt ended
+             *     first is `interrupted`, and a wait that the handler no longer needs is `abandoned`.
+             */
             state: string;
+            /** @description When a sleep ends, or a wait for a signal times out. */
+            until: components["schemas"]["Instant"] | null;
+            /**
+             * @description What it waits for; `null` if it runs the handler's code.
+             * @enum {string|null}
+             */
+            waits_for: "sleep" | "signal" | "jobs" | null;
         };
         /** @description The value that a step has stored. */
         StepValue: {
@@ -1503,7 +1631,7 @@ export interface components {
             /** @description The state of the version. */
             state: components["schemas"]["PluginVersionState"];
         };
-        /** @description A signal or other jobs that a handler is waiting for. */
+        /** @description A sleep, a signal or other jobs that a handler is waiting for. */
         Wait: {
             /** @description Up to 100 of the unfinished jobs. */
             jobs: components["schemas"]["JobLink"][];
@@ -1511,22 +1639,22 @@ export interface components {
              * @description What it is waiting for.
              * @enum {string}
              */
-            kind: "signal" | "jobs";
+            kind: "sleep" | "signal" | "jobs";
             /** @description The name of the step, which is also the name of an awaited signal. */
             name: string;
             /** @description When the wait began. */
             since: components["schemas"]["Instant"];
             /**
              * Format: uint
-             * @description How many jobs are awaited; `null` for a signal.
+             * @description How many jobs are awaited; `null` unless it is a wait for jobs.
              */
             total: number | null;
             /**
              * Format: uint
-             * @description How many of them haven't finished; `null` for a signal.
+             * @description How many of them haven't finished; `null` unless it is a wait for jobs.
              */
             unfinished: number | null;
-            /** @description When the wait for a signal times out; `null` if it has no timeout, or is a wait for jobs. */
+            /** @description When the sleep ends or the wait for a signal times out; `null` if it has no timeout, or is a wait for jobs. */
             until: components["schemas"]["Instant"] | null;
         };
         /** @enum {string} */
@@ -1561,6 +1689,16 @@ export interface components {
              * @description The delay before the retry. Defaults to the type's backoff.
              */
             retry_in_ms?: number | null;
+        };
+        /** @description The order in which a job's steps have ended. */
+        WorkHistory: {
+            /** @description The names of the waits and the `ordered` steps whose outcomes are replayed, the earliest first. */
+            names: string[];
+        };
+        /** @description Names a running job. */
+        WorkHistoryRequest: {
+            /** @description The `lease` of the claimed job. */
+            lease: components["schemas"]["WorkLease"];
         };
         /** @description A job that is leased to a worker. */
         WorkJob: {
@@ -1729,12 +1867,41 @@ export interface components {
             /** @description The `lease` of the claimed job. */
             lease: components["schemas"]["WorkLease"];
         };
-        /** @description A request to begin a step. */
+        /** @description Names a step of a running job. */
         WorkStep: {
             /** @description The `lease` of the claimed job. */
             lease: components["schemas"]["WorkLease"];
             /** @description The name of the step, 1 to 128 bytes and unique within the job. */
             name: string;
+        };
+        /** @description A sleep if it has `for_ms`, a wait for jobs if it has `ids`, and otherwise a wait for the signal `name`. */
+        WorkWait: {
+            /**
+             * Format: uint64
+             * @description How long to sleep, counted from the first request with this name.
+             */
+            for_ms?: number | null;
+            /** @description The jobs to wait for. */
+            ids?: string[] | null;
+            /** @description The name of the step, 1 to 128 bytes. */
+            name: string;
+            /**
+             * Format: uint64
+             * @description How long to wait for the signal, counted from the first request with this name. By default, indefinitely.
+             */
+            timeout_ms?: number | null;
+        };
+        /** @description Several waits, of which the handler needs the first that is over. */
+        WorkWaits: {
+            /** @description The `lease` of the claimed job. */
+            lease: components["schemas"]["WorkLease"];
+            /**
+             * @description If `true`, the job is never suspended, because the handler has other work to do. Defaults to `false`.
+             * @default false
+             */
+            poll: boolean;
+            /** @description The waits, with distinct names and at most 10,000 ids in all. */
+            waits: components["schemas"]["WorkWait"][];
         };
         /** @description An external worker. Processes that claim jobs under the same name count as one worker. */
         Worker: {
@@ -1764,8 +1931,11 @@ export interface components {
 }
 export type Attempt = components['schemas']['Attempt'];
 export type AttemptOutcome = components['schemas']['AttemptOutcome'];
+export type AwaitedJob = components['schemas']['AwaitedJob'];
+export type AwaitedJobs = components['schemas']['AwaitedJobs'];
 export type BegunWorkStep = components['schemas']['BegunWorkStep'];
 export type Bucket = components['schemas']['Bucket'];
+export type CancelOptions = components['schemas']['CancelOptions'];
 export type CancelledJobs = components['schemas']['CancelledJobs'];
 export type Change = components['schemas']['Change'];
 export type Changed = components['schemas']['Changed'];
@@ -1790,8 +1960,10 @@ export type EndReason = components['schemas']['EndReason'];
 export type EndedLease = components['schemas']['EndedLease'];
 export type EnqueuedJob = components['schemas']['EnqueuedJob'];
 export type EnqueuedJobs = components['schemas']['EnqueuedJobs'];
+export type FailedWorkStep = components['schemas']['FailedWorkStep'];
 export type FinishedJob = components['schemas']['FinishedJob'];
 export type FinishedWorkStep = components['schemas']['FinishedWorkStep'];
+export type FirstWorkWait = components['schemas']['FirstWorkWait'];
 export type Grants = components['schemas']['Grants'];
 export type GroupRetry = components['schemas']['GroupRetry'];
 export type History = components['schemas']['History'];
@@ -1825,6 +1997,7 @@ export type Relative = components['schemas']['Relative'];
 export type Released = components['schemas']['Released'];
 export type Renewal = components['schemas']['Renewal'];
 export type Renewed = components['schemas']['Renewed'];
+export type ReplayedFailure = components['schemas']['ReplayedFailure'];
 export type RetriedJobs = components['schemas']['RetriedJobs'];
 export type RetryOptions = components['schemas']['RetryOptions'];
 export type Schedule = components['schemas']['Schedule'];
@@ -1836,6 +2009,7 @@ export type Session = components['schemas']['Session'];
 export type SettingsProblem = components['schemas']['SettingsProblem'];
 export type Signal = components['schemas']['Signal'];
 export type Status = components['schemas']['Status'];
+export type StatusCount = components['schemas']['StatusCount'];
 export type Step = components['schemas']['Step'];
 export type StepValue = components['schemas']['StepValue'];
 export type StepValues = components['schemas']['StepValues'];
@@ -1847,6 +2021,8 @@ export type Wait = components['schemas']['Wait'];
 export type WaitingFor = components['schemas']['WaitingFor'];
 export type Why = components['schemas']['Why'];
 export type WorkFailure = components['schemas']['WorkFailure'];
+export type WorkHistory = components['schemas']['WorkHistory'];
+export type WorkHistoryRequest = components['schemas']['WorkHistoryRequest'];
 export type WorkJob = components['schemas']['WorkJob'];
 export type WorkJobs = components['schemas']['WorkJobs'];
 export type WorkJobsOutcome = components['schemas']['WorkJobsOutcome'];
@@ -1863,6 +2039,8 @@ export type WorkSleep = components['schemas']['WorkSleep'];
 export type WorkSleepOutcome = components['schemas']['WorkSleepOutcome'];
 export type WorkSnooze = components['schemas']['WorkSnooze'];
 export type WorkStep = components['schemas']['WorkStep'];
+export type WorkWait = components['schemas']['WorkWait'];
+export type WorkWaits = components['schemas']['WorkWaits'];
 export type Worker = components['schemas']['Worker'];
 export type Workers = components['schemas']['Workers'];
 export type $defs = Record<string, never>;

@@ -14,7 +14,7 @@ export interface Look {
 /** For a state that a newer daemon knows and this page doesn't. */
 export const UNKNOWN: Look = { icon: 'info', tone: 'quiet' };
 
-const TONES: Record<JobStatus, Tone> = {
+export const TONES: Record<JobStatus, Tone> = {
   pending: 'quiet',
   running: 'run',
   completed: 'ok',

@@ -18,6 +18,8 @@ export interface Options {
   settings?: string;
   /** The names of the bundled plugins to install. */
   plugins?: string[];
+  /** The source of JavaScript handlers, by job type. */
+  scripts?: Record<string, string>;
 }
 
 /** Every daemon has the external type `mail`, whose jobs wait until a test claims them. */
@@ -33,7 +35,6 @@ backoff = { base = "1h", max = "1h", jitter = 0.0 }
 
 [jobs.mail]
 handler = "external"
-keep_steps = true
 
 [server]
 listen = "127.0.0.1:${port}"
@@ -53,11 +54,12 @@ export class Daemon {
     this.url = `http://127.0.0.1:${port}`;
   }
 
-  static async create({ settings = '', plugins = [] }: Options): Promise<Daemon> {
+  static async create({ settings = '', plugins = [], scripts = {} }: Options): Promise<Daemon> {
     const daemon = new Daemon(await reservePort());
     daemon.configure(settings);
     mkdirSync(join(daemon.#directory, 'plugins'));
     for (const type of plugins) daemon.deploy(type, `plugins/${type}.wasm`);
+    for (const [type, source] of Object.entries(scripts)) writeFileSync(join(daemon.#directory, 'plugins', `${type}.js`), source);
     await daemon.start();
     return daemon;
   }

@@ -95,7 +95,7 @@ test('parents and children lead to each other', async ({ page, daemon }) => {
   await expect(page.getByText('Dependents')).toBeVisible();
 });
 
-test('attempts and steps form a waterfall, with values, the worker and related jobs', async ({ page, start }) => {
+test('attempts and steps form a timeline, with values, the worker and related jobs', async ({ page, start }) => {
   const daemon = await start();
   const id = await daemon.enqueue({}, { type: 'mail' });
   let { lease } = await daemon.claim();
@@ -108,13 +108,13 @@ test('attempts and steps form a waterfall, with values, the worker and related j
   await daemon.post('/v1/work/complete', { lease, enqueue: [{ type: 'mail' }] });
 
   await page.goto(`${daemon.url}/#/jobs/${id}`);
-  const waterfall = page.locator('.waterfall');
-  await expect(waterfall.getByRole('heading')).toHaveText(['Created', 'Attempt 1 failed', 'render', 'Attempt 2 completed', 'send']);
-  await expect(waterfall.getByText(/^on web-1 · /)).toHaveCount(2);
-  const lefts = await waterfall.locator('.track i').evaluateAll((bars) => bars.map((bar) => bar.getBoundingClientRect().left));
+  const timeline = page.locator('.timeline > ol');
+  await expect(timeline.getByRole('heading')).toHaveText(['Created', 'Attempt 1 failed', `render{"invoice":${BIG}}`, 'Attempt 2 completed', 'send"queued"']);
+  await expect(timeline.getByText(/^on web-1 · /)).toHaveCount(2);
+  const lefts = await timeline.locator('.track .whole').evaluateAll((bars) => bars.map((bar) => bar.getBoundingClientRect().left));
   expect(lefts).toEqual(lefts.toSorted((a, b) => a - b));
   expect(lefts[2]).toBeGreaterThan(lefts[1]!);
-  await waterfall.getByText(`{"invoice":${BIG}}`).click();
+  await timeline.getByRole('button', { name: 'render' }).click();
   await expect(page.getByLabel('Value of render', { exact: true })).toContainText(`"invoice": ${BIG}`);
 
   await page.getByRole('list', { name: 'Follow-ups' }).getByRole('link').click();
@@ -130,7 +130,7 @@ test('a job is retried from a step', async ({ page, start }) => {
   await daemon.post('/v1/work/step/finish', { lease, name: 'send', value: 'bounced' });
   await daemon.post('/v1/work/fail', { lease, error: 'no mailbox', retry: false });
   await page.goto(`${daemon.url}/#/jobs/${id}`);
-  await page.locator('summary', { hasText: 'bounced' }).click();
+  await page.getByRole('button', { name: 'send', exact: true }).click();
   await page.getByRole('button', { name: 'Retry from here…' }).click();
   await confirm(page, 'Retry 1 job');
   await expect(page.getByText('1 job retried')).toBeVisible();

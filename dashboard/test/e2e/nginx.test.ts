@@ -84,7 +84,7 @@ test("the proxy's error page counts as a daemon that is down", async ({ page, si
 
 test('eight tabs all follow a running job, without Web Locks', async ({ context, site: { url, daemon } }) => {
   test.slow();
-  const id = await daemon.enqueue({}, { type: 'mail' });
+  const id = await daemon.enqueue({}, { type: 'mail', timeout: '10m' });
   const tabs: Page[] = [];
   const { lease } = await daemon.claim();
   for (let n = 0; n < 8; n += 1) {

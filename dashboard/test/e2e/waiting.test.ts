@@ -15,7 +15,7 @@ test('a job says which signal it waits for, and is sent it', async ({ page, star
   await page.goto(`${daemon.url}/#/jobs/${await awaitingApproval(daemon, 3.5 * 86_400_000)}`);
   await expect(page.locator('.summary')).toContainText(/waiting for the signal approved until \d{4}-/);
   await expect(page.locator('.step')).toContainText('Waiting for this signal (times out in 3d)');
-  await expect(page.getByRole('button', { name: 'Run now' })).toHaveCount(0);
+  await expect(page.getByRole('button', { name: /^(Run|Wake) now$/ })).toHaveCount(0);
 
   await page.getByRole('button', { name: 'Send signal…' }).click();
   await expect(page.getByRole('textbox', { name: 'Name' })).toHaveValue('approved');
@@ -30,7 +30,7 @@ test('a job says which signal it waits for, and is sent it', async ({ page, star
 
   const { lease } = await daemon.claim();
   expect(await daemon.post('/v1/work/step/wait-for-signal', { lease, name: 'approved' })).toEqual({ suspended: false, value: json });
-  await expect(page.locator('.step summary')).toContainText(json);
+  await expect(page.locator('.step code')).toContainText(json);
 });
 
 test('a duplicate and a refused signal are reported', async ({ page, start }) => {
@@ -59,10 +59,11 @@ test('a job links the children that it waits for, and is cancelled with them', a
   await daemon.post(`/v1/jobs/${ids[0]}/cancel`, {});
 
   await page.goto(`${daemon.url}/#/jobs/${id}`);
+  const children = page.getByRole('list', { name: 'Jobs of sent' }).getByRole('listitem');
   await expect(page.getByText('Waiting for 1 of 2 jobs', { exact: true })).toBeVisible();
-  await expect(page.getByRole('list', { name: 'Waiting for' }).getByRole('link')).toHaveAttribute('href', `#/jobs/${ids[1]}`);
+  await expect(children.filter({ hasText: 'pending' }).getByRole('link')).toHaveAttribute('href', `#/jobs/${ids[1]}`);
   await page.getByRole('button', { name: 'Cancel…' }).click();
   await expect(page.getByRole('dialog')).toContainText('child jobs that it is waiting for are cancelled too');
   await confirm(page, 'Cancel job');
-  await expect(page.getByRole('list', { name: 'Follow-ups' }).getByText('cancelled')).toHaveCount(2);
+  await expect(children.getByText('cancelled', { exact: true })).toHaveCount(2);
 });

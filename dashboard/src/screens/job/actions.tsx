@@ -7,24 +7,29 @@ import { hasToken } from '../../api/client';
 import type { JobDetails } from '../../api/schema';
 import { commandLine, curl } from '../../commands';
 import { ENDED_STATUSES } from '../../filters';
+import { mainWait, nextSleep } from '../../timeline/waits';
 import { Action } from '../../ui/action';
 import { copy } from '../../ui/copy';
-import { askCancel, askDelete, askEdit, askReschedule, askRunAgain, reschedule } from './dialogs';
+import { askCancel, askDelete, askEdit, askReschedule, askRunAgain, reschedule, wake } from './dialogs';
 import { askSignal } from './signals';
 
 export function JobActions({ job }: { job: JobDetails }) {
   const allows = (verb: Verb) => ALLOWED[verb].includes(job.status);
   const isPending = job.status === 'pending';
   const hasEnded = ENDED_STATUSES.includes(job.status);
-  // A job that waits for a signal or for other jobs would only go back to waiting.
-  const canReschedule = job.waiting !== null && job.wait === null;
+  const takesSignals = !hasEnded || job.status === 'dead';
+  const waitsFor = mainWait(job)?.waits_for;
+  const sleep = nextSleep(job);
+  // A new due time moves the end of a sleep, but can't end a wait for a signal or for other jobs.
+  const canReschedule = job.waiting !== null && (job.wait === null || sleep !== undefined);
   return (
     <div class="actions">
       {allows('retry') && <Action needs="operate" primary run={() => changeJob('retry', job)}>Retry</Action>}
-      {isPending && canReschedule && job.waiting === 'scheduled' && (
+      {isPending && !job.wait && job.waiting === 'scheduled' && (
         <Action needs="operate" primary run={() => reschedule(job.id, { in: '0s' })}>Run now</Action>
       )}
-      {!hasEnded && <Action needs="signal" primary={job.wait?.kind === 'signal'} run={() => askSignal(job)}>Send signal…</Action>}
+      {sleep && <Action needs="operate" primary={waitsFor === 'sleep'} run={() => wake(job.id, sleep.name)}>Wake now</Action>}
+      {takesSignals && <Action needs="signal" primary={waitsFor === 'signal'} run={() => askSignal(job)}>Send signal…</Action>}
       {canReschedule && <Action needs="operate" run={() => askReschedule(job)}>Reschedule…</Action>}
       {isPending && <Action needs="operate" run={() => askEdit(job)}>Edit payload…</Action>}
       {allows('retry') && <Action needs="operate" run={() => askEdit(job)}>Retry with edits…</Action>}

@@ -8,6 +8,7 @@ import { localTime } from '../../format';
 import { isJson, pretty, withJson } from '../../json';
 import { jobHref, jobsHref } from '../../links';
 import { go } from '../../router';
+import { nextSleep } from '../../timeline/waits';
 import { ask } from '../../ui/dialog';
 import { PayloadField, StartField, payloadOf, requireJson, startOf } from '../../ui/fields';
 
@@ -36,12 +37,20 @@ export async function reschedule(id: string, start: ReturnType<typeof startOf>):
   return `Rescheduled for ${localTime(job.scheduled_at).slice(0, 19)}`;
 }
 
+/** `sleep` is the name of the sleep that would end first. */
+export async function wake(id: string, sleep: string): Promise<string> {
+  await reschedule(id, { in: '0s' });
+  return `Sleep ${sleep} ended`;
+}
+
 export function askReschedule(job: JobDetails): void {
+  const sleep = nextSleep(job);
   ask({
     title: 'Reschedule job',
     body: (
       <>
         <p>Currently scheduled for {localTime(job.scheduled_at).slice(0, 19)}.</p>
+        {sleep && <p>The sleep <b>{sleep.name}</b> will end at the new time.</p>}
         <StartField initial="1h" />
       </>
     ),
@@ -78,18 +87,32 @@ export function askRetryFrom(id: string, step: string): void {
 }
 
 export function askCancel(job: JobDetails): void {
+  const awaitsJobs = job.steps.some((step) => step.state === 'waiting' && step.waits_for === 'jobs');
+  const mayHaveChildren = job.follow_ups.length > 0 || job.status === 'running';
   ask({
     title: 'Cancel this job?',
     body: (
-      <p>
-        If the job is running, its handler is notified. A sandboxed handler is stopped after 5 seconds.
-        {job.wait?.kind === 'jobs' && ' Any unfinished child jobs that it is waiting for are cancelled too.'}
-        {job.children.length > 0 && ' Dependent jobs that require it to complete are cancelled too.'}
-      </p>
+      <>
+        <p>
+          If the job is running, its handler is notified. A sandboxed handler is stopped after 5 seconds.
+          {awaitsJobs && ' Any unfinished child jobs that it is waiting for are cancelled too.'}
+          {job.children.length > 0 && ' Dependent jobs that require it to complete are cancelled too.'}
+        </p>
+        {mayHaveChildren && (
+          <label class="choice">
+            <input type="checkbox" name="children" />
+            Also cancel all unfinished jobs that it started, even if it isn't waiting for them
+          </label>
+        )}
+      </>
     ),
     action: 'Cancel job',
     danger: true,
-    run: () => changeJob('cancel', job),
+    run: async (form) => {
+      const children = form.has('children');
+      await post(`${jobPath(job.id)}/cancel`, { children });
+      return children ? '1 job cancelled, with the jobs that it started' : '1 job cancelled';
+    },
   });
 }
 

@@ -2,9 +2,12 @@
 
 import { jobPath } from '../../api/client';
 import type { JobDetails, Why } from '../../api/schema';
+import { now, tickingNow } from '../../clock';
 import { capitalize, duration, localTime, workerName } from '../../format';
 import { RUNNING_MS, STALE_MS } from '../../repeat';
 import { useResource } from '../../resource';
+import { timesOf } from '../../timeline/runs';
+import { mainWait } from '../../timeline/waits';
 import { CopyButton } from '../../ui/copy';
 import { Loaded } from '../../ui/loaded';
 import { Prose } from '../../ui/problem';
@@ -16,7 +19,7 @@ import { Facts } from './facts';
 import { Logs } from './logs';
 import { Related } from './related';
 import { Signals } from './signals';
-import { Waterfall } from './waterfall';
+import { Timeline } from './timeline';
 
 /** The daemon's messages contain UTC timestamps. */
 const INSTANT = /\d{4}-\d\d-\d\dT[\d:.]+Z/g;
@@ -31,12 +34,14 @@ function staleAfter(job: JobDetails): number {
 }
 
 function Details({ job }: { job: JobDetails }) {
+  const hasSteps = job.steps.length > 0;
+  const suspended = mainWait(job)?.waits_for === 'sleep' ? 'sleeping' : 'waiting';
   return (
     <article class="job">
       <header class="head">
         <div>
           <h1>{job.type}</h1>
-          {job.wait ? <State icon="paused" tone="quiet" text="waiting" /> : <Status status={job.status} waiting={job.waiting} />}
+          {job.wait ? <State icon="paused" tone="quiet" text={suspended} /> : <Status status={job.status} waiting={job.waiting} />}
           {job.attempts_log.at(-1)?.denied && <State icon="warning" tone="warn" text="denied access" />}
           <span class="id">
             <code>{job.id}</code>
@@ -46,6 +51,7 @@ function Details({ job }: { job: JobDetails }) {
         <JobActions job={job} />
       </header>
       <Summary job={job} />
+      <Times job={job} />
       {job.error && job.status !== 'completed' && (
         <pre class="error" tabIndex={0} aria-label="Error">
           {job.error}
@@ -57,10 +63,11 @@ function Details({ job }: { job: JobDetails }) {
           <b>{job.progress.percent}%</b> {job.progress.message}
         </p>
       )}
+      {hasSteps && <Timeline job={job} />}
       <div class="split">
         <div>
-          <Waterfall job={job} />
-          <Logs key={`${job.status} ${job.lease}`} path={`${jobPath(job.id)}/logs`} isRunning={job.status === 'running'} />
+          {!hasSteps && <Timeline job={job} />}
+          <Logs key={`${job.status} ${job.lease}`} path={`${jobPath(job.id)}/logs`} steps={job.steps} isRunning={job.status === 'running'} />
         </div>
         <div>
           <TextView title="Payload" text={job.payload} file={`${job.id}-payload.json`} />
@@ -77,26 +84,44 @@ function Details({ job }: { job: JobDetails }) {
 /** One sentence on how the job finished, or why it isn't running. */
 function Summary({ job }: { job: JobDetails }) {
   const { status } = job;
-  const why = useResource<Why>(status === 'pending' || status === 'failed' ? `${jobPath(job.id)}/why` : null);
-  if (status === 'pending' || status === 'failed') {
+  // A plain retry replays caught failures and may not see repaired children, so the daemon says how to recover.
+  const needsAdvice = status === 'dead' && job.steps.some((step) => step.caught || (step.jobs !== null && step.failures > 0));
+  const asksWhy = status === 'pending' || status === 'failed' || needsAdvice;
+  const why = useResource<Why>(asksWhy ? `${jobPath(job.id)}/why` : null);
+  if (asksWhy) {
     const message = why.data.value?.message.replace(INSTANT, (instant) => localTime(instant).slice(0, 19));
     return <p class="summary">{message ? <Prose text={`${capitalize(message)}.`} /> : '\u00a0'}</p>;
   }
   if (status === 'running') {
+    const verb = job.attempts_log.at(-1)?.outcome === 'snoozed' ? 'resumed' : 'started';
     return (
       <p class="summary">
-        Attempt {job.attempts + 1} started {job.started_at && <When at={job.started_at} />}
+        Attempt {job.attempts + 1} {verb} {job.started_at && <When at={job.started_at} />}
         {job.worker && ` on ${workerName(job.worker)}`}.
       </p>
     );
   }
-  const took = job.started_at && job.completed_at ? Date.parse(job.completed_at) - Date.parse(job.started_at) : null;
   const verb = { completed: 'Completed', dead: 'Died', cancelled: 'Cancelled' }[status];
   return (
     <p class="summary">
       {verb} {job.completed_at && <When at={job.completed_at} />}
-      {job.attempts > 0 && ` on attempt ${job.attempts}`}
-      {status === 'completed' && took !== null && `, which took ${duration(took)}`}.
+      {job.attempts > 0 && ` on attempt ${job.attempts}`}.
+    </p>
+  );
+}
+
+function Times({ job }: { job: JobDetails }) {
+  const times = timesOf(job, job.completed_at ? now() : tickingNow());
+  if (!times) return null;
+  return (
+    <p class="times">
+      <span title="Since the job first started">
+        <b>{duration(times.elapsed_ms)}</b> elapsed
+      </span>{' '}
+      <span title="While the handler was running">
+        {times.isPartial && 'at least '}
+        <b>{duration(times.working_ms)}</b> working
+      </span>
     </p>
   );
 }

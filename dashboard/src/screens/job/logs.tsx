@@ -2,13 +2,14 @@
 
 import { useSignal } from '@preact/signals';
 import { memo } from 'preact/compat';
-import { useEffect, useRef } from 'preact/hooks';
+import { useEffect, useMemo, useRef } from 'preact/hooks';
 
 import type { ApiError } from '../../api/client';
-import type { LogLine, Logs as LogPage } from '../../api/schema';
+import type { LogLine, Logs as LogPage, Step } from '../../api/schema';
 import { clock, count, localTime, plural } from '../../format';
 import { STALE_MS, repeat } from '../../repeat';
 import { type Resource, tryGet } from '../../resource';
+import { type Passage, passagesFrom, passagesOf } from '../../timeline/replay';
 import { Loaded } from '../../ui/loaded';
 
 /** The number of lines rendered initially. More are kept, and shown on demand. */
@@ -19,7 +20,7 @@ const NEAR_PX = 40;
 const POLL_MS = 1_000;
 
 /** Polls for new lines: a stream per job would use up the browser's connections. A new attempt needs a new component. */
-export function Logs({ path, isRunning }: { path: string; isRunning: boolean }) {
+export function Logs({ path, steps, isRunning }: { path: string; steps: Step[]; isRunning: boolean }) {
   const log: Resource<LogLine[]> = { data: useSignal<LogLine[] | undefined>(undefined), error: useSignal<ApiError | undefined>(undefined) };
   useEffect(() => {
     const load = async (signal: AbortSignal) => {
@@ -40,12 +41,13 @@ export function Logs({ path, isRunning }: { path: string; isRunning: boolean }) 
         {isRunning && <small class="run">live</small>}
         {total > 0 && <small>{plural(total, 'line')}</small>}
       </header>
-      <Loaded from={log}>{(lines) => (lines.length > 0 ? <Lines lines={lines} /> : <p class="nothing">No logs</p>)}</Loaded>
+      <Loaded from={log}>{(lines) => (lines.length > 0 ? <Lines lines={lines} steps={steps} /> : <p class="nothing">No logs</p>)}</Loaded>
     </section>
   );
 }
 
-function Lines({ lines }: { lines: LogLine[] }) {
+function Lines({ lines, steps }: { lines: LogLine[]; steps: Step[] }) {
+  const passages = useMemo(() => passagesOf(lines, steps), [lines, steps]);
   const shown = useSignal(SHOWN);
   const box = useRef<HTMLDivElement>(null);
   const follows = useRef(true);
@@ -63,11 +65,22 @@ function Lines({ lines }: { lines: LogLine[] }) {
           Show earlier lines ({count(hidden)})
         </button>
       )}
-      {lines.slice(hidden).map((line, index) => (
-        <Line key={hidden + index} line={line} />
-      ))}
+      {passagesFrom(passages, hidden).flatMap((passage) => (passage.isReplay ? <Replay key={`replay ${passage.index}`} passage={passage} /> : linesOf(passage)))}
     </div>
   );
+}
+
+function Replay({ passage }: { passage: Passage }) {
+  return (
+    <details>
+      <summary>{plural(passage.lines.length, 'line')} repeated by a replay</summary>
+      {linesOf(passage)}
+    </details>
+  );
+}
+
+function linesOf({ index, lines }: Passage) {
+  return lines.map((line, offset) => <Line key={index + offset} line={line} />);
 }
 
 const Line = memo(function Line({ line }: { line: LogLine }) {

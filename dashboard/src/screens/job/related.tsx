@@ -1,12 +1,13 @@
-/** A job's origin, follow-ups, parents and dependents. */
+/** A job's origin, follow-ups, parents and dependents. The jobs that it waits for are in the timeline. */
 
 import type { ComponentChildren } from 'preact';
 
 import { jobPath } from '../../api/client';
 import type { JobDetails, JobStatus } from '../../api/schema';
-import { count, shortId } from '../../format';
+import { shortId } from '../../format';
 import { jobHref, jobsHref } from '../../links';
 import { useResource } from '../../resource';
+import { unawaited } from '../../timeline/waits';
 import { Status } from '../../ui/status';
 
 /** How many related jobs of each kind are listed before the list scrolls. */
@@ -19,19 +20,16 @@ interface RelatedJob {
   dependency?: string;
 }
 
-export function Related({ job: { id, enqueued_by, follow_ups, parents, children, wait } }: { job: JobDetails }) {
-  const awaited = wait?.jobs ?? [];
-  const unlisted = (wait?.unfinished ?? 0) - awaited.length;
-  if (!enqueued_by && awaited.length + follow_ups.length + parents.length + children.length === 0) return null;
+export function Related({ job }: { job: JobDetails }) {
+  const { id, enqueued_by, follow_ups, parents, children } = job;
+  const others = unawaited(job);
+  if (!enqueued_by && others.length + parents.length + children.length === 0) return null;
   return (
     <section>
       <h2>Related jobs</h2>
       <dl class="facts">
         {enqueued_by && <Origin id={enqueued_by} />}
-        <Group name="Waiting for" jobs={awaited}>
-          {unlisted > 0 && <span class="muted">and {count(unlisted)} more</span>}
-        </Group>
-        <Group name="Follow-ups" jobs={follow_ups}>
+        <Group name={others.length < follow_ups.length ? 'Other follow-ups' : 'Follow-ups'} jobs={others}>
           {follow_ups.length > VISIBLE && <a href={jobsHref({ enqueued_by: id })}>Show all in the job list</a>}
         </Group>
         <Group name="Parents" jobs={parents} />

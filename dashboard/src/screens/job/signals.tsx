@@ -4,6 +4,7 @@ import { ApiError, sendJson } from '../../api/client';
 import type { JobDetails, SentSignal, Signal } from '../../api/schema';
 import { bytes } from '../../format';
 import { withJson } from '../../json';
+import { mainWait } from '../../timeline/waits';
 import { ask } from '../../ui/dialog';
 import { requireJson, textOf } from '../../ui/fields';
 import { When } from '../../ui/time';
@@ -38,15 +39,17 @@ function Received({ signal: { name, preview, size, sent_at, sent_by } }: { signa
   );
 }
 
-export function askSignal({ id, wait }: JobDetails): void {
+export function askSignal(job: JobDetails): void {
+  const wait = mainWait(job);
   ask({
     title: 'Send a signal',
     body: (
       <>
         <p>The job keeps the first signal with each name, even if it isn't waiting for it yet. A signal can't be changed or withdrawn.</p>
+        {job.status === 'dead' && <p>This job is dead, so its handler gets the signal only once the job is retried.</p>}
         <label>
           Name
-          <input name="name" required autocomplete="off" spellcheck={false} defaultValue={wait?.kind === 'signal' ? wait.name : ''} />
+          <input name="name" required autocomplete="off" spellcheck={false} defaultValue={wait?.waits_for === 'signal' ? wait.name : ''} />
         </label>
         <label>
           Value (JSON)
@@ -59,7 +62,7 @@ export function askSignal({ id, wait }: JobDetails): void {
       // Not trimmed, because the name must match the handler's exactly.
       const name = String(form.get('name'));
       const value = requireJson(textOf(form, 'value') || 'null', 'value');
-      const { duplicate } = await sendJson<SentSignal>('POST', 'v1/signals', withJson({ id, name }, 'value', value));
+      const { duplicate } = await sendJson<SentSignal>('POST', 'v1/signals', withJson({ id: job.id, name }, 'value', value));
       if (duplicate) throw ApiError.invalid(`the job has already received the signal \`${name}\`, so nothing was changed`);
       return `Signal ${name} sent`;
     },
