@@ -64,6 +64,9 @@ export interface Context {
   /**
    * Runs `work` and stores its value as JSON, or returns the value that an earlier attempt stored. If an attempt dies
    * after the side effects of `work` but before the value is stored, the next attempt runs `work` again.
+   *
+   * If `work` throws and the handler goes on to another step or wait, later attempts get the same error without running
+   * it. If the attempt ends with that error, the next one runs `work` again.
    */
   step<T>(name: string, work: Work<T>): Promise<T>
   /** Like `step`, but throws if an earlier attempt began the step and didn't finish it. */
@@ -75,8 +78,9 @@ export interface Context {
   /** Deletes a step, so that it can run again. */
   forgetStep(name: string): void
   /**
-   * Waits durably, without holding a slot. The first call stores the wake-up time as a step. Until then, the call lets
-   * running steps and requests finish and then ends the attempt as snoozed, so `catch` and `finally` don't run.
+   * Waits durably, without holding a slot. The first call stores the wake-up time as a step. Once nothing else can make
+   * progress, the attempt ends as snoozed, so `catch` and `finally` don't run. Sleeps, waits and steps can be raced and
+   * combined like any promises, and every attempt gets the same winner.
    */
   sleep(name: string, duration: Duration): Promise<void>
   /**

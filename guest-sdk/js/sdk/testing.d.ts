@@ -34,8 +34,11 @@ export interface FakeRequest {
   body: string | undefined
 }
 
-/** Steps by their name. An unfinished one has no value, and a wait for a signal has its deadline until it ends. */
-export type FakeSteps = Record<string, { value?: unknown; interrupted: number; until?: number }>
+/** Steps by their name. An unfinished or failed one has no value, and a wait has its deadline until it ends. */
+export type FakeSteps = Record<
+  string,
+  { value?: unknown; failure?: { message: string; caughtBy?: string }; interrupted: number; until?: number }
+>
 
 /** How jobs have ended, by their id. The status is `completed` by default. */
 export type FakeJobs = Record<string, Partial<Omit<FinishedJob, 'id'>>>

@@ -53,7 +53,7 @@ test('a forgotten step runs again', async () => {
 test('a refused step is fatal and says why', async () => {
   for (const [kind, work, why] of [
     ['duplicate', (ctx) => ctx.step('a', () => ctx.step('a', () => 1)), /step `a` was used twice/],
-    ['too-large', (ctx) => ctx.step('a', () => 'x'.repeat(300_000)), /step `a` would store more than 262144 bytes/],
+    ['too-large', (ctx) => ctx.step('a', () => 'x'.repeat(600_000)), /step `a` would store more than 524288 bytes/],
     ['invalid', (ctx) => ctx.step('', () => 1), /step `` was refused: its name has 0 bytes/],
     ['invalid', (ctx) => ctx.step('a', Promise.resolve()), /step `a` needs a function/],
     ['invalid', (ctx) => ctx.step('a', () => new Map()), /step `a` has run, but its value cannot be stored/],
@@ -101,7 +101,7 @@ test('a job belongs to the step that enqueued it, even if steps overlap', async 
     })
   await run(() => Promise.allSettled([step('failing'), step('finishing')]), ctx)
   assert.deepEqual(types(ctx), ['finishing'])
-  assert.deepEqual(ctx.steps.failing, { interrupted: 1 })
+  assert.equal(ctx.steps.failing.failure.message, 'Error: no')
 })
 
 test('a sleep snoozes until its stored end', async () => {
@@ -116,14 +116,25 @@ test('a sleep snoozes until its stored end', async () => {
 
 test('a sleep cannot be swallowed, and nothing after it is recorded', async () => {
   const ctx = fake({ http: () => ({}) })
-  const effects = [
-    () => ctx.sleep('nap', '1d'),
-    () => ctx.enqueue('a'),
-    () => ctx.log.info('a'),
-    () => fetch('https://a.example'),
-  ]
-  const { tag } = await run(() => Promise.allSettled(effects.map(async (effect) => effect())), ctx)
+  const effects = [() => ctx.enqueue('a'), () => ctx.log.info('a'), () => fetch('https://a.example')]
+  const carryOn = () => Promise.allSettled(effects.map(async (effect) => effect()))
+  const { tag } = await run(() => ctx.sleep('nap', '1d').catch(carryOn), ctx)
   assert.deepEqual([tag, ctx.followUps, ctx.lines, ctx.requests], ['snooze', [], [], []])
+})
+
+test('no step runs after a sleep that is not awaited, unless the handler keeps its promise', async () => {
+  const forgetful = fake()
+  const { tag, val } = await run(() => void forgetful.sleep('nap', '1d') ?? forgetful.step('a', () => 1), forgetful)
+  assert.deepEqual([tag, Object.keys(forgetful.steps)], ['fatal', []])
+  assert.match(val, /await ctx\.sleep/)
+
+  const ctx = fake()
+  async function handle() {
+    const nap = ctx.sleep('nap', '1d')
+    await ctx.step('a', () => 1)
+    await nap
+  }
+  assert.deepEqual([(await run(handle, ctx)).tag, ctx.steps.a.value], ['snooze', 1])
 })
 
 test('a step that is running when a sleep begins still finishes', async () => {

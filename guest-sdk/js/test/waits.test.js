@@ -113,10 +113,10 @@ test('using a wait without awaiting it is fatal', async () => {
   }
 })
 
-test('a wait cannot be swallowed, but a step that is already running still finishes', async () => {
+test('a job is suspended only when its concurrent steps have finished', async () => {
   const ctx = fake()
   const slow = () => setImmediate().then(() => ctx.enqueue('kept'))
   const effects = [() => ctx.step('slow', slow), () => approval(ctx), () => ctx.step('after', () => 1)]
   const { tag } = await run(() => Promise.allSettled(effects.map(async (effect) => effect())), ctx)
-  assert.deepEqual([tag, ctx.followUps.length, Object.keys(ctx.steps)], ['snooze', 1, ['slow', 'approved']])
+  assert.deepEqual([tag, ctx.followUps.length, Object.keys(ctx.steps).sort()], ['snooze', 1, ['after', 'approved', 'slow']])
 })

@@ -198,8 +198,12 @@ export class Scheduler {
     return this.#unsettled.size > 0
   }
 
-  /** Forgets the pending waits, and leaves the timers to the clock. Returns the timers that a wait has beaten. */
+  /**
+   * Forgets the pending waits, and leaves the timers to the clock. Returns the timers that a wait has beaten, or that
+   * may be the timeout of a dropped wait and so would never be cleared.
+   */
   dropWaits() {
+    const hadWaits = this.#waits.size > 0
     for (const name of this.#waits.keys()) this.#unsettled.delete(name)
     this.#waits.clear()
     const timers = [...this.#timers.values()]
@@ -208,7 +212,7 @@ export class Scheduler {
       if (isDue && timer?.isActive()) timer.fire()
     }
     this.#wake()
-    return timers.flatMap(({ timer, hasLostToWait }) => (timer && hasLostToWait ? [timer] : []))
+    return timers.flatMap(({ timer, hasLostToWait }) => (timer && (hasLostToWait || hadWaits) ? [timer] : []))
   }
 
   /** Begins nothing more. The outcomes of running steps are still stored. */

@@ -32,8 +32,16 @@ export function failAttempt(error) {
   throw error
 }
 
+/** Throws if the handler must not have any more effects, although no error is uncaught. */
+let checkHandler = () => {}
+
+export function checkBeforeEffects(check) {
+  checkHandler = check
+}
+
 /** Call this before an effect that outlasts the attempt, because synchronous code keeps running after a failure. */
 export function throwIfFailed() {
+  checkHandler()
   if (uncaught !== undefined) throw uncaught.error
 }
 

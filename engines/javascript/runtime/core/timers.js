@@ -17,6 +17,13 @@ export const immediates = new Set()
 const timersById = new Map()
 let lastId = 0
 
+/** Called with each new timer of `setTimeout`, whose callback it may replace. */
+let intercept = () => {}
+
+export function interceptTimeouts(callback) {
+  intercept = callback
+}
+
 class Handle {
   #hasRef = true
   context = currentContext()
@@ -45,7 +52,7 @@ class Handle {
 class Timeout extends Handle {
   #id = ++lastId
   #delay
-  #isCleared = false
+  isCleared = false
   /** When it is due on the monotonic clock; undefined unless it is scheduled. */
   due
 
@@ -58,16 +65,16 @@ class Timeout extends Handle {
 
   /** Restarts the delay. */
   refresh() {
-    if (this.#isCleared) return this
-    this.#unschedule()
+    if (this.isCleared) return this
+    this.unschedule()
     this.due = now('sets a timer') + this.#delay
     timers.splice(indexAfter(this.due), 0, this)
     return this
   }
 
   close() {
-    this.#isCleared = true
-    this.#unschedule()
+    this.isCleared = true
+    this.unschedule()
     timersById.delete(this.#id)
     return this
   }
@@ -75,11 +82,11 @@ class Timeout extends Handle {
   /** Called by the event loop just before the callback. */
   expire() {
     if (this.repeats) return this.refresh()
-    this.#unschedule()
+    this.unschedule()
     timersById.delete(this.#id)
   }
 
-  #unschedule() {
+  unschedule() {
     if (this.due !== undefined) timers.splice(timers.lastIndexOf(this, indexAfter(this.due) - 1), 1)
     this.due = undefined
   }
@@ -104,7 +111,12 @@ function indexAfter(due) {
   return low
 }
 
-export const setTimeout = (callback, delay, ...args) => new Timeout(callback, delay, args, false)
+export function setTimeout(callback, delay, ...args) {
+  const timeout = new Timeout(callback, delay, args, false)
+  intercept(timeout)
+  return timeout
+}
+
 export const setInterval = (callback, delay, ...args) => new Timeout(callback, delay, args, true)
 
 export function clearTimeout(timer) {

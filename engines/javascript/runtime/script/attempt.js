@@ -6,35 +6,33 @@ import { createContext, startContext } from '#sdk/attempt/context.js'
 import { Steps } from '#sdk/attempt/steps.js'
 import { runInContext } from '../core/async-context.js'
 import { runEventLoop } from '../core/event-loop.js'
-import { reportError, runJobs, throwIfFailed, uncaught } from '../core/microtasks.js'
+import { checkBeforeEffects, reportError, runJobs, uncaught } from '../core/microtasks.js'
 import { hasListeners, process } from '../node/process.js'
-import { suspendWhenIdle } from './suspend.js'
+import { clearHopelessTimers, makeTimeoutsDurable, stepLoop } from './step-loop.js'
 import { handler, runTopLevel } from './top-level.js'
 
 const host = {
   ...attempt,
-  begin: unlessFailed(attempt.begin),
-  finish: unlessFailed(attempt.finish),
-  sleep: whenIdle((name, duration) => attempt.sleep(name, Number(duration))),
-  waitForSignal: whenIdle((name, timeout) => attempt.waitForSignal(name, toNumber(timeout))),
-  waitForJobs: whenIdle(attempt.waitForJobs),
+  start: unlessFailed(attempt.start),
+  end: unlessFailed(attempt.end),
   enqueueIn: (step, job, options) => attempt.enqueueIn(step, { ...job, delayMs: toNumber(job.delayMs) }, options),
 }
-const steps = new Steps(host)
+const steps = new Steps(host, stepLoop(() => steps.current()))
 const ctx = createContext(host, steps)
+
+checkBeforeEffects(() => steps.checkNoWaitIsSkipped())
+
+/** What the handler has thrown, as `{ error }`. */
+let failure
 
 const toNumber = (value) => (value === null ? null : Number(value))
 
 /** A step that is stored after the attempt has failed would let the next attempt skip the failure. */
 function unlessFailed(hostFunction) {
   return (...args) => {
-    throwIfFailed()
+    if (uncaught !== undefined) throw uncaught.error
     return hostFunction(...args)
   }
-}
-
-function whenIdle(hostFunction) {
-  return (...args) => suspendWhenIdle(steps, () => hostFunction(...args))
 }
 
 /** Returns the result as JSON, or an answer such as `retry(…)`. */
@@ -43,9 +41,25 @@ export function handle(id, jobType, payload, number, maxAttempts) {
   try {
     return serializeResult(run(parsePayload(payload)))
   } catch (thrown) {
-    const error = uncaught === undefined ? thrown : runInContext(uncaught.context, () => steps.blame(uncaught.error))
-    return thrownAnswer(error)
+    return thrownAnswer(finalError(thrown))
   }
+}
+
+function finalError(thrown) {
+  const isUncaught = failure === undefined && uncaught !== undefined
+  try {
+    return steps.fail(isUncaught ? runInContext(uncaught.context, () => steps.blame(uncaught.error)) : thrown)
+  } catch (refusal) {
+    return refusal
+  }
+}
+
+/** Lets the running steps finish before the attempt fails, or the next attempt would repeat them. */
+function failHandler(error) {
+  failure = { error }
+  const report = () => reportError(error)
+  if (steps.hasUnsettled()) steps.close().then(report, report)
+  else report()
 }
 
 function run(payload) {
@@ -54,10 +68,12 @@ function run(payload) {
   const settle = (value) => {
     result = value
     isPending = false
+    clearHopelessTimers(steps.returned())
   }
   const callHandler = (handle) => {
+    makeTimeoutsDurable(steps)
     const returned = handle(payload, ctx)
-    if (typeof returned?.then === 'function') returned.then(settle, reportError)
+    if (typeof returned?.then === 'function') returned.then(settle, failHandler)
     else settle(returned)
   }
 
@@ -65,12 +81,13 @@ function run(payload) {
   else callHandler(handler)
   runJobs()
   runEventLoop()
-  if (hasListeners && uncaught === undefined) {
+  if (hasListeners && uncaught === undefined && failure === undefined) {
     process.emit('beforeExit', 0)
     runEventLoop()
     process.emit('exit', 0)
   }
 
+  if (failure !== undefined) throw failure.error
   if (uncaught !== undefined) throw uncaught.error
   if (process.exitCode) throw retry(`the handler set process.exitCode to ${process.exitCode}`)
   if (isPending) {

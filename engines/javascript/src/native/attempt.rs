@@ -14,7 +14,7 @@ pub(super) mod functions {
     use super::{step_error, throw};
     use crate::bindings::jobq::handler::log::Level;
     use crate::bindings::jobq::handler::queue::{EnqueueError, NewJob};
-    use crate::bindings::jobq::handler::steps::FinalStatus;
+    use crate::bindings::jobq::handler::steps::{Condition, Failure, FinalStatus, FinishedJob, Polled, StepOutcome, StepState, Wait, WaitOutcome};
     use crate::bindings::jobq::handler::{context, log, queue, steps};
     use crate::native::io::bytes_of;
 
@@ -107,19 +107,42 @@ pub(super) mod functions {
         })
     }
 
+    /// Returns `{ value }`, `{ failure }` or `{ interrupted }`.
     #[rquickjs::function]
-    pub fn begin(ctx: Ctx<'_>, name: String) -> Result<Object<'_>> {
-        let started = steps::begin(&name).map_err(|error| step_error(&ctx, error))?;
-        let value = started.value.map(|bytes| TypedArray::new(ctx.clone(), bytes)).transpose()?;
+    pub fn start(ctx: Ctx<'_>, name: String) -> Result<Object<'_>> {
         let object = Object::new(ctx.clone())?;
-        object.set("value", or_null(&ctx, value)?)?;
-        object.set("interrupted", started.interrupted)?;
+        match steps::start(&name).map_err(|error| step_error(&ctx, error))? {
+            StepState::Open(interrupted) => object.set("interrupted", interrupted)?,
+            StepState::Finished(bytes) => object.set("value", TypedArray::new(ctx, bytes)?)?,
+            StepState::Failed(caught) => {
+                let failure = Object::new(ctx)?;
+                failure.set("message", caught.failure.message)?;
+                failure.set("details", caught.failure.details)?;
+                failure.set("caughtBy", caught.caught_by)?;
+                object.set("failure", failure)?;
+            }
+        }
         Ok(object)
     }
 
+    /// `outcome` is `{ value }` or `{ message, details }`.
     #[rquickjs::function]
-    pub fn finish(ctx: Ctx<'_>, name: String, value: TypedArray<'_, u8>) -> Result<()> {
-        steps::finish(&name, bytes_of(&value)).map_err(|error| step_error(&ctx, error))
+    pub fn end<'js>(ctx: Ctx<'js>, name: String, outcome: Object<'js>, ordered: bool) -> Result<()> {
+        let outcome = match outcome.get::<_, Option<TypedArray<'js, u8>>>("value")? {
+            Some(value) => StepOutcome::Finished(bytes_of(&value).to_vec()),
+            None => StepOutcome::Failed(Failure { message: outcome.get("message")?, details: outcome.get("details")? }),
+        };
+        steps::end(&name, &outcome, ordered).map_err(|error| step_error(&ctx, error))
+    }
+
+    #[rquickjs::function]
+    pub fn retry(ctx: Ctx<'_>, name: String) -> Result<()> {
+        steps::retry(&name).map_err(|error| step_error(&ctx, error))
+    }
+
+    #[rquickjs::function]
+    pub fn history(ctx: Ctx<'_>) -> Result<Vec<String>> {
+        steps::history().map_err(|error| step_error(&ctx, error))
     }
 
     #[rquickjs::function]
@@ -127,20 +150,38 @@ pub(super) mod functions {
         steps::forget(&name).map_err(|error| step_error(&ctx, error))
     }
 
+    /// Takes waits as the worker protocol describes them, and returns `{ index, outcome }` or `{ pollInMs }`.
     #[rquickjs::function]
-    pub fn sleep(name: String, duration_ms: u64) {
-        steps::sleep(&name, duration_ms);
+    pub fn first<'js>(ctx: Ctx<'js>, waits: Vec<Object<'js>>, suspends: bool) -> Result<Object<'js>> {
+        let waits: Vec<Wait> = waits.iter().map(wait).collect::<Result<_>>()?;
+        let polled = if suspends { steps::wait_for_first(&waits).map(Polled::Over) } else { steps::poll_waits(&waits) };
+        let object = Object::new(ctx.clone())?;
+        match polled.map_err(|error| step_error(&ctx, error))? {
+            Polled::Pending(delay) => object.set("pollInMs", delay as f64)?,
+            Polled::Over(first) => {
+                let outcome = Object::new(ctx.clone())?;
+                match first.outcome {
+                    WaitOutcome::Signal(json) => outcome.set("value", json)?,
+                    WaitOutcome::Elapsed | WaitOutcome::TimedOut => outcome.set("value", Null)?,
+                    WaitOutcome::Jobs(jobs) => outcome.set("jobs", finished_jobs(&ctx, jobs)?)?,
+                }
+                object.set("index", first.index)?;
+                object.set("outcome", outcome)?;
+            }
+        }
+        Ok(object)
     }
 
-    #[rquickjs::function]
-    pub fn wait_for_signal(ctx: Ctx<'_>, name: String, timeout_ms: Option<u64>) -> Result<Value<'_>> {
-        let json = steps::wait_for_signal(&name, timeout_ms).map_err(|error| step_error(&ctx, error))?;
-        or_null(&ctx, json)
+    fn wait(object: &Object<'_>) -> Result<Wait> {
+        let condition = match (object.get("for_ms")?, object.get("ids")?) {
+            (Some(duration), _) => Condition::Sleep(duration),
+            (None, Some(ids)) => Condition::Jobs(ids),
+            (None, None) => Condition::Signal(object.get("timeout_ms")?),
+        };
+        Ok(Wait { name: object.get("name")?, condition })
     }
 
-    #[rquickjs::function]
-    pub fn wait_for_jobs(ctx: Ctx<'_>, name: String, ids: Vec<String>) -> Result<Vec<Object<'_>>> {
-        let jobs = steps::wait_for_jobs(&name, &ids).map_err(|error| step_error(&ctx, error))?;
+    fn finished_jobs<'js>(ctx: &Ctx<'js>, jobs: Vec<FinishedJob>) -> Result<Vec<Object<'js>>> {
         let mut objects = Vec::with_capacity(jobs.len());
         for job in jobs {
             let status = match job.status {
@@ -151,8 +192,8 @@ pub(super) mod functions {
             let object = Object::new(ctx.clone())?;
             object.set("id", job.id)?;
             object.set("status", status)?;
-            object.set("result", or_null(&ctx, job.result)?)?;
-            object.set("error", or_null(&ctx, job.error)?)?;
+            object.set("result", or_null(ctx, job.result)?)?;
+            object.set("error", or_null(ctx, job.error)?)?;
             objects.push(object);
         }
         Ok(objects)

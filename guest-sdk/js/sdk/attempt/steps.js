@@ -3,7 +3,10 @@
 import { AsyncLocalStorage } from 'node:async_hooks'
 import { checkReturned, fatal, retry } from './answers.js'
 import { milliseconds } from './duration.js'
+import { Failures, notCaughtAgain } from './failures.js'
+import { HttpError } from './http-error.js'
 import { parseJson } from './json.js'
+import { Scheduler } from './scheduler.js'
 import { serializeStepValue } from './step-value.js'
 import { strictPromise } from './strict-promise.js'
 
@@ -35,31 +38,56 @@ export class SignalTimeout extends Error {
   }
 }
 
-/** The promise of a sleep or a wait, and those chained to it. */
-export class WaitPromise extends Promise {}
+/** The errors that decide how an attempt ends. */
+const KNOWN_ERRORS = [HttpError, SignalTimeout, StepError]
 
-/** The steps of one attempt. `host` has the functions of the interface `steps` in wit/handler.wit. */
+/** The steps of one attempt. */
 export class Steps {
   #host
-  /** The step whose callback started the running code, as `{ name, parent, isBlocked, isStored }`. */
+  #loop
+  #scheduler
+  #failures = new Failures()
+  /** The step whose callback started the running code, as `{ name, parent, isNested, waits, isStored }`. */
   #current = new AsyncLocalStorage()
+  /** The steps whose callback is running. */
   #running = new Set()
-  /** For each promise that hasn't been awaited, a function that creates the error to report. */
+  /** The promise of each step that has begun, and whose outcome isn't stored yet. */
+  #begun = new Map()
+  #names = new Set()
+  /** For each promise that hasn't been awaited, `{ misuse, promise }`. `promise` is a weak reference, for a wait. */
   #unawaited = new Set()
+  /** The names of the waits that aren't over. */
+  #waits = new Set()
+  /** `running`, `failed`, `returned`, or `raced` if the handler has returned and left the losers of a race behind. */
+  #state = 'running'
+  /** Ends the attempt even if the handler catches it, because a wait would be skipped. */
+  #fatal
 
   /** The functions that a context offers. */
   functions = {
     step: (name, work) => this.#start(name, work, true),
     stepOnce: (name, work) => this.#start(name, work, false),
     stepN: (name, index, work) => this.#start(`${name}:${index}`, work, true),
-    forgetStep: (name) => void call(name, () => this.#host.forget(name)),
-    sleep: (name, duration) => this.#sleep(name, duration),
-    waitForSignal: (name, options) => this.#wait(name, 'waitForSignal', () => this.#signal(name, options)),
-    waitForJobs: (name, ids, options) => this.#wait(name, 'waitForJobs', () => this.#jobs(name, ids, options)),
+    forgetStep: (name) => this.#forget(name),
+    sleep: (name, duration) => this.#wait('sleep', { name, for_ms: milliseconds(duration) }, () => undefined),
+    waitForSignal: (name, options) => this.#signal(name, options),
+    waitForJobs: (name, ids, options) => this.#jobs(name, ids, options),
   }
 
-  constructor(host) {
+  /**
+   * @param host the functions of the interface `steps` in wit/handler.wit, with `first` for both ways to wait
+   * @param loop the event loop: `isBusy`, `nextTask` and `delay` as the scheduler needs them, and `collectGarbage`
+   */
+  constructor(host, loop) {
     this.#host = host
+    this.#loop = loop
+    this.#scheduler = new Scheduler({
+      ...loop,
+      blindMs: 0,
+      isBusy: () => this.#hasActiveStep() || loop.isBusy(),
+      history: () => call('history', () => host.history()),
+      first: (waits, suspends) => this.#first(waits, suspends),
+    })
   }
 
   /** The name of the step that owns a job enqueued now, or null for the attempt. Throws if that is unclear. */
@@ -82,15 +110,71 @@ export class Steps {
   /** The step that started the running code, if any. */
   current = () => this.#current.getStore()
 
-  /** The running steps, except those that are blocked by a sleep or a wait. */
-  active() {
-    return [...this.#running].filter(({ isBlocked }) => !isBlocked)
+  /** Like `Scheduler.addTimer`. Returns undefined for a timer that a step sets, or that follows the handler's end. */
+  addTimer(timer) {
+    if (this.#state === 'running' && this.current() === undefined) return this.#scheduler.addTimer(timer)
+    return undefined
+  }
+
+  /** Throws if the handler has thrown away the promise of a wait, and so would carry on without waiting. */
+  checkNoWaitIsSkipped() {
+    const waits = [...this.#unawaited].filter(({ promise }) => promise !== undefined)
+    if (waits.length > 0) this.#loop.collectGarbage()
+    const skipped = waits.find(({ promise }) => promise.deref() === undefined)
+    if (skipped !== undefined) this.#fatal ??= skipped.misuse()
+    if (this.#fatal !== undefined) throw this.#fatal
+  }
+
+  /** Called when the handler has returned. Drops the waits that have lost a race, and returns such timers. */
+  returned() {
+    const strays = this.#scheduler.strays()
+    const wait = strays.find((name) => this.#waits.has(name))
+    if (wait !== undefined) this.#fatal ??= [...this.#unawaited][0]?.misuse() ?? leftBehind(wait)
+    this.#state = strays.length === 0 && this.#scheduler.hasUnsettled() ? 'raced' : 'returned'
+    return this.#scheduler.dropWaits()
+  }
+
+  /** Whether the running code is a branch that has lost a race, and has outlived the handler. */
+  isInLoser() {
+    return this.#state === 'raced' && this.current() === undefined
+  }
+
+  /** Whether a step has yet to begin or to end. */
+  hasUnsettled() {
+    return this.#scheduler.hasUnsettled()
   }
 
   /** Throws if a step is still running, or was never awaited: its promise may have been mistaken for its value. */
   checkSettled() {
-    if (this.#unawaited.size > 0) throw [...this.#unawaited][0]()
+    if (this.#unawaited.size > 0) throw [...this.#unawaited][0].misuse()
+    this.#checkSamePath()
+    if (this.#fatal !== undefined) throw this.#fatal
     if (this.#running.size > 0) throw retry(`step \`${[...this.#running][0].name}\` never finished`)
+  }
+
+  /** Called when the handler has thrown. Begins nothing more, and resolves when the running steps have ended. */
+  async close() {
+    this.#state = 'failed'
+    this.#scheduler.close()
+    const before = this.#failures.names()
+    // A step that waits can't end any more.
+    const ending = () => [...this.#begun].filter(([step]) => step.waits === 0).map(([, promise]) => promise)
+    while (ending().length > 0) await Promise.allSettled(ending())
+    // The handler never saw these failures, whichever nested steps began after them.
+    for (const name of this.#failures.names().slice(before.length)) call(name, () => this.#host.retry(name))
+  }
+
+  /**
+   * What to fail with when the attempt ends with `error`. If that is the failure of a step, the step runs again in the
+   * next attempt.
+   */
+  fail(error) {
+    if (this.#fatal !== undefined) return this.#fatal
+    const steps = this.#failures.behind(error)
+    const diverged = steps.find(({ caughtBy }) => caughtBy !== undefined && !this.#hasReached(caughtBy))
+    if (diverged !== undefined) return new StepError('invalid', notCaughtAgain(diverged), { cause: error })
+    for (const { name } of steps) call(name, () => this.#host.retry(name))
+    return error
   }
 
   /**
@@ -103,8 +187,25 @@ export class Steps {
     return step === undefined ? error : endedEarly(step.name, error)
   }
 
+  /** Throws if a replayed failure has led the handler elsewhere. It could then do a second thing in place of that step. */
+  #checkSamePath() {
+    const step = this.#failures.handledDifferently((name) => this.#hasReached(name))
+    if (step !== undefined) throw (this.#fatal ??= new StepError('invalid', notCaughtAgain(step)))
+  }
+
+  /** A timer can be the first thing after a failure, and its name isn't the handler's. */
+  #hasReached(name) {
+    return this.#names.has(name) || name.startsWith('timer:')
+  }
+
+  /** Whether a step is running and isn't waiting. */
+  #hasActiveStep() {
+    return [...this.#running].some(({ waits }) => waits === 0)
+  }
+
   #start(name, work, mayRepeat) {
-    const step = { name, parent: this.current(), isBlocked: false, isStored: false }
+    const parent = this.current()
+    const step = { name, parent, isNested: this.#running.has(parent), waits: 0, isStored: false }
     const promise = this.#current.run(step, () => this.#run(step, work, mayRepeat))
     return this.#mustAwait(promise, name, 'step')
   }
@@ -112,90 +213,160 @@ export class Steps {
   #mustAwait(promise, name, method) {
     const misuse = () =>
       invalid(name, `returns a promise: write \`await ctx.${method}(…)\`, in an \`async\` function`)
-    this.#unawaited.add(misuse)
-    return strictPromise(promise, misuse, () => this.#unawaited.delete(misuse))
+    const entry = { misuse }
+    const strict = strictPromise(promise, misuse, () => this.#unawaited.delete(entry))
+    if (method !== 'step') entry.promise = new WeakRef(strict)
+    this.#unawaited.add(entry)
+    return strict
+  }
+
+  #reserve(name) {
+    checkName(name)
+    if (this.#names.has(name)) throw refusal(name, { tag: 'duplicate' })
+    this.#names.add(name)
+  }
+
+  #forget(name) {
+    checkName(name)
+    call(name, () => this.#host.forget(name))
+    this.#names.delete(name)
   }
 
   async #run(step, work, mayRepeat) {
-    const { name } = step
+    const { name, isNested } = step
     if (typeof work !== 'function') throw invalid(name, 'needs a function: write `ctx.step(name, () => …)`')
-    const { value, interrupted } = call(name, () => this.#host.begin(name))
-    if (value !== null) return parseJson(new TextDecoder().decode(value))
-    if (interrupted > 0 && !mayRepeat) throw wasInterrupted(name)
+    this.#reserve(name)
+    const start = () => {
+      this.checkNoWaitIsSkipped()
+      const started = call(name, () => this.#host.start(name))
+      if (started.interrupted === 0 && !isNested) this.#checkSamePath()
+      this.#failures.moveOn()
+      return started
+    }
+    // A nested step has no turn, because a replay of the outer step never reaches it.
+    const { value, failure, interrupted } = isNested ? start() : await this.#scheduler.begin(name, start)
+    if (interrupted === undefined) {
+      this.#scheduler.drop(name)
+      if (failure !== undefined) throw this.#replay(step, failure)
+      return parseJson(new TextDecoder().decode(value))
+    }
+
+    const begun = this.#perform(step, () => {
+      if (interrupted > 0 && !mayRepeat) throw wasInterrupted(name)
+      return work(interrupted)
+    })
+    this.#begun.set(step, begun)
+    try {
+      // The first attempt sees the same value as later ones, which parse it.
+      return parseJson(await begun)
+    } finally {
+      this.#begun.delete(step)
+    }
+  }
+
+  #replay({ name, isNested }, failure) {
+    const error = this.#failures.replay(name, failure, isNested)
+    // This gives the error its class, and with that its `answer`.
+    KNOWN_ERRORS.some((type) => error instanceof type)
+    return error
+  }
+
+  /** Runs the work of a step, and stores its outcome. Resolves to the value as JSON. */
+  async #perform(step, work) {
+    const { name, isNested } = step
+    const end = (outcome) => {
+      const request = () => call(name, () => this.#host.end(name, outcome(), !isNested))
+      return isNested ? request() : this.#scheduler.end(name, request)
+    }
     this.#running.add(step)
     try {
-      const result = work(interrupted)
+      const result = work()
       const json = serialize(name, typeof result?.then === 'function' ? await result : result)
-      call(name, () => this.#host.finish(name, new TextEncoder().encode(json)))
-      step.isStored = true
-      // The first attempt sees the same value as later ones, which parse it.
-      return parseJson(json)
-    } finally {
       this.#running.delete(step)
-    }
-  }
-
-  #sleep(name, duration) {
-    const durationMs = BigInt(milliseconds(duration))
-    this.#block(name, () => this.#host.sleep(name, durationMs))
-    return WaitPromise.resolve()
-  }
-
-  /** Returns the outcome of a wait as a settled promise. Other errors, such as a malformed duration, are thrown. */
-  #wait(name, method, outcome) {
-    let promise
-    try {
-      promise = WaitPromise.resolve(outcome())
+      await end(() => ({ value: new TextEncoder().encode(json) }))
+      step.isStored = true
+      this.#failures.moveOn()
+      return json
     } catch (error) {
-      if (!(error instanceof StepError || error instanceof SignalTimeout)) throw error
-      promise = WaitPromise.reject(error)
+      this.#running.delete(step)
+      await end(() => this.#failures.add(name, error, isNested))
+      throw error
     }
-    return this.#mustAwait(promise, name, method)
   }
 
   #signal(name, options = {}) {
     // Ignoring a misplaced timeout would make the job wait forever.
     if (typeof options !== 'object' || options === null || Object.keys(options).some((key) => key !== 'timeout')) {
-      throw invalid(name, "has invalid options: write `ctx.waitForSignal(name, { timeout: '3d' })`")
+      return this.#refuse(invalid(name, "has invalid options: write `ctx.waitForSignal(name, { timeout: '3d' })`"))
     }
-    const timeoutMs = options.timeout === undefined ? null : BigInt(milliseconds(options.timeout))
-    const json = this.#block(name, () => this.#host.waitForSignal(name, timeoutMs))
-    if (json === null) throw new SignalTimeout(name)
-    return parseJson(json)
+    const timeout = options.timeout === undefined ? undefined : milliseconds(options.timeout)
+    return this.#wait('waitForSignal', { name, timeout_ms: timeout }, ({ value }) => {
+      if (value === null) throw new SignalTimeout(name)
+      return parseJson(value)
+    })
   }
 
   #jobs(name, ids, options) {
     if (options !== undefined) {
-      throw invalid(
-        name,
-        'takes no options: a wait for jobs has no timeout; give the jobs a `timeout` and a `start_within` instead',
-      )
+      return this.#refuse(invalid(name, 'takes no options: a wait for jobs has no timeout; race it with a sleep instead'))
     }
     // The copy has no holes, and other work can't change it during the wait.
     const copy = Array.isArray(ids) ? [...ids] : undefined
     if (!copy?.every((id) => typeof id === 'string' && id.isWellFormed())) {
-      throw invalid(name, 'needs an array of job ids: write `ctx.waitForJobs(name, [id])`')
+      return this.#refuse(invalid(name, 'needs an array of job ids: write `ctx.waitForJobs(name, [id])`'))
     }
-    const jobs = this.#block(name, () => this.#host.waitForJobs(name, copy))
-    return jobs.map(({ id, status, result, error }) => ({ id, status, result: parseJson(result ?? 'null'), error }))
+    const finished = ({ id, status, result, error }) => ({ id, status, result: parseJson(result ?? 'null'), error })
+    return this.#wait('waitForJobs', { name, ids: copy }, ({ jobs }) => jobs.map(finished))
   }
 
-  // Sleeps and waits block instead of returning a pending promise, so that a missing `await` can't skip them.
-  #block(name, hostCall) {
-    this.#markBlocked(true)
+  #wait(method, wait, read) {
     try {
-      return call(name, hostCall)
+      this.#reserve(wait.name)
+    } catch (error) {
+      return this.#refuse(error)
+    }
+    if (this.#state === 'running') return this.#mustAwait(this.#outcome(wait).then(read), wait.name, method)
+    if (this.#state === 'returned') this.#fatal ??= leftBehind(wait.name)
+    return new Promise(() => {})
+  }
+
+  async #outcome(wait) {
+    const steps = []
+    for (let step = this.current(); step !== undefined; step = step.parent) steps.push(step)
+    for (const step of steps) step.waits++
+    this.#waits.add(wait.name)
+    try {
+      return await this.#scheduler.wait(wait)
     } finally {
-      this.#markBlocked(false)
+      this.#waits.delete(wait.name)
+      this.#failures.moveOn()
+      for (const step of steps) step.waits--
     }
   }
 
-  #markBlocked(isBlocked) {
-    for (let step = this.current(); step !== undefined; step = step.parent) step.isBlocked = isBlocked
+  #refuse(error) {
+    this.#fatal ??= error
+    return Promise.reject(error)
+  }
+
+  #first(waits, suspends) {
+    try {
+      if (suspends) {
+        this.checkNoWaitIsSkipped()
+        this.#checkSamePath()
+      }
+      return call(waits.map(({ name }) => name).slice(0, 3).join('`, `'), () => this.#host.first(waits, suspends))
+    } catch (error) {
+      this.#fatal ??= error
+      throw error
+    }
   }
 }
 
 const invalid = (name, why) => new StepError('invalid', `step \`${name}\` ${why}`)
+
+const leftBehind = (name) =>
+  invalid(name, "wasn't over when the handler returned; await everything that the handler starts")
 
 const wasInterrupted = (name) =>
   new StepError(
@@ -222,23 +393,28 @@ function serialize(name, value) {
   }
 }
 
-/** Calls the host, and turns its `step-error` into a StepError. */
-function call(name, hostCall) {
+function checkName(name) {
   if (typeof name !== 'string' || !name.isWellFormed()) {
     throw new StepError('invalid', `the name of a step is not a well-formed string: ${String(name)}`)
   }
+}
+
+/** Calls the host, and turns its `step-error` into a StepError. */
+function call(name, hostCall) {
   try {
     return hostCall()
   } catch (error) {
-    const { tag, val } = error.payload ?? {}
-    if (tag === undefined) throw error
-    const why = {
-      'too-large': `would store more than ${val} bytes`,
-      'too-many': `exceeds the limit: a job has at most ${val} steps`,
-      duplicate: 'was used twice in this attempt; give each its own name, in a loop with stepN',
-      'lease-lost': 'was not stored, because this attempt no longer owns its job',
-      invalid: `was refused: ${val}`,
-    }[tag]
-    throw new StepError(tag, `step \`${name}\` ${why}`)
+    throw error?.payload?.tag === undefined ? error : refusal(name, error.payload)
   }
+}
+
+function refusal(name, { tag, val }) {
+  const why = {
+    'too-large': `would store more than ${val} bytes`,
+    'too-many': `exceeds the limit: a job has at most ${val} steps`,
+    duplicate: 'was used twice in this attempt; give each its own name, in a loop with stepN',
+    'lease-lost': 'was not stored, because this attempt no longer owns its job',
+    invalid: `was refused: ${val}`,
+  }[tag]
+  return new StepError(tag, `step \`${name}\` ${why}`)
 }

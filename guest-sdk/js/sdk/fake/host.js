@@ -6,10 +6,22 @@ import { createContext, startContext } from '../attempt/context.js'
 import { parseJson, stringifyJson } from '../attempt/json.js'
 import { Steps } from '../attempt/steps.js'
 import { FakeEvents } from './events.js'
+import { collectGarbage } from './garbage.js'
 import { FakeHttp } from './http.js'
 import { FakeStore } from './steps.js'
 
-const STORE_FUNCTIONS = ['begin', 'finish', 'forget', 'sleep', 'waitForSignal', 'waitForJobs', 'enqueueIn']
+const STORE_FUNCTIONS = ['history', 'start', 'end', 'retry', 'forget', 'first', 'enqueueIn']
+
+/** Node doesn't say which work belongs to a handler, so only steps keep a job from being suspended. */
+const LOOP = {
+  isBusy: () => false,
+  nextTask: setImmediate,
+  delay(ms, callback) {
+    const timer = setTimeout(callback, ms)
+    return () => clearTimeout(timer)
+  },
+  collectGarbage,
+}
 
 /** Unwinds a handler whose attempt is over. The real host stops it instead. */
 class AttemptEnded extends Error {}
@@ -21,8 +33,6 @@ export class FakeHost {
   #steps
   /** The outcome, once a sleep, a wait or a crash has ended the attempt. */
   #ending
-  /** The steps that were running when a sleep or a wait began. They may still finish. */
-  #survivors = []
 
   /** @param earlier the host of the previous attempt, if any */
   constructor(options, earlier) {
@@ -31,9 +41,9 @@ export class FakeHost {
     this.#http = new FakeHttp(options.http)
     this.#events = new FakeEvents(options, earlier?.#events)
     const earlierSteps = after?.steps ?? options.steps ?? {}
-    this.#store = new FakeStore(options, earlierSteps, this.#events, (outcome) => this.#end(outcome))
+    this.#store = new FakeStore(options, earlierSteps, earlier?.#store, this.#events, (outcome) => this.#end(outcome))
     const imports = this.#imports(options, records)
-    this.#steps = new Steps(imports)
+    this.#steps = new Steps(imports, LOOP)
     this.context = Object.assign(createContext(imports, this.#steps), records, {
       followUps: this.#store.followUps,
       requests: this.#http.requests,
@@ -52,8 +62,9 @@ export class FakeHost {
 
   /** Runs a handler, and resolves to its outcome. */
   async run(handle, payload) {
-    const outcome = await this.#call(handle, payload).catch(thrownAnswer)
-    await this.#waitForSteps((step) => this.#survivors.includes(step))
+    const outcome = await this.#call(handle, payload)
+      .catch((error) => this.#fail(error))
+      .catch(thrownAnswer)
     if (this.#http.unexpected !== undefined) throw this.#http.unexpected
     const final = this.#ending ?? outcome
     if (final.tag !== 'completed') this.#store.rollBack()
@@ -62,16 +73,18 @@ export class FakeHost {
 
   async #call(handle, payload) {
     const result = await handle(parsePayload(stringifyJson(payload)), this.context)
-    await this.#waitForSteps(() => true)
+    this.#steps.returned()
+    // Lets work finish that the handler didn't wait for.
+    do await setImmediate()
+    while (this.#steps.hasUnsettled())
     this.#steps.checkSettled()
     const json = serializeResult(result)
     return { tag: 'completed', val: json === '' ? undefined : parseJson(json) }
   }
 
-  /** Lets work finish that the handler didn't wait for. */
-  async #waitForSteps(isWanted) {
-    do await setImmediate()
-    while (this.#steps.active().some(isWanted))
+  async #fail(error) {
+    await this.#steps.close()
+    throw this.#steps.fail(error)
   }
 
   #imports(options, { lines, shown }) {
@@ -105,12 +118,11 @@ export class FakeHost {
   }
 
   #checkAlive() {
-    if (this.#ending !== undefined && !this.#survivors.includes(this.#steps.current())) throw new AttemptEnded()
+    if (this.#ending !== undefined) throw new AttemptEnded()
   }
 
   #end(outcome) {
     this.#ending ??= outcome
-    this.#survivors = outcome.tag === 'snooze' ? this.#steps.active() : []
     throw new AttemptEnded()
   }
 }

@@ -5,10 +5,13 @@ import { snooze } from '../attempt/answers.js'
 import { parseJson, stringifyJson } from '../attempt/json.js'
 
 const MAX_NAME_BYTES = 128
-const MAX_VALUE_BYTES = 256 << 10
+const MAX_VALUE_BYTES = 512 << 10
 
 /** The snooze of a wait that has no deadline. */
-const INDEFINITELY = '366d'
+const INDEFINITELY = 366 * 86_400_000
+
+/** How long a busy handler waits before it asks about its waits again. Nothing changes during an attempt. */
+const POLL_MS = 250
 
 const stepError = (tag, val) => Object.assign(new Error(tag), { payload: { tag, val } })
 
@@ -20,31 +23,52 @@ export class FakeStore {
   /** The jobs of each step that has begun in this attempt, until it finishes. */
   #begun = new Map()
   #ids = new Map()
+  /** The steps that have failed in this attempt, and that the handler hasn't moved past. */
+  #uncaught = new Set()
+  #history
   #options
   #events
   #end
 
-  /** @param end ends the attempt with an outcome, and doesn't return */
-  constructor(options, earlierSteps, events, end) {
-    /** For each step, its value once it has finished, and how many attempts began it without finishing. */
+  /**
+   * @param earlier the store of the previous attempt, if any
+   * @param end ends the attempt with an outcome, and doesn't return
+   */
+  constructor(options, earlierSteps, earlier, events, end) {
+    /** For each step, its value or its failure, and how many attempts began it without finishing. */
     this.steps = structuredClone(earlierSteps)
+    this.#history = new Set(earlier?.#history)
     this.#options = options
     this.#events = events
     this.#end = end
   }
 
-  begin(name) {
-    this.#checkName(name)
-    this.#begun.set(name, [])
-    const { value, interrupted } = this.steps[name] ?? { interrupted: 0 }
-    if (value !== undefined) return { value: Buffer.from(stringifyJson(value)), interrupted: 0 }
-    this.steps[name] = { interrupted: interrupted + 1 }
-    return { value: null, interrupted }
+  history() {
+    const isReplayed = (step) => step?.value !== undefined || step?.failure?.caughtBy !== undefined
+    return [...this.#history].filter((name) => isReplayed(this.steps[name]))
   }
 
-  finish(name, value) {
-    if (value.length > MAX_VALUE_BYTES) throw stepError('too-large', MAX_VALUE_BYTES)
-    this.#commit(name, parseJson(Buffer.from(value).toString()))
+  start(name) {
+    checkName(name)
+    const { value, failure, interrupted } = this.steps[name] ?? { interrupted: 0 }
+    if (value !== undefined) return { value: Buffer.from(stringifyJson(value)) }
+    if (failure?.caughtBy !== undefined) return { failure }
+    this.#begun.set(name, [])
+    this.steps[name] = { interrupted: interrupted + 1 }
+    this.#catchFailures(name)
+    return { interrupted }
+  }
+
+  end(name, { value, message, details }, isOrdered) {
+    if (value?.length > MAX_VALUE_BYTES) throw stepError('too-large', MAX_VALUE_BYTES)
+    const interrupted = this.steps[name]?.interrupted ?? 0
+    if (value === undefined) this.#uncaught.add(name)
+    const stored = value && { value: parseJson(Buffer.from(value).toString()), interrupted: 0 }
+    this.#commit(name, stored ?? { failure: { message, details }, interrupted }, isOrdered)
+  }
+
+  retry(name) {
+    delete this.steps[name]?.failure
   }
 
   forget(name) {
@@ -52,37 +76,29 @@ export class FakeStore {
     delete this.steps[name]
   }
 
-  sleep(name, durationMs) {
-    const now = this.#now()
-    if (this.begin(name).value === null) this.finish(name, Buffer.from(String(now + Number(durationMs))))
-    const left = this.steps[name].value - now
-    if (left > 0) this.#end(snooze(left))
-  }
+  /** Of the waits that are over, a stored one comes first, then signals and jobs in their order, and then deadlines. */
+  first(waits, suspends) {
+    for (const wait of waits) this.#checkWait(wait)
+    const turn = ({ name }) => [...this.#history].indexOf(name)
+    const [stored] = waits.filter(({ name }) => this.steps[name]?.value !== undefined).sort((a, b) => turn(a) - turn(b))
+    if (stored !== undefined) return this.#reply(waits, stored)
 
-  waitForSignal(name, timeoutMs) {
-    this.#checkName(name)
     const now = this.#now()
-    const { value: stored, until = now + Number(timeoutMs ?? Infinity) } = this.steps[name] ?? {}
-    if (stored !== undefined && stored !== 'timed_out' && stored?.signal === undefined) {
-      throw stepError('invalid', 'an earlier attempt used this name for another kind of step')
+    for (const { name, for_ms, timeout_ms } of waits.filter(({ name }) => this.steps[name]?.until === undefined)) {
+      this.steps[name] = { interrupted: 0, until: now + (for_ms ?? timeout_ms ?? Infinity) }
+      this.#catchFailures(name)
     }
-    const outcome = stored ?? this.#events.signalOutcome(name, until - now)
-    this.#settle(name, outcome, until === Infinity ? INDEFINITELY : until - now, until)
-    return outcome === 'timed_out' ? null : stringifyJson(outcome.signal)
-  }
-
-  waitForJobs(name, ids) {
-    this.#checkName(name)
-    const stored = this.steps[name]?.value
-    const storedIds = stored?.jobs?.map?.(({ id }) => id)
-    if (stored !== undefined && !isDeepStrictEqual(storedIds, ids)) {
-      throw stepError('invalid', 'an earlier attempt used this name for other jobs, or for another kind of step')
+    const left = ({ name }) => this.steps[name].until - now
+    const byDeadline = waits.toSorted((a, b) => left(a) - left(b) || 0)
+    const winner = waits.find((wait) => this.#outcome(wait, Math.max(left(wait), 1)) !== undefined) ?? byDeadline[0]
+    const value = this.#outcome(winner, left(winner))
+    if (value !== undefined) {
+      this.#commit(winner.name, { value, interrupted: 0 }, true)
+      return this.#reply(waits, winner)
     }
-    const refusal = stored === undefined ? this.#events.refusal(ids) : undefined
-    if (refusal !== undefined) throw stepError('invalid', refusal)
-    const outcome = stored ?? this.#events.jobsOutcome(ids)
-    this.#settle(name, outcome, INDEFINITELY)
-    return outcome.jobs.map((job) => ({ ...job, result: stringifyJson(job.result) }))
+    if (!suspends) return { pollInMs: POLL_MS }
+    this.#catchFailures(waits[0].name)
+    return this.#end(snooze(Math.min(left(byDeadline[0]), INDEFINITELY)))
   }
 
   enqueueIn(step, { jobType, payload, priority, delayMs, maxAttempts, uniqueKey }, json) {
@@ -114,34 +130,60 @@ export class FakeStore {
     return this.#options.startedAt?.getTime() ?? Date.now()
   }
 
-  #checkName(name) {
-    const bytes = Buffer.byteLength(name)
-    if (bytes === 0 || bytes > MAX_NAME_BYTES) {
-      throw stepError('invalid', `its name has ${bytes} bytes, not 1 to ${MAX_NAME_BYTES}`)
+  #checkWait({ name, for_ms, ids }) {
+    checkName(name)
+    const stored = this.steps[name]?.value
+    if (stored === undefined) {
+      const refusal = ids && this.#events.refusal(ids)
+      if (refusal !== undefined) throw stepError('invalid', refusal)
+    } else if (ids !== undefined) {
+      const storedIds = stored?.jobs?.map?.(({ id }) => id)
+      if (isDeepStrictEqual(storedIds, ids)) return
+      throw stepError('invalid', 'an earlier attempt used this name for other jobs, or for another kind of step')
+    } else if (for_ms === undefined ? stored !== 'timed_out' && stored?.signal === undefined : typeof stored !== 'number') {
+      throw stepError('invalid', 'an earlier attempt used this name for another kind of step')
     }
-    if (this.#begun.has(name)) throw stepError('duplicate')
   }
 
-  /** Stores the outcome of a wait. Without one, records its deadline and snoozes for `delay`. */
-  #settle(name, outcome, delay, until) {
-    this.#begun.set(name, [])
-    if (outcome === undefined) {
-      this.steps[name] = { interrupted: 0, until }
-      this.#end(snooze(delay))
-    }
-    if (this.steps[name]?.value === undefined) this.#commit(name, outcome)
+  /** The step value of a wait, or undefined if it isn't over. */
+  #outcome({ name, for_ms, ids }, leftMs) {
+    if (for_ms !== undefined) return leftMs <= 0 ? this.steps[name].until : undefined
+    return ids === undefined ? this.#events.signalOutcome(name, leftMs) : this.#events.jobsOutcome(ids)
   }
 
-  #commit(name, value) {
+  #reply(waits, wait) {
+    const { signal, jobs } = this.steps[wait.name].value
+    const value = signal === undefined ? null : stringifyJson(signal)
+    const finished = jobs?.map((job) => ({ ...job, result: stringifyJson(job.result) }))
+    return { index: waits.indexOf(wait), outcome: { value, jobs: finished } }
+  }
+
+  #catchFailures(caughtBy) {
+    for (const name of this.#uncaught) {
+      if (this.steps[name]?.failure !== undefined) this.steps[name].failure.caughtBy = caughtBy
+    }
+    this.#uncaught.clear()
+  }
+
+  #commit(name, step, isOrdered) {
     if (this.#options.crashIn === name) this.#end({ tag: 'crashed', val: `crashed before step \`${name}\` was stored` })
-    this.steps[name] = { value, interrupted: 0 }
-    for (const job of this.#begun.get(name)) {
+    this.steps[name] = step
+    this.#history.delete(name)
+    if (isOrdered) this.#history.add(name)
+    for (const job of (step.failure === undefined && this.#begun.get(name)) || []) {
       this.followUps.push(job)
       this.#events.commitJob(this.#ids.get(job))
     }
     if (this.#options.crashAfter === name) {
       this.#end({ tag: 'crashed', val: `crashed after step \`${name}\` was stored` })
     }
+  }
+}
+
+function checkName(name) {
+  const bytes = Buffer.byteLength(name)
+  if (bytes === 0 || bytes > MAX_NAME_BYTES) {
+    throw stepError('invalid', `its name has ${bytes} bytes, not 1 to ${MAX_NAME_BYTES}`)
   }
 }
 
