@@ -31,6 +31,17 @@ run_cluster() {
   pg_virtualenv -t tests/drill/cluster --jobq "$JOBQ" --database postgres:// "$@"
 }
 
+# run_replay SEEDS
+run_replay() {
+  need_python_engine
+  install_test_tools
+  source tools/venv.sh
+  need_venv clients "$(<clients/python/requirements-dev.txt)"
+  [[ -d clients/node/node_modules ]] || (cd clients/node && npm ci --no-audit --no-fund --ignore-scripts)
+  "$tools/bin/python" -B tests/replay/run --jobq "$JOBQ" --seeds "$1"
+  pg_virtualenv -t "$tools/bin/python" -B tests/replay/run --jobq "$JOBQ" --seeds "$1" --database postgres://
+}
+
 # run_soak OPTION...: runs tests/drill/soak on each database, with the packaged binary.
 run_soak() {
   need_packages

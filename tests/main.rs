@@ -39,6 +39,7 @@ fn main() -> std::process::ExitCode {
         ("daemon::trial", &[Sqlite, Postgres]),
         ("isolation::follow_ups", &[Sqlite, Postgres]),
         ("isolation::large_writes", &[Postgres]),
+        ("scripts::workflows", &[Sqlite, Postgres]),
         ("server::authorization", &[Sqlite, Postgres]),
         ("server::events", &[Sqlite, Postgres]),
         ("server::health", &[Sqlite, Postgres]),

@@ -274,9 +274,9 @@ attacks! {
     huge_random_request: ends(["trapped:", "fixed limit"], &handler("", "(call $random.get-random-bytes [-1L] [0])"));
     huge_path: ends(LONG_PATH, &program("", &returns("(call $path_unlink_file [3] [0x100000] [0x800000])", 37)));
     repeated_line_tables: ends(["trapped:", "unreachable"], &program(&repeated_line_table(), "unreachable"));
-    follow_up_flood: is_preempted(&handler("", &forever(
+    denied_follow_ups: is_preempted(&handler("", &forever(
         "",
-        "(call $queue.enqueue ['unserved'] ['{}'] [0] [0] [0] [0L] [0] [0] [0] [0] [0] [0])",
+        "(call $queue.enqueue ['ungranted'] ['{}'] [0] [0] [0] [0L] [0] [0] [0] [0] [0] [0])",
     )));
 }
 

@@ -43,16 +43,3 @@ fn a_missing_feature_says_what_it_is() {
         assert!(error.error("failed").contains(message), "{error:?}");
     }
 }
-
-#[test]
-fn a_sleep_in_a_race_is_refused_even_inside_a_function() {
-    let source = "export async function handle(_, ctx) {
-      const timeout = async () => { await ctx.sleep('timeout', 0); return 'timeout' }
-      return Promise.race([timeout(), new Promise((resolve) => setTimeout(resolve, 1, 'work'))])
-    }";
-    let attempt = run(source, "{}");
-    assert!(attempt.error("failed").contains("can't be used in Promise.race"), "{attempt:?}");
-
-    let source = "export async function handle(_, ctx) { await ctx.sleep('before', 0); return Promise.race([1, 2]) }";
-    assert_eq!(run(source, "{}").result(), 1);
-}

@@ -9,5 +9,6 @@ mod loading;
 mod network;
 mod python;
 mod support;
+mod workflows;
 
 pub(crate) use self::support::compile_engine;

@@ -1,6 +1,7 @@
 //! Rules about the sources that the compiler does not enforce.
 
 mod clocks;
+mod copies;
 mod cycles;
 mod layers;
 mod style;

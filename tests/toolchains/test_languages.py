@@ -238,6 +238,34 @@ class TestHandler:
         assert payloads(daemon) == before
         assert "because their step didn't finish: 1" in printed(daemon, job)
 
+    def test_caught_failure(self, daemon):
+        """The step `card` fails only in the first attempt, so running it again would pay twice."""
+        job = do(daemon, "caught_failure", attempts=3)
+        assert outcomes(job) == ["snoozed", "failed", "completed"]
+        assert result(job) == {"caught": "declined"}
+
+    def test_rethrown_failure(self, daemon):
+        job = do(daemon, "rethrown_failure", attempts=3)
+        assert outcomes(job) == ["snoozed", "failed", "completed"]
+        assert result(job) == {"paid": True}
+
+    def test_failure_not_caught_again(self, daemon):
+        job = do(daemon, "caught_once", attempts=3)
+        assert (job["status"], job["attempts"]) == ("dead", 2)
+        assert "went on to `invoice`" in job["error"] and "--from card" in job["error"]
+
+    def test_race_won_by_signal(self, daemon):
+        """After the race, the handler waits for the loser, so the last attempt finds both signals."""
+        job = daemon.attempt(HOSTILE, {"do": "race", "ms": 3_600_000})
+        assert state(job) == ("pending", 0, "snoozed")
+        daemon.command("signal", job["id"], "reject", '"too dear"')
+        wait("the second attempt", lambda: len(outcomes(daemon.show(job["id"]))) == 2)
+        daemon.command("signal", job["id"], "approve", "true")
+        assert result(daemon.finished(job["id"])) == {"first": "reject", "value": "too dear"}
+
+    def test_race_won_by_sleep(self, daemon):
+        assert result(do(daemon, "race", ms=100)) == {"first": "deadline", "value": None}
+
     def test_signal(self, daemon):
         job = daemon.attempt(HOSTILE, {"do": "signal"})
         assert state(job) == ("pending", 0, "snoozed")
@@ -275,7 +303,7 @@ class TestHandler:
 
     @needs("promises")
     def test_wait_in_race(self, daemon):
-        assert_fatal(do(daemon, "wait_in_race", attempts=2), "can't be used in Promise.race")
+        assert result(do(daemon, "wait_in_race")) == {"first": "done"}
 
 
 def test_panic(daemon, template):

@@ -47,9 +47,9 @@ async fn a_follow_up_of_a_granted_type_is_passed_on_unchanged() {
 #[test]
 async fn the_follow_ups_of_an_attempt_have_a_total_size_limit() {
     let payload = format!("\"{}\"", "x".repeat(1_000_000));
-    let run = following(&["report"], &json!({"jobs": [{"type": "report", "payload": payload}], "count": 18}));
-    let enqueued = results(&run).await;
-    let passed = enqueued.iter().filter(|follow_up| follow_up.get("id").is_some()).count();
-    assert_eq!(passed, 16);
-    assert_eq!(enqueued[16], json!({"denied": "the follow-up jobs of one attempt are limited to 16.0 MiB in total"}));
+    let enqueuing =
+        |count: u32| following(&["report"], &json!({"jobs": [{"type": "report", "payload": payload}], "count": count}));
+    assert!(results(&enqueuing(16)).await.iter().all(|follow_up| follow_up.get("id").is_some()));
+    let error = "the follow-up jobs of one attempt are limited to 16.0 MiB in total";
+    assert_eq!(enqueuing(17).alone().await.outcome, GuestOutcome::Fatal(error.into()));
 }

@@ -1,6 +1,7 @@
 // Does what no handler should, and what the template's does not:
 // {"do": "panic" | "loop" | "hog" | "follow" | "print" | "fetch" | "steps" | "swallow_sleep" | "failed_step" |
-// "signal" | "signal_timeout" | "uncaught_timeout" | "children" | "foreign", "type", "url", "id"}.
+// "signal" | "signal_timeout" | "uncaught_timeout" | "children" | "foreign" | "caught_failure" | "rethrown_failure" |
+// "caught_once" | "race", "type", "url", "id", "ms"}.
 
 #include "jobq/jobq.h"
 #include "jobq/text.h"
@@ -60,6 +61,53 @@ static struct jobq_answer failed_step(const char *job_type) {
     return followed.kind == JOBQ_DONE ? jobq_done("{\"ignored\": true}") : followed;
 }
 
+static bool charge(const struct jobq_job *job, struct jobq_answer *failure) {
+    struct jobq_step card;
+    if (!jobq_step_begin("card", &card, failure))
+        return false;
+    if (job->attempt > 1)
+        return jobq_step_finish("card", "true", failure);
+    *failure = jobq_retry_after(0, "declined");
+    jobq_step_fail_with("card", failure);
+    return false;
+}
+
+static struct jobq_answer pay(const struct jobq_job *job, const char *deed) {
+    struct jobq_answer declined;
+    if (charge(job, &declined))
+        return jobq_done("{\"paid\": true}");
+    if (strcmp(deed, "caught_once") == 0 && job->attempt > 1)
+        return declined;
+    struct jobq_answer failure;
+    struct jobq_step invoice;
+    if (!jobq_step_begin("invoice", &invoice, &failure))
+        return failure;
+    if (!invoice.value && !jobq_step_finish("invoice", "true", &failure))
+        return failure;
+    jobq_sleep("nap", 100);
+    if (strcmp(deed, "rethrown_failure") == 0)
+        return declined;
+    if (job->attempt == 1)
+        return jobq_retry_after(0, "once more");
+    return jobq_done("{\"caught\": \"%s\"}", declined.text);
+}
+
+static struct jobq_answer race(uint64_t deadline_ms) {
+    struct jobq_answer failure;
+    const struct jobq_wait waits[] = {
+        {.kind = JOBQ_WAIT_SIGNAL, .name = "approve", .ms = JOBQ_NO_TIMEOUT},
+        {.kind = JOBQ_WAIT_SIGNAL, .name = "reject", .ms = JOBQ_NO_TIMEOUT},
+        {.kind = JOBQ_WAIT_SLEEP, .name = "deadline", .ms = deadline_ms},
+    };
+    struct jobq_first_wait first, second;
+    if (!jobq_wait_for_first(waits, 3, &first, &failure))
+        return failure;
+    if (first.index == 1 && !jobq_wait_for_first(waits, 1, &second, &failure))
+        return failure;
+    const char *value = first.signal.value ? first.signal.value : "null";
+    return jobq_done("{\"first\": \"%s\", \"value\": %s}", waits[first.index].name, value);
+}
+
 static struct jobq_answer await_signal(uint64_t timeout_ms, bool catches) {
     struct jobq_answer failure;
     struct jobq_signal signal;
@@ -113,6 +161,8 @@ struct jobq_answer handle(const struct jobq_job *job) {
     json_string(job->payload, "type", type, sizeof type);
     json_string(job->payload, "url", url, sizeof url);
     json_string(job->payload, "id", id, sizeof id);
+    int64_t ms = 0;
+    json_integer(job->payload, "ms", &ms);
     if (strcmp(what, "panic") == 0)
         assert(!"hostile to the end");
     if (strcmp(what, "loop") == 0)
@@ -141,6 +191,10 @@ struct jobq_answer handle(const struct jobq_job *job) {
     }
     if (strcmp(what, "failed_step") == 0)
         return failed_step(type);
+    if (strcmp(what, "caught_failure") == 0 || strcmp(what, "rethrown_failure") == 0 || strcmp(what, "caught_once") == 0)
+        return pay(job, what);
+    if (strcmp(what, "race") == 0)
+        return race((uint64_t)ms);
     if (strcmp(what, "signal") == 0)
         return await_signal(JOBQ_NO_TIMEOUT, false);
     if (strcmp(what, "signal_timeout") == 0)

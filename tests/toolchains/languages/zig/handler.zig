@@ -16,6 +16,10 @@ const Payload = struct {
         steps,
         swallow_sleep,
         failed_step,
+        caught_failure,
+        rethrown_failure,
+        caught_once,
+        race,
         signal,
         signal_timeout,
         uncaught_timeout,
@@ -25,6 +29,7 @@ const Payload = struct {
     type: [:0]const u8 = "",
     url: [:0]const u8 = "",
     id: [:0]const u8 = "",
+    ms: u64 = 0,
 };
 
 /// The SDK sets this when one of its functions returns false.
@@ -61,6 +66,8 @@ fn run(job: *const c.struct_jobq_job) !Answer {
             c.jobq_step_fail("doomed");
             return c.jobq_done("{\"ignored\": true}");
         },
+        .caught_failure, .rethrown_failure, .caught_once => return pay(job, payload),
+        .race => return race(payload.ms),
         .signal, .signal_timeout, .uncaught_timeout => {
             const timeout_ms: u64 = if (payload.do == .signal) c.JOBQ_NO_TIMEOUT else 100;
             var signal: c.struct_jobq_signal = undefined;
@@ -109,6 +116,38 @@ fn steps(job: *const c.struct_jobq_job, job_type: [:0]const u8) !Answer {
     c.jobq_sleep("nap", 100);
     if (job.attempt == 1) return c.jobq_retry_after(0, "once more");
     return c.jobq_done("{\"at\": %s, \"key\": \"%s\"}", at, c.jobq_step_key(job, "at"));
+}
+
+fn charge(job: *const c.struct_jobq_job) !void {
+    _ = try begin("card");
+    if (job.attempt > 1) return check(c.jobq_step_finish("card", "true", &failure));
+    failure = c.jobq_retry_after(0, "declined");
+    c.jobq_step_fail_with("card", &failure);
+    return error.Refused;
+}
+
+fn pay(job: *const c.struct_jobq_job, payload: Payload) !Answer {
+    const declined = if (charge(job)) return c.jobq_done("{\"paid\": true}") else |_| failure;
+    if (payload.do == .caught_once and job.attempt > 1) return declined;
+    if (try begin("invoice") == null) try check(c.jobq_step_finish("invoice", "true", &failure));
+    c.jobq_sleep("nap", 100);
+    if (payload.do == .rethrown_failure) return declined;
+    if (job.attempt == 1) return c.jobq_retry_after(0, "once more");
+    return c.jobq_done("{\"caught\": \"%s\"}", declined.text);
+}
+
+fn race(deadline_ms: u64) !Answer {
+    const waits = [_]c.struct_jobq_wait{
+        .{ .kind = c.JOBQ_WAIT_SIGNAL, .name = "approve", .ms = c.JOBQ_NO_TIMEOUT },
+        .{ .kind = c.JOBQ_WAIT_SIGNAL, .name = "reject", .ms = c.JOBQ_NO_TIMEOUT },
+        .{ .kind = c.JOBQ_WAIT_SLEEP, .name = "deadline", .ms = deadline_ms },
+    };
+    var first: c.struct_jobq_first_wait = undefined;
+    try check(c.jobq_wait_for_first(&waits, waits.len, &first, &failure));
+    var second: c.struct_jobq_first_wait = undefined;
+    if (first.index == 1) try check(c.jobq_wait_for_first(&waits, 1, &second, &failure));
+    const value: [*c]const u8 = if (first.signal.value == null) "null" else first.signal.value;
+    return c.jobq_done("{\"first\": \"%s\", \"value\": %s}", waits[first.index].name, value);
 }
 
 fn children(job_type: [:0]const u8) !Answer {

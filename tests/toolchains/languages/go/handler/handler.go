@@ -1,6 +1,7 @@
 // Package handler does what no handler should, and what the template's does not:
 // {"do": "panic" | "loop" | "hog" | "follow" | "print" | "fetch" | "steps" | "swallow_sleep" | "failed_step" |
-// "random" | "signal" | "signal_timeout" | "uncaught_timeout" | "children" | "foreign", "type", "url", "id"}.
+// "random" | "signal" | "signal_timeout" | "uncaught_timeout" | "children" | "foreign" | "caught_failure" |
+// "rethrown_failure" | "caught_once" | "race", "type", "url", "id", "ms"}.
 package handler
 
 import (
@@ -23,6 +24,7 @@ type Payload struct {
 	Type string `json:"type"`
 	URL  string `json:"url"`
 	ID   string `json:"id"`
+	Ms   int    `json:"ms"`
 }
 
 type Result map[string]any
@@ -64,6 +66,10 @@ func Handle(ctx *jobq.Context, payload Payload) (Result, error) {
 			return id, jobq.Retry("doomed")
 		})
 		return Result{"ignored": true}, nil
+	case "caught_failure", "rethrown_failure", "caught_once":
+		return pay(ctx, payload.Do)
+	case "race":
+		return race(ctx, time.Duration(payload.Ms)*time.Millisecond)
 	case "signal":
 		return awaitSignal(ctx, 0)
 	case "signal_timeout":
@@ -115,6 +121,47 @@ func steps(ctx *jobq.Context, jobType string) (Result, error) {
 		return nil, jobq.RetryAfter(0, "once more")
 	}
 	return Result{"at": at, "key": ctx.StepKey("at")}, nil
+}
+
+var errDeclined = jobq.RetryAfter(0, "declined")
+
+func pay(ctx *jobq.Context, deed string) (Result, error) {
+	isFirst := ctx.Job().Attempt == 1
+	paid, declined := jobq.Step(ctx, "card", func() (bool, error) {
+		if isFirst {
+			return false, errDeclined
+		}
+		return true, nil
+	})
+	if !errors.Is(declined, errDeclined) || deed == "caught_once" && !isFirst {
+		return Result{"paid": paid}, declined
+	}
+	if _, err := jobq.Step(ctx, "invoice", func() (bool, error) { return true, nil }); err != nil {
+		return nil, err
+	}
+	if err := ctx.Sleep("nap", 100*time.Millisecond); err != nil {
+		return nil, err
+	}
+	if deed == "rethrown_failure" {
+		return nil, fmt.Errorf("failed to pay: %w", declined)
+	}
+	if isFirst {
+		return nil, jobq.RetryAfter(0, "once more")
+	}
+	return Result{"caught": declined.Error()}, nil
+}
+
+func race(ctx *jobq.Context, deadline time.Duration) (Result, error) {
+	approval := jobq.Signal("approve", 0)
+	first, err := ctx.WaitForFirst(approval, jobq.Signal("reject", 0), jobq.After("deadline", deadline))
+	if err != nil || first.Name != "reject" {
+		return Result{"first": first.Name, "value": nil}, err
+	}
+	if _, err := ctx.WaitForFirst(approval); err != nil {
+		return nil, err
+	}
+	value, err := jobq.SignalOf[string](first)
+	return Result{"first": first.Name, "value": value}, err
 }
 
 func awaitSignal(ctx *jobq.Context, timeout time.Duration) (Result, error) {

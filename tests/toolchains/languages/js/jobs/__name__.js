@@ -1,5 +1,5 @@
 // Does what no handler should, and what the template's does not:
-// {"do": DEED, "type", "url", "id"}, where DEED is one of the cases in `handle`.
+// {"do": DEED, "type", "url", "id", "ms"}, where DEED is one of the cases in `handle`.
 
 import { ensureOk, fatal, retryAfter, SignalTimeout } from 'jobq'
 
@@ -44,6 +44,20 @@ export async function handle(payload, ctx) {
         })
       } catch {}
       return { ignored: true }
+    case 'caught_failure':
+    case 'rethrown_failure':
+    case 'caught_once':
+      return pay(payload.do, ctx)
+    case 'race': {
+      const approval = ctx.waitForSignal('approve')
+      const winner = await Promise.race([
+        approval.then((value) => ({ first: 'approve', value })),
+        ctx.waitForSignal('reject').then((value) => ({ first: 'reject', value })),
+        ctx.sleep('deadline', payload.ms).then(() => ({ first: 'deadline', value: null })),
+      ])
+      if (winner.first === 'reject') await approval
+      return winner
+    }
     case 'signal':
       return { signal: await ctx.waitForSignal('go') }
     case 'signal_timeout':
@@ -68,7 +82,23 @@ export async function handle(payload, ctx) {
       ctx.waitForSignal('go', { timeout: 0 })
       return { approved: true }
     case 'wait_in_race':
-      return Promise.race([ctx.step('work', () => 'done'), ctx.waitForJobs('none', [])])
+      return { first: await Promise.race([ctx.step('work', () => 'done'), ctx.waitForSignal('never')]) }
   }
   throw fatal('no such deed')
+}
+
+async function pay(deed, ctx) {
+  try {
+    await ctx.step('card', () => {
+      if (ctx.attempt === 1) throw new Error('declined')
+    })
+    return { paid: true }
+  } catch (error) {
+    if (deed === 'caught_once' && ctx.attempt > 1) throw error
+    await ctx.step('invoice', () => true)
+    await ctx.sleep('nap', '100ms')
+    if (deed === 'rethrown_failure') throw error
+    if (ctx.attempt === 1) throw retryAfter('once more', '0s')
+    return { caught: error.message }
+  }
 }

@@ -1,5 +1,5 @@
 """Does what no handler should, and what the template's does not:
-{"do": DEED, "type", "url", "id"}, where DEED is one of the cases in `handle`.
+{"do": DEED, "type", "url", "id", "ms"}, where DEED is one of the cases in `handle`.
 """
 
 import contextlib
@@ -10,7 +10,7 @@ import secrets
 import uuid
 from dataclasses import dataclass
 
-from jobq import Context, Fatal, RetryAfter, SignalTimeout
+from jobq import Context, Fatal, RetryAfter, SignalTimeout, waits
 
 
 @dataclass
@@ -19,6 +19,7 @@ class Payload:
     type: str = ""
     url: str = ""
     id: str = ""
+    ms: int = 0
 
 
 def handle(payload: Payload, ctx: Context) -> dict:
@@ -65,6 +66,14 @@ def handle(payload: Payload, ctx: Context) -> dict:
             with contextlib.suppress(ValueError):
                 ctx.step("doomed", doomed)
             return {"ignored": True}
+        case "caught_failure" | "rethrown_failure" | "caught_once":
+            return pay(payload.do, ctx)
+        case "race":
+            approval = waits.signal("approve")
+            first = ctx.wait_for_first(approval, waits.signal("reject"), waits.sleep("deadline", payload.ms / 1000))
+            if first.name == "reject":
+                ctx.wait_for_first(approval)
+            return {"first": first.name, "value": first.value}
         case "signal":
             return {"signal": ctx.wait_for_signal("go")}
         case "signal_timeout":
@@ -80,3 +89,24 @@ def handle(payload: Payload, ctx: Context) -> dict:
         case "foreign":
             return {"jobs": ctx.wait_for_jobs("foreign", [payload.id])}
     raise Fatal("no such deed")
+
+
+def pay(deed: str, ctx: Context) -> dict:
+    def charge() -> None:
+        if ctx.attempt == 1:
+            raise RetryAfter("declined", seconds=0)
+
+    try:
+        ctx.step("card", charge)
+        return {"paid": True}
+    except RetryAfter as error:
+        if deed == "caught_once" and ctx.attempt > 1:
+            raise
+        ctx.step("invoice", lambda: True)
+        ctx.sleep("nap", 0.1)
+        if deed == "rethrown_failure":
+            raise
+        caught = str(error)
+    if ctx.attempt == 1:
+        raise RetryAfter("once more", seconds=0)
+    return {"caught": caught}

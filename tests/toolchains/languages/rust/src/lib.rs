@@ -1,12 +1,13 @@
 //! Does what no handler should, and what the template's does not:
 //! `{"do": "panic" | "loop" | "hog" | "follow" | "random" | "fetch" | "steps" | "print" | "swallow_sleep" |
-//! "failed_step" | "signal" | "signal_timeout" | "uncaught_timeout" | "children" | "foreign", "type", "url", "id"}`.
+//! "failed_step" | "signal" | "signal_timeout" | "uncaught_timeout" | "children" | "foreign" | "caught_failure" |
+//! "rethrown_failure" | "caught_once" | "race", "type", "url", "id", "ms"}`.
 
 use std::hash::{BuildHasher, RandomState};
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::time::Duration;
 
-use jobq_guest::{Context, JobOptions, Result, SignalError, http, retry, retry_after};
+use jobq_guest::{Context, JobOptions, Result, SignalError, Wait, http, retry, retry_after};
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
@@ -33,6 +34,12 @@ enum Deed {
     FailedStep {
         #[serde(rename = "type")]
         job_type: String,
+    },
+    CaughtFailure,
+    RethrownFailure,
+    CaughtOnce,
+    Race {
+        ms: u64,
     },
     Signal,
     SignalTimeout,
@@ -81,6 +88,16 @@ enum Done {
     },
     Ignored {
         ignored: bool,
+    },
+    Paid {
+        paid: bool,
+    },
+    Caught {
+        caught: String,
+    },
+    Raced {
+        first: String,
+        value: Option<Value>,
     },
     Signalled {
         signal: Value,
@@ -135,6 +152,8 @@ fn handle(deed: Deed, ctx: &Context) -> Result<Done> {
             });
             Ok(Done::Ignored { ignored: true })
         }
+        Deed::CaughtFailure | Deed::RethrownFailure | Deed::CaughtOnce => pay(&deed, ctx),
+        Deed::Race { ms } => race(Duration::from_millis(ms), ctx),
         Deed::Signal => Ok(Done::Signalled { signal: ctx.wait_for_signal("go", None)? }),
         Deed::SignalTimeout => match ctx.wait_for_signal("go", Some(Duration::from_millis(100))) {
             Err(SignalError::Timeout(_)) => Ok(Done::TimedOut { timed_out: true }),
@@ -149,6 +168,32 @@ fn handle(deed: Deed, ctx: &Context) -> Result<Done> {
         }
         Deed::Foreign { id } => await_jobs("foreign", &[id], ctx),
     }
+}
+
+fn pay(deed: &Deed, ctx: &Context) -> Result<Done> {
+    let charge = || if ctx.attempt() == 1 { Err(retry_after("declined", Duration::ZERO)) } else { Ok(()) };
+    let Err(error) = ctx.step("card", charge) else { return Ok(Done::Paid { paid: true }) };
+    if matches!(deed, Deed::CaughtOnce) && ctx.attempt() > 1 {
+        return Err(error);
+    }
+    ctx.step("invoice", || Ok(()))?;
+    ctx.sleep("nap", Duration::from_millis(100));
+    if matches!(deed, Deed::RethrownFailure) {
+        return Err(error);
+    }
+    if ctx.attempt() == 1 {
+        return Err(retry_after("once more", Duration::ZERO));
+    }
+    Ok(Done::Caught { caught: error.to_string() })
+}
+
+fn race(deadline: Duration, ctx: &Context) -> Result<Done> {
+    let waits = [Wait::signal("approve", None), Wait::signal("reject", None), Wait::sleep("deadline", deadline)];
+    let first = ctx.wait_for_first(&waits)?;
+    if first.name() == "reject" {
+        ctx.wait_for_first(&waits[..1])?;
+    }
+    Ok(Done::Raced { first: first.name().to_owned(), value: first.signal().ok() })
 }
 
 fn await_jobs(name: &str, ids: &[String], ctx: &Context) -> Result<Done> {

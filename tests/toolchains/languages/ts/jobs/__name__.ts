@@ -1,5 +1,5 @@
 // Does what no handler should, and what the template's does not:
-// {"do": DEED, "type", "url", "id"}, where DEED is one of the cases in `handle`.
+// {"do": DEED, "type", "url", "id", "ms"}, where DEED is one of the cases in `handle`.
 
 import { type Context, ensureOk, fatal, retryAfter, SignalTimeout } from 'jobq'
 
@@ -8,6 +8,7 @@ export interface Payload {
   type: string
   url: string
   id: string
+  ms: number
 }
 
 // A step that isn't awaited must not type-check.
@@ -55,6 +56,20 @@ export async function handle(payload: Payload, ctx: Context): Promise<unknown> {
         })
       } catch {}
       return { ignored: true }
+    case 'caught_failure':
+    case 'rethrown_failure':
+    case 'caught_once':
+      return pay(payload.do, ctx)
+    case 'race': {
+      const approval = ctx.waitForSignal('approve')
+      const winner = await Promise.race([
+        approval.then((value) => ({ first: 'approve', value })),
+        ctx.waitForSignal('reject').then((value) => ({ first: 'reject', value })),
+        ctx.sleep('deadline', payload.ms).then(() => ({ first: 'deadline', value: null })),
+      ])
+      if (winner.first === 'reject') await approval
+      return winner
+    }
     case 'signal':
       return { signal: await ctx.waitForSignal('go') }
     case 'signal_timeout':
@@ -71,4 +86,20 @@ export async function handle(payload: Payload, ctx: Context): Promise<unknown> {
       return ctx.waitForJobs('foreign', [payload.id])
   }
   throw fatal('no such deed')
+}
+
+async function pay(deed: string, ctx: Context) {
+  try {
+    await ctx.step('card', () => {
+      if (ctx.attempt === 1) throw new Error('declined')
+    })
+    return { paid: true }
+  } catch (error) {
+    if (deed === 'caught_once' && ctx.attempt > 1) throw error
+    await ctx.step('invoice', () => true)
+    await ctx.sleep('nap', '100ms')
+    if (deed === 'rethrown_failure') throw error
+    if (ctx.attempt === 1) throw retryAfter('once more', '0s')
+    return { caught: (error as Error).message }
+  }
 }

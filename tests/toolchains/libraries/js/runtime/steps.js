@@ -31,21 +31,18 @@ export function unawaited_sleep(_, ctx) {
   } catch {}
 }
 
-/** A sleep of no time returns, which shows what it has waited for. */
-export async function sleep_waits_for_steps({ servers }, ctx) {
-  const done = []
-  await ctx.step('floating', () => void setTimeout(() => done.push('timer'), 50))
-  const request = ctx.step('request', async () => {
-    await fetch(`${servers.probe}/download/1`)
-    await delay(1)
-    done.push('step')
-  })
-  const heartbeat = setInterval(() => {}, 5)
-  ctx.sleep('nap', 0)
-  const seen = done.toSorted()
-  clearInterval(heartbeat)
-  await request
-  return seen
+/** If the sleep interrupted the timer, the attempt would be snoozed. */
+export async function sleep_waits_for_steps(_, ctx) {
+  const fail = () => {
+    throw new Error('the timer has fired')
+  }
+  await ctx.step('floating', () => void setTimeout(fail, 50))
+  await ctx.sleep('nap', '30d')
+}
+
+export async function sleep_with_heartbeat(_, ctx) {
+  setInterval(() => {}, 5)
+  await ctx.sleep('nap', '30d')
 }
 
 export async function step_as_condition_in_async(_, ctx) {
@@ -61,7 +58,7 @@ export async function failure_during_sleep({ servers }, ctx) {
 }
 
 export async function sleep_as_timeout(_, ctx) {
-  return Promise.race([ctx.step('work', () => 'done'), ctx.sleep('limit', 0).then(() => 'timed out')])
+  return Promise.race([ctx.step('work', () => 'done'), ctx.sleep('limit', '1d').then(() => 'timed out')])
 }
 
 export function many_sleeps(_, ctx) {

@@ -1,0 +1,99 @@
+"""Compares a finished run with the reference interpreter."""
+
+import collections
+import itertools
+import re
+from collections.abc import Iterator
+from dataclasses import dataclass
+
+from effects import Effect
+from generate import nodes_by_name
+from reference import Impossible, Interpreter
+
+
+@dataclass
+class Observed:
+    workflow: dict
+    is_python: bool
+    status: str
+    result: list[list[str]] | None
+    # The errors of the attempts that failed, and the number of those that a crash ended.
+    errors: list[str]
+    crashes: int
+    effects: list[Effect]
+    # How many children each step has enqueued.
+    children: collections.Counter[str]
+
+
+def violations(run: Observed) -> Iterator[str]:
+    if run.status != "completed":
+        yield f"the job is {run.status}; its errors were {run.errors}"
+        return
+    yield from unexpected_errors(run)
+    yield from impossible_paths(run)
+    yield from changed_outcomes(run)
+    yield from changed_order(run)
+    yield from wrong_effects(run)
+
+
+def retried(run: Observed) -> set[str]:
+    """Returns the outcomes with which an attempt has ended. Their steps must run again."""
+    return set(re.findall(r"declined \S+ #\d+", " ".join(run.errors)))
+
+
+def unexpected_errors(run: Observed) -> Iterator[str]:
+    return (f"an attempt failed with: {error}" for error in run.errors if "declined " not in error)
+
+
+def impossible_paths(run: Observed) -> Iterator[str]:
+    try:
+        reference = Interpreter(run.is_python)
+        reference.follow(run.workflow, run.result)
+        if reference.result != run.result:
+            yield f"the result is {run.result}, but should be {reference.result}"
+        for effect in run.effects:
+            reference = Interpreter(run.is_python)
+            reference.follow(run.workflow, effect.path)
+            if effect.step not in reference.reached:
+                yield f"`{effect.step}` ran, although {effect.path} doesn't lead to it"
+    except Impossible as error:
+        yield str(error)
+
+
+def changed_outcomes(run: Observed) -> Iterator[str]:
+    """Once a step has run because of an outcome, that outcome stays, unless an attempt ends with it."""
+    reopened = retried(run)
+    seen = {}
+    for path in [*(effect.path for effect in run.effects), run.result]:
+        for name, outcome in path:
+            # Which of several errors comes first depends on the retried steps.
+            if outcome in reopened or (reopened and outcome.startswith("caught")):
+                continue
+            if seen.setdefault(name, outcome) != outcome:
+                yield f"`{name}` was `{seen[name]}`, and later `{outcome}`"
+                return
+
+
+def changed_order(run: Observed) -> Iterator[str]:
+    """Without a retried step, every attempt sees the outcomes in the same order."""
+    if run.errors:
+        return
+    paths = sorted([run.result, *(effect.path for effect in run.effects)], key=len)
+    for shorter, longer in itertools.pairwise(paths):
+        if longer[: len(shorter)] != shorter:
+            yield f"the handler took both {shorter} and {longer}"
+            return
+
+
+def wrong_effects(run: Observed) -> Iterator[str]:
+    outcomes = dict(run.result)
+    for name, node in nodes_by_name(run.workflow):
+        effects = [effect.outcome for effect in run.effects if effect.step == name]
+        if node["kind"] == "step" and name in outcomes and effects[-1:] != [outcomes[name]]:
+            yield f"the result has `{outcomes[name]}`, but the step's runs were {effects}"
+        if len(effects) > 1 + run.crashes + len(run.errors):
+            yield f"`{name}` ran {len(effects)} times, with {run.crashes} crashes and {len(run.errors)} failures"
+        if node["kind"] == "children":
+            allowed = {len(node["dies"])} if name in outcomes else {0, len(node["dies"])}
+            if run.children[name] not in allowed:
+                yield f"`{name}` enqueued {run.children[name]} children instead of {len(node['dies'])}"

@@ -1,0 +1,251 @@
+//! Workflows take the path that their code says, and an operator can repair them. `tests/replay/` generates many more.
+
+use serde_json::{Value, json};
+
+use super::support::project;
+use crate::project::TestProject;
+
+/// No worker serves `stuck`, so its jobs stay pending.
+const SETTINGS: &str = "backoff = { base = '0s', max = '0s' }\n\
+    [jobs.stuck]\nhandler = 'external'\n\
+    [jobs.flow]\nenqueue = ['child', 'stuck']\n";
+
+/// A child that dies in its first attempt, if its payload says so.
+const CHILD: &str = "import { fatal } from 'jobq'
+    export function handle({ dies }, ctx) {
+      if (dies && ctx.attempt === 1) throw fatal('no such image')
+      return 'resized'
+    }";
+
+/// Returns a project in which the handler of `flow` has this `body`.
+fn flow(body: &str) -> TestProject {
+    let project = project(SETTINGS);
+    let source = format!("import {{ fatal }} from 'jobq'\nexport async function handle(payload, ctx) {{\n{body}\n}}\n");
+    project.script("flow.js", &source).script("child.js", CHILD);
+    project
+}
+
+#[track_caller]
+fn run(project: &TestProject, args: &[&str]) -> String {
+    let output = project.jobq(args);
+    assert_eq!(output.code, 0, "{output:?}");
+    output.stdout
+}
+
+fn result(project: &TestProject, id: &str) -> Value {
+    let job = project.await_status(id, "completed");
+    serde_json::from_str(job["result"].as_str().unwrap()).unwrap_or_else(|_| job["result"].clone())
+}
+
+/// Returns the name and the state of each step.
+fn steps(job: &Value) -> Vec<String> {
+    let describe = |step: &Value| format!("{} {}", step["name"].as_str().unwrap(), step["state"].as_str().unwrap());
+    job["steps"].as_array().unwrap().iter().map(describe).collect()
+}
+
+fn follow_ups(project: &TestProject, id: &str) -> Vec<String> {
+    let job = project.show(id);
+    job["follow_ups"].as_array().unwrap().iter().map(|job| job["id"].as_str().unwrap().to_owned()).collect()
+}
+
+/// `card` fails only the first time that it runs.
+const PAYMENT: &str = "
+    class Declined extends Error {}
+    const charge = (earlier) => {
+      if (earlier === 0 && !payload.works) throw new Declined('no funds')
+      return 'charged'
+    }
+    let paid
+    try {
+      paid = await ctx.step('card', charge)
+    } catch (error) {
+      paid = [await ctx.step('invoice', () => 'invoiced'), error instanceof Declined, error.message]
+    }
+    await ctx.sleep('cool-off', '14d')
+    return paid";
+
+#[test]
+fn a_caught_failure_is_replayed_when_an_operator_wakes_the_job() {
+    let project = flow(PAYMENT);
+    let _daemon = project.daemon();
+    let id = project.enqueue("flow", "{}", &[]);
+    project.await_wait(&id, "cool-off");
+    run(&project, &["edit", &id, "--in", "0s"]);
+    assert_eq!(result(&project, &id), json!(["invoiced", true, "no funds"]));
+    assert_eq!(steps(&project.show(&id)), ["card failed", "invoice finished", "cool-off finished"]);
+
+    // The dashboard displays the end of an id.
+    let shown = run(&project, &["show", &id[id.len() - 8..]]);
+    assert!(shown.contains("caught") && shown.contains(" elapsed, ") && !shown.contains("snoozed"), "{shown}");
+}
+
+#[test]
+fn retrying_from_a_step_clears_its_failure() {
+    let project = flow(PAYMENT);
+    let _daemon = project.daemon();
+    let id = project.enqueue("flow", "{}", &[]);
+    project.await_wait(&id, "cool-off");
+    run(&project, &["edit", &id, "--payload", r#"{"works": true}"#]);
+    run(&project, &["cancel", &id]);
+    run(&project, &["retry", &id, "--from", "card"]);
+    let job = project.await_wait(&id, "cool-off");
+    assert_eq!(steps(&job), ["card finished", "cool-off waiting"]);
+}
+
+#[test]
+fn a_failure_that_is_rethrown_after_a_sleep_is_retried() {
+    let project = flow(
+        "try {
+           return await ctx.step('card', (earlier) => earlier > 0 ? 'charged' : Promise.reject(new Error('no funds')))
+         } finally {
+           await ctx.sleep('back-off', '10ms')
+         }",
+    );
+    let _daemon = project.daemon();
+    assert_eq!(result(&project, &project.enqueue("flow", "{}", &["--max-attempts", "2"])), "charged");
+}
+
+#[test]
+fn a_race_of_signals_and_a_sleep_has_one_winner() {
+    let project = flow(
+        "const decision = await Promise.race([
+           ctx.waitForSignal('approve').then(() => 'approved'),
+           ctx.waitForSignal('reject').then(() => 'rejected'),
+           ctx.sleep('deadline', payload.deadline).then(() => 'expired'),
+         ])
+         await ctx.waitForSignal('end')
+         return decision",
+    );
+    let _daemon = project.daemon();
+    for (deadline, expected) in [("3d", "rejected"), ("10ms", "expired")] {
+        let id = project.enqueue("flow", &json!({ "deadline": deadline }).to_string(), &[]);
+        if expected == "rejected" {
+            project.await_wait(&id, "approve");
+            run(&project, &["signal", &id, "reject"]);
+        }
+        project.await_wait(&id, "end");
+        run(&project, &["signal", &id, "approve"]);
+        run(&project, &["signal", &id, "end"]);
+        assert_eq!(result(&project, &id), expected);
+    }
+}
+
+#[test]
+fn parallel_sleeps_begin_together_and_do_not_interrupt_a_step() {
+    let project = flow(
+        "const slow = ctx.step('slow', () => new Promise((resolve) => setTimeout(resolve, 300, 'done')))
+         await Promise.all([ctx.sleep('a', '1d'), ctx.sleep('b', '1d'), slow])",
+    );
+    let _daemon = project.daemon();
+    let job = project.await_wait(&project.enqueue("flow", "{}", &[]), "a");
+    let mut steps = steps(&job);
+    steps.sort();
+    assert_eq!(steps, ["a waiting", "b waiting", "slow finished"]);
+    assert_eq!(job["attempts_log"].as_array().unwrap().len(), 1);
+}
+
+#[test]
+fn the_timeout_of_a_branch_that_has_lost_does_not_hold_up_the_job() {
+    let project = flow(
+        "const approval = (name) => Promise.race([ctx.waitForSignal(name), new Promise((end) => setTimeout(end, 864e5))])
+         const slow = ctx.step('slow', () => new Promise((resolve) => setTimeout(resolve, 100)))
+         return Promise.race([approval('early'), slow.then(() => approval('late')), ctx.step('fast', () => 'fast')])",
+    );
+    assert_eq!(project.attempt("flow.js", "{}").result(), "fast");
+}
+
+const FAN_OUT: &str = "
+    const ids = await ctx.step('start', () => [ctx.enqueue('child', {}), ctx.enqueue('child', { dies: true })])
+    const jobs = await ctx.waitForJobs('resized', ids)
+    if (payload.reports) await ctx.step('report', () => jobs.map((job) => job.status))
+    if (jobs.some((job) => job.status !== 'completed')) throw fatal('an image is missing')
+    return jobs.map((job) => job.result)";
+
+/// Runs a fan-out until its parent is dead, repairs the dead child, and returns the parent's id.
+fn repair_child(project: &TestProject, payload: &str) -> String {
+    let id = project.enqueue("flow", payload, &[]);
+    project.await_status(&id, "dead");
+    let child = &follow_ups(project, &id)[1];
+    assert!(run(project, &["show", &id]).contains("1 dead, 1 completed"));
+    run(project, &["retry", child]);
+    project.await_status(child, "completed");
+    id
+}
+
+#[test]
+fn a_retried_parent_sees_its_repaired_child() {
+    let project = flow(FAN_OUT);
+    let _daemon = project.daemon();
+    let id = repair_child(&project, "{}");
+    run(&project, &["retry", &id]);
+    assert_eq!(result(&project, &id), json!(["resized", "resized"]));
+}
+
+#[test]
+fn why_says_where_to_retry_from_if_a_step_has_acted_on_the_dead_child() {
+    let project = flow(FAN_OUT);
+    let _daemon = project.daemon();
+    let id = repair_child(&project, r#"{"reports": true}"#);
+    let why = run(&project, &["why", &id]);
+    assert!(why.contains("--from resized"), "{why}");
+    run(&project, &["retry", &id, "--from", "resized"]);
+    assert_eq!(result(&project, &id), json!(["resized", "resized"]));
+}
+
+#[test]
+fn a_dead_job_keeps_its_signals_for_the_retry() {
+    let project = flow("throw fatal('a bad release')");
+    let _daemon = project.daemon();
+    let id = project.enqueue("flow", "{}", &["--key", "order"]);
+    project.await_status(&id, "dead");
+    run(&project, &["signal", "--type", "flow", "--key", "order", "paid", "42"]);
+    project.script("flow.js", "export const handle = (payload, ctx) => payload.probe ?? ctx.waitForSignal('paid')");
+    jobq_harness::eventually("the repaired handler", || {
+        (project.jobq(&["enqueue", "flow", r#"{"probe": 1}"#, "--wait=1m"]).code == 0).then_some(())
+    });
+    run(&project, &["retry", &id]);
+    assert_eq!(result(&project, &id), 42);
+}
+
+#[test]
+fn children_with_one_key_are_one_job_that_cannot_be_deleted_before_the_wait() {
+    let project = flow(
+        "const ids = await ctx.step('start', () => [1, 2].map(() => ctx.enqueue('child', {}, { key: 'k' })))
+         await ctx.waitForSignal('go')
+         return (await ctx.waitForJobs('resized', ids)).map((job) => job.result)",
+    );
+    let _daemon = project.daemon();
+    let id = project.enqueue("flow", "{}", &[]);
+    project.await_wait(&id, "go");
+    let [child] = &follow_ups(&project, &id)[..] else { panic!("expected one child") };
+    project.await_status(child, "completed");
+    project.jobq(&["delete", "--status", "completed", "--yes"]);
+    run(&project, &["signal", &id, "go"]);
+    assert_eq!(result(&project, &id), json!(["resized", "resized"]));
+}
+
+#[test]
+fn cancelling_reaches_the_children_that_are_not_awaited_only_on_request() {
+    let project = flow("await ctx.step('start', () => ctx.enqueue('stuck', {}))\nawait ctx.waitForSignal('go')");
+    let _daemon = project.daemon();
+    for (flags, status) in [(&[][..], "pending"), (&["--children"][..], "cancelled")] {
+        let id = project.enqueue("flow", "{}", &[]);
+        project.await_wait(&id, "go");
+        run(&project, &[&["cancel", &id], flags].concat());
+        assert_eq!(project.show(&follow_ups(&project, &id)[0])["status"], status);
+    }
+}
+
+#[test]
+fn a_step_can_start_as_many_jobs_as_a_wait_covers_and_more_is_fatal_at_once() {
+    let project = flow(
+        "const start = () => Array.from({ length: payload.count }, () => ctx.enqueue('stuck', {}))
+         await ctx.waitForJobs('all', await ctx.step('start', start))",
+    );
+    let _daemon = project.daemon();
+    let too_many = project.enqueue("flow", r#"{"count": 10001}"#, &["--max-attempts", "3", "--timeout", "5m"]);
+    let job = project.await_status(&too_many, "dead");
+    assert!(job["attempts"] == 1 && job["error"].as_str().unwrap().contains("10000"), "{job}");
+    project.await_wait(&project.enqueue("flow", r#"{"count": 10000}"#, &["--timeout", "5m"]), "all");
+    assert_eq!(project.count("SELECT count(*) FROM jobs WHERE type = 'stuck'"), 10_000);
+}
