@@ -189,3 +189,13 @@ class ReplayTest(unittest.TestCase):
             return found
 
         self.assertEqual(self.attempt(handle), [b"page"])
+
+    def test_a_timeout_that_has_passed_when_it_is_entered_does_not_beat_a_stored_winner(self):
+        async def handle(_, ctx):
+            async with asyncio.timeout(0 if self.ran else 60):
+                return await ctx.wait_for_signal("approve")
+
+        self.store.send_signal("approve", "yes")
+        self.assertEqual(self.attempt(handle), "yes")
+        self.ran.append("slowly")
+        self.assertEqual(self.attempt(handle), "yes")

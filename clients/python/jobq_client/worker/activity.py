@@ -86,8 +86,20 @@ def watch_loop(loop: Any) -> None:
     loop.run_in_executor = _reporting_futures(loop.run_in_executor, counts_for_libraries=True)
     loop.call_at = _reporting_timers(loop, loop.call_at)
     loop.call_later = _reporting_timers(loop, loop.call_later)
+    loop.call_soon = _delaying_timeouts(loop, loop.call_soon)
     if not hasattr(asyncio.as_completed, "__wrapped__"):
         asyncio.as_completed = _starting_in_order(asyncio.as_completed)
+
+
+def _delaying_timeouts(loop: asyncio.AbstractEventLoop, call_soon: Callable[..., Any]) -> Callable[..., Any]:
+    """`asyncio.timeout` sets no timer if its time has already passed, as it can after a stall."""
+
+    def call(callback: Callable[..., object], *args: Any, **options: Any) -> Any:
+        if getattr(callback, "__module__", None) == "asyncio.timeouts":
+            return loop.call_at(loop.time(), callback, *args, **options)
+        return call_soon(callback, *args, **options)
+
+    return call
 
 
 def _starting_in_order(as_completed: Callable[..., Any]) -> Callable[..., Any]:
