@@ -36,7 +36,9 @@ pub(crate) fn without_suspensions(details: &JobDetails) -> Vec<Attempt> {
 pub(crate) fn time(job: &Job, details: &JobDetails, now: Timestamp) -> Option<String> {
     let elapsed = job.completed_at.unwrap_or(now).since(first_start(details)?);
     let mut working = Duration::from_millis(details.attempts_log.iter().map(|attempt| attempt.duration_ms).sum());
-    if let (Status::Running, Some(started_at)) = (job.status, job.started_at) {
+    if job.status == Status::Running
+        && let Some(started_at) = job.started_at
+    {
         working += now.since(started_at);
     }
     Some(format!("{} elapsed, {} working", when::took(elapsed), when::took(working)))
@@ -104,7 +106,9 @@ fn notes(step: &Step, now: Timestamp) -> Vec<String> {
     } else if step.failures > u32::from(step.error.is_some()) {
         notes.push(format!("failed {}", times(step.failures)));
     }
-    if let ("waiting", Some(until)) = (step.state, step.until) {
+    if step.state == "waiting"
+        && let Some(until) = step.until
+    {
         notes.push(format!("ends {}", when::relative(until.0, now)));
     }
     if step.interrupted > 0 {

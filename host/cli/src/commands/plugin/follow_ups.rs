@@ -212,7 +212,7 @@ impl Steps for Collector {
 
 /// Returns the delay with which a daemon would snooze the job. `sleep` is what is left of its first sleep.
 fn snooze(waits: &[Wait], sleep: Duration, mode: WaitMode) -> Duration {
-    if let ([Wait { condition: WaitFor::Jobs(_), .. }], WaitMode::Suspend) = (waits, mode) {
+    if mode == WaitMode::Suspend && matches!(waits, [Wait { condition: WaitFor::Jobs(_), .. }]) {
         return Duration::ZERO;
     }
     let timeout = |wait: &Wait| if let WaitFor::Signal { timeout } = wait.condition { timeout } else { None };

@@ -172,7 +172,8 @@ impl Candidates {
     /// Restores each alias whose job isn't a child, so that the refusal names the id that the handler knows.
     fn hide_strangers(&mut self, request: &StepWait) {
         for (wait, ids) in request.waits.iter().zip(&mut self.ids) {
-            let (WaitCondition::Jobs(requested), Some(ids)) = (&wait.condition, ids) else { continue };
+            let WaitCondition::Jobs(requested) = &wait.condition else { continue };
+            let Some(ids) = ids else { continue };
             for (alias, id) in requested.iter().zip(ids) {
                 if !self.jobs.get(id).is_some_and(|job| job.is_child) {
                     id.clone_from(alias);
