@@ -25,6 +25,8 @@ type Context struct {
 	job      Job
 	owners   owners
 	failures failures
+	path     path
+	turns    turns
 
 	cancellation context.Context
 	cancel       context.CancelFunc

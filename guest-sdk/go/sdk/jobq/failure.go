@@ -11,28 +11,43 @@ import (
 	"time"
 )
 
-// These limits keep the details of a failure within the 8 KiB that the host stores. Sentinel errors are short.
+// maxDetails is the size in bytes above which the host drops the details of a failure.
+const maxDetails = 8 << 10
+
+// These limits keep the causes that errors.Is finds well within maxDetails. Sentinel errors are short.
 const (
 	maxCauses      = 16
 	maxCauseLength = 200
 )
+
+// shrinkingLimits are tried in order, until the details fit. The last stores nothing for errors.As.
+var shrinkingLimits = []causeLimits{
+	{depth: 3, fieldSize: 6 << 10},
+	{depth: 1, fieldSize: 6 << 10},
+	{depth: 1, fieldSize: 1 << 10},
+	{depth: 1, fieldSize: 128},
+	{depth: 0},
+}
 
 // standardErrors are the targets that errors commonly match with an Is method, without wrapping them.
 var standardErrors = []error{
 	context.Canceled, context.DeadlineExceeded, errors.ErrUnsupported, fs.ErrExist, fs.ErrNotExist, fs.ErrPermission,
 }
 
-// Settle returns the error to end the attempt with, given the handler's. If that is or wraps the error of a step, the
-// step runs again in the next attempt. Attempt and the bindings call it; handlers don't.
+// Settle returns the error to end the attempt with, given the handler's, which may be nil. If that is or wraps the error
+// of a step, the step runs again in the next attempt. Attempt and the bindings call it; handlers don't.
 func (ctx *Context) Settle(err error) error {
+	if err == nil {
+		return ctx.path.check(ctx.Host)
+	}
+	if fatal := ctx.path.err(); fatal != nil {
+		return fatal
+	}
 	failed := failedStepsIn(err)
 	for _, step := range failed {
 		// Running the step again could repeat what the handler has done instead.
-		if diverged := ctx.failures.diverged(step); diverged != nil {
-			return Fatal("step `%s` failed in an earlier attempt and the handler went on to `%s`, but this time it "+
-				"didn't; a replayed error works only with errors.Is and jobq.AnswerOf, so use those, or return the "+
-				"outcome from the step; `jobq retry ID --from %s` runs the step again: %v",
-				diverged.name, diverged.caughtBy, diverged.name, err)
+		if diverged := step.diverged(&ctx.path); diverged != nil {
+			return notCaughtAgain(diverged, err)
 		}
 	}
 	for _, step := range failed {
@@ -73,7 +88,28 @@ type failureDetails struct {
 	After time.Duration `json:"after,omitempty"`
 	// Causes holds the type and message of each error that errors.Is would find.
 	Causes []string `json:"causes,omitempty"`
-	Nested []string `json:"nested,omitempty"`
+	// Values holds the errors that errors.As would find.
+	Values []storedCause `json:"values,omitempty"`
+	Nested []string      `json:"nested,omitempty"`
+}
+
+func detailsOf(err error, limits causeLimits) failureDetails {
+	answer := AnswerOf(err)
+	return failureDetails{Kind: answer.Kind, After: answer.After, Causes: causesOf(err), Values: storeCauses(err, limits)}
+}
+
+// marshalDetails returns as much of the step's error as the host stores.
+func (step *failedStep) marshalDetails() string {
+	var text []byte
+	for _, limits := range shrinkingLimits {
+		details := detailsOf(step.err, limits)
+		details.Nested = step.nested
+		text = mustMarshal(details)
+		if len(text) <= maxDetails {
+			break
+		}
+	}
+	return string(text)
 }
 
 // replayedError stands in for the error of an earlier attempt.
@@ -93,18 +129,10 @@ func (err *replayedError) answer() Answer {
 	return Answer{Kind: err.details.Kind, After: err.details.After}
 }
 
-// failures holds the steps that have failed in one attempt, and the names of the steps and waits that it has reached.
+// failures holds the steps that have failed in one attempt.
 type failures struct {
-	mutex   sync.Mutex
-	steps   []*failedStep
-	reached map[string]bool
-}
-
-// reach records that the handler has reached a step or wait.
-func (failures *failures) reach(name string) {
-	failures.mutex.Lock()
-	defer failures.mutex.Unlock()
-	failures.reached = with(failures.reached, name, true)
+	mutex sync.Mutex
+	steps []*failedStep
 }
 
 // since returns the steps that have failed after the first count.
@@ -126,9 +154,7 @@ func (failures *failures) add(name string, err error, earlier int) (*failedStep,
 		}
 	}
 	failures.push(step)
-	answer := AnswerOf(err)
-	details := failureDetails{Kind: answer.Kind, After: answer.After, Causes: causesOf(err), Nested: step.nested}
-	return step, StepFailure{Message: err.Error(), Details: string(mustMarshal(details))}
+	return step, StepFailure{Message: err.Error(), Details: step.marshalDetails()}
 }
 
 // replay records that a step has failed in an earlier attempt, and returns its error.
@@ -148,13 +174,11 @@ func (failures *failures) push(step *failedStep) {
 }
 
 // diverged returns the step, or one nested in it, if its failure is replayed and the handler hasn't gone on as before.
-func (failures *failures) diverged(step *failedStep) *failedStep {
-	failures.mutex.Lock()
-	defer failures.mutex.Unlock()
+func (step *failedStep) diverged(path *path) *failedStep {
 	var found *failedStep
 	walk(step, func(err error) bool {
 		cause, ok := err.(*failedStep)
-		if ok && cause.caughtBy != "" && !failures.reached[cause.caughtBy] && slices.Contains(step.names(), cause.name) {
+		if ok && cause.caughtBy != "" && !path.hasReached(cause.caughtBy) && slices.Contains(step.names(), cause.name) {
 			found = cause
 		}
 		return found == nil

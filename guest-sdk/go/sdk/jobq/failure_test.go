@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net"
 	"testing"
 	"time"
 )
@@ -103,7 +104,7 @@ func TestAFailureThatIsNotCaughtAgainIsFatal(t *testing.T) {
 	handle := func(ctx *Context) error {
 		_, err := Step(ctx, "pay", func() (int, error) {
 			charge, err := Step(ctx, "card", failOnce(&runs, &HTTPError{Kind: HTTPConnect}))
-			if httpErr := new(HTTPError); errors.As(err, &httpErr) {
+			if _, ok := errors.AsType[net.Error](err); ok {
 				return 0, ctx.Sleep("cool-off", time.Hour)
 			}
 			return charge, err

@@ -46,6 +46,8 @@ type Fake struct {
 	interrupted map[string]uint32
 	caught      map[string]CaughtFailure
 	waits       fakeWaits
+	// history holds the names of the waits and the ordered steps, in the order in which they ended.
+	history []string
 }
 
 // ErrCrash is the error of an attempt that ended because of CrashAfter or CrashIn.
@@ -76,6 +78,7 @@ func Attempt[P, R any](fake *Fake, handle func(*Context, P) (R, error), payload 
 			}
 			done <- handled
 		}()
+		host.fakeGoroutines = watchGoroutines()
 		ctx := NewContext(fake.nextAttempt(), host)
 		handled.result, handled.err = handle(ctx, payload)
 		handled.err = ctx.Settle(handled.err)
@@ -108,7 +111,7 @@ func Attempt[P, R any](fake *Fake, handle func(*Context, P) (R, error), payload 
 // Context returns the next attempt, for code that doesn't fit Attempt. Jobs that are enqueued outside steps are
 // committed at once, and a sleep, wait or crash that ends the attempt panics.
 func (fake *Fake) Context() *Context {
-	return NewContext(fake.nextAttempt(), &fakeHost{Fake: fake})
+	return NewContext(fake.nextAttempt(), &fakeHost{Fake: fake, fakeGoroutines: watchGoroutines()})
 }
 
 func (fake *Fake) nextAttempt() Job {

@@ -17,6 +17,7 @@ const (
 // fakeHost is one attempt on a Fake. The mutex of the Fake also guards these fields.
 type fakeHost struct {
 	*Fake
+	fakeGoroutines
 	begun map[string]bool
 	// uncaught holds the failures of this attempt that the handler hasn't moved past.
 	uncaught map[string]StepFailure
@@ -91,7 +92,7 @@ func (host *fakeHost) BeginStep(name string) (Started, *StepError) {
 	return Started{Interrupted: interrupted}, nil
 }
 
-func (host *fakeHost) FinishStep(name string, value []byte) *StepError {
+func (host *fakeHost) FinishStep(name string, value []byte, isOrdered bool) *StepError {
 	defer host.lock()()
 	if !host.begun[name] {
 		return invalid("it was not begun")
@@ -99,15 +100,32 @@ func (host *fakeHost) FinishStep(name string, value []byte) *StepError {
 	if len(value) > maxStepValue {
 		return &StepError{Kind: StepTooLarge, Limit: maxStepValue}
 	}
+	if isOrdered {
+		host.history = append(host.history, name)
+	}
 	host.store(name, string(value))
 	return nil
 }
 
-func (host *fakeHost) FailStep(name string, failure StepFailure) *StepError {
+func (host *fakeHost) FailStep(name string, failure StepFailure, isOrdered bool) *StepError {
 	defer host.lock()()
+	if isOrdered {
+		host.history = append(host.history, name)
+	}
 	host.uncaught = with(host.uncaught, name, failure)
 	delete(host.uncommitted, name)
 	return nil
+}
+
+func (host *fakeHost) StepHistory() ([]string, *StepError) {
+	defer host.lock()()
+	// A crash may have kept a value from being stored, and a failure counts only if it was caught.
+	host.history = slices.DeleteFunc(host.history, func(name string) bool {
+		_, isFinished := host.Steps[name]
+		_, isCaught := host.caught[name]
+		return !isFinished && !isCaught
+	})
+	return slices.Clone(host.history), nil
 }
 
 func (host *fakeHost) RetryStep(name string) *StepError {
@@ -125,7 +143,7 @@ func (host *fakeHost) ForgetStep(name string) *StepError {
 	delete(host.uncaught, name)
 	delete(host.caught, name)
 	delete(host.waits.deadlines, name)
-	host.waits.ended = slices.DeleteFunc(host.waits.ended, func(ended string) bool { return ended == name })
+	host.history = slices.DeleteFunc(host.history, func(ended string) bool { return ended == name })
 	return nil
 }
 

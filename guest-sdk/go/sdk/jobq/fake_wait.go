@@ -27,8 +27,6 @@ type fakeWaits struct {
 	awaitable map[string]bool
 	// deadlines holds when each wait expires, in milliseconds since the Unix epoch.
 	deadlines map[string]int64
-	// ended holds the names of the waits in the order in which they ended.
-	ended []string
 }
 
 // SendSignal sends a signal to the job. It has no effect after the first SendSignal or TimeOut with this name, and
@@ -93,7 +91,7 @@ func (host *fakeHost) FirstStep(waits []Wait) (WaitOutcome, *StepError) {
 		host.catchFailures(waits[0].Name)
 		var value string
 		index, value = host.firstOver(waits)
-		host.waits.ended = append(host.waits.ended, waits[index].Name)
+		host.history = append(host.history, waits[index].Name)
 		host.store(waits[index].Name, value)
 	}
 	wait := waits[index]
@@ -148,7 +146,7 @@ func (host *fakeHost) checkAwaitable(id string) *StepError {
 
 // firstStored returns the index of the wait that earlier attempts have ended first, or -1.
 func (host *fakeHost) firstStored(waits []Wait) int {
-	turn := func(index int) int { return slices.Index(host.waits.ended, waits[index].Name) }
+	turn := func(index int) int { return slices.Index(host.history, waits[index].Name) }
 	first := -1
 	for index, wait := range waits {
 		if _, ok := host.Steps[wait.Name]; ok && (first < 0 || turn(index) < turn(first)) {

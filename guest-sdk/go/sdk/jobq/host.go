@@ -31,6 +31,11 @@ type Host interface {
 	// FuelLimit is the fuel limit of this attempt, or false if fuel isn't limited.
 	FuelLimit() (uint64, bool)
 
+	// Goroutines is the number of goroutines that this attempt has, including the caller.
+	Goroutines() int
+	// Yield lets the other goroutines run until they block. It doesn't wait long for one that never does.
+	Yield()
+
 	// EnqueueIn adds a job to a step, or to the attempt if step is empty, and returns its id. Handlers call
 	// Context.Enqueue.
 	EnqueueIn(step string, job FollowUp) (string, error)
@@ -38,10 +43,12 @@ type Host interface {
 	RoundTrip(Request) (Response, *HTTPError)
 	// BeginStep begins a step. Handlers call Step.
 	BeginStep(name string) (Started, *StepError)
-	// FinishStep stores the value of a step.
-	FinishStep(name string, value []byte) *StepError
-	// FailStep stores why a step failed, and drops its jobs.
-	FailStep(name string, failure StepFailure) *StepError
+	// FinishStep stores the value of a step. If isOrdered is true, the step becomes part of the history.
+	FinishStep(name string, value []byte, isOrdered bool) *StepError
+	// FailStep stores why a step failed, and drops its jobs. isOrdered is as for FinishStep.
+	FailStep(name string, failure StepFailure, isOrdered bool) *StepError
+	// StepHistory returns the waits and the ordered steps that earlier attempts have ended, in that order.
+	StepHistory() ([]string, *StepError)
 	// RetryStep lets the next attempt run a failed step again.
 	RetryStep(name string) *StepError
 	// ForgetStep deletes a step. Handlers call Context.Forget.

@@ -75,6 +75,14 @@ func (owners *owners) current() (string, error) {
 	}
 }
 
+// isInStep reports whether the calling goroutine runs a step, or was started in one.
+func (owners *owners) isInStep() bool {
+	owners.mutex.Lock()
+	defer owners.mutex.Unlock()
+	owner := owners.byLabels[getLabels()]
+	return owner != nil && owner.step != ""
+}
+
 // with sets an entry of a map that may be nil.
 func with[K comparable, V any](entries map[K]V, key K, value V) map[K]V {
 	if entries == nil {

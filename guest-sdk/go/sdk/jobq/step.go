@@ -3,6 +3,7 @@ package jobq
 import (
 	"encoding/json"
 	"fmt"
+	"strings"
 	"time"
 )
 
@@ -10,8 +11,12 @@ import (
 // stores its result as JSON.
 //
 // If run fails, Step returns an error that wraps run's. If the handler goes on to another step or wait, later attempts
-// get that error without calling run. It keeps its message, up to 1 KiB, and works with errors.Is and AnswerOf, but not
-// with errors.As. If the handler returns it, as it is or wrapped with %w, the next attempt calls run again.
+// get that error without calling run. It keeps its message, up to 1 KiB, and works with errors.Is and AnswerOf.
+// errors.As finds concrete types in it, with their exported fields, but no interfaces. If the handler then goes on
+// differently, the job is dead. If the handler returns the error, as it is or wrapped with %w, the next attempt calls
+// run again.
+//
+// Steps may run in several goroutines. They return one at a time, and in the same order in every attempt.
 //
 // The result is recorded exactly once, but the effects happen at least once: if an attempt dies after an effect and
 // before the result is stored, the next attempt repeats it. Pass Context.StepKey to external systems as an idempotency
@@ -51,36 +56,47 @@ func (ctx *Context) Forget(name string) error {
 //
 // Until then, Sleep doesn't return: the host ends the attempt as snoozed, and the next attempt starts from the top.
 // Deferred calls don't run, recover has no effect, and other goroutines are stopped. Once that time has passed, Sleep
-// returns ctx.Err().
+// returns ctx.Err(). Like any step, it returns a fatal error if the handler has gone on differently after a replayed
+// failure.
 func (ctx *Context) Sleep(name string, duration time.Duration) error {
-	ctx.failures.reach(name)
-	ctx.SleepStep(name, duration)
+	err := ctx.wait([]string{name}, func() *StepError {
+		ctx.SleepStep(name, duration)
+		return nil
+	})
+	if err != nil {
+		return err
+	}
 	return ctx.Err()
 }
 
 func step[T any](ctx *Context, name string, mayRepeat bool, run func() (T, error)) (T, error) {
 	var value, none T
-	ctx.failures.reach(name)
+	isNested := ctx.owners.isInStep()
 	earlierFailures := ctx.failures.count()
-	started, failure := ctx.BeginStep(name)
-	if failure != nil {
-		return none, failure.of(name)
+	started, err := ctx.begin(name, isNested)
+	if err != nil {
+		return none, err
 	}
 	if started.Failure != nil {
-		return none, ctx.failures.replay(name, *started.Failure)
+		replayed := ctx.failures.replay(name, *started.Failure)
+		if !isNested {
+			ctx.path.replayed(replayed)
+		}
+		return none, replayed
 	}
 	stored := started.Value
 	if stored == nil {
-		var err error
 		if started.Interrupted > 0 && !mayRepeat {
 			err = Fatal("step `%s` was interrupted in an earlier attempt, may have had its effects, and must not be "+
 				"repeated; if it had none, `jobq retry ID --from %s` runs it again", name, name)
 		} else {
-			stored, err = runAndStore(ctx, name, run)
+			stored, err = runAndStore(ctx, name, isNested, run)
 		}
 		if err != nil {
-			return none, ctx.fail(name, err, earlierFailures)
+			return none, ctx.fail(name, isNested, err, earlierFailures)
 		}
+	} else if !isNested {
+		ctx.path.moveOn()
 	}
 	// What was just stored is read back too, so that every attempt sees the same.
 	if err := json.Unmarshal(stored, &value); err != nil {
@@ -90,8 +106,53 @@ func step[T any](ctx *Context, name string, mayRepeat bool, run func() (T, error
 	return value, nil
 }
 
+// begin begins a step in its turn, unless the handler has taken another path than in an earlier attempt.
+func (ctx *Context) begin(name string, isNested bool) (Started, error) {
+	ctx.path.reach([]string{name})
+	checkPath := func() error { return nil }
+	if !isNested {
+		isStored, err := ctx.takeTurn([]string{name})
+		if err != nil {
+			return Started{}, err
+		}
+		if !isStored {
+			checkPath = ctx.path.beforeStep(ctx.Host)
+		}
+	}
+	started, failure := ctx.BeginStep(name)
+	if failure != nil {
+		return Started{}, failure.of(name)
+	}
+	if started.Value == nil && started.Failure == nil && started.Interrupted == 0 {
+		if err := checkPath(); err != nil {
+			// Otherwise, a manual retry would take the step for an interrupted one, and run it.
+			_ = ctx.ForgetStep(name)
+			return Started{}, err
+		}
+	}
+	return started, nil
+}
+
+// takeTurn returns when the handler may go on with a step or with waits, and reports whether there is a stored outcome.
+func (ctx *Context) takeTurn(names []string) (isStored bool, err error) {
+	isStored, failure := ctx.turns.begin(ctx.Host, names)
+	if failure != nil {
+		return false, failure.ofAny(names)
+	}
+	return isStored, ctx.path.err()
+}
+
+// end calls store, which stores a new outcome, and returns when the handler may have that outcome.
+func (ctx *Context) end(isNested bool, store func() *StepError) *StepError {
+	if isNested {
+		return store()
+	}
+	defer ctx.path.moveOn()
+	return ctx.turns.record(ctx.Host, store)
+}
+
 // runAndStore runs an open step, stores its value, and returns that as JSON.
-func runAndStore[T any](ctx *Context, name string, run func() (T, error)) ([]byte, error) {
+func runAndStore[T any](ctx *Context, name string, isNested bool, run func() (T, error)) ([]byte, error) {
 	value, err := runInStep(ctx, name, run)
 	if err != nil {
 		return nil, err
@@ -100,16 +161,18 @@ func runAndStore[T any](ctx *Context, name string, run func() (T, error)) ([]byt
 	if err != nil {
 		return nil, Fatal("failed to write the value of step `%s` as JSON: %v", name, err)
 	}
-	if failure := ctx.FinishStep(name, stored); failure != nil {
+	finish := func() *StepError { return ctx.FinishStep(name, stored, !isNested) }
+	if failure := ctx.end(isNested, finish); failure != nil {
 		return nil, failure.of(name)
 	}
 	return stored, nil
 }
 
 // fail stores that a step has failed, and returns the error for the handler.
-func (ctx *Context) fail(name string, err error, earlierFailures int) error {
+func (ctx *Context) fail(name string, isNested bool, err error, earlierFailures int) error {
 	failed, stored := ctx.failures.add(name, err, earlierFailures)
-	if failure := ctx.FailStep(name, stored); failure != nil {
+	fail := func() *StepError { return ctx.FailStep(name, stored, !isNested) }
+	if failure := ctx.end(isNested, fail); failure != nil {
 		return failure.of(name)
 	}
 	return failed
@@ -142,6 +205,11 @@ type StepError struct {
 func (err *StepError) of(name string) *StepError {
 	err.Step = name
 	return err
+}
+
+// ofAny names the first few of several waits, because the host doesn't say which one it refuses.
+func (err *StepError) ofAny(names []string) *StepError {
+	return err.of(strings.Join(names[:min(len(names), 3)], "`, `"))
 }
 
 func (err *StepError) Error() string {

@@ -3,7 +3,6 @@ package jobq
 import (
 	"encoding/json"
 	"fmt"
-	"strings"
 	"time"
 )
 
@@ -21,15 +20,46 @@ var ErrSignalTimeout = Fatal("timed out waiting for signal")
 // It returns ErrSignalTimeout, a StepError if the host refuses the name, or a fatal error if the value isn't a T.
 func WaitForSignal[T any](ctx *Context, name string, timeout time.Duration) (T, error) {
 	var none T
-	ctx.failures.reach(name)
-	text, failure := ctx.SignalStep(name, timeout)
-	if failure != nil {
-		return none, failure.of(name)
+	var text json.RawMessage
+	err := ctx.wait([]string{name}, func() (failure *StepError) {
+		text, failure = ctx.SignalStep(name, timeout)
+		return failure
+	})
+	if err != nil {
+		return none, err
 	}
 	if text == nil {
 		return none, signalTimeout(name)
 	}
 	return parseSignal[T](name, text)
+}
+
+// wait makes the call to the host that waits for the first of names, and returns in the turn of its outcome.
+func (ctx *Context) wait(names []string, call func() *StepError) error {
+	ctx.path.reach(names)
+	isNested := ctx.owners.isInStep()
+	if !isNested {
+		isStored, err := ctx.takeTurn(names)
+		if err != nil {
+			return err
+		}
+		if isStored {
+			ctx.path.moveOn()
+			return refusal(names, call())
+		}
+		if err := ctx.path.check(ctx.Host); err != nil {
+			return err
+		}
+	}
+	return refusal(names, ctx.end(isNested, call))
+}
+
+// refusal returns the error for waits that the host has refused, or nil.
+func refusal(names []string, failure *StepError) error {
+	if failure == nil {
+		return nil
+	}
+	return failure.ofAny(names)
 }
 
 func signalTimeout(name string) error {
@@ -76,10 +106,13 @@ type FinishedJob[T any] struct {
 // It returns a StepError if the host refuses the name or an id, if there are more than 10,000 ids, or if an earlier
 // attempt passed different ids. It returns a fatal error if a result isn't a T.
 func WaitForJobs[T any](ctx *Context, name string, ids []string) ([]FinishedJob[T], error) {
-	ctx.failures.reach(name)
-	finished, failure := ctx.JobsStep(name, ids)
-	if failure != nil {
-		return nil, failure.of(name)
+	var finished []FinishedJob[json.RawMessage]
+	err := ctx.wait([]string{name}, func() (failure *StepError) {
+		finished, failure = ctx.JobsStep(name, ids)
+		return failure
+	})
+	if err != nil {
+		return nil, err
 	}
 	return parseResults[T](finished)
 }
@@ -155,12 +188,14 @@ func (ctx *Context) WaitForFirst(waits ...Wait) (FirstWait, error) {
 	names := make([]string, len(waits))
 	for i, wait := range waits {
 		names[i] = wait.Name
-		ctx.failures.reach(wait.Name)
 	}
-	outcome, failure := ctx.FirstStep(waits)
-	if failure != nil {
-		// The host doesn't say which wait it refuses.
-		return FirstWait{}, failure.of(strings.Join(names[:min(len(names), 3)], "`, `"))
+	var outcome WaitOutcome
+	err := ctx.wait(names, func() (failure *StepError) {
+		outcome, failure = ctx.FirstStep(waits)
+		return failure
+	})
+	if err != nil {
+		return FirstWait{}, err
 	}
 	wait := waits[outcome.Index]
 	first := FirstWait{Index: outcome.Index, Name: wait.Name, kind: wait.Kind, outcome: outcome}

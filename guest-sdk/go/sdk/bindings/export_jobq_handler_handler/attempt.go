@@ -2,6 +2,7 @@ package export_jobq_handler_handler
 
 import (
 	"math"
+	"runtime"
 	"time"
 
 	"plugin.local/__ident__/bindings/hostcall"
@@ -12,8 +13,16 @@ import (
 // context.
 const cancellationInterval = 100 * time.Millisecond
 
+// yieldRounds is how often Yield goes to the back of the scheduler's queue. One round usually lets every other goroutine
+// run until it blocks, but the scheduler sometimes serves the back first. Waiting until nothing is runnable wouldn't
+// work, because the poller is runnable throughout a request.
+const yieldRounds = 16
+
 // attempt is the host of the running attempt. The linker leaves out what the handler doesn't call.
-type attempt struct{}
+type attempt struct {
+	// strangers is the number of goroutines that existed before the attempt, apart from the one that runs the handler.
+	strangers int
+}
 
 func (attempt) Now() time.Time                   { return time.Now() }
 func (attempt) Remaining() time.Duration         { return duration(host.RemainingMs()) }
@@ -28,6 +37,14 @@ func (attempt) MemoryLimit() uint64              { return host.MemoryLimit() }
 func (attempt) FuelLimit() (uint64, bool) {
 	limit := host.FuelLimit()
 	return limit.SomeOr(math.MaxUint64), limit.IsSome()
+}
+
+func (a attempt) Goroutines() int { return runtime.NumGoroutine() - a.strangers }
+
+func (attempt) Yield() {
+	for range yieldRounds {
+		runtime.Gosched()
+	}
 }
 
 // OnCancel polls, because the host can't notify a guest.

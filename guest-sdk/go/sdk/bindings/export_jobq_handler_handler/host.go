@@ -54,10 +54,10 @@ func run(job jobq_handler_types.Job) (string, error) {
 	}
 	info := jobq.Job{ID: job.Id, JobType: job.JobType, Attempt: job.Attempt, MaxAttempts: job.MaxAttempts}
 	goroutines := runtime.NumGoroutine()
-	ctx := jobq.NewContext(info, attempt{})
+	ctx := jobq.NewContext(info, attempt{strangers: goroutines - 1})
 	result, err := handler.Handle(ctx, payload)
-	if err != nil {
-		return "", ctx.Settle(err)
+	if err := ctx.Settle(err); err != nil {
+		return "", err
 	}
 	text, err := json.Marshal(result)
 	if err != nil {

@@ -28,21 +28,27 @@ func (attempt) BeginStep(name string) (jobq.Started, *jobq.StepError) {
 	}
 }
 
-func (attempt) FinishStep(name string, value []byte) *jobq.StepError {
-	return end(name, jobq_handler_steps.MakeStepOutcomeFinished(value))
+func (attempt) FinishStep(name string, value []byte, isOrdered bool) *jobq.StepError {
+	return end(name, jobq_handler_steps.MakeStepOutcomeFinished(value), isOrdered)
 }
 
-func (attempt) FailStep(name string, failure jobq.StepFailure) *jobq.StepError {
+func (attempt) FailStep(name string, failure jobq.StepFailure, isOrdered bool) *jobq.StepError {
 	valid := jobq_handler_steps.Failure{Message: hostcall.Text(failure.Message), Details: failure.Details}
-	return end(name, jobq_handler_steps.MakeStepOutcomeFailed(valid))
+	return end(name, jobq_handler_steps.MakeStepOutcomeFailed(valid), isOrdered)
 }
 
-func end(name string, outcome jobq_handler_steps.StepOutcome) *jobq.StepError {
-	// The SDK doesn't schedule goroutines, so it has no use for the history.
-	const ordered = false
+func end(name string, outcome jobq_handler_steps.StepOutcome, isOrdered bool) *jobq.StepError {
 	return stored(hostcall.Receive(func() Result[Unit, jobq_handler_steps.StepError] {
-		return jobq_handler_steps.End(name, outcome, ordered)
+		return jobq_handler_steps.End(name, outcome, isOrdered)
 	}))
+}
+
+func (attempt) StepHistory() ([]string, *jobq.StepError) {
+	answer := hostcall.Receive(jobq_handler_steps.History)
+	if answer.IsErr() {
+		return nil, stepError(answer.Err())
+	}
+	return answer.Ok(), nil
 }
 
 func (attempt) RetryStep(name string) *jobq.StepError {
