@@ -9,7 +9,8 @@ import logging
 from collections.abc import Awaitable, Coroutine
 from typing import Any
 
-from jobq.activity import watch_loop
+from jobq.activity import is_in_handler, watch_loop
+from jobq.start_order import start_in_order
 from jobq.workflow import Workflow
 
 # Seconds after which the log names the tasks that keep the attempt from ending.
@@ -94,3 +95,5 @@ def install() -> None:
         watch_loop(loop)
 
     asyncio.BaseEventLoop.__init__ = initialize_and_watch
+    # Otherwise every attempt would search all modules for it.
+    start_in_order(is_in_handler)

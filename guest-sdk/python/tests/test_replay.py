@@ -1,10 +1,13 @@
 import asyncio
+import contextlib
 import datetime
 import enum
 import socket
 import threading
+import time
 import unittest
 import warnings
+from asyncio import as_completed
 
 from jobq import waits
 from jobq.answers import Fatal, Snooze
@@ -128,11 +131,13 @@ class ReplayTest(unittest.TestCase):
             try:
                 ctx.step("card", self.work("card", failures=1))
             except Declined as error:
-                name = "backup" if error.response is None else "invoice"
+                name = "invoice" if type(error.response) is object else "backup"
                 ctx.step(name, self.work(name))
             ctx.sleep("cool-off", "1d")
 
         self.assertRaises(Snooze, self.attempt, handle)
+        self.assertRaisesRegex(Fatal, "went on to `invoice`", self.attempt, handle, NOON + DAY)
+        # After a manual retry, `backup` counts as interrupted.
         self.assertRaisesRegex(Fatal, "went on to `invoice`", self.attempt, handle, NOON + DAY)
         self.assertEqual(self.ran, ["card", "invoice"])
 
@@ -168,7 +173,7 @@ class ReplayTest(unittest.TestCase):
             async def start(number):
                 self.ran.append(number)
 
-            for each in asyncio.as_completed([start(number) for number in range(50)]):
+            for each in as_completed([start(number) for number in range(50)]):
                 await each
 
         self.attempt(handle)
@@ -199,3 +204,108 @@ class ReplayTest(unittest.TestCase):
         self.assertEqual(self.attempt(handle), "yes")
         self.ran.append("slowly")
         self.assertEqual(self.attempt(handle), "yes")
+
+    def test_a_timeout_does_not_beat_a_stored_winner_while_the_replay_is_slow(self):
+        async def handle(_, ctx):
+            is_replay = bool(self.ran)
+
+            async def ship():
+                await asyncio.to_thread(time.sleep, 0.3 if is_replay else 0)
+                return await ctx.step("ship", done)
+
+            async def done():
+                return self.work("ship")()
+
+            shipping = asyncio.create_task(ship())
+            cancel = asyncio.create_task(ctx.wait_for_signal("cancel"))
+            ended, _ = await asyncio.wait([shipping, cancel], timeout=0.05 if is_replay else 60, return_when="FIRST_COMPLETED")
+            cancel.cancel()
+            return [task.result() for task in ended]
+
+        self.assertEqual([self.attempt(handle), self.attempt(handle)], [["ship"], ["ship"]])
+
+    def test_a_stored_timeout_does_not_cut_short_the_work_that_preceded_it(self):
+        async def handle(_, ctx):
+            async def ask():
+                quote = None
+                with contextlib.suppress(TimeoutError):
+                    async with asyncio.timeout(3600):
+                        quote = await asyncio.to_thread(lambda: time.sleep(0.1) or "quote")
+                        await ctx.wait_for_signal("accept")
+                return quote
+
+            quote, _ = await asyncio.gather(ask(), ctx.sleep("remind", "36h"))
+            return quote
+
+        for days in (0, 1):
+            with self.assertRaises(Snooze):
+                self.attempt(handle, NOON + days * DAY)
+        self.assertEqual(self.attempt(handle, NOON + 2 * DAY), "quote")
+
+    def test_a_race_keeps_its_winner_when_a_step_before_it_is_retried(self):
+        async def handle(_, ctx):
+            async def charge():
+                return self.work("card", failures=1)()
+
+            async def slowly():
+                await asyncio.sleep(0.05)
+                return "slow"
+
+            async def quickly():
+                return "fast"
+
+            card = asyncio.create_task(ctx.step("card", charge))
+            racers = [asyncio.create_task(ctx.step(work.__name__, work)) for work in (slowly, quickly)]
+            ended, _ = await asyncio.wait(racers, return_when="FIRST_COMPLETED")
+            self.ran.extend(task.result() for task in ended)
+            await asyncio.wait(racers)
+            await card
+
+        with self.assertRaises(Declined):
+            self.attempt(handle)
+        self.attempt(handle)
+        self.assertCountEqual(self.ran, ["card", "card", "fast", "fast"])
+
+    def test_a_replayed_error_keeps_its_small_fields_and_says_what_it_has_lost(self):
+        def fail():
+            error = FileNotFoundError(2, "No such file", "invoice.pdf")
+            error.pages = [{"text": "x" * 900} for _ in range(100)]
+            error.due = {"on": datetime.date(2030, 1, 2), "parts": (1, b"2")}
+            raise error
+
+        def handle(_, ctx):
+            try:
+                ctx.step("read", fail)
+            except FileNotFoundError as error:
+                self.ran.append(error)
+            ctx.sleep("cool-off", "1d")
+
+        self.assertRaises(Snooze, self.attempt, handle)
+        self.attempt(handle, NOON + DAY)
+        original, replay = self.ran
+        self.assertEqual((replay.errno, replay.filename, str(replay)), (2, "invoice.pdf", str(original)))
+        self.assertEqual(replay.due, original.due)
+        with self.assertRaisesRegex(LookupError, "`error.pages.0.text` wasn't stored"):
+            str(replay.pages[0]["text"])
+
+    def test_a_timeout_that_has_beaten_work_outside_steps_also_beats_the_step_that_it_leads_to(self):
+        async def handle(_, ctx):
+            is_replay = bool(self.ran)
+
+            async def quote():
+                return self.work("quote")()
+
+            async def fall_back():
+                return self.work("fall back")()
+
+            try:
+                async with asyncio.timeout(60 if is_replay else 0.02):
+                    await asyncio.to_thread(time.sleep, 0 if is_replay else 0.3)
+                    await ctx.step("quote", quote)
+            except TimeoutError:
+                await ctx.step("fall back", fall_back)
+            await ctx.sleep("cool-off", "1d")
+
+        self.assertRaises(Snooze, self.attempt, handle)
+        self.attempt(handle, NOON + DAY)
+        self.assertEqual(self.ran, ["fall back"])

@@ -24,7 +24,7 @@ from ..new_job import JobOptions, NewJob, json_array
 from ..outcomes import Fatal
 from ..threads import LoopThread
 from .attempt import Attempt, CancelReason, current_attempt
-from .failures import Failures, StepFailure
+from .failures import FailedStep, Failures, StepFailure
 from .follow_up import FollowUp
 from .job_log import Level, add_line
 from .report import Report, completed, raised
@@ -182,6 +182,7 @@ class BaseRunningJob(Generic[P]):
             if name in self._step_names:
                 raise Fatal(f"duplicate step: `{name}` was used twice in this attempt; give each step its own name")
             self._step_names.add(name)
+            self._failures.reach(name)
             self._unfinished_steps.add(name)
 
     def _raise_if_locked(self) -> None:
@@ -219,16 +220,16 @@ class BaseRunningJob(Generic[P]):
 
         def parse(body: bytes | None) -> Begun:
             begun = _parse_begun(body)
-            if not (begun.has_outcome() or begun.interrupted or is_nested):
-                self._check_same_path()
+            if not (begun.has_outcome() or is_nested):
+                self._refuse_other_path(self._failures.replaced_by(name, begun.interrupted))
             self._failures.move_on()
             return begun
 
         return self._post_step("begin", name, {}, parse)
 
-    def _check_same_path(self) -> None:
+    def _refuse_other_path(self, step: FailedStep | None) -> None:
         """Raises if a replayed failure has led the handler elsewhere. It could then do a second thing in its place."""
-        if step := self._failures.handled_differently(self._step_names):
+        if step is not None:
             self._fatal = Fatal(step.not_caught_again())
             raise self._fatal
 
@@ -288,7 +289,7 @@ class BaseRunningJob(Generic[P]):
             return []
         failed = self._failures.behind(error)
         for step in failed:
-            if step.was_left_differently(self._step_names):
+            if self._failures.was_left_differently(step):
                 self._fatal = Fatal(step.not_caught_again())
                 return []
         unseen = self._failures.steps[self._seen_failures :]
@@ -358,7 +359,7 @@ class BaseRunningJob(Generic[P]):
         for wait in waits:
             self._check_wait(wait)
         if suspends:
-            self._check_same_path()
+            self._refuse_other_path(self._failures.handled_differently())
         names = "`, `".join(wait.name for wait in waits[:3])
         body = msgspec.json.encode({"lease": attempt.job.lease, "waits": waits, "poll": not suspends})
         try:
@@ -409,7 +410,7 @@ class BaseRunningJob(Generic[P]):
             return raised(error)
         try:
             require_evaluated(result, "the handler")
-            self._check_same_path()
+            self._refuse_other_path(self._failures.handled_differently())
             if unfinished is not None:
                 raise Fatal(f"the handler returned before step `{unfinished}` had finished; await every step")
             return completed(encode(result, "result"), json_array(self._follow_ups) if self._follow_ups else None)

@@ -8,8 +8,8 @@ The sandbox's SDK and the Python client have identical copies of this file.
 import asyncio
 import contextvars
 import dis
-import functools
 import gc
+import math
 import sys
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
@@ -17,6 +17,7 @@ from types import AsyncGeneratorType, FrameType
 from typing import Any
 
 from .scheduler import Timer, Turn
+from .start_order import start_in_order
 
 # The modules in which a task waits for other tasks or for a timer, and not for the world outside.
 _COORDINATION = ("asyncio.futures", "asyncio.locks", "asyncio.queues", "asyncio.taskgroups", "asyncio.tasks")
@@ -71,6 +72,9 @@ class Activity:
         if is_in_step or _is_from_thread(awaited):
             return True
         for frame in reversed(_frames_of(future.get_coro())):
+            if _module_of(frame).startswith("anyio.") and frame.f_code.co_name == "__aexit__":
+                # A task group waits for its tasks.
+                return False
             if not _module_of(frame).startswith("asyncio."):
                 return self.is_library(frame)
             if _module_of(frame) not in _COORDINATION:
@@ -87,8 +91,11 @@ def watch_loop(loop: Any) -> None:
     loop.call_at = _reporting_timers(loop, loop.call_at)
     loop.call_later = _reporting_timers(loop, loop.call_later)
     loop.call_soon = _delaying_timeouts(loop, loop.call_soon)
-    if not hasattr(asyncio.as_completed, "__wrapped__"):
-        asyncio.as_completed = _starting_in_order(asyncio.as_completed)
+    start_in_order(is_in_handler)
+
+
+def is_in_handler() -> bool:
+    return _current.get() is not None
 
 
 def _delaying_timeouts(loop: asyncio.AbstractEventLoop, call_soon: Callable[..., Any]) -> Callable[..., Any]:
@@ -100,18 +107,6 @@ def _delaying_timeouts(loop: asyncio.AbstractEventLoop, call_soon: Callable[...,
         return call_soon(callback, *args, **options)
 
     return call
-
-
-def _starting_in_order(as_completed: Callable[..., Any]) -> Callable[..., Any]:
-    """`as_completed` starts its coroutines in the order of their addresses, which differs between attempts."""
-
-    @functools.wraps(as_completed)
-    def start(fs: Any, **options: Any) -> Any:
-        if _current.get() is not None:
-            fs = [asyncio.ensure_future(each) for each in dict.fromkeys(fs)]
-        return as_completed(fs, **options)
-
-    return start
 
 
 def is_never_awaited(caller: FrameType) -> bool:
@@ -171,7 +166,12 @@ class _LoopTimer:
 
     def fire(self) -> None:
         self.handle.cancel()
-        self._context.run(self._callback, *self._args)
+        scope: Any = getattr(self._callback, "__self__", None)
+        if self._callback.__module__.startswith("anyio.") and hasattr(scope, "deadline"):
+            # anyio's callback would read the clock, and set another timer.
+            self._context.run(setattr, scope, "deadline", -math.inf)
+        else:
+            self._context.run(self._callback, *self._args)
 
 
 def _caller() -> FrameType:

@@ -133,8 +133,8 @@ class Scheduler:
         # Timers are named after the latest step or wait, and numbered.
         self._timer_prefix = "timer"
         self._timer_counts: Counter[str] = Counter()
-        # The timers that have beaten a step. They are stored only once the handler goes on, so that a timeout which
-        # ends the attempt starts anew in the next one.
+        # The timers that have beaten other work. They are stored only once the handler goes on, so that a timeout
+        # which ends the attempt starts anew in the next one.
         self._unstored_timers: deque[str] = deque()
         self._poll_at = 0.0
         self._is_closed = False
@@ -240,12 +240,22 @@ class Scheduler:
                 await asyncio.sleep(IDLE_CHECK)
 
     def _expire(self, entry: _Timer) -> None:
-        may_store = entry.timer.is_timeout or self._stored_timers < MAX_TIMERS
-        if entry.name in self._timers and (self._waits or (self._unsettled and may_store)):
+        if entry.name in self._timers and self._is_racing(entry):
             entry.is_due = True
             self._start()
+        elif entry.name in self._timers and self._beats_other_work():
+            self._fire_durably(entry)
         else:
             self._fire(entry)
+
+    def _beats_other_work(self) -> bool:
+        """A timer that beats work outside steps has also beaten the steps that this work would have led to."""
+        return not self._history and self._stored_timers < MAX_TIMERS and self._environment.is_busy()
+
+    def _is_racing(self, entry: _Timer) -> bool:
+        """Whether a timer that expires now has to take its turn, and be stored."""
+        may_store = entry.timer.is_timeout or self._stored_timers < MAX_TIMERS
+        return bool(self._waits) or (bool(self._unsettled) and may_store)
 
     def _fire(self, entry: _Timer) -> None:
         self._timers.pop(entry.name, None)
@@ -303,6 +313,9 @@ class Scheduler:
     async def _load_history(self) -> dict[str, None]:
         if self._history is None:
             names = [] if self._is_closed else await self._environment.history()
+            # A timer that is stored during a replay would get a later turn than it had.
+            if names:
+                self._unstored_timers.clear()
             self._history = dict.fromkeys(name for name in names if name not in self._skipped)
         return self._history
 
@@ -311,6 +324,8 @@ class Scheduler:
         stored = self._first_reached(self._passed_over) or self._first_reached(islice(history, 1))
         if self._unstored_timers and self._has_work():
             await self._environment.first([Wait(self._unstored_timers.popleft(), for_ms=0)], False)
+        elif isinstance(stored, _Timer) and self._would_fire_early(stored):
+            await self._rest(IDLE_CHECK)
         elif stored is not None:
             self._has_diverged = False
             self._passed_over.pop(stored.name, None)
@@ -328,6 +343,10 @@ class Scheduler:
             await self._poll()
         return True
 
+    def _would_fire_early(self, entry: _Timer) -> bool:
+        """Whether firing a stored timer now could cut short work outside steps, which had ended when it first fired."""
+        return not entry.is_due and self._environment.is_busy()
+
     def _first_reached(self, names: Iterable[str]) -> _Step | _Wait | _Timer | None:
         """Returns the first of these steps, waits and timers that the handler is waiting for."""
         for name in names:
@@ -343,19 +362,19 @@ class Scheduler:
         """
         unstored = [step for step in self._beginning.values() if step.name not in history]
         later = self._first_reached(history)
-        due = [entry for entry in self._due_timers() if entry.name not in history]
+        due = [entry for entry in self._due_timers() if entry.name not in history and not self._is_racing(entry)]
         if self._has_diverged and unstored:
             await self._begin(unstored[0])
         elif self._has_diverged and later is None and self._ending:
             await self._call(self._ending.popleft())
-        elif self._has_diverged and due:
-            self._fire_durably(due[0])
         elif due:
             self._fire(due[0])
         elif self._may_still_reach_next():
             await self._rest(IDLE_CHECK)
         elif not self._has_diverged:
             self._has_diverged = True
+        elif self._environment.is_busy():
+            await self._rest(IDLE_CHECK)
         elif later is not None:
             self._pass_over(history, later.name)
         else:

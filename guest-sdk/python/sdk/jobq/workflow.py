@@ -14,7 +14,7 @@ from . import steps
 from .activity import Activity, is_never_awaited
 from .answers import Fatal
 from .encoding import to_json
-from .failures import Failures, StepFailure
+from .failures import FailedStep, Failures, StepFailure
 from .scheduler import Environment, First, Scheduler, Timer, Wait
 from .strict_coroutine import StrictCoroutine
 from .waits import SignalTimeout
@@ -141,7 +141,7 @@ class Workflow:
             raise self._fatal
         if self._unawaited:
             raise _not_awaited(self._unawaited[0])
-        self._check_same_path()
+        self._refuse_other_path(self._failures.handled_differently())
 
     def fail(self, error: BaseException) -> BaseException:
         """Returns what to fail with if the attempt ends with `error`. If that is a step's failure, the step is retried."""
@@ -149,7 +149,7 @@ class Workflow:
             return self._fatal
         failed = self._failures.behind(error)
         for step in failed:
-            if step.was_left_differently(self._names):
+            if self._failures.was_left_differently(step):
                 return Fatal(step.not_caught_again())
         for name in [*(step.name for step in failed), *self._late_failures]:
             self._host.retry(name)
@@ -172,6 +172,7 @@ class Workflow:
         if name in self._names:
             raise steps.duplicate(name)
         self._names.add(name)
+        self._failures.reach(name)
 
     def _reserve_wait(self, name: str) -> None:
         if name in self._losers:
@@ -181,8 +182,8 @@ class Workflow:
 
     def _start(self, name: str, is_nested: bool) -> steps.Started:
         started = self._host.start(name)
-        if not (started.has_outcome() or started.interrupted or is_nested):
-            self._check_same_path()
+        if not (started.has_outcome() or is_nested):
+            self._refuse_other_path(self._failures.replaced_by(name, started.interrupted))
         self._failures.move_on()
         return started
 
@@ -191,15 +192,15 @@ class Workflow:
 
     def _ask(self, waits: list[Wait], suspends: bool) -> First:
         if suspends:
-            self._check_same_path()
+            self._refuse_other_path(self._failures.handled_differently())
         first = self._host.first(waits, suspends)
         if first.index is not None:
             self._failures.move_on()
         return first
 
-    def _check_same_path(self) -> None:
+    def _refuse_other_path(self, step: FailedStep | None) -> None:
         """Raises if a replayed failure has led the handler elsewhere. It could then do a second thing in its place."""
-        if step := self._failures.handled_differently(self._names):
+        if step is not None:
             raise self._refuse(Fatal(step.not_caught_again()))
 
     def _refuse(self, error: BaseException) -> BaseException:

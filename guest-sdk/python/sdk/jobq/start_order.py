@@ -1,0 +1,33 @@
+"""Makes `asyncio.as_completed` start its coroutines in the order in which they are given.
+
+By itself it goes by their addresses, which differ between attempts.
+
+The sandbox's SDK and the Python client have identical copies of this file.
+"""
+
+import asyncio
+import functools
+import sys
+from collections.abc import Callable
+from types import ModuleType
+from typing import Any
+
+
+def start_in_order(is_in_handler: Callable[[], bool]) -> None:
+    """Wraps `as_completed` once, also in the modules that have already imported it."""
+    original = asyncio.as_completed
+    if hasattr(original, "__wrapped__"):
+        return
+
+    @functools.wraps(original)
+    def as_completed(fs: Any, **options: Any) -> Any:
+        if is_in_handler():
+            fs = [asyncio.ensure_future(each) for each in dict.fromkeys(fs)]
+        return original(fs, **options)
+
+    # Reading an attribute of any other type of module could load it.
+    namespaces = [vars(module) for module in list(sys.modules.values()) if type(module) is ModuleType]
+    for namespace in namespaces:
+        for name, value in list(namespace.items()):
+            if value is original:
+                namespace[name] = as_completed
