@@ -4,9 +4,17 @@ use super::read;
 
 /// The folder in a client, the folder in the sandbox's SDK, and the files that they share.
 const COPIES: [(&str, &str, &[&str]); 3] = [
-    ("clients/node/src/worker", "guest-sdk/js/sdk/attempt", &["failures.js", "scheduler.js"]),
+    (
+        "clients/node/src/worker",
+        "guest-sdk/js/sdk/attempt",
+        &["abort-timeouts.js", "failures.js", "races.js", "rebuild.js", "scheduler.js", "snapshot.js"],
+    ),
     ("clients/node/src/worker", "guest-sdk/js/sdk/fake", &["garbage.js"]),
-    ("clients/python/jobq_client/worker", "guest-sdk/python/sdk/jobq", &["activity.py", "failures.py", "scheduler.py"]),
+    (
+        "clients/python/jobq_client/worker",
+        "guest-sdk/python/sdk/jobq",
+        &["activity.py", "failures.py", "rebuild.py", "scheduler.py", "snapshot.py", "start_order.py"],
+    ),
 ];
 
 #[test]

@@ -264,3 +264,98 @@ test('cancelling a job cancels its children only on request', async (t) => {
     assert.equal(jobs[0].status, children ? 'cancelled' : 'pending')
   }
 })
+
+test('`AbortSignal.timeout` can end a wait, and a replay agrees', async (t) => {
+  /** @type {Map<string, Set<unknown>>} */
+  const decisions = new Map()
+  start(t, async (job) => {
+    const timeout = AbortSignal.timeout(job.payload.ms)
+    const deadline = job.payload.isCombined ? AbortSignal.any([timeout, t.signal]) : timeout
+    const expired = once(deadline, 'abort').then(() => deadline.reason.name)
+    const decision = await Promise.race([job.waitForSignal('approve'), expired])
+    decisions.set(job.id, (decisions.get(job.id) ?? new Set()).add(decision))
+    await job.waitForSignal('go')
+  })
+  // The job is suspended for the longer timeouts only.
+  for (const payload of [{ ms: 50 }, { ms: 1500 }, { ms: 1500, isCombined: true }]) {
+    const { id } = await client.enqueue('work', payload)
+    await waitUntil('the timeout has won', () => decisions.has(id))
+    await client.sendSignal(id, 'approve', 'approved')
+    await waitUntil('the job waits again', async () => (await client.get(id)).status === 'pending')
+    await client.sendSignal(id, 'go')
+    assert.deepEqual([(await ended(id)).status, decisions.get(id)], ['completed', new Set(['TimeoutError'])])
+  }
+})
+
+test('the timeout of a request in a step is not stored', async (t) => {
+  start(t, async (job) => {
+    const signal = AbortSignal.any([AbortSignal.timeout(3_600_000), t.signal])
+    await job.step('call', () => signal.addEventListener('abort', () => {}))
+    await job.waitForSignal('go')
+  })
+  const { id } = await client.enqueue('work')
+  await suspended(id)
+  assert.deepEqual((await client.get(id)).raw.steps.map((/** @type {any} */ { name }) => name), ['call', 'go'])
+  await client.cancel(id)
+})
+
+test('a stored timer does not abort a request that it did not abort the first time', async (t) => {
+  const server = createServer((_, response) => delay(300).then(() => response.end())).listen(0, '127.0.0.1')
+  t.after(() => server.close().closeAllConnections())
+  await once(server, 'listening')
+  const { port } = /** @type {import('node:net').AddressInfo} */ (server.address())
+  start(t, async (job) => {
+    await job.step('first', () => {})
+    const controller = new AbortController()
+    void delay(3_600_000, undefined, { signal: t.signal }).then(() => controller.abort(), () => {})
+    const { status } = await fetch(`http://127.0.0.1:${port}`, { signal: controller.signal })
+    await job.waitForSignal('go')
+    return status
+  })
+  const { id } = await client.enqueue('work', {}, { maxAttempts: 1 })
+  await suspended(id)
+  await client.request('PATCH', `/v1/jobs/${id}`, { body: { in: '0s' } })
+  await suspended(id, 2)
+  await client.sendSignal(id, 'go')
+  assert.equal((await ended(id)).result, 200)
+})
+
+test('a timer does not beat a stored winner while the replay is slow', async (t) => {
+  /** @type {unknown[]} */
+  const winners = []
+  start(t, async (job) => {
+    const isReplay = winners.length > 0
+    const expired = delay(isReplay ? 1 : 3_600_000, 'expired', { signal: t.signal }).catch(() => {})
+    // The scheduler doesn't take over an unreferenced timer, so this stands for any slow work outside steps.
+    const prepared = isReplay ? delay(300, undefined, { ref: false }) : Promise.resolve()
+    const shipped = prepared.then(() => job.step('ship', () => 'shipped'))
+    winners.push(await Promise.race([job.waitForSignal('cancel'), shipped, expired]))
+    await job.waitForSignal('go')
+  })
+  const { id } = await client.enqueue('work')
+  await suspended(id)
+  await client.sendSignal(id, 'go')
+  assert.deepEqual([(await ended(id)).status, winners], ['completed', ['shipped', 'shipped']])
+})
+
+test('a timer that has beaten work outside steps also beats the step that this work leads to', async (t) => {
+  const server = createServer().listen(0, '127.0.0.1')
+  t.after(() => server.close().closeAllConnections())
+  await once(server, 'listening')
+  const { port } = /** @type {import('node:net').AddressInfo} */ (server.address())
+  const expiry = signal()
+  server.on('request', (_, response) => expiry.promise.then(() => response.end()))
+  /** @type {unknown[]} */
+  const winners = []
+  start(t, async (job) => {
+    const quote = fetch(`http://127.0.0.1:${port}`).then(() => job.step('quote', () => 'quote'))
+    winners.push(await Promise.race([quote, delay(winners.length === 0 ? 20 : 2000, 'expired')]))
+    await job.step('fall back', expiry.resolve)
+    await quote
+    await job.waitForSignal('go')
+  })
+  const { id } = await client.enqueue('work')
+  await suspended(id)
+  await client.sendSignal(id, 'go')
+  assert.deepEqual([(await ended(id)).status, winners], ['completed', ['expired', 'expired']])
+})

@@ -112,8 +112,9 @@ test('a replayed failure that leads to another step, a sleep or the end is fatal
       if ((await ctx.step('card', () => Promise.reject(original)).catch(fallBack)) === 'declined') return
       await ctx.sleep('cool-off', '1d')
     }
-    const { tags, last, effects } = await attempts(handle, {}, {})
-    assert.deepEqual([tags, effects], [['snooze', 'fatal'], ['invoice']])
+    // The third attempt is a manual retry.
+    const { tags, last, effects } = await attempts(handle, {}, {}, {})
+    assert.deepEqual([tags, effects], [['snooze', 'fatal', 'fatal'], ['invoice']])
     assert.match(last, /went on to `invoice`/)
   }
 })
@@ -135,4 +136,17 @@ test('a race keeps its winner if it depends on a step that first ran inside anot
 test('a wait may lose to a promise that is not a step', async () => {
   const handle = (ctx) => Promise.race([ctx.waitForSignal('cancel'), Promise.resolve('done')])
   assert.equal((await attempts(handle, {})).last, 'done')
+})
+
+test('a race keeps its winner when a step before it is retried', async () => {
+  const winners = []
+  async function handle(ctx, step) {
+    const card = step('card', 1).catch((error) => error)
+    const racers = [ctx.step('slow', () => setTimeout(50, 'slow')), ctx.step('fast', () => 'fast')]
+    winners.push(await Promise.race(racers))
+    await Promise.all(racers)
+    if ((await card) instanceof Error) throw await card
+  }
+  const { tags } = await attempts(handle, {}, {})
+  assert.deepEqual([tags, winners], [['retry', 'completed'], ['fast', 'fast']])
 })

@@ -4,9 +4,11 @@
 // settle a promise, and any other asynchronous resource. A query on a pooled connection creates no resource, and so
 // stays invisible.
 
-import { AsyncLocalStorage, createHook } from 'node:async_hooks'
+import { AsyncLocalStorage, AsyncResource, createHook } from 'node:async_hooks'
 import { subscribe } from 'node:diagnostics_channel'
 import { promiseHooks } from 'node:v8'
+
+import { watchAbortTimeouts } from './abort-timeouts.js'
 
 /** @import { Timer } from './scheduler.js' */
 
@@ -15,6 +17,9 @@ const QUIET_MS = 200
 
 /** How long the branches of a handler are given to unwind after the end of its attempt, in milliseconds. */
 const UNWIND_MS = 5000
+
+/** The type of the resource that keeps the context of a timer's callback. */
+const TIMER_CONTEXT = 'JobqTimer'
 
 /** @type {AsyncLocalStorage<Activity | undefined>} */
 const current = new AsyncLocalStorage()
@@ -33,6 +38,10 @@ export class Activity {
   requests = new Set()
   /** The timers that the scheduler has taken over, and that haven't fired. @type {Set<NodeJS.Timeout>} */
   timeouts = new Set()
+  /** The timers of `AbortSignal.timeout` that the scheduler has taken over. @type {Set<Timer>} */
+  abortTimers = new Set()
+  /** The handler's intervals, and its other timers that the scheduler hasn't taken over. @type {any[]} */
+  otherTimers = []
   lastSeenAt = -Infinity
   isUnwinding = false
 
@@ -58,7 +67,19 @@ export class Activity {
 
   /** Whether the handler has a timer that has neither fired nor been cleared. */
   hasTimers() {
-    return [...this.timeouts].some((/** @type {any} */ timeout) => timeout._onTimeout !== null)
+    const hasTimeout = [...this.timeouts].some((/** @type {any} */ timeout) => timeout._onTimeout !== null)
+    return hasTimeout || [...this.abortTimers].some((timer) => timer.isActive())
+  }
+
+  /**
+   * Implements `watchTimers` for the scheduler. Node has no public way to read the state of a timer.
+   * @param {number} maxMs
+   */
+  watchTimers(maxMs) {
+    this.otherTimers = this.otherTimers.filter((timer) => !timer._destroyed)
+    const short = this.otherTimers.filter((timer) => timer._idleTimeout < maxMs)
+    const noted = short.map((timer) => ({ timer, start: timer._idleStart }))
+    return () => noted.some(({ timer, start }) => !timer._destroyed && timer.hasRef() && timer._idleStart === start)
   }
 
   /**
@@ -94,6 +115,7 @@ export const unwatched = (callback) => current.run(undefined, callback)
 function startWatching() {
   isWatching = true
   createHook({ init: onResource }).enable()
+  watchAbortTimeouts(() => current.getStore() !== undefined, takeOverAbortTimer)
   for (const channel of ['undici:request:create', 'http.client.request.start']) subscribe(channel, onRequest)
   for (const channel of ['undici:request:headers', 'undici:request:error', 'http.client.response.finish']) {
     subscribe(channel, onResponse)
@@ -107,11 +129,12 @@ function onResource(id, type, _, resource) {
     return
   }
   const activity = current.getStore()
-  if (activity === undefined) return
+  if (activity === undefined || type === TIMER_CONTEXT) return
   // A timer that directly follows a promise was set by that promise's executor. Other timers, such as those of a
-  // connection pool, belong to the process and not to the job.
+  // connection pool, may belong to the process and not to the job.
   if (type !== 'Timeout') activity.lastSeenAt = performance.now()
   else if (id === lastPromiseId + 1 && !resource._repeat) takeOver(resource, activity)
+  else activity.otherTimers.push(resource)
 }
 
 /** @param {Promise<unknown>} promise */
@@ -126,6 +149,7 @@ function onSettled(promise) {
  */
 function takeOver(timeout, activity) {
   const callback = timeout._onTimeout.bind(timeout, ...(timeout._timerArgs ?? []))
+  const context = new AsyncResource(TIMER_CONTEXT)
   const due = performance.now() + timeout._idleTimeout
   let hasFired = false
   const expire = activity.addTimer({
@@ -135,13 +159,20 @@ function takeOver(timeout, activity) {
       hasFired = true
       activity.timeouts.delete(timeout)
       if (!timeout._destroyed && performance.now() < due) clearTimeout(timeout)
-      queueMicrotask(callback)
+      queueMicrotask(() => context.runInAsyncScope(callback))
     },
   })
   if (expire === undefined) return
   activity.timeouts.add(timeout)
   // `refresh` can make a timer fire again.
   timeout._onTimeout = () => (hasFired || !timeout.hasRef() ? callback() : expire())
+}
+
+/** @param {Timer} timer */
+function takeOverAbortTimer(timer) {
+  const activity = current.getStore()
+  activity?.abortTimers.add(timer)
+  return activity?.addTimer(timer)
 }
 
 /** @param {any} message */

@@ -5,6 +5,8 @@
 //
 // The sandbox's SDK and the Node client have identical copies of this file.
 
+import { onRace, watchRaces } from './races.js'
+
 /**
  * A sleep, or a wait for a signal or for jobs, as the worker protocol describes it.
  * @typedef {{ name: string, for_ms?: number, timeout_ms?: number, ids?: string[] }} Wait
@@ -24,6 +26,8 @@
  * @property {(waits: Wait[], suspends: boolean) => any} first returns or resolves to `{ index, outcome }` for the first
  *   wait that is over, or to `{ pollInMs }`. If it suspends the job, it throws or doesn't return.
  * @property {() => boolean} isBusy whether the handler has work that can make progress, including running steps
+ * @property {(maxMs: number) => () => boolean} watchTimers notes the pending intervals, and other timers that weren't
+ *   passed to `addTimer`, whose delay is below `maxMs`. Returns a function that tells whether any of them has yet to fire.
  * @property {number} blindMs how long work that `isBusy` can't see is given to reach its next step
  * @property {() => Promise<unknown>} nextTask resolves once the microtasks have run
  * @property {(ms: number, callback: () => void) => () => void} delay sets a timer, and returns a function that clears it
@@ -51,33 +55,17 @@ const PATIENCE_MS = 5000
 /** The job isn't suspended for a timer that expires within this many milliseconds. */
 const SHORT_TIMER_MS = 1000
 
+/**
+ * An interval may be a heartbeat, or a rate limiter that begins the next step. If its delay is below this many
+ * milliseconds, it gets to fire once after each outcome.
+ */
+const SHORT_INTERVAL_MS = 10_000
+
 /** Each stored timer is one of the job's 1,000 steps. Beyond this many, only those that race with a wait are stored. */
 const MAX_TIMERS = 100
 
 /** The number of characters of a step's name that go into the name of a timer. */
 const TIMER_PREFIX = 24
-
-/** The waits that the running synchronous code has created, as functions that mark them as part of a race. */
-const freshWaits = new Set()
-
-/** Whether `Promise.race` and `Promise.any` have been wrapped. */
-let isWatchingRaces = false
-
-/** A wait can lose to any promise, and only the call that starts a race tells such a wait from a forgotten one. */
-function watchRaces() {
-  if (isWatchingRaces) return
-  isWatchingRaces = true
-  for (const name of /** @type {const} */ (['race', 'any'])) {
-    const original = Promise[name]
-    Promise[name] = /** @type {any} */ (
-      /** @this {unknown} */
-      function (/** @type {unknown} */ promises) {
-        for (const markAsRacing of freshWaits) markAsRacing()
-        return Reflect.apply(original, this, [promises])
-      }
-    )
-  }
-}
 
 export class Scheduler {
   #environment
@@ -111,11 +99,14 @@ export class Scheduler {
   /** The timers that expired before the history was needed. @type {string[]} */
   #earlyTimers = []
   /**
-   * The timers that have beaten a step. They are stored only once the handler goes on, so that a timeout which ends
+   * The timers that have beaten other work. They are stored only once the handler goes on, so that a timeout which ends
    * the attempt starts anew in the next one.
    * @type {string[]}
    */
   #unstoredTimers = []
+  /** The value of `#outcomes` when the intervals were last noted. @type {number | undefined} */
+  #watchedOutcomes
+  #isIntervalPending = () => false
   #pollAt = 0
   #isRunning = false
   #isClosed = false
@@ -165,8 +156,7 @@ export class Scheduler {
    * @returns {Promise<any>}
    */
   wait(wait) {
-    if (freshWaits.size === 0) queueMicrotask(() => freshWaits.clear())
-    freshWaits.add(() => this.#racing.add(wait.name))
+    onRace(() => this.#racing.add(wait.name))
     this.#pollAt = 0
     return this.#add(wait.name, (entry) => this.#waits.set(wait.name, { ...entry, wait }))
   }
@@ -242,6 +232,7 @@ export class Scheduler {
       if (this.#isClosed) return
       register({ name, resolve, reject })
       this.#unsettled.set(name, this.#outcomes)
+      this.#watchedOutcomes = undefined
       this.#timerPrefix = `timer:${[...name].slice(0, TIMER_PREFIX).join('')}`
       this.#start()
     })
@@ -249,8 +240,7 @@ export class Scheduler {
 
   /** @param {Entry} entry */
   #expire(entry) {
-    const isRacing = this.#waits.size > 0 || (this.#unsettled.size > 0 && this.#storedTimers < MAX_TIMERS)
-    if (isRacing && this.#timers.has(entry.name)) {
+    if (this.#areTimersRacing() && this.#timers.has(entry.name)) {
       entry.isDue = true
       this.#pollAt = 0
       this.#start()
@@ -258,7 +248,16 @@ export class Scheduler {
     }
     if (this.#history !== undefined) this.#history.delete(entry.name)
     else if (this.#earlyTimers.length < MAX_TIMERS) this.#earlyTimers.push(entry.name)
-    this.#settle(entry)
+    // A timer that beats work outside steps has also beaten the steps that this work would have led to.
+    const isCaughtUp = this.#history === undefined || this.#history.size === 0
+    const mayStore = isCaughtUp && this.#timers.has(entry.name) && this.#storedTimers < MAX_TIMERS
+    if (mayStore && this.#environment.isBusy()) this.#expireDurably(entry)
+    else this.#settle(entry)
+  }
+
+  /** Whether a timer that expires now has to take its turn, and be stored. */
+  #areTimersRacing() {
+    return this.#waits.size > 0 || (this.#unsettled.size > 0 && this.#storedTimers < MAX_TIMERS)
   }
 
   #pruneTimers() {
@@ -279,6 +278,7 @@ export class Scheduler {
     try {
       do {
         await this.#environment.nextTask()
+        this.#watchIntervals()
         this.#history ??= await this.#loadHistory()
         this.#pruneTimers()
       } while ((await this.#advance(this.#history)) || this.#hasWork())
@@ -289,12 +289,24 @@ export class Scheduler {
     if (this.#hasWork()) this.#start()
   }
 
+  #watchIntervals() {
+    if (this.#watchedOutcomes === this.#outcomes) return
+    this.#watchedOutcomes = this.#outcomes
+    this.#isIntervalPending = this.#environment.watchTimers(SHORT_INTERVAL_MS)
+  }
+
+  #mayProgress() {
+    return this.#environment.isBusy() || this.#isIntervalPending()
+  }
+
   #hasWork() {
     return this.#beginning.size + this.#ending.length + this.#waits.size > 0 || this.#hasDueTimer()
   }
 
   async #loadHistory() {
     const history = new Set(this.#isClosed ? [] : await this.#environment.history())
+    // A timer that is stored during a replay would get a later turn than it had.
+    if (history.size > 0) this.#unstoredTimers = []
     for (const name of this.#earlyTimers) history.delete(name)
     return history
   }
@@ -308,6 +320,8 @@ export class Scheduler {
     const stored = this.#firstReached(this.#passedOver) ?? this.#reached(next)
     if (this.#unstoredTimers.length > 0 && this.#hasWork()) {
       await this.#environment.first([{ name: /** @type {string} */ (this.#unstoredTimers.shift()), for_ms: 0 }], false)
+    } else if (stored !== undefined && this.#wouldFireEarly(stored)) {
+      await this.#pause(IDLE_CHECK_MS)
     } else if (stored !== undefined) {
       this.#hasDiverged = false
       this.#passedOver.delete(stored.name)
@@ -326,6 +340,14 @@ export class Scheduler {
       return false
     }
     return true
+  }
+
+  /**
+   * Whether firing a stored timer now could cut short work outside steps, which had ended when the timer first fired.
+   * @param {Entry} entry
+   */
+  #wouldFireEarly({ timer, isDue }) {
+    return timer !== undefined && !isDue && this.#environment.isBusy()
   }
 
   /**
@@ -354,12 +376,14 @@ export class Scheduler {
       await this.#call(unstored)
     } else if (this.#hasDiverged && later === undefined && this.#ending.length > 0) {
       await this.#endStep()
-    } else if (due !== undefined && !history.has(due.name)) {
-      await (this.#hasDiverged ? this.#expireDurably(due) : this.#settle(due))
+    } else if (due !== undefined && !history.has(due.name) && !this.#areTimersRacing()) {
+      this.#settle(due)
     } else if (this.#mayStillReachNext()) {
       await this.#pause(IDLE_CHECK_MS)
     } else if (!this.#hasDiverged) {
       this.#hasDiverged = true
+    } else if (this.#mayProgress()) {
+      await this.#pause(IDLE_CHECK_MS)
     } else if (later !== undefined) {
       this.#passOver(history, later.name)
     } else {
@@ -369,7 +393,7 @@ export class Scheduler {
 
   #mayStillReachNext() {
     this.#stuckSince ??= performance.now()
-    const isBusy = this.#environment.isBusy() || this.#timers.size > 0
+    const isBusy = this.#mayProgress() || this.#timers.size > 0
     const patience = isBusy ? PATIENCE_MS : this.#environment.blindMs
     return performance.now() - this.#stuckSince < patience
   }
@@ -406,7 +430,7 @@ export class Scheduler {
   async #poll() {
     const due = [...this.#timers.values()].find(({ isDue }) => isDue)
     if (due !== undefined && this.#waits.size === 0) return this.#expireDurably(due)
-    const isIdle = !this.#environment.isBusy()
+    const isIdle = !this.#mayProgress()
     // A timer of a busy handler may be the timeout of a request. Storing it would let it expire early in a later attempt.
     const timers = [...this.#timers.values()].filter(({ isDue }) => isIdle || isDue)
     const isBrief = timers.some(({ timer }) => (timer?.remainingMs() ?? 0) <= SHORT_TIMER_MS)

@@ -70,6 +70,7 @@ export class Steps {
       history: () => this.#history(),
       first: (waits, suspends) => this.#first(waits, suspends),
       isBusy: () => this.#isBusy(),
+      watchTimers: (maxMs) => attempt.activity.watchTimers(Math.min(maxMs, (attempt.deadline - performance.now()) / 2)),
       blindMs: BLIND_MS,
       nextTask: () => unwatched(() => setImmediate()),
       delay(ms, callback) {
@@ -170,6 +171,7 @@ export class Steps {
       return new Fatal(`duplicate step: \`${name}\` was used twice in this attempt; give each step its own name`)
     }
     this.#used.add(name)
+    this.#failures.reach(name)
   }
 
   /** A handler that hasn't awaited any of its waits is busy with something else, even if that can't be seen. */
@@ -190,18 +192,12 @@ export class Steps {
     if (this.fatal) throw this.fatal
   }
 
-  /** Throws if a replayed failure has led the handler elsewhere. It could then do a second thing in place of that step. */
-  #checkSamePath() {
-    const step = this.#failures.handledDifferently((name) => this.#hasReached(name))
-    if (step !== undefined) throw (this.fatal ??= new Fatal(notCaughtAgain(step)))
-  }
-
   /**
-   * A timer can be the first thing after a failure, and its name isn't the handler's.
-   * @param {string} name
+   * Throws if a replayed failure has led the handler elsewhere. It could then do a second thing in place of that step.
+   * @param {{ name: string, caughtBy?: string } | undefined} step
    */
-  #hasReached(name) {
-    return this.#used.has(name) || name.startsWith('timer:')
+  #refuseOtherPath(step) {
+    if (step !== undefined) throw (this.fatal ??= new Fatal(notCaughtAgain(step)))
   }
 
   /** If this throws, the scheduler begins nothing more, so later steps and waits have to be refused. */
@@ -224,7 +220,7 @@ export class Steps {
       if (this.locked) throw this.locked
       for (const wait of waits) this.#checkCommitted(wait)
       if (suspends) {
-        this.#checkSamePath()
+        this.#refuseOtherPath(this.#failures.handledDifferently())
         await this.#attempt.flushAll()
       }
       const fields = JSON.stringify({ waits, poll: !suspends }).slice(1, -1)
@@ -265,8 +261,8 @@ export class Steps {
       if (this.locked) throw this.locked
       state.hasBegun = true
       const begun = await this.#request('begin', name, `"name":${JSON.stringify(name)}`)
-      const isNew = begun.value === null && begun.failure === null && begun.interrupted === 0
-      if (isNew && !isNested) this.#checkSamePath()
+      const willRun = begun.value === null && begun.failure === null
+      if (willRun && !isNested) this.#refuseOtherPath(this.#failures.replacedBy(name, begun.interrupted))
       this.#failures.moveOn()
       return begun
     }
@@ -397,7 +393,7 @@ export class Steps {
     const steps = [...this.#pending.values()].filter(({ isAwaited }) => !isAwaited).map(({ name }) => name)
     const [name] = [...steps, ...this.#unawaited.keys(), ...this.#scheduler.strays()]
     if (name !== undefined) throw new Fatal(`the handler returned before step \`${name}\` had finished; await every step`)
-    this.#checkSamePath()
+    this.#refuseOtherPath(this.#failures.handledDifferently())
     this.#state = 'raced'
     this.#scheduler.dropWaits()
     while (this.#pending.size > 0 && !this.#attempt.cancelled) {
@@ -422,7 +418,7 @@ export class Steps {
     if (this.fatal || this.locked || this.#attempt.cancelled) return this.fatal ?? this.locked ?? error
 
     const steps = this.#failures.behind(error)
-    const diverged = steps.find(({ caughtBy }) => caughtBy !== undefined && !this.#hasReached(caughtBy))
+    const diverged = steps.find((step) => this.#failures.wasLeftDifferently(step))
     if (diverged !== undefined) return new Fatal(notCaughtAgain(diverged), { cause: error })
     // The handler never saw the later failures, whichever nested steps began after them.
     const names = [...steps.map(({ name }) => name), ...this.#failures.names().slice(before.length)]

@@ -63,6 +63,11 @@ class Timeout extends Handle {
     this.refresh()
   }
 
+  /** In milliseconds. */
+  get delay() {
+    return this.#delay
+  }
+
   /** Restarts the delay. */
   refresh() {
     if (this.isCleared) return this

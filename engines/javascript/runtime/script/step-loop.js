@@ -1,6 +1,7 @@
 // The event loop as the SDK's scheduler sees it.
 
 import { attempt } from '#native'
+import { watchAbortTimeouts } from '#sdk/attempt/abort-timeouts.js'
 import { runInContext } from '../core/async-context.js'
 import { now } from '../core/clock.js'
 import { hasCallbacks } from '../core/event-loop.js'
@@ -13,6 +14,7 @@ export function stepLoop(currentStep) {
   const belongsToStep = (timer) => timer.hasRef() && !timer.repeats && runInContext(timer.context, currentStep)
   return {
     isBusy: () => hasCallbacks() || timers.some(belongsToStep),
+    watchTimers: watchIntervals,
     nextTask: () => new Promise((resolve) => setImmediate(resolve)),
     delay,
     // QuickJS counts references, so a promise that was thrown away is already gone.
@@ -20,7 +22,14 @@ export function stepLoop(currentStep) {
   }
 }
 
-/** An interval is never taken for the handler's own work. */
+function watchIntervals(maxMs) {
+  const limit = Math.min(maxMs, attempt.remainingMs() / 2)
+  const short = timers.filter((timer) => timer.repeats && timer.delay < limit)
+  const noted = short.map((timer) => ({ timer, due: timer.due }))
+  return () => noted.some(({ timer, due }) => timer.hasRef() && timer.due === due)
+}
+
+/** Unlike a timeout, an interval isn't taken over by the scheduler. */
 function delay(ms, callback) {
   const interval = setInterval(() => {
     interval.close()
@@ -31,6 +40,10 @@ function delay(ms, callback) {
 
 /** Lets the scheduler of `steps` decide when the handler's timeouts fire. */
 export function makeTimeoutsDurable(steps) {
+  watchAbortTimeouts(
+    () => steps.current() === undefined,
+    (timer) => steps.addTimer(timer),
+  )
   interceptTimeouts((timeout) => {
     const { callback, context } = timeout
     let hasFired = false
@@ -57,6 +70,7 @@ export function makeTimeoutsDurable(steps) {
 /** Clears the timers that have lost a race and would outlast the attempt, which could then never complete. */
 export function clearHopelessTimers(losers) {
   for (const timer of losers) {
-    if (timer.remainingMs() > attempt.remainingMs()) timer.timeout.close()
+    // The timer of an `AbortSignal` has no timeout that could hold up the attempt.
+    if (timer.remainingMs() > attempt.remainingMs()) timer.timeout?.close()
   }
 }

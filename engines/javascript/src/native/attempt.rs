@@ -14,7 +14,9 @@ pub(super) mod functions {
     use super::{step_error, throw};
     use crate::bindings::jobq::handler::log::Level;
     use crate::bindings::jobq::handler::queue::{EnqueueError, NewJob};
-    use crate::bindings::jobq::handler::steps::{Condition, Failure, FinalStatus, FinishedJob, Polled, StepOutcome, StepState, Wait, WaitOutcome};
+    use crate::bindings::jobq::handler::steps::{
+        Condition, Failure, FinalStatus, FinishedJob, Polled, StepOutcome, StepState, Wait, WaitOutcome,
+    };
     use crate::bindings::jobq::handler::{context, log, queue, steps};
     use crate::native::io::bytes_of;
 

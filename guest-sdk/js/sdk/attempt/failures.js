@@ -1,24 +1,20 @@
-// The errors of failed steps: how they are stored, how a later attempt rebuilds them, and which of them ends an attempt.
+// The steps that have failed in an attempt, and which of their errors ends it.
 //
 // The sandbox's SDK and the Node client have identical copies of this file.
+
+import { rebuild } from './rebuild.js'
+import { snapshotJson } from './snapshot.js'
 
 /** @typedef {{ message: string, details: string }} Failure */
 
 /** The host drops details of more than this many bytes. */
 const MAX_DETAILS = 8 << 10
 
-/** The most characters of a message or a stack, and of any other text. */
+/** The most characters of a message. */
 const MAX_MESSAGE = 1000
-const MAX_TEXT = 500
-
-/** The most properties or items that are kept of one object. */
-const MAX_ENTRIES = 30
 
 /** A chain of causes may contain itself. */
 const MAX_CAUSES = 20
-
-/** For each rebuilt error, the names of its class and of the classes that it extends. @type {WeakMap<object, string[]>} */
-const classesOf = new WeakMap()
 
 /** The steps that have failed in one attempt. */
 export class Failures {
@@ -26,6 +22,9 @@ export class Failures {
   #steps = []
   /** The replayed failure that is the handler's latest outcome. @type {{ name: string, caughtBy: string } | undefined} */
   #latest
+  /** The steps and waits that the handler has reached, and those that it has reached since `#latest`. */
+  #reached = new Set()
+  #reactions = new Set()
 
   /**
    * Records that a step has just failed, and returns what to store.
@@ -37,7 +36,7 @@ export class Failures {
   add(name, error, isNested) {
     this.#steps.push({ name, error, isNested })
     this.moveOn()
-    return encode(error)
+    return { message: messageOf(error).slice(0, MAX_MESSAGE).toWellFormed(), details: snapshotJson(error, MAX_DETAILS) }
   }
 
   /**
@@ -47,9 +46,11 @@ export class Failures {
    * @param {boolean} isNested
    */
   replay(name, failure, isNested) {
-    const error = failure.details === '' ? new Error(failure.message) : rebuild(JSON.parse(failure.details))
+    const hasDetails = failure.details !== '' && failure.details !== '{}'
+    const error = hasDetails ? rebuild(JSON.parse(failure.details), 'error') : new Error(failure.message)
     this.#steps.push({ name, error, isNested, caughtBy: failure.caughtBy })
     this.#latest = isNested ? undefined : { name, caughtBy: failure.caughtBy }
+    this.#reactions.clear()
     return error
   }
 
@@ -59,11 +60,36 @@ export class Failures {
   }
 
   /**
-   * Returns the step whose failure the handler has just got again, unless it has gone on as it did before.
-   * @param {(name: string) => boolean} hasReached
+   * Records that the handler has called a step or a wait.
+   * @param {string} name
    */
-  handledDifferently(hasReached) {
-    return this.#latest !== undefined && !hasReached(this.#latest.caughtBy) ? this.#latest : undefined
+  reach(name) {
+    this.#reached.add(name)
+    this.#reactions.add(name)
+  }
+
+  /** Returns the step whose failure the handler has just got again, unless it has gone on as it did before. */
+  handledDifferently() {
+    return this.#latest !== undefined && this.wasLeftDifferently(this.#latest) ? this.#latest : undefined
+  }
+
+  /**
+   * Like `handledDifferently`, for a step that is about to run. A retried step that the handler called before it got the
+   * failure may have to end before the handler can go on.
+   * @param {string} name
+   * @param {number} interrupted
+   */
+  replacedBy(name, interrupted) {
+    return interrupted === 0 || this.#reactions.has(name) ? this.handledDifferently() : undefined
+  }
+
+  /**
+   * Whether the handler hasn't reached the step or wait with which it went on in an earlier attempt.
+   * @param {{ caughtBy?: string }} step
+   */
+  wasLeftDifferently({ caughtBy }) {
+    // A timer can be the first thing after a failure, and its name isn't the handler's.
+    return caughtBy !== undefined && !this.#reached.has(caughtBy) && !caughtBy.startsWith('timer:')
   }
 
   /** The steps that have failed so far. */
@@ -93,94 +119,14 @@ export class Failures {
  */
 export const notCaughtAgain = ({ name, caughtBy }) =>
   `step \`${name}\` failed in an earlier attempt and the handler went on to \`${caughtBy}\`, but this time it didn't; ` +
-  "a replayed error keeps only its class, message and plain fields, so test those, or return the outcome from the step; " +
+  "decide by the error's class, message and plain fields, and not by the clock, or return the outcome from the step; " +
   `\`jobq retry ID --from ${name}\` runs the step again`
 
-/**
- * @param {unknown} error
- * @returns {Failure}
- */
-function encode(error) {
-  const stored = [4, 2, 1].map((depth) => JSON.stringify(simplify(error, depth)))
-  const details = stored.find((json) => new TextEncoder().encode(json).length <= MAX_DETAILS) ?? ''
-  const text = error instanceof Error ? `${error.name}: ${error.message}` : JSON.stringify(plain(error, 2))
-  return { message: String(text).slice(0, MAX_MESSAGE).toWellFormed(), details }
+/** @param {unknown} error */
+function messageOf(error) {
+  if (error instanceof Error) return `${error.name}: ${error.message}`
+  return JSON.stringify(rebuild(JSON.parse(snapshotJson(error, MAX_MESSAGE)), 'error'), stringifyBigInt) ?? 'undefined'
 }
 
-/**
- * @param {unknown} error
- * @param {number} depth
- * @returns {any}
- */
-function simplify(error, depth) {
-  if (!(error instanceof Error)) return { value: plain(error, depth) }
-  const simple = {
-    classes: classesOf.get(error) ?? classNames(error),
-    name: String(error.name),
-    message: String(error.message).slice(0, MAX_MESSAGE),
-    stack: String(error.stack).slice(0, MAX_MESSAGE),
-    // The code of a DOMException isn't an own property.
-    fields: plain({ code: /** @type {any} */ (error).code, ...error }, depth),
-  }
-  if (depth === 1) return simple
-  const errors = error instanceof AggregateError ? error.errors.slice(0, MAX_ENTRIES) : undefined
-  const cause = 'cause' in error ? simplify(error.cause, depth - 1) : undefined
-  return { ...simple, cause, errors: errors?.map((each) => simplify(each, depth - 1)) }
-}
-
-/** @param {object} error */
-function classNames(error) {
-  const names = []
-  for (let type = Object.getPrototypeOf(error); type !== null; type = Object.getPrototypeOf(type)) {
-    names.push(String(type.constructor?.name))
-  }
-  return names
-}
-
-/**
- * Returns as much of `value` as JSON can hold, down to `depth` levels.
- * @param {any} value
- * @param {number} depth
- * @returns {unknown}
- */
-function plain(value, depth) {
-  if (typeof value === 'string' || typeof value === 'bigint') return String(value).slice(0, MAX_TEXT)
-  if (typeof value !== 'object' || value === null) return value
-  if (depth === 0) return undefined
-  if (Array.isArray(value)) return value.slice(0, MAX_ENTRIES).map((item) => plain(item, depth - 1))
-  if (value[Symbol.toStringTag] === 'Response') return { ok: value.ok, status: value.status, url: value.url }
-  const keys = Object.keys(value).filter((key) => !key.startsWith('_') && typeof value[key] !== 'function')
-  return Object.fromEntries(keys.slice(0, MAX_ENTRIES).map((key) => [key, plain(value[key], depth - 1)]))
-}
-
-/**
- * @param {any} stored
- * @returns {unknown}
- */
-function rebuild({ value, classes, name, message, stack, fields, cause, errors }) {
-  if (classes === undefined) return value
-  const error = new Error(message, cause === undefined ? undefined : { cause: rebuild(cause) })
-  for (const [key, value] of Object.entries({ name, stack, errors: errors?.map(rebuild) })) {
-    if (value !== undefined) Object.defineProperty(error, key, { value, writable: true, configurable: true })
-  }
-  Object.assign(error, fields)
-  const globals = /** @type {any} */ (globalThis)
-  const builtIn = classes.find((/** @type {string} */ type) => globals[type]?.prototype instanceof Error)
-  if (builtIn !== undefined) Object.setPrototypeOf(error, globals[builtIn].prototype)
-  classesOf.set(error, classes)
-  if (!Object.hasOwn(Error, Symbol.hasInstance)) Object.defineProperty(Error, Symbol.hasInstance, { value: hasInstance })
-  return error
-}
-
-/**
- * Implements `instanceof` for every class that extends `Error`. A class can't be looked up by its name, so a rebuilt
- * error gets its prototype when the handler first tests for it. Other values are tested as usual.
- * @this {Function}
- * @param {any} value
- */
-function hasInstance(value) {
-  if (Function.prototype[Symbol.hasInstance].call(this, value)) return true
-  if (!classesOf.get(value)?.includes(this.name)) return false
-  Object.setPrototypeOf(value, this.prototype)
-  return true
-}
+/** @type {(key: string, value: unknown) => unknown} */
+const stringifyBigInt = (_, value) => (typeof value === 'bigint' ? String(value) : value)

@@ -16,7 +16,8 @@ export class StepError extends Error {
 
   constructor(kind, message, options) {
     super(message, options)
-    this.kind = kind
+    // An enumerable field would be printed after the message.
+    Object.defineProperty(this, 'kind', { value: kind })
   }
 
   answer(text) {
@@ -76,7 +77,7 @@ export class Steps {
 
   /**
    * @param host the functions of the interface `steps` in wit/handler.wit, with `first` for both ways to wait
-   * @param loop the event loop: `isBusy`, `nextTask` and `delay` as the scheduler needs them, and `collectGarbage`
+   * @param loop the event loop: `collectGarbage`, and the scheduler's `isBusy`, `watchTimers`, `nextTask` and `delay`
    */
   constructor(host, loop) {
     this.#host = host
@@ -147,7 +148,7 @@ export class Steps {
   /** Throws if a step is still running, or was never awaited: its promise may have been mistaken for its value. */
   checkSettled() {
     if (this.#unawaited.size > 0) throw [...this.#unawaited][0].misuse()
-    this.#checkSamePath()
+    this.#refuseOtherPath(this.#failures.handledDifferently())
     if (this.#fatal !== undefined) throw this.#fatal
     if (this.#running.size > 0) throw retry(`step \`${[...this.#running][0].name}\` never finished`)
   }
@@ -171,7 +172,7 @@ export class Steps {
   fail(error) {
     if (this.#fatal !== undefined) return this.#fatal
     const steps = this.#failures.behind(error)
-    const diverged = steps.find(({ caughtBy }) => caughtBy !== undefined && !this.#hasReached(caughtBy))
+    const diverged = steps.find((step) => this.#failures.wasLeftDifferently(step))
     if (diverged !== undefined) return new StepError('invalid', notCaughtAgain(diverged), { cause: error })
     for (const { name } of steps) call(name, () => this.#host.retry(name))
     return error
@@ -188,14 +189,8 @@ export class Steps {
   }
 
   /** Throws if a replayed failure has led the handler elsewhere. It could then do a second thing in place of that step. */
-  #checkSamePath() {
-    const step = this.#failures.handledDifferently((name) => this.#hasReached(name))
+  #refuseOtherPath(step) {
     if (step !== undefined) throw (this.#fatal ??= new StepError('invalid', notCaughtAgain(step)))
-  }
-
-  /** A timer can be the first thing after a failure, and its name isn't the handler's. */
-  #hasReached(name) {
-    return this.#names.has(name) || name.startsWith('timer:')
   }
 
   /** Whether a step is running and isn't waiting. */
@@ -224,6 +219,7 @@ export class Steps {
     checkName(name)
     if (this.#names.has(name)) throw refusal(name, { tag: 'duplicate' })
     this.#names.add(name)
+    this.#failures.reach(name)
   }
 
   #forget(name) {
@@ -239,7 +235,8 @@ export class Steps {
     const start = () => {
       this.checkNoWaitIsSkipped()
       const started = call(name, () => this.#host.start(name))
-      if (started.interrupted === 0 && !isNested) this.#checkSamePath()
+      const willRun = started.interrupted !== undefined
+      if (willRun && !isNested) this.#refuseOtherPath(this.#failures.replacedBy(name, started.interrupted))
       this.#failures.moveOn()
       return started
     }
@@ -353,7 +350,7 @@ export class Steps {
     try {
       if (suspends) {
         this.checkNoWaitIsSkipped()
-        this.#checkSamePath()
+        this.#refuseOtherPath(this.#failures.handledDifferently())
       }
       return call(waits.map(({ name }) => name).slice(0, 3).join('`, `'), () => this.#host.first(waits, suspends))
     } catch (error) {

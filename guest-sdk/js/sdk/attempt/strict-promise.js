@@ -2,6 +2,9 @@
 
 const METHODS = ['then', 'catch', 'finally']
 
+/** Libraries such as p-timeout look for these on a promise that they have awaited. */
+const CANCEL_METHODS = ['abort', 'cancel']
+
 /**
  * Wraps `promise` so that reading a property, serializing, spreading or converting it throws.
  * @param {() => Error} misuse creates the error to throw
@@ -11,6 +14,7 @@ export function strictPromise(promise, misuse, onAwait) {
   const refuse = () => {
     throw misuse()
   }
+  let isAwaited = false
   return new Proxy(promise, {
     has: refuse,
     ownKeys: refuse,
@@ -20,8 +24,10 @@ export function strictPromise(promise, misuse, onAwait) {
       if (typeof key === 'symbol') return promise[key]
       // Without a constructor, `await` treats this as a thenable and calls its `then`.
       if (key === 'constructor') return undefined
+      if (isAwaited && CANCEL_METHODS.includes(key)) return undefined
       if (!METHODS.includes(key)) refuse()
       return (...handlers) => {
+        isAwaited = true
         onAwait()
         return promise[key](...handlers)
       }

@@ -15,6 +15,7 @@ const STORE_FUNCTIONS = ['history', 'start', 'end', 'retry', 'forget', 'first', 
 /** Node doesn't say which work belongs to a handler, so only steps keep a job from being suspended. */
 const LOOP = {
   isBusy: () => false,
+  watchTimers: () => () => false,
   nextTask: setImmediate,
   delay(ms, callback) {
     const timer = setTimeout(callback, ms)
