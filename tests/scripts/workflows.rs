@@ -154,6 +154,63 @@ fn the_timeout_of_a_branch_that_has_lost_does_not_hold_up_the_job() {
     assert_eq!(project.attempt("flow.js", "{}").result(), "fast");
 }
 
+#[test]
+fn the_timeout_of_an_abort_signal_ends_a_wait_after_a_suspension() {
+    let project = flow(
+        "const deadline = AbortSignal.timeout(864e5)
+         const expired = new Promise((resolve) => deadline.addEventListener('abort', () => resolve(deadline.reason.name)))
+         const decision = await Promise.race([ctx.waitForSignal('approve'), expired])
+         await ctx.waitForSignal('end')
+         return decision",
+    );
+    let _daemon = project.daemon();
+    let id = project.enqueue("flow", "{}", &[]);
+    project.await_wait(&id, "approve");
+    run(&project, &["edit", &id, "--in", "0s"]);
+    project.await_wait(&id, "end");
+    run(&project, &["signal", &id, "approve"]);
+    run(&project, &["signal", &id, "end"]);
+    assert_eq!(result(&project, &id), "TimeoutError");
+}
+
+#[test]
+fn an_interval_that_begins_steps_beats_a_wait() {
+    let project = flow(
+        "const sent = []
+         const done = new Promise((resolve) => {
+           const limiter = setInterval(async () => {
+             if (sent.length < 3) return ctx.stepN('send', sent.push(sent.length), () => {})
+             clearInterval(limiter)
+             resolve(sent)
+           }, 50)
+         })
+         const deadline = ctx.sleep('deadline', '1d')
+         const first = await Promise.race([done, deadline])
+         // p-timeout does this.
+         return deadline.cancel ?? first",
+    );
+    assert_eq!(project.attempt("flow.js", "{}").result(), json!([0, 1, 2]));
+}
+
+#[test]
+fn a_replayed_error_keeps_its_response_and_says_what_it_has_lost() {
+    let project = flow(
+        "const response = new Response('', { status: 429, headers: { 'retry-after': '3' } })
+         const fields = { response, apiKey: 'hunter2', rows: Array(5000).fill(0), reason: AbortSignal.abort().reason }
+         const error = await ctx.step('call', () => Promise.reject(Object.assign(new Error('no'), fields))).catch((e) => e)
+         await ctx.waitForSignal('go')
+         console.log(error, JSON.stringify(error))
+         const lost = await Promise.resolve().then(() => error.rows.length).catch(({ message }) => message.split(' ')[0])
+         const { status, headers } = error.response
+         return [status, headers.get('retry-after'), error.reason.name, lost, error.apiKey]",
+    );
+    let _daemon = project.daemon();
+    let id = project.enqueue("flow", "{}", &[]);
+    project.await_wait(&id, "go");
+    run(&project, &["signal", &id, "go"]);
+    assert_eq!(result(&project, &id), json!([429, "3", "AbortError", "`error.rows`", "[not stored]"]));
+}
+
 const FAN_OUT: &str = "
     const ids = await ctx.step('start', () => [ctx.enqueue('child', {}), ctx.enqueue('child', { dies: true })])
     const jobs = await ctx.waitForJobs('resized', ids)
@@ -190,6 +247,25 @@ fn why_says_where_to_retry_from_if_a_step_has_acted_on_the_dead_child() {
     assert!(why.contains("--from resized"), "{why}");
     run(&project, &["retry", &id, "--from", "resized"]);
     assert_eq!(result(&project, &id), json!(["resized", "resized"]));
+}
+
+#[test]
+fn why_says_how_to_repeat_a_race_that_its_deadline_has_won() {
+    let project = flow(
+        "const approval = await Promise.race([ctx.waitForSignal('approve'), ctx.sleep('deadline', '3d')])
+         if (approval === undefined) throw fatal('nobody has approved')
+         return approval",
+    );
+    let _daemon = project.daemon();
+    let id = project.enqueue("flow", "{}", &[]);
+    project.await_wait(&id, "approve");
+    run(&project, &["edit", &id, "--in", "0s"]);
+    project.await_status(&id, "dead");
+    let why = run(&project, &["why", &id]);
+    assert!(why.contains("--from approve"), "{why}");
+    run(&project, &["signal", &id, "approve", "42"]);
+    run(&project, &["retry", &id, "--from", "approve"]);
+    assert_eq!(result(&project, &id), 42);
 }
 
 #[test]

@@ -66,6 +66,13 @@ fn recovery(id: &str, steps: &[StepRecord]) -> String {
     if let Some(step) = waits().next() {
         return format!("{}, and then `jobq retry {id}` waits again", repair(step));
     }
+    if let Some(ExpiredRace { first, sleep }) = expired_race(steps) {
+        let name = cell(&sleep.name, 128);
+        return format!(
+            "`jobq retry {id}` runs it again, but `{name}` would win its race again; {} repeats the race",
+            from(first)
+        );
+    }
     match steps.iter().rfind(|step| step.is_caught) {
         None => format!("`jobq retry {id}` runs it again"),
         Some(step) => {
@@ -76,6 +83,24 @@ fn recovery(id: &str, steps: &[StepRecord]) -> String {
             )
         }
     }
+}
+
+/// Waits that began together, of which a sleep has ended while a signal or jobs were still awaited.
+struct ExpiredRace<'a> {
+    first: &'a StepRecord,
+    sleep: &'a StepRecord,
+}
+
+/// Returns the job's last waits, if they are such a race.
+fn expired_race(steps: &[StepRecord]) -> Option<ExpiredRace<'_>> {
+    let last = steps.iter().rfind(|step| step.wait.is_some())?;
+    let race = || steps.iter().filter(|step| step.wait.is_some() && step.begun_at == last.begun_at);
+    let is_sleep = |step: &StepRecord| step.wait == Some(jobq_queue::WaitKind::Sleep);
+    if !race().any(|step| !is_sleep(step) && step.finished_at.is_none()) {
+        return None;
+    }
+    let sleep = race().find(|step| is_sleep(step) && step.finished_at.is_some())?;
+    Some(ExpiredRace { first: race().next()?, sleep })
 }
 
 /// Returns a step's name for a suggested command. The user may paste the command into a shell, and the handler chose the
