@@ -274,6 +274,10 @@ attacks! {
     huge_random_request: ends(["trapped:", "fixed limit"], &handler("", "(call $random.get-random-bytes [-1L] [0])"));
     huge_path: ends(LONG_PATH, &program("", &returns("(call $path_unlink_file [3] [0x100000] [0x800000])", 37)));
     repeated_line_tables: ends(["trapped:", "unreachable"], &program(&repeated_line_table(), "unreachable"));
+    follow_up_flood: ends(["failed:", "at most 10000 follow-up jobs"], &handler("", &forever(
+        "",
+        "(call $queue.enqueue ['unserved'] ['{}'] [0] [0] [0] [0L] [0] [0] [0] [0] [0] [0])",
+    )));
     denied_follow_ups: is_preempted(&handler("", &forever(
         "",
         "(call $queue.enqueue ['ungranted'] ['{}'] [0] [0] [0] [0L] [0] [0] [0] [0] [0] [0])",
