@@ -36,6 +36,23 @@ def violations(run: Observed) -> Iterator[str]:
     yield from wrong_effects(run)
 
 
+def has_late_loser(run: Observed) -> bool:
+    """Whether the job was refused because a branch that had lost a race began a wait after the handler had returned.
+
+    While such a branch does I/O outside steps, it looks like one that was never awaited, and failing is the safe choice.
+    """
+    late = re.search(r"step `(\S+)` wasn't over when the handler returned", " ".join(run.errors[-1:]))
+    if run.status != "dead" or run.is_python or late is None:
+        return False
+    wait = re.sub(r"\.\d+|-join", "", late[1])
+    for _, node in nodes_by_name(run.workflow):
+        if node["kind"] in ("race", "timeout"):
+            inner = [each for _, each in nodes_by_name(node)]
+            if any(each["name"] == wait for each in inner) and any(each.get("prepares") for each in inner):
+                return True
+    return False
+
+
 def retried(run: Observed) -> set[str]:
     """Returns the outcomes with which an attempt has ended. Their steps must run again."""
     return set(re.findall(r"declined \S+ #\d+", " ".join(run.errors)))
