@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"reflect"
 	"slices"
+	"strings"
 )
 
 var errorType = reflect.TypeFor[error]()
@@ -56,7 +57,8 @@ func storeCauses(err error, limits causeLimits) []storedCause {
 func storeCause(cause reflect.Value, limits causeLimits) storedCause {
 	stored := storedCause{Type: typeName(cause.Type())}
 	for name, field := range fieldsOf(cause) {
-		if text := marshalField(field, limits); text != nil {
+		text := marshalField(field, limits)
+		if text != nil && !isSecret(name, text) && !isSecret(jsonName(cause, name), text) {
 			stored.Fields = with(stored.Fields, name, text)
 		}
 	}
@@ -74,10 +76,24 @@ func marshalField(field reflect.Value, limits causeLimits) json.RawMessage {
 		return mustMarshal(storedError{message[:min(len(message), limits.fieldSize)], detailsOf(err, limits)})
 	}
 	text, err := json.Marshal(field.Interface())
-	if err != nil || len(text) > limits.fieldSize {
+	if err != nil {
+		return nil
+	}
+	text = withoutSecrets(text)
+	if len(text) > limits.fieldSize {
 		return nil
 	}
 	return text
+}
+
+// jsonName returns the name in the tag of a field of cause, or "".
+func jsonName(cause reflect.Value, fieldName string) string {
+	if fieldName == "" {
+		return ""
+	}
+	field, _ := reflect.Indirect(cause).Type().FieldByName(fieldName)
+	name, _, _ := strings.Cut(field.Tag.Get("json"), ",")
+	return name
 }
 
 // As rebuilds the first cause of the original error that has the type of target. An interface never matches, because

@@ -113,3 +113,42 @@ func TestAsDoesNotHandOutAnErrorThatPanics(t *testing.T) {
 		t.Error("it was handed out")
 	}
 }
+
+type login struct {
+	User     string
+	Password string
+}
+
+type unauthorized struct {
+	APIKey          string `json:"key"`
+	Credential      string `json:"access_token"`
+	Header          map[string][]string
+	Logins          []login
+	Extra           map[string]int64
+	PasswordExpired bool
+	Err             error
+}
+
+func (err *unauthorized) Error() string { return "unauthorized" }
+
+func TestCredentialsAreNotStored(t *testing.T) {
+	original := &unauthorized{
+		APIKey:          "hunter2",
+		Credential:      "hunter2",
+		Header:          map[string][]string{"Authorization": {"hunter2"}, "Retry-After": {"3"}},
+		Logins:          []login{{User: "ann", Password: "hunter2"}},
+		Extra:           map[string]int64{"password_id": 1<<62 + 1},
+		PasswordExpired: true,
+		Err:             &unauthorized{APIKey: "hunter2"},
+	}
+	if details := (&failedStep{err: original}).marshalDetails(); strings.Contains(details, "hunter2") {
+		t.Errorf("stored %s", details)
+	}
+	found := mustFind[*unauthorized](t, replayOf(t, original))
+	if found.Header["Retry-After"][0] != "3" || found.Logins[0].User != "ann" {
+		t.Errorf("got %#v", found)
+	}
+	if !found.PasswordExpired || found.Extra["password_id"] != 1<<62+1 {
+		t.Errorf("got %#v", found)
+	}
+}
