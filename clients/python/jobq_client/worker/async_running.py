@@ -43,8 +43,8 @@ class AsyncRunningJob(BaseRunningJob[P]):
 
     def __init__(self, attempt: Attempt, payload: P, reporter: Reporter, io: LoopThread) -> None:
         super().__init__(attempt, payload, reporter, io)
-        self._scheduler = Scheduler(Environment(self._history, self._first, self._is_busy))
         self._activity = Activity(self._add_timer, self._is_library)
+        self._scheduler = Scheduler(Environment(self._history, self._first, self._is_busy, self._activity.watch_timers))
         self._step_tasks: set[asyncio.Task[Any]] = set()
         # The top-level package of the handler, whose code is never taken for a library's.
         self._package = ""

@@ -13,8 +13,10 @@ import math
 import sys
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
+from functools import partial
 from types import AsyncGeneratorType, FrameType
 from typing import Any
+from weakref import WeakSet
 
 from .scheduler import Timer, Turn
 from .start_order import start_in_order
@@ -41,6 +43,10 @@ class Activity:
         self.is_library = is_library
         # The handler's unfinished tasks and calls in threads, and whether a step started each.
         self._futures: dict[asyncio.Future[Any], bool] = {}
+        # The pending timers that the scheduler hasn't taken over. Each lives as long as its handle is pending.
+        self.other_timers: WeakSet[_LoopTimer] = WeakSet()
+        # The code of the timer's callback that is running, if any.
+        self.firing: object = None
 
     @contextmanager
     def watching(self, *, is_in_step: bool = False) -> Iterator[None]:
@@ -58,6 +64,11 @@ class Activity:
     def is_busy(self) -> bool:
         return any(self._can_progress(future, is_in_step) for future, is_in_step in self._futures.items())
 
+    def watch_timers(self, seconds: float) -> Callable[[], bool]:
+        """Implements `watch_timers` for the scheduler."""
+        noted = [timer for timer in self.other_timers if timer.remaining() < seconds]
+        return lambda: any(timer.is_active() for timer in noted)
+
     def _can_progress(self, future: asyncio.Future[Any], is_in_step: bool) -> bool:
         if future.done():
             return False
@@ -72,9 +83,9 @@ class Activity:
         if is_in_step or _is_from_thread(awaited):
             return True
         for frame in reversed(_frames_of(future.get_coro())):
-            if _module_of(frame).startswith("anyio.") and frame.f_code.co_name == "__aexit__":
-                # A task group waits for its tasks.
-                return False
+            if _is_in_anyio_task_group(frame):
+                # It waits for its tasks. They aren't watched if the code around the group is a library's.
+                continue
             if not _module_of(frame).startswith("asyncio."):
                 return self.is_library(frame)
             if _module_of(frame) not in _COORDINATION:
@@ -88,8 +99,8 @@ def watch_loop(loop: Any) -> None:
         return
     loop.create_task = _reporting_futures(loop.create_task, counts_for_libraries=False)
     loop.run_in_executor = _reporting_futures(loop.run_in_executor, counts_for_libraries=True)
-    loop.call_at = _reporting_timers(loop, loop.call_at)
-    loop.call_later = _reporting_timers(loop, loop.call_later)
+    loop.call_at = _reporting_timers(loop, loop.call_at, is_delay=False)
+    loop.call_later = _reporting_timers(loop, loop.call_later, is_delay=True)
     loop.call_soon = _delaying_timeouts(loop, loop.call_soon)
     start_in_order(is_in_handler)
 
@@ -132,16 +143,32 @@ def _reporting_futures(create: Callable[..., Any], counts_for_libraries: bool) -
     return report
 
 
-def _reporting_timers(loop: asyncio.AbstractEventLoop, schedule: Callable[..., Any]) -> Callable[..., Any]:
+def _reporting_timers(
+    loop: asyncio.AbstractEventLoop, schedule: Callable[..., Any], is_delay: bool
+) -> Callable[..., Any]:
     def report(time: float, callback: Callable[..., object], *args: Any, **options: Any) -> Any:
         activity, is_in_step = _current.get() or (None, False)
-        is_timeout = str(getattr(callback, "__module__", "")).startswith(_TIMEOUTS)
-        if activity is None or is_in_step or not is_timeout or activity.is_library(_caller()):
+        if activity is None or is_in_step:
             return schedule(time, callback, *args, **options)
-        timer = _LoopTimer(loop, callback, args)
-        expire = activity.add_timer(timer)
+        caller = sys._getframe(1)
+        if _module_of_callback(callback).startswith(_TIMEOUTS):
+            is_reported = not activity.is_library(_caller())
+            is_durable = True
+        else:
+            # asyncio has timers of its own, for example for a TLS handshake, and its `call_later` calls `call_at`.
+            is_reported = not _module_of(caller).startswith((__name__, "asyncio.")) and math.isfinite(time)
+            # Storing a heartbeat, or the timers of a library's pool, would use up the job's steps.
+            is_durable = not activity.is_library(caller) and _code_of(callback) != activity.firing
+        if not is_reported:
+            return schedule(time, callback, *args, **options)
+
+        deadline = loop.time() + time if is_delay else time
+        timer = _LoopTimer(loop, activity, deadline, callback, args, options.get("context"))
+        expire = activity.add_timer(timer) if is_durable else timer.fire
         if expire is None:
             return schedule(time, callback, *args, **options)
+        if not is_durable:
+            activity.other_timers.add(timer)
         timer.handle = schedule(time, expire, **options)
         return timer.handle
 
@@ -151,27 +178,66 @@ def _reporting_timers(loop: asyncio.AbstractEventLoop, schedule: Callable[..., A
 class _LoopTimer:
     handle: asyncio.TimerHandle
 
-    def __init__(self, loop: asyncio.AbstractEventLoop, callback: Callable[..., object], args: tuple[Any, ...]) -> None:
-        self.is_timeout = callback.__module__ != "asyncio.futures"
+    def __init__(
+        self,
+        loop: asyncio.AbstractEventLoop,
+        activity: Activity,
+        deadline: float,
+        callback: Callable[..., object],
+        args: tuple[Any, ...],
+        context: contextvars.Context | None,
+    ) -> None:
+        module = _module_of_callback(callback)
+        self.is_timeout = module.startswith(_TIMEOUTS) and module != "asyncio.futures"
         self._loop = loop
+        self._activity = activity
+        self._deadline = deadline
         self._callback = callback
         self._args = args
-        self._context = contextvars.copy_context()
+        # The loop may already have entered the given context when the timer fires, and it can't be entered twice.
+        self._context = contextvars.copy_context() if context is None else context.copy()
 
     def is_active(self) -> bool:
         return not self.handle.cancelled()
 
     def remaining(self) -> float:
-        return max(0.0, self.handle.when() - self._loop.time())
+        return max(0.0, self._deadline - self._loop.time())
 
     def fire(self) -> None:
         self.handle.cancel()
+        self._activity.firing = _code_of(self._callback)
+        try:
+            self._context.run(self._call)
+        except Exception as error:
+            # This is what the loop does. The scheduler would take the error for its own.
+            message = f"Exception in callback {self._callback!r}"
+            self._loop.call_exception_handler({"message": message, "exception": error, "handle": self.handle})
+        finally:
+            self._activity.firing = None
+
+    def _call(self) -> None:
         scope: Any = getattr(self._callback, "__self__", None)
-        if self._callback.__module__.startswith("anyio.") and hasattr(scope, "deadline"):
+        if _module_of_callback(self._callback).startswith("anyio.") and hasattr(scope, "deadline"):
             # anyio's callback would read the clock, and set another timer.
-            self._context.run(setattr, scope, "deadline", -math.inf)
+            scope.deadline = -math.inf
         else:
-            self._context.run(self._callback, *self._args)
+            self._callback(*self._args)
+
+
+def _module_of_callback(callback: object) -> str:
+    return str(getattr(callback, "__module__", ""))
+
+
+def _code_of(callback: object) -> object:
+    """Returns what stays the same when a callback sets a timer for itself, even through a new lambda or `partial`."""
+    function = callback.func if isinstance(callback, partial) else callback
+    return getattr(function, "__code__", function)
+
+
+def _is_in_anyio_task_group(frame: FrameType) -> bool:
+    if not _module_of(frame).startswith("anyio.") or frame.f_code.co_name != "__aexit__":
+        return False
+    return any(base.__name__ == "TaskGroup" for base in type(frame.f_locals.get("self")).__mro__)
 
 
 def _caller() -> FrameType:

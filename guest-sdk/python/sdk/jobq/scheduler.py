@@ -26,6 +26,10 @@ PATIENCE = 5
 # The job isn't suspended for a timer that expires within this many seconds.
 SHORT_TIMER = 1
 
+# A timer that isn't stored may be a heartbeat, or a rate limiter that begins the next step. If it expires within this
+# many seconds, it gets to fire once after each outcome.
+SHORT_INTERVAL = 10
+
 # Each stored timer is one of the job's 1,000 steps. Beyond this many, `asyncio.sleep` is stored only if it races with a
 # wait.
 MAX_TIMERS = 100
@@ -78,6 +82,9 @@ class Environment:
     first: Callable[[list[Wait], bool], Awaitable[First]]
     # Whether the handler has work that can make progress, including running steps.
     is_busy: Callable[[], bool]
+    # Notes the timers that weren't passed to `add_timer`, and that expire within the given seconds. Returns a function
+    # that tells whether any of them has yet to fire.
+    watch_timers: Callable[[float], Callable[[], bool]]
 
 
 class Turn(asyncio.Future[Any]):
@@ -136,6 +143,9 @@ class Scheduler:
         # The timers that have beaten other work. They are stored only once the handler goes on, so that a timeout
         # which ends the attempt starts anew in the next one.
         self._unstored_timers: deque[str] = deque()
+        # The value of `_outcomes` when the other timers were last noted.
+        self._watched_outcomes: int | None = None
+        self._is_interval_pending: Callable[[], bool] = lambda: False
         self._poll_at = 0.0
         self._is_closed = False
         self._task: asyncio.Task[None] | None = None
@@ -147,6 +157,7 @@ class Scheduler:
         if self._is_closed:
             raise asyncio.CancelledError
         self._unsettled[name] = self._outcomes
+        self._watched_outcomes = None
         self._timer_prefix = f"timer:{name[:TIMER_PREFIX]}"
         try:
             yield
@@ -304,6 +315,14 @@ class Scheduler:
                     entry.turn.set_exception(error)
         self.close()
 
+    def _may_progress(self) -> bool:
+        if self._environment.is_busy():
+            return True
+        if self._watched_outcomes != self._outcomes:
+            self._watched_outcomes = self._outcomes
+            self._is_interval_pending = self._environment.watch_timers(SHORT_INTERVAL)
+        return self._is_interval_pending()
+
     def _has_work(self) -> bool:
         return bool(self._beginning or self._ending or self._waits or self._due_timers())
 
@@ -373,7 +392,7 @@ class Scheduler:
             await self._rest(IDLE_CHECK)
         elif not self._has_diverged:
             self._has_diverged = True
-        elif self._environment.is_busy():
+        elif self._may_progress():
             await self._rest(IDLE_CHECK)
         elif later is not None:
             self._pass_over(history, later.name)
@@ -383,7 +402,7 @@ class Scheduler:
     def _may_still_reach_next(self) -> bool:
         if self._stuck_since is None:
             self._stuck_since = time.monotonic()
-        is_busy = bool(self._timers) or self._environment.is_busy()
+        is_busy = bool(self._timers) or self._may_progress()
         return is_busy and time.monotonic() - self._stuck_since < PATIENCE
 
     def _pass_over(self, history: dict[str, None], next_name: str) -> None:
@@ -414,7 +433,7 @@ class Scheduler:
         """Asks the host about the waits if it is time to, and suspends the job if nothing else can make progress."""
         if (due := self._due_timers()) and not self._waits:
             return self._fire_durably(due[0])
-        is_idle = not self._environment.is_busy()
+        is_idle = not self._may_progress()
         # A timer of a busy handler may be the timeout of a request. Storing it would let it expire early later on.
         timers = list(self._timers.values()) if is_idle else self._due_timers()
         is_brief = any(entry.timer.remaining() <= SHORT_TIMER for entry in timers)

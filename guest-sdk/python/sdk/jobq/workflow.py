@@ -56,9 +56,9 @@ class Host(Protocol):
 class Workflow:
     def __init__(self, host: Host) -> None:
         self._host = host
-        self._scheduler = Scheduler(Environment(self._history, self._first, self._is_busy))
         self._failures = Failures()
         self.activity = Activity(self._add_timer, host.is_library)
+        self._scheduler = Scheduler(Environment(self._history, self._first, self._is_busy, self.activity.watch_timers))
         self._names: set[str] = set()
         # The waits that have lost a race or were cancelled, and that may therefore be made again.
         self._losers: set[str] = set()
