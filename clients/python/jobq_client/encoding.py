@@ -23,7 +23,7 @@ def encode(value: object, name: str) -> bytes:
         raise EncodingError(f"{name}{error.path} can't be encoded as JSON: {error}") from None
     except RecursionError:
         raise EncodingError(f"{name} can't be encoded as JSON: it contains itself, or is nested too deeply") from None
-    except (ValueError, OverflowError) as error:
+    except (ValueError, LookupError, OverflowError) as error:
         raise EncodingError(f"{name} can't be encoded as JSON: {error}") from error
 
 

@@ -49,6 +49,13 @@ class LibraryTest(DaemonTest):
         self.assertIsInstance(replay, pydantic.ValidationError)
         self.assertEqual(replay.errors(), original.errors())
 
+    def test_pydantic_raises_for_errors_that_were_too_large(self) -> None:
+        _, replay = self.replayed_error(lambda: pydantic.TypeAdapter(list[int]).validate_python(["free"] * 300))
+        self.assertIsInstance(replay, pydantic.ValidationError)
+        self.assertIn("300 validation errors", str(replay))
+        with self.assertRaisesRegex(LookupError, "wasn't stored"):
+            replay.errors()
+
     def test_httpx_keeps_its_response_and_not_the_credentials_of_its_request(self) -> None:
         response = httpx.Response(429, headers={"Retry-After": "3"}, json={"errors": [{"code": "slow_down"}]})
         client = httpx.Client(transport=httpx.MockTransport(lambda _: response), headers={"Authorization": "hunter2"})

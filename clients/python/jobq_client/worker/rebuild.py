@@ -13,7 +13,7 @@ from enum import Enum
 from typing import Any, NoReturn, TypeVar
 from uuid import UUID
 
-from .snapshot import text_of
+from .snapshot import MAX_TEXT, StandIn, text_of
 
 T = TypeVar("T")
 
@@ -28,6 +28,14 @@ _FROM_TEXT: dict[str, Callable[[str], Any]] = {
 
 _FROM_ITEMS: dict[str, Callable[[list[Any]], Any]] = {"list": list, "set": set, "tuple": tuple}
 
+# Python looks these up in a value's class. Without them, it would compare by identity, or not name the value.
+_OPERATORS = "add sub mul truediv floordiv mod pow and or xor".split()
+_SPECIAL_METHODS = [
+    *"eq ne lt le gt ge hash len iter contains call int float index bytes fspath neg abs round".split(),
+    *_OPERATORS,
+    *(f"r{operator}" for operator in _OPERATORS),
+]
+
 
 def rebuild(snapshot: Any, path: str) -> Any:
     """`path` names the value in an error message."""
@@ -40,7 +48,11 @@ def rebuild(snapshot: Any, path: str) -> Any:
     if kind in _FROM_TEXT:
         return _FROM_TEXT[kind](snapshot["text"])
     if kind in _FROM_ITEMS:
-        return _FROM_ITEMS[kind](list(entries.values()))
+        try:
+            return _FROM_ITEMS[kind](list(entries.values()))
+        except LookupError:
+            # A set can't hold a member that wasn't fully stored.
+            return _NotStored(path)
     if kind == "dict":
         return entries
     if kind == "headers":
@@ -48,45 +60,85 @@ def rebuild(snapshot: Any, path: str) -> Any:
     if kind == "enum":
         return _enum_member(snapshot, path)
     if kind == "error":
-        return _error(snapshot, entries)
-    return _NotFullyStored(path, entries, snapshot.get("is_true", True), snapshot.get("text"))
+        return _error(snapshot, entries, path)
+    if kind == "object":
+        return _PartlyStored(path, snapshot, entries)
+    return _NotStored(path)
 
 
-class _NotFullyStored:
-    """Has the stored attributes of an object, if any. Every other use raises."""
+class _Unusable(StandIn):
+    """Raises on every use that a subclass doesn't allow."""
 
-    def __init__(self, path: str, attributes: dict[str, Any], is_true: bool = True, text: str | None = None) -> None:
-        self._path = path
-        self._is_true = is_true
-        self._text = text
-        self._attributes = attributes
-        vars(self).update(attributes)
+    __slots__ = ("_path",)
+    _path: str
+
+    def _refuse(self, *_: object, **__: object) -> NoReturn:
+        raise _not_stored(self._path)
 
     def __getattr__(self, name: str) -> Any:
         if name.startswith("_"):
             raise AttributeError(name)
-        if name == "json" and "status_code" in self._attributes:
-            return lambda: json.loads(self.text)
         raise _not_stored(f"{self._path}.{name}")
 
-    def __getitem__(self, key: Any) -> Any:
-        if key not in self._attributes:
-            raise _not_stored(f"{self._path}[{key!r}]")
-        return self._attributes[key]
+    def __format__(self, specification: str) -> str:
+        return self._refuse() if specification else str(self)
 
-    def __iter__(self) -> NoReturn:
-        raise _not_stored(self._path)
+    def __deepcopy__(self, _: object) -> Any:
+        return rebuild(self._snapshot, self._path)
 
-    def __bool__(self) -> bool:
-        return self._is_true
 
-    def __str__(self) -> str:
-        if self._text is None and not self._attributes:
-            raise _not_stored(self._path)
-        return self._text or repr(self)
+for _name in _SPECIAL_METHODS:
+    setattr(_Unusable, f"__{_name}__", _Unusable._refuse)
+
+
+class _NotStored(_Unusable):
+    """Stands for a value of which nothing was stored. Only `repr` works, so that its exception can be printed."""
+
+    __slots__ = ()
+
+    __bool__ = __getitem__ = __str__ = _Unusable._refuse
+
+    # `isinstance` and `match` read this before they answer no.
+    __class__: Any = property(_Unusable._refuse)
+
+    def __init__(self, path: str) -> None:
+        self._path = path
+        self._snapshot = {}
 
     def __repr__(self) -> str:
-        return f"<{self._path} {self._text or self._attributes or 'not stored'}>"
+        return f"<{self._path} not stored>"
+
+
+class _PartlyStored(_Unusable):
+    """Has the truth value and the stored attributes or text of an object."""
+
+    def __init__(self, path: str, snapshot: dict[str, Any], attributes: dict[str, Any]) -> None:
+        self._path = path
+        self._snapshot = snapshot
+        vars(self).update(attributes)
+
+    def __getattr__(self, name: str) -> Any:
+        # A body that was cut would look like invalid JSON.
+        if name == "json" and "status_code" in vars(self) and len(self.text) < MAX_TEXT:
+            return lambda: json.loads(self.text)
+        return super().__getattr__(name)
+
+    def __getitem__(self, key: Any) -> Any:
+        if key not in vars(self):
+            raise _not_stored(f"{self._path}[{key!r}]")
+        return vars(self)[key]
+
+    def __bool__(self) -> bool:
+        return bool(self._snapshot["is_true"])
+
+    def __str__(self) -> str:
+        if self._snapshot["text"] is not None:
+            return str(self._snapshot["text"])
+        # If the class has no `__str__`, the original's text was only a description too.
+        return self._refuse() if self._snapshot.get("has_text") or not vars(self) else repr(self)
+
+    def __repr__(self) -> str:
+        return f"<{self._path} {self._snapshot['text'] or vars(self) or 'not stored'}>"
 
 
 class _Headers(Mapping[str, Any]):
@@ -115,24 +167,36 @@ def _enum_member(snapshot: dict[str, Any], path: str) -> Any:
     for each in _subclasses(Enum):
         if [each.__module__, each.__qualname__] == snapshot["class"] and snapshot["text"] in each.__members__:
             return each[snapshot["text"]]
-    return _NotFullyStored(path, {})
+    return _NotStored(path)
 
 
-def _error(snapshot: dict[str, Any], fields: dict[str, Any]) -> BaseException:
+def _error(snapshot: dict[str, Any], fields: dict[str, Any], path: str) -> BaseException:
     """Creates an instance of the error's class or, failing that, of a namesake of it that extends its nearest base."""
+    _make_printable(fields, path)
     known = {(each.__module__, each.__qualname__): each for each in _subclasses(BaseException)}
     module, name = snapshot["classes"][0]
     bases = [known[base] for base in map(tuple, snapshot["classes"]) if base in known]
     for base in [*bases, Exception]:
         with suppress(Exception):
             if "__pydantic__" in fields and hasattr(base, "from_exception_data"):
-                return _validation_error(base, *fields["__pydantic__"])
+                return _validation_error(base, snapshot, fields["__pydantic__"], path)
             with suppress(AttributeError):
                 error = _instance(base, fields)
                 if (base.__module__, base.__qualname__) == (module, name) and text_of(error) == snapshot["text"]:
                     return error
             return _instance(_namesake(base, snapshot, fields), fields)
     return Exception(snapshot["text"])
+
+
+def _make_printable(fields: dict[str, Any], path: str) -> None:
+    """Replaces the stand-ins in the fields that Python itself reads, or that have a fixed type."""
+    if isinstance(fields["args"], _NotStored):
+        fields["args"] = (fields["args"],)
+    if isinstance(fields.get("__cause__"), _NotStored):
+        fields["__cause__"] = _not_stored(f"{path}.__cause__")
+    if "__notes__" in fields:
+        notes = fields["__notes__"] if type(fields["__notes__"]) is list else [fields["__notes__"]]
+        fields["__notes__"] = [note if type(note) is str else repr(note) for note in notes]
 
 
 def _namesake(base: type[BaseException], snapshot: dict[str, Any], fields: dict[str, Any]) -> type[BaseException]:
@@ -146,7 +210,7 @@ def _namesake(base: type[BaseException], snapshot: dict[str, Any], fields: dict[
 def _instance(kind: type[BaseException], fields: dict[str, Any]) -> BaseException:
     """Creates an exception without calling its own `__init__`, whose parameters are unknown."""
     built_in: Any = next(base for base in kind.__mro__ if base.__module__ == "builtins" and base is not object)
-    args = fields["args"] if isinstance(fields["args"], tuple) else ()
+    args = fields["args"]
     error: BaseException
     try:
         error = built_in.__new__(kind, *args)
@@ -156,16 +220,26 @@ def _instance(kind: type[BaseException], fields: dict[str, Any]) -> BaseExceptio
     with suppress(Exception):
         built_in.__init__(error, *args)
     for name, value in fields.items():
-        is_usable = name != "args" and (name != "__cause__" or isinstance(value, BaseException))
-        if is_usable:
+        if name != "args":
             object.__setattr__(error, name, value)
     return error
 
 
-def _validation_error(kind: Any, title: str, errors: Any) -> BaseException:
-    """pydantic's `ValidationError` can be created only from a list of errors."""
-    if not isinstance(errors, list) or not all(isinstance(error, dict) for error in errors):
-        errors = [{"type": "not_stored", "msg": "The errors were too large to be stored", "loc": (), "input": None}]
+def _validation_error(kind: Any, snapshot: dict[str, Any], state: Any, path: str) -> BaseException:
+    """pydantic's `ValidationError` can be created only from a title and a list of errors."""
+    with suppress(LookupError, TypeError):
+        return _validation_error_of(kind, *state)
+
+    def refuse(*_: object, **__: object) -> NoReturn:
+        raise _not_stored(f"{path}.errors()")
+
+    namesake: Any = _namesake(kind, snapshot, {})
+    namesake.errors = namesake.error_count = namesake.json = refuse
+    namesake.__repr__ = namesake.__str__
+    return _validation_error_of(namesake, kind.__name__, [])
+
+
+def _validation_error_of(kind: Any, title: str, errors: list[Any]) -> BaseException:
     create: Callable[[str, list[Any]], BaseException] = kind.from_exception_data
     try:
         return create(title, errors)

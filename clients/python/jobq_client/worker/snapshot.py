@@ -33,10 +33,27 @@ MAX_INSTANCE_DEPTH = 2
 # An HTTP client's error usually contains the request, with its credentials.
 _SECRET_KEY = re.compile(r"authorization|cookie|password|api[-_]?key|^auth$|(access|auth|security)[-_]?token", re.I)
 
-# Reading a property can have effects, so only these of the responses of requests and httpx are stored.
-_RESPONSE_PROPERTIES = ("is_client_error", "is_error", "is_server_error", "is_success", "ok", "reason_phrase", "url")
+# Reading a property can have effects, so only these of the responses of requests, httpx and `ctx.http` are stored.
+_RESPONSE_PROPERTIES = (
+    "is_client_error",
+    "is_error",
+    "is_server_error",
+    "is_success",
+    "ok",
+    "reason_phrase",
+    "retry_after",
+    "status",
+    "url",
+)
 
 _DROPPED: dict[str, Any] = {}
+
+
+class StandIn:
+    """Takes the place of a value in a rebuilt exception. If that fails another step, the snapshot is stored again."""
+
+    __slots__ = ("_snapshot",)
+    _snapshot: dict[str, Any]
 
 
 @dataclass(frozen=True)
@@ -69,6 +86,8 @@ def members_of(error: BaseException) -> Sequence[BaseException]:
 
 def _take(value: Any, position: _Position) -> Any:
     is_over_budget = next(position.counter) > MAX_VALUES
+    if isinstance(value, StandIn):
+        return value._snapshot
     if isinstance(value, Enum):
         return {"kind": "enum", "class": [type(value).__module__, type(value).__qualname__], "text": value.name}
     if isinstance(value, str):
@@ -108,7 +127,7 @@ def _take_container(value: Any, position: _Position) -> dict[str, Any]:
     # Only a value without attributes, such as a URL or a path, is known not to show a secret in its text.
     has_own_text = any("__str__" in vars(base) for base in type(value).__mro__[:-1])
     text = text_of(value) if has_own_text and not entries["keys"] else None
-    return {"kind": "object", "is_true": bool(value), "text": text, **entries}
+    return {"kind": "object", "is_true": bool(value), "has_text": has_own_text, "text": text, **entries}
 
 
 def _take_error(error: BaseException, position: _Position) -> dict[str, Any]:
@@ -130,9 +149,13 @@ def _take_error(error: BaseException, position: _Position) -> dict[str, Any]:
     return {"kind": "error", "classes": classes, "text": text_of(error), "keys": list(fields), "items": items}
 
 
-def _validation_errors(error: Any) -> list[Any]:
+def _validation_errors(error: Any) -> list[Any] | None:
     """pydantic's `ValidationError` has its state in native code."""
-    return [error.title, error.errors(include_url=False)]
+    try:
+        return [error.title, error.errors(include_url=False)]
+    except LookupError:
+        # The error is itself a replay, whose list wasn't stored.
+        return None
 
 
 def _take_entries(entries: Iterable[tuple[Any, Any]], position: _Position) -> dict[str, Any]:
@@ -141,7 +164,7 @@ def _take_entries(entries: Iterable[tuple[Any, Any]], position: _Position) -> di
 
 
 def _take_field(name: object, value: Any, position: _Position) -> Any:
-    can_be_secret = value is not None and not isinstance(value, (int, float))
+    can_be_secret = value is not None and not issubclass(type(value), (int, float))
     return _DROPPED if can_be_secret and _SECRET_KEY.search(str(name)) else _take(value, position)
 
 
@@ -157,7 +180,7 @@ def _attributes_of(value: Any) -> dict[str, Any]:
     if hasattr(type(value), "__getattr__") and isinstance(own.get("_data"), dict):
         attributes.update(own["_data"])
     if "status_code" in attributes:
-        has_body = isinstance(own.get("_content"), bytes)
+        has_body = isinstance(own.get("_content", own.get("content")), bytes)
         for name in (*_RESPONSE_PROPERTIES, *(("text",) if has_body else ())):
             with suppress(Exception):
                 attributes[name] = getattr(value, name)

@@ -44,7 +44,7 @@ def to_json(value: Any, what: str) -> str:
     """JSON text. Raises TypeError if the value isn't JSON; NaN and Infinity aren't. The message starts with `what`."""
     try:
         text = encode(value)
-    except (TypeError, ValueError, RecursionError) as error:
+    except (TypeError, ValueError, LookupError, RecursionError) as error:
         # Since Python 3.13, the notes say where it is.
         where = "".join(f", {note}" for note in reversed(getattr(error, "__notes__", [])))
         raise TypeError(f"{what} isn't JSON: {error}{where}") from None

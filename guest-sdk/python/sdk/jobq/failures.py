@@ -64,7 +64,8 @@ class Failures:
     def replay(self, name: str, failure: StepFailure, is_nested: bool) -> BaseException:
         """Records that a step has failed in an earlier attempt, and returns its error."""
         rebuilt = rebuild(json.loads(failure.details or "null"), "error")
-        error = rebuilt if isinstance(rebuilt, BaseException) else Exception(failure.message)
+        # `isinstance` raises for a value that wasn't stored.
+        error: BaseException = rebuilt if issubclass(type(rebuilt), BaseException) else Exception(failure.message)
         self.steps.append(FailedStep(name, error, is_nested, failure.caught_by))
         self._latest = None if is_nested else self.steps[-1]
         self._reactions.clear()
