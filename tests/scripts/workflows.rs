@@ -195,20 +195,22 @@ fn an_interval_that_begins_steps_beats_a_wait() {
 #[test]
 fn a_replayed_error_keeps_its_response_and_says_what_it_has_lost() {
     let project = flow(
-        "const response = new Response('', { status: 429, headers: { 'retry-after': '3' } })
+        "const response = new Response('', { status: 429, headers: { 'retry-after': '3', cookie: 'a' } })
          const fields = { response, apiKey: 'hunter2', rows: Array(5000).fill(0), reason: AbortSignal.abort().reason }
          const error = await ctx.step('call', () => Promise.reject(Object.assign(new Error('no'), fields))).catch((e) => e)
          await ctx.waitForSignal('go')
-         console.log(error, JSON.stringify(error))
-         const lost = await Promise.resolve().then(() => error.rows.length).catch(({ message }) => message.split(' ')[0])
+         console.log(error)
          const { status, headers } = error.response
-         return [status, headers.get('retry-after'), error.reason.name, lost, error.apiKey]",
+         const uses = [() => error.rows.length, () => error.apiKey === '', () => headers.get('cookie')]
+         const lost = uses.map((use) => Promise.resolve().then(use).catch(({ message }) => message.split(' ')[0]))
+         return [status, headers.get('retry-after'), error.reason.name, await Promise.all(lost)]",
     );
     let _daemon = project.daemon();
     let id = project.enqueue("flow", "{}", &[]);
     project.await_wait(&id, "go");
     run(&project, &["signal", &id, "go"]);
-    assert_eq!(result(&project, &id), json!([429, "3", "AbortError", "`error.rows`", "[not stored]"]));
+    let lost = ["`error.rows`", "`error.apiKey`", "`error.response.headers.cookie`"];
+    assert_eq!(result(&project, &id), json!([429, "3", "AbortError", lost]));
 }
 
 const FAN_OUT: &str = "

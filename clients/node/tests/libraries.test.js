@@ -4,6 +4,7 @@ import assert from 'node:assert/strict'
 import { once } from 'node:events'
 import { createServer } from 'node:http'
 import { test } from 'node:test'
+import { inspect } from 'node:util'
 
 import axios from 'axios'
 import PQueue from 'p-queue'
@@ -54,7 +55,8 @@ test("axios's error keeps its response, and not the credentials of its request",
   const [, replay] = await replayed(t, (job) => job.step('get', get).catch((error) => error))
   assert.deepEqual([replay.response.status, replay.response.data, replay.response.headers['retry-after']], [404, body, '3'])
   assert.ok(axios.isAxiosError(replay) && replay.request)
-  assert.doesNotMatch(JSON.stringify({ ...replay }), /hunter2/)
+  assert.doesNotMatch(inspect(replay, { depth: null }), /hunter2/)
+  assert.throws(() => JSON.stringify(replay), /wasn't stored/)
   assert.throws(() => `${replay.config?.headers.Authorization}`, /`error.config.headers.Authorization` wasn't stored/)
 })
 

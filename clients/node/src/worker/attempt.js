@@ -4,6 +4,7 @@ import { ApiError, JobCancelled, LeaseLost } from '../errors.js'
 import { encode, jsonArray } from '../json.js'
 import { Activity, unwatched } from './activity.js'
 import { Fatal, Retry, Snooze } from './outcomes.js'
+import { readable } from './rebuild.js'
 import { RunningJob } from './running-job.js'
 import { Steps } from './steps.js'
 import { Updates } from './updates.js'
@@ -192,7 +193,8 @@ function completion(result, followUps) {
 function failure(error) {
   if (error instanceof Snooze) return { action: 'snooze', fields: `"for_ms":${error.delay}` }
   if (!(error instanceof Retry || error instanceof Fatal)) return failed(inspect(error), { retry: true })
-  const parts = [error.message, error.cause !== undefined && inspect(error.cause)].filter(Boolean)
+  const { cause } = readable(error)
+  const parts = [error.message, cause !== undefined && inspect(cause)].filter(Boolean)
   const options = error instanceof Retry ? { retry: true, after: error.after } : { retry: false }
   return failed(parts.join('\n') || `the handler threw ${error.name}`, options)
 }

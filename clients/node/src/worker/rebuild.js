@@ -1,16 +1,25 @@
-// Turns a snapshot back into an error. A value that wasn't stored throws when it is used, instead of being undefined.
+// Turns a snapshot back into an error. Reading a value that wasn't stored throws, because no stand-in could intercept
+// `===`, `typeof` or a test for truth.
 //
 // The sandbox's SDK and the Node client have identical copies of this file.
 
-import { classesOf } from './snapshot.js'
+import { classesOf, NotStoredError } from './snapshot.js'
 
 /** @import { Node, Snapshot } from './snapshot.js' */
 
 /** The fields that the constructors of errors don't make enumerable. */
 const HIDDEN_FIELDS = ['name', 'stack', 'cause', 'errors']
 
-/** What loggers and promises look for in any object. */
-const PROBED_KEYS = ['constructor', 'href', 'inspect', 'then', 'toJSON']
+const INSPECT = Symbol.for('nodejs.util.inspect.custom')
+
+/** How a value that wasn't stored is printed. */
+export const NOT_STORED_TEXT = '[not stored]'
+
+/** What `rebuild` returns for a value that wasn't stored. It must never reach the handler. */
+export const NOT_STORED = Object.freeze({ [INSPECT]: () => NOT_STORED_TEXT, toString: () => NOT_STORED_TEXT })
+
+/** The getters of the properties that weren't stored. @type {WeakSet<Function>} */
+const throwingGetters = new WeakSet()
 
 /**
  * @param {Snapshot} snapshot
@@ -25,17 +34,17 @@ export function rebuild(snapshot, path) {
   const entries = (keys ?? []).map((key, index) => [key, values[index]])
   switch (kind) {
     case 'error':
-      return rebuildError(snapshot, entries)
+      return guard(rebuildError(snapshot, entries), path)
     case 'object':
-      return Object.fromEntries(entries)
+      return guard(Object.fromEntries(entries), path)
     case 'array':
-      return values
+      return guard(values, path)
     case 'set':
-      return new Set(values)
+      return values.includes(NOT_STORED) ? NOT_STORED : new Set(values)
     case 'map':
-      return values.every(Array.isArray) ? new Map(values.map(([key, value]) => [key, value])) : placeholder(path)
+      return values.every(isWholePair) ? new Map(values) : NOT_STORED
     case 'headers':
-      return new Headers(entries.map(([name, value]) => [name, typeof value === 'string' ? value : 'not stored']))
+      return rebuildHeaders(entries, path)
     case 'date':
       return new Date(Number(text))
     case 'url':
@@ -47,8 +56,97 @@ export function rebuild(snapshot, path) {
     case 'undefined':
       return undefined
     default:
-      return placeholder(path)
+      return NOT_STORED
   }
+}
+
+/**
+ * Returns `value` or, if some of its own properties weren't stored, a copy in which they are `NOT_STORED`.
+ * @template T
+ * @param {T} value
+ * @returns {T}
+ */
+export function readable(value) {
+  if (typeof value !== 'object' || value === null) return value
+  const descriptors = Object.entries(Object.getOwnPropertyDescriptors(value))
+  const isLost = (/** @type {PropertyDescriptor} */ { get }) => get !== undefined && throwingGetters.has(get)
+  if (!descriptors.some(([, descriptor]) => isLost(descriptor))) return value
+
+  const copy = Array.isArray(value) ? [] : Object.create(Object.getPrototypeOf(value))
+  for (const [key, descriptor] of descriptors) {
+    const field = isLost(descriptor) ? NOT_STORED : Reflect.get(value, key)
+    Object.defineProperty(copy, key, { value: field, enumerable: descriptor.enumerable })
+  }
+  return copy
+}
+
+/**
+ * Makes each property of `owner` that is `NOT_STORED` throw when it is read. `owner` can still be printed.
+ * @param {any} owner
+ * @param {string} path
+ */
+function guard(owner, path) {
+  for (const key of Object.getOwnPropertyNames(owner)) {
+    if (owner[key] !== NOT_STORED) continue
+    const get = () => {
+      throw notStored(`${path}.${key}`)
+    }
+    throwingGetters.add(get)
+    Object.defineProperty(owner, key, {
+      get,
+      set: (value) => Object.defineProperty(owner, key, { value, writable: true }),
+    })
+    Object.defineProperty(owner, INSPECT, { value: () => readable(owner), configurable: true })
+  }
+  return owner
+}
+
+/** @param {unknown} pair */
+const isWholePair = (pair) => Array.isArray(pair) && !readable(pair).includes(NOT_STORED)
+
+/**
+ * @param {[string, unknown][]} entries
+ * @param {string} path
+ */
+function rebuildHeaders(entries, path) {
+  const headers = new Headers()
+  for (const [name, value] of entries) headers.append(name, typeof value === 'string' ? value : NOT_STORED_TEXT)
+  return entries.every(([, value]) => typeof value === 'string') ? headers : guardHeaders(headers, path)
+}
+
+/**
+ * Returns a view of `headers` that throws when a value that wasn't stored is read. It isn't a subclass, because the
+ * methods of `Headers` call each other in the sandbox, and don't in Node.
+ * @param {Headers} headers
+ * @param {string} path
+ */
+function guardHeaders(headers, path) {
+  /** @type {(name: string, value: string | null) => any} */
+  const check = (name, value) => {
+    if (value?.includes(NOT_STORED_TEXT)) throw notStored(`${path}.${String(name).toLowerCase()}`)
+    return value
+  }
+  const checked = () => [...headers].map(([name, value]) => [name, check(name, value)])
+  /** @type {Record<string | symbol, (...args: any[]) => unknown>} */
+  const methods = {
+    append: (name, value) => headers.append(name, value),
+    set: (name, value) => headers.set(name, value),
+    delete: (name) => headers.delete(name),
+    has: (name) => headers.has(name),
+    keys: () => headers.keys(),
+    get: (name) => check(name, headers.get(name)),
+    getSetCookie: () => headers.getSetCookie().map((value) => check('set-cookie', value)),
+    values: () => checked().map(([, value]) => value).values(),
+    entries: () => checked().values(),
+    forEach: (callback, receiver) => checked().forEach(([name, value]) => callback.call(receiver, value, name, view)),
+    [Symbol.iterator]: () => checked().values(),
+    [INSPECT](_, options, inspect) {
+      const shown = [...headers].map(([name, value]) => [name, value === NOT_STORED_TEXT ? NOT_STORED : value])
+      return `Headers ${inspect(Object.fromEntries(shown), options)}`
+    },
+  }
+  const view = Object.create(Object.setPrototypeOf(methods, Headers.prototype))
+  return view
 }
 
 /**
@@ -94,22 +192,10 @@ function hasInstance(value) {
   return true
 }
 
-/**
- * Returns a stand-in for a value that wasn't stored. It can be logged, and tested for truth.
- * @param {string} path
- */
-function placeholder(path) {
-  return new Proxy(
-    { toJSON: () => '[not stored]' },
-    {
-      get(target, key) {
-        const isProbed = typeof key === 'symbol' ? key !== Symbol.toPrimitive : PROBED_KEYS.includes(key)
-        if (isProbed) return Reflect.get(target, key)
-        throw new TypeError(
-          `\`${path}\` wasn't stored with the failure of its step, because it is large, secret or a live object; ` +
-            'catch the error inside the step, and return what you need from it',
-        )
-      },
-    },
+/** @param {string} path */
+function notStored(path) {
+  return new NotStoredError(
+    `\`${path}\` wasn't stored with the failure of its step, because it is large, secret or a live object; ` +
+      'catch the error inside the step, and return what you need from it',
   )
 }

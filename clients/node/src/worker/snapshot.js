@@ -33,6 +33,12 @@ const SECRET_KEY = /authorization|cookie|password|api[-_]?key|^auth$|(access|aut
 /** @type {Node} */
 const DROPPED = {}
 
+/** What reading a value throws if an earlier snapshot has dropped it. */
+export class NotStoredError extends TypeError {}
+
+/** Takes the place of a value that throws `NotStoredError`, so that it is dropped again. */
+const UNREADABLE = Symbol('unreadable')
+
 /** For each rebuilt error, its `classes`. @type {WeakMap<object, string[]>} */
 export const classesOf = new WeakMap()
 
@@ -86,15 +92,17 @@ function takeObject(value, position) {
   if (value instanceof Error) return takeError(value, position)
   if (value instanceof Date) return { kind: 'date', text: String(value.getTime()) }
   if (value instanceof URL) return { kind: 'url', text: value.href }
-  if (value instanceof Headers) return { kind: 'headers', ...takeEntries([...value], position) }
+  if (value instanceof Headers) return takeHeaders(value, position)
   if (Array.isArray(value)) return takeItems('array', value, position)
   if (value instanceof Set) return takeItems('set', [...value], position)
-  if (value instanceof Map) return takeItems('map', [...value], position)
+  if (value instanceof Map) return takeMap(value, position)
   if (ArrayBuffer.isView(value)) return DROPPED
 
   const prototype = Object.getPrototypeOf(value)
   if (prototype === null || prototype === Object.prototype) {
-    return { kind: 'object', ...takeEntries(Object.entries(value), position) }
+    /** @type {[string, unknown][]} */
+    const entries = Object.keys(value).map((key) => [key, orUnreadable(() => value[key])])
+    return { kind: 'object', ...takeEntries(entries, position) }
   }
   if (position.instances >= MAX_INSTANCE_DEPTH) return DROPPED
   const names = [...Object.keys(value), ...getterNames(value)].filter((name) => !name.startsWith('_'))
@@ -125,6 +133,26 @@ function takeError(error, position) {
 }
 
 /**
+ * @param {Headers} headers
+ * @param {Position} position
+ * @returns {Node}
+ */
+function takeHeaders(headers, position) {
+  /** @type {[string, unknown][]} */
+  const entries = [...headers.keys()].map((name) => [name, orUnreadable(() => headers.get(name))])
+  return { kind: 'headers', ...takeEntries(entries, position) }
+}
+
+/**
+ * @param {Map<unknown, unknown>} map
+ * @param {Position} position
+ */
+function takeMap(map, position) {
+  const hasSecret = [...map].some(([key, value]) => typeof key === 'string' && isSecret(key, value))
+  return hasSecret ? DROPPED : takeItems('map', [...map], position)
+}
+
+/**
  * @param {Node['kind']} kind
  * @param {unknown[]} values
  * @param {Position} position
@@ -132,7 +160,8 @@ function takeError(error, position) {
  */
 function takeItems(kind, values, position) {
   if (values.length > MAX_VALUES) return DROPPED
-  return { kind, items: Array.from(values, (value) => take(value, position)) }
+  const items = Array.from(values.keys(), (index) => orUnreadable(() => values[index]))
+  return { kind, items: items.map((item) => take(item, position)) }
 }
 
 /**
@@ -150,8 +179,26 @@ function takeEntries(entries, position) {
  * @param {Position} position
  */
 function takeField(name, value, position) {
+  return isSecret(name, value) ? DROPPED : take(value, position)
+}
+
+/**
+ * @param {string} name
+ * @param {unknown} value
+ */
+function isSecret(name, value) {
   const canBeSecret = typeof value === 'string' || (typeof value === 'object' && value !== null)
-  return canBeSecret && SECRET_KEY.test(name) ? DROPPED : take(value, position)
+  return canBeSecret && SECRET_KEY.test(name)
+}
+
+/** @param {() => unknown} get */
+function orUnreadable(get) {
+  try {
+    return get()
+  } catch (error) {
+    if (error instanceof NotStoredError) return UNREADABLE
+    throw error
+  }
 }
 
 /**
@@ -164,7 +211,7 @@ function read(object, names) {
   const entries = []
   for (const name of new Set(names)) {
     try {
-      const value = object[name]
+      const value = orUnreadable(() => object[name])
       if (typeof value !== 'function') entries.push([name, value])
     } catch {
       continue

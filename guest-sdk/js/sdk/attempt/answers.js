@@ -3,6 +3,7 @@
 import { milliseconds } from './duration.js'
 import { describe } from './describe.js'
 import { parseJson, stringifyJson } from './json.js'
+import { readable } from './rebuild.js'
 
 /** Tells answers from data of the same shape. */
 const answers = new WeakSet()
@@ -41,10 +42,10 @@ const MAX_CAUSES = 20
  * unless the error or one of its causes has an `answer(text)` of its own, as those of HTTP requests and steps have.
  */
 export function thrownAnswer(thrown) {
-  if (TAGS.includes(thrown?.tag) && !(thrown instanceof Error)) return thrown
+  if (!(thrown instanceof Error) && TAGS.includes(readable(thrown)?.tag)) return thrown
   const text = describe(thrown).slice(0, MAX_TEXT)
   let error = thrown
-  for (let depth = 0; error instanceof Error && depth < MAX_CAUSES; depth++, error = error.cause) {
+  for (let depth = 0; error instanceof Error && depth < MAX_CAUSES; depth++, error = readable(error).cause) {
     if (typeof error.answer === 'function') return error.answer(text)
   }
   return retry(text)

@@ -1,6 +1,7 @@
 // The text of a thrown value, as it is stored with a failed attempt.
 
 import { format, inspect } from 'node:util'
+import { NOT_STORED, readable } from './rebuild.js'
 
 /** A chain of causes may contain itself. */
 const MAX_DEPTH = 8
@@ -13,7 +14,8 @@ const SHOWN_ELSEWHERE = ['cause', 'errors', 'message', 'name', 'stack']
 /** Returns an error with its stack, its own fields and its causes, or any other value as Node prints it. */
 export const describe = (thrown) => (thrown instanceof Error ? describeError(thrown, 0) : `thrown: ${format(thrown)}`)
 
-function describeError(error, depth) {
+function describeError(thrown, depth) {
+  const error = readable(thrown)
   // The stack begins with the name and message that the error had when it was created, which may have changed.
   const frames = String(error.stack).match(/^ {4}at .*/gm) ?? []
   let text = [String(error), ...frames].join('\n')
@@ -24,8 +26,10 @@ function describeError(error, depth) {
   )
   if (fields.length > 0) text += ` ${inspect(Object.fromEntries(fields))}`
   if ('cause' in error) text += describeCause('cause', error.cause, depth)
+  if (error.errors === NOT_STORED) text += describeCause('errors', NOT_STORED, depth)
   if (Array.isArray(error.errors)) {
-    for (const cause of error.errors.slice(0, depth === 0 ? MAX_ERRORS : 1)) text += describeCause('errors', cause, depth)
+    const causes = readable(error.errors).slice(0, depth === 0 ? MAX_ERRORS : 1)
+    for (const cause of causes) text += describeCause('errors', cause, depth)
   }
   return text
 }

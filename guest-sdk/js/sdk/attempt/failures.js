@@ -2,7 +2,7 @@
 //
 // The sandbox's SDK and the Node client have identical copies of this file.
 
-import { rebuild } from './rebuild.js'
+import { NOT_STORED, NOT_STORED_TEXT, readable, rebuild } from './rebuild.js'
 import { snapshotJson } from './snapshot.js'
 
 /** @typedef {{ message: string, details: string }} Failure */
@@ -36,7 +36,8 @@ export class Failures {
   add(name, error, isNested) {
     this.#steps.push({ name, error, isNested })
     this.moveOn()
-    return { message: messageOf(error).slice(0, MAX_MESSAGE).toWellFormed(), details: snapshotJson(error, MAX_DETAILS) }
+    const details = snapshotJson(error, MAX_DETAILS)
+    return { message: messageOf(error, details).slice(0, MAX_MESSAGE).toWellFormed(), details }
   }
 
   /**
@@ -46,8 +47,8 @@ export class Failures {
    * @param {boolean} isNested
    */
   replay(name, failure, isNested) {
-    const hasDetails = failure.details !== '' && failure.details !== '{}'
-    const error = hasDetails ? rebuild(JSON.parse(failure.details), 'error') : new Error(failure.message)
+    const rebuilt = failure.details === '' ? NOT_STORED : rebuild(JSON.parse(failure.details), 'error')
+    const error = rebuilt === NOT_STORED ? new Error(failure.message) : rebuilt
     this.#steps.push({ name, error, isNested, caughtBy: failure.caughtBy })
     this.#latest = isNested ? undefined : { name, caughtBy: failure.caughtBy }
     this.#reactions.clear()
@@ -106,8 +107,10 @@ export class Failures {
     const own = this.#steps.filter((step) => step.error === error)
     const found = own.filter((step) => step.isNested || (!isInsideStep && step === own.at(-1)))
     if (!(error instanceof Error) || depth === MAX_CAUSES) return found
-    const causes = error instanceof AggregateError ? [...error.errors] : []
-    if ('cause' in error) causes.push(error.cause)
+    const fields = readable(error)
+    const hasErrors = fields instanceof AggregateError && Array.isArray(fields.errors)
+    const causes = hasErrors ? [...readable(fields.errors)] : []
+    if ('cause' in fields) causes.push(fields.cause)
     for (const cause of causes) found.push(...this.behind(cause, depth + 1, isInsideStep || own.length > 0))
     return found
   }
@@ -122,10 +125,23 @@ export const notCaughtAgain = ({ name, caughtBy }) =>
   "decide by the error's class, message and plain fields, and not by the clock, or return the outcome from the step; " +
   `\`jobq retry ID --from ${name}\` runs the step again`
 
-/** @param {unknown} error */
-function messageOf(error) {
-  if (error instanceof Error) return `${error.name}: ${error.message}`
-  return JSON.stringify(rebuild(JSON.parse(snapshotJson(error, MAX_MESSAGE)), 'error'), stringifyBigInt) ?? 'undefined'
+/**
+ * A value that isn't an error is described by its snapshot, which has neither secrets nor cycles.
+ * @param {unknown} error
+ * @param {string} details
+ */
+function messageOf(error, details) {
+  if (error instanceof Error) return `${readable(error).name}: ${error.message}`
+  const value = rebuild(JSON.parse(details, markDropped), 'error')
+  return JSON.stringify(value, stringifyBigInt) ?? 'undefined'
+}
+
+/** @type {(key: string, value: any) => unknown} */
+function markDropped(_, value) {
+  if (typeof value !== 'object' || value === null || Array.isArray(value)) return value
+  // JSON has no maps, and a map can't be rebuilt from pairs that were dropped.
+  if (value.kind === 'map') return { ...value, kind: 'array' }
+  return value.kind === undefined ? NOT_STORED_TEXT : value
 }
 
 /** @type {(key: string, value: unknown) => unknown} */
