@@ -7,6 +7,7 @@ extern crate jobq_harness;
 
 mod cli;
 mod daemon;
+mod deployments;
 mod isolation;
 mod project;
 mod scripts;
@@ -37,6 +38,13 @@ fn main() -> std::process::ExitCode {
         ("daemon::steps", &[Sqlite, Postgres]),
         ("daemon::suspects", &[Sqlite, Postgres]),
         ("daemon::trial", &[Sqlite, Postgres]),
+        ("deployments::ceiling", &[Sqlite, Postgres]),
+        ("deployments::fleet", &[Sqlite, Postgres]),
+        ("deployments::idle", &[Sqlite, Postgres]),
+        ("deployments::schedules", &[Sqlite, Postgres]),
+        ("deployments::secrets", &[Sqlite, Postgres]),
+        ("deployments::usage", &[Sqlite, Postgres]),
+        ("deployments::versions", &[Sqlite, Postgres]),
         ("isolation::follow_ups", &[Sqlite, Postgres]),
         ("isolation::large_writes", &[Postgres]),
         ("scripts::workflows", &[Sqlite, Postgres]),

@@ -130,19 +130,3 @@ fn bad_arguments_are_refused() {
     assert_eq!(rerun(&project, &id, &["plugins/steps.wasm", "{}"]).code, 2);
     assert_eq!(project.jobq(&["plugin", "run", "plugins/steps.wasm", "--live"]).code, 2);
 }
-
-#[test]
-fn a_pushed_plugin_is_preferred_to_an_outdated_file() {
-    let project = TestProject::new("");
-    project.plugin("versioned", "version_one");
-    let id = project.enqueue("versioned", "{}", &[]);
-    let second = guest("version_two").display().to_string();
-    assert_eq!(project.jobq(&["plugin", "push", &second, "--type", "versioned"]).code, 0);
-    let result = |source: &str| {
-        let mut command = project.command(&["plugin", "run", "--job", &id]);
-        CommandOutput::from(command.env("JOBQ_PLUGINS__SOURCE", source).output().unwrap()).stdout
-    };
-    let expected = project.jobq(&["plugin", "run", &second]).stdout;
-    assert_eq!(result("database"), expected);
-    assert_ne!(result("directory"), expected);
-}

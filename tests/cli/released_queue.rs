@@ -2,21 +2,26 @@
 
 use std::fs;
 
-use jobq_harness::{Backend, postgres, repository};
+use jobq_harness::{Backend, guest, postgres, repository};
+use sha2::{Digest, Sha256};
 
 use crate::project::{Server, TestProject};
 
-fn restore(release: &str) -> TestProject {
+/// Restores a saved queue. On PostgreSQL, each `test` gets a schema of its own.
+fn restore(release: &str, test: &str) -> TestProject {
     let fixtures = repository().join("tests/upgrade");
-    let schema = format!("release_{}", release.replace('.', "_"));
+    let saved_schema = format!("release_{}", release.replace('.', "_"));
+    let schema = format!("{saved_schema}_{test}");
     let server = (Backend::current() == Backend::Postgres).then(|| Server { url: postgres::url().to_owned(), schema });
     let project = TestProject::at(server, &fs::read_to_string(fixtures.join("jobq.toml")).unwrap());
     project.plugin("steps", "steps");
     fs::create_dir(project.path("effects")).unwrap();
     if let Some(Server { url, schema }) = &project.server {
         project.execute(&format!("DROP SCHEMA {schema} CASCADE"));
+        let dump = fs::read_to_string(fixtures.join(release).join("postgres.sql")).unwrap();
+        fs::write(project.path("dump.sql"), dump.replace(&saved_schema, schema)).unwrap();
         let mut psql = postgres::psql();
-        psql.args([url, "--set=ON_ERROR_STOP=1", "--file"]).arg(fixtures.join(release).join("postgres.sql"));
+        psql.args([url, "--set=ON_ERROR_STOP=1", "--file"]).arg(project.path("dump.sql"));
         let output = psql.output().unwrap();
         assert!(output.status.success(), "{output:?}");
     } else {
@@ -33,7 +38,7 @@ fn run(project: &TestProject, args: &[&str]) -> String {
 
 #[test]
 fn the_jobs_of_0_1_0_finish() {
-    let project = restore("0.1.0");
+    let project = restore("0.1.0", "jobs");
     // A command that writes migrates the tables. This one adds no job, because a saved job still holds the key.
     let future = project.enqueue("work", "[]", &["--key", "later"]);
     let id = |case: &str| run(&project, &["list", "-q", "--tag", &format!("case={case}")]);
@@ -65,4 +70,25 @@ fn the_jobs_of_0_1_0_finish() {
     let effects = fs::read_to_string(project.path("effects/all")).unwrap();
     assert!(effects.lines().count() == 1 && effects.contains(":slow"), "only the interrupted step reruns: {effects}");
     assert_eq!(["future", "dead"].map(|case| job(case)["status"].clone()), ["pending", "dead"]);
+}
+
+#[test]
+fn a_plugin_that_0_1_0_has_pushed_runs_as_a_deployment_and_its_copy_is_removed() {
+    let project = restore("0.1.0", "pushed");
+    let code = fs::read(guest("version_two")).unwrap();
+    let digest = hex::encode(Sha256::digest(&code));
+    let blob = |digits: &str| if project.server.is_some() { format!("'\\x{digits}'") } else { format!("x'{digits}'") };
+    let mut sql = String::new();
+    for name in ["greet", "edited"] {
+        let values = [blob(&digest), project.instant(0), "'ada'".to_owned(), blob(&hex::encode(&code))].join(", ");
+        sql += &format!("INSERT INTO jobs__plugin_files VALUES ('{name}', {values});");
+    }
+    project.execute(&sql);
+    fs::write(project.path("plugins/.fetched"), format!("greet {digest} 0\nedited {digest} 0\n")).unwrap();
+    project.plugin("greet", "version_two").plugin("edited", "version_one");
+
+    let _daemon = project.daemon();
+    assert_eq!(run(&project, &["enqueue", "greet", "--wait=3m"]), "version two");
+    assert_eq!(run(&project, &["enqueue", "edited", "--wait=3m"]), "version one");
+    assert!(!project.path("plugins/greet.wasm").exists() && !project.path("plugins/.fetched").exists());
 }

@@ -80,7 +80,7 @@ async fn a_panic_in_a_host_function_is_a_trap_and_frees_the_slot() {
     );
     let plugins = PluginOptions {
         dir: project.path("plugins"),
-        fetches: false,
+        prefixes: BTreeMap::new(),
         cache: shared_cache(),
         types: BTreeMap::new(),
         metering: Metering::Fuel,

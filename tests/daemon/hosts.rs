@@ -2,11 +2,10 @@
 
 use std::collections::BTreeSet;
 use std::fs;
-use std::path::Path;
 use std::process::Command;
 use std::time::{Duration, Instant};
 
-use jobq_harness::{eventually, guest, postgres};
+use jobq_harness::{eventually, postgres};
 
 use crate::project::{CommandOutput, Daemon, JOBQ, Server, TestProject};
 
@@ -163,44 +162,6 @@ fn waits_and_signals_move_with_the_queue() {
     target.jobq(&["cancel", "--type", "stuck"]);
     target.jobq(&["signal", &waiter, "go", "2"]);
     assert_eq!([&target.await_operations(&parent)[2], &target.await_operations(&waiter)[0]], ["[1]", "2"]);
-}
-
-#[test]
-fn a_pushed_plugin_serves_on_all_hosts() {
-    let first = TestProject::new("");
-    let second = TestProject::at(first.server.clone(), "");
-    let fetching = [("JOBQ_PLUGINS__SOURCE", "database")];
-    second.plugin("greet", "sleep");
-    let daemons = [first.daemon_with(&fetching), second.daemon_with(&fetching)];
-    let push = |file: &Path| first.jobq(&["plugin", "push", file.to_str().unwrap(), "--type", "greet"]);
-    for name in ["version_two", "echo"] {
-        let output = push(&guest(name));
-        assert_eq!((output.code, output.stdout.starts_with("pushed ")), (0, true), "{output:?}");
-        for host in [&first, &second] {
-            let is_there =
-                || fs::read(host.path("plugins/greet.wasm")).is_ok_and(|file| file == fs::read(guest(name)).unwrap());
-            eventually("the host to have it", || is_there().then_some(()));
-        }
-    }
-    let refused = push(&first.path("jobq.toml"));
-    assert_eq!(refused.code, 5, "{refused:?}");
-    assert_eq!(first.count("SELECT count(*) FROM jobs__plugin_files"), 1);
-    let output = second.jobq(&["enqueue", "greet", "1", "--wait=5m"]);
-    assert_eq!(output.code, 0, "{output:?}");
-
-    let third = TestProject::at(first.server.clone(), "[schedules]\nhourly = { type = \"greet\", every = \"1h\" }\n");
-    let check = CommandOutput::from(third.command(&["check"]).envs(fetching).output().unwrap());
-    assert!(check.stdout.contains("types that can be served: greet"), "{check:?}");
-    fs::write(first.path("plugins/greet.wasm"), "put here by hand").unwrap();
-    let removed = second.jobq(&["plugin", "remove", "greet"]);
-    assert_eq!((removed.code, removed.stdout.starts_with("removed `greet`")), (0, true), "{removed:?}");
-    let before = fs::read(guest("sleep")).unwrap();
-    let is_back = || fs::read(second.path("plugins/greet.wasm")).is_ok_and(|file| file == before);
-    eventually("the file from before to be back", || is_back().then_some(()));
-    assert_eq!(fs::read(first.path("plugins/greet.wasm")).unwrap(), b"put here by hand");
-    let removed = second.jobq(&["plugin", "remove", "greet"]);
-    assert_eq!((removed.code, removed.stderr.contains("no plugin `greet` was pushed")), (3, true), "{removed:?}");
-    daemons.into_iter().for_each(Daemon::stop);
 }
 
 #[test]

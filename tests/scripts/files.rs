@@ -46,21 +46,3 @@ fn an_unusable_file_gets_one_warning_and_a_companion_gets_none() {
     assert_eq!(log.matches("serves nothing").count(), unusable.len(), "{log}");
     assert!(!log.contains("does not load"), "{log}");
 }
-
-#[test]
-fn a_pushed_script_replaces_a_file_with_another_extension_until_it_is_removed() {
-    let project = project("");
-    project.plugin("a", "version_one");
-    let _daemon = project.daemon_with(&[("JOBQ_PLUGINS__SOURCE", "database")]);
-    let source = "export const handle = (): string => 'pushed'";
-    fs::write(project.path("a.ts"), source).unwrap();
-    let output = project.jobq(&["plugin", "push", "a.ts"]);
-    assert_eq!(output.code, 0, "{output:?}");
-    project.await_result("a", "pushed");
-    assert_eq!(fs::read_to_string(project.path("plugins/a.ts")).unwrap(), source);
-    eventually("the other file to go", || (!project.path("plugins/a.wasm").exists()).then_some(()));
-
-    assert_eq!(project.jobq(&["plugin", "remove", "a"]).code, 0);
-    project.await_result("a", "version one");
-    assert!(!project.path("plugins/a.ts").exists());
-}

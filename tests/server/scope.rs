@@ -7,7 +7,7 @@ use super::client::{Served, token};
 
 /// A daemon with the tokens `root`, `limited` (to `mine` and `ours`) and `blind` (no `read`).
 fn start() -> Served {
-    let all = "'read', 'enqueue', 'signal', 'work', 'operate'";
+    let all = "'read', 'enqueue', 'signal', 'work', 'operate', 'deploy'";
     let settings = [
         "[worker]\nlease = '5m'\n[defaults]\ntimeout = '5m'\n",
         &["mine", "ours", "hidden"].map(|name| format!("[jobs.{name}]\nhandler = 'external'\n")).concat(),
@@ -85,6 +85,23 @@ const ATTEMPTS: &[(&str, &str, u16)] = &[
     ("POST /v1/types/*/pause", "", 403),
     ("POST /v1/plugins/{type}/release", "", 403),
     ("POST /v1/types/{type}/resume", "", 403),
+    ("GET /v1/types?type=hidden", "", 403),
+    ("GET /v1/types?type=*", "", 200),
+    ("GET /v1/schedules?type=*", "", 200),
+    ("GET /v1/history?type=*", "", 200),
+    ("GET /v1/usage", "", 200),
+    ("GET /v1/usage?type=hidden", "", 403),
+    ("GET /v1/usage?type=*", "", 200),
+    ("GET /v1/jobs?type=*", "", 200),
+    ("GET /v1/deployments", "", 200),
+    ("GET /v1/types/{type}", "", 403),
+    ("PUT /v1/types/{type}", r#"{"language": "js", "source": ""}"#, 403),
+    ("DELETE /v1/types/{type}", "", 403),
+    ("GET /v1/types/{type}/versions", "", 403),
+    ("POST /v1/types/{type}/restore", r#"{"version": 1}"#, 403),
+    ("PUT /v1/schedules/{name}", r#"{"type": "mine", "every": "1h"}"#, 403),
+    ("PUT /v1/schedules/mine", r#"{"type": "hidden", "every": "1h"}"#, 403),
+    ("DELETE /v1/schedules/{name}", "", 403),
     ("POST /v1/schedules/{name}/run", "", 404),
     ("POST /v1/schedules/{name}/resume", "", 404),
     ("POST /v1/schedules/{name}/pause", "", 404),

@@ -10,9 +10,9 @@ use jobq_sandbox::plugins::Precompiled;
 
 use crate::args::parse;
 use crate::commands::{
-    backup, bench, cancel, check, cleanup, completions, dead, delete, demo, dev, edit, engine, enqueue, health, import,
-    init, list, logs, man, many, move_queue, pause, plugin, reload, resume, retry, run, schedule, schema, show, signal,
-    status, token, top, types, wait, why,
+    backup, bench, cancel, check, cleanup, completions, dead, delete, demo, deploy, deployment, dev, edit, engine,
+    enqueue, health, import, init, list, logs, man, many, move_queue, pause, plugin, reload, resume, retry, run,
+    schedule, schema, show, signal, status, token, top, types, wait, why,
 };
 use crate::context::{Context, Global};
 use crate::exit::Code;
@@ -124,13 +124,19 @@ enum Command {
     /// Check the settings, plugins and machine for problems
     #[command(after_help = check::HELP)]
     Check(check::Args),
-    /// List, trigger and pause schedules
+    /// Deploy a handler or a project to a running daemon
+    #[command(after_help = deploy::HELP)]
+    Deploy(deploy::Args),
+    /// List, restore and delete deployments
+    #[command(subcommand)]
+    Deployment(deployment::Command),
+    /// List, set, trigger and pause schedules
     #[command(subcommand)]
     Schedule(schedule::Command),
     /// Generate tokens for the HTTP API
     #[command(subcommand)]
     Token(token::Command),
-    /// Create, build, test and deploy plugins
+    /// Create, build and test plugins
     #[command(subcommand)]
     Plugin(plugin::Command),
     /// Build the Python engine, if jobq was built from source
@@ -283,7 +289,9 @@ fn dispatch(
         Command::Move(args) => move_queue::run(args, context),
         Command::Health(args) => health::run(&args, context),
         Command::Check(args) => check::run(&args, context),
-        Command::Schedule(command) => schedule::run(&command, context),
+        Command::Deploy(args) => deploy::run(&args, context),
+        Command::Deployment(command) => deployment::run(&command, context),
+        Command::Schedule(command) => schedule::run(command, context),
         Command::Token(command) => token::run(&command, context),
         Command::Plugin(command) => plugin::run(&command, context),
         Command::Engine(command) => engine::run(&command),

@@ -1,5 +1,6 @@
 //! The settings, store and runtime that commands share.
 
+use std::collections::BTreeSet;
 use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
@@ -8,7 +9,7 @@ use anyhow::Context as _;
 use jobq_daemon::api::fleet::known_types::NO_SETTINGS;
 use jobq_daemon::config;
 use jobq_daemon::config::{ConfigError, Environment, Location, Problem, Scope, Settings};
-use jobq_queue::{JobType, OpenError, OpenMode, Store};
+use jobq_queue::{JobType, OpenError, OpenMode, Store, TypePattern};
 use parking_lot::Mutex;
 
 use crate::args::parse;
@@ -135,6 +136,14 @@ impl Context {
             Err(OpenError::ReadOnly(_)) => self.open(settings, OpenMode::ReadOnly),
             opened => opened.map_err(|error| explain(error, settings)),
         }
+    }
+
+    /// Returns the names of the deployed job types. A queue that can't be opened or read has none: the caller reports
+    /// that when it needs the queue.
+    pub(crate) fn deployed_types(&self, settings: &Settings) -> BTreeSet<String> {
+        let Ok(store) = self.open_to_read(settings) else { return BTreeSet::new() };
+        let deployed = self.block_on(async { Ok(store.deployed_types(TypePattern::any()).await?) });
+        deployed.unwrap_or_default().iter().map(|version| version.job_type.to_string()).collect()
     }
 
     fn try_open(&self, settings: &Settings, mode: OpenMode) -> Result<Arc<dyn Store>, OpenError> {

@@ -8,8 +8,9 @@ use std::fmt::Write;
 use clap::Command;
 
 /// The headings in `jobq --help`, each with its commands. A command that is missing here isn't listed.
-const GROUPS: [(&str, &[&str]); 6] = [
+const GROUPS: [(&str, &[&str]); 7] = [
     ("Get started", &["init", "demo", "dev", "run", "enqueue", "plugin", "engine"]),
+    ("Deploy", &["deploy", "deployment"]),
     ("Inspect jobs", &["status", "top", "list", "show", "logs", "why", "dead", "wait"]),
     ("Change jobs", &["retry", "cancel", "signal", "edit", "delete"]),
     ("Operate the queue", &["pause", "resume", "reload", "schedule", "token", "check", "health", "bench"]),

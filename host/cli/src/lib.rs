@@ -35,6 +35,8 @@ mod help;
 #[cfg(feature = "cli")]
 mod print;
 #[cfg(feature = "cli")]
+mod remote;
+#[cfg(feature = "cli")]
 mod systemd;
 #[cfg(feature = "cli")]
 pub use jobq_daemon::config;

@@ -6,17 +6,16 @@
 pub mod api;
 pub mod config;
 mod daemon;
+mod deployments;
 #[cfg(feature = "otlp")]
 mod otlp;
-mod plugin_sync;
 pub mod preflight;
-mod pushed_file;
 mod reload;
 pub mod server;
 
 pub use self::daemon::{Daemon, DaemonOptions, StartError, open_queue, start_plugins};
+pub use self::deployments::SecretKeyError;
 #[cfg(feature = "otlp")]
 pub use self::otlp::OtlpError;
-pub use self::pushed_file::PushedFile;
 pub use self::reload::StartupSettings;
 pub use self::server::Certificate;

@@ -25,7 +25,7 @@ pub struct Unserved<'a> {
 pub fn unserved<'a>(settings: &'a Settings, types: &PluginTypes) -> Vec<Unserved<'a>> {
     let mut named = Vec::new();
     if let ServedTypes::Only(served) = &settings.worker.types {
-        for name in served {
+        for name in served.iter().filter(|name| name.prefix().is_none()) {
             named.push((name.as_str(), vec!["worker", "types"]));
         }
     }
@@ -35,7 +35,7 @@ pub fn unserved<'a>(settings: &'a Settings, types: &PluginTypes) -> Vec<Unserved
 
     let mut unserved = Vec::new();
     for (name, path) in named {
-        if is_external(name, settings) {
+        if may_be_served(name, settings, types) {
             continue;
         }
         let Err(why) = types.serving(name) else { continue };
@@ -51,6 +51,13 @@ pub fn unserved<'a>(settings: &'a Settings, types: &PluginTypes) -> Vec<Unserved
         unserved.push(Unserved { path, message, help });
     }
     unserved
+}
+
+/// Returns whether a plugin, an external worker or a deployment can serve `name`, which may be a pattern. A type that
+/// has a ceiling may be deployed at any time.
+pub fn may_be_served(name: &str, settings: &Settings, types: &PluginTypes) -> bool {
+    let is_deployable = name.ends_with('*') || settings.worker.job_types.ceiling_of(name).is_some();
+    is_deployable || is_external(name, settings) || types.serving(name).is_ok()
 }
 
 /// Returns the external types that also have a plugin file, each with a message.
@@ -84,14 +91,11 @@ pub fn log_warnings(settings: &Settings) {
     for note in &settings.notes {
         tracing::warn!("{note}");
     }
-    // If plugins are fetched from the database, a missing file is no cause for a warning: it may arrive later.
-    if !settings.plugins.fetches {
-        for Unserved { message, help, .. } in unserved(settings, &PluginTypes::read(&settings.plugins)) {
-            tracing::warn!("{message}; {help}");
-        }
-        if !settings.plugins.dir.is_dir() {
-            tracing::warn!("there is no plugin directory `{}` yet", settings.plugins.dir.display());
-        }
+    for Unserved { message, help, .. } in unserved(settings, &PluginTypes::read(&settings.plugins)) {
+        tracing::warn!("{message}; {help}");
+    }
+    if !settings.plugins.dir.is_dir() && settings.worker.job_types.ceilings.is_empty() {
+        tracing::warn!("there is no plugin directory `{}` yet", settings.plugins.dir.display());
     }
     for (_, message) in unused_plugins(settings).into_iter().chain(missing_directories(settings)) {
         tracing::warn!("{message}");

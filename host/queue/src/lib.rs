@@ -24,6 +24,7 @@ pub use self::model::attempt::{AttemptFailure, AttemptPage, AttemptRecord, Attem
 pub use self::model::author::acting_for;
 pub use self::model::claim::{Claim, Claimed, Claims, Exhausted, Want};
 pub use self::model::daemon::{Daemon, DaemonRequests, ExternalWorker, PluginReport};
+pub use self::model::deployment::{Deployed, DeployedVersion, Deployment, DeploymentSpec, NewDeployment, PatternQuota};
 pub use self::model::external_worker::{ExternalAttempt, ExternalName};
 pub use self::model::filter::{DigestError, DigestPrefix, Filter, JobTime, Moment, Order, Page, Position};
 pub use self::model::incident::{HookAdvance, HookState, Incident, IncidentKind, PendingHookEvents};
@@ -34,11 +35,12 @@ pub use self::model::log_line::{LogCursor, LogLine, LogPage, LogSource};
 pub use self::model::manual_change::{Edit, Edited, ManualChange};
 pub use self::model::new_job::{Dependency, Due, NewJob, OnDuplicate, Priority};
 pub use self::model::pause::{Obstacle, Pause, PauseScope, TypeState, TypeStates};
-pub use self::model::pushed_plugin::PushedPlugin;
 pub use self::model::request::{KeyedResponse, RequestKey};
 pub use self::model::retention::{Pruned, Retention};
 pub use self::model::rules::{AttemptRules, ExternalRules, RulesByType, RunningAttempt, TypeRules, attempt_timeout};
-pub use self::model::schedule::{Schedule, ScheduleChanges, ScheduleSpec, Schedules, Tick, Ticked};
+pub use self::model::schedule::{
+    NewSchedule, Schedule, ScheduleChanges, ScheduleRefusal, ScheduleSpec, Schedules, Tick, Ticked,
+};
 pub use self::model::search::{Search, SearchError};
 pub use self::model::settings_report::{Remedy, SettingsProblem, SettingsReport};
 pub use self::model::signal::{Delivery, InvalidSignal, Recipient, Signal, SignalRecord};
@@ -46,6 +48,7 @@ pub use self::model::stats::activity::{Activities, Activity, ActivityPeriod};
 pub use self::model::stats::counts::{Counts, Outlook, Overview, TypeOverview, summary};
 pub use self::model::stats::histogram::Histogram;
 pub use self::model::stats::storage::{Storage, WriteTimes};
+pub use self::model::stats::usage::Usage;
 pub use self::model::step::{
     CaughtFailure, DropSteps, StepBegin, StepFail, StepFinish, StepRecord, StepTotals, StepWrite, StoredStep,
 };
@@ -58,10 +61,12 @@ pub use self::model::value::table_name::{TableName, TableNameError};
 pub use self::model::value::tags::{TagError, Tags};
 pub use self::model::value::timestamp::Timestamp;
 pub use self::model::value::trace_parent::{TraceParent, TraceParentError};
+pub use self::model::value::type_pattern::{PatternError, TypePattern, TypeSet};
 pub use self::model::wait::{
     AwaitedJobs, AwaitedLink, FinishedJob, NamedWait, StepWait, Wait, WaitCondition, WaitKind, WaitOutcome, WaitReply,
     Waits,
 };
+pub use self::model::waiting_types::WaitingTypes;
 pub use self::open::{Backend, OpenError, check_tables, open};
 pub use self::policy::crash::{Crash, Suspect};
 pub use self::policy::dependency::{DependencyState, Relative, Relatives};
@@ -78,6 +83,7 @@ pub use self::sqlite::files::owner::UnownedFile;
 pub use self::sqlite::{BackupError, ImportError, QueueOptions, backup, import};
 pub use self::store::Store;
 pub use self::store::admin::{Admin, Cascade};
+pub use self::store::deployments::Deployments;
 pub use self::store::error::StoreError;
 pub use self::store::executor::{CrashRecorder, Executor};
 pub use self::store::fleet::Fleet;
@@ -96,5 +102,5 @@ pub use self::store::scheduler::Scheduler;
 
 /// The store traits, for calling their methods on a concrete backend: `use jobq_queue::prelude::*`.
 pub mod prelude {
-    pub use crate::{Admin, Executor, Fleet, Inspector, Maintenance, Monitor, Producer, Scheduler, Store};
+    pub use crate::{Admin, Deployments, Executor, Fleet, Inspector, Maintenance, Monitor, Producer, Scheduler, Store};
 }

@@ -9,6 +9,7 @@
 
 mod attempt;
 pub mod authorization;
+mod deployments;
 mod external;
 mod handlers;
 pub mod job_options;
@@ -24,10 +25,13 @@ mod state;
 mod telemetry;
 
 pub use self::attempt::end::{AttemptEnd, decide};
+pub use self::deployments::backlog::Room;
+pub use self::deployments::gate::{DeploymentGate, GateError};
 pub use self::external::attempts::{external_name, is_external, lease_owner};
 pub use self::external::claims::{ExternalJob, Wanted};
 pub use self::external::steps::StepRequestError;
 pub use self::external::workers::{ExternalWorkers, LeaseEndReason, Report, Reported};
+pub use self::handlers::deployed::{DeploymentLoader, LoadFailure, LoadedDeployment};
 pub use self::handlers::native::{JobError, NativeHandlers, NativeJob};
 pub use self::handlers::{Handler, Handlers, PluginHandlers};
 pub use self::machine::share::{default_share, reserved_slots};
@@ -35,7 +39,8 @@ pub use self::machine::steps::StepReuse;
 pub use self::machine::uncommitted::{Commits, Uncommitted};
 pub use self::maintenance::trials::quarantine;
 pub use self::options::{
-    FollowUpLimits, HookEvent, HookOptions, JobTypeOptions, JobTypes, ServedTypes, WorkerOptions, auto_concurrency,
+    Ceiling, FollowUpLimits, HookEvent, HookOptions, JobTypeOptions, JobTypes, ServedTypes, WorkerOptions,
+    auto_concurrency,
 };
 pub use self::pool::final_flush::final_flush;
 pub use self::pool::health::Health;

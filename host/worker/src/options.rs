@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use jobq_queue::{
     ExternalRules, HeldJob, JobType, Priority, Retention, RetryPolicies, RetryPolicy, RulesByType, ScheduleSpec,
-    TrialRules, TypeLimits, TypeRules, attempt_timeout,
+    TrialRules, TypeLimits, TypePattern, TypeRules, TypeSet, attempt_timeout,
 };
 use jobq_sandbox::{Command, Grants, Limits};
 
@@ -80,7 +80,7 @@ pub enum ServedTypes {
     /// Every type that has a handler.
     All,
     /// Only the listed types.
-    Only(BTreeSet<JobType>),
+    Only(TypeSet),
 }
 
 impl ServedTypes {
@@ -132,10 +132,14 @@ impl HookEvent {
 /// The options of all job types.
 #[derive(Clone, Debug, PartialEq)]
 pub struct JobTypes {
-    /// The options of every type that isn't in [`by_type`](Self::by_type).
+    /// The options of every type that has no others.
     pub default: Arc<JobTypeOptions>,
     /// The options of the types that have their own.
     pub by_type: BTreeMap<JobType, Arc<JobTypeOptions>>,
+    /// The ceiling of each pattern. The longest one that matches applies to a type that isn't in `by_type`.
+    pub ceilings: Arc<BTreeMap<TypePattern, Ceiling>>,
+    /// For an attempt of a deployed type, that type and the options of the version that runs.
+    pub deployed: Option<(JobType, Arc<JobTypeOptions>)>,
     /// The maximum payload size of a follow-up, in bytes. Default 1 MiB.
     pub max_payload: usize,
     /// How long completed jobs are kept, which is the longest that they can hold their key. Default: forever.
@@ -144,14 +148,35 @@ pub struct JobTypes {
 
 impl Default for JobTypes {
     fn default() -> Self {
-        Self { default: Arc::default(), by_type: BTreeMap::new(), max_payload: 1 << 20, completed_kept: None }
+        Self {
+            default: Arc::default(),
+            by_type: BTreeMap::new(),
+            ceilings: Arc::default(),
+            deployed: None,
+            max_payload: 1 << 20,
+            completed_kept: None,
+        }
     }
 }
 
 impl JobTypes {
-    /// Returns the options of `job_type`, or the default options if it has none of its own.
+    /// Returns the options of `job_type`, or else those of its ceiling, or else the default options.
     pub fn of(&self, job_type: &str) -> &Arc<JobTypeOptions> {
-        self.by_type.get(job_type).unwrap_or(&self.default)
+        if let Some((deployed, options)) = &self.deployed
+            && deployed.as_str() == job_type
+        {
+            return options;
+        }
+        match self.ceiling_of(job_type) {
+            Some((_, ceiling)) => &ceiling.options,
+            None => self.by_type.get(job_type).unwrap_or(&self.default),
+        }
+    }
+
+    /// Returns the pattern that applies to `job_type`, and its ceiling. A type with options of its own has none.
+    pub fn ceiling_of(&self, job_type: &str) -> Option<(&TypePattern, &Ceiling)> {
+        let found = TypePattern::longest_in(&self.ceilings, job_type)?;
+        if self.by_type.contains_key(job_type) { None } else { Some(found) }
     }
 
     /// Returns the types handled by external workers.
@@ -184,7 +209,35 @@ impl JobTypes {
                 .iter()
                 .map(|(name, type_options)| (name.clone(), type_options.policy.clone()))
                 .collect(),
+            by_pattern: self
+                .ceilings
+                .iter()
+                .map(|(pattern, ceiling)| (pattern.clone(), ceiling.options.policy.clone()))
+                .collect(),
         }
+    }
+}
+
+/// The defaults and upper bounds for the job types that match a pattern. The counts include every type whose name
+/// matches, even if a longer pattern applies to it.
+#[derive(Clone, Debug, PartialEq)]
+pub struct Ceiling {
+    /// The options of each type, which a deployment may only lower. Their
+    /// [`concurrency`](JobTypeOptions::concurrency) also limits all of the types together.
+    pub options: Arc<JobTypeOptions>,
+    /// The maximum number of deployed types. Default 100.
+    pub max_types: u64,
+    /// The maximum number of schedules. Default 100.
+    pub max_schedules: u64,
+    /// The maximum number of pending and failed jobs. Default 100,000.
+    pub max_pending: u64,
+    /// The maximum size of a deployment's code, in bytes. Default 16 MiB.
+    pub max_code: usize,
+}
+
+impl Default for Ceiling {
+    fn default() -> Self {
+        Self { options: Arc::default(), max_types: 100, max_schedules: 100, max_pending: 100_000, max_code: 16 << 20 }
     }
 }
 
@@ -216,7 +269,7 @@ pub struct JobTypeOptions {
     /// Whether the steps of a job are kept when it completes. Default: yes.
     pub keep_steps: bool,
     /// The job types whose results its jobs may read, if they were enqueued to run after such a job. Default: none.
-    pub read_results: BTreeSet<JobType>,
+    pub read_results: TypeSet,
     /// Which stored steps a new version of the handler may use. Default: all.
     pub step_reuse: StepReuse,
     /// A job is cancelled if its first attempt has not started this long after it was due. Default: never.
@@ -246,7 +299,7 @@ impl Default for JobTypeOptions {
             max_retry_after: Duration::from_secs(86_400),
             hold_group_on_retry_after: false,
             keep_steps: true,
-            read_results: BTreeSet::new(),
+            read_results: TypeSet::default(),
             step_reuse: StepReuse::AnyVersion,
             start_within: None,
             trial: Some(TrialRules::default()),
@@ -264,7 +317,7 @@ impl JobTypeOptions {
     }
 
     /// Returns the options that another daemon needs in order to end an attempt.
-    fn rules(&self) -> TypeRules {
+    pub(crate) fn rules(&self) -> TypeRules {
         let external = if self.is_external { Some(self.external_rules()) } else { None };
         TypeRules { retry: self.policy.clone(), trial: self.trial.clone(), external }
     }

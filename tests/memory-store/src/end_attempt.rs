@@ -141,8 +141,9 @@ impl Table {
         if let Some(row) = self.rows.get_mut(&receipt.lease.job)
             && row.holds(&receipt.lease)
             && row.job.status == Status::Cancelled
+            && row.history.complete_cancelled(receipt, now)
         {
-            row.history.complete_cancelled(receipt, now);
+            self.activity.add_cancelled(receipt, now);
         }
     }
 

@@ -64,12 +64,12 @@ impl History {
     }
 
     /// Adds the guest's resource usage and log lines to an attempt that was ended by cancelling its job.
-    pub(crate) fn complete_cancelled(&mut self, receipt: &Receipt, now: Timestamp) {
+    pub(crate) fn complete_cancelled(&mut self, receipt: &Receipt, now: Timestamp) -> bool {
         let token = receipt.lease.token;
-        let Some(entry) = self.attempts.last_mut() else { return };
+        let Some(entry) = self.attempts.last_mut() else { return false };
         let lacks_usage = entry.lease == token && entry.outcome == Outcome::Cancelled && entry.digest.is_none();
         if !lacks_usage {
-            return;
+            return false;
         }
 
         entry.started_at = now.before(receipt.duration);
@@ -78,6 +78,7 @@ impl History {
         entry.peak_memory = receipt.peak_memory;
         entry.digest = receipt.digest;
         self.log(token, receipt.attempt, receipt.lines.clone());
+        true
     }
 
     /// Returns the attempts as they are read, with `denied` derived from the log.

@@ -10,6 +10,7 @@ mod claim;
 mod daemons;
 mod delete;
 mod dependencies;
+mod deployments;
 mod edit;
 mod end_attempt;
 mod enqueue;

@@ -1,14 +1,14 @@
 //! Deletes finished jobs that are older than their retention.
 
 use jobq_queue::policy::key::holds;
-use jobq_queue::{Activities, JobRef, Pruned, Retention, Selected, Status, Timestamp};
+use jobq_queue::{Activities, JobRef, Pruned, Retention, Selected, Status, Timestamp, Usage};
 
 use crate::table::Table;
 
 impl Table {
     /// Deletes at most `limit` finished jobs that are older than their retention.
     pub fn prune(&mut self, retention: &Retention, limit: usize, now: Timestamp) -> Pruned {
-        self.activity.fold(now.before(Activities::KEPT));
+        self.fold_activity(now);
         let old: Vec<JobRef> = self.old(retention, now).take(limit).collect();
         for job in &old {
             self.delete(*job);
@@ -19,6 +19,13 @@ impl Table {
     /// Returns the jobs that [`prune`](Self::prune) would delete if it had no limit.
     pub fn prunable(&self, retention: &Retention, now: Timestamp) -> Selected {
         self.selected(self.old(retention, now).collect())
+    }
+
+    /// Merges old periods of activity, and keeps what was consumed in them.
+    fn fold_activity(&mut self, now: Timestamp) {
+        let folded = self.activity.fold(now.before(Activities::KEPT));
+        self.old_usage.extend(folded.iter().filter_map(Usage::of));
+        self.old_usage.retain(|usage| usage.day >= now.before(Usage::KEPT));
     }
 
     fn old(&self, retention: &Retention, now: Timestamp) -> impl Iterator<Item = JobRef> {

@@ -4,8 +4,8 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use jobq_queue::{
-    Activities, Counts, DigestPrefix, Filter, Job, JobLink, JobRef, JobSummary, JobTime, Order, Overview, Page,
-    Position, Search, Selected, Status, Timestamp, TypeOverview,
+    Activities, Counts, DigestPrefix, Filter, Job, JobLink, JobRef, JobSummary, JobTime, JobType, Order, Overview,
+    Page, Position, Search, Selected, Status, Timestamp, TypeOverview, TypePattern, Usage, WaitingTypes,
 };
 
 use crate::indexes::ClaimPosition;
@@ -51,7 +51,11 @@ impl Table {
         };
         let (first, last) = filter.period(now);
         let has_period = filter.since.is_some() || filter.until.is_some();
-        is(&filter.job_type, Some(&job.job_type))
+        let has_type = |wanted: &String| match wanted.strip_suffix('*') {
+            Some(prefix) => job.job_type.starts_with(prefix),
+            None => job.job_type == *wanted,
+        };
+        filter.job_type.as_ref().is_none_or(has_type)
             && filter.id.as_ref().is_none_or(|start| job.id.as_str().starts_with(start))
             && is(&filter.key, job.key.as_deref())
             && is(&filter.group, job.group.as_deref())
@@ -76,6 +80,30 @@ impl Table {
         let since = now.before(last).floor(Activities::PERIOD);
         let periods = self.activity.clone().into_periods().filter(|period| period.start >= since);
         Activities { now, periods: periods.collect() }
+    }
+
+    pub(crate) fn usage_on(&self, day: Timestamp, pattern: &TypePattern) -> Vec<Usage> {
+        let periods = self.activity.clone().into_periods().filter(|period| period.start != Activities::BEGINNING);
+        let all = periods.filter_map(|period| Usage::of(&period)).chain(self.old_usage.iter().cloned());
+        Usage::sum(all.filter(|usage| usage.day == day.floor(Usage::DAY) && pattern.matches(&usage.job_type)))
+    }
+
+    pub(crate) fn waiting_types(&self, now: Timestamp) -> WaitingTypes {
+        let owed = self.versions().into_iter().filter(|version| version.has_pending_refund);
+        let refunds =
+            owed.filter_map(|version| Some((JobType::parse(&version.job_type).ok()?, version.digest))).collect();
+        let has_changed_parents = !self.dependencies.changed.is_empty();
+        let mut waiting = WaitingTypes { now, due_at: BTreeMap::new(), has_changed_parents, refunds };
+        for job in self.jobs().filter(|job| job.status.is_waiting() && !job.blocked) {
+            if let Ok(job_type) = JobType::parse(&job.job_type) {
+                waiting.add(job_type, job.scheduled_at);
+            }
+        }
+        waiting
+    }
+
+    pub(crate) fn count_waiting(&self, pattern: &TypePattern) -> u64 {
+        self.jobs().filter(|job| job.status.is_waiting() && pattern.matches(&job.job_type)).count() as u64
     }
 
     /// Counts jobs by status, in total and for each type.

@@ -1,6 +1,9 @@
 //! Stores schedules and enqueues their occurrences.
 
-use jobq_queue::{Schedule, ScheduleChanges, ScheduleSpec, Schedules, StoreError, Tick, Ticked, Timestamp};
+use jobq_queue::{
+    NewSchedule, Schedule, ScheduleChanges, ScheduleRefusal, ScheduleSpec, Schedules, StoreError, Tick, Ticked,
+    Timestamp, TypeSet,
+};
 
 use crate::table::Table;
 
@@ -22,6 +25,29 @@ impl Table {
             self.schedules.insert(name, schedule);
         }
         changes
+    }
+
+    pub(crate) fn put_schedule(&mut self, new: NewSchedule) -> Result<bool, ScheduleRefusal> {
+        let old = self.schedules.get(&new.spec.name);
+        if let Some(old) = old {
+            old.check_owner(new.types.as_ref())?;
+        }
+        if let Some(quota) = new.quota_to_check(old) {
+            let count =
+                self.schedules.values().filter(|schedule| quota.pattern.matches(&schedule.spec.job_type)).count();
+            if count as u64 >= quota.max {
+                return Err(ScheduleRefusal::OverQuota);
+            }
+        }
+        let schedule = Schedule { is_from_settings: false, ..Schedule::from_settings(new.spec, old) };
+        Ok(self.schedules.insert(schedule.spec.name.clone(), schedule).is_none())
+    }
+
+    pub(crate) fn delete_schedule(&mut self, name: &str, types: Option<&TypeSet>) -> Result<bool, ScheduleRefusal> {
+        let Some(old) = self.schedules.get(name) else { return Ok(false) };
+        old.check_owner(types)?;
+        self.schedules.remove(name);
+        Ok(true)
     }
 
     /// Advances a schedule and enqueues its due occurrences, unless the schedule has changed since it was read.

@@ -5,18 +5,18 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use async_trait::async_trait;
-use jobq_queue::model::author::author;
 use jobq_queue::{
     Activities, Admin, AttemptFailure, AttemptPage, AttemptWrite, BulkResult, Cancelled, Cascade, ChangeCursor, Claim,
-    Claims, Counts, CrashRecorder, Daemon, DaemonRequests, Deleted, Delivery, Dependency, Digest, DropSteps, Edit,
-    Edited, Enqueued, Executor, Expired, ExternalAttempt, Filter, Fleet, HookAdvance, Id, Inspector, Job, JobLink,
-    JobRef, JobSummary, JobType, KeyedResponse, Lease, LeaseState, LogCursor, LogPage, LongPoll, Maintenance,
-    ManualChange, Monitor, NewJob, Obstacle, Outlook, Overview, Page, Pause, PauseScope, Payload, PendingHookEvents,
-    Producer, Progress, Pruned, PushedPlugin, Receipt, Recipient, Refund, Relatives, RequestKey, Rescued, Resolved,
-    Retention, Retried, RetryPolicies, RunningAttempt, ScheduleChanges, ScheduleSpec, Scheduler, Schedules, Selected,
-    Signal, StaleLease, Status, StepBegin, StepFail, StepFinish, StepRecord, StepTotals, StepWait, StepWrite, Store,
-    StoreError, StoredStep, Tick, Ticked, Timestamp, TypeLimits, TypeOverview, TypeStates, VersionRecord, WaitReply,
-    Waits, WorkerName,
+    Claims, Counts, CrashRecorder, Daemon, DaemonRequests, Deleted, Delivery, Dependency, Deployed, DeployedVersion,
+    Deployment, Deployments, Digest, DropSteps, Edit, Edited, Enqueued, Executor, Expired, ExternalAttempt, Filter,
+    Fleet, HookAdvance, Id, Inspector, Job, JobLink, JobRef, JobSummary, JobType, KeyedResponse, Lease, LeaseState,
+    LogCursor, LogPage, LongPoll, Maintenance, ManualChange, Monitor, NewDeployment, NewJob, NewSchedule, Obstacle,
+    Outlook, Overview, Page, Pause, PauseScope, Payload, PendingHookEvents, Producer, Progress, Pruned, Receipt,
+    Recipient, Refund, Relatives, RequestKey, Rescued, Resolved, Retention, Retried, RetryPolicies, RunningAttempt,
+    Schedule, ScheduleChanges, ScheduleRefusal, ScheduleSpec, Scheduler, Schedules, Selected, Signal, StaleLease,
+    Status, StepBegin, StepFail, StepFinish, StepRecord, StepTotals, StepWait, StepWrite, Store, StoreError,
+    StoredStep, Tick, Ticked, Timestamp, TypeLimits, TypeOverview, TypePattern, TypeSet, TypeStates, Usage,
+    VersionRecord, WaitReply, WaitingTypes, Waits, WorkerName,
 };
 use parking_lot::{Mutex, MutexGuard};
 use tokio::sync::watch;
@@ -39,7 +39,6 @@ struct State {
     table: Table,
     daemons: Daemons,
     requests: Requests,
-    plugins: BTreeMap<JobType, (PushedPlugin, Vec<u8>)>,
     long_poll: Option<LongPoll>,
     is_closed: bool,
 }
@@ -383,6 +382,18 @@ impl Monitor for MemoryStore {
         self.with_state(|state, now| state.table.activity(last, now))
     }
 
+    async fn usage(&self, day: Timestamp, pattern: TypePattern) -> Result<Vec<Usage>, StoreError> {
+        self.with_state(|state, _| state.table.usage_on(day, &pattern))
+    }
+
+    async fn waiting_types(&self) -> Result<WaitingTypes, StoreError> {
+        self.with_state(|state, now| state.table.waiting_types(now))
+    }
+
+    async fn count_waiting(&self, pattern: TypePattern, limit: u64) -> Result<u64, StoreError> {
+        self.with_state(|state, _| state.table.count_waiting(&pattern).min(limit))
+    }
+
     async fn outlook(&self) -> Result<Outlook, StoreError> {
         self.with_state(|state, _| state.table.outlook())
     }
@@ -485,6 +496,22 @@ impl Scheduler for MemoryStore {
     async fn set_schedules(&self, specs: Vec<ScheduleSpec>, keep: Vec<String>) -> Result<ScheduleChanges, StoreError> {
         let changed = |changes: &ScheduleChanges| !changes.is_empty();
         self.write_if(changed, |state, _| state.table.set_schedules(specs, &keep))
+    }
+
+    async fn schedule(&self, name: &str) -> Result<Option<Schedule>, StoreError> {
+        self.with_state(|state, _| state.table.schedules.get(name).cloned())
+    }
+
+    async fn put_schedule(&self, schedule: NewSchedule) -> Result<Result<bool, ScheduleRefusal>, StoreError> {
+        self.write(|state, _| state.table.put_schedule(schedule))
+    }
+
+    async fn delete_schedule(
+        &self,
+        name: &str,
+        types: Option<TypeSet>,
+    ) -> Result<Result<bool, ScheduleRefusal>, StoreError> {
+        self.write(|state, _| state.table.delete_schedule(name, types.as_ref()))
     }
 
     async fn tick(&self, tick: Tick) -> Result<Ticked, StoreError> {
@@ -593,6 +620,12 @@ impl Fleet for MemoryStore {
         self.with_state(|state, _| state.table.versions())
     }
 
+    async fn versions_of(&self, types: Vec<JobType>) -> Result<Vec<VersionRecord>, StoreError> {
+        let mut versions = self.versions().await?;
+        versions.retain(|version| types.iter().any(|job_type| job_type.as_str() == version.job_type));
+        Ok(versions)
+    }
+
     async fn activate_versions(&self, versions: Vec<(JobType, Digest)>) -> Result<(), StoreError> {
         self.write(|state, now| {
             for (job_type, digest) in versions {
@@ -608,24 +641,32 @@ impl Fleet for MemoryStore {
     async fn release_version(&self, job_type: JobType) -> Result<Option<Digest>, StoreError> {
         self.write(|state, now| state.table.release_version(&job_type, now))
     }
+}
 
-    async fn push_plugin(&self, name: JobType, digest: Digest, content: Vec<u8>) -> Result<(), StoreError> {
-        self.write(|state, now| {
-            let pushed = PushedPlugin { name: name.clone(), digest, pushed_at: now, pushed_by: author().to_string() };
-            state.plugins.insert(name, (pushed, content));
-        })
+#[async_trait]
+impl Deployments for MemoryStore {
+    async fn deploy(&self, deployment: NewDeployment) -> Result<Deployed, StoreError> {
+        self.write(|state, now| state.table.deploy(deployment, now))
     }
 
-    async fn remove_plugin(&self, name: JobType) -> Result<bool, StoreError> {
-        self.write(|state, _| state.plugins.remove(&name).is_some())
+    async fn undeploy(&self, job_type: JobType, newest: Digest) -> Result<bool, StoreError> {
+        self.write(|state, now| state.table.undeploy(&job_type, newest, now))
     }
 
-    async fn pushed_plugins(&self) -> Result<Vec<PushedPlugin>, StoreError> {
-        self.with_state(|state, _| state.plugins.values().map(|(plugin, _)| plugin.clone()).collect())
+    async fn deployments(&self, job_type: JobType) -> Result<Vec<Deployment>, StoreError> {
+        self.with_state(|state, _| state.table.deployments(&job_type))
     }
 
-    async fn pushed_content(&self, name: JobType) -> Result<Option<Vec<u8>>, StoreError> {
-        self.with_state(|state, _| state.plugins.get(&name).map(|(_, content)| content.clone()))
+    async fn deployed_versions(&self, job_type: JobType) -> Result<Vec<DeployedVersion>, StoreError> {
+        Ok(self.deployments(job_type).await?.into_iter().map(|deployment| deployment.version).collect())
+    }
+
+    async fn deployed_types(&self, pattern: TypePattern) -> Result<Vec<DeployedVersion>, StoreError> {
+        self.with_state(|state, _| state.table.deployed_types(&pattern))
+    }
+
+    async fn deployed_code(&self, job_type: JobType, digest: Digest) -> Result<Option<Vec<u8>>, StoreError> {
+        self.with_state(|state, _| state.table.deployed_code(&job_type, digest))
     }
 }
 

@@ -5,7 +5,8 @@ use std::collections::BTreeMap;
 use jobq_queue::model::stats::activity::Tally;
 use jobq_queue::policy::round_robin::Cursor;
 use jobq_queue::{
-    AttemptRecord, Id, Job, JobRef, JobType, Lease, LogLine, Pause, Resolved, Schedule, Status, Timestamp, TypeLimits,
+    AttemptRecord, Deployment, Id, Job, JobRef, JobType, Lease, LogLine, Pause, Resolved, Schedule, Status, Timestamp,
+    TypeLimits, Usage,
 };
 
 use crate::dependencies::Dependencies;
@@ -38,7 +39,11 @@ pub struct Table {
     /// For each type, the position at which the next claim resumes the round-robin over its groups.
     pub(crate) round_robin_positions: BTreeMap<JobType, Cursor>,
     pub(crate) versions: Versions,
+    /// The versions of each deployed type with their code, newest first.
+    pub(crate) deployed: BTreeMap<JobType, Vec<(Deployment, Vec<u8>)>>,
     pub(crate) activity: Tally,
+    /// What was consumed in the periods of `activity` that have been merged into its catch-all period.
+    pub(crate) old_usage: Vec<Usage>,
     pub(crate) incidents: Incidents,
 }
 

@@ -46,15 +46,29 @@ impl Table {
 
     /// If the newest version of a type is quarantined, puts it on trial again and returns its digest.
     pub fn release_version(&mut self, job_type: &JobType, now: Timestamp) -> Option<Digest> {
-        let versions = self.versions.records.values_mut().filter(|record| record.job_type == job_type.as_str());
-        let newest = versions.max_by_key(|record| record.activated_at)?;
-        if newest.state != VersionState::Quarantined {
-            return None;
+        let versions = self.versions.records.values().filter(|record| record.job_type == job_type.as_str());
+        let digest = versions.max_by_key(|record| record.activated_at)?.digest;
+        if self.release_digest(job_type, digest, now) { Some(digest) } else { None }
+    }
+
+    /// Puts a version on trial again if it is quarantined, and returns whether it was.
+    pub(crate) fn release_digest(&mut self, job_type: &JobType, digest: Digest, now: Timestamp) -> bool {
+        let Some(record) = self.versions.records.get_mut(&(job_type.to_string(), digest)) else { return false };
+        if record.state != VersionState::Quarantined {
+            return false;
         }
-        newest.state = VersionState::Trial;
-        newest.since = now;
-        newest.trial = Trial { first_bad: newest.trial.first_bad.take(), ..Trial::default() };
-        Some(newest.digest)
+        record.state = VersionState::Trial;
+        record.since = now;
+        record.trial = Trial { first_bad: record.trial.first_bad.take(), ..Trial::default() };
+        true
+    }
+
+    pub(crate) fn forget_versions(&mut self, job_type: &JobType) {
+        let keys: Vec<_> =
+            self.versions.records.keys().filter(|(name, _)| name == job_type.as_str()).cloned().collect();
+        for key in &keys {
+            self.versions.forget(key);
+        }
     }
 
     /// Counts an attempt that has just ended towards the trial of its plugin version. `attempt` is `None` if the

@@ -68,7 +68,8 @@ impl Guests {
         }
 
         let metering = options.job_types.default.limits.metering();
-        let options = PluginOptions { dir, fetches: false, cache, types, metering, admission: Admission::Every };
+        let options =
+            PluginOptions { dir, prefixes: BTreeMap::new(), cache, types, metering, admission: Admission::Every };
         let registry = Registry::start(options, sandbox.clone(), Compiler::in_process())?;
 
         let guests = Self { sandbox, registry, slots };

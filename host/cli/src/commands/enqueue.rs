@@ -143,7 +143,10 @@ pub(crate) fn run(args: Args, context: &Context) -> anyhow::Result<Code> {
     let text = read_payload(args.payload.as_deref().unwrap_or("{}"), settings.queue.max_payload)?;
     let fields = args.options.fields(args.job_type.unwrap_or_default())?;
     let mut job = fields.job(text, &settings)?;
-    known(&settings, args.force).require(&job.job_type, &settings)?;
+    let known = known(&settings, args.force);
+    if known.require(&job.job_type, &settings).is_err() {
+        known.with_deployed(context.deployed_types(&settings)).require(&job.job_type, &settings)?;
+    }
     let per_group = &settings.worker.job_types.of(job.job_type.as_str()).queue_limits.per_group;
     if job.group.is_none() && *per_group != Quota::default() {
         print_stderr(format!("the `per_group` limits of `{}` don't apply: the job has no `--group`", job.job_type));
@@ -232,7 +235,8 @@ fn read_bulk(file: &Path, settings: &Settings, known: &KnownTypes) -> Result<Vec
 }
 
 fn bulk(file: &Path, settings: &Settings, force: bool, context: &Context) -> anyhow::Result<Code> {
-    let jobs = read_bulk(file, settings, &known(settings, force))?;
+    let known = known(settings, force).with_deployed(context.deployed_types(settings));
+    let jobs = read_bulk(file, settings, &known)?;
     let store = context.open(settings, OpenMode::Create)?;
     let results = context.block_on(async {
         let jobs = authorize_all(&Caller::CommandLine, jobs, &*store, settings).await;

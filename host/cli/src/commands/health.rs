@@ -1,6 +1,6 @@
 //! `jobq health`: a readiness probe for containers and scripts.
 
-use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
+use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -22,6 +22,7 @@ use tokio_rustls::rustls::{ClientConfig, DigitallySignedStruct, Error, Signature
 use crate::context::Context;
 use crate::exit::{Code, Failure};
 use crate::print::output;
+use crate::remote::reachable;
 
 /// The text that follows the options in `--help`.
 pub(crate) const HELP: &str = "\
@@ -68,16 +69,6 @@ pub(crate) fn run(_: &Args, context: &Context) -> anyhow::Result<Code> {
         _ => format!("it responded with {status}, which jobq never returns"),
     };
     Err(Failure::new(Code::Unexpected, format!("the daemon at {address} is not ready: {reason}")).into())
-}
-
-/// Converts a listening address to one that a client can connect to, by replacing `0.0.0.0` or `::` with localhost.
-fn reachable(listen: SocketAddr) -> SocketAddr {
-    let ip = match listen.ip() {
-        IpAddr::V4(Ipv4Addr::UNSPECIFIED) => Ipv4Addr::LOCALHOST.into(),
-        IpAddr::V6(Ipv6Addr::UNSPECIFIED) => Ipv6Addr::LOCALHOST.into(),
-        ip => ip,
-    };
-    SocketAddr::new(ip, listen.port())
 }
 
 /// Requests `/readyz`, and returns the status and the body of the response.

@@ -9,6 +9,8 @@ pub(crate) mod completions;
 pub(crate) mod dead;
 pub(crate) mod delete;
 pub(crate) mod demo;
+pub(crate) mod deploy;
+pub(crate) mod deployment;
 pub(crate) mod dev;
 pub(crate) mod edit;
 pub(crate) mod engine;

@@ -1,12 +1,17 @@
-//! `jobq schedule`: lists, triggers, pauses and resumes schedules.
+//! `jobq schedule`: lists, sets, deletes, triggers, pauses and resumes schedules.
 
+use crate::remote::{Call, Remote};
+use hyper::Method;
+use jobq_daemon::api::new_schedule::ScheduleFields;
+use serde_json::value::RawValue;
+use serde_json::{Value, json};
 use std::time::Duration;
 
 use jobq_daemon::api::format::when;
 use jobq_daemon::api::jobs::new_job::EnqueuedObject;
 use jobq_daemon::api::schedules::{ScheduleObject, find, run_now};
 use jobq_daemon::config::Settings;
-use jobq_queue::{Enqueued, OpenMode, Schedules, Timestamp};
+use jobq_queue::{Enqueued, JobType, OpenMode, Schedules, Timestamp};
 
 use crate::context::Context;
 use crate::exit::Code;
@@ -18,6 +23,16 @@ pub(crate) enum Command {
     /// List schedules and their next five occurrences
     #[command(after_help = LIST_HELP)]
     List,
+    /// Add or replace a schedule
+    #[command(after_help = SET_HELP)]
+    Set(Box<SetArgs>),
+    /// Delete a schedule
+    #[command(after_help = DELETE_HELP)]
+    Delete {
+        /// The name of the schedule
+        #[arg(value_name = "NAME", value_parser = JobType::parse)]
+        name: JobType,
+    },
     /// Enqueue a schedule's job now
     #[command(after_help = RUN_HELP)]
     Run(Name),
@@ -31,12 +46,28 @@ pub(crate) enum Command {
 
 const LIST_HELP: &str = "\
 Lists the schedules from `[schedules.NAME]` in the settings, and those that were
-inserted into the `jobs__schedules` table with SQL. Times are shown in each
+added with `jobq schedule set`, the HTTP API or SQL. Times are shown in each
 schedule's own time zone.
 
 Examples:
   jobq schedule list
   jobq schedule list -o ndjson | jq -r '[.name, .upcoming[0]] | @tsv'";
+
+const SET_HELP: &str = "\
+Like `jobq deploy`, this asks the daemon at JOBQ_URL, with the token in
+JOBQ_TOKEN. A token that is limited to some job types must cover the schedule's
+name too. A schedule that jobq.toml defines can only be changed there.
+
+Examples:
+  jobq schedule set acme.nightly acme.report --cron '0 3 * * *' --zone Europe/Madrid
+  jobq schedule set acme.sync acme.sync '{\"full\": false}' --every 15m --overlap skip";
+
+const DELETE_HELP: &str = "\
+The jobs that the schedule has enqueued are kept. Like `jobq deploy`, this asks
+the daemon at JOBQ_URL, with the token in JOBQ_TOKEN.
+
+Examples:
+  jobq schedule delete acme.nightly";
 
 const RUN_HELP: &str = "\
 Prints the id of the job. The schedule's regular occurrences aren't affected.
@@ -65,14 +96,66 @@ pub(crate) struct Name {
     name: String,
 }
 
-pub(crate) fn run(command: &Command, context: &Context) -> anyhow::Result<Code> {
-    let settings = context.settings_of_types()?;
+#[derive(Debug, clap::Args)]
+pub(crate) struct SetArgs {
+    /// The name of the schedule
+    #[arg(value_name = "NAME", value_parser = JobType::parse)]
+    name: JobType,
+    /// The type of its jobs
+    #[arg(value_name = "TYPE")]
+    job_type: String,
+    /// The payload of its jobs, as JSON [default: {}]
+    #[arg(value_parser = |text: &str| RawValue::from_string(text.to_owned()))]
+    payload: Option<Box<RawValue>>,
+    /// A cron expression, such as `0 3 * * *`
+    #[arg(long, value_name = "EXPRESSION", required_unless_present = "every")]
+    cron: Option<String>,
+    /// An interval, such as `15m`
+    #[arg(long, value_name = "DURATION", conflicts_with_all = ["cron", "zone"])]
+    every: Option<String>,
+    /// The time zone of `--cron`, such as `Europe/Madrid` [default: UTC]
+    #[arg(long)]
+    zone: Option<String>,
+    /// Which missed occurrences are enqueued: `last`, `all`, or none with `skip` [default: last]
+    #[arg(long, value_name = "WHICH")]
+    missed: Option<String>,
+    /// Whether a job is enqueued while an earlier one is unfinished: `allow` or `skip` [default: allow]
+    #[arg(long, value_name = "RULE")]
+    overlap: Option<String>,
+    /// The maximum random delay of each job, such as `30s`
+    #[arg(long, value_name = "DURATION")]
+    jitter: Option<String>,
+}
+
+pub(crate) fn run(command: Command, context: &Context) -> anyhow::Result<Code> {
+    let settings = || context.settings_of_types();
     match command {
-        Command::List => list(&settings, context),
-        Command::Run(Name { name }) => enqueue_now(name, &settings, context),
-        Command::Pause(Name { name }) => change(name, Change::Pause, &settings, context),
-        Command::Resume(Name { name }) => change(name, Change::Resume, &settings, context),
+        Command::List => list(&settings()?, context),
+        Command::Set(args) => set(*args, context),
+        Command::Delete { name } => delete(&name, context),
+        Command::Run(Name { name }) => enqueue_now(&name, &settings()?, context),
+        Command::Pause(Name { name }) => change(&name, Change::Pause, &settings()?, context),
+        Command::Resume(Name { name }) => change(&name, Change::Resume, &settings()?, context),
     }
+}
+
+fn set(args: SetArgs, context: &Context) -> anyhow::Result<Code> {
+    let SetArgs { name, job_type, payload, cron, every, zone, missed, overlap, jitter } = args;
+    let fields = ScheduleFields { r#type: job_type, payload, cron, every, zone, missed, overlap, jitter };
+    let call = Call::new(Method::PUT, format!("/v1/schedules/{name}")).json(&fields)?;
+    let schedule: Value = context.block_on(Remote::new(context)?.send(call))?;
+    output::one(context.format(), &schedule, || match schedule["upcoming"][0].as_str() {
+        Some(next) => format!("set {name}; its next occurrence is at {next}"),
+        None => format!("set {name}"),
+    })?;
+    Ok(Code::Ok)
+}
+
+fn delete(name: &JobType, context: &Context) -> anyhow::Result<Code> {
+    let call = Call::new(Method::DELETE, format!("/v1/schedules/{name}"));
+    context.block_on(Remote::new(context)?.send::<()>(call))?;
+    output::one(context.format(), &json!({ "name": name.as_str() }), || format!("deleted {name}"))?;
+    Ok(Code::Ok)
 }
 
 /// Returns a schedule's row in the table that `jobq schedule list` prints.

@@ -2,7 +2,7 @@
 
 use anyhow::anyhow;
 use jobq_daemon::config::Role;
-use jobq_queue::JobType;
+use jobq_queue::TypePattern;
 use serde::Serialize;
 use sha2::{Digest, Sha256};
 use tokio_rustls::rustls::crypto::ring;
@@ -30,11 +30,13 @@ Roles:
   enqueue  enqueue jobs
   signal   send signals to jobs
   work     claim and run jobs as an external worker
+  deploy   deploy handlers with their secrets, and set schedules
   operate  make any other change, such as retry, cancel, edit, delete or pause
 
 Examples:
   jobq token new shop --role enqueue --role read
   jobq token new billing --role work --type invoice
+  jobq token new acme --role deploy,enqueue,read --type 'acme.*'
   jobq token new prometheus --role read > /etc/prometheus/jobq-token";
 
 #[derive(Debug, clap::Args)]
@@ -45,8 +47,8 @@ pub(crate) struct NewArgs {
     /// A role to give the token. Can be repeated
     #[arg(long = "role", value_name = "ROLE", value_delimiter = ',', required = true, value_parser = clap::builder::PossibleValuesParser::new(Role::WORDS.iter().map(|(word, _)| *word)))]
     roles: Vec<String>,
-    /// Restrict the token to this job type. Can be repeated [default: all types]
-    #[arg(long = "type", value_name = "TYPE", value_parser = |text: &str| JobType::parse(text).map(|name| name.to_string()))]
+    /// Restrict the token to this job type, or to a prefix such as `acme.*`. Can be repeated [default: all types]
+    #[arg(long = "type", value_name = "TYPE", value_parser = |text: &str| TypePattern::parse(text).map(|name| name.to_string()))]
     types: Vec<String>,
 }
 

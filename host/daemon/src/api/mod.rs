@@ -4,10 +4,12 @@
 //! and [`jobs::job`] for a response. User errors are reported as a [`Failure`]. The JSON formats are documented in
 //! `docs/reference/json.md`.
 
+pub mod deployments;
 mod failure;
 pub mod fleet;
 pub mod format;
 pub mod jobs;
+pub mod new_schedule;
 pub mod schedules;
 pub mod status;
 

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use jiff::tz::TimeZone;
-use jobq_queue::{Due, Enqueued, Schedule, Scheduler, Store, StoreError, Timestamp};
+use jobq_queue::{Due, Enqueued, JobType, Schedule, Scheduler, Store, StoreError, Timestamp};
 use jobq_worker::Plan;
 use schemars::JsonSchema;
 use serde::Serialize;
@@ -22,7 +22,7 @@ const SHOWN: usize = 5;
 pub struct ScheduleObject {
     /// The schedule's unique name.
     pub name: String,
-    /// `toml` if it is defined in the settings, or `sql` if another program inserted it.
+    /// `toml` if it is defined in the settings, or `sql` if it was added with SQL, the API or `jobq schedule set`.
     source: &'static str,
     /// The type of the jobs that it enqueues.
     pub r#type: String,
@@ -103,10 +103,12 @@ pub fn upcoming(plan: &Plan, next_at: Option<Timestamp>, now: Timestamp) -> Vec<
 ///
 /// Fails if there is no such schedule, or if the store fails.
 pub async fn find(store: &dyn Scheduler, name: &str, settings: &Settings) -> Result<Schedule, RequestError> {
-    let mut all = store.schedules().await?.all;
-    if let Some(at) = all.iter().position(|schedule| schedule.spec.name == name) {
-        return Ok(all.swap_remove(at));
+    if JobType::parse(name).is_ok()
+        && let Some(schedule) = store.schedule(name).await?
+    {
+        return Ok(schedule);
     }
+    let all = store.schedules().await?.all;
     let failure = Failure::new(Code::NotFound, format!("there is no schedule `{}` in the queue", cell(name, 64)));
     let is_written = settings.worker.schedules.iter().flatten().any(|spec| spec.name == name);
     let names = all.iter().map(|schedule| schedule.spec.name.as_str());

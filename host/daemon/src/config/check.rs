@@ -127,7 +127,7 @@ impl Reader<'_> {
         let mut worker = WorkerOptions::default();
         let mut auto_reload = true;
         self.section("worker", |section| tables::worker(section, &mut worker, &mut auto_reload));
-        let tables::Plugins { dir, fetches, mut cache, compile_limits, wasm_extensions } =
+        let tables::Plugins { dir, max_loaded, mut cache, compile_limits, wasm_extensions } =
             self.section("plugins", |section| tables::plugins(section, base, user_dirs));
         let proxy = self.section("http", tables::http);
         let server = self.section("server", |section| server::read(section, base));
@@ -142,6 +142,8 @@ impl Reader<'_> {
         worker.job_types = JobTypes {
             default: Arc::new(default),
             by_type: jobs.by_type,
+            ceilings: Arc::new(jobs.ceilings),
+            deployed: None,
             max_payload: queue.max_payload,
             completed_kept: worker.retention.completed,
         };
@@ -162,13 +164,14 @@ impl Reader<'_> {
         note_unused_limits(&worker, self.findings);
         note_network_grants(&worker.job_types, proxy.is_some(), &server, self.findings);
 
-        let plugins = PluginOptions { dir, fetches, cache, types: jobs.sources, metering, admission };
+        let plugins = PluginOptions { dir, cache, types: jobs.sources, prefixes: jobs.prefixes, metering, admission };
         Settings {
             file: None,
             queue,
             worker,
             auto_reload,
             plugins,
+            max_loaded,
             user_cache: user_dirs.cache.clone(),
             compile_limits,
             wasm_extensions,
@@ -222,7 +225,9 @@ fn may_name_queue(entry: &Entry) -> bool {
 
 /// Warns about network grants that jobq can't enforce because of a proxy, or that it will refuse at run time.
 fn note_network_grants(job_types: &JobTypes, has_proxy: bool, server: &server::Server, findings: &mut Findings) {
-    for (name, options) in &job_types.by_type {
+    let of_types = job_types.by_type.iter().map(|(name, options)| (name.as_str(), options));
+    let of_patterns = job_types.ceilings.iter().map(|(pattern, ceiling)| (pattern.as_str(), &ceiling.options));
+    for (name, options) in of_types.chain(of_patterns) {
         if has_proxy && let Some(grant) = options.grants.http.iter().find(|grant| grant.is_any_public_host()) {
             findings.notes.push(format!(
                 "`{name}` is granted {grant}, but `http.proxy` resolves the names, so the proxy must block private addresses"

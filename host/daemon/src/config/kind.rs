@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use bytesize::ByteSize;
 use jobq_duration::ParseDurationError;
-use jobq_queue::JobType;
+use jobq_queue::{JobType, TypePattern, TypeSet};
 use serde_json::{Value as Json, json};
 
 use super::problem::{Findings, Problem, shown};
@@ -254,6 +254,17 @@ pub(super) fn job_type<'k>() -> Kind<'k, JobType> {
     })
 }
 
+/// A list of job types and patterns such as `acme.*`.
+pub(super) fn job_types<'k>(expected: &'static str) -> Kind<'k, TypeSet> {
+    let pattern = Kind::new(json!({ "type": "string", "pattern": TypePattern::PATTERN }), |setting| {
+        let name = setting.text("the name of a job type")?;
+        let expected = if name.contains('*') { TypePattern::EXPECTED } else { JobType::EXPECTED };
+        let problem = |_| setting.problem(&format!("names `{}`, which is not a job type", shown(name)), expected);
+        TypePattern::parse(name).map_err(problem)
+    });
+    list(expected, pattern).map(TypeSet::from_iter)
+}
+
 /// A list of values of one kind. Invalid items are skipped.
 pub(super) fn list<'k, T: 'k>(expected: &'static str, item: Kind<'k, T>) -> Kind<'k, Vec<T>> {
     Kind::with_findings(json!({ "type": "array", "items": item.schema() }), move |setting, findings| {
@@ -276,7 +287,7 @@ fn out_of_range<T>(setting: &Setting<'_>, range: &RangeInclusive<T>, show: fn(&T
     setting.problem("is out of range", format!("expected {} to {}", show(range.start()), show(range.end())))
 }
 
-fn size_text(bytes: u64) -> String {
+pub(super) fn size_text(bytes: u64) -> String {
     for (unit, name) in [(1 << 30, "GiB"), (1 << 20, "MiB"), (1 << 10, "KiB")] {
         if bytes > 0 && bytes.is_multiple_of(unit) {
             return format!("{}{name}", bytes / unit);

@@ -23,13 +23,16 @@ mod setting;
 mod settings;
 mod source;
 pub mod suggest;
+mod within_ceiling;
 
 use std::path::Path;
 
 pub use self::check::{check, check_valid_parts};
 pub use self::exposure::Exposure;
 pub use self::keys::database::Database;
+pub(crate) use self::keys::deployed::DeployedSettings;
 pub use self::keys::secrets::SecretSource;
+pub(crate) use self::keys::secrets::is_variable;
 pub use self::keys::server::{AccessToken, Role, Server, TlsFiles};
 pub(crate) use self::keys::tables::DEFAULT_RETENTION;
 pub use self::problem::{ConfigError, Problem, RenderStyle, Scope, render};
@@ -39,6 +42,7 @@ pub use self::source::environment::Environment;
 pub use self::source::location::Location;
 pub use self::source::user_dirs::UserDirs;
 pub use self::source::written::Written;
+pub(crate) use self::within_ceiling::{Excess, lower_to_ceiling};
 
 /// Loads and validates the settings. Environment variables override the file, which overrides the defaults.
 ///

@@ -41,7 +41,8 @@ impl Problem {
     }
 
     /// Adds a hint, unless the problem already has one.
-    pub(super) fn with_help(mut self, help: impl Into<String>) -> Self {
+    #[must_use]
+    pub fn with_help(mut self, help: impl Into<String>) -> Self {
         self.help.get_or_insert_with(|| printable(&help.into()));
         self
     }

@@ -3,7 +3,7 @@
 //! Descriptions, defaults and examples come from the `jobq.toml` at the root, which documents every key. The check is
 //! stricter than a schema can be: it knows the constraints between keys, and the ranges of durations.
 
-use jobq_queue::JobType;
+use jobq_queue::{JobType, TypePattern};
 use serde_json::{Map, Value, json};
 
 use super::check::{DECLARED, DeclaredTable};
@@ -20,9 +20,9 @@ pub fn schema() -> Value {
         let described = |key: &DeclaredKey| DeclaredKey { name: key.name, schema: document.described(name, key) };
         let table = table_schema(&keys.iter().map(described).collect::<Vec<_>>());
         let schema = match *name {
-            "jobs" => by_name("Job types by name, each with its settings and grants.", &table),
-            "schedules" => by_name("Schedules by name: what each enqueues, and when.", &table),
-            "hooks" => by_name("Hooks by name: URLs to notify when something goes wrong.", &table),
+            "jobs" => by_name("Job types by name, each with its settings and grants.", TypePattern::PATTERN, &table),
+            "schedules" => by_name("Schedules by name: what each enqueues, and when.", JobType::PATTERN, &table),
+            "hooks" => by_name("Hooks by name: URLs to notify when something goes wrong.", JobType::PATTERN, &table),
             _ => table,
         };
         properties.insert((*name).to_owned(), schema);
@@ -37,11 +37,11 @@ pub fn schema() -> Value {
     })
 }
 
-fn by_name(description: &str, table: &Value) -> Value {
+fn by_name(description: &str, names: &str, table: &Value) -> Value {
     json!({
         "description": description,
         "type": "object",
-        "patternProperties": { JobType::PATTERN: table },
+        "patternProperties": { names: table },
         "additionalProperties": false,
     })
 }

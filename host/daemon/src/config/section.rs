@@ -109,6 +109,11 @@ impl<'a, 'f> Section<'a, 'f> {
         }
     }
 
+    /// Returns whether the table has the key `name`.
+    pub(super) fn is_set(&self, name: &str) -> bool {
+        self.setting(name).is_some()
+    }
+
     fn setting(&self, name: &str) -> Option<Setting<'a>> {
         let entry = self.table?.get(name)?;
         Some(Setting { path: format!("{}.{name}", self.path), value: &entry.value })
@@ -215,7 +220,7 @@ pub(super) fn complete_table<'k, T: Default + 'k>(
 
 /// Returns the path of a named subtable as TOML writes it, such as `jobs.resize` or `jobs."image.resize"`.
 pub(super) fn subtable_path(table: &str, name: &str) -> String {
-    if name.contains('.') { format!("{table}.\"{name}\"") } else { format!("{table}.{name}") }
+    if name.contains(['.', '*']) { format!("{table}.\"{name}\"") } else { format!("{table}.{name}") }
 }
 
 /// Returns the JSON Schema of a table that allows only `keys`.

@@ -5,8 +5,9 @@ use std::ffi::OsString;
 use std::path::PathBuf;
 use std::sync::Arc;
 
-use jobq_queue::{Durability, JobType, TableName};
+use jobq_queue::{Durability, JobType, TableName, TypePattern};
 use jobq_sandbox::{EngineError, HttpProxy, Limits, NetworkOptions, Sandbox, SandboxOptions, Secret, plugins};
+use jobq_worker::JobTypeOptions;
 
 use super::keys::database::Database;
 use super::keys::secrets::SecretSource;
@@ -26,6 +27,8 @@ pub struct Settings {
     pub auto_reload: bool,
     /// Where the handlers are, and which type uses which.
     pub plugins: plugins::PluginOptions,
+    /// The most memory for deployed handlers that stay loaded while they are idle, in bytes. Default 128 MiB.
+    pub max_loaded: usize,
     /// The cache that this user's projects share, unless they set `plugins.cache_dir`.
     pub user_cache: Option<PathBuf>,
     /// Resource limits for the compiler process.
@@ -67,8 +70,13 @@ impl Settings {
 
     /// Returns the names of a type's secret variables, whether or not their values have been read.
     pub fn secret_names(&self, job_type: &str) -> impl Iterator<Item = &str> {
+        self.secret_variables(job_type).map(SecretSource::name)
+    }
+
+    /// Returns where to find each of a type's secret variables.
+    pub fn secret_variables(&self, job_type: &str) -> impl Iterator<Item = &SecretSource> {
         let variables = self.secrets.iter().filter(|source| source.origin().is_none());
-        variables.filter(move |source| source.job_type().as_str() == job_type).map(SecretSource::name)
+        variables.filter(move |source| source.job_type().as_str() == job_type)
     }
 
     /// Creates a sandbox that runs up to `slots` guests at once.
@@ -102,7 +110,15 @@ impl Settings {
 
     fn highest(&self, limit: fn(&Limits) -> usize) -> usize {
         let job_types = &self.worker.job_types;
-        job_types.by_type.values().chain([&job_types.default]).map(|options| limit(&options.limits)).max().unwrap_or(0)
+        let of_patterns = job_types.ceilings.values().map(|ceiling| &ceiling.options);
+        job_types
+            .by_type
+            .values()
+            .chain(of_patterns)
+            .chain([&job_types.default])
+            .map(|options| limit(&options.limits))
+            .max()
+            .unwrap_or(0)
     }
 
     /// Returns the keys whose change in `new` requires a restart. `self` must be the settings that the daemon started
@@ -117,7 +133,6 @@ impl Settings {
             ("queue.durability", self.queue.durability != new.queue.durability),
             ("queue.indexed_tags", self.queue.indexed_tags != new.queue.indexed_tags),
             ("plugins.dir", self.plugins.dir != new.plugins.dir),
-            ("plugins.source", self.plugins.fetches != new.plugins.fetches),
             ("plugins.cache_dir", self.plugins.cache.dir != new.plugins.cache.dir),
             ("plugins.cache_size", self.plugins.cache.max_bytes != new.plugins.cache.max_bytes),
             ("plugins.compiler_memory", self.compile_limits.memory != new.compile_limits.memory),
@@ -148,8 +163,9 @@ impl Settings {
             worker.schedules = None;
             worker.hooks.clear();
             plugins.types.clear();
+            plugins.prefixes.clear();
             plugins.cache.disk_reserve = jobq_sandbox::DiskReserve::default();
-            (worker, (plugins, settings.compile_limits.clone(), settings.wasm_extensions))
+            (worker, (plugins, settings.max_loaded, settings.compile_limits.clone(), settings.wasm_extensions))
         };
         let (worker, plugins) = without_types(self);
         let (new_worker, new_plugins) = without_types(new);
@@ -175,7 +191,31 @@ impl Settings {
                 _ => format!("type `{name}`"),
             });
         }
+        changes.extend(self.changed_patterns(new).iter().map(|pattern| format!("pattern `{pattern}`")));
         changes
+    }
+
+    /// Returns the patterns whose table, including what it inherits, differs in `new`.
+    fn changed_patterns(&self, new: &Self) -> Vec<TypePattern> {
+        let ceilings = &self.worker.job_types.ceilings;
+        let new_ceilings = &new.worker.job_types.ceilings;
+        let patterns: BTreeSet<&TypePattern> = ceilings.keys().chain(new_ceilings.keys()).collect();
+        let differs = |pattern: &&TypePattern| {
+            let prefix = pattern.prefix().unwrap_or_default();
+            ceilings.get(*pattern) != new_ceilings.get(*pattern)
+                || self.plugins.prefixes.get(prefix) != new.plugins.prefixes.get(prefix)
+        };
+        patterns.into_iter().filter(differs).cloned().collect()
+    }
+
+    /// Returns the options in the table of a job type or a pattern.
+    pub(crate) fn table_mut(&mut self, name: &TypePattern) -> Option<&mut JobTypeOptions> {
+        let job_types = &mut self.worker.job_types;
+        let options = match name.prefix() {
+            Some(_) => &mut Arc::make_mut(&mut job_types.ceilings).get_mut(name)?.options,
+            None => job_types.by_type.get_mut(name.as_str())?,
+        };
+        Some(Arc::make_mut(options))
     }
 
     /// Returns the types whose `[jobs.NAME]` table, including what it inherits, differs in `new`.
@@ -193,7 +233,9 @@ impl Settings {
     /// Drops the secrets of every other type, for a command that runs only this type's guests.
     #[must_use]
     pub fn with_secrets_of_none_but(mut self, job_type: &JobType) -> Self {
-        self.secrets.retain(|source| source.job_type() == job_type);
+        let pattern = self.worker.job_types.ceiling_of(job_type.as_str()).map(|(pattern, _)| pattern.clone());
+        let table = pattern.unwrap_or_else(|| job_type.into());
+        self.secrets.retain(|source| *source.job_type() == table);
         self
     }
 
@@ -209,15 +251,15 @@ impl Settings {
 
     /// Adds the usable secrets to the grants of their types, and returns a problem for each of the others.
     pub(crate) fn read_secrets(&mut self, variable: impl Fn(&str) -> Option<OsString>) -> Vec<Problem> {
-        let mut variables = BTreeMap::<JobType, Vec<(String, Secret)>>::new();
+        let mut variables = BTreeMap::<TypePattern, Vec<(String, Secret)>>::new();
         let mut findings = Findings::default();
-        for source in &self.secrets {
+        for source in &self.secrets.clone() {
             let Some(value) = findings.take(source.value(&variable)) else { continue };
             if let Some(origin) = source.origin() {
                 if let Some(header) = findings.take(source.header(origin, &value))
-                    && let Some(options) = self.worker.job_types.by_type.get_mut(source.job_type())
+                    && let Some(options) = self.table_mut(source.job_type())
                 {
-                    Arc::make_mut(options).grants.headers.push(header);
+                    options.grants.headers.push(header);
                 }
             } else {
                 let of_type = variables.entry(source.job_type().clone()).or_default();
@@ -227,8 +269,8 @@ impl Settings {
         }
         self.notes.extend(findings.notes);
         for (job_type, secrets) in variables {
-            if let Some(options) = self.worker.job_types.by_type.get_mut(&job_type) {
-                Arc::make_mut(options).grants.secrets = secrets.into_iter().collect();
+            if let Some(options) = self.table_mut(&job_type) {
+                options.grants.secrets = secrets.into_iter().collect();
             }
         }
         findings.problems

@@ -13,6 +13,7 @@ use jobq_worker::Pool;
 use tokio::net::{TcpListener, TcpSocket};
 
 use crate::config::Settings;
+use crate::deployments::Loader;
 use crate::server::{Certificate, Server, Setup};
 
 /// The delay between attempts to start the server.
@@ -30,6 +31,7 @@ pub(crate) struct Http {
     /// The address to listen on, or `None` if the server is disabled.
     address: Option<SocketAddr>,
     plugins: Arc<Registry>,
+    deployments: Arc<Loader>,
     sandbox: Arc<Sandbox>,
     server: Option<Server>,
     /// Why the last try to start failed. It is kept so that the same error is logged only once.
@@ -38,8 +40,13 @@ pub(crate) struct Http {
 
 impl Http {
     /// Prepares a server for `address` without starting it.
-    pub(crate) fn at(address: Option<SocketAddr>, plugins: Arc<Registry>, sandbox: Arc<Sandbox>) -> Self {
-        Self { address, plugins, sandbox, server: None, obstacle: None }
+    pub(crate) fn at(
+        address: Option<SocketAddr>,
+        plugins: Arc<Registry>,
+        deployments: Arc<Loader>,
+        sandbox: Arc<Sandbox>,
+    ) -> Self {
+        Self { address, plugins, deployments, sandbox, server: None, obstacle: None }
     }
 
     /// Waits until it is time to retry [`start`](Self::start). Never completes if the server is running or disabled.
@@ -56,7 +63,7 @@ impl Http {
         if self.server.is_some() {
             return;
         }
-        match serve(address, settings, store, pool, self.plugins.clone()).await {
+        match serve(address, settings, store, pool, self.plugins.clone(), self.deployments.clone()).await {
             Ok(server) => {
                 if self.obstacle.take().is_some() {
                     tracing::info!("the dashboard and the HTTP API are now available at {}", server.url());
@@ -125,6 +132,7 @@ async fn serve(
     store: &Arc<dyn Store>,
     pool: &Pool,
     plugins: Arc<Registry>,
+    deployments: Arc<Loader>,
 ) -> Result<Server, String> {
     let certificate = settings.server.tls.as_ref().map(Certificate::load).transpose();
     let certificate = certificate.map_err(|error| format!("{error}; {}", error.hint()))?;
@@ -151,6 +159,8 @@ async fn serve(
         health: pool.health(),
         external: pool.external_workers(),
         plugins,
+        deployments,
+        gate: pool.deployment_gate(),
     };
     Server::start(listener, certificate, setup).map_err(|error| error.to_string())
 }

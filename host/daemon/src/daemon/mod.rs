@@ -8,7 +8,7 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use jobq_queue::{Store, StoreError};
-use jobq_sandbox::plugins::{Approvals, Compiler, Registry, State};
+use jobq_sandbox::plugins::{Approvals, Compiler, Registry, State, UploadLoader};
 use jobq_worker::{EndedAttempt, Health, Pool, Setup, WorkerOptions, final_flush};
 use tokio::sync::{Notify, broadcast, mpsc};
 use tokio_util::sync::CancellationToken;
@@ -17,9 +17,9 @@ use tokio_util::task::AbortOnDropHandle;
 use self::http::Http;
 pub use self::start::{StartError, open_queue, start_plugins};
 use crate::config::Settings;
+use crate::deployments::{Loader, SecretKeys, retire_pushed_copies};
 #[cfg(feature = "otlp")]
 use crate::otlp::SpanExporter;
-use crate::plugin_sync;
 use crate::reload::{Applied, Links, Reloader, StartupSettings, Update};
 
 /// The minimum time that shutdown allows for closing the database, even if the grace period is already over.
@@ -49,7 +49,7 @@ pub struct Daemon {
     http: Http,
     #[cfg(feature = "otlp")]
     exporter: Option<SpanExporter>,
-    plugin_sync: Option<AbortOnDropHandle<()>>,
+    deployments: Arc<Loader>,
     reloader: AbortOnDropHandle<()>,
     reload_signal: Arc<Notify>,
     updates: mpsc::Receiver<Update>,
@@ -68,13 +68,18 @@ impl Daemon {
         options: DaemonOptions,
     ) -> Result<Self, StartError> {
         let settings = startup.settings().clone();
-        let (handlers, registry) = start_plugins(&settings, options.compiler, Approvals::Required)?;
+        let keys = SecretKeys::of_environment()?;
+        retire_pushed_copies(&settings.plugins, &*store).await?;
+        let (handlers, registry) = start_plugins(&settings, options.compiler.clone(), Approvals::Required)?;
         #[cfg(feature = "otlp")]
         let exporter = SpanExporter::of_environment()?;
         let sandbox = handlers.sandbox().clone();
+        let uploads = UploadLoader::new(sandbox.clone(), options.compiler, settings.plugins.cache.clone());
+        let deployments =
+            Arc::new(Loader::new(store.clone(), keys, settings.clone(), sandbox.clone(), registry.clone(), uploads));
         let pool = Pool::start(Setup {
             store: store.clone(),
-            handlers,
+            handlers: Arc::new(handlers.with_deployments(deployments.clone())),
             options: WorkerOptions { keeps_schedules: options.is_one_off, ..settings.worker.clone() },
             #[cfg(feature = "otlp")]
             tracer: exporter.as_ref().map(SpanExporter::tracer),
@@ -84,13 +89,6 @@ impl Daemon {
         if let Some(sender) = options.ended_attempts {
             pool.report_attempts_to(sender);
         }
-        let sync = if settings.plugins.fetches {
-            let task =
-                pool.health().spawn(plugin_sync::run(store.clone(), settings.plugins.dir.clone(), pool.health()));
-            Some(AbortOnDropHandle::new(task))
-        } else {
-            None
-        };
 
         let reload_signal = Arc::new(Notify::new());
         let (update_sender, updates) = mpsc::channel(1);
@@ -103,7 +101,7 @@ impl Daemon {
         let reloader = AbortOnDropHandle::new(pool.health().spawn(Reloader::new(startup, links).run()));
 
         let address = if options.is_one_off { None } else { settings.server.listen };
-        let mut http = Http::at(address, registry.clone(), sandbox);
+        let mut http = Http::at(address, registry.clone(), deployments.clone(), sandbox);
         http.start(&settings, &store, &pool).await;
         Ok(Self {
             is_one_off: options.is_one_off,
@@ -115,7 +113,7 @@ impl Daemon {
             http,
             #[cfg(feature = "otlp")]
             exporter,
-            plugin_sync: sync,
+            deployments,
             reloader,
             reload_signal,
             updates,
@@ -184,6 +182,7 @@ impl Daemon {
             tracing::warn!("the last token was removed, so every local process now has full access to the HTTP API");
         }
         let concurrency = new.worker.concurrency.min(self.slots);
+        self.deployments.reconfigure(new.clone());
         self.pool.reconfigure(WorkerOptions { concurrency, keeps_schedules: self.is_one_off, ..new.worker.clone() });
 
         let mut certificate_error = None;
@@ -204,7 +203,6 @@ impl Daemon {
     /// grace period early.
     pub fn stop(self, force: CancellationToken) -> impl Future<Output = ()> {
         self.http.begin_shutdown();
-        drop(self.plugin_sync);
         drop(self.reloader);
         let grace_end = Instant::now() + self.settings.worker.shutdown_grace;
         async move {

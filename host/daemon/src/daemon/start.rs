@@ -11,6 +11,7 @@ use thiserror::Error;
 use tokio::task::spawn_blocking;
 
 use crate::config::Settings;
+use crate::deployments::SecretKeyError;
 
 /// The delay between attempts to reach the database server.
 const RECONNECT_DELAY: Duration = Duration::from_secs(1);
@@ -22,7 +23,7 @@ pub enum StartError {
     /// The queue cannot be opened.
     #[error(transparent)]
     Open(#[from] OpenError),
-    /// The indexes for `queue.indexed_tags` cannot be built.
+    /// The queue cannot be read, or the indexes for `queue.indexed_tags` cannot be built.
     #[error(transparent)]
     Store(#[from] StoreError),
     /// The WebAssembly engine cannot be created.
@@ -31,6 +32,9 @@ pub enum StartError {
     /// The plugin registry cannot start.
     #[error(transparent)]
     Registry(#[from] std::io::Error),
+    /// The key for the secrets of deployments is invalid.
+    #[error(transparent)]
+    SecretKey(#[from] SecretKeyError),
     /// The `OTEL_*` variables cannot be used.
     #[cfg(feature = "otlp")]
     #[error(transparent)]
@@ -72,8 +76,8 @@ pub fn start_plugins(
     settings: &Settings,
     compiler: Compiler,
     approvals: Approvals,
-) -> Result<(Arc<PluginHandlers>, Arc<Registry>), StartError> {
+) -> Result<(PluginHandlers, Arc<Registry>), StartError> {
     let sandbox = Arc::new(settings.sandbox(settings.worker.concurrency.get())?);
     let registry = Registry::start_with(settings.plugins.clone(), sandbox.clone(), compiler, approvals)?;
-    Ok((Arc::new(PluginHandlers::new(sandbox, registry.clone())), registry))
+    Ok((PluginHandlers::new(sandbox, registry.clone()), registry))
 }

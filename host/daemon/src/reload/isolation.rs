@@ -4,7 +4,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use jobq_queue::{JobType, Remedy, SettingsProblem};
+use jobq_queue::{JobType, Remedy, SettingsProblem, TypePattern};
 use jobq_sandbox::Grants;
 
 use crate::config::{AccessToken, Problem, Scope, Settings};
@@ -52,6 +52,9 @@ pub(super) fn isolate(
         settings.secrets.extend(kept.cloned());
     }
 
+    for pattern in rejected.keys().filter_map(|name| TypePattern::parse(name).ok()) {
+        isolate_pattern(settings, &pattern, last_good.map(|last_good| last_good.settings));
+    }
     // A table with an invalid name has already been left out.
     for job_type in rejected.keys().filter_map(|name| JobType::parse(name).ok()) {
         let name = job_type.as_str();
@@ -63,8 +66,22 @@ pub(super) fn isolate(
                     None => settings.plugins.types.remove(name),
                 };
             }
-            _ => take_out_of_service(settings, &job_type),
+            _ => take_out_of_service(settings, &(&job_type).into()),
         }
+    }
+}
+
+/// Gives a pattern the ceiling that it has in `old`, or else takes its types out of service.
+fn isolate_pattern(settings: &mut Settings, pattern: &TypePattern, old: Option<&Settings>) {
+    let Some(prefix) = pattern.prefix() else { return };
+    if let Some(old) = old
+        && let Some(ceiling) = old.worker.job_types.ceilings.get(pattern)
+        && let Some(source) = old.plugins.prefixes.get(prefix)
+    {
+        Arc::make_mut(&mut settings.worker.job_types.ceilings).insert(pattern.clone(), ceiling.clone());
+        settings.plugins.prefixes.insert(prefix.to_owned(), source.clone());
+    } else {
+        take_out_of_service(settings, pattern);
     }
 }
 
@@ -78,9 +95,8 @@ pub(super) fn copy_options(settings: &mut Settings, old: &Settings, job_type: &J
 }
 
 /// The type keeps its valid parts, so that its jobs can still be enqueued.
-fn take_out_of_service(settings: &mut Settings, job_type: &JobType) {
-    if let Some(options) = settings.worker.job_types.by_type.get_mut(job_type) {
-        let options = Arc::make_mut(options);
+fn take_out_of_service(settings: &mut Settings, name: &TypePattern) {
+    if let Some(options) = settings.table_mut(name) {
         options.is_out_of_service = true;
         options.grants = Grants::default();
     }
@@ -89,7 +105,8 @@ fn take_out_of_service(settings: &mut Settings, job_type: &JobType) {
 /// Returns one report for each of the `rejected` types. `settings` are those that result from [`isolate`].
 pub(super) fn reports(settings: &Settings, rejected: &BTreeMap<String, Vec<Problem>>) -> Vec<SettingsProblem> {
     let report = |(name, problems): (&String, &Vec<Problem>)| {
-        let is_out_of_service = settings.worker.job_types.of(name).is_out_of_service || JobType::parse(name).is_err();
+        let is_out_of_service =
+            settings.worker.job_types.of(name).is_out_of_service || TypePattern::parse(name).is_err();
         let effect = if is_out_of_service { "is out of service" } else { "keeps its previous settings" };
         let message = format!("type `{name}` {effect}: {}", summary(problems));
         SettingsProblem { remedy: Remedy::Fix, job_type: Some(name.clone()), message }

@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use jobq_queue::{Counts, Overview, Status, Store, StoreError};
 use jobq_sandbox::plugins::Registry;
-use jobq_worker::{ExternalWorkers, Failures, Health};
+use jobq_worker::{DeploymentGate, ExternalWorkers, Failures, Health};
 use tokio::sync::watch;
 use tokio_util::sync::CancellationToken;
 
@@ -18,6 +18,7 @@ use crate::api::jobs::change::Queue;
 use crate::api::jobs::dead_groups::DeadGroups;
 use crate::api::status::count;
 use crate::config::Settings;
+use crate::deployments::Loader;
 
 pub(crate) struct Setup {
     /// The store that the daemon's worker pool uses. Enqueueing through it wakes the pool immediately.
@@ -34,6 +35,9 @@ pub(crate) struct Setup {
     /// Handles the claims and reports of external workers.
     pub(crate) external: ExternalWorkers,
     pub(crate) plugins: Arc<Registry>,
+    pub(crate) deployments: Arc<Loader>,
+    /// Admits the jobs of types that have a ceiling.
+    pub(crate) gate: DeploymentGate,
 }
 
 /// The state that all request handlers share.
@@ -66,11 +70,14 @@ pub(super) struct App {
     /// Handles the claims and reports of external workers.
     pub(super) external: ExternalWorkers,
     pub(super) plugins: Arc<Registry>,
+    pub(super) deployments: Arc<Loader>,
+    /// Admits the jobs of types that have a ceiling.
+    pub(super) gate: DeploymentGate,
 }
 
 impl App {
     pub(super) fn new(setup: Setup) -> Self {
-        let Setup { store, reads, settings, worker, failures, health, external, plugins } = setup;
+        let Setup { store, reads, settings, worker, failures, health, external, plugins, deployments, gate } = setup;
         Self {
             notifier: ChangeNotifier::start(store.clone(), &health),
             store,
@@ -88,6 +95,8 @@ impl App {
             health,
             external,
             plugins,
+            deployments,
+            gate,
         }
     }
 

@@ -16,8 +16,8 @@ use axum::routing::{MethodFilter, get, on};
 
 use super::app::App;
 use super::handlers::{
-    changes, daemons, dashboard, dead, enqueue, events, health, history, jobs, logs, metrics, plugins, schedules,
-    session, signals, status, steps, types, work, work_batch, work_steps, work_waits, workers,
+    changes, daemons, dashboard, dead, deployments, enqueue, events, health, history, jobs, logs, metrics, plugins,
+    schedules, session, signals, status, steps, types, usage, work, work_batch, work_steps, work_waits, workers,
 };
 use super::limits::capacity::Lane;
 use super::operation::signature::Signature;
@@ -83,7 +83,7 @@ type Describe = fn(Operation) -> Operation;
 
 pub(super) fn router(app: Arc<App>) -> Router {
     let routes = Routes { app: app.clone(), router: Router::new(), description: Description::default() };
-    let Routes { router, description, .. } = working(changing(reading(routes)));
+    let Routes { router, description, .. } = working(deploying(changing(reading(routes))));
     // Anyone can request the OpenAPI document without a token, so serialise it once here to keep those requests cheap.
     let document = ([(CONTENT_TYPE, "application/json")], Bytes::from(description.document().to_string()));
     router
@@ -109,7 +109,7 @@ fn reading(routes: Routes) -> Routes {
             health::readyz,
         )
         .get("/v1/status", "Get job counts, pauses and running daemons", |it| it, status::status)
-        .get("/v1/types", "List job types", |it| it.scoped(), types::types)
+        .get("/v1/types", "List job types", |it| it.scoped().query("type", TYPE_FILTER), types::types)
         .get("/v1/plugins", "List the plugins of each daemon", |it| it.scoped(), plugins::plugins)
         .get("/v1/daemons", "List running daemons", |it| it, daemons::daemons)
         .get("/v1/workers", "List external workers", |it| it, workers::workers)
@@ -119,7 +119,12 @@ fn reading(routes: Routes) -> Routes {
             |it| it.details(details::SESSION).lane(|_| Lane::Immediate).unauthenticated(),
             session::session,
         )
-        .get("/v1/schedules", "List schedules and their next occurrences", |it| it.scoped(), schedules::schedules)
+        .get(
+            "/v1/schedules",
+            "List schedules and their next occurrences",
+            |it| it.scoped().query("type", TYPE_FILTER),
+            schedules::schedules,
+        )
         .get("/metrics", "Get metrics in the Prometheus text format", |it| it, metrics::metrics)
         .get(
             "/v1/history",
@@ -127,9 +132,20 @@ fn reading(routes: Routes) -> Routes {
             |it| {
                 it.scoped()
                     .query("range", "The time range: `15m`, `1h` (the default), `24h` or `7d`.")
-                    .query("type", "Only include jobs of this type.")
+                    .query("type", TYPE_FILTER)
             },
             history::history,
+        )
+        .get(
+            "/v1/usage",
+            "Get the attempts, run time and fuel of each job type by day",
+            |it| {
+                it.scoped()
+                    .query("since", "The first day in UTC, such as `2026-12-01`. Defaults to 30 days before `until`.")
+                    .query("until", "The last day. Defaults to today.")
+                    .query("type", TYPE_FILTER)
+            },
+            usage::usage,
         )
         .get("/v1/dead", "List dead jobs, grouped by type and error", |it| it.scoped(), dead::dead)
         .get(
@@ -276,6 +292,43 @@ fn changing(routes: Routes) -> Routes {
         .post("/v1/schedules/{name}/run", "Enqueue a schedule's job now", |it| it.scoped(), schedules::run)
         .post("/v1/schedules/{name}/pause", "Pause a schedule", |it| it.scoped(), schedules::pause)
         .post("/v1/schedules/{name}/resume", "Resume a paused schedule", |it| it.scoped(), schedules::resume)
+}
+
+/// The description of the `type` parameter of the routes that report on job types.
+const TYPE_FILTER: &str = "Only include this job type, or the types that match a pattern such as `acme.*`.";
+
+/// The routes that manage deployments and schedules.
+fn deploying(routes: Routes) -> Routes {
+    let operation = |method, path, about| Operation::new(method, path, about).scoped().for_role(Role::Deploy);
+    let loading = |method, path, about| operation(method, path, about).lane(|_| Lane::Deployment);
+    let deploy = loading(
+        Method::PUT,
+        "/v1/types/{type}",
+        "Deploy a handler with its settings and secrets; returns 200 if the type exists",
+    )
+    .details(details::DEPLOY)
+    .query("dry_run", "Set to `true` to check and load the deployment without storing it.");
+    routes
+        .add(operation(Method::GET, "/v1/deployments", "List deployed job types"), deployments::list)
+        .add(deploy, deployments::deploy)
+        .add(
+            operation(Method::GET, "/v1/types/{type}", "Get the newest version of a deployed type"),
+            deployments::newest,
+        )
+        .add(
+            operation(Method::DELETE, "/v1/types/{type}", "Delete every version of a deployed type"),
+            deployments::delete,
+        )
+        .add(
+            operation(Method::GET, "/v1/types/{type}/versions", "List the versions of a deployed type"),
+            deployments::versions,
+        )
+        .add(loading(Method::POST, "/v1/types/{type}/restore", "Deploy an earlier version again"), deployments::restore)
+        .add(
+            operation(Method::PUT, "/v1/schedules/{name}", "Add or replace a schedule; returns 200 if it exists"),
+            schedules::put,
+        )
+        .add(operation(Method::DELETE, "/v1/schedules/{name}", "Delete a schedule"), schedules::delete)
 }
 
 /// The routes for external workers.

@@ -61,6 +61,9 @@ fn it_documents_every_key_once() {
             "jobs.invoice.dirs" => ("jobs.invoice", Some("dirs")),
             "jobs.invoice.per_group" => ("jobs.invoice", Some("per_group")),
             "jobs.invoice" if key == "handler" => ("jobs.sync_crm", None),
+            "jobs.invoice" if matches!(key, "max_types" | "max_schedules" | "max_pending" | "max_code") => {
+                ("jobs.\"acme.*\"", None)
+            }
             "schedules.invoice" if key == "every" => ("schedules.sync", None),
             "schedules.invoice" => ("schedules.nightly_invoices", None),
             "hooks.invoice" => ("hooks.oncall", None),

@@ -60,7 +60,7 @@ fn general(settings: &Settings) -> String {
          queue.indexed_tags = {:?}\n\
          worker.concurrency = {concurrency}\nworker.types = {types}\n\
          worker.poll_interval = {:?} to {:?}\nworker.lease = {:?}\nworker.shutdown_grace = {:?}\nworker.auto_reload = {}\n\
-         plugins.dir = {}\nplugins.fetches = {}\nplugins.cache_dir = {}\nplugins.cache_size = {}\n\
+         plugins.dir = {}\nplugins.max_loaded = {}\nplugins.cache_dir = {}\nplugins.cache_size = {}\n\
          plugins.metering = {:?}\n\
          plugins.compiler = {:?}\nplugins.wasm_extensions = {}\n\
          server.listen = {:?}\nserver.hosts = {:?}\nserver.max_pending = {:?}\n\
@@ -77,7 +77,7 @@ fn general(settings: &Settings) -> String {
         worker.shutdown_grace,
         settings.auto_reload,
         plugins.dir.display(),
-        plugins.fetches,
+        settings.max_loaded,
         plugins.cache.dir.display(),
         plugins.cache.max_bytes,
         plugins.metering,

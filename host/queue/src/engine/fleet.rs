@@ -4,11 +4,9 @@ use async_trait::async_trait;
 use tokio::task::spawn_blocking;
 
 use super::backend::{BatchOrder, Engine};
-use crate::ops::fleet::{daemons, plugin_files, refunds, versions};
+use crate::ops::fleet::{daemons, refunds, versions};
 use crate::ops::lifecycle::rescue;
-use crate::{
-    Daemon, DaemonRequests, Digest, Fleet, JobType, PushedPlugin, Refund, StoreError, VersionRecord, WorkerName,
-};
+use crate::{Daemon, DaemonRequests, Digest, Fleet, JobType, Refund, StoreError, VersionRecord, WorkerName};
 
 #[async_trait]
 impl<E: Engine> Fleet for E {
@@ -79,6 +77,10 @@ impl<E: Engine> Fleet for E {
         self.read(versions::all).await
     }
 
+    async fn versions_of(&self, types: Vec<JobType>) -> Result<Vec<VersionRecord>, StoreError> {
+        self.read(async move |tx| versions::of_types(tx, &types).await).await
+    }
+
     async fn activate_versions(&self, newest: Vec<(JobType, Digest)>) -> Result<(), StoreError> {
         self.write(BatchOrder::First, async move |tx| versions::activate(tx, &newest).await).await
     }
@@ -93,21 +95,5 @@ impl<E: Engine> Fleet for E {
 
     async fn release_version(&self, job_type: JobType) -> Result<Option<Digest>, StoreError> {
         self.write(BatchOrder::First, async move |tx| versions::release(tx, &job_type).await).await
-    }
-
-    async fn push_plugin(&self, name: JobType, digest: Digest, content: Vec<u8>) -> Result<(), StoreError> {
-        self.write(BatchOrder::First, async move |tx| plugin_files::push(tx, &name, digest, &content).await).await
-    }
-
-    async fn remove_plugin(&self, name: JobType) -> Result<bool, StoreError> {
-        self.write(BatchOrder::First, async move |tx| plugin_files::remove(tx, &name).await).await
-    }
-
-    async fn pushed_plugins(&self) -> Result<Vec<PushedPlugin>, StoreError> {
-        self.read(plugin_files::all).await
-    }
-
-    async fn pushed_content(&self, name: JobType) -> Result<Option<Vec<u8>>, StoreError> {
-        self.read(async move |tx| plugin_files::content(tx, &name).await).await
     }
 }

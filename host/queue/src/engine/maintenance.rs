@@ -96,6 +96,10 @@ impl<E: Engine> Maintenance for E {
     }
 
     async fn set_limits(&self, limits: Vec<(JobType, TypeLimits)>) -> Result<(), StoreError> {
+        let wanted = limits.clone();
+        if self.read(async move |tx| types::has_limits(tx, &wanted).await).await? {
+            return Ok(());
+        }
         self.write(BatchOrder::First, async move |tx| types::set_limits(tx, &limits).await).await
     }
 

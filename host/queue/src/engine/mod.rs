@@ -3,6 +3,7 @@
 
 mod admin;
 pub(crate) mod backend;
+mod deployments;
 mod executor;
 mod fleet;
 mod inspector;

@@ -7,9 +7,12 @@ use async_trait::async_trait;
 use super::backend::Engine;
 use crate::liveness::started::StartNotes;
 use crate::ops::dispatch::gates;
-use crate::ops::query::counts;
+use crate::ops::query::{counts, usage, waiting};
 use crate::ops::set_aside;
-use crate::{Activities, Counts, Monitor, Outlook, Overview, Storage, StoreError, TypeOverview, TypeStates};
+use crate::{
+    Activities, Counts, Monitor, Outlook, Overview, Storage, StoreError, Timestamp, TypeOverview, TypePattern,
+    TypeStates, Usage, WaitingTypes,
+};
 
 #[async_trait]
 impl<E: Engine> Monitor for E {
@@ -32,6 +35,18 @@ impl<E: Engine> Monitor for E {
 
     async fn activity(&self, last: Duration) -> Result<Activities, StoreError> {
         self.read_activity(last).await
+    }
+
+    async fn usage(&self, day: Timestamp, pattern: TypePattern) -> Result<Vec<Usage>, StoreError> {
+        self.read(async move |tx| usage::on_day(tx, day, &pattern).await).await
+    }
+
+    async fn waiting_types(&self) -> Result<WaitingTypes, StoreError> {
+        self.read(waiting::types).await
+    }
+
+    async fn count_waiting(&self, pattern: TypePattern, limit: u64) -> Result<u64, StoreError> {
+        self.read(async move |tx| waiting::count(tx, &pattern, limit).await).await
     }
 
     async fn outlook(&self) -> Result<Outlook, StoreError> {

@@ -4,7 +4,10 @@ use async_trait::async_trait;
 
 use super::backend::{BatchOrder, Engine};
 use crate::ops::fleet::schedules;
-use crate::{ScheduleChanges, ScheduleSpec, Scheduler, Schedules, StoreError, Tick, Ticked};
+use crate::{
+    NewSchedule, Schedule, ScheduleChanges, ScheduleRefusal, ScheduleSpec, Scheduler, Schedules, StoreError, Tick,
+    Ticked, TypeSet,
+};
 
 #[async_trait]
 impl<E: Engine> Scheduler for E {
@@ -18,6 +21,24 @@ impl<E: Engine> Scheduler for E {
             return Ok(ScheduleChanges::default());
         }
         self.write(BatchOrder::First, async move |tx| schedules::set(tx, &specs, &keep).await).await
+    }
+
+    async fn schedule(&self, name: &str) -> Result<Option<Schedule>, StoreError> {
+        let name = name.to_owned();
+        self.read(async move |tx| schedules::find(tx, &name).await).await
+    }
+
+    async fn put_schedule(&self, schedule: NewSchedule) -> Result<Result<bool, ScheduleRefusal>, StoreError> {
+        self.write(BatchOrder::First, async move |tx| schedules::put(tx, &schedule).await).await
+    }
+
+    async fn delete_schedule(
+        &self,
+        name: &str,
+        types: Option<TypeSet>,
+    ) -> Result<Result<bool, ScheduleRefusal>, StoreError> {
+        let name = name.to_owned();
+        self.write(BatchOrder::First, async move |tx| schedules::delete(tx, &name, types.as_ref()).await).await
     }
 
     async fn tick(&self, tick: Tick) -> Result<Ticked, StoreError> {

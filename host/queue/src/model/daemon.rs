@@ -71,7 +71,7 @@ impl ExternalWorker {
 /// A daemon's report about the plugin of one type.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct PluginReport {
-    /// The job type that the plugin handles.
+    /// The job type that the plugin handles, or a pattern whose deployed types are loaded on demand.
     pub job_type: String,
     /// File name in the plugin directory.
     pub file: String,
@@ -96,4 +96,7 @@ impl PluginReport {
 
     /// The placeholder in `file` for a type that external workers handle.
     pub const NO_FILE: &'static str = "(external workers)";
+
+    /// The placeholder in `file` for a deployed type, or for a pattern that stands for its idle types.
+    pub const DEPLOYED: &'static str = "(deployed)";
 }

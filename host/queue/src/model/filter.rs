@@ -19,7 +19,7 @@ pub struct Filter {
     pub waiting: Option<Waiting>,
     /// Only these jobs. The list must have no duplicates.
     pub among: Option<Vec<JobRef>>,
-    /// Only jobs of this type.
+    /// Only jobs of this type or, if it ends in `*`, of the types that start with the text before it.
     pub job_type: Option<String>,
     /// Only jobs whose id starts with this text.
     pub id: Option<String>,

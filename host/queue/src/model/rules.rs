@@ -3,10 +3,10 @@
 //! The daemon that ends an attempt needn't be the one that claimed it, and may have other settings or none for the
 //! job's type. It therefore follows these rules and never its own settings.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::time::Duration;
 
-use crate::{JobType, Lease, RetryPolicy, Timestamp, TrialRules};
+use crate::{JobType, Lease, RetryPolicy, Timestamp, TrialRules, TypeSet};
 
 /// The settings of a job type that another daemon needs in order to end one of its attempts.
 #[derive(Clone, Debug, PartialEq)]
@@ -47,7 +47,7 @@ pub struct ExternalRules {
     /// The maximum size of the attempt's log, in bytes. Default 256 KiB.
     pub max_log: usize,
     /// The job types whose results the job may read. Default: none.
-    pub read_results: BTreeSet<JobType>,
+    pub read_results: TypeSet,
 }
 
 impl Default for ExternalRules {
@@ -60,7 +60,7 @@ impl Default for ExternalRules {
             keep_steps: true,
             max_result: 1 << 20,
             max_log: 256 << 10,
-            read_results: BTreeSet::new(),
+            read_results: TypeSet::default(),
         }
     }
 }

@@ -1,6 +1,6 @@
 //! Stored schedules, which say what to enqueue and when. The worker computes the actual times.
 
-use crate::{Enqueued, NewJob, Timestamp};
+use crate::{Enqueued, NewJob, PatternQuota, Timestamp, TypeSet};
 
 /// What a schedule enqueues, and when. The fields aren't validated, because any program may write them.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -68,11 +68,57 @@ impl Schedule {
         schedule
     }
 
+    /// Checks that an application that is limited to `types` may change or delete this schedule.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the schedule belongs to another type, or to the settings.
+    pub fn check_owner(&self, types: Option<&TypeSet>) -> Result<(), ScheduleRefusal> {
+        if types.is_some_and(|types| !types.contains(&self.spec.job_type)) {
+            return Err(ScheduleRefusal::OtherType);
+        }
+        if self.is_from_settings {
+            return Err(ScheduleRefusal::FromSettings);
+        }
+        Ok(())
+    }
+
     /// Returns whether a tick that was computed from `self` is still valid. `current` is the schedule as it is stored
     /// now: it must not be paused, and must have the same timing and next occurrence.
     pub fn may_tick(&self, current: &Self) -> bool {
         current.paused_at.is_none() && self.next_at == current.next_at && self.spec.has_same_timing(&current.spec)
     }
+}
+
+/// An application's request to add or replace a schedule.
+#[derive(Clone, Debug)]
+pub struct NewSchedule {
+    /// What the schedule enqueues, and when.
+    pub spec: ScheduleSpec,
+    /// The job types whose schedules may be replaced, or `None` for all.
+    pub types: Option<TypeSet>,
+    /// Limits the number of schedules whose job type matches a pattern.
+    pub quota: Option<PatternQuota>,
+}
+
+impl NewSchedule {
+    /// Returns the quota that needs room for this schedule. `old` is the stored schedule with its name.
+    pub fn quota_to_check(&self, old: Option<&Schedule>) -> Option<&PatternQuota> {
+        let quota = self.quota.as_ref()?;
+        let is_counted = old.is_some_and(|old| quota.pattern.matches(&old.spec.job_type));
+        if is_counted { None } else { Some(quota) }
+    }
+}
+
+/// Why an application may not change a schedule.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum ScheduleRefusal {
+    /// The stored schedule is for a job type that the application may not use.
+    OtherType,
+    /// The stored schedule is defined in the settings.
+    FromSettings,
+    /// The quota has no room for another schedule.
+    OverQuota,
 }
 
 /// A snapshot of all schedules.

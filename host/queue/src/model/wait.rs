@@ -1,12 +1,11 @@
 //! Waits: steps whose value is a wake-up time, a signal, or the results of other jobs.
 
-use std::collections::BTreeSet;
 use std::time::Duration;
 
 use serde::{Serialize, Serializer};
 use serde_json::value::RawValue;
 
-use crate::{Digest, Id, JobLink, JobType, Lease, Relatives, SignalRecord, Status, Timestamp};
+use crate::{Digest, Id, JobLink, Lease, Relatives, SignalRecord, Status, Timestamp, TypeSet};
 
 /// A running job's request for the first of its waits that is over.
 #[derive(Clone, Debug)]
@@ -20,7 +19,7 @@ pub struct StepWait {
     /// The waits, with distinct names. Of several that end at the same time, the first in the list is over first.
     pub waits: Vec<NamedWait>,
     /// The types of the job's dependencies whose results it may read.
-    pub readable: BTreeSet<JobType>,
+    pub readable: TypeSet,
     /// The maximum size of the outcome, in bytes.
     pub max_size: usize,
     /// Whether the caller ends the attempt if none of the waits is over.

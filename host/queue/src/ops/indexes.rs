@@ -44,6 +44,30 @@ macro_rules! from_index {
 }
 pub(crate) use from_index;
 
+/// A condition that a job's type matches the parameter `$type`: a job type, a prefix that ends in `*`, or NULL for all
+/// types.
+macro_rules! has_type {
+    ($type:literal) => {
+        concat!(
+            " (",
+            $type,
+            "::text IS NULL OR type = ",
+            $type,
+            " OR (substr(",
+            $type,
+            ", length(",
+            $type,
+            ")) = '*'",
+            " AND substr(type, 1, length(",
+            $type,
+            ") - 1) || '*' = ",
+            $type,
+            ")) "
+        )
+    };
+}
+pub(crate) use has_type;
+
 /// Builds an array of three queries, one each for the `claim`, `grouped` and `deferred` indexes. Each query is
 /// `$select`, then the index's `FROM … WHERE …`, then `$rest`. Any `$more` statements are appended to the array.
 macro_rules! of_unblocked {
@@ -61,7 +85,7 @@ pub(crate) use of_unblocked;
 /// A query that is split into one statement for each index, so that together they can find jobs in any status.
 ///
 /// In each statement, `$1` is the status to find. The `waiting` statements also accept NULL, which means both `pending`
-/// and `failed`. `$2` is a job type, or NULL for all types.
+/// and `failed`. `$2` is the parameter of [`has_type`].
 pub(crate) struct ByStatus {
     pub(crate) waiting: [Sql; 4],
     pub(crate) running: Sql,
@@ -80,24 +104,24 @@ macro_rules! by_status {
         by_status!($select, $rest, finished = $crate::sql::sql!(
             $select_finished,
             $crate::ops::indexes::from_index!(done),
-            "AND status = $1 AND ($2::text IS NULL OR type = $2) ",
+            "AND status = $1 AND", $crate::ops::indexes::has_type!("$2"),
             $rest_finished
         ))
     };
     ($select:literal, $rest:literal, finished = $finished:expr) => {{
-        use $crate::ops::indexes::{ByStatus, from_index, of_unblocked};
+        use $crate::ops::indexes::{ByStatus, from_index, has_type, of_unblocked};
         ByStatus {
             waiting: of_unblocked!(
                 $select,
-                concat!("AND ($1::text IS NULL OR status = $1) AND ($2::text IS NULL OR type = $2) ", $rest),
+                concat!("AND ($1::text IS NULL OR status = $1) AND", has_type!("$2"), $rest),
                 $crate::sql::sql!(
                     $select,
                     from_index!(blocked),
-                    "AND ($1::text IS NULL OR status = $1) AND ($2::text IS NULL OR type = $2) ",
+                    "AND ($1::text IS NULL OR status = $1) AND", has_type!("$2"),
                     $rest
                 )
             ),
-            running: $crate::sql::sql!($select, from_index!(running), "AND $1 = 'running' AND ($2::text IS NULL OR type = $2) ", $rest),
+            running: $crate::sql::sql!($select, from_index!(running), "AND $1 = 'running' AND", has_type!("$2"), $rest),
             finished: $finished,
         }
     }};

@@ -20,6 +20,10 @@ pub(crate) const INCIDENTS: Sql = sql!(
     {postgres: SELECT pg_advisory_xact_lock(1785684597, hashtext('{schema}.{jobs}')) FROM "jobs__hooks" LIMIT 1}"#
 );
 
+/// Makes deployments commit one at a time, so that together they can't exceed a quota or both replace one version.
+pub(crate) const DEPLOYMENTS: Sql =
+    sql!("{postgres: SELECT pg_advisory_xact_lock(1785684599, hashtext('{schema}.{jobs}'))}");
+
 /// Locks the rows of `jobs` without waiting. Returns the jobs that were skipped because another transaction has locked
 /// them.
 pub(crate) async fn try_lock_jobs(tx: &dyn Tx, jobs: &[JobRef]) -> Result<Vec<JobRef>> {

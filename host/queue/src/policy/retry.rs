@@ -5,7 +5,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use crate::{JobType, Outcome, Status, Timestamp};
+use crate::{JobType, Outcome, Status, Timestamp, TypePattern};
 
 /// Exponential backoff. The delay before the next attempt is `min(max, base * 2^(attempts - 1))`, plus or minus a
 /// random fraction of up to `jitter`.
@@ -164,16 +164,19 @@ impl RetryPolicy {
 /// The policy of every job type, for manual retries.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct RetryPolicies {
-    /// The policy for types that aren't in `by_type`.
+    /// The policy for types that are neither in `by_type` nor match one of `by_pattern`.
     pub default: RetryPolicy,
     /// Policies by job type.
     pub by_type: BTreeMap<JobType, RetryPolicy>,
+    /// Policies by pattern. The longest pattern that matches a type applies.
+    pub by_pattern: BTreeMap<TypePattern, RetryPolicy>,
 }
 
 impl RetryPolicies {
     /// The policy of `job_type`, which may be any text that another process stored.
     pub fn of(&self, job_type: &str) -> &RetryPolicy {
-        self.by_type.get(job_type).unwrap_or(&self.default)
+        let of_pattern = || TypePattern::longest_in(&self.by_pattern, job_type).map(|(_, policy)| policy);
+        self.by_type.get(job_type).or_else(of_pattern).unwrap_or(&self.default)
     }
 }
 

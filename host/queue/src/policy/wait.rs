@@ -1,11 +1,11 @@
 //! Pure rules for waits: when a signal is accepted, which wait is over first, which jobs a handler may read, and which
 //! waits a retry reopens.
 
-use std::collections::{BTreeMap, BTreeSet, HashMap};
+use std::collections::{BTreeMap, HashMap};
 use std::time::Duration;
 
 use crate::{
-    Delivery, Id, JobType, Signal, Status, StepRecord, StepWait, Timestamp, WaitCondition, WaitKind, WaitReply,
+    Delivery, Id, Signal, Status, StepRecord, StepWait, Timestamp, TypeSet, WaitCondition, WaitKind, WaitReply,
 };
 
 /// The maximum size of the ids in all of a job's waits for jobs, in bytes.
@@ -210,7 +210,7 @@ pub struct Candidate {
 pub fn jobs_finished_at(
     ids: &[Id],
     candidates: &HashMap<Id, Candidate>,
-    readable: &BTreeSet<JobType>,
+    readable: &TypeSet,
     now: Timestamp,
 ) -> Result<Option<Timestamp>, String> {
     if let Some(reason) = ids.iter().find_map(|id| refusal(id, candidates.get(id), readable)) {
@@ -229,7 +229,7 @@ pub fn size_of_results(ids: &[Id], candidates: &HashMap<Id, Candidate>) -> usize
 }
 
 /// Returns why a handler may not wait for the job `id`, or `None` if it may. `job` is `None` if there is no such job.
-fn refusal(id: &Id, job: Option<&Candidate>, readable: &BTreeSet<JobType>) -> Option<String> {
+fn refusal(id: &Id, job: Option<&Candidate>, readable: &TypeSet) -> Option<String> {
     // An unrelated job gets the same message as a job that doesn't exist, so that a handler can't find out which ids
     // exist.
     let Some(job) = job.filter(|job| job.is_child || job.is_dependency) else {
@@ -240,7 +240,7 @@ fn refusal(id: &Id, job: Option<&Candidate>, readable: &BTreeSet<JobType>) -> Op
         ));
     };
     let job_type = &job.job_type;
-    if !job.is_child && !readable.iter().any(|readable| readable.as_str() == job_type) {
+    if !job.is_child && !readable.contains(job_type) {
         return Some(format!(
             "this job may not read the result of its dependency `{id}`; add \"{job_type}\" to `read_results` in the \
              settings of this job's type in jobq.toml"

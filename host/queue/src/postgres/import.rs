@@ -23,7 +23,7 @@ use crate::sqlite::files::export::Export;
 use crate::{OpenMode, sqlite};
 
 /// The tables to move. The status of daemons isn't moved, nor are the counts that can be recomputed from the jobs.
-const TABLES: [&str; 20] = [
+const TABLES: [&str; 21] = [
     "jobs",
     "jobs__attempts",
     "jobs__logs",
@@ -41,7 +41,8 @@ const TABLES: [&str; 20] = [
     "jobs__hooks",
     "jobs__activity",
     "jobs__changed_parents",
-    "jobs__plugin_files",
+    "jobs__deployments",
+    "jobs__usage",
     "jobs__requests",
     "jobs__set_aside",
 ];

@@ -2,7 +2,7 @@
 
 use async_trait::async_trait;
 
-use crate::{Daemon, DaemonRequests, Digest, JobType, PushedPlugin, Refund, StoreError, VersionRecord, WorkerName};
+use crate::{Daemon, DaemonRequests, Digest, JobType, Refund, StoreError, VersionRecord, WorkerName};
 
 /// Tracks the daemons on a queue and the plugin versions that they serve.
 #[async_trait]
@@ -38,8 +38,11 @@ pub trait Fleet: Send + Sync + 'static {
     /// Returns what operators have asked of a daemon. Cheap to call.
     async fn daemon_requests(&self, worker: &WorkerName) -> Result<DaemonRequests, StoreError>;
 
-    /// Returns the latest 20 plugin versions of each type. Cheap to call.
+    /// Returns the latest 20 plugin versions of each type.
     async fn versions(&self) -> Result<Vec<VersionRecord>, StoreError>;
+
+    /// Like [`versions`](Self::versions), for some types only. `types` must be sorted. Cheap to call.
+    async fn versions_of(&self, types: Vec<JobType>) -> Result<Vec<VersionRecord>, StoreError>;
 
     /// Records each digest as the newest version of its type. A previously unseen version starts its trial. A type may
     /// occur only once.
@@ -53,16 +56,4 @@ pub trait Fleet: Send + Sync + 'static {
 
     /// If the newest version of a type is quarantined, puts it on trial again and returns its digest.
     async fn release_version(&self, job_type: JobType) -> Result<Option<Digest>, StoreError>;
-
-    /// Stores a plugin for daemons to fetch, replacing any plugin with the same name.
-    async fn push_plugin(&self, name: JobType, digest: Digest, content: Vec<u8>) -> Result<(), StoreError>;
-
-    /// Removes a pushed plugin. Returns whether it existed.
-    async fn remove_plugin(&self, name: JobType) -> Result<bool, StoreError>;
-
-    /// Lists the pushed plugins by name.
-    async fn pushed_plugins(&self) -> Result<Vec<PushedPlugin>, StoreError>;
-
-    /// Returns the bytes of a pushed plugin, or `None` if it doesn't exist.
-    async fn pushed_content(&self, name: JobType) -> Result<Option<Vec<u8>>, StoreError>;
 }

@@ -1,6 +1,7 @@
 //! The interface that every backend implements, as one trait per kind of caller.
 
 pub(crate) mod admin;
+pub(crate) mod deployments;
 pub(crate) mod error;
 pub(crate) mod executor;
 pub(crate) mod fleet;
@@ -17,7 +18,7 @@ pub(crate) mod scheduler;
 
 use async_trait::async_trait;
 
-use crate::{Admin, Executor, Fleet, Inspector, Maintenance, Monitor, Producer, Scheduler};
+use crate::{Admin, Deployments, Executor, Fleet, Inspector, Maintenance, Monitor, Producer, Scheduler};
 
 /// A durable job queue.
 ///
@@ -30,7 +31,9 @@ use crate::{Admin, Executor, Fleet, Inspector, Maintenance, Monitor, Producer, S
 /// - Callers pass durations, which the backend turns into timestamps with its own clock.
 /// - Text is returned byte for byte.
 #[async_trait]
-pub trait Store: Producer + Executor + Inspector + Monitor + Admin + Scheduler + Maintenance + Fleet {
+pub trait Store:
+    Producer + Executor + Inspector + Monitor + Admin + Scheduler + Maintenance + Fleet + Deployments
+{
     /// Finishes pending calls and closes the database. Later calls fail.
     async fn close(&self);
 }

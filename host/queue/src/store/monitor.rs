@@ -4,7 +4,10 @@ use std::time::Duration;
 
 use async_trait::async_trait;
 
-use crate::{Activities, Counts, Outlook, Overview, Storage, StoreError, TypeOverview, TypeStates};
+use crate::{
+    Activities, Counts, Outlook, Overview, Storage, StoreError, Timestamp, TypeOverview, TypePattern, TypeStates,
+    Usage, WaitingTypes,
+};
 
 /// Reads the state of the queue as a whole. Never writes.
 #[async_trait]
@@ -25,6 +28,15 @@ pub trait Monitor: Send + Sync + 'static {
 
     /// Returns the activity of all processes over the `last` period.
     async fn activity(&self, last: Duration) -> Result<Activities, StoreError>;
+
+    /// Returns what the types that match `pattern` have consumed on the day that contains `day`, sorted by type.
+    async fn usage(&self, day: Timestamp, pattern: TypePattern) -> Result<Vec<Usage>, StoreError>;
+
+    /// Returns the types that have waiting jobs. The cost depends on the number of those types, not on their jobs.
+    async fn waiting_types(&self) -> Result<WaitingTypes, StoreError>;
+
+    /// Counts the pending and failed jobs whose type matches `pattern`, up to `limit`.
+    async fn count_waiting(&self, pattern: TypePattern, limit: u64) -> Result<u64, StoreError>;
 
     /// Returns whether any job is running or has a deadline. Cheap to call.
     async fn outlook(&self) -> Result<Outlook, StoreError>;

@@ -2,7 +2,9 @@
 
 use async_trait::async_trait;
 
-use crate::{ScheduleChanges, ScheduleSpec, Schedules, StoreError, Tick, Ticked};
+use crate::{
+    NewSchedule, Schedule, ScheduleChanges, ScheduleRefusal, ScheduleSpec, Schedules, StoreError, Tick, Ticked, TypeSet,
+};
 
 /// Stores schedules and enqueues their occurrences.
 #[async_trait]
@@ -16,6 +18,20 @@ pub trait Scheduler: Send + Sync + 'static {
     /// Schedules added through SQL are kept unless `specs` has one with the same name. If a schedule's timing has
     /// changed, its next occurrence is recomputed.
     async fn set_schedules(&self, specs: Vec<ScheduleSpec>, keep: Vec<String>) -> Result<ScheduleChanges, StoreError>;
+
+    /// Returns the schedule with this name.
+    async fn schedule(&self, name: &str) -> Result<Option<Schedule>, StoreError>;
+
+    /// Adds or replaces an application's schedule. Returns whether it is new. A paused schedule stays paused.
+    async fn put_schedule(&self, schedule: NewSchedule) -> Result<Result<bool, ScheduleRefusal>, StoreError>;
+
+    /// Deletes an application's schedule if its job type is in `types`, or `types` is `None`. Returns whether it
+    /// existed.
+    async fn delete_schedule(
+        &self,
+        name: &str,
+        types: Option<TypeSet>,
+    ) -> Result<Result<bool, ScheduleRefusal>, StoreError>;
 
     /// Advances a schedule and enqueues its due occurrences, in one transaction.
     ///

@@ -19,7 +19,7 @@ use crate::imports::files::system::NoSystemFile;
 use crate::limits::memory::{HostMemoryExceeded, Memory};
 use crate::limits::write::WriteRefused;
 use crate::limits::{COMPONENT_HANDLES_FACTOR, Limits, host_shortage};
-use crate::output::denials::table_of;
+use crate::output::denials::place_of;
 use crate::output::stdout_file::StdoutFailed;
 use crate::output::{Output, Stdout};
 
@@ -146,6 +146,7 @@ impl Interrupt {
 pub(crate) struct EndedAttempt<'a> {
     pub(crate) kind: Kind,
     pub(crate) job_type: &'a str,
+    pub(crate) is_deployed: bool,
     pub(crate) command: &'a Command,
     pub(crate) limits: &'a Limits,
     /// The limit on open handles that applied: `max_handles`, or less if the process has too few file descriptors.
@@ -276,7 +277,7 @@ impl EndedAttempt<'_> {
 
     /// Describes the first allocation that was refused because of `memory` or `max_table_elements`, if there was one.
     fn refusal(&self) -> Option<String> {
-        self.memory.refusal(&table_of(self.job_type))
+        self.memory.refusal(&place_of(self.job_type, self.is_deployed))
     }
 
     /// Returns a `HostShortage` if the operating system refused an allocation that the guest's limits allowed.
@@ -386,8 +387,7 @@ impl EndedAttempt<'_> {
 
     fn raise_handles(&self) -> String {
         let more = self.limits.max_handles.saturating_mul(2);
-        let table = table_of(self.job_type);
-        format!("add `max_handles = {more}` under `{table}` in jobq.toml")
+        format!("add `max_handles = {more}` {}", place_of(self.job_type, self.is_deployed))
     }
 
     fn timed_out(&self) -> GuestOutcome {

@@ -280,10 +280,21 @@ fn report(
 
     let kind = plugin.kind();
     let job_type = host.follow_ups.job_type();
+    let is_deployed = host.denials.is_deployed;
     let max_copy = store.hostcall_fuel();
-    let outcome =
-        EndedAttempt { kind, job_type, command, limits, handles, max_copy, memory: &host.memory, output, frames }
-            .outcome(result);
+    let outcome = EndedAttempt {
+        kind,
+        job_type,
+        is_deployed,
+        command,
+        limits,
+        handles,
+        max_copy,
+        memory: &host.memory,
+        output,
+        frames,
+    }
+    .outcome(result);
 
     output.finish();
     let failed = !matches!(outcome, GuestOutcome::Completed(_) | GuestOutcome::Snoozed(_) | GuestOutcome::Stopped);

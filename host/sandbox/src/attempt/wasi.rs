@@ -66,6 +66,9 @@ pub(super) fn add_command(
 ) -> Result<Option<Destination>, GuestOutcome> {
     if kind != Kind::Program {
         return match call.command.program_setting() {
+            Some(setting) if grants.is_deployed() => Err(GuestOutcome::failed(format!(
+                "`{setting}` only applies to programs, but this code is a handler; deploy it without that setting"
+            ))),
             Some(setting) => Err(GuestOutcome::failed(format!(
                 "`{setting}` only applies to programs, but this plugin is a handler; remove it from `{}` in jobq.toml",
                 table_of(&call.job_type)

@@ -52,8 +52,8 @@ const LARGEST_MEMORY: usize = 4 << 30;
 const RESIDENT_BUDGET: usize = 256 << 20;
 
 /// The number of scripts that can be loaded at once. They have slots of their own, so that loading never waits for
-/// attempts or delays them.
-const LOAD_SLOTS: u32 = 2;
+/// attempts or delays them. There are enough for the registry's two threads and six uploads.
+const LOAD_SLOTS: u32 = 8;
 
 /// The bytes of a slot's stack that stay resident between attempts. Without a limit, one deep recursion would leave the
 /// whole stack resident for as long as the daemon runs.

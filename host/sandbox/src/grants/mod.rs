@@ -26,15 +26,24 @@ pub struct Grants {
     pub dirs: Vec<DirGrant>,
     /// The origins that the guest may send HTTP requests to.
     pub http: Vec<HttpGrant>,
+    /// Set for a deployment, whose author has chosen [`http`](Self::http): the operator's grants, which must allow each
+    /// request too. Only they can trust a name to resolve to a private address.
+    pub http_ceiling: Option<Vec<HttpGrant>>,
     /// The headers that the host adds to the guest's HTTP requests.
     pub headers: Vec<SecretHeader>,
     /// The hosts and ports that the guest may connect to over TCP.
     pub tcp: Vec<TcpGrant>,
-    /// The job types that the guest may enqueue as follow-ups. [`FollowUps`](crate::FollowUps) enforces this.
+    /// The job types that the guest may enqueue as follow-ups, or patterns such as `acme.*`.
+    /// [`FollowUps`](crate::FollowUps) enforces this.
     pub enqueue: BTreeSet<String>,
 }
 
 impl Grants {
+    /// Returns whether these are the grants of a deployment, which has no table in jobq.toml.
+    pub(crate) fn is_deployed(&self) -> bool {
+        self.http_ceiling.is_some()
+    }
+
     /// Returns the names and values of `env` and `secrets`.
     pub(crate) fn variables(&self) -> impl Iterator<Item = (&str, &str)> {
         let plain = self.env.iter().map(|(name, value)| (name.as_str(), value.as_str()));

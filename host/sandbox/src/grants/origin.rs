@@ -239,11 +239,14 @@ impl HttpGrant {
         Ok(Self { scheme, hosts: Hosts::One(host), port })
     }
 
-    /// Returns whether this grant allows everything that `other` allows. A wildcard is only included in an equal grant.
+    /// Returns whether this grant allows everything that `other` allows.
     pub fn includes(&self, other: &Self) -> bool {
+        let allows = |host| self.allows(&Origin { scheme: other.scheme, host, port: other.port });
         match &other.hosts {
-            Hosts::One(host) => self.allows(&Origin { scheme: other.scheme, host: host.clone(), port: other.port }),
-            Hosts::Below(_) | Hosts::Public => self == other,
+            Hosts::One(host) => allows(host.clone()),
+            // No label is a `*`, so a wildcard that allows this name allows every name below the domain.
+            Hosts::Below(domain) => allows(Host::Name(format!("*{domain}"))),
+            Hosts::Public => self == other,
         }
     }
 

@@ -101,9 +101,8 @@ impl Memory {
         self.refused.is_some()
     }
 
-    /// Returns why a limit refused an allocation, if one did. `table` is the header of the job type's section in
-    /// jobq.toml, such as `[jobs.resize]`, and has nothing to do with WebAssembly tables.
-    pub(crate) fn refusal(&self, table: &str) -> Option<String> {
+    /// Returns why a limit refused an allocation, if one did. `place` says where to raise the limit.
+    pub(crate) fn refusal(&self, place: &str) -> Option<String> {
         Some(match self.refused? {
             Refused::Bytes { used, wanted } => {
                 let limit = ByteSize::b(self.limit as u64);
@@ -114,7 +113,7 @@ impl Memory {
             Refused::Table { elements } => format!(
                 "it asked for a table of {elements} elements, more than the limit of {}; {}",
                 self.max_table_elements,
-                table_remedy(elements as u64, &format!("`{table}` in jobq.toml"))
+                table_remedy(elements as u64, place)
             ),
         })
     }
@@ -191,7 +190,7 @@ pub(crate) fn table_remedy(elements: u64, place: &str) -> String {
     if elements > max {
         format!("`max_table_elements` can be at most {max}")
     } else {
-        format!("add `max_table_elements = {elements}` under {place}")
+        format!("add `max_table_elements = {elements}` {place}")
     }
 }
 

@@ -35,7 +35,12 @@ const SHOWN: usize = 16;
 ///
 /// Fails if it is neither a component nor a core module that can become one.
 pub fn componentize(wasm: &[u8]) -> Result<Cow<'_, [u8]>, LoadError> {
-    convert(wasm, UnknownImports::Refuse, |adapter| adapt(wasm, adapter).map(Cow::Owned))
+    componentize_with(wasm, UnknownImports::Refuse)
+}
+
+/// Like [`componentize`], but can accept a program that imports functions which jobq doesn't provide.
+pub(crate) fn componentize_with(wasm: &[u8], unknown_imports: UnknownImports) -> Result<Cow<'_, [u8]>, LoadError> {
+    convert(wasm, unknown_imports, |adapter| adapt(wasm, adapter).map(Cow::Owned))
 }
 
 /// Converts a `.wasm` file to a component, unless it is a core module that needs the WASI adapter. Such a module is

@@ -156,7 +156,7 @@ pub enum LoadError {
     /// An initial table exceeds every job type's limit.
     #[error(
         "it needs a table of {minimum} elements, more than any job type may have ({limit}); {}",
-        table_remedy(*.minimum, "its `[jobs.NAME]` in jobq.toml, and restart the daemon")
+        table_remedy(*.minimum, "under its `[jobs.NAME]` in jobq.toml, and restart the daemon")
     )]
     Table {
         /// The number of elements in its largest initial table.

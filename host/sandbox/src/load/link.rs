@@ -38,7 +38,18 @@ impl Sandbox {
         wasm: &[u8],
         options: impl Into<LoadOptions>,
     ) -> Result<Plugin, LoadError> {
-        let LoadOptions { metering, unknown_imports, .. } = options.into();
+        self.link_with(component, wasm, options.into(), DebugInfo::of(wasm))
+    }
+
+    /// Like [`link`](Self::link), with the given debug information.
+    pub(crate) fn link_with(
+        &self,
+        component: &Component,
+        wasm: &[u8],
+        options: LoadOptions,
+        debug_info: Option<DebugInfo>,
+    ) -> Result<Plugin, LoadError> {
+        let LoadOptions { metering, unknown_imports, .. } = options;
         let pool = self.pool(metering)?;
         let program = core_program::carried(component, wasm)?;
         let required = match &program {
@@ -75,7 +86,7 @@ impl Sandbox {
 
         let engine = pool.engine.clone();
         let slots = Arc::clone(&pool.slots);
-        let debug_info = DebugInfo::of(wasm).map(Arc::new);
+        let debug_info = debug_info.map(Arc::new);
         Ok(Plugin::new(Linked { entry, metering, engine, slots, imports, minimum_memory, minimum_table, debug_info }))
     }
 }

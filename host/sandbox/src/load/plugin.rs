@@ -78,7 +78,7 @@ impl Plugin {
         self.script()?.note()
     }
 
-    fn script(&self) -> Option<&Script> {
+    pub(crate) fn script(&self) -> Option<&Script> {
         if let Entry::Script(script) = &self.0.entry { Some(script) } else { None }
     }
 

@@ -20,6 +20,7 @@ mod scan;
 mod script;
 mod state;
 mod types;
+mod upload;
 mod version;
 mod watch;
 
@@ -39,4 +40,5 @@ pub use self::registry::Registry;
 pub use self::script::ENGINE_LOG_TARGET;
 pub use self::state::State;
 pub use self::types::{NotServed, PluginTypes, is_type};
+pub use self::upload::{Upload, UploadLoader};
 pub use self::version::Version;

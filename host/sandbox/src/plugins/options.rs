@@ -13,12 +13,12 @@ use crate::{Language, LoadOptions, Metering, UnknownImports, Variables};
 pub struct PluginOptions {
     /// The directory of plugin files. Default `plugins`.
     pub dir: PathBuf,
-    /// Whether plugins that were pushed to the queue are fetched into the directory. Default `false`.
-    pub fetches: bool,
     /// Where compiled code is kept.
     pub cache: CacheOptions,
     /// The types that the settings name.
     pub types: BTreeMap<String, TypeOptions>,
+    /// The options of the other types whose names start with a prefix. The longest prefix applies.
+    pub prefixes: BTreeMap<String, TypeOptions>,
     /// The engine for types that the settings don't name.
     pub metering: Metering,
     /// Which versions may serve the types that the settings don't name.
@@ -28,7 +28,9 @@ pub struct PluginOptions {
 impl PluginOptions {
     /// Returns `file` as the source of `job_type`, whether or not the settings name the type.
     pub fn source(&self, job_type: &str, file: FileName) -> Source {
-        match self.types.get(job_type) {
+        // A longer prefix of the same name sorts after a shorter one.
+        let of_prefix = || self.prefixes.iter().rev().find(|(prefix, _)| job_type.starts_with(*prefix));
+        match self.types.get(job_type).or_else(|| of_prefix().map(|(_, options)| options)) {
             Some(options) => options.source(file),
             None => TypeOptions::new(self.metering, self.admission).source(file),
         }
@@ -58,7 +60,8 @@ impl TypeOptions {
         Self { file: None, metering, unknown_imports: UnknownImports::Refuse, admission, variables }
     }
 
-    fn source(&self, file: FileName) -> Source {
+    /// Returns `file` as the source of a type with these options.
+    pub fn source(&self, file: FileName) -> Source {
         // A plugin is loaded again when its options change, so they hold only the variables that affect it.
         let variables = match Language::of(&file) {
             Some(language) => self.variables.clone().visible_to(language),

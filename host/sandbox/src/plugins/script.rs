@@ -20,6 +20,8 @@ pub const ENGINE_LOG_TARGET: &str = module_path!();
 pub(super) struct ScriptLoader<'a> {
     pub(super) language: &'static Language,
     pub(super) options: &'a LoadOptions,
+    /// The most memory that top-level code may use, in bytes.
+    pub(super) max_memory: usize,
     pub(super) sandbox: &'a Sandbox,
     pub(super) cache: &'a Cache,
     pub(super) compiler: &'a Compiler,
@@ -43,7 +45,7 @@ impl ScriptLoader<'_> {
         let load_engine = || self.load_engine().map_err(|error| format!("{error:#}"));
         let engine = pool.script_engines.get_or_load(self.language, requested_at, load_engine).map_err(no_engine)?;
 
-        let file = ScriptFile { name, source, variables: &self.options.variables };
+        let file = ScriptFile { name, source, variables: &self.options.variables, max_memory: self.max_memory };
         let plugin = self.sandbox.load_script(&engine, &file, Arc::new(move || stop.is_stopped()))?;
         Ok(Version::new(Sha256::digest(source).into(), self.options.clone(), plugin))
     }

@@ -65,8 +65,6 @@ pub struct PluginTypes {
     options: PluginOptions,
     sources: BTreeMap<String, Source>,
     files: BTreeSet<String>,
-    /// The files that aren't in the directory yet, but that a daemon will fetch when it starts.
-    to_be_fetched: BTreeSet<String>,
 }
 
 /// Why no plugin serves a type.
@@ -108,26 +106,7 @@ impl PluginTypes {
     pub fn read(options: &PluginOptions) -> Self {
         let files: BTreeSet<String> = scan(&options.dir).unwrap_or_default().into_keys().collect();
         let sources = sources(options, &files);
-        Self { options: options.clone(), sources, files, to_be_fetched: BTreeSet::new() }
-    }
-
-    /// Adds the plugins with these names, which a daemon will fetch when it starts.
-    #[must_use]
-    pub fn with_fetched(mut self, names: &[String]) -> Self {
-        // A plugin's extension is only known once it has been fetched, so assume the one that is expected here.
-        let expected = self.sources.values().map(|source| &source.file);
-        let expected: BTreeMap<&str, &FileName> = expected.filter_map(|file| Some((stem(file)?, file))).collect();
-        let file = |name: &String| expected.get(name.as_str()).map_or(format!("{name}.{WASM}"), ToString::to_string);
-        let files: BTreeSet<FileName> = names.iter().map(file).collect();
-        self.to_be_fetched = files.difference(&self.files).cloned().collect();
-        self.files.extend(files);
-        self.sources = sources(&self.options, &self.files);
-        self
-    }
-
-    /// Whether a daemon has to fetch this file before it can serve its types.
-    pub fn is_to_be_fetched(&self, file: &str) -> bool {
-        self.to_be_fetched.contains(file)
+        Self { options: options.clone(), sources, files }
     }
 
     /// Returns every known type, sorted: the types that the settings name and those that a file serves by its name.
@@ -187,7 +166,7 @@ mod tests {
         };
         PluginTypes::read(&PluginOptions {
             dir: dir.path().to_owned(),
-            fetches: false,
+            prefixes: BTreeMap::new(),
             cache: crate::plugins::CacheOptions::new(dir.path().join("cache"), None),
             types: types.iter().map(|(name, file)| ((*name).to_owned(), source(file))).collect(),
             metering: Metering::Fuel,

@@ -5,6 +5,7 @@ use std::fs::File;
 
 use parking_lot::Mutex;
 
+use crate::script::restore::Script;
 use crate::{LoadOptions, Plugin};
 
 /// One loaded version of a plugin. An attempt keeps the version that it started with.
@@ -27,6 +28,13 @@ impl Version {
     /// Returns the SHA-256 of the plugin file.
     pub fn digest(&self) -> [u8; 32] {
         self.digest
+    }
+
+    /// Estimates the bytes that stay in use while this version is loaded: a script's snapshot, or compiled code.
+    pub fn size(&self) -> u64 {
+        let script = self.plugin.script().map_or(0, Script::size) as u64;
+        let files = self.cache_files.iter().filter_map(|file| file.metadata().ok());
+        script + files.map(|metadata| metadata.len()).sum::<u64>()
     }
 
     pub(super) fn options(&self) -> &LoadOptions {

@@ -39,6 +39,8 @@ pub(crate) struct ScriptFile<'a> {
     pub(crate) source: &'a [u8],
     /// The variables that its attempts will have.
     pub(crate) variables: &'a Variables,
+    /// A limit on memory, in bytes, that applies if it is lower than the sandbox's own.
+    pub(crate) max_memory: usize,
 }
 
 impl Sandbox {
@@ -57,7 +59,7 @@ impl Sandbox {
         let _slot = block_on(pool.load_slots.acquire());
         let _ticking = self.ticker.wake();
 
-        let memory = self.options().max_memory;
+        let memory = self.options().max_memory.min(file.max_memory);
         let max_table_elements = self.options().max_table_elements;
         let limits = Limits { timeout: language.load_timeout, memory, max_table_elements, ..Limits::default() };
         let load = Load {

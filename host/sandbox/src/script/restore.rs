@@ -65,6 +65,12 @@ impl Script {
         self.image.note.as_ref()
     }
 
+    /// Returns the bytes that the script occupies, without its engine.
+    pub(crate) fn size(&self) -> usize {
+        let code = self.image.evaluated.as_ref().map_or(0, |evaluated| evaluated.code.len());
+        self.image.snapshot.size() + code + self.source.size() as usize
+    }
+
     pub(crate) fn component(&self) -> &Component {
         self.runtime.linked.component()
     }

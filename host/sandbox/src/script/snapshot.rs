@@ -30,6 +30,11 @@ pub(super) struct Snapshot {
 }
 
 impl Snapshot {
+    /// Returns the bytes that the snapshot occupies.
+    pub(super) fn size(&self) -> usize {
+        self.patches.iter().map(|patch| patch.len()).sum()
+    }
+
     /// Returns the snapshot that turns `base` into `state`, or `None` if it would have more than `max_bytes`. Memory
     /// beyond the end of `base` counts as zeros. Both lengths must be multiples of 4 KiB.
     pub(super) fn diff(base: &[u8], state: &[u8], max_bytes: usize) -> Option<Self> {

@@ -7,6 +7,7 @@ pub(crate) mod log;
 pub(crate) mod outbox;
 pub(crate) mod record;
 pub(crate) mod run;
+pub(crate) mod source;
 pub(crate) mod steps;
 mod trial;
 pub(crate) mod wait;

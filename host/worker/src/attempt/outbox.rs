@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use async_trait::async_trait;
-use jobq_queue::{Claimed, Due, Id, Lease, NewJob, OnDuplicate, Status, StoreError, TraceParent};
+use jobq_queue::{Claimed, Due, Id, JobType, Lease, NewJob, OnDuplicate, Status, StoreError, TraceParent};
 use jobq_sandbox::{FollowUp, FollowUpError, FollowUps, Owner};
 use parking_lot::{Mutex, MutexGuard};
 
@@ -13,7 +13,7 @@ use crate::authorization::{Caller, Facts, Guest, Parent, Totals, authorize, back
 use crate::job_options::{JobOptionError, JobOptions, JobRequest};
 use crate::retry::retry_transient;
 use crate::state::PoolState;
-use crate::{Commits, JobTypes, Uncommitted};
+use crate::{Commits, DeploymentGate, GateError, JobTypes, Room, Uncommitted};
 
 /// The follow-up jobs of one attempt.
 pub(crate) struct Outbox {
@@ -25,6 +25,8 @@ pub(crate) struct Outbox {
     trace_parent: Option<TraceParent>,
     jobs: Mutex<Uncommitted>,
     totals: Mutex<Totals>,
+    /// The room that the uncommitted jobs take under the `max_pending` of their patterns.
+    rooms: Mutex<Vec<Room>>,
 }
 
 impl Outbox {
@@ -37,7 +39,16 @@ impl Outbox {
         } else {
             Caller::NativeHandler
         };
-        Self { pool, caller, job_types, lease, trace_parent, jobs: Mutex::default(), totals: Mutex::default() }
+        Self {
+            pool,
+            caller,
+            job_types,
+            lease,
+            trace_parent,
+            jobs: Mutex::default(),
+            totals: Mutex::default(),
+            rooms: Mutex::default(),
+        }
     }
 
     pub(crate) fn jobs(&self) -> MutexGuard<'_, Uncommitted> {
@@ -65,6 +76,32 @@ impl Outbox {
             facts.parents.insert(id.clone(), parent);
         }
         Ok(facts)
+    }
+
+    /// Checks that a type which matches a pattern is deployed, and reserves room for one job of it.
+    async fn reserve_room(&self, job_type: &JobType) -> Result<(), FollowUpError> {
+        if self.job_types.ceiling_of(job_type.as_str()).is_none() {
+            return Ok(());
+        }
+        // The jobs that a step has committed are counted in the queue.
+        if self.jobs().is_empty() {
+            self.rooms.lock().clear();
+        }
+        let gate = DeploymentGate(self.pool.clone());
+        let admit = async {
+            gate.require_handler(job_type).await?;
+            gate.reserve(job_type, 1).await
+        };
+        match admit.await {
+            Ok(room) => self.rooms.lock().extend(room),
+            Err(GateError::Denied(denial)) => return Err(denial.into()),
+            Err(GateError::Store(error)) => {
+                return Err(FollowUpError::Denied(format!(
+                    "cannot check whether `{job_type}` may get more jobs: {error}"
+                )));
+            }
+        }
+        Ok(())
     }
 
     /// Looks up a job that a follow-up names as its parent. A failed lookup refuses the follow-up, because the store
@@ -168,6 +205,7 @@ impl FollowUps for Outbox {
             _ => job.id.clone(),
         };
 
+        self.reserve_room(&job.job_type).await?;
         let id_text = id.to_string();
         self.totals.lock().count_added(&job.job_type);
         self.jobs().add(id, job, commits);

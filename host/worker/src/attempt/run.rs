@@ -8,8 +8,8 @@ use jobq_sandbox::{AttemptHandle, GuestOutcome};
 
 use super::guards::{Admission, LeaseGuard, RunningAttempt, Slot, SuspectTurn};
 use super::invocation::Invocation;
+use super::source::{Resolved, Source};
 use super::{record, trial};
-use crate::Handler;
 use crate::state::PoolState;
 
 /// How long an attempt keeps its slot after the host ran out of resources, such as memory, for its guest.
@@ -17,12 +17,10 @@ const SHORTAGE_PAUSE: Duration = Duration::from_secs(1);
 
 /// Runs the handler of a claimed job and records the outcome. If the guest computes for long, the attempt moves to the
 /// low-priority threads of `CpuRuntime`.
-///
-/// If `handler` has been replaced by the time that the attempt starts, its replacement runs.
-pub(crate) async fn attempt(pool: Arc<PoolState>, job: Claimed, handler: Arc<dyn Handler>) {
+pub(crate) async fn attempt(pool: Arc<PoolState>, job: Claimed, source: Source) {
     let handle = Arc::new(AttemptHandle::default());
     // Box the future at once, because it is large and would be copied with each move.
-    let attempt = Box::pin(run_and_record(pool.clone(), job, handler, handle.clone()));
+    let attempt = Box::pin(run_and_record(pool.clone(), job, source, handle.clone()));
     pool.attempts.run(&handle, attempt).await;
 }
 
@@ -30,15 +28,16 @@ pub(crate) async fn attempt(pool: Arc<PoolState>, job: Claimed, handler: Arc<dyn
 ///
 /// The order of the local variables matters. `slot` is declared after `_turn` so that it is dropped first, even after a
 /// panic. The dispatcher must hear that the slot is free before it hears that a suspect's turn is over.
-async fn run_and_record(pool: Arc<PoolState>, job: Claimed, handler: Arc<dyn Handler>, handle: Arc<AttemptHandle>) {
+async fn run_and_record(pool: Arc<PoolState>, job: Claimed, source: Source, handle: Arc<AttemptHandle>) {
     // 1. Check that the job may still start.
     let _turn = SuspectTurn::begin_if_suspect(&pool, &job).await;
     let mut slot = Slot::new(&pool, &job);
     let lease = LeaseGuard::new(&pool, &job);
-    let starting = pool.reloads.begin_start().await;
-    let handler = pool.handlers.current(job.job_type.as_str()).unwrap_or(handler);
-    let job_types = pool.job_types.load_full();
-    drop(starting);
+    let Some(resolved) = source.resolve(&pool, &job.job_type).await else {
+        drop(slot);
+        return record::unclaim(&pool, vec![job.lease.clone()]).await;
+    };
+    let Resolved { handler, job_types, .. } = &resolved;
     let type_options = job_types.of(job.job_type.as_str());
     match lease.admit(type_options, &handle) {
         Admission::Start => slot.start_timing(),
@@ -63,7 +62,7 @@ async fn run_and_record(pool: Arc<PoolState>, job: Claimed, handler: Arc<dyn Han
     };
 
     // 3. Run the handler, and free the slot.
-    let invocation = Invocation::new(&pool, &job_types, job, &*handler, type_options);
+    let invocation = Invocation::new(&pool, job_types, job, &**handler, type_options);
     let (outcome, mut receipt) = invocation.run(&handle).await;
     let follow_ups = invocation.finish(&outcome, &mut receipt).await;
     if let GuestOutcome::HostShortage(reason) = &outcome {
@@ -73,7 +72,7 @@ async fn run_and_record(pool: Arc<PoolState>, job: Claimed, handler: Arc<dyn Han
 
     // 4. Decide what becomes of the job, and record that.
     let end = record::conclude(&pool, &job.id, &mut receipt, job.max_attempts, outcome, type_options).await;
-    receipt.trial = trial::to_count(&pool, job, handler.digest(), type_options, end.outcome());
+    receipt.trial = trial::to_count(job, resolved.on_trial(&pool, &job.job_type), type_options, end.outcome());
     if let Some(span) = span {
         span.end(&end);
     }

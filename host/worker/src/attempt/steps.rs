@@ -1,12 +1,11 @@
 //! The steps of a running job. They are loaded on first use, and each write completes before the guest continues.
 
-use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Instant;
 
 use async_trait::async_trait;
 use jobq_queue::{
-    Claimed, Digest, Id, JobType, Lease, StepBegin, StepFail, StepFinish, StepWait, StepWrite, StoreError,
+    Claimed, Digest, Id, Lease, StepBegin, StepFail, StepFinish, StepWait, StepWrite, StoreError, TypeSet,
     WaitCondition,
 };
 use jobq_sandbox::{StartedStep, StepError, StepFailure, StepOrder, Steps, Wait, WaitMode, Waited};
@@ -30,7 +29,7 @@ pub(crate) struct JobSteps {
     digest: Option<Digest>,
     reuse: StepReuse,
     /// The job types whose results this job may read when it waits for other jobs, from the `read_results` setting.
-    readable: BTreeSet<JobType>,
+    readable: TypeSet,
     /// Whether earlier attempts have stored steps.
     has_stored: bool,
     /// The job's steps, or `None` until they are first needed.

@@ -3,12 +3,10 @@
 use jobq_queue::{Claimed, Digest, Outcome, TrialAttempt};
 
 use crate::JobTypeOptions;
-use crate::state::PoolState;
 
-/// Returns what the store needs to count an attempt on the plugin version `digest`, which is `None` for a native
-/// handler. Returns `None` if the version has passed its trial, or if `outcome` says nothing about it.
+/// Returns what the store needs to count an attempt on the plugin version `digest`, which is `None` unless the
+/// version has yet to pass its trial. Returns `None` if `outcome` says nothing about the version.
 pub(super) fn to_count(
-    pool: &PoolState,
     job: &Claimed,
     digest: Option<Digest>,
     type_options: &JobTypeOptions,
@@ -17,7 +15,7 @@ pub(super) fn to_count(
     let rules = type_options.trial.as_ref()?;
     let digest = digest?;
     let is_evidence = outcome == Outcome::Completed || rules.on.contains(&outcome);
-    if !is_evidence || !pool.counted_versions.contains(&job.job_type, digest) {
+    if !is_evidence {
         return None;
     }
     Some(Box::new(TrialAttempt {

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use jobq_queue::NewJob;
+use jobq_queue::{NewJob, TypePattern};
 
 use super::caller::Caller;
 use super::facts::Facts;
@@ -31,12 +31,25 @@ impl JobTypes {
     /// Only such types can multiply without bound. Any other chain of follow-ups ends after a fixed number of
     /// generations.
     fn is_recursive(&self, job_type: &str) -> bool {
+        // Which types a wildcard stands for isn't known here, so assume that each of them can be on a cycle.
+        if self.ceiling_of(job_type).is_some() {
+            return true;
+        }
+        let of_ceilings = self.ceilings.values().flat_map(|ceiling| &ceiling.options.grants.enqueue);
+        let of_types = self.by_type.values().flat_map(|options| &options.grants.enqueue);
+        let open: BTreeSet<&str> =
+            of_ceilings.chain(of_types.filter(|name| name.ends_with('*'))).map(String::as_str).collect();
+        let is_open =
+            |name: &&str| open.contains(name) || TypePattern::wildcards_of(name).any(|it| open.contains(it.as_str()));
+        let on_cycles: Vec<&str> = self.by_type.keys().map(|name| name.as_str()).filter(is_open).collect();
+
         // Start with all types, and repeatedly drop those that no remaining type may enqueue. The types that are left
         // are on a cycle or reachable from one.
         let mut types: BTreeSet<&str> = self.by_type.keys().map(|name| name.as_str()).collect();
         loop {
-            let enqueued = types.iter().flat_map(|name| &self.of(name).grants.enqueue);
-            let enqueued: BTreeSet<&str> = enqueued.map(String::as_str).collect();
+            let enqueued =
+                types.iter().filter_map(|name| self.by_type.get(*name)).flat_map(|options| &options.grants.enqueue);
+            let enqueued: BTreeSet<&str> = enqueued.map(String::as_str).chain(on_cycles.iter().copied()).collect();
             if enqueued == types {
                 return types.contains(job_type);
             }

@@ -1,8 +1,6 @@
 //! Who creates jobs, and the rights of each.
 
-use std::collections::BTreeSet;
-
-use jobq_queue::{Id, JobType};
+use jobq_queue::{Id, JobType, TypePattern, TypeSet};
 use jobq_sandbox::StepLimits;
 
 use super::denial::Denial;
@@ -33,7 +31,7 @@ pub struct Token {
     /// Its name in the settings.
     pub name: String,
     /// The job types that it is limited to, or `None` if it isn't limited.
-    pub types: Option<BTreeSet<JobType>>,
+    pub types: Option<TypeSet>,
     /// Whether it has the `operate` role, which can pause those types and release their versions.
     pub may_operate: bool,
 }
@@ -99,6 +97,15 @@ impl Caller {
         }
     }
 
+    /// Returns whether the ceiling of a type binds this caller's jobs. It doesn't bind those of the operator.
+    pub fn is_bound_by_ceiling(&self, job_types: &JobTypes) -> bool {
+        match self {
+            Self::CommandLine | Self::Schedule | Self::Hook | Self::NativeHandler => false,
+            Self::Client(token) | Self::Worker(token) => token.types.is_some(),
+            Self::Guest(guest) => job_types.ceiling_of(guest.job_type.as_str()).is_some(),
+        }
+    }
+
     /// Checks that the caller may create, replace and depend on jobs of the type `name`.
     ///
     /// [`authorize`](super::authorize) includes this check. Call it earlier where an error from validating the job
@@ -118,8 +125,11 @@ impl Caller {
             }
             Self::Guest(guest) => {
                 let granted = &job_types.of(guest.job_type.as_str()).grants.enqueue;
-                if granted.contains(name) {
+                if granted.contains(name) || TypePattern::wildcards_of(name).any(|pattern| granted.contains(&pattern)) {
                     return Ok(());
+                }
+                if job_types.ceiling_of(guest.job_type.as_str()).is_some() {
+                    return Err(Denial::NotInCeiling { guest: guest.job_type.clone(), job_type: name.to_owned() });
                 }
                 Err(Denial::not_granted(&guest.job_type, granted, name))
             }

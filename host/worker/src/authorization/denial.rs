@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use jobq_queue::{Id, JobType, Status};
+use jobq_queue::{Id, JobType, Status, TypePattern};
 use jobq_sandbox::{FollowUpError, table_of};
 use thiserror::Error;
 
@@ -27,6 +27,39 @@ pub enum Denial {
         job_type: String,
         /// The items of a list that would allow it.
         needed: String,
+    },
+    /// Like [`NotGranted`](Self::NotGranted), for a guest whose type matches a pattern.
+    #[error(
+        "`{guest}` may not enqueue `{job_type}`: it must be in `enqueue`, both in the type's settings and in its ceiling"
+    )]
+    NotInCeiling {
+        /// The guest's own type.
+        guest: JobType,
+        /// The type that it asked for.
+        job_type: String,
+    },
+    /// The job asks for more than the ceiling of its type allows.
+    #[error("`{key}` is {asked}, but the ceiling for `{pattern}` allows at most {max}")]
+    OverCeiling {
+        /// The name of the option.
+        key: &'static str,
+        /// What the caller asked for.
+        asked: i64,
+        /// The ceiling's value.
+        max: i64,
+        /// The ceiling's pattern.
+        pattern: TypePattern,
+    },
+    /// The type matches a pattern, but has no handler.
+    #[error("`{0}` is not deployed")]
+    NotDeployed(JobType),
+    /// The types that match a pattern have as many waiting jobs as its ceiling allows.
+    #[error("there is no room for more jobs: `max_pending` allows {max} waiting jobs of `{pattern}`")]
+    PatternFull {
+        /// The ceiling's pattern.
+        pattern: TypePattern,
+        /// The value of `max_pending`.
+        max: u64,
     },
     /// The caller has already created this many jobs, which is its limit.
     #[error("one attempt may enqueue at most {0} follow-up jobs")]
@@ -75,6 +108,7 @@ impl Denial {
                 Some(format!("add it to `types` in [server.tokens.{token}] of jobq.toml"))
             }
             Self::FinishedParent(..) => Some("retry it first, or use `--after-settled`".to_owned()),
+            Self::NotDeployed(_) => Some("check its name, or deploy it first".to_owned()),
             _ => None,
         }
     }

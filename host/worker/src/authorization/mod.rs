@@ -15,7 +15,7 @@ mod caller;
 mod denial;
 mod facts;
 
-use jobq_queue::{Dependency, JobType, NewJob, Status};
+use jobq_queue::{Dependency, JobType, NewJob, Priority, Status};
 
 pub use self::backlog::backlog_limit;
 pub use self::caller::{Caller, Guest, Rights, Token};
@@ -32,6 +32,7 @@ pub fn authorize(caller: &Caller, job: NewJob, facts: &Facts, job_types: &JobTyp
     let rights = caller.rights();
     caller.check_type(job.job_type.as_str(), job_types)?;
     check_totals(&rights, &job, &facts.earlier)?;
+    check_ceiling(caller, job.job_type.as_str(), Some(job.priority), job.max_attempts, job_types)?;
     if let Caller::Guest(guest) = caller {
         check_options(&guest.job_type, &job, job_types)?;
         check_room(caller, &guest.job_type, &job, facts, job_types)?;
@@ -40,6 +41,35 @@ pub fn authorize(caller: &Caller, job: NewJob, facts: &Facts, job_types: &JobTyp
         check_parent(caller, dependency, facts, job_types)?;
     }
     Ok(NewJob { is_untrusted: rights.is_untrusted, ..job })
+}
+
+/// Checks the priority and the attempts that `caller` gives to a new or edited job against the ceiling of its type.
+///
+/// # Errors
+///
+/// Returns [`Denial::OverCeiling`].
+pub fn check_ceiling(
+    caller: &Caller,
+    job_type: &str,
+    priority: Option<Priority>,
+    max_attempts: Option<u32>,
+    job_types: &JobTypes,
+) -> Result<(), Denial> {
+    let Some((pattern, ceiling)) = job_types.ceiling_of(job_type) else { return Ok(()) };
+    if !caller.is_bound_by_ceiling(job_types) {
+        return Ok(());
+    }
+    for (key, asked, max) in [
+        ("priority", priority.map(i64::from), ceiling.options.priority.into()),
+        ("max_attempts", max_attempts.map(i64::from), ceiling.options.policy.max_attempts.into()),
+    ] {
+        if let Some(asked) = asked
+            && asked > max
+        {
+            return Err(Denial::OverCeiling { key, asked, max, pattern: pattern.clone() });
+        }
+    }
+    Ok(())
 }
 
 fn check_totals(rights: &Rights, job: &NewJob, earlier: &Totals) -> Result<(), Denial> {

@@ -3,6 +3,7 @@
 //! The daemon uses [`PluginHandlers`]. An application that embeds the queue can use its own functions:
 //! [`NativeHandlers`](crate::NativeHandlers).
 
+pub(crate) mod deployed;
 pub(crate) mod native;
 
 use std::sync::Arc;
@@ -12,6 +13,8 @@ use jobq_queue::{Digest, JobType, PluginReport};
 use jobq_sandbox::plugins::{Admitted, Entry, Registry, State, Version};
 use jobq_sandbox::{AttemptHandle, AttemptReport, Call, Grants, Limits, Sandbox, Services};
 use tokio::sync::watch;
+
+use self::deployed::DeploymentLoader;
 
 /// The handlers of all job types. The set can change while the pool runs.
 pub trait Handlers: Send + Sync + 'static {
@@ -37,6 +40,11 @@ pub trait Handlers: Send + Sync + 'static {
 
     /// Returns the state of each type's plugin, for `jobq plugin list`.
     fn report(&self) -> Vec<PluginReport>;
+
+    /// Returns what loads the handlers that are deployed to the queue. By default, the pool runs none of them.
+    fn deployment_loader(&self) -> Option<Arc<dyn DeploymentLoader>> {
+        None
+    }
 }
 
 /// The code that handles one job type.
@@ -52,7 +60,7 @@ pub trait Handler: Send + Sync {
         services: Services,
     ) -> AttemptReport;
 
-    /// The SHA-256 of its plugin file, or `None` for a function.
+    /// The digest of its plugin file or its deployment, or `None` for a function.
     fn digest(&self) -> Option<Digest>;
 }
 
@@ -60,12 +68,19 @@ pub trait Handler: Send + Sync {
 pub struct PluginHandlers {
     sandbox: Arc<Sandbox>,
     registry: Arc<Registry>,
+    deployment_loader: Option<Arc<dyn DeploymentLoader>>,
 }
 
 impl PluginHandlers {
     /// Creates the handlers. `sandbox` must be the one that `registry` compiles for.
     pub fn new(sandbox: Arc<Sandbox>, registry: Arc<Registry>) -> Self {
-        Self { sandbox, registry }
+        Self { sandbox, registry, deployment_loader: None }
+    }
+
+    /// Also serves the types that are deployed to the queue.
+    #[must_use]
+    pub fn with_deployments(self, loader: Arc<dyn DeploymentLoader>) -> Self {
+        Self { deployment_loader: Some(loader), ..self }
     }
 
     /// Returns the sandbox that attempts run in.
@@ -81,7 +96,8 @@ impl Handlers for PluginHandlers {
 
     fn current(&self, job_type: &str) -> Option<Arc<dyn Handler>> {
         let version = self.registry.current(job_type)?;
-        Some(Arc::new(Plugin { sandbox: self.sandbox.clone(), version }))
+        let digest = Digest(version.digest());
+        Some(Arc::new(Plugin { sandbox: self.sandbox.clone(), version, digest }))
     }
 
     fn changes(&self) -> watch::Receiver<u64> {
@@ -101,11 +117,16 @@ impl Handlers for PluginHandlers {
     fn report(&self) -> Vec<PluginReport> {
         self.registry.entries().into_iter().map(|(job_type, entry)| report(job_type, &entry)).collect()
     }
+
+    fn deployment_loader(&self) -> Option<Arc<dyn DeploymentLoader>> {
+        self.deployment_loader.clone()
+    }
 }
 
-struct Plugin {
-    sandbox: Arc<Sandbox>,
-    version: Arc<Version>,
+pub(crate) struct Plugin {
+    pub(crate) sandbox: Arc<Sandbox>,
+    pub(crate) version: Arc<Version>,
+    pub(crate) digest: Digest,
 }
 
 #[async_trait]
@@ -122,7 +143,7 @@ impl Handler for Plugin {
     }
 
     fn digest(&self) -> Option<Digest> {
-        Some(Digest(self.version.digest()))
+        Some(self.digest)
     }
 }
 

@@ -160,7 +160,7 @@ mod tests {
 
     #[test]
     fn incidents_of_other_types_and_old_ones_are_left_out_permanently() {
-        let only = |name| ServedTypes::Only([JobType::parse(name).unwrap()].into());
+        let only = |name| ServedTypes::Only([JobType::parse(name).unwrap()].into_iter().collect());
         let state = HookState::default();
         let old = Incident { at: NOW.before(STALE), ..died(1, "a") };
         let both = pending_events(&state, vec![old, died(2, "b")]);

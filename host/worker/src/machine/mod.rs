@@ -3,6 +3,7 @@
 //! Nothing here reads a clock, waits, or calls the store; `tests/tidy` enforces that. The loops in `pool` and
 //! `maintenance` perform the actions, and `simulation` runs the machines against an in-memory store with a fake clock.
 
+pub(crate) mod active_types;
 pub(crate) mod clock_jump;
 pub(crate) mod declared_schedules;
 pub(crate) mod dispatch;

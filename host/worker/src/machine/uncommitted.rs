@@ -102,6 +102,10 @@ impl Uncommitted {
         self.jobs.iter().any(|entry| entry.id == *id)
     }
 
+    pub(crate) fn is_empty(&self) -> bool {
+        self.jobs.is_empty()
+    }
+
     /// Checks that a handler may wait for these jobs, as far as its uncommitted follow-ups are concerned.
     ///
     /// # Errors

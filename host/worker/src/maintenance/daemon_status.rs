@@ -118,6 +118,7 @@ fn current_status(pool: &PoolState, options: &WorkerOptions, started_at: Timesta
     plugins.retain(|plugin| {
         options.types.includes(&plugin.job_type) && !options.job_types.of(&plugin.job_type).is_external
     });
+    add_deployed(&mut plugins, pool.deployed.report(options, started_at));
     plugins.extend(options.job_types.external().map(|job_type| external(pool, options, job_type, started_at)));
     let running = u32::try_from(pool.leases().running().count()).unwrap_or(u32::MAX);
     Daemon {
@@ -136,6 +137,15 @@ fn current_status(pool: &PoolState, options: &WorkerOptions, started_at: Timesta
         external_workers: pool.demand.workers_to_publish(pool.store.now()),
         settings: SettingsReport { retention: Some(options.retention), ..pool.reloads.report().borrow().clone() },
     }
+}
+
+/// Adds the reports on `deployed` types to those on `files`. A type that has a file keeps that report.
+fn add_deployed(files: &mut Vec<PluginReport>, mut deployed: Vec<PluginReport>) {
+    let is_in =
+        |reports: &[PluginReport], report: &PluginReport| reports.iter().any(|it| it.job_type == report.job_type);
+    files.retain(|file| file.state != "missing" || !is_in(&deployed, file));
+    deployed.retain(|report| !is_in(files, report));
+    files.extend(deployed);
 }
 
 /// Builds the report for an external type. Its `since` is when a worker last asked for jobs, or else when the daemon

@@ -6,17 +6,17 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use jobq_queue::{Due, Enqueued, Schedule, ScheduleChanges, ScheduleSpec, Schedules, StoreError, Tick, Ticked};
+use jobq_queue::{Due, Enqueued, NewJob, Schedule, ScheduleChanges, ScheduleSpec, Schedules, StoreError, Tick, Ticked};
 use tokio::sync::watch;
 use tokio::task::JoinSet;
 use tokio::time::Instant;
 
 use super::repeated_error::RepeatedError;
 use super::writes::Writes;
-use crate::WorkerOptions;
 use crate::machine::declared_schedules::{is_any_missing, is_served, to_keep};
 use crate::machine::schedule::{Decision, DueOccurrences, decide};
 use crate::state::PoolState;
+use crate::{DeploymentGate, GateError, WorkerOptions};
 
 /// A write to the queue triggers a poll, but no sooner than this after the previous poll. This is also the pause after
 /// an error.
@@ -129,12 +129,25 @@ async fn poll(
     result
 }
 
-/// Enqueues a schedule's due occurrences. Returns `false` if the schedule has changed since it was read, or is locked.
+/// Enqueues a schedule's due occurrences. Returns `false` if the schedule has changed since it was read, is locked,
+/// or has to wait for room.
 async fn tick(pool: Arc<PoolState>, schedule: Schedule, due: DueOccurrences) -> Result<bool, StoreError> {
     let DueOccurrences { plan, occurrences, missed_since, last_at, next_at } = due;
     let priority = pool.job_types.load().of(plan.job_type().as_str()).priority;
-    let jobs = occurrences.into_iter().map(|occurrence| plan.job(Due::At(plan.due(occurrence)), priority)).collect();
+    let jobs: Vec<NewJob> =
+        occurrences.into_iter().map(|occurrence| plan.job(Due::At(plan.due(occurrence)), priority)).collect();
     let name = schedule.spec.name.clone();
+    let mut _room = None;
+    if !jobs.is_empty() {
+        // Without room, the occurrences stay due, and the schedule's `missed` policy applies once there is some.
+        _room = match DeploymentGate(pool.clone()).reserve(plan.job_type(), jobs.len() as u64).await {
+            Ok(room) => room,
+            Err(GateError::Denied(denial)) => {
+                return record_error(&pool, &name, &denial.to_string()).await.map(|()| false);
+            }
+            Err(GateError::Store(error)) => return Err(error),
+        };
+    }
     let jobs = match pool.store.tick(Tick { schedule, next_at, last_at, jobs }).await {
         Ok(Ticked::Done(jobs)) => jobs,
         Ok(Ticked::Outdated) => return Ok(false),

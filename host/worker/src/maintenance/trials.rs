@@ -66,7 +66,8 @@ async fn poll(
     machine: &mut Trials,
     newest: &BTreeMap<JobType, Digest>,
 ) -> Result<PollOutcome, StoreError> {
-    let records = if newest.is_empty() { Vec::new() } else { pool.store.versions().await? };
+    let records =
+        if newest.is_empty() { Vec::new() } else { pool.store.versions_of(newest.keys().cloned().collect()).await? };
     pool.counted_versions.set(&records);
     let job_types = pool.job_types.load_full();
     let by_version: BTreeMap<(&str, Digest), &VersionRecord> =
@@ -138,7 +139,7 @@ fn evidence(record: &VersionRecord) -> String {
     format!("{what}, the first {}: {}", first.outcome, headline(&first.error))
 }
 
-fn log_refund(job_type: &JobType, digest: Digest, refund: Refund) {
+pub(crate) fn log_refund(job_type: &JobType, digest: Digest, refund: Refund) {
     let Refund { attempts, revived, still_dead } = refund;
     if attempts > 0 {
         tracing::info!(

@@ -12,8 +12,9 @@ use tokio::sync::{mpsc, watch};
 use tokio_util::sync::CancellationToken;
 
 use crate::WorkerOptions;
+use crate::attempt::source::Source;
 use crate::attempt::{record, run};
-use crate::machine::dispatch::{Action, Capacity, Dispatch, Event, PollIntervals};
+use crate::machine::dispatch::{Action, Capacity, Dispatch, Event, PatternShare, PollIntervals};
 use crate::machine::drain::{Drain, DrainAction};
 use crate::machine::share::default_share;
 use crate::maintenance::type_limits;
@@ -27,6 +28,8 @@ pub(crate) struct Dispatcher {
     /// Notified when the set of handlers changes. It is subscribed before the handlers are first read, so that no
     /// change is missed.
     handlers: watch::Receiver<u64>,
+    /// Notified when the set of active deployed types changes.
+    deployed: watch::Receiver<()>,
     /// Notified when an operator pauses or resumes this daemon.
     is_paused: watch::Receiver<bool>,
     machine: Dispatch,
@@ -41,10 +44,21 @@ impl Dispatcher {
     pub(crate) fn new(pool: Arc<PoolState>, mut options: watch::Receiver<Arc<WorkerOptions>>) -> Self {
         let cores = std::thread::available_parallelism().map_or(1, usize::from);
         let handlers = pool.handlers.changes();
+        let deployed = pool.deployed.changes();
         let is_paused = pool.lifecycle.watch_paused();
         let capacity = capacity(&pool, &options.borrow_and_update());
         let machine = Dispatch::new(pool.worker.clone(), capacity, cores, Instant::now());
-        Self { pool, options, handlers, is_paused, machine, long_poll: None, drain: None, actions: Vec::new() }
+        Self {
+            pool,
+            options,
+            handlers,
+            deployed,
+            is_paused,
+            machine,
+            long_poll: None,
+            drain: None,
+            actions: Vec::new(),
+        }
     }
 
     /// Runs until `stopping` is cancelled, then unclaims jobs that have not started.
@@ -81,6 +95,7 @@ impl Dispatcher {
                 }
                 () = pool.wakeups.dispatcher_woken() => self.machine.take(Event::Changed, Instant::now()),
                 Ok(()) = self.handlers.changed() => self.take_capacity(),
+                Ok(()) = self.deployed.changed() => self.take_capacity(),
                 Ok(()) = self.options.changed() => self.take_capacity(),
                 Ok(()) = self.is_paused.changed() => self.take_capacity(),
                 () = pool.lifecycle.drain_requested(), if self.drain.is_none() => {
@@ -108,8 +123,11 @@ impl Dispatcher {
     /// During a drain, checks whether any work is left, and reports when none is.
     fn poll_drained(&mut self) {
         let Some(drain) = &mut self.drain else { return };
-        let is_quiescent = self.machine.is_idle(Instant::now()) && self.pool.leases().all().is_empty();
-        match drain.poll(is_quiescent, self.pool.attempts.recorded()) {
+        let recorded = self.pool.attempts.recorded();
+        let has_all_types =
+            self.pool.deployed.is_settled(recorded) && self.deployed.has_changed().is_ok_and(|changed| !changed);
+        let is_quiescent = has_all_types && self.machine.is_idle(Instant::now()) && self.pool.leases().all().is_empty();
+        match drain.poll(is_quiescent, recorded) {
             DrainAction::Wait => {}
             DrainAction::Claim => {
                 self.machine.take(Event::Changed, Instant::now());
@@ -151,6 +169,7 @@ impl Dispatcher {
             }
         }
         if !jobs.is_empty() {
+            self.pool.deployed.note_claim();
             self.pool.wakeups.wake_heartbeat();
         }
     }
@@ -209,8 +228,8 @@ impl Dispatcher {
     }
 
     fn start(&mut self, job: Claimed) {
-        if let Some(handler) = self.pool.handlers.current(job.job_type.as_str()) {
-            self.pool.attempts.spawn(run::attempt(self.pool.clone(), job, handler));
+        if let Some(source) = Source::of(&self.pool, &job.job_type) {
+            self.pool.attempts.spawn(run::attempt(self.pool.clone(), job, source));
             return;
         }
 
@@ -235,24 +254,37 @@ async fn sleep_until(instant: Option<Instant>) {
 fn capacity(pool: &PoolState, options: &WorkerOptions) -> Capacity {
     let slots = options.concurrency.get() as usize;
     let job_types = pool.job_types.load();
-    let mut served = Vec::new();
+    let mut served = BTreeMap::new();
     if !pool.lifecycle.is_paused() {
-        let names = pool.handlers.serving().into_iter().filter(|name| options.runs(name));
-        served = names.filter_map(|name| JobType::parse(&name).ok()).collect();
+        for serving in pool.deployed.all_serving() {
+            served.insert(serving.job_type.clone(), serving.options().clone());
+        }
+        for job_type in pool.handlers.serving().iter().filter_map(|name| JobType::parse(name).ok()) {
+            let type_options = job_types.of(job_type.as_str()).clone();
+            served.insert(job_type, type_options);
+        }
+        served.retain(|job_type, _| options.runs(job_type.as_str()));
     }
 
-    let share = default_share(slots, served.len());
+    // A deployed type that isn't active needs a free slot just as an idle plugin does.
+    let has_inactive_types = pool.handlers.deployment_loader().is_some() && pool.deployed.is_enabled();
+    let share = default_share(slots, served.len() + usize::from(has_inactive_types));
     let mut types = BTreeMap::new();
     let mut sharing = BTreeSet::new();
-    for job_type in served {
-        if let Some(limit) = job_types.of(job_type.as_str()).concurrency {
-            types.insert(job_type, limit.get() as usize);
+    let mut patterns = BTreeMap::new();
+    for (job_type, type_options) in &served {
+        if let Some(limit) = type_options.concurrency {
+            types.insert(job_type.clone(), limit.get() as usize);
         } else {
             types.insert(job_type.clone(), share);
-            sharing.insert(job_type);
+            sharing.insert(job_type.clone());
+        }
+        if let Some((pattern, ceiling)) = job_types.ceiling_of(job_type.as_str()) {
+            let slots = ceiling.options.concurrency.map_or(share, |limit| limit.get() as usize);
+            patterns.insert(job_type.clone(), PatternShare { pattern: pattern.clone(), slots });
         }
     }
     let poll = PollIntervals { min: options.poll_interval, max: options.max_poll_interval };
-    let rules = Arc::new(job_types.rules(types.keys()));
-    Capacity { slots, types, sharing, lease: options.lease, rules, poll }
+    let rules = Arc::new(served.into_iter().map(|(job_type, type_options)| (job_type, type_options.rules())).collect());
+    Capacity { slots, types, sharing, patterns, has_inactive_types, lease: options.lease, rules, poll }
 }

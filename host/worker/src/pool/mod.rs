@@ -16,6 +16,7 @@ use tokio_util::task::{AbortOnDropHandle, TaskTracker};
 use self::dispatcher::Dispatcher;
 use self::final_flush::final_flush;
 use self::health::{Health, fail_on_panic};
+use crate::deployments::activation;
 use crate::external::workers::ExternalWorkers;
 use crate::machine::shutdown::{Action, DEREGISTER_TIMEOUT, Event, Shutdown};
 use crate::maintenance::repeated_error::RepeatedError;
@@ -25,7 +26,7 @@ use crate::maintenance::{
 use crate::state::PoolState;
 use crate::telemetry::events;
 use crate::telemetry::spans::AttemptTracer;
-use crate::{EndedAttempt, Failures, Handlers, Reloads, WorkerOptions};
+use crate::{DeploymentGate, EndedAttempt, Failures, Handlers, Reloads, WorkerOptions};
 
 /// The minimum pause before `watch_for_changes` tries again after an error.
 const WATCH_RETRY_DELAY: Duration = Duration::from_secs(1);
@@ -90,6 +91,7 @@ impl Pool {
         spawn(Box::pin(scheduler::run(state.clone(), current.clone())));
         spawn(Box::pin(daemon_status::publish(state.clone(), current.clone(), started_at)));
         spawn(Box::pin(trials::run(state.clone(), current.clone())));
+        spawn(Box::pin(activation::run(state.clone(), current.clone())));
         spawn(Box::pin(requests::watch(state.clone())));
         spawn(Box::pin(oldest_due::sample(state.clone(), due_ages_sender)));
         spawn(Box::pin(hooks::run(state.clone(), current.clone(), due_ages)));
@@ -115,6 +117,11 @@ impl Pool {
     /// Returns the handle through which external workers run jobs.
     pub fn external_workers(&self) -> ExternalWorkers {
         ExternalWorkers::new(self.state.clone(), self.options.subscribe())
+    }
+
+    /// Returns the handle that admits the jobs of deployed types.
+    pub fn deployment_gate(&self) -> DeploymentGate {
+        DeploymentGate(self.state.clone())
     }
 
     /// Waits until the pool can't continue and should be stopped, because the database was deleted, replaced or

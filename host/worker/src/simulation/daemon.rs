@@ -98,7 +98,16 @@ impl Daemon {
         let of_type = TypeRules { retry: retry_policy(), ..TypeRules::default() };
         let rules = Arc::new(TYPES.iter().map(|kind| (job_type(kind.name), of_type.clone())).collect());
         let sharing = TYPES.iter().filter(|kind| kind.limit.is_none()).map(|kind| job_type(kind.name)).collect();
-        let capacity = Capacity { slots, types, sharing, lease: LEASE, rules, poll: script.poll };
+        let capacity = Capacity {
+            slots,
+            types,
+            sharing,
+            patterns: BTreeMap::new(),
+            has_inactive_types: false,
+            lease: LEASE,
+            rules,
+            poll: script.poll,
+        };
         Self {
             dispatch: Dispatch::new(name.clone(), capacity.clone(), 2, now),
             name,

@@ -27,6 +27,8 @@ use self::health::PoolHealth;
 use self::lifecycle::Lifecycle;
 use self::reloads::Reloads;
 use self::wakeups::{DispatcherMessage, Wakeups};
+use crate::deployments::active::DeployedTypes;
+use crate::deployments::backlog::Backlogs;
 use crate::machine::leases::Leases;
 use crate::telemetry::events::JobEvents;
 use crate::telemetry::spans::AttemptTracer;
@@ -45,6 +47,8 @@ pub(crate) struct PoolState {
     pub(crate) attempts: Attempts,
     pub(crate) follow_ups: FollowUpGate,
     pub(crate) counted_versions: CountedVersions,
+    pub(crate) deployed: DeployedTypes,
+    pub(crate) backlogs: Backlogs,
     pub(crate) demand: Demand,
     pub(crate) lifecycle: Lifecycle,
     pub(crate) reloads: Reloads,
@@ -71,6 +75,8 @@ impl PoolState {
             attempts: Attempts::default(),
             follow_ups: FollowUpGate::default(),
             counted_versions: CountedVersions::default(),
+            deployed: DeployedTypes::new(),
+            backlogs: Backlogs::default(),
             demand: Demand::default(),
             lifecycle: Lifecycle::default(),
             reloads: Reloads::default(),

@@ -6,6 +6,7 @@ use serde_json::{Value, json};
 
 use crate::cli::json::{first, one};
 use crate::cli::{fixture, import, plugin_build};
+use crate::deployments::support::start;
 use crate::project::TestProject;
 
 /// The command lines that print an object, without the leading `jobq`.
@@ -57,14 +58,19 @@ pub(super) fn shared() -> Vec<Shared> {
             &["delete", "--all", "--dry-run"],
         ),
         sample(&["pause", "resume"], "Pause", &["pause", "report"]),
-        sample(&["schedule list", "schedule pause", "schedule resume"], "Schedule", &["schedule", "list"]),
+        sample(
+            &["schedule list", "schedule set", "schedule pause", "schedule resume"],
+            "Schedule",
+            &["schedule", "list"],
+        ),
         sample(&["plugin list"], "Plugin", &["plugin", "list"]),
         sample(&["plugin release"], "Released", &["plugin", "release", "report"]),
     ]
 }
 
 pub(super) fn examples() -> Vec<Example> {
-    let mut examples: Vec<Example> = [setup(), reload(), database(), plugins(), runs()].into_iter().flatten().collect();
+    let mut examples: Vec<Example> =
+        [setup(), reload(), database(), plugins(), runs(), deployments()].into_iter().flatten().collect();
     examples.sort_by_key(|example| example.usages[0]);
     examples
 }
@@ -133,8 +139,28 @@ fn plugins() -> Vec<Example> {
         example(&["plugin inspect"], inspected, inspect),
         example(&["plugin build"], built, build),
         example(&["plugin add"], one(&project, &["plugin", "add", "flaky"]), add),
-        example(&["plugin push"], one(&project, &["plugin", "push", "plugins/follow.wasm"]), ""),
-        example(&["plugin remove"], one(&project, &["plugin", "remove", "follow"]), ""),
+    ]
+}
+
+fn deployments() -> Vec<Example> {
+    let served = start("");
+    let project = TestProject::new("");
+    project.plugin("acme.report", "echo");
+    let run = |args: &[&str]| {
+        let output = served.remote(&project, &[args, &["-o", "ndjson"]].concat());
+        serde_json::from_str::<Value>(&output.stdout).unwrap_or_else(|_| panic!("{output:?}"))
+    };
+    let deploy = "One object for each type and schedule. `action` is `add`, `change` or `keep`, or `set` for a schedule \
+        that the token may not read. A schedule's `version` is `null`.";
+    let list =
+        "With a TYPE, and from `deployment restore`, it has the fields of [DeployedVersion](http.md#deployedversion).";
+    let deployed = run(&["deploy"]);
+    run(&["schedule", "set", "acme.nightly", "acme.report", "--cron", "0 3 * * *"]);
+    vec![
+        example(&["deploy"], deployed, deploy),
+        example(&["deployment list", "deployment restore"], run(&["deployment", "list"]), list),
+        example(&["deployment delete"], run(&["deployment", "delete", "acme.report"]), ""),
+        example(&["schedule delete"], run(&["schedule", "delete", "acme.nightly"]), ""),
     ]
 }
 

@@ -3,14 +3,16 @@
 pub(crate) mod memory_limit;
 pub(crate) mod requirements;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use jobq_daemon::api::fleet::external::is_external;
 use jobq_daemon::api::format::when;
 use jobq_daemon::api::schedules;
 use jobq_daemon::config;
 use jobq_daemon::config::{Database, Problem, RenderStyle, Settings, Written};
-use jobq_daemon::preflight::{HELP_WITH_PLUGIN, Unserved, missing_directories, unserved, unused_plugins};
+use jobq_daemon::preflight::{
+    HELP_WITH_PLUGIN, Unserved, may_be_served, missing_directories, unserved, unused_plugins,
+};
 use jobq_queue::{ScheduleSpec, Timestamp};
 use jobq_sandbox::plugins::{Admission, Cache, PluginTypes, Source, Version, load_file, not_pinned};
 use jobq_sandbox::{Kind, Plugin};
@@ -153,7 +155,7 @@ fn check(args: &Args, context: &Context) -> anyhow::Result<Findings> {
     let found = if args.settings_only {
         Findings { notes: settings.notes.clone(), ..Findings::default() }
     } else {
-        inspect(with_secrets.as_ref().unwrap_or(&settings), &pushed(&settings, context))?
+        inspect(with_secrets.as_ref().unwrap_or(&settings), &context.deployed_types(&settings))?
     };
 
     let mut unusable = Vec::new();
@@ -167,28 +169,17 @@ fn check(args: &Args, context: &Context) -> anyhow::Result<Findings> {
     Ok(Findings { problems, has_invalid_settings, ..found })
 }
 
-/// Returns the names of the plugins that a daemon would fetch from the database, where `jobq plugin push` stored them.
-/// Errors are ignored, because [`check_machine`] reports a queue that can't be read.
-fn pushed(settings: &Settings, context: &Context) -> Vec<String> {
-    if !settings.plugins.fetches {
-        return Vec::new();
-    }
-    let Ok(store) = context.open_to_read(settings) else { return Vec::new() };
-    let pushed = context.block_on(async { Ok(store.pushed_plugins().await?) }).unwrap_or_default();
-    pushed.iter().map(|plugin| plugin.name.to_string()).collect()
-}
-
-/// Checks the settings against this machine and its plugin files. `pushed` names the plugins that a daemon would also
-/// fetch from the database.
-fn inspect(settings: &Settings, pushed: &[String]) -> anyhow::Result<Findings> {
+/// Checks the settings against this machine and its plugin files. `deployed` names the types whose code is in the
+/// database.
+fn inspect(settings: &Settings, deployed: &BTreeSet<String>) -> anyhow::Result<Findings> {
     let written = Written::of(settings);
-    let types = PluginTypes::read(&settings.plugins).with_fetched(pushed);
+    let types = PluginTypes::read(&settings.plugins);
     let mut findings = Findings { notes: settings.notes.clone(), ..Findings::default() };
     check_machine(settings, &written, &types, &mut findings);
-    check_directories(settings, &written, &mut findings);
-    check_plugins(settings, &written, &types, &mut findings)?;
+    check_directories(settings, &written, deployed, &mut findings);
+    check_plugins(settings, &written, &types, deployed, &mut findings)?;
     note_unused_files(settings, &written, &types, &mut findings);
-    check_named_types(settings, &written, &types, &mut findings);
+    check_named_types(settings, &written, &types, deployed, &mut findings);
     findings.external = settings.worker.job_types.external().map(ToString::to_string).collect();
     findings.schedules = settings.worker.schedules.iter().flatten().filter_map(next_occurrences).collect();
     Ok(findings)
@@ -241,6 +232,7 @@ fn check_plugins(
     settings: &Settings,
     written: &Written,
     types: &PluginTypes,
+    deployed: &BTreeSet<String>,
     findings: &mut Findings,
 ) -> anyhow::Result<()> {
     let sandbox = settings.sandbox(1)?;
@@ -256,6 +248,7 @@ fn check_plugins(
     for name in types.names().filter(|name| !is_external(name, settings)) {
         let source = match types.serving(name) {
             Ok(source) => source,
+            Err(_) if deployed.contains(name) => continue,
             Err(why) => {
                 findings.problems.push(unservable(name, why.message(name), &help_for(name, types, settings)));
                 continue;
@@ -263,26 +256,23 @@ fn check_plugins(
         };
 
         let file = &source.file;
-        if !types.is_to_be_fetched(file) {
-            let key = (file.clone(), source.options.clone());
-            if !loaded.contains_key(&key) {
-                let path = settings.plugins.dir.join(file);
-                let result =
-                    while_loading(&path, || load_file(&path, source.options.clone(), &sandbox, &cache, &compiler));
-                if let Err(error) = &result {
-                    let message = format!("plugin `{file}` of type `{name}`: {error}");
-                    findings.problems.push(unservable(name, message, HELP_WITH_PLUGIN));
-                }
-                loaded.insert(key.clone(), result.ok());
+        let key = (file.clone(), source.options.clone());
+        if !loaded.contains_key(&key) {
+            let path = settings.plugins.dir.join(file);
+            let result = while_loading(&path, || load_file(&path, source.options.clone(), &sandbox, &cache, &compiler));
+            if let Err(error) = &result {
+                let message = format!("plugin `{file}` of type `{name}`: {error}");
+                findings.problems.push(unservable(name, message, HELP_WITH_PLUGIN));
             }
-            let Some(version) = &loaded[&key] else { continue };
-            if let Some(problem) = wrong_digest(name, source, version, written) {
-                findings.problems.push(problem);
-                continue;
-            }
-            check_imports(name, settings, version, written, findings);
-            check_fit(name, settings, version.plugin(), written, findings);
+            loaded.insert(key.clone(), result.ok());
         }
+        let Some(version) = &loaded[&key] else { continue };
+        if let Some(problem) = wrong_digest(name, source, version, written) {
+            findings.problems.push(problem);
+            continue;
+        }
+        check_imports(name, settings, version, written, findings);
+        check_fit(name, settings, version.plugin(), written, findings);
 
         if settings.worker.types.includes(name) {
             findings.types.push(name.to_owned());
@@ -366,11 +356,17 @@ fn next_occurrences(spec: &ScheduleSpec) -> Option<Upcoming> {
 }
 
 /// Reports types that `worker.types`, a schedule or a grant refers to, but that nothing serves.
-fn check_named_types(settings: &Settings, written: &Written, types: &PluginTypes, findings: &mut Findings) {
+fn check_named_types(
+    settings: &Settings,
+    written: &Written,
+    types: &PluginTypes,
+    deployed: &BTreeSet<String>,
+    findings: &mut Findings,
+) {
     for Unserved { path, message, help } in unserved(settings, types) {
         findings.problems.push(written.problem(&path, message, "not served", &help));
     }
-    let is_unserved = |name: &str| types.serving(name).is_err() && !is_external(name, settings);
+    let is_unserved = |name: &str| !may_be_served(name, settings, types) && !deployed.contains(name);
     for (name, options) in &settings.worker.job_types.by_type {
         for follow_up in options.grants.enqueue.iter().filter(|name| is_unserved(name)) {
             let note = format!("type `{name}` may enqueue `{follow_up}`, which no plugin serves");
@@ -391,9 +387,10 @@ fn note_unused_files(settings: &Settings, written: &Written, types: &PluginTypes
     findings.notes.extend(types.unused().iter().map(ToString::to_string));
 }
 
-fn check_directories(settings: &Settings, written: &Written, findings: &mut Findings) {
+fn check_directories(settings: &Settings, written: &Written, deployed: &BTreeSet<String>, findings: &mut Findings) {
     let plugins = &settings.plugins.dir;
-    if !plugins.is_dir() && !settings.plugins.fetches {
+    let takes_deployments = !deployed.is_empty() || !settings.worker.job_types.ceilings.is_empty();
+    if !plugins.is_dir() && !takes_deployments {
         let message = format!("there is no plugin directory `{}`", plugins.display());
         let help = "create it and add your plugins: NAME.js, NAME.ts, NAME.py or NAME.wasm serves the type NAME";
         findings.problems.push(written.problem(&["plugins", "dir"], message, "does not exist", help));

@@ -77,7 +77,12 @@ async fn run_jobs(project: &DemoProject, store: Arc<dyn Store>, format: Format) 
     let settings = project.settings()?;
     let (handlers, _registry) =
         jobq_daemon::start_plugins(&settings, compiler::child_process(&settings), Approvals::Automatic)?;
-    let pool = Pool::start(Setup { store: store.clone(), handlers, options: settings.worker, tracer: None });
+    let pool = Pool::start(Setup {
+        store: store.clone(),
+        handlers: Arc::new(handlers),
+        options: settings.worker,
+        tracer: None,
+    });
     print_stderr("The daemon is ready. Jobs wait until their plugin is compiled.\n");
 
     let mut demo_jobs = Vec::new();

@@ -69,11 +69,7 @@ impl Built {
 pub(super) fn run(args: &Args, context: &Context) -> anyhow::Result<Code> {
     match Target::find(args.dir.as_deref())?.ok_or_else(nothing_to_build)? {
         Target::Applications(applications) => {
-            let mut bundles = Vec::new();
-            for application in &applications {
-                bundles.extend(bundle(application, context)?);
-            }
-            publish_bundles(&bundles, context)?;
+            let bundles = bundle_all(&applications, context)?;
             let summaries = || bundles.iter().map(Bundle::summary).collect::<Vec<_>>().join("\n");
             output::many(context.format(), &bundles, summaries)?;
         }
@@ -91,6 +87,16 @@ fn nothing_to_build() -> Failure {
         "name the directory to build, or create a handler with `jobq plugin new NAME --lang LANGUAGE`; \
          a script in the plugin directory needs no build",
     )
+}
+
+/// Bundles the handlers of `applications` into the plugin directory.
+pub(crate) fn bundle_all(applications: &[Application], context: &Context) -> anyhow::Result<Vec<Bundle>> {
+    let mut bundles = Vec::new();
+    for application in applications {
+        bundles.extend(bundle(application, context)?);
+    }
+    publish_bundles(&bundles, context)?;
+    Ok(bundles)
 }
 
 fn bundle(application: &Application, context: &Context) -> anyhow::Result<Vec<Bundle>> {

@@ -14,9 +14,7 @@ mod new;
 mod outcomes;
 mod plugin_file;
 pub(super) mod project;
-mod push;
 mod release;
-mod remove;
 mod run;
 mod steps_file;
 pub(super) mod target;
@@ -44,12 +42,6 @@ pub(crate) enum Command {
     /// List job types, their plugins and their state in each daemon
     #[command(after_help = list::HELP)]
     List,
-    /// Deploy a plugin to every daemon through the database
-    #[command(after_help = push::HELP)]
-    Push(push::Args),
-    /// Remove a pushed plugin from every daemon
-    #[command(after_help = remove::HELP)]
-    Remove(remove::Args),
     /// Release a plugin version from quarantine
     #[command(after_help = release::HELP)]
     Release(release::Args),
@@ -63,8 +55,6 @@ pub(crate) fn run(command: &Command, context: &Context) -> anyhow::Result<Code> 
         Command::Run(args) => run::run(args, context),
         Command::Inspect(args) => inspect::run(args, context),
         Command::List => list::run(context),
-        Command::Push(args) => push::run(args, context),
-        Command::Remove(args) => remove::run(args, context),
         Command::Release(args) => release::run(args, context),
     }
 }

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use jobq_queue::policy::wait::{self, Candidate};
-use jobq_queue::{FinishedJob, Id, JobType, Signal, Status, Timestamp, WaitOutcome};
+use jobq_queue::{FinishedJob, Id, Signal, Status, Timestamp, TypeSet, WaitOutcome};
 use jobq_sandbox::{FinalStatus, StepError};
 use serde::Deserialize;
 use serde_json::value::RawValue;
@@ -116,7 +116,7 @@ impl Outcomes {
         name: &str,
         ids: &[Id],
         children: &BTreeSet<Id>,
-        readable: &BTreeSet<JobType>,
+        readable: &TypeSet,
     ) -> Result<Option<WaitOutcome>, StepError> {
         let given = match self.0.get(name) {
             Some(Outcome::Jobs(jobs)) if jobs.len() == ids.len() => &jobs[..],

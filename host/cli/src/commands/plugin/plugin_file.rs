@@ -4,9 +4,8 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use anyhow::Context as _;
-use jobq_daemon::PushedFile;
 use jobq_daemon::config::{Settings, suggest};
-use jobq_queue::JobType;
+use jobq_queue::{JobType, VersionState};
 use jobq_sandbox::plugins::{Cache, LoadFileError, PluginTypes, Version, load_file, stem};
 use jobq_sandbox::{EngineError, Metering, Sandbox};
 use jobq_worker::JobTypeOptions;
@@ -35,7 +34,7 @@ pub(super) struct PluginFile {
     pub(super) type_options: Arc<JobTypeOptions>,
     /// The temporary directory that holds `file`, if the plugin was copied from the database. Dropping it deletes the
     /// copy.
-    _pushed: Option<TempDir>,
+    _copy: Option<TempDir>,
 }
 
 impl PluginFile {
@@ -43,7 +42,7 @@ impl PluginFile {
         let settings = context.settings()?;
         let job_type = job_type(args, &settings)?;
         let type_options = Arc::clone(settings.worker.job_types.of(job_type.as_str()));
-        Ok(Self { file: args.file.clone(), job_type, settings, type_options, _pushed: None })
+        Ok(Self { file: args.file.clone(), job_type, settings, type_options, _copy: None })
     }
 
     /// Uses `file` as the plugin of `job_type`. Without `file`, uses the plugin that a daemon would load.
@@ -51,11 +50,11 @@ impl PluginFile {
         let settings = context.settings()?;
         let job_type = JobType::parse(job_type).map_err(|error| Failure::usage(error.to_string()))?;
         let type_options = Arc::clone(settings.worker.job_types.of(job_type.as_str()));
-        let (file, _pushed) = match file {
+        let (file, _copy) = match file {
             Some(file) => (file, None),
-            None => deployed(served_by(job_type.as_str(), &settings), &settings, context)?,
+            None => code_of(&job_type, &settings, context)?,
         };
-        Ok(Self { file, job_type, settings, type_options, _pushed })
+        Ok(Self { file, job_type, settings, type_options, _copy })
     }
 
     /// Resolves the secrets of the plugin's type, which the plugin needs in order to run.
@@ -153,23 +152,29 @@ fn job_type(args: &FileArgs, settings: &Settings) -> Result<JobType, Failure> {
     Ok(job_type)
 }
 
-/// Returns the path of the plugin that a daemon would run in place of `file`. If daemons fetch plugins from the
-/// database and one with this name was pushed, that is a copy in the returned temporary directory. Otherwise, it is
-/// `file` itself.
-fn deployed(file: PathBuf, settings: &Settings, context: &Context) -> anyhow::Result<(PathBuf, Option<TempDir>)> {
-    if !settings.plugins.fetches {
+/// Returns the path of the code that a daemon would run for `job_type`. For a deployed type, that is a copy in the
+/// returned temporary directory.
+fn code_of(job_type: &JobType, settings: &Settings, context: &Context) -> anyhow::Result<(PathBuf, Option<TempDir>)> {
+    let file = served_by(job_type.as_str(), settings);
+    if file.exists() {
         return Ok((file, None));
     }
-    let name = file.file_name().and_then(|name| stem(name.to_str()?));
-    let Some(Ok(name)) = name.map(JobType::parse) else { return Ok((file, None)) };
+
     let store = context.open_to_read(settings)?;
-    let Some(content) = context.block_on(async { Ok(store.pushed_content(name.clone()).await?) })? else {
+    let versions = context.block_on(async { Ok(store.deployments(job_type.clone()).await?) })?;
+    let Some(serving) = versions.iter().find(|deployment| deployment.version.state != VersionState::Quarantined) else {
         return Ok((file, None));
     };
+    let code = context.block_on(async { Ok(store.deployed_code(job_type.clone(), serving.spec.digest).await?) })?;
+    let code = code.with_context(|| format!("`{job_type}` has just been deleted"))?;
+    if !serving.version.is_pushed {
+        print_stderr(format!(
+            "note: the code of `{job_type}` is deployed; it runs here without its deployed settings and secrets"
+        ));
+    }
 
     let dir = tempfile::tempdir().context("cannot create a temporary directory")?;
-    let PushedFile { extension, bytes } = PushedFile::decode(&content);
-    let copy = dir.path().join(format!("{name}.{extension}"));
-    std::fs::write(&copy, bytes).with_context(|| format!("cannot write `{}`", copy.display()))?;
+    let copy = dir.path().join(format!("{job_type}.{}", serving.spec.extension));
+    std::fs::write(&copy, code).with_context(|| format!("cannot write `{}`", copy.display()))?;
     Ok((copy, Some(dir)))
 }

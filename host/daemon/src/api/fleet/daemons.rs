@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use jobq_queue::{Daemon, PluginReport, Store, StoreError, Timestamp};
+use jobq_queue::{Daemon, PluginReport, Store, StoreError, Timestamp, TypePattern};
 use schemars::JsonSchema;
 use serde::Serialize;
 
@@ -148,7 +148,21 @@ fn describe_version(digest: &str, workers: &[&str]) -> String {
 
 /// Returns the daemons that serve `job_type`, or will once its plugin is compiled. Paused daemons are left out.
 pub(crate) fn serving<'d>(job_type: &str, daemons: &'d [Daemon]) -> impl Iterator<Item = &'d Daemon> {
-    daemons.iter().filter(move |daemon| served(daemon).any(|plugin| plugin.job_type == job_type))
+    daemons.iter().filter(move |daemon| is_serving(daemon, job_type))
+}
+
+fn is_serving(daemon: &Daemon, job_type: &str) -> bool {
+    let reported_as = reported_as(job_type, std::slice::from_ref(daemon));
+    served(daemon).any(|plugin| Some(&plugin.job_type) == reported_as.as_ref())
+}
+
+/// Returns the name under which `daemons` report on `job_type`. A deployed type has a report of its own only while it
+/// is active. Until then, that of its pattern applies.
+fn reported_as(job_type: &str, daemons: &[Daemon]) -> Option<String> {
+    let has_report =
+        |name: &str| daemons.iter().flat_map(|daemon| &daemon.plugins).any(|plugin| plugin.job_type == name);
+    let mut names = std::iter::once(job_type.to_owned()).chain(TypePattern::wildcards_of(job_type));
+    names.find(|name| has_report(name))
 }
 
 /// Whether a running daemon will run the jobs of a type.
@@ -176,7 +190,8 @@ pub enum Service {
 impl Service {
     /// Looks up which of `daemons` serves `job_type`.
     pub fn of(job_type: &str, daemons: &[Daemon]) -> Self {
-        let is_of_type = |plugin: &PluginReport| plugin.job_type == job_type;
+        let reported_as = reported_as(job_type, daemons);
+        let is_of_type = |plugin: &PluginReport| Some(&plugin.job_type) == reported_as.as_ref();
         let is_ready = |plugin: &PluginReport| plugin.digest.is_some() || plugin.state != "compiling";
         let has_state = |state: &str| {
             daemons.iter().flat_map(|daemon| &daemon.plugins).any(|plugin| is_of_type(plugin) && plugin.state == state)

@@ -30,7 +30,7 @@ pub enum KnownTypes {
     /// Only the types that a daemon with the current settings would serve.
     Only {
         /// The names of these types.
-        names: Vec<String>,
+        names: BTreeSet<String>,
         /// The hint on how to enqueue an unknown type, such as "`--force` enqueues it anyway".
         force: &'static str,
     },
@@ -39,14 +39,23 @@ pub enum KnownTypes {
 impl KnownTypes {
     /// Returns the types that `settings` know. `force` is the hint on how to enqueue others anyway.
     pub fn of(settings: &Settings, force: &'static str) -> Self {
-        Self::Only { names: known_types(settings), force }
+        Self::Only { names: known_types(settings).into_iter().collect(), force }
+    }
+
+    /// Adds the names of the deployed types.
+    #[must_use]
+    pub fn with_deployed(mut self, deployed: impl IntoIterator<Item = String>) -> Self {
+        if let Self::Only { names, .. } = &mut self {
+            names.extend(deployed);
+        }
+        self
     }
 
     /// Refuses a type that no daemon with these settings would serve. A type that the settings name passes even if its
     /// file is missing: the file may be on another machine, or be added later.
     pub fn require(&self, job_type: &JobType, settings: &Settings) -> Result<(), Failure> {
         let Self::Only { names, force } = self else { return Ok(()) };
-        if names.iter().any(|name| name == job_type.as_str()) {
+        if names.contains(job_type.as_str()) {
             return Ok(());
         }
         let served = PluginTypes::read(&settings.plugins).serving(job_type.as_str()).cloned();
@@ -60,6 +69,8 @@ impl KnownTypes {
              `.ts`, `.py` or `.wasm` in `{}`",
             dir.display()
         );
+        let has_ceiling = settings.worker.job_types.ceiling_of(job_type.as_str()).is_some();
+        let message = if has_ceiling { format!("unknown job type `{job_type}`: it is not deployed") } else { message };
         let hint = match suggest::closest(job_type.as_str(), names.iter().map(String::as_str)) {
             Some(near) => format!("did you mean `{near}`? {force}"),
             None if settings.file.is_none() => format!("there is no jobq.toml here: {NO_SETTINGS}"),
@@ -72,7 +83,8 @@ impl KnownTypes {
 /// Returns a hint if neither the settings nor the plugins have this type.
 pub fn unknown_type(typed: &str, settings: &Settings) -> Option<String> {
     let known = known_types(settings);
-    if known.iter().any(|name| name == typed) {
+    let may_be_deployed = typed.ends_with('*') || settings.worker.job_types.ceiling_of(typed).is_some();
+    if may_be_deployed || known.iter().any(|name| name == typed) {
         return None;
     }
     let near = suggestion(typed, &known);
@@ -92,7 +104,11 @@ pub fn unserved(job_type: &str, running: &[Daemon], settings: &Settings, now: Ti
                 running.iter().flat_map(|daemon| &daemon.plugins).map(|plugin| plugin.job_type.clone()).collect();
             Some(format!("no running daemon serves `{quoted}`{}", suggestion(job_type, &served)))
         }
-        Service::NoDaemon if is_external(job_type, settings) => None,
+        Service::NoDaemon
+            if is_external(job_type, settings) || settings.worker.job_types.ceiling_of(job_type).is_some() =>
+        {
+            None
+        }
         Service::NoDaemon => match PluginTypes::read(&settings.plugins).serving(job_type) {
             Ok(_) | Err(NotServed::FileMissing { .. }) => None,
             Err(_) => Some(format!("nothing serves `{quoted}`{}", suggestion(job_type, &known_types(settings)))),

@@ -89,7 +89,9 @@ pub async fn require_known_to_pause(
     known.extend(store.overview().await?.types.into_iter().map(|found| found.job_type));
     let plugins = store.daemons().await?.into_iter().flat_map(|daemon| daemon.plugins);
     known.extend(plugins.map(|plugin| plugin.job_type));
-    if known.iter().any(|name| name == job_type.as_str()) {
+    if known.iter().any(|name| name == job_type.as_str())
+        || !store.deployed_versions(job_type.clone()).await?.is_empty()
+    {
         return Ok(());
     }
 

@@ -1,5 +1,7 @@
 //! Plugins as JSON: what serves which type, in each daemon.
 
+use std::collections::BTreeSet;
+
 use jobq_queue::{Daemon, JobType, PluginReport, Store, StoreError, TypeStates, VersionRecord, VersionState};
 use jobq_sandbox::plugins::PluginTypes;
 use schemars::JsonSchema;
@@ -16,9 +18,9 @@ use crate::config::Settings;
 #[derive(Clone, Debug, Serialize, JsonSchema)]
 #[schemars(rename = "PluginState")]
 pub struct PluginObject {
-    /// The job type that the plugin serves.
+    /// The job type that the plugin serves, or a pattern that stands for its idle deployed types.
     pub r#type: String,
-    /// The file name in the plugin directory, or `(external workers)` for an external type.
+    /// The file name in the plugin directory, `(deployed)`, or `(external workers)` for an external type.
     pub file: String,
     /// `compiling`, `serving`, `held`, `refused`, `broken`, `missing` or `external`. If no daemon is running:
     /// `present`, `missing` or `external`.
@@ -54,7 +56,7 @@ pub struct OnTrial {
 pub struct PluginFacts {
     /// The running daemons.
     pub daemons: Vec<Daemon>,
-    /// The plugin versions that have been active at some time, for all job types.
+    /// The plugin versions that have been active at some time, for the types that daemons report on.
     pub(crate) versions: Vec<VersionRecord>,
     /// The pauses and limits of each job type.
     pub states: TypeStates,
@@ -64,7 +66,13 @@ impl PluginFacts {
     /// Reads the current state from `store`. Fails if any query fails.
     pub async fn read(store: &dyn Store) -> Result<Self, StoreError> {
         let daemons = daemons::running(store).await?;
-        Ok(Self { daemons, versions: store.versions().await?, states: store.types().await? })
+        let reported = daemons.iter().flat_map(|daemon| &daemon.plugins);
+        let types: BTreeSet<JobType> = reported.filter_map(|plugin| JobType::parse(&plugin.job_type).ok()).collect();
+        Ok(Self {
+            daemons,
+            versions: store.versions_of(types.into_iter().collect()).await?,
+            states: store.types().await?,
+        })
     }
 
     fn trial_of(&self, plugin: &PluginReport) -> Option<OnTrial> {

@@ -1,9 +1,9 @@
 //! Job types as JSON: their job counts, limits and plugin versions.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::num::NonZeroU32;
 
-use jobq_queue::{Daemon, Status, Store, StoreError, Timestamp, TypeOverview, TypeStates, VersionRecord};
+use jobq_queue::{Daemon, Status, Store, StoreError, Timestamp, TypeOverview, TypePattern, TypeStates, VersionRecord};
 use schemars::JsonSchema;
 use serde::Serialize;
 
@@ -55,6 +55,8 @@ pub struct TypeObject {
     paused_at: Option<Instant>,
     /// Whether external workers run its jobs.
     external: bool,
+    /// Whether its handler is a deployment.
+    pub deployed: bool,
     /// Why its due jobs aren't being run; `null` if they are, or if none is due.
     pub unserved: Option<String>,
 }
@@ -67,7 +69,9 @@ pub struct TypeFacts {
     types: Vec<TypeOverview>,
     /// The running daemons.
     pub daemons: Vec<Daemon>,
-    versions: Vec<VersionRecord>,
+    /// The newest plugin version of each type.
+    versions: BTreeMap<String, VersionRecord>,
+    deployed: BTreeSet<String>,
     /// The pauses and limits of each job type.
     pub states: TypeStates,
 }
@@ -78,16 +82,22 @@ impl TypeFacts {
     pub async fn read(store: &dyn Store) -> Result<Self, StoreError> {
         let types = store.backlog().await?;
         let daemons = daemons::running(store).await?;
-        Ok(Self { now: store.now(), types, daemons, versions: store.versions().await?, states: store.types().await? })
+        let mut versions = store.versions().await?;
+        versions.sort_by_key(|version| version.activated_at);
+        let versions = versions.into_iter().map(|version| (version.job_type.clone(), version)).collect();
+        let deployed = store.deployed_types(TypePattern::any()).await?;
+        let deployed = deployed.iter().map(|version| version.job_type.to_string()).collect();
+        Ok(Self { now: store.now(), types, daemons, versions, deployed, states: store.types().await? })
     }
 }
 
 impl TypeObject {
-    /// Returns the types that have jobs or are served, sorted by name.
+    /// Returns the types that have jobs, are served or are deployed, sorted by name.
     pub fn all(facts: &TypeFacts, settings: &Settings) -> Vec<Self> {
         let mut types: BTreeMap<String, TypeOverview> = BTreeMap::new();
-        for plugin in facts.daemons.iter().flat_map(|daemon| &daemon.plugins) {
-            types.insert(plugin.job_type.clone(), TypeOverview::default());
+        let reported = facts.daemons.iter().flat_map(|daemon| &daemon.plugins).map(|plugin| &plugin.job_type);
+        for name in reported.chain(&facts.deployed).filter(|name| !name.ends_with('*')) {
+            types.insert(name.clone(), TypeOverview::default());
         }
         for overview in &facts.types {
             types.insert(overview.job_type.clone(), overview.clone());
@@ -99,8 +109,7 @@ impl TypeObject {
         let count = |status| count(&overview.counts, status);
         let state = facts.states.by_type.get(&name);
         let limit = state.map(|state| state.limits.total).unwrap_or_default();
-        let versions = facts.versions.iter().filter(|version| version.job_type == name);
-        let newest = versions.max_by_key(|version| version.activated_at);
+        let newest = facts.versions.get(&name);
         Self {
             pending: count(Status::Pending),
             running: count(Status::Running),
@@ -114,6 +123,7 @@ impl TypeObject {
             version: newest.map(|version| PluginVersionState(version.state)),
             paused_at: facts.states.pause_of(&name).map(|pause| Instant(pause.since)),
             external: is_external(&name, settings),
+            deployed: facts.deployed.contains(&name),
             unserved: if overview.oldest_due.is_some() {
                 unserved(&name, &facts.daemons, settings, facts.now)
             } else {

@@ -53,7 +53,11 @@ pub async fn authorize_all(
 
 impl From<Denial> for Failure {
     fn from(denial: Denial) -> Self {
-        let code = if matches!(denial, Denial::FinishedParent(..)) { Code::Conflict } else { Code::Usage };
+        let code = match denial {
+            Denial::FinishedParent(..) => Code::Conflict,
+            Denial::NotDeployed(_) => Code::NotFound,
+            _ => Code::Usage,
+        };
         let failure = Self::new(code, denial.to_string());
         match denial.hint() {
             Some(hint) => failure.hint(hint),

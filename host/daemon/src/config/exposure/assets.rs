@@ -46,7 +46,7 @@ pub(super) fn of(settings: &Settings) -> Vec<Asset> {
             route: Route::of(path),
             access: Access::None,
             setting: Some("file"),
-            job_type: Some(secret.job_type().clone()),
+            job_type: JobType::parse(secret.job_type().as_str()).ok(),
         });
     }
     // The sort is stable, and puts the files that guests must not even read before the others.

@@ -4,33 +4,45 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 
-use jobq_queue::JobType;
+use jobq_queue::{TypePattern, TypeSet};
 use jobq_sandbox::{DirGrant, Grants, TcpGrant};
 use serde_json::json;
 
 use super::http_grants;
 use super::secrets::SecretSource;
-use crate::config::kind::{Kind, boolean, job_type, list};
+use crate::config::kind::{Kind, boolean};
 use crate::config::problem::{Problem, shown};
 use crate::config::section::Section;
 use crate::config::setting::Setting;
 use crate::config::{kind, section};
 
 /// Reads the grants of a `[jobs.NAME]` table. Also returns where to find the values of its secret HTTP headers.
-pub(crate) fn read(section: &mut Section<'_, '_>, name: &JobType, base: &Path) -> (Grants, Vec<SecretSource>) {
+pub(crate) fn read(section: &mut Section<'_, '_>, name: &TypePattern, base: &Path) -> (Grants, Vec<SecretSource>) {
     let mut grants = Grants::default();
     section.key("env", env(), &mut grants.env);
     section.key("dirs", dirs(base), &mut grants.dirs);
     let (http, headers) = section.optional("http", http_grants::kind(name, base)).unwrap_or_default();
     section.key("tcp", tcp_peers(), &mut grants.tcp);
-    let names = job_types().map(|types| types.iter().map(ToString::to_string).collect());
-    section.key("enqueue", names, &mut grants.enqueue);
+    section.key("enqueue", job_types().map(|types| names(&types)), &mut grants.enqueue);
     (Grants { http, ..grants }, headers)
 }
 
+/// Reads the grants that a deployment may set. An absent key keeps its value in `grants`.
+pub(crate) fn read_deployed(section: &mut Section<'_, '_>, grants: &mut Grants) {
+    section.key("env", env(), &mut grants.env);
+    section.key("http", http_grants::origins(), &mut grants.http);
+    section.key("tcp", tcp_peers(), &mut grants.tcp);
+    section.key("enqueue", job_types().map(|types| names(&types)), &mut grants.enqueue);
+}
+
+/// Returns `types` in the form of [`Grants::enqueue`].
+pub(crate) fn names(types: &TypeSet) -> BTreeSet<String> {
+    types.iter().map(ToString::to_string).collect()
+}
+
 /// The value of `enqueue` or `read_results`.
-pub(crate) fn job_types<'k>() -> Kind<'k, BTreeSet<JobType>> {
-    list("a list of job types", job_type()).map(BTreeSet::from_iter)
+pub(crate) fn job_types<'k>() -> Kind<'k, TypeSet> {
+    kind::job_types("a list of job types")
 }
 
 fn env<'k>() -> Kind<'k, BTreeMap<String, String>> {

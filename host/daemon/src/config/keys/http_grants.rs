@@ -2,7 +2,7 @@
 
 use std::path::Path;
 
-use jobq_queue::JobType;
+use jobq_queue::TypePattern;
 use jobq_sandbox::HttpGrant;
 use serde_json::json;
 
@@ -21,7 +21,7 @@ struct Item {
 }
 
 /// The value of `http`: the granted origins, and where to find the values of their secret headers.
-pub(super) fn kind<'k>(job_type: &'k JobType, base: &'k Path) -> Kind<'k, (Vec<HttpGrant>, Vec<SecretSource>)> {
+pub(super) fn kind<'k>(job_type: &'k TypePattern, base: &'k Path) -> Kind<'k, (Vec<HttpGrant>, Vec<SecretSource>)> {
     let items = list("a list such as [\"https://api.example.com\"]", item(job_type, base));
     Kind::with_findings(items.schema().clone(), move |setting, findings| {
         // If the settings contain a secret's value, report nothing else. Other messages quote the line that they refer
@@ -63,7 +63,7 @@ fn literal_header(value: &Value) -> Option<&Value> {
     }
 }
 
-fn item<'k>(job_type: &'k JobType, base: &'k Path) -> Kind<'k, Item> {
+fn item<'k>(job_type: &'k TypePattern, base: &'k Path) -> Kind<'k, Item> {
     let table = section::complete_table("a table", &["origin"], move |section, item: &mut Item| {
         item.origin = section.optional("origin", origin().doc("The origin that requests may be sent to."));
         let headers = secrets::headers(job_type, base, item.origin.as_ref());
@@ -74,6 +74,11 @@ fn item<'k>(job_type: &'k JobType, base: &'k Path) -> Kind<'k, Item> {
         Shape::Table(_) => table.read(setting, findings),
         _ => Some(Item { origin: origin().read(setting, findings), headers: Vec::new() }),
     })
+}
+
+/// The value of `http` without secret headers.
+pub(crate) fn origins<'k>() -> Kind<'k, Vec<HttpGrant>> {
+    list("a list such as [\"https://api.example.com\"]", origin())
 }
 
 fn origin<'k>() -> Kind<'k, HttpGrant> {

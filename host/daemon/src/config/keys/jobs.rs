@@ -1,19 +1,20 @@
-//! `[jobs.NAME]`: the limits, the plugin and the grants of one job type.
+//! `[jobs.NAME]`: the limits, the plugin and the grants of one job type, or the ceiling of a pattern.
 
 use std::collections::BTreeMap;
+use std::num::NonZeroU32;
 use std::ops::RangeInclusive;
 use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 
-use jobq_queue::JobType;
+use jobq_queue::{JobType, TypeLimits, TypePattern};
 use jobq_sandbox::plugins::{Admission, TypeOptions, extensions, stem};
 use jobq_sandbox::{UnknownImports, Variables};
-use jobq_worker::JobTypeOptions;
+use jobq_worker::{Ceiling, JobTypeOptions};
 use serde_json::json;
 
 use super::secrets::SecretSource;
-use super::{command, defaults, grants, limits, secrets};
+use super::{ceiling, command, defaults, grants, limits, secrets};
 use crate::config::kind;
 use crate::config::kind::{Kind, concurrency, duration};
 use crate::config::problem::{Findings, Problem, Scope, shown};
@@ -64,6 +65,9 @@ const START_WITHIN: RangeInclusive<Duration> = Duration::from_secs(1)..=Duration
 pub(crate) struct Jobs {
     pub(crate) by_type: BTreeMap<JobType, Arc<JobTypeOptions>>,
     pub(crate) sources: BTreeMap<String, TypeOptions>,
+    pub(crate) ceilings: BTreeMap<TypePattern, Ceiling>,
+    /// How the plugins of each pattern are loaded, by its prefix.
+    pub(crate) prefixes: BTreeMap<String, TypeOptions>,
     pub(crate) secrets: Vec<SecretSource>,
     /// The keys that a `[jobs.NAME]` table may have. Empty if there are no such tables.
     pub(crate) keys: Vec<DeclaredKey>,
@@ -76,8 +80,8 @@ pub(crate) fn read(jobs: Option<&Value>, default: &JobTypeOptions, base: &Path, 
     let setting = Setting { path: "jobs".to_owned(), value };
     let Some(table) = findings.take(setting.table("a [jobs.NAME] table for each job type")) else { return read };
     for entry in &table.entries {
-        findings.within(&Scope::Type(shown_name(entry)), |findings| match JobType::parse(&entry.key) {
-            Ok(job_type) => read.add(entry, job_type, default, base, findings),
+        findings.within(&Scope::Type(shown_name(entry)), |findings| match TypePattern::parse(&entry.key) {
+            Ok(pattern) => read.add(entry, pattern, default, base, findings),
             Err(_) => findings.problems.push(bad_name(entry)),
         });
     }
@@ -88,7 +92,7 @@ impl Jobs {
     fn add(
         &mut self,
         entry: &Entry,
-        job_type: JobType,
+        pattern: TypePattern,
         default: &JobTypeOptions,
         base: &Path,
         findings: &mut Findings,
@@ -96,20 +100,28 @@ impl Jobs {
         let mut section = Section::open(subtable_path("jobs", &entry.key), Some(&entry.value), findings);
         let is_external = section.optional("handler", kind::word(HANDLERS)).unwrap_or(false);
         let file = section.optional("plugin", plugin());
-        let slots =
-            concurrency("a number of attempts").help("without this key, only worker.concurrency limits the type");
-        let concurrency = section.optional("concurrency", slots);
-        let start_within = section.optional("start_within", duration(START_WITHIN, Duration::from_secs(600)));
-        let queue_limits = limits::read(&mut section);
+        let concurrency = section.optional("concurrency", type_concurrency());
+        let start_within = section.optional("start_within", start_within());
+        let queue_limits = limits::read(&mut section, TypeLimits::default());
+        let bounds = ceiling::read(&mut section);
         let pinned = section.optional("digest", digest());
-        let unknown_imports = section.optional("unknown_imports", kind::word(UNKNOWN_IMPORTS)).unwrap_or_default();
-        let (grants, headers) = grants::read(&mut section, &job_type, base);
+        let unknown_imports = section.optional("unknown_imports", unknown_imports()).unwrap_or_default();
+        let (grants, headers) = grants::read(&mut section, &pattern, base);
         let read_results = section.optional("read_results", grants::job_types()).unwrap_or_default();
-        let secrets = section.optional("secrets", secrets::kind(&job_type, base, &grants.env)).unwrap_or_default();
+        let secrets = section.optional("secrets", secrets::kind(&pattern, base, &grants.env)).unwrap_or_default();
         let variables = Variables::new(&grants.env, secrets.iter().map(SecretSource::name));
         let program = file.as_deref().and_then(stem).unwrap_or(&entry.key);
         let command = Arc::new(command::read(&mut section, program, &grants.dirs));
-        let inherited = defaults::read(&mut section, default);
+        let mut inherited = defaults::read(&mut section, default);
+        if pattern.prefix().is_none() {
+            section.without_effect(ceiling::KEYS, "this key is for a pattern, such as [jobs.\"acme.*\"]");
+        } else {
+            ceiling::refuse_others(&mut section);
+            // Each job can ask for a timeout of its own, which would otherwise get around the ceiling's.
+            if !section.is_set("max_timeout") {
+                inherited.max_timeout = inherited.limits.timeout;
+            }
+        }
         if is_external {
             section.without_effect(FOR_PLUGINS, "with handler = \"external\", the jobs don't run in a plugin");
         }
@@ -131,13 +143,30 @@ impl Jobs {
             Some(digest) => Admission::Pinned(digest),
             None => admission(&options),
         };
-        if !is_external {
-            let metering = options.limits.metering();
-            self.sources
-                .insert(entry.key.clone(), TypeOptions { file, metering, unknown_imports, admission, variables });
+        let source = TypeOptions { file, metering: options.limits.metering(), unknown_imports, admission, variables };
+        let options = Arc::new(options);
+        if let Ok(job_type) = JobType::parse(pattern.as_str()) {
+            if !is_external {
+                self.sources.insert(entry.key.clone(), source);
+            }
+            self.by_type.insert(job_type, options);
+        } else if let Some(prefix) = pattern.prefix() {
+            self.prefixes.insert(prefix.to_owned(), source);
+            self.ceilings.insert(pattern, Ceiling { options, ..bounds });
         }
-        self.by_type.insert(job_type, Arc::new(options));
     }
+}
+
+pub(super) fn type_concurrency<'k>() -> Kind<'k, NonZeroU32> {
+    concurrency("a number of attempts").help("without this key, only worker.concurrency limits the type")
+}
+
+pub(super) fn start_within<'k>() -> Kind<'k, Duration> {
+    duration(START_WITHIN, Duration::from_secs(600))
+}
+
+pub(super) fn unknown_imports() -> Kind<'static, UnknownImports> {
+    kind::word(UNKNOWN_IMPORTS)
 }
 
 /// Returns which plugin versions may serve a type that has no `digest` setting. If trials are enabled for the type, a
@@ -149,11 +178,12 @@ pub(crate) fn admission(options: &JobTypeOptions) -> Admission {
 
 /// Returns the name of a type. An invalid name is made safe to print.
 fn shown_name(entry: &Entry) -> String {
-    if JobType::parse(&entry.key).is_ok() { entry.key.clone() } else { shown(&entry.key) }
+    if TypePattern::parse(&entry.key).is_ok() { entry.key.clone() } else { shown(&entry.key) }
 }
 
 fn bad_name(entry: &Entry) -> Problem {
-    Problem::new(format!("`{}` is not a valid job type name", shown(&entry.key))).at(&entry.key_span, JobType::EXPECTED)
+    let expected = if entry.key.contains('*') { TypePattern::EXPECTED } else { JobType::EXPECTED };
+    Problem::new(format!("`{}` is not a valid job type name", shown(&entry.key))).at(&entry.key_span, expected)
 }
 
 /// A file name in the plugin directory.

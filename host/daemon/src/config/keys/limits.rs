@@ -16,9 +16,8 @@ const COUNT: RangeInclusive<i64> = 1..=1_000_000;
 const PERIOD: RangeInclusive<Duration> = Duration::from_millis(1)..=Duration::from_secs(366 * 86_400);
 const PAUSE: &str = "use `jobq pause` to stop a type completely";
 
-/// Reads the limits of one `[jobs.NAME]`.
-pub(crate) fn read(section: &mut Section<'_, '_>) -> TypeLimits {
-    let mut limits = TypeLimits::default();
+/// Reads the limits of one job type. An absent key keeps its value in `limits`.
+pub(crate) fn read(section: &mut Section<'_, '_>, mut limits: TypeLimits) -> TypeLimits {
     quota(section, &mut limits.total);
     section.key("per_group", section::table(quota), &mut limits.per_group);
     limits
@@ -26,9 +25,9 @@ pub(crate) fn read(section: &mut Section<'_, '_>) -> TypeLimits {
 
 fn quota(section: &mut Section<'_, '_>, quota: &mut Quota) {
     let max = count("a number of jobs").help(PAUSE).doc("The maximum number of running jobs, across all daemons.");
-    quota.max_running = section.optional("max_running", max);
-    quota.rate =
-        section.optional("rate", rate().doc("The number of jobs that may start per interval, across all daemons."));
+    section.key("max_running", max.map(Some), &mut quota.max_running);
+    let rate = rate().doc("The number of jobs that may start per interval, across all daemons.");
+    section.key("rate", rate.map(Some), &mut quota.rate);
     let burst = section.optional(
         "burst",
         count("a number of jobs").doc("The maximum number of jobs that the rate limit lets start in a burst."),

@@ -1,8 +1,10 @@
 //! The keys of `jobq.toml`, one file per table or subject.
 
+mod ceiling;
 mod command;
 pub(crate) mod database;
 pub(crate) mod defaults;
+pub(crate) mod deployed;
 pub(crate) mod grants;
 pub(crate) mod hooks;
 mod http_grants;

@@ -9,7 +9,7 @@ use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
 use std::{fmt, io};
 
-use jobq_queue::JobType;
+use jobq_queue::TypePattern;
 use jobq_sandbox::{HttpGrant, MAX_SECRET_LEN, MIN_SECRET_LEN, SecretHeader};
 use serde_json::{Value as Json, json};
 
@@ -24,7 +24,7 @@ use crate::config::source::tree::{Entry, Shape, Value};
 /// Where to find the value of a secret.
 #[derive(Clone)]
 pub struct SecretSource {
-    job_type: JobType,
+    job_type: TypePattern,
     name: String,
     origin: Option<HttpGrant>,
     from: Store,
@@ -39,8 +39,8 @@ enum Store {
 }
 
 impl SecretSource {
-    /// Returns the job type that receives the secret.
-    pub fn job_type(&self) -> &JobType {
+    /// Returns the job type that receives the secret, or the pattern whose types do.
+    pub fn job_type(&self) -> &TypePattern {
         &self.job_type
     }
 
@@ -97,7 +97,7 @@ impl PartialEq for SecretSource {
 
 /// The value of `secrets`: where to find each secret of a type. A name can't be both here and in `env`.
 pub(crate) fn kind<'k>(
-    job_type: &'k JobType,
+    job_type: &'k TypePattern,
     base: &'k Path,
     env: &'k BTreeMap<String, String>,
 ) -> Kind<'k, Vec<SecretSource>> {
@@ -112,7 +112,7 @@ pub(crate) fn kind<'k>(
 /// The value of `headers`: where to find each header for `origin`. `origin` is `None` if the origin was invalid, and
 /// then no header is read.
 pub(super) fn headers<'k>(
-    job_type: &'k JobType,
+    job_type: &'k TypePattern,
     base: &'k Path,
     origin: Option<&'k HttpGrant>,
 ) -> Kind<'k, Vec<SecretSource>> {
@@ -150,7 +150,7 @@ fn source_schema(key: &str) -> Json {
 
 fn read(
     setting: &Setting<'_>,
-    job_type: &JobType,
+    job_type: &TypePattern,
     base: &Path,
     env: &BTreeMap<String, String>,
     findings: &mut Findings,
@@ -207,7 +207,7 @@ pub(super) fn written_out(path: &str, span: &Span) -> Problem {
         )
 }
 
-fn source(setting: &Setting<'_>, entry: &Entry, job_type: &JobType, base: &Path) -> Result<SecretSource, Problem> {
+fn source(setting: &Setting<'_>, entry: &Entry, job_type: &TypePattern, base: &Path) -> Result<SecretSource, Problem> {
     let name = entry.key.clone();
     let wrong = |what: &str, expected: &str| {
         Err(Problem::new(format!("`{}` {what}", setting.path)).at(&entry.key_span, expected))
@@ -243,7 +243,7 @@ fn store(setting: &Setting<'_>, base: &Path) -> Result<Store, Problem> {
 
 /// Returns whether `name` is a valid name for a secret. When a secret's value is redacted, its name is inserted
 /// instead, possibly inside a JSON string. The name therefore must not contain characters that need escaping.
-fn is_variable(name: &str) -> bool {
+pub(crate) fn is_variable(name: &str) -> bool {
     name.starts_with(|c: char| c.is_ascii_alphabetic() || c == '_')
         && name.chars().all(|c| c.is_ascii_alphanumeric() || c == '_')
 }
@@ -254,7 +254,7 @@ impl SecretSource {
     /// # Errors
     ///
     /// Fails if the value is missing, isn't text, or is too short or too long to be redacted.
-    pub(crate) fn value(&self, variable: impl Fn(&str) -> Option<OsString>) -> Result<String, Problem> {
+    pub fn value(&self, variable: impl Fn(&str) -> Option<OsString>) -> Result<String, Problem> {
         let bytes = match &self.from {
             Store::Env(name) => {
                 let Some(value) = variable(name) else {

@@ -1,10 +1,10 @@
 //! `[server]`: where the HTTP interface listens, and who may use it.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
 
-use jobq_queue::JobType;
+use jobq_queue::TypeSet;
 use serde_json::json;
 
 use crate::config::kind::{Kind, integer, list, word};
@@ -45,7 +45,7 @@ pub struct AccessToken {
     /// What the token's holder may do.
     pub roles: Vec<Role>,
     /// The job types that its roles apply to. `None`, the default, means all types.
-    pub types: Option<BTreeSet<JobType>>,
+    pub types: Option<TypeSet>,
 }
 
 /// What the holder of a token may do. No role includes another.
@@ -59,6 +59,8 @@ pub enum Role {
     Signal,
     /// Claim and handle jobs.
     Work,
+    /// Deploy and delete handlers, and change schedules.
+    Deploy,
     /// Everything else: retry, cancel, edit, delete, pause.
     Operate,
 }
@@ -70,6 +72,7 @@ impl Role {
         ("enqueue", Self::Enqueue),
         ("signal", Self::Signal),
         ("work", Self::Work),
+        ("deploy", Self::Deploy),
         ("operate", Self::Operate),
     ];
 
@@ -214,7 +217,7 @@ fn tokens<'k>() -> Kind<'k, BTreeMap<String, AccessToken>> {
 struct PartialToken {
     sha256: Option<[u8; 32]>,
     roles: Vec<Role>,
-    types: Option<BTreeSet<JobType>>,
+    types: Option<TypeSet>,
 }
 
 fn token<'k>() -> Kind<'k, AccessToken> {
@@ -223,8 +226,11 @@ fn token<'k>() -> Kind<'k, AccessToken> {
         token.sha256 = section.optional("sha256", digest().doc("The SHA-256 of the token, in hex."));
         let roles = list("a list such as [\"read\", \"enqueue\"]", word(Role::WORDS));
         section.key("roles", roles.doc("The roles that the token grants."), &mut token.roles);
-        let types = list("a list of job types, such as [\"invoice\"]", kind::job_type()).map(BTreeSet::from_iter);
-        token.types = section.optional("types", types.doc("The job types that its roles apply to. Default: all."));
+        let types = kind::job_types("a list of job types, such as [\"invoice\"]");
+        token.types = section.optional(
+            "types",
+            types.doc("The job types that its roles apply to, or patterns such as `acme.*`. Default: all."),
+        );
     });
     Kind::with_findings(token.schema().clone(), move |setting, findings| {
         let PartialToken { sha256, roles, types } = token.read(setting, findings)?;

@@ -12,7 +12,7 @@ use serde_json::json;
 
 use super::database::{Database, database};
 use crate::config::kind;
-use crate::config::kind::{Kind, concurrency, duration, job_type, list, size, word};
+use crate::config::kind::{Kind, concurrency, duration, job_types, list, size, word};
 use crate::config::problem::shown;
 use crate::config::section::Section;
 use crate::config::setting::Setting;
@@ -116,7 +116,7 @@ pub(crate) fn worker(section: &mut Section<'_, '_>, options: &mut WorkerOptions,
 }
 
 pub(crate) fn served_types<'k>() -> Kind<'k, ServedTypes> {
-    let types = list("\"all\", or a list of job types", job_type());
+    let types = job_types("\"all\", or a list of job types");
     let mut schema = types.schema().clone();
     schema["minItems"] = json!(1);
     let types = Kind::with_findings(schema, move |setting, findings| {
@@ -128,15 +128,14 @@ pub(crate) fn served_types<'k>() -> Kind<'k, ServedTypes> {
             let expected = "expected \"all\", or a list of job types";
             findings.problems.push(setting.problem("is empty, so no job would run", expected));
         }
-        Some(ServedTypes::Only(types.into_iter().collect()))
+        Some(ServedTypes::Only(types))
     });
     types.or_word("all", ServedTypes::All)
 }
 
 pub(crate) struct Plugins {
     pub(crate) dir: PathBuf,
-    /// Whether plugins that were pushed to the database are fetched into `dir`.
-    pub(crate) fetches: bool,
+    pub(crate) max_loaded: usize,
     pub(crate) cache: CacheOptions,
     pub(crate) compile_limits: CompileLimits,
     pub(crate) wasm_extensions: bool,
@@ -145,9 +144,10 @@ pub(crate) struct Plugins {
 /// Reads `[plugins]`: where the handlers come from, and how they are compiled.
 pub(crate) fn plugins(section: &mut Section<'_, '_>, base: &Path, user_dirs: &UserDirs) -> Plugins {
     let mut dir = base.join("plugins");
-    let mut fetches = false;
     section.key("dir", kind::path("the path of a directory, such as \"plugins\"", base), &mut dir);
-    section.key("source", word(&[("directory", false), ("database", true)]), &mut fetches);
+    section.removed("source", "every daemon runs what `jobq deploy` has stored, and what was pushed before");
+    let mut max_loaded = 128 << 20;
+    section.key("max_loaded", size(0..=1 << 40), &mut max_loaded);
 
     let in_project = base.join(".jobq/cache");
     let default_dir = user_dirs.cache.clone().unwrap_or_else(|| in_project.clone());
@@ -162,7 +162,7 @@ pub(crate) fn plugins(section: &mut Section<'_, '_>, base: &Path, user_dirs: &Us
     section.key("compiler_memory", size(64 << 20..=1 << 40).map(|bytes| bytes as u64), &mut limits.memory);
     section.key("compiler_cpu_time", duration(Duration::from_secs(1)..=DAY, limits.cpu_time), &mut limits.cpu_time);
     section.key("wasm_extensions", kind::switch(wasm_extensions), &mut wasm_extensions);
-    Plugins { dir, fetches, cache, compile_limits: limits, wasm_extensions }
+    Plugins { dir, max_loaded, cache, compile_limits: limits, wasm_extensions }
 }
 
 /// Reads `[http]`: how the requests of handlers reach the network.

@@ -1,12 +1,14 @@
 //! Manual changes to jobs: `PATCH` and `DELETE` of a job, retries and cancellations, of one job or of all that match a
 //! filter.
 
+use std::num::NonZeroU32;
 use std::sync::Arc;
 
 use axum::Json;
 use axum::extract::{Path, State};
 use axum::response::NoContent;
 use jobq_queue::{Cascade, DropSteps, JobTime, Payload, Selected};
+use jobq_worker::authorization::{Caller, check_ceiling};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::value::RawValue;
@@ -118,6 +120,17 @@ pub(crate) async fn edit(
     JsonBody(fields): JsonBody<EditFields>,
 ) -> Result<IfReadable<Job>, Problem> {
     let id = View::new(&app, &client).resolve(&id).await?;
+    if client.is_limited() {
+        let job = app.store.find(&id).await?.ok_or_else(|| no_such_job(&id))?;
+        let max_attempts = fields.max_attempts.map(NonZeroU32::get);
+        check_ceiling(
+            &Caller::Client(client.token()),
+            &job.job_type,
+            fields.priority,
+            max_attempts,
+            &app.settings().worker.job_types,
+        )?;
+    }
     let payload = fields.payload.as_ref().map(|raw| raw.get().to_owned());
     author.scope(fields.apply(&*app.store, &id, payload, &app.settings())).await?;
     let job = app.store.find(&id).await?.ok_or_else(|| no_such_job(&id))?;

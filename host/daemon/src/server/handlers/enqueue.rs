@@ -5,7 +5,7 @@ use std::sync::Arc;
 use axum::Json;
 use axum::extract::State;
 use axum::http::header::{HeaderMap, HeaderName, HeaderValue, LOCATION};
-use jobq_queue::{Dependency, TraceParent};
+use jobq_queue::{Dependency, TraceParent, TypePattern};
 use jobq_worker::authorization::Caller;
 use schemars::JsonSchema;
 use serde::Serialize;
@@ -77,7 +77,9 @@ async fn admit_one<'a>(
     let caller = Caller::Client(client.token());
     caller.check_type(&fields.r#type, &settings.worker.job_types)?;
     let mut job = fields.job(fields.payload(), &settings)?;
-    known(force, FORCE, client, &settings).require(&job.job_type, &settings)?;
+    if !force && !settings.names(job.job_type.as_str()) && !app.gate.has_handler(&job.job_type).await? {
+        known(force, FORCE, client, app).await?.require(&job.job_type, &settings)?;
+    }
     for (typed, any_end) in fields.parents() {
         let parent = View::new(app, client).resolve(typed).await?;
         job.after.push(Dependency { parent, any_end });
@@ -120,7 +122,7 @@ async fn admit_many<'a>(
     let format = if form == "application/json" { Format::Array } else { Format::Lines };
     let settings = app.settings();
     let trace = trace_of(&body.headers);
-    let known = known(force, FORCE, client, &settings);
+    let known = known(force, FORCE, client, app).await?;
     let caller = Caller::Client(client.token());
     let max_jobs = caller.rights().max_jobs;
     let parse = move || -> Result<_, Problem> {
@@ -154,8 +156,18 @@ fn force(parameters: &mut Parameters) -> Result<bool, Problem> {
 /// Returns the types that may be enqueued. For a token that is limited to some types, every type counts as known,
 /// because the error for an unknown type could suggest a name that the token may not see. The token's own list of types
 /// is checked separately.
-pub(super) fn known(force: bool, remedy: &'static str, client: &Client, settings: &Settings) -> KnownTypes {
-    if force || client.is_limited() { KnownTypes::All } else { KnownTypes::of(settings, remedy) }
+pub(super) async fn known(
+    force: bool,
+    remedy: &'static str,
+    client: &Client,
+    app: &App,
+) -> Result<KnownTypes, Problem> {
+    if force || client.is_limited() {
+        return Ok(KnownTypes::All);
+    }
+    let deployed = app.reads.deployed_types(TypePattern::any()).await?;
+    Ok(KnownTypes::of(&app.settings(), remedy)
+        .with_deployed(deployed.iter().map(|version| version.job_type.to_string())))
 }
 
 fn replay_headers(is_replay: bool) -> HeaderMap {

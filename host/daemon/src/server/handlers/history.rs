@@ -16,6 +16,9 @@ use crate::server::problem::Problem;
 use crate::server::request::access::Client;
 use crate::server::request::parameters::Parameters;
 
+/// How many of the latest deployments and rollbacks are listed.
+const MAX_DEPLOYMENTS: usize = 100;
+
 /// The value of the `range` parameter: how far back the time series goes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Range {
@@ -60,7 +63,7 @@ pub(crate) struct History {
     step_ms: u64,
     /// One bucket per `step_ms`, oldest first. The last one is still in progress.
     buckets: Vec<Bucket>,
-    /// The plugin deployments and rollbacks in this range, oldest first.
+    /// The latest 100 deployments and rollbacks in this range, oldest first.
     deployments: Vec<Deployment>,
 }
 
@@ -119,21 +122,15 @@ pub(crate) async fn history(
     mut parameters: Parameters,
 ) -> Result<Json<History>, Problem> {
     let range = parameters.word("range", &Range::WORDS)?.unwrap_or(Range::Hour);
-    let job_type = parameters.one("type")?;
+    let selected = client.selected_types(&mut parameters)?;
     parameters.end()?;
-    if let Some(job_type) = &job_type {
-        client.check_type(job_type)?;
-    }
 
     let mut activities = app.reads.activity(range.length()).await?;
-    activities.periods.retain(|period| client.covers(&period.job_type));
+    activities.periods.retain(|period| selected.contains(&period.job_type));
     let mut versions = app.reads.versions().await?;
-    versions.retain(|version| client.covers(&version.job_type));
-    if let Some(job_type) = &job_type {
-        versions.retain(|version| version.job_type == *job_type);
-    }
+    versions.retain(|version| selected.contains(&version.job_type));
 
-    let history = History::new(&activities, range, job_type.as_deref());
+    let history = History::new(&activities, range);
     Ok(Json(History { deployments: deployments(&versions, history.from), ..history }))
 }
 
@@ -151,13 +148,12 @@ fn deployments(versions: &[VersionRecord], from: Instant) -> Vec<Deployment> {
     }
     all.retain(|deployment| deployment.time >= from);
     all.sort_by_key(|deployment| (deployment.time, deployment.kind == DeploymentKind::RolledBack));
-    all
+    all.split_off(all.len().saturating_sub(MAX_DEPLOYMENTS))
 }
 
 impl History {
-    /// Sums `activities` into equal time intervals that cover `range`. Only `job_type` is counted, or every type if it
-    /// is `None`. `deployments` is left empty.
-    fn new(activities: &Activities, range: Range, job_type: Option<&str>) -> Self {
+    /// Sums `activities` into equal time intervals that cover `range`. `deployments` is left empty.
+    fn new(activities: &Activities, range: Range) -> Self {
         let bucket_length = range.bucket_length();
         let to = activities.now.floor(bucket_length).after(bucket_length);
         let from = to.before(range.length());
@@ -168,9 +164,7 @@ impl History {
             time = time.after(bucket_length);
         }
         for period in &activities.periods {
-            if job_type.is_none_or(|wanted| wanted == period.job_type)
-                && let Some(by_type) = by_bucket.get_mut(&period.start.floor(bucket_length))
-            {
+            if let Some(by_type) = by_bucket.get_mut(&period.start.floor(bucket_length)) {
                 by_type.entry(&period.job_type).or_default().merge(&period.activity);
             }
         }
@@ -224,7 +218,7 @@ mod tests {
     fn every_range_has_60_to_200_points_up_to_now() {
         for range in [Range::QuarterHour, Range::Hour, Range::Day, Range::Week] {
             let periods = vec![ended(0, "work", Outcome::Completed, Duration::ZERO)];
-            let history = History::new(&Activities { now: NOW, periods }, range, None);
+            let history = History::new(&Activities { now: NOW, periods }, range);
             assert!((60..=200).contains(&history.buckets.len()), "{range:?}");
             assert_eq!(history.buckets.iter().map(|bucket| bucket.completed).sum::<u64>(), 1);
             assert_eq!(history.buckets.last().map(|bucket| bucket.completed), Some(1), "{range:?}");
@@ -240,18 +234,15 @@ mod tests {
             ActivityPeriod { activity, ..period }
         };
         let periods = vec![due(0, "work", 3), due(0, "other", 90), due(0, "work", 7)];
-        let history = History::new(&Activities { now: NOW, periods }, Range::Hour, None);
+        let history = History::new(&Activities { now: NOW, periods }, Range::Hour);
         assert_eq!(history.buckets.last().map(|bucket| bucket.oldest_due_ms), Some(Some(90_000)));
         assert_eq!(history.buckets.last().map(|bucket| bucket.depth), Some(7 + 90));
     }
 
     #[test]
-    fn points_can_be_of_one_type() {
-        let periods = vec![
-            ended(70, "work", Outcome::Completed, Duration::from_secs(4)),
-            ended(70, "other", Outcome::Trapped, Duration::from_secs(1)),
-        ];
-        let history = History::new(&Activities { now: NOW, periods }, Range::Hour, Some("other"));
+    fn a_failed_attempt_counts_in_its_bucket() {
+        let periods = vec![ended(70, "other", Outcome::Trapped, Duration::from_secs(1))];
+        let history = History::new(&Activities { now: NOW, periods }, Range::Hour);
         let found: Vec<&Bucket> = history.buckets.iter().filter(|bucket| bucket.enqueued > 0).collect();
         let [bucket] = found.as_slice() else { panic!("{found:?}") };
         assert_eq!((bucket.completed, bucket.failed, bucket.wait_p50_ms), (0, 1, None));

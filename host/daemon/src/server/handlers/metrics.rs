@@ -12,8 +12,8 @@ use axum::extract::State;
 use axum::http::header::CONTENT_TYPE;
 use axum::http::{HeaderName, StatusCode};
 use jobq_queue::{
-    Activities, Activity, Daemon, Histogram, Outcome, Overview, Status, Storage, StoreError, TypeOverview, TypeStates,
-    VersionRecord, VersionState, WriteTimes,
+    Activities, Activity, Daemon, DeployedVersion, Histogram, Outcome, Overview, Status, Storage, StoreError,
+    TypeOverview, TypePattern, TypeStates, VersionRecord, VersionState, WriteTimes,
 };
 use jobq_sandbox::plugins::LoadResult;
 use prometheus::proto::{Bucket, Counter, Gauge, Histogram as Buckets, LabelPair, Metric, MetricFamily, MetricType};
@@ -46,7 +46,7 @@ struct Facts {
 impl Facts {
     async fn read(app: &App) -> Result<Self, StoreError> {
         let reads = &app.reads;
-        Ok(Self {
+        let mut facts = Self {
             activities: reads.activity(Duration::MAX).await?,
             overview: app.overview().await?,
             states: reads.types().await?,
@@ -57,7 +57,36 @@ impl Facts {
             storage: app.store.storage().await?,
             is_failing: app.health.failure().is_some(),
             store_errors: app.health.errors(),
-        })
+        };
+        facts.limit_labels(&reads.deployed_types(TypePattern::any()).await?);
+        Ok(facts)
+    }
+
+    /// Bounds the labels that `deployed` types add, of which there may be thousands. One that has no activity counters
+    /// of its own is summed with the other types, and its pause and limits are left out.
+    fn limit_labels(&mut self, deployed: &[DeployedVersion]) {
+        let periods = &mut self.activities.periods;
+        // On PostgreSQL, new rows keep their type until they are merged. The types with totals are the ones that stay.
+        periods.sort_by_key(|period| period.start != Activities::BEGINNING);
+        let mut named = BTreeSet::new();
+        for period in periods.iter().filter(|period| period.job_type != Activity::OTHER_TYPES) {
+            if (named.len() as u64) < Activity::MAX_TYPES {
+                named.insert(period.job_type.clone());
+            }
+        }
+
+        let names = deployed.iter().map(|version| version.job_type.as_str());
+        let unnamed: BTreeSet<&str> = names.filter(|name| !named.contains(*name)).collect();
+        let of_periods = periods.iter_mut().map(|period| &mut period.job_type);
+        let of_versions = self.versions.iter_mut().map(|version| &mut version.job_type);
+        let of_plugins =
+            self.daemons.iter_mut().flat_map(|daemon| &mut daemon.plugins).map(|plugin| &mut plugin.job_type);
+        for label in of_periods.chain(of_versions).chain(of_plugins) {
+            if unnamed.contains(label.as_str()) {
+                Activity::OTHER_TYPES.clone_into(label);
+            }
+        }
+        self.states.by_type.retain(|name, _| !unnamed.contains(name.as_str()));
     }
 
     fn render(&self) -> prometheus::Result<String> {
@@ -75,7 +104,7 @@ impl Facts {
 
     fn types_with_plugins(&self) -> impl Iterator<Item = &str> {
         let served = self.daemons.iter().flat_map(|daemon| &daemon.plugins).map(|plugin| plugin.job_type.as_str());
-        served.chain(self.versions.iter().map(|version| version.job_type.as_str()))
+        served.filter(|name| !name.ends_with('*')).chain(self.versions.iter().map(|version| version.job_type.as_str()))
     }
 
     fn of_jobs(&self) -> [MetricFamily; 3] {

@@ -26,6 +26,7 @@ pub(crate) struct Plugins {
 }
 
 /// A job type's plugin in one daemon. Its grants and limits come from the settings of the daemon that responds.
+/// For a deployed type, they are those of its ceiling.
 #[derive(Debug, Serialize, JsonSchema)]
 struct Plugin {
     #[serde(flatten)]

@@ -1,24 +1,31 @@
 //! `/v1/schedules`: recurring jobs.
 
+use crate::server::request::parameters::Parameters;
 use std::sync::Arc;
 
 use axum::Json;
 use axum::extract::{Path, State};
-use jobq_queue::Schedule;
+use axum::response::NoContent;
+use jobq_queue::JobType;
 use schemars::JsonSchema;
 use serde::Serialize;
 
 use crate::api::jobs::link::JobLink;
 use crate::api::jobs::new_job::EnqueuedObject;
+use crate::api::new_schedule::{self, ScheduleFields};
 use crate::api::schedules::{ScheduleObject, find, run_now};
 use crate::server::app::App;
 use crate::server::problem::Problem;
 use crate::server::request::access::Client;
 use crate::server::request::author::Author;
-use crate::server::response::IfReadable;
+use crate::server::request::body::JsonBody;
+use crate::server::response::{Created, IfReadable};
 
 /// How many recent jobs are listed for each schedule.
 const RECENT: usize = 5;
+
+/// How many schedules are listed with their recent jobs, which takes a query for each.
+const WITH_RECENT: usize = 200;
 
 /// The schedules, sorted by name.
 #[derive(Debug, Serialize, JsonSchema)]
@@ -32,22 +39,70 @@ pub(crate) struct Schedules {
 struct ScheduleRow {
     #[serde(flatten)]
     object: ScheduleObject,
-    /// Its five most recent jobs, newest first.
+    /// Its five most recent jobs, newest first. Empty after the first 200 schedules.
     recent: Vec<JobLink>,
 }
 
 /// Lists the schedules and their next occurrences, sorted by name.
-pub(crate) async fn schedules(State(app): State<Arc<App>>, client: Client) -> Result<Json<Schedules>, Problem> {
+pub(crate) async fn schedules(
+    State(app): State<Arc<App>>,
+    client: Client,
+    mut parameters: Parameters,
+) -> Result<Json<Schedules>, Problem> {
+    let selected = client.selected_types(&mut parameters)?;
+    parameters.end()?;
     let jobq_queue::Schedules { now, all } = app.reads.schedules().await?;
     let mut schedules = Vec::new();
     for schedule in all {
-        if !client.covers(&schedule.spec.job_type) {
+        if !selected.contains(&schedule.spec.job_type) {
             continue;
         }
-        let recent = app.reads.scheduled_by(&schedule.spec, RECENT).await?.into_iter().map(JobLink::from).collect();
+        let mut recent = Vec::new();
+        if schedules.len() < WITH_RECENT {
+            recent.extend(app.reads.scheduled_by(&schedule.spec, RECENT).await?.into_iter().map(JobLink::from));
+        }
         schedules.push(ScheduleRow { object: ScheduleObject::new(schedule, now), recent });
     }
     Ok(Json(Schedules { schedules }))
+}
+
+/// Adds or replaces a schedule. A token that is limited to some types must cover the schedule's name too, so that it
+/// can neither take nor discover the names of others.
+pub(crate) async fn put(
+    State(app): State<Arc<App>>,
+    client: Client,
+    Path(name): Path<String>,
+    author: Author,
+    JsonBody(fields): JsonBody<ScheduleFields>,
+) -> Result<Created<ScheduleObject>, Problem> {
+    check_name(&client, &name)?;
+    client.check_type(&fields.r#type)?;
+    let settings = app.settings();
+    let spec = fields.spec(&name, &settings)?;
+    let job_type = JobType::parse(&spec.job_type).map_err(|error| Problem::bad_request(error.to_string()))?;
+    if !settings.names(job_type.as_str()) && !app.gate.has_handler(&job_type).await? {
+        return Err(
+            Problem::not_found(format!("`{job_type}` has no handler")).hint("check its name, or deploy it first")
+        );
+    }
+
+    let is_new = author.scope(new_schedule::put(&*app.store, spec, client.types().cloned(), &settings)).await?;
+    let schedule = app.store.schedule(&name).await?;
+    let schedule =
+        schedule.ok_or_else(|| Problem::not_found(format!("the schedule `{name}` has just been deleted")))?;
+    Ok(Created { is_new, object: ScheduleObject::new(schedule, app.store.now()) })
+}
+
+/// Deletes a schedule. The jobs that it has enqueued are kept.
+pub(crate) async fn delete(
+    State(app): State<Arc<App>>,
+    client: Client,
+    Path(name): Path<String>,
+    author: Author,
+) -> Result<NoContent, Problem> {
+    check_name(&client, &name)?;
+    author.scope(new_schedule::delete(&*app.store, &name, client.types().cloned())).await?;
+    Ok(NoContent)
 }
 
 /// Enqueues a schedule's job now.
@@ -60,6 +115,11 @@ pub(crate) async fn run(
     author: Author,
 ) -> Result<Json<EnqueuedObject>, Problem> {
     require_visible(&app, &client, &name).await?;
+    let schedule = find(&*app.store, &name, &app.settings()).await?;
+    let _room = match JobType::parse(&schedule.spec.job_type) {
+        Ok(job_type) => app.gate.reserve(&job_type, 1).await?,
+        Err(_) => None,
+    };
     let result = author.scope(run_now(&*app.store, &name, &app.settings())).await?;
     Ok(Json(EnqueuedObject::from(&result)))
 }
@@ -89,6 +149,14 @@ pub(crate) async fn resume(
     one(&app, &client, &name).await
 }
 
+fn check_name(client: &Client, name: &str) -> Result<(), Problem> {
+    if client.covers(name) {
+        return Ok(());
+    }
+    let problem = Problem::forbidden(format!("the schedule name `{name}` is outside the `types` of this token"));
+    Err(problem.hint("name it like one of the token's job types, such as `acme.nightly` for `acme.*`"))
+}
+
 async fn one(app: &App, client: &Client, name: &str) -> Result<IfReadable<ScheduleObject>, Problem> {
     let schedule = find(&*app.store, name, &app.settings()).await?;
     Ok(IfReadable::new(client, ScheduleObject::new(schedule, app.store.now())))
@@ -98,8 +166,11 @@ async fn one(app: &App, client: &Client, name: &str) -> Result<IfReadable<Schedu
 /// gets a 404 if the schedule doesn't exist, or if its token doesn't cover the schedule's job type. The error suggests
 /// no similar names, because they would reveal other schedules.
 async fn require_visible(app: &App, client: &Client, name: &str) -> Result<(), Problem> {
-    let is_visible = |schedule: &Schedule| schedule.spec.name == name && client.covers(&schedule.spec.job_type);
-    if client.may_read_all() || app.reads.schedules().await?.all.iter().any(is_visible) {
+    if client.may_read_all() {
+        return Ok(());
+    }
+    let schedule = if JobType::parse(name).is_ok() { app.reads.schedule(name).await? } else { None };
+    if schedule.is_some_and(|schedule| client.covers(&schedule.spec.job_type)) {
         return Ok(());
     }
     Err(Problem::not_found(format!("there is no schedule `{name}` for the job types of this token")))

@@ -4,7 +4,6 @@ use std::sync::Arc;
 
 use axum::Json;
 use axum::extract::State;
-use jobq_queue::JobType;
 use schemars::JsonSchema;
 use serde::Serialize;
 
@@ -19,9 +18,9 @@ use crate::server::request::access::Client;
 pub(crate) struct Session {
     /// The name of the token; `null` if the daemon has no tokens.
     token: Option<String>,
-    /// Any of `read`, `enqueue`, `signal`, `work` and `operate`.
+    /// Any of `read`, `enqueue`, `signal`, `work`, `deploy` and `operate`.
     roles: Vec<&'static str>,
-    /// The job types that the roles apply to; `null` for all types.
+    /// The job types and patterns that the roles apply to; `null` for all types.
     types: Option<Vec<String>>,
     /// The current time, by the database's clock.
     now: Instant,
@@ -42,7 +41,7 @@ pub(crate) async fn session(State(app): State<Arc<App>>, client: Client) -> Resu
     Ok(Json(Session {
         token: client.name().map(str::to_owned),
         roles,
-        types: client.types().map(|types| types.iter().map(JobType::to_string).collect()),
+        types: client.types().map(|types| types.iter().map(ToString::to_string).collect()),
         now: Instant(app.reads.now()),
     }))
 }

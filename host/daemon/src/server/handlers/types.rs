@@ -1,11 +1,12 @@
 //! `/v1/types`: the job types, and their pauses.
 
+use crate::server::request::parameters::Parameters;
 use std::sync::Arc;
 use std::time::Duration;
 
 use axum::Json;
 use axum::extract::{Path, State};
-use jobq_queue::{JobType, PauseScope};
+use jobq_queue::{JobType, PauseScope, VersionState};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
@@ -19,11 +20,16 @@ use crate::server::request::access::Client;
 use crate::server::request::author::Author;
 use crate::server::request::body::JsonBody;
 
+/// The most deployed types without jobs in one response, which keeps the dashboard usable if there are thousands.
+const MAX_IDLE: usize = 200;
+
 /// The job types, sorted by name.
 #[derive(Debug, Serialize, JsonSchema)]
 pub(crate) struct Types {
     /// One entry per job type.
     types: Vec<TypeRow>,
+    /// The number of deployed types that are left out because they are idle. `/v1/deployments` lists them all.
+    omitted: usize,
 }
 
 /// A job type with its job counts, limits and recent statistics.
@@ -38,21 +44,41 @@ struct TypeRow {
 }
 
 /// Lists the types that have jobs or are served, sorted by name.
-pub(crate) async fn types(State(app): State<Arc<App>>, client: Client) -> Result<Json<Types>, Problem> {
-    let facts = TypeFacts::read(&*app.reads).await?;
+pub(crate) async fn types(
+    State(app): State<Arc<App>>,
+    client: Client,
+    mut parameters: Parameters,
+) -> Result<Json<Types>, Problem> {
+    let selected = client.selected_types(&mut parameters)?;
+    parameters.end()?;
+    let mut facts = TypeFacts::read(&*app.reads).await?;
+    client.hide_other_types(&mut facts.daemons);
     let mut recent = Recent::by_type(&app.reads.activity(Recent::READ).await?);
 
     let mut types = Vec::new();
+    let mut idle: usize = 0;
     for object in TypeObject::all(&facts, &app.settings()) {
         let job_type = object.r#type.as_str();
-        if !client.covers(job_type) {
+        if !selected.contains(job_type) {
             continue;
         }
         let pause = facts.states.pause_of(job_type).map(|pause| PauseObject::new(Some(job_type), pause));
-        let recent = recent.remove(job_type).unwrap_or_default();
-        types.push(TypeRow { object, recent, pause });
+        let recent = recent.remove(job_type);
+        let is_paused_by_name = facts.states.by_type.get(job_type).is_some_and(|state| state.pause.is_some());
+        if object.deployed && recent.is_none() && !is_paused_by_name && !needs_attention(&object) {
+            idle += 1;
+            if idle > MAX_IDLE {
+                continue;
+            }
+        }
+        types.push(TypeRow { object, recent: recent.unwrap_or_default(), pause });
     }
-    Ok(Json(Types { types }))
+    Ok(Json(Types { types, omitted: idle.saturating_sub(MAX_IDLE) }))
+}
+
+fn needs_attention(object: &TypeObject) -> bool {
+    let has_jobs = object.pending + object.running + object.failed + object.dead > 0;
+    has_jobs || object.version.is_some_and(|state| state.0 == VersionState::Quarantined)
 }
 
 /// Options for pausing a job type.
@@ -77,7 +103,9 @@ pub(crate) async fn pause(
     JsonBody(options): JsonBody<PauseOptions>,
 ) -> Result<Json<PauseObject>, Problem> {
     let scope = scope(&client, &job_type)?;
-    if let PauseScope::Type(job_type) = &scope {
+    if let PauseScope::Type(job_type) = &scope
+        && !app.gate.has_handler(job_type).await?
+    {
         require_known_to_pause(job_type, &app.settings(), &*app.reads).await?;
     }
     if options.for_ms == Some(0) {

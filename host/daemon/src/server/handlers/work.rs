@@ -463,7 +463,7 @@ pub(super) async fn follow_ups<'a>(
     }
     client.check(Role::Enqueue)?;
     let settings = app.settings();
-    let known = known(false, "add it to jobq.toml", client, &settings);
+    let known = known(false, "add it to jobq.toml", client, app).await?;
     let many = ManyJobs::new(&settings, &known).accepting_ids();
     let caller = Caller::Worker(client.token());
     let jobs = bulk::parse(array.as_bytes(), Format::Array, caller.rights().max_jobs, many)?;

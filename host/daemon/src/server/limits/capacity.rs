@@ -11,6 +11,8 @@ const WAITING: u32 = 288;
 const WATCHING: u32 = 128;
 /// The maximum number of concurrent requests of the kinds that have no limit of their own.
 const ORDINARY: u32 = 112;
+/// The maximum number of ordinary requests that are deployments, and the share of one token. They can take minutes.
+const DEPLOYMENTS: (u32, u32) = (16, 2);
 /// The maximum number of concurrent requests to renew leases.
 const RENEWALS: u32 = 32;
 /// The maximum number of concurrent readiness checks.
@@ -48,6 +50,8 @@ pub(crate) enum Lane {
     /// A lease renewal. Renewals have their own limit, so that a busy API doesn't make leases expire.
     Renewal,
     Ordinary,
+    /// A request that loads code. It takes no share of [`PARSED`], which it would keep for too long.
+    Deployment,
     /// An external worker's claim, which may wait for jobs.
     Claim,
     /// A request that waits for a job to finish.
@@ -61,6 +65,7 @@ pub(crate) struct Capacity {
     waiting: Quota,
     watching: Quota,
     ordinary: Quota,
+    deployments: Quota,
     renewals: Quota,
     probes: Quota,
     parsed: Quota,
@@ -74,6 +79,7 @@ impl Default for Capacity {
             waiting: Quota::new(WAITING),
             watching: Quota::new(WATCHING),
             ordinary: Quota::new(ORDINARY),
+            deployments: Quota::with_share(DEPLOYMENTS.0, DEPLOYMENTS.1),
             renewals: Quota::new(RENEWALS),
             probes: Quota::new(PROBES),
             parsed: Quota::new(PARSED),
@@ -107,6 +113,7 @@ impl Capacity {
             Lane::Renewal => vec![self.renewals.acquire(token, 1).await],
             Lane::Ordinary if len <= TINY_BODY => vec![self.ordinary.acquire(token, 1).await],
             Lane::Ordinary => vec![self.parsed.acquire(token, len).await, self.ordinary.acquire(token, 1).await],
+            Lane::Deployment => vec![self.deployments.acquire(token, 1).await, self.ordinary.acquire(token, 1).await],
             Lane::Claim => vec![now(&self.waiting)?],
             Lane::LongPoll | Lane::Stream => vec![now(&self.watching)?, now(&self.waiting)?],
         })

@@ -150,3 +150,11 @@ every race has the same winner again.";
 pub(in crate::server) const SUSPEND: &str = "\
 If the response has `\"suspended\": true`, drop the job without a report. When the job is claimed again, rerun the \
 handler and repeat this request to get the outcome. The daemon doesn't detect a reused `name` here.";
+
+pub(in crate::server) const DEPLOY: &str = "\
+The type must match a pattern in the daemon's settings, such as `[jobs.\"acme.*\"]`, which is its ceiling. The response \
+comes once the code has loaded. Every job that is claimed after that runs on this version, on any daemon. A deployment \
+that fails changes nothing.
+
+The error is 403 `over_ceiling` if a setting exceeds the ceiling, 409 if a file defines the type, 413 if the code is too \
+large, and 422 `invalid_code` if it doesn't load. A daemon without tokens refuses every deployment.";

@@ -13,6 +13,7 @@ use axum::response::{IntoResponseParts, NoContent};
 use schemars::JsonSchema;
 
 use super::Operation;
+use crate::deployments::deploy::Precondition;
 use crate::server::paged::Paged;
 use crate::server::problem::Problem;
 use crate::server::request::access::Client;
@@ -47,6 +48,8 @@ impl_signature!(A, B);
 impl_signature!(A, B, C);
 impl_signature!(A, B, C, D);
 impl_signature!(A, B, C, D, E);
+impl_signature!(A, B, C, D, E, G);
+impl_signature!(A, B, C, D, E, G, H);
 
 /// A type that a request handler can take. Types that read the body add its schema to the operation.
 trait Input {
@@ -61,6 +64,14 @@ impl Input for Author {}
 impl Input for Client {}
 impl Input for HeaderMap {}
 impl Input for Parameters {}
+
+impl Input for Precondition {
+    fn describe(operation: Operation) -> Operation {
+        operation
+            .header("If-Match", "Fail with 412 unless this is the `digest` of the type's newest version.")
+            .header("If-None-Match", "With `*`, fail with 412 if the type is already deployed.")
+    }
+}
 
 impl<T: JsonSchema> Input for JsonBody<T> {
     fn describe(operation: Operation) -> Operation {

@@ -1,13 +1,14 @@
 //! Authorisation: the roles and job types of a request's token.
 
-use std::collections::{BTreeMap, BTreeSet};
+use super::parameters::Parameters;
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use axum::extract::FromRequestParts;
 use axum::http::StatusCode;
 use axum::http::header::{AUTHORIZATION, HeaderMap};
 use axum::http::request::Parts;
-use jobq_queue::JobType;
+use jobq_queue::{Daemon, TypePattern, TypeSet};
 use jobq_worker::authorization::Token;
 use sha2::{Digest, Sha256};
 use subtle::ConstantTimeEq;
@@ -82,7 +83,7 @@ impl Client {
     }
 
     /// Returns the job types that the client is limited to, or `None` if it isn't limited.
-    pub(crate) fn types(&self) -> Option<&BTreeSet<JobType>> {
+    pub(crate) fn types(&self) -> Option<&TypeSet> {
         if let Self::Known { token, .. } = self { token.types.as_ref() } else { None }
     }
 
@@ -101,7 +102,38 @@ impl Client {
 
     /// Returns whether the client's roles apply to this job type.
     pub(crate) fn covers(&self, job_type: &str) -> bool {
-        self.types().is_none_or(|types| types.iter().any(|own| own.as_str() == job_type))
+        self.types().is_none_or(|types| types.contains(job_type))
+    }
+
+    /// Returns the client's types among those that `pattern` matches.
+    pub(crate) fn types_within(&self, pattern: TypePattern) -> TypeSet {
+        let wanted = TypeSet::from_iter([pattern]);
+        match self.types() {
+            Some(types) => types.intersection(&wanted),
+            None => wanted,
+        }
+    }
+
+    /// Returns the types that a request's `type` parameter selects: a name, a pattern, or all of the client's types if
+    /// it is absent. A pattern may be wider than the client's types, but must include one of them.
+    pub(crate) fn selected_types(&self, parameters: &mut Parameters) -> Result<TypeSet, Problem> {
+        let Some(pattern) = parameters.parsed("type", TypePattern::parse)? else {
+            return Ok(self.types_within(TypePattern::any()));
+        };
+        let types = self.types_within(pattern.clone());
+        if types.is_empty() {
+            self.check_type(pattern.as_str())?;
+        }
+        Ok(types)
+    }
+
+    /// Removes from the reports of `daemons` the types and patterns that have nothing to do with the client's.
+    pub(crate) fn hide_other_types(&self, daemons: &mut [Daemon]) {
+        let is_related =
+            |name: &str| TypePattern::parse(name).is_ok_and(|pattern| !self.types_within(pattern).is_empty());
+        for daemon in daemons {
+            daemon.plugins.retain(|plugin| !self.is_limited() || is_related(&plugin.job_type));
+        }
     }
 
     /// Returns whether the client may read the jobs that it [covers](Self::covers).

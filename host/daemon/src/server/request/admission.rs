@@ -68,7 +68,8 @@ pub(crate) async fn admit(
     };
     match lane {
         Lane::Immediate => response.await,
-        Lane::Claim | Lane::LongPoll => unless_revoked(revoked, response).await?,
+        // A deployment that is abandoned, or whose token is revoked, stops loading its code.
+        Lane::Claim | Lane::LongPoll | Lane::Deployment => unless_revoked(revoked, response).await?,
         Lane::Stream => {
             let response = unless_revoked(&mut revoked, response).await??;
             // The response is still being streamed after this function returns, so its body takes over the permits. The
@@ -93,6 +94,9 @@ async fn enter(
     body: Body,
 ) -> Result<(Body, Vec<Permit>), Problem> {
     let (bytes, memory) = match policy.max_body.map(|limit| limit(&app.settings())) {
+        Some(_) if lane == Lane::Deployment => {
+            body::read_deployment(body, &app.settings(), &app.capacity, client).await?
+        }
         Some(limit) => body::read(body, limit, &app.capacity, client.name()).await?,
         None => (Vec::new(), None),
     };

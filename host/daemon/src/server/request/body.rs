@@ -11,6 +11,8 @@ use http_body::Body as _;
 use http_body_util::BodyExt as _;
 use serde::de::DeserializeOwned;
 
+use super::access::Client;
+use crate::config::Settings;
 use crate::server::limits::capacity::Capacity;
 use crate::server::limits::quota::Permit;
 use crate::server::problem::Problem;
@@ -20,6 +22,9 @@ const TIMEOUT: Duration = Duration::from_secs(30);
 
 /// The number of bytes of a body that are read without reserving memory from [`Capacity`].
 const UNMETERED: usize = 128 << 10;
+
+/// The bytes that a deployment may have for its settings and secrets.
+const BESIDES_CODE: usize = 2 << 20;
 
 /// A body that is one JSON object. An empty body is treated as `{}`.
 pub(crate) struct JsonBody<T>(pub(crate) T);
@@ -87,6 +92,26 @@ pub(crate) async fn read(
         fill(&mut bytes, &mut body, limit).await?;
     }
     if bytes.len() > limit { Err(too_large(limit)) } else { Ok((bytes, permit)) }
+}
+
+/// Like [`read`], with a limit that leaves room for the largest code that `client` may deploy.
+pub(crate) async fn read_deployment(
+    body: Body,
+    settings: &Settings,
+    capacity: &Capacity,
+    client: &Client,
+) -> Result<(Vec<u8>, Option<Permit>), Problem> {
+    let ceilings = settings.worker.job_types.ceilings.iter();
+    let own = ceilings.filter(|(pattern, _)| !client.types_within((*pattern).clone()).is_empty());
+    let max_code = own.map(|(_, ceiling)| ceiling.max_code).max().unwrap_or(0);
+    // JSON escapes and Base64 make the code longer.
+    let limit = 2 * max_code + BESIDES_CODE;
+    read(body, limit, capacity, client.name()).await.map_err(|problem| {
+        if !problem.is_too_large() {
+            return problem;
+        }
+        Problem::too_large(format!("the request body is too large: `max_code` allows at most {max_code} bytes of code"))
+    })
 }
 
 fn too_large(limit: usize) -> Problem {

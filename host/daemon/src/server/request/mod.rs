@@ -11,4 +11,5 @@ pub(crate) mod job_set;
 pub(crate) mod lock_timeout;
 pub(crate) mod new_jobs;
 pub(crate) mod parameters;
+pub(super) mod precondition;
 pub(crate) mod view;

@@ -1,7 +1,11 @@
 //! The one way in for the jobs of an HTTP request, whether it enqueues them, finishes a step or completes an attempt.
 
-use jobq_queue::NewJob;
+use std::collections::BTreeMap;
+
+use axum::http::StatusCode;
+use jobq_queue::{JobType, NewJob};
 use jobq_worker::authorization::{Caller, Denial};
+use jobq_worker::{GateError, Room};
 
 use crate::api::Failure;
 use crate::api::jobs::authorize::{AuthorizeError, authorize_all};
@@ -15,7 +19,14 @@ use crate::server::problem::Problem;
 pub(crate) struct Admitted<'a> {
     pub(crate) jobs: Vec<NewJob>,
     /// Their room under `max_pending`. Keep it until they have been written.
-    pub(crate) room: Option<Reservation<'a>>,
+    pub(crate) room: Rooms<'a>,
+}
+
+/// Room under the `max_pending` of the server, and under that of each pattern.
+#[derive(Default)]
+pub(crate) struct Rooms<'a> {
+    _server: Option<Reservation<'a>>,
+    _patterns: Vec<Room>,
 }
 
 /// Authorises `jobs`, and reserves room for them in the queue.
@@ -28,7 +39,33 @@ pub(crate) async fn admit<'a>(app: &'a App, caller: &Caller, jobs: Vec<NewJob>) 
     {
         room = Some(app.backlog.reserve(app.reads.clone(), jobs.len() as u64, limit).await?);
     }
-    Ok(Admitted { jobs, room })
+    let patterns = reserve_in_patterns(app, caller, &jobs).await?;
+    Ok(Admitted { jobs, room: Rooms { _server: room, _patterns: patterns } })
+}
+
+async fn reserve_in_patterns(app: &App, caller: &Caller, jobs: &[NewJob]) -> Result<Vec<Room>, GateError> {
+    let mut counts: BTreeMap<&JobType, u64> = BTreeMap::new();
+    for job in jobs {
+        *counts.entry(&job.job_type).or_default() += 1;
+    }
+    let needs_handler = caller.is_bound_by_ceiling(&app.settings().worker.job_types);
+    let mut rooms = Vec::new();
+    for (job_type, count) in counts {
+        if needs_handler {
+            app.gate.require_handler(job_type).await?;
+        }
+        rooms.extend(app.gate.reserve(job_type, count).await?);
+    }
+    Ok(rooms)
+}
+
+impl From<GateError> for Problem {
+    fn from(error: GateError) -> Self {
+        match error {
+            GateError::Denied(denial) => denial.into(),
+            GateError::Store(error) => error.into(),
+        }
+    }
 }
 
 impl From<AuthorizeError> for Problem {
@@ -45,11 +82,14 @@ impl From<AuthorizeError> for Problem {
 
 impl From<Denial> for Problem {
     fn from(denial: Denial) -> Self {
-        if matches!(denial, Denial::TypeOfToken { .. })
-            && let Some(hint) = denial.hint()
-        {
-            return Self::forbidden(denial.to_string()).hint(hint);
+        let detail = denial.to_string();
+        match &denial {
+            Denial::TypeOfToken { .. } => Self::forbidden(detail).hint(denial.hint().unwrap_or_default()),
+            Denial::OverCeiling { .. } => Self::new(StatusCode::FORBIDDEN, "over_ceiling", detail),
+            Denial::PatternFull { .. } => {
+                Self::too_many_requests(detail, 5).hint("try again later, or with fewer jobs")
+            }
+            _ => Failure::from(denial).into(),
         }
-        Failure::from(denial).into()
     }
 }

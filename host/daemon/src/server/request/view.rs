@@ -110,8 +110,8 @@ impl<'a> View<'a> {
         Ok(all)
     }
 
-    /// Restricts `filter` to the jobs that the client can see. A filter names at most one job type, so a token that is
-    /// limited to several types needs one filter for each.
+    /// Restricts `filter` to the jobs that the client can see. A filter names at most one job type or pattern, so a token
+    /// that is limited to several needs one filter for each.
     fn split(&self, filter: &Filter) -> Result<Vec<Filter>, Problem> {
         // These filters match parts of a text. A client that may not read jobs could otherwise guess the text character
         // by character, from the number of matches.

@@ -18,6 +18,8 @@ pub struct Activity {
     /// The durations of attempts that completed or failed. This and the following fields are counted when the attempt
     /// ends.
     pub runs: Histogram,
+    /// The total duration of the attempts, whatever their outcome.
+    pub run_time: Duration,
     /// Fuel used.
     pub fuel: u64,
     /// The most memory that an attempt used, in bytes.
@@ -43,10 +45,18 @@ impl Activity {
         }
         self.waits.merge(&other.waits);
         self.runs.merge(&other.runs);
+        self.run_time = self.run_time.saturating_add(other.run_time);
         self.fuel = self.fuel.saturating_add(other.fuel);
         self.peak_memory = self.peak_memory.max(other.peak_memory);
         self.oldest_due = self.oldest_due.max(other.oldest_due);
         self.depth = self.depth.max(other.depth);
+    }
+
+    /// Adds the time and the fuel of an attempt. Its time is rounded down to microseconds, as it is stored.
+    fn consume(&mut self, receipt: &Receipt) {
+        let micros = u64::try_from(receipt.duration.as_micros()).unwrap_or(u64::MAX);
+        self.run_time = self.run_time.saturating_add(Duration::from_micros(micros));
+        self.fuel = self.fuel.saturating_add(receipt.fuel.unwrap_or_default());
     }
 
     /// Returns the number of attempts that completed.
@@ -134,7 +144,7 @@ impl Tally {
         let has_run = outcome == Outcome::Completed || outcome.is_failure();
         self.count(now, job_type, |activity| {
             *activity.ended.entry(outcome).or_default() += 1;
-            activity.fuel = activity.fuel.saturating_add(receipt.fuel.unwrap_or_default());
+            activity.consume(receipt);
             activity.peak_memory = activity.peak_memory.max(receipt.peak_memory.unwrap_or_default());
             if has_run {
                 activity.runs.add(receipt.duration);
@@ -163,13 +173,21 @@ impl Tally {
         self.count(now, job_type, |activity| *activity.ended.entry(outcome).or_default() += 1);
     }
 
-    /// Merges the periods that began before `horizon` into the catch-all period at [`Activities::BEGINNING`].
-    pub fn fold(&mut self, horizon: Timestamp) {
+    /// Adds what a cancelled attempt has consumed, which its worker reports after the attempt was counted.
+    pub fn add_cancelled(&mut self, receipt: &Receipt, now: Timestamp) {
+        self.count(now, receipt.job_type.as_str(), |activity| activity.consume(receipt));
+    }
+
+    /// Merges the periods that began before `horizon` into the catch-all period at [`Activities::BEGINNING`], and
+    /// returns them.
+    pub fn fold(&mut self, horizon: Timestamp) -> Vec<ActivityPeriod> {
         let recent = self.0.split_off(&horizon);
-        let old = std::mem::replace(&mut self.0, recent);
-        for (job_type, activity) in old.into_values().flatten() {
-            self.count(Activities::BEGINNING, &job_type, |sum| sum.merge(&activity));
+        let mut old: Vec<_> = Self(std::mem::replace(&mut self.0, recent)).into_periods().collect();
+        for period in &old {
+            self.count(Activities::BEGINNING, &period.job_type, |sum| sum.merge(&period.activity));
         }
+        old.retain(|period| period.start != Activities::BEGINNING);
+        old
     }
 
     /// Returns all counts, by period and type.

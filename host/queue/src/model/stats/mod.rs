@@ -5,3 +5,4 @@ pub(crate) mod activity_bytes;
 pub(crate) mod counts;
 pub(crate) mod histogram;
 pub(crate) mod storage;
+pub(crate) mod usage;

@@ -10,3 +10,4 @@ pub(crate) mod table_name;
 pub(crate) mod tags;
 pub(crate) mod timestamp;
 pub(crate) mod trace_parent;
+pub(crate) mod type_pattern;

@@ -31,7 +31,8 @@ impl Admission {
     /// Checks each of the claim's types against its pause and limits. Usually no type has either, and then this runs no
     /// query.
     pub(crate) async fn read(tx: &dyn Tx, claim: &Claim, survey: Survey) -> Result<Self> {
-        let states = if survey.has_type_states { types::states(tx).await? } else { TypeStates::default() };
+        let wanted = claim.wants.iter().map(|want| &want.job_type);
+        let states = if survey.has_type_states { types::states_of(tx, wanted).await? } else { TypeStates::default() };
         let mut admission = Self::default();
         let mut running = Running::default();
         for want in claim.wants.iter().filter(|want| want.is_open(claim.slots)) {

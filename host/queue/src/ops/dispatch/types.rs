@@ -38,12 +38,20 @@ const PRUNE: Sql = sql!(
     WHERE type = $1 AND paused_at IS NULL AND coalesce(max_running, rate_starts, key_max_running, key_rate_starts) IS NULL"#
 );
 
-const ALL: Sql = sql!(
-    r#"
-    SELECT type, paused_at, resume_at, reason, max_running, rate_starts, rate_ms, rate_burst,
-        key_max_running, key_rate_starts, key_rate_ms, key_rate_burst
-    FROM "jobs__types""#
-);
+macro_rules! select {
+    ($rest:literal) => {
+        concat!(
+            r#"SELECT type, paused_at, resume_at, reason, max_running, rate_starts, rate_ms, rate_burst,
+                   key_max_running, key_rate_starts, key_rate_ms, key_rate_burst
+               FROM "jobs__types" "#,
+            $rest
+        )
+    };
+}
+
+const ALL: Sql = sql!(select!(""));
+
+const OF_TYPES: Sql = sql!(select!("WHERE type = ANY ($1)"));
 
 /// Begins a pause, unless an earlier one of the same scope lasts longer. Returns the pause that is now in effect.
 pub(crate) async fn pause(
@@ -102,13 +110,31 @@ pub(crate) async fn set_limits(tx: &dyn Tx, limits: &[(JobType, TypeLimits)]) ->
 
 /// Returns the pauses and limits of all types, without their usage.
 pub(super) async fn states(tx: &dyn Tx) -> Result<TypeStates> {
+    read_states(tx, ALL, &[]).await
+}
+
+/// Like [`states`], for some types only. The pause of all types is included.
+pub(crate) async fn states_of(tx: &dyn Tx, types: impl Iterator<Item = &JobType>) -> Result<TypeStates> {
+    let names: Vec<&str> = types.map(JobType::as_str).chain([PauseScope::AllTypes.as_str()]).collect();
+    read_states(tx, OF_TYPES, &[&names]).await
+}
+
+/// Returns whether the types already have these limits.
+pub(crate) async fn has_limits(tx: &dyn Tx, limits: &[(JobType, TypeLimits)]) -> Result<bool> {
+    let states = states_of(tx, limits.iter().map(|(job_type, _)| job_type)).await?;
+    let stored =
+        |job_type: &JobType| states.by_type.get(job_type.as_str()).map(|state| state.limits).unwrap_or_default();
+    Ok(limits.iter().all(|(job_type, limits)| stored(job_type) == *limits))
+}
+
+async fn read_states(tx: &dyn Tx, sql: Sql, params: Params<'_>) -> Result<TypeStates> {
     let read = |row: &dyn Row| {
         let total = read_quota(row, ["max_running", "rate_starts", "rate_ms", "rate_burst"])?;
         let per_group = read_quota(row, ["key_max_running", "key_rate_starts", "key_rate_ms", "key_rate_burst"])?;
         let pause = read_pause(row)?.filter(|pause| pause.holds(tx.now()));
         Ok((row.get("type")?, TypeState { pause, limits: TypeLimits { total, per_group }, ..TypeState::default() }))
     };
-    Ok(TypeStates::of(tx.all(ALL, &[], read).await?.into_iter().collect()))
+    Ok(TypeStates::of(tx.all(sql, params, read).await?.into_iter().collect()))
 }
 
 fn read_pause(row: &dyn Row) -> Result<Option<Pause>> {

@@ -2,14 +2,24 @@
 
 use crate::ops::lifecycle::enqueue;
 use crate::sql::{AnyText, Result, Row, Sql, Tx, sql};
-use crate::{Schedule, ScheduleChanges, ScheduleSpec, Schedules, Tick, Ticked};
+use crate::{NewSchedule, Schedule, ScheduleChanges, ScheduleRefusal, ScheduleSpec, Schedules, Tick, Ticked, TypeSet};
 
-const ALL: Sql = sql!(
-    r#"
-    SELECT name, type, payload, cron, every_ms, zone, missed, overlap, jitter_ms, source = 'toml' AS is_from_settings,
-        next_at, last_at, paused_at, error
-    FROM "jobs__schedules" ORDER BY name"#
-);
+macro_rules! select {
+    ($rest:literal) => {
+        concat!(
+            r#"SELECT name, type, payload, cron, every_ms, zone, missed, overlap, jitter_ms,
+                   source = 'toml' AS is_from_settings, next_at, last_at, paused_at, error
+               FROM "jobs__schedules" "#,
+            $rest
+        )
+    };
+}
+
+const ALL: Sql = sql!(select!("ORDER BY name"));
+
+const NAMED: Sql = sql!(select!("WHERE name = $1"));
+
+const COUNT: Sql = sql!(r#"SELECT count(*) AS count FROM "jobs__schedules" WHERE type >= $1 AND type < $2"#);
 
 /// Lets one daemon at a time change the set of schedules. Readers don't wait for this lock.
 const LOCK: Sql = sql!(r#"{postgres: LOCK TABLE "jobs__schedules" IN SHARE ROW EXCLUSIVE MODE}"#);
@@ -18,8 +28,8 @@ const LOCK: Sql = sql!(r#"{postgres: LOCK TABLE "jobs__schedules" IN SHARE ROW E
 const SET: Sql = sql!(
     r#"
     INSERT INTO "jobs__schedules" (source, name, type, payload, cron, every_ms, zone, missed, overlap, jitter_ms)
-    VALUES ('toml', $1, $2, $3, $4, $5, $6, $7, $8, $9)
-    ON CONFLICT (name) DO UPDATE SET source = 'toml', type = $2, payload = $3, cron = $4, every_ms = $5, zone = $6,
+    VALUES ($10, $1, $2, $3, $4, $5, $6, $7, $8, $9)
+    ON CONFLICT (name) DO UPDATE SET source = $10, type = $2, payload = $3, cron = $4, every_ms = $5, zone = $6,
         missed = $7, overlap = $8, jitter_ms = $9, error = NULL"#
 );
 
@@ -74,11 +84,50 @@ pub(crate) async fn set(tx: &dyn Tx, specs: &[ScheduleSpec], keep: &[String]) ->
     tx.execute(LOCK, &[]).await?;
     let changes = ScheduleChanges::between(&all(tx).await?.all, specs, keep);
     for spec in specs.iter().filter(|spec| changes.include(&spec.name)) {
-        let ScheduleSpec { name, job_type, payload, cron, every_ms, zone, missed, overlap, jitter_ms } = spec;
-        tx.execute(SET, &[name, job_type, payload, cron, every_ms, zone, missed, overlap, jitter_ms]).await?;
+        write(tx, spec, "toml").await?;
     }
     tx.execute(REMOVE, &[&changes.removed]).await?;
     Ok(changes)
+}
+
+pub(crate) async fn find(tx: &dyn Tx, name: &str) -> Result<Option<Schedule>> {
+    tx.first(NAMED, &[&name], read).await
+}
+
+pub(crate) async fn put(tx: &dyn Tx, new: &NewSchedule) -> Result<Result<bool, ScheduleRefusal>> {
+    tx.execute(LOCK, &[]).await?;
+    let old = find(tx, &new.spec.name).await?;
+    if let Some(old) = &old
+        && let Err(refusal) = old.check_owner(new.types.as_ref())
+    {
+        return Ok(Err(refusal));
+    }
+    if let Some(quota) = new.quota_to_check(old.as_ref()) {
+        let range = quota.pattern.range();
+        let count = tx.first(COUNT, &[&range.start, &range.end], |row| row.get::<u64>("count")).await?;
+        if count.unwrap_or(0) >= quota.max {
+            return Ok(Err(ScheduleRefusal::OverQuota));
+        }
+    }
+    write(tx, &new.spec, "sql").await?;
+    Ok(Ok(old.is_none()))
+}
+
+pub(crate) async fn delete(tx: &dyn Tx, name: &str, types: Option<&TypeSet>) -> Result<Result<bool, ScheduleRefusal>> {
+    tx.execute(LOCK, &[]).await?;
+    let Some(old) = find(tx, name).await? else { return Ok(Ok(false)) };
+    if let Err(refusal) = old.check_owner(types) {
+        return Ok(Err(refusal));
+    }
+    tx.execute(REMOVE, &[&vec![name]]).await?;
+    Ok(Ok(true))
+}
+
+async fn write(tx: &dyn Tx, spec: &ScheduleSpec, source: &str) -> Result<()> {
+    let ScheduleSpec { name, job_type, payload, cron, every_ms, zone, missed, overlap, jitter_ms } = spec;
+    tx.execute(SET, &[name, job_type, payload, cron, every_ms, zone, missed, overlap, jitter_ms, &source])
+        .await
+        .map(drop)
 }
 
 pub(crate) async fn tick(tx: &dyn Tx, tick: &Tick) -> Result<Ticked> {

@@ -60,6 +60,23 @@ pub(crate) async fn all(tx: &dyn Tx) -> Result<Vec<VersionRecord>> {
     tx.all(ALL, &[], read).await
 }
 
+pub(crate) async fn of_types(tx: &dyn Tx, types: &[JobType]) -> Result<Vec<VersionRecord>> {
+    tx.all(OF_TYPES, &[&types], read).await
+}
+
+/// Deletes all versions of a type.
+pub(super) async fn forget(tx: &dyn Tx, job_type: &JobType) -> Result<()> {
+    for version in tx.all(OF_TYPE, &[job_type], read).await? {
+        delete(tx, job_type, version.digest).await?;
+    }
+    Ok(())
+}
+
+async fn delete(tx: &dyn Tx, job_type: &JobType, digest: Digest) -> Result<()> {
+    tx.execute(DELETE, &[job_type, &digest]).await?;
+    refunds::forget(tx, job_type, digest).await
+}
+
 /// Records each digest as the newest plugin version of its type. A version that wasn't known before starts on trial. If
 /// a type then has more than `VersionRecord::KEPT` versions, the oldest are deleted.
 pub(crate) async fn activate(tx: &dyn Tx, newest: &[(JobType, Digest)]) -> Result<()> {
@@ -75,8 +92,7 @@ pub(crate) async fn activate(tx: &dyn Tx, newest: &[(JobType, Digest)]) -> Resul
         let mut versions = by_type.remove(job_type.as_str()).unwrap_or_default();
         versions.sort_by_key(|version| Reverse(version.activated_at));
         for old in versions.iter().skip(VersionRecord::KEPT) {
-            tx.execute(DELETE, &[job_type, &old.digest]).await?;
-            refunds::forget(tx, job_type, old.digest).await?;
+            delete(tx, job_type, old.digest).await?;
         }
     }
     Ok(())
@@ -86,10 +102,15 @@ pub(crate) async fn activate(tx: &dyn Tx, newest: &[(JobType, Digest)]) -> Resul
 pub(crate) async fn release(tx: &dyn Tx, job_type: &JobType) -> Result<Option<Digest>> {
     let versions = tx.all(OF_TYPE, &[job_type], read).await?;
     let Some(newest) = versions.iter().max_by_key(|version| version.activated_at) else { return Ok(None) };
-    if tx.execute(RELEASE, &[job_type, &newest.digest]).await? == 0 {
+    if !release_digest(tx, job_type, newest.digest).await? {
         return Ok(None);
     }
     Ok(Some(newest.digest))
+}
+
+/// Puts a version on trial again if it is quarantined, and returns whether it was.
+pub(super) async fn release_digest(tx: &dyn Tx, job_type: &JobType, digest: Digest) -> Result<bool> {
+    Ok(tx.execute(RELEASE, &[job_type, &digest]).await? > 0)
 }
 
 /// Counts an attempt that a worker has just ended towards the trial of its plugin version. As a result, the

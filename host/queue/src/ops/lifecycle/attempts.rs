@@ -114,6 +114,7 @@ pub(crate) async fn complete_cancelled(tx: &dyn Tx, receipt: &Receipt) -> Result
     let usage: Params<'_> =
         &[&lease.job, &lease.token, &lease.worker, &started_at, duration, fuel, peak_memory, digest];
     if tx.execute(COMPLETE_CANCELLED, usage).await? > 0 {
+        tx.tally().add_cancelled(receipt, tx.now());
         logs::append(tx, lease, *attempt, lines).await?;
     }
     Ok(())

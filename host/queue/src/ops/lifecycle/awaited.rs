@@ -11,7 +11,7 @@ use std::collections::{BTreeMap, BTreeSet, HashMap, HashSet};
 use super::{acted_on, aliases};
 use crate::policy::wait::{self, Candidate};
 use crate::sql::{LocalFuture, Result, Row, Sql, Tx, column, sql};
-use crate::{FinishedJob, Id, JobRef, JobType, Status, StepWait, Timestamp, WaitCondition, WaitOutcome};
+use crate::{FinishedJob, Id, JobRef, Status, StepWait, Timestamp, TypeSet, WaitCondition, WaitOutcome};
 
 /// Reads the jobs with the ids `$2`, which the handler of the job `$1` wants to wait for.
 ///
@@ -197,7 +197,7 @@ impl Candidates {
     pub(super) fn finished_at(
         &self,
         index: usize,
-        readable: &BTreeSet<JobType>,
+        readable: &TypeSet,
         now: Timestamp,
     ) -> Result<Option<Timestamp>, String> {
         wait::jobs_finished_at(self.ids(index), &self.jobs, readable, now)

@@ -11,8 +11,8 @@ use serde::{Deserialize, Serialize};
 use crate::model::value::timestamp::millis;
 use crate::sql::{Result, Row};
 use crate::{
-    AfterTrip, AttemptRules, Backoff, Claim, ExternalRules, JobType, Outcome, OutcomePolicy, RetryPolicy, TrialRules,
-    TypeRules,
+    AfterTrip, AttemptRules, Backoff, Claim, ExternalRules, Outcome, OutcomePolicy, RetryPolicy, TrialRules,
+    TypePattern, TypeRules,
 };
 
 /// A backoff's base and maximum in milliseconds, and its jitter.
@@ -178,7 +178,7 @@ fn encode_external(rules: &ExternalRules) -> StoredExternal {
         keep_steps: changed(rules.keep_steps, default.keep_steps),
         max_result: changed(rules.max_result, default.max_result),
         max_log: changed(rules.max_log, default.max_log),
-        read_results: rules.read_results.iter().map(JobType::to_string).collect(),
+        read_results: rules.read_results.iter().map(TypePattern::to_string).collect(),
     }
 }
 
@@ -192,7 +192,7 @@ fn decode_external(stored: StoredExternal) -> ExternalRules {
         keep_steps: stored.keep_steps.unwrap_or(default.keep_steps),
         max_result: stored.max_result.unwrap_or(default.max_result),
         max_log: stored.max_log.unwrap_or(default.max_log),
-        read_results: stored.read_results.iter().filter_map(|name| JobType::parse(name).ok()).collect(),
+        read_results: stored.read_results.iter().filter_map(|name| TypePattern::parse(name).ok()).collect(),
     }
 }
 

@@ -11,7 +11,7 @@ use super::search::Candidate;
 use super::{positions, search};
 use crate::liveness::started::StartNotes;
 use crate::model::page_size::{JOB_BYTES, fitting};
-use crate::ops::indexes::{ByStatus, by_status};
+use crate::ops::indexes::{ByStatus, by_status, has_type};
 use crate::sql::{Result, Row, Sql, Tx, column, sql};
 use crate::{Filter, Job, JobRef, JobSummary, Order, Page, Position, Status};
 
@@ -47,8 +47,9 @@ const SIZES: Sql = sql!(
 static WITH_STATUS: ByStatus = by_status!("SELECT seq", "LIMIT $3");
 
 const COUNT_OF_TYPE: Sql = sql!(
-    r#"
-    SELECT count(*) AS count FROM (SELECT 1 FROM "jobs" {sqlite: NOT INDEXED} WHERE type = $1 LIMIT $2) AS first"#
+    r#"SELECT count(*) AS count FROM (SELECT 1 FROM "jobs" {sqlite: NOT INDEXED} WHERE"#,
+    has_type!("$1"),
+    "LIMIT $2) AS first"
 );
 
 const COUNT: Sql = sql!(r#"SELECT count(*) AS count FROM (SELECT 1 FROM "jobs" LIMIT $1) AS first"#);

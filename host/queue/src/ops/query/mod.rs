@@ -8,3 +8,5 @@ pub(crate) mod origins;
 mod positions;
 mod search;
 pub(crate) mod select;
+pub(crate) mod usage;
+pub(crate) mod waiting;

@@ -9,7 +9,7 @@
 
 use std::time::Duration;
 
-use crate::ops::indexes::{ByStatus, by_status, from_index};
+use crate::ops::indexes::{ByStatus, by_status, from_index, has_type};
 use crate::sql::{Params, Result, Row, Sql, Tx, sql};
 use crate::{Filter, JobTime, Order, Position, Status, Timestamp};
 
@@ -25,8 +25,9 @@ const NEWEST: i64 = 10_000;
 const INSERTED: Sql = sql!(
     r#"
     SELECT seq, NULL AS at FROM "jobs" {sqlite: NOT INDEXED}
-    WHERE seq >= $1 AND seq < $2 AND {sqlite: instr} {postgres: strpos} ($3, status) > 0 AND ($4::text IS NULL OR type = $4)
-    ORDER BY seq DESC LIMIT $5"#
+    WHERE seq >= $1 AND seq < $2 AND {sqlite: instr} {postgres: strpos} ($3, status) > 0 AND"#,
+    has_type!("$4"),
+    "ORDER BY seq DESC LIMIT $5"
 );
 
 /// Lists up to `$5` jobs with the status `$1` and the type `$2` whose `seq` is in `$3..$4`, newest first. Writing
@@ -53,8 +54,9 @@ static SCHEDULED: ByStatus = by_status!(
 const ENDED: Sql = sql!(
     "SELECT seq, completed_at AS at",
     from_index!(done),
-    "AND status = $1 AND ($2::text IS NULL OR type = $2) AND (completed_at, seq) < ($3, $4) AND completed_at >= $5
-     ORDER BY completed_at DESC, seq DESC LIMIT $6"
+    "AND status = $1 AND",
+    has_type!("$2"),
+    "AND (completed_at, seq) < ($3, $4) AND completed_at >= $5 ORDER BY completed_at DESC, seq DESC LIMIT $6"
 );
 
 const EARLIEST: Timestamp = Timestamp::from_millis(i64::MIN);

@@ -2,6 +2,7 @@
 
 use std::collections::HashSet;
 
+use crate::ops::indexes::has_type;
 use crate::sql::{AnyText, Params, Result, Row, Sql, Tx, column, sql};
 use crate::{DigestPrefix, Filter, JobRef, JobTime, Position, Search, Status, Timestamp, Waiting};
 
@@ -71,7 +72,8 @@ const BY_KEY: Sql = sql!(
 
 const CANDIDATES: Sql = sql!(
     r#"
-    SELECT seq, status, completed_at, scheduled_at FROM "jobs" WHERE seq = ANY ($1) AND ($2::text IS NULL OR type = $2)"#
+    SELECT seq, status, completed_at, scheduled_at FROM "jobs" WHERE seq = ANY ($1) AND"#,
+    has_type!("$2")
 );
 
 /// Keeps those of `positions` whose jobs meet the filter's conditions other than status and type.

@@ -15,6 +15,7 @@ const MIGRATIONS: &[&str] = &[
     concat!(include_str!("refuse_older_daemons.sql"), include_str!("0015_rules.sql")),
     concat!(include_str!("refuse_older_daemons.sql"), include_str!("0016_keys.sql")),
     concat!(include_str!("refuse_older_daemons.sql"), include_str!("0017_workflows.sql")),
+    concat!(include_str!("refuse_older_daemons.sql"), include_str!("0018_deployments.sql")),
 ];
 
 /// The schema version of jobq 0.1.0, which the first script creates. Older queues are refused.
@@ -25,7 +26,7 @@ const LATEST: i64 = BASELINE + MIGRATIONS.len() as i64 - 1;
 /// The lowest schema version that a release of jobq must know in order to use the fully migrated tables. As long as
 /// this number stays the same, old daemons can keep running during an upgrade. A migration that breaks the previous
 /// release must raise this number, and must begin with `refuse_older_daemons.sql`.
-const COMPATIBLE_WITH: i64 = 17;
+const COMPATIBLE_WITH: i64 = 18;
 
 /// Creates the PostgreSQL schema and its table `jobq_queues`, which lists the queues in it with their versions.
 ///

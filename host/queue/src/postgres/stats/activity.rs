@@ -9,6 +9,7 @@ use std::time::Duration;
 
 use tokio_postgres::Row;
 
+use super::usage;
 use crate::model::stats::activity::LEVELS;
 use crate::model::stats::activity_bytes;
 use crate::model::value::timestamp::millis;
@@ -86,6 +87,9 @@ pub(crate) async fn fold(db: &Session) -> Result<()> {
         let longer = LEVELS.get(level + 1).map_or(Duration::ZERO, |(length, _)| *length);
         let start = |start: Timestamp| if longer.is_zero() { Activities::BEGINNING } else { start.floor(longer) };
         let old = db.all(OLD, &[&millis(length), &db.now().before(kept)], read_row).await?;
+        if length == Activities::PERIOD {
+            usage::add(db, old.iter().map(|(_, period)| period)).await?;
+        }
         let periods = old.into_iter().map(|(_, old)| (longer, ActivityPeriod { start: start(old.start), ..old }));
         add(db, &sums(periods)).await?;
     }
@@ -96,6 +100,7 @@ pub(crate) async fn fold(db: &Session) -> Result<()> {
     let known_list: Vec<&str> = known.iter().map(String::as_str).chain([Activity::OTHER_TYPES]).collect();
     let scattered = db.all(SCATTERED, &[&known_list], read_row).await?;
     let mut periods = Vec::new();
+    let mut renamed = Vec::new();
     for (length, mut period) in scattered {
         if !known.contains(&period.job_type) {
             if (known.len() as u64) < Activity::MAX_TYPES && period.job_type != Activity::OTHER_TYPES {
@@ -104,11 +109,15 @@ pub(crate) async fn fold(db: &Session) -> Result<()> {
                 let activity = Activity::default();
                 periods.push((Duration::ZERO, ActivityPeriod { start, job_type: period.job_type.clone(), activity }));
             } else {
+                if length == Activities::PERIOD {
+                    renamed.push(period.clone());
+                }
                 Activity::OTHER_TYPES.clone_into(&mut period.job_type);
             }
         }
         periods.push((length, period));
     }
+    usage::add(db, renamed.iter()).await?;
     add(db, &sums(periods)).await
 }
 

@@ -4,3 +4,4 @@ pub(crate) mod activity;
 pub(crate) mod completed;
 pub(crate) mod health;
 pub(crate) mod upkeep;
+mod usage;

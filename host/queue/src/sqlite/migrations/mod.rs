@@ -22,6 +22,7 @@ const MIGRATIONS: &[&str] = &[
     include_str!("0027_rules.sql"),
     include_str!("0028_keys.sql"),
     include_str!("0029_workflows.sql"),
+    include_str!("0030_deployments.sql"),
 ];
 
 /// The schema version of jobq 0.1.0, which the first script creates. Older queues are refused.

@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use rusqlite::{Result, params};
 
-use super::new_jobs;
+use super::{new_jobs, usage};
 use crate::model::stats::activity::{LEVELS, Tally};
 use crate::model::stats::activity_bytes;
 use crate::model::value::timestamp::millis;
@@ -92,6 +92,9 @@ fn add_to_row(db: &Session<'_>, length: Duration, period: ActivityPeriod) -> Res
     if has_counts(db, &job_type)? {
         return store(db, key, &job_type, &activity);
     }
+    if length == Activities::PERIOD {
+        usage::add(db, &ActivityPeriod { start, job_type, activity: activity.clone() })?;
+    }
     activity.merge(&counts(Activity::OTHER_TYPES)?.unwrap_or_default());
     store(db, key, Activity::OTHER_TYPES, &activity)
 }
@@ -130,8 +133,14 @@ pub(crate) fn fold(db: &Session<'_>) -> Result<()> {
         let has_folded = !old.is_empty();
         for period in old {
             db.execute(DELETE, params![millis(length), period.start.as_millis(), period.job_type])?;
+            if length == Activities::PERIOD {
+                usage::add(db, &period)?;
+            }
             let start = if longer.is_zero() { Activities::BEGINNING } else { period.start.floor(longer) };
             add_to_row(db, longer, ActivityPeriod { start, ..period })?;
+        }
+        if length == Activities::PERIOD && has_folded {
+            usage::prune(db)?;
         }
         if longer.is_zero() && has_folded && known_types(db)? >= Activity::MAX_TYPES {
             db.execute(PRUNE_TYPES, [])?;

@@ -4,3 +4,4 @@ pub(crate) mod activity;
 pub(crate) mod completed;
 pub(crate) mod new_jobs;
 pub(crate) mod upkeep;
+mod usage;

@@ -445,7 +445,7 @@ impl Run {
     ) -> Checked<WaitReply> {
         let StepBegin { lease, attempt, digest, name, position } = self.next_step(job, name.to_owned()).await?;
         let waits = vec![NamedWait { name, position, condition }];
-        let readable = if may_read { (0..TYPES.len()).map(named).collect() } else { BTreeSet::new() };
+        let readable = if may_read { (0..TYPES.len()).map(named).collect() } else { Default::default() };
         let wait = StepWait { lease, attempt, digest, waits, readable, max_size: 1 << 20, suspends: true };
         let reply = self.store.wait(wait).await?;
         Ok(self.noted(reply))

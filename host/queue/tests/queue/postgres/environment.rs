@@ -3,11 +3,11 @@
 use std::sync::Arc;
 
 use jobq_queue::postgres::{OpenError, PostgresOptions, PostgresStore};
-use jobq_queue::{OpenMode, Status};
+use jobq_queue::{ManualClock, OpenMode, Status, Timestamp};
 
 use super::external::connect;
 use super::{options, options_at, url};
-use crate::store::{Queue, job};
+use crate::store::{Queue, job, type_patterns};
 
 #[test]
 async fn writes_choose_their_own_isolation_level() {
@@ -30,4 +30,21 @@ async fn a_database_that_cannot_store_unicode_is_refused() {
     let (server, _) = url().rsplit_once('/').unwrap();
     let refused = PostgresStore::open(PostgresOptions::new(&format!("{server}/{name}")).unwrap(), OpenMode::Create);
     assert!(matches!(refused, Err(OpenError::Encoding(encoding)) if encoding == "LATIN1"));
+}
+
+#[test]
+async fn patterns_do_not_depend_on_the_collation_of_the_database() {
+    let name = options().schema;
+    // Like that of most locales, this collation compares punctuation and case last.
+    let create = format!("CREATE DATABASE {name} TEMPLATE template0 LOCALE_PROVIDER icu ICU_LOCALE 'en-u-ka-shifted'");
+    connect(url(), "jobq").await.batch_execute(&create).await.unwrap();
+
+    let (server, _) = url().rsplit_once('/').unwrap();
+    let clock = Some(ManualClock::new(Timestamp::now()));
+    let options = PostgresOptions { clock, ..options_at(&format!("{server}/{name}")) };
+    let store = PostgresStore::open(options, OpenMode::Create).unwrap();
+    let queue = Queue::of(Arc::new(store));
+    type_patterns::check_deployments(&queue).await;
+    type_patterns::check_schedules(&queue).await;
+    type_patterns::check_statistics(&queue).await;
 }

@@ -3,16 +3,18 @@
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::Arc;
 
-use jobq_queue::postgres::{ImportError, PostgresStore, import};
+use jobq_queue::postgres::{ImportError, PostgresOptions, PostgresStore, import};
 use jobq_queue::prelude::*;
 use jobq_queue::sqlite::{OpenMode, QueueOptions, SqliteStore};
-use jobq_queue::{Dependency, Filter, Job, LogCursor, PauseScope, Payload, Status, Store};
+use jobq_queue::{Dependency, Filter, Job, LogCursor, ManualClock, PauseScope, Payload, Status, Store, Timestamp};
 use tempfile::TempDir;
 
 use super::external::connect;
 use super::{options, url};
+use crate::store::deployments::with_secrets;
 use crate::store::signals::{send, suspend};
-use crate::store::{HOUR, Queue, claim, due_in, job, job_type, keyed};
+use crate::store::type_patterns::pattern;
+use crate::store::{DAY, HOUR, Queue, claim, due_in, job, job_type, keyed};
 
 fn sqlite() -> (TempDir, QueueOptions, Queue) {
     let directory = tempfile::tempdir().unwrap();
@@ -77,6 +79,38 @@ async fn every_job_arrives_with_all_that_belongs_to_it() {
     let queue = Queue::of(Arc::new(store));
     send(&queue, &waiter.id, "go", "1").await;
     assert_eq!(queue.claim(9).await[0].id, waiter.id);
+}
+
+#[test]
+async fn deployments_and_usage_arrive() {
+    let day = Timestamp::now().floor(DAY).after(DAY);
+    let clock = ManualClock::new(day);
+    let directory = tempfile::tempdir().unwrap();
+    let from = QueueOptions { clock: Some(clock.clone()), ..QueueOptions::new(directory.path().join("queue.db")) };
+    let queue = Queue::of(Arc::new(SqliteStore::open(from.clone(), OpenMode::Create).unwrap()));
+    let first = with_secrets("work", 1);
+    queue.store.deploy(first.clone()).await.unwrap();
+    queue.deploy("work", 2).await;
+    // The first attempt moves to the usage table, and the second is still in the activity table.
+    queue.run_each(&["work"]).await;
+    clock.set(day.after(HOUR));
+    queue.run_upkeep().await;
+    queue.run_each(&["work"]).await;
+    let deployments = queue.store.deployments(job_type("work")).await.unwrap();
+    let usage = queue.store.usage(day, pattern("*")).await.unwrap();
+    assert_eq!(usage[0].attempts, 2);
+    queue.store.close().await;
+
+    let to = PostgresOptions { clock: Some(clock.clone()), ..options() };
+    let target = to.clone();
+    tokio::task::spawn_blocking(move || import(&from, &target, |_, _| {})).await.unwrap().unwrap();
+    let queue = Queue::of(Arc::new(PostgresStore::open(to, OpenMode::Existing).unwrap()));
+    assert_eq!(queue.store.deployments(job_type("work")).await.unwrap(), deployments);
+    assert_eq!(queue.store.deployed_code(first.job_type, first.spec.digest).await.unwrap(), Some(first.code));
+    assert_eq!(queue.store.usage(day, pattern("*")).await.unwrap(), usage);
+    clock.set(day.after(2 * HOUR));
+    queue.run_upkeep().await;
+    assert_eq!(queue.store.usage(day, pattern("*")).await.unwrap(), usage);
 }
 
 #[test]

@@ -8,13 +8,16 @@ use jobq_harness::postgres::{Server, encode};
 use jobq_queue::postgres::{PostgresStore, PostgresUrl};
 use jobq_queue::prelude::*;
 use jobq_queue::{
-    ChangeCursor, Claimed, DropSteps, Due, Edit, Filter, Id, LogCursor, NewJob, Next, OnDuplicate, OpenMode, Order,
-    PauseScope, Recipient, Retention, Signal, Status, WaitCondition,
+    ChangeCursor, Claimed, DropSteps, Due, Edit, Filter, Id, LogCursor, NewJob, NewSchedule, Next, OnDuplicate,
+    OpenMode, Order, PauseScope, Recipient, Retention, Signal, Status, WaitCondition,
 };
 
 use super::external::connect;
 use super::locks::child_of;
 use super::options_at;
+use crate::store::deployments::deployment;
+use crate::store::put_schedule::new_schedule;
+use crate::store::type_patterns::{pattern, quota};
 use crate::store::{DAY, EXPIRED, HOUR, claim, failure, job, job_type, keyed, policies, receipt};
 
 /// Server options that log the plan of every statement.
@@ -27,6 +30,7 @@ const ROWS: usize = 20_000;
 const FILL: &str = "
 INSERT INTO queue.jobs (type, priority, scheduled_at) SELECT 'work', n % 3, now() + interval '1 day' FROM generate_series(1, ROWS) n;
 INSERT INTO queue.jobs (type, group_key, deferred, scheduled_at) SELECT 'work', n, true, now() + interval '1 day' FROM generate_series(1, ROWS) n;
+INSERT INTO queue.jobs (type, group_key, scheduled_at) SELECT 'unclaimed', n, now() + interval '1 day' FROM generate_series(1, ROWS / 100) n;
 INSERT INTO queue.jobs (type) SELECT 'other' FROM generate_series(1, ROWS);
 INSERT INTO queue.jobs (type, unique_key, blocked) SELECT 'chained', n, true FROM generate_series(1, ROWS) n;
 INSERT INTO queue.jobs__after (seq, parent) SELECT seq, seq - 1 FROM queue.jobs WHERE type = 'chained';
@@ -34,7 +38,10 @@ INSERT INTO queue.jobs__signals (seq, name) SELECT seq, 'go' FROM queue.jobs WHE
 TRUNCATE queue.jobs__changed_parents;
 INSERT INTO queue.jobs (type, status, completed_at) SELECT 'work', 'completed', now() - n * interval '1 s' FROM generate_series(1, 2 * ROWS) n;
 INSERT INTO queue.jobs (type, status, completed_at) SELECT 'work', 'dead', now() - n * interval '1 s' FROM generate_series(1, ROWS / 2) n;
-INSERT INTO queue.jobs (type, status, completed_at) SELECT 'work', 'cancelled', now() - n * interval '1 s' FROM generate_series(1, ROWS / 2) n";
+INSERT INTO queue.jobs (type, status, completed_at) SELECT 'work', 'cancelled', now() - n * interval '1 s' FROM generate_series(1, ROWS / 2) n;
+INSERT INTO queue.jobs__deployments SELECT 'idle.' || n, 1, sha256(''), now(), '', 'js', sha256(''), '{}', '', '', '' FROM generate_series(1, ROWS) n;
+INSERT INTO queue.jobs__versions (type, digest, activated_at, state, since) SELECT type, digest, now(), 'good', now() FROM queue.jobs__deployments;
+INSERT INTO queue.jobs__usage SELECT date_trunc('day', now(), 'UTC'), type, 1, 1, 1 FROM queue.jobs__deployments";
 
 /// The number of pages that a statement may read. A scan of the table reads thousands.
 const MAX_PAGES: u64 = 150;
@@ -101,6 +108,7 @@ pub(super) async fn run_every_operation(store: &PostgresStore) {
     store.waits(&claimed[4].id).await.unwrap();
     store.cancel(&claimed[4].id).await.unwrap();
     replace_holders_in_every_state(store).await;
+    deploy_and_schedule_a_type(store).await;
     store.rescue(EXPIRED, 9).await.unwrap();
     store.expire([(job_type("late"), HOUR)].into(), 9).await.unwrap();
     store.prune(Retention { completed: Some(HOUR), ..Retention::default() }, 9).await.unwrap();
@@ -121,6 +129,9 @@ pub(super) async fn run_every_operation(store: &PostgresStore) {
     store.outlook().await.unwrap();
     store.overview().await.unwrap();
     store.due_within(HOUR).await.unwrap();
+    store.waiting_types().await.unwrap();
+    store.count_waiting(pattern("work"), 99).await.unwrap();
+    store.usage(store.now(), pattern("acme.*")).await.unwrap();
     store.health().await.unwrap();
     store.storage().await.unwrap();
     for states in [vec![], vec![Status::Pending], vec![Status::Running], vec![Status::Dead, Status::Completed]] {
@@ -129,6 +140,23 @@ pub(super) async fn run_every_operation(store: &PostgresStore) {
         store.summaries(Filter { job_type: Some("work".into()), ..filter.clone() }).await.unwrap();
         store.list(Filter { order: Order::Ended, ..filter }).await.unwrap();
     }
+}
+
+async fn deploy_and_schedule_a_type(store: &PostgresStore) {
+    let mut new = deployment("acme.mail", 1);
+    new.quota = quota("acme.*", 9);
+    let digest = new.spec.digest;
+    let deployed = new.job_type.clone();
+    store.deploy(new).await.unwrap();
+    store.deployments(deployed.clone()).await.unwrap();
+    store.deployed_types(pattern("acme.*")).await.unwrap();
+    store.deployed_code(deployed.clone(), digest).await.unwrap();
+    store.versions_of(vec![deployed.clone()]).await.unwrap();
+    assert!(store.undeploy(deployed, digest).await.unwrap());
+
+    let schedule = NewSchedule { quota: Some(quota("acme.*", 9)), ..new_schedule("acme.nightly", "acme.mail") };
+    store.put_schedule(schedule).await.unwrap().unwrap();
+    store.delete_schedule("acme.nightly", None).await.unwrap().unwrap();
 }
 
 async fn replace_holders_in_every_state(store: &PostgresStore) {

@@ -12,7 +12,9 @@ use jobq_queue::{
 
 use super::external::connect;
 use super::{options, url};
+use crate::store::deployments::check_concurrent_deployments;
 use crate::store::limits::max_running;
+use crate::store::put_schedule::check_concurrent_schedules;
 use crate::store::{EXPIRED, VOID_LEASE, claim, job, job_type, keyed, receipt, schedules};
 
 /// Opens the same queue `count` times concurrently.
@@ -186,4 +188,11 @@ async fn a_lease_of_another_daemon_is_stale_once_it_was_rescued() {
     assert_eq!((&again.id, again.attempt), (&lost.id, 2));
     assert_eq!(stores[0].renew(vec![lost.lease.clone()]).await.unwrap().len(), 1);
     assert_eq!(stores[1].renew(vec![again.lease]).await.unwrap(), []);
+}
+
+#[test]
+async fn the_deployments_and_schedules_of_several_daemons_take_turns() {
+    let stores = open(&options(), 4);
+    check_concurrent_deployments(&stores).await;
+    check_concurrent_schedules(&stores).await;
 }

@@ -11,9 +11,9 @@ use tokio_postgres::Client;
 use super::external::connect;
 use super::plans::run_every_operation;
 use super::{options, url};
-use crate::schema_outline;
 use crate::store::job;
 use crate::store::rules::check_attempt_from_before_the_upgrade;
+use crate::{pushed_plugins, schema_outline};
 
 /// Describes every object in the schema `$1`, with one row for each.
 const DEFINITIONS: &str = "
@@ -284,4 +284,12 @@ async fn a_running_attempt_gets_the_rules_of_the_first_daemon_that_has_its_type(
         admin.batch_execute("UPDATE jobs SET lease_until = 'epoch' WHERE status = 'running'").await.unwrap();
         check_attempt_from_before_the_upgrade(&open(&options).unwrap(), has_type).await;
     }
+}
+
+#[test]
+async fn pushed_plugins_become_deployments() {
+    let (options, admin) = queue_of_0_1_0().await;
+    let insert = pushed_plugins::insert(|hex| format!("decode('{hex}', 'hex')"), |time| format!("'{time}'"));
+    admin.batch_execute(&insert).await.unwrap();
+    pushed_plugins::check_deployed(&open(&options).unwrap()).await;
 }

@@ -386,11 +386,11 @@ fn every_table_is_strict() {
             "jobs__changes",
             "jobs__counted",
             "jobs__daemons",
+            "jobs__deployments",
             "jobs__holds",
             "jobs__hooks",
             "jobs__incidents",
             "jobs__logs",
-            "jobs__plugin_files",
             "jobs__plugins",
             "jobs__rates",
             "jobs__requests",
@@ -400,6 +400,7 @@ fn every_table_is_strict() {
             "jobs__spent",
             "jobs__steps",
             "jobs__types",
+            "jobs__usage",
             "jobs__versions",
         ]
     );

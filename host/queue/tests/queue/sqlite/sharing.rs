@@ -10,6 +10,8 @@ use rusqlite::Connection;
 use tokio::time::timeout;
 
 use super::File;
+use crate::store::deployments::check_concurrent_deployments;
+use crate::store::put_schedule::check_concurrent_schedules;
 use crate::store::{claim, job, receipt};
 
 #[test]
@@ -224,4 +226,12 @@ fn writers() -> std::collections::BTreeMap<std::path::PathBuf, u64> {
         (name.trim() == "jobq-writer").then_some((thread, written))
     };
     threads.filter_map(written).collect()
+}
+
+#[test]
+async fn the_deployments_and_schedules_of_several_daemons_take_turns() {
+    let file = File::new();
+    let stores = [(); 4].map(|()| file.store() as _);
+    check_concurrent_deployments(&stores).await;
+    check_concurrent_schedules(&stores).await;
 }

@@ -8,9 +8,9 @@ use jobq_queue::sqlite::{OpenError, OpenMode, SqliteStore, TableName, schema};
 use jobq_queue::{Id, Outcome};
 
 use super::File;
-use crate::schema_outline;
 use crate::store::job;
 use crate::store::rules::check_attempt_from_before_the_upgrade;
+use crate::{pushed_plugins, schema_outline};
 
 /// Lists the tables, each followed by its columns, indexes and triggers.
 const OUTLINE: &str = r#"
@@ -181,4 +181,11 @@ async fn a_running_attempt_gets_the_rules_of_the_first_daemon_that_has_its_type(
         execute(&file, "UPDATE jobs SET lease_until = 0 WHERE status = 'running'");
         check_attempt_from_before_the_upgrade(&*file.store(), has_type).await;
     }
+}
+
+#[test]
+async fn pushed_plugins_become_deployments() {
+    let file = queue_of_0_1_0();
+    execute(&file, &pushed_plugins::insert(|hex| format!("x'{hex}'"), |time| time.as_millis().to_string()));
+    pushed_plugins::check_deployed(&*file.store()).await;
 }

@@ -91,7 +91,8 @@ async fn lost_and_cancelled_attempts_count_once() {
     queue.store.complete(receipt(&lost), String::new(), vec![]).await.unwrap();
     let activity = queue.activity("work", MINUTE).await;
     assert_eq!(activity.ended, [(Outcome::Cancelled, 1), (Outcome::Lost, 1)].into());
-    assert_eq!((activity.runs.count(), activity.fuel), (0, 0));
+    assert_eq!(activity.runs.count(), 0);
+    assert_eq!(activity.fuel, 1_000, "only the cancelled attempt reports what it has used");
 }
 
 #[test]

@@ -21,7 +21,7 @@ fn tagged(pairs: &[(&str, &str)]) -> NewJob {
 }
 
 /// Returns the jobs that a paged list finds, after checking that a bulk selection and the count agree with it.
-async fn found(queue: &Queue, filter: Filter) -> BTreeSet<Id> {
+pub(super) async fn found(queue: &Queue, filter: Filter) -> BTreeSet<Id> {
     let mut listed = Vec::new();
     let mut page = Filter { limit: 2, ..filter.clone() };
     loop {

@@ -31,7 +31,7 @@ fn unusual() -> TypeRules {
         keep_steps: true,
         max_result: 5,
         max_log: 6,
-        read_results: BTreeSet::from([job_type("mail")]),
+        read_results: [job_type("mail")].into_iter().collect(),
     };
     let trial = TrialRules { trip: 9, on: BTreeSet::from([Outcome::Failed]), then: AfterTrip::Pause };
     TypeRules { retry, trial: Some(trial), external: Some(external) }

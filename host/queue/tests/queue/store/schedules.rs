@@ -30,7 +30,7 @@ pub(crate) fn slot(number: i64) -> Timestamp {
 }
 
 /// Returns a tick that advances `schedule` to `next` and enqueues `jobs`.
-fn tick(schedule: &Schedule, next: Timestamp, jobs: Vec<NewJob>) -> Tick {
+pub(super) fn tick(schedule: &Schedule, next: Timestamp, jobs: Vec<NewJob>) -> Tick {
     Tick { schedule: schedule.clone(), next_at: Some(next), last_at: schedule.next_at, jobs }
 }
 

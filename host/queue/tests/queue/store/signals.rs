@@ -23,7 +23,7 @@ pub(crate) fn first_of(job: &Claimed, waits: Vec<(&str, WaitCondition)>) -> Step
         attempt: job.attempt,
         digest: receipt(job).digest,
         waits: waits.into_iter().zip(1..).map(named).collect(),
-        readable: [].into(),
+        readable: Default::default(),
         max_size: 1 << 20,
         suspends: true,
     }

@@ -11,11 +11,11 @@ use jobq_queue::{
 
 use super::{HOUR, Queue, claim, job, job_type, keyed, policies, receipt};
 
-const BAD: Digest = Digest([7; 32]);
+pub(super) const BAD: Digest = Digest([7; 32]);
 const RETRY: Next = Next::Retry(Duration::ZERO);
 
 /// The receipt of an attempt whose version is on trial.
-fn counted(claimed: &Claimed, rules: TrialRules) -> Receipt {
+pub(super) fn counted(claimed: &Claimed, rules: TrialRules) -> Receipt {
     let trial = TrialAttempt {
         job_type: claimed.job_type.clone(),
         digest: BAD,
@@ -26,12 +26,12 @@ fn counted(claimed: &Claimed, rules: TrialRules) -> Receipt {
     Receipt { trial: Some(Box::new(trial)), ..receipt(claimed) }
 }
 
-fn rules() -> TrialRules {
+pub(super) fn rules() -> TrialRules {
     TrialRules { trip: 3, ..TrialRules::default() }
 }
 
 impl Queue {
-    async fn version(&self) -> VersionRecord {
+    pub(super) async fn version(&self) -> VersionRecord {
         let versions = self.store.versions().await.unwrap();
         versions.into_iter().find(|version| version.digest == BAD).unwrap()
     }
@@ -48,7 +48,7 @@ impl Queue {
 
     /// Activates the version `BAD`, and crashes three jobs on it, which quarantines it. `next` is what happens to each
     /// job after its crash.
-    async fn quarantined(&self, next: Next) -> Vec<Claimed> {
+    pub(super) async fn quarantined(&self, next: Next) -> Vec<Claimed> {
         self.store.activate_versions(vec![(job_type("work"), BAD)]).await.unwrap();
         self.store.enqueue(vec![job("work"), job("work"), job("work")]).await.unwrap();
         let claimed = self.claim(3).await;
@@ -312,6 +312,21 @@ async fn the_latest_20_versions_of_a_type_are_kept() {
     let kept: Vec<u8> = versions.iter().filter(|it| it.job_type == "work").map(|it| it.digest.0[0]).collect();
     assert_eq!(kept, (5..25).collect::<Vec<u8>>());
     assert_eq!(versions.len(), 21);
+}
+
+#[test]
+async fn the_versions_of_some_types_are_read_without_the_others() {
+    let queue = Queue::fresh();
+    queue.quarantined(RETRY).await;
+    let newest = ["work", "mail", "other"].map(|name| (job_type(name), Digest([1; 32])));
+    queue.store.activate_versions(newest.into()).await.unwrap();
+
+    let mut expected = queue.store.versions().await.unwrap();
+    expected.retain(|version| version.job_type != "other");
+    assert_eq!(expected.len(), 3);
+    let types = ["mail", "unknown", "work"].map(job_type);
+    assert_eq!(queue.store.versions_of(types.into()).await.unwrap(), expected);
+    assert_eq!(queue.store.versions_of(Vec::new()).await.unwrap(), []);
 }
 
 #[test]

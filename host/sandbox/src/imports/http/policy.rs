@@ -21,6 +21,8 @@ use crate::output::warnings::Warnings;
 /// The grants, limits and warnings that the requests of one attempt share.
 pub(super) struct HttpPolicy {
     granted: Vec<HttpGrant>,
+    /// See [`Grants::http_ceiling`].
+    ceiling: Option<Vec<HttpGrant>>,
     pub(super) headers: Vec<SecretHeader>,
     /// The maximum size of a response body, in bytes.
     pub(super) max_response: usize,
@@ -50,6 +52,7 @@ impl HttpPolicy {
         let job_type = job_type.into();
         Self {
             granted,
+            ceiling: grants.http_ceiling.clone(),
             headers,
             max_response,
             deadline,
@@ -63,7 +66,13 @@ impl HttpPolicy {
     }
 
     pub(super) fn allows(&self, origin: &Origin) -> bool {
-        self.granted.iter().any(|grant| grant.allows(origin))
+        let is_in = |grants: &[HttpGrant]| grants.iter().any(|grant| grant.allows(origin));
+        is_in(&self.granted) && self.ceiling.as_deref().is_none_or(is_in)
+    }
+
+    /// Returns the grants that the operator has written.
+    fn trusted(&self) -> &[HttpGrant] {
+        self.ceiling.as_deref().unwrap_or(&self.granted)
     }
 
     /// Whether a request to `origin` may connect to `address`, which its name resolved to. The address must be public,
@@ -77,7 +86,7 @@ impl HttpPolicy {
 
     /// Whether a grant other than `*` allows `origin`.
     fn is_granted_by_name(&self, origin: &Origin) -> bool {
-        self.granted.iter().any(|grant| !grant.is_any_public_host() && grant.allows(origin))
+        self.trusted().iter().any(|grant| !grant.is_any_public_host() && grant.allows(origin))
     }
 
     /// Denies a request to an origin that isn't granted, and logs the setting that would allow it.
@@ -86,7 +95,7 @@ impl HttpPolicy {
         // from untrusted users, who could then reach that address.
         let private = origin.host.fixed_addresses().into_iter().flatten().find_map(reserved);
         if let Some(what) = private
-            && self.granted.iter().any(HttpGrant::is_any_public_host)
+            && self.trusted().iter().any(HttpGrant::is_any_public_host)
         {
             return self.deny(Failure::Denied, origin, &format!("it is {what}, and `*` grants only public hosts"));
         }
@@ -117,6 +126,9 @@ impl HttpPolicy {
     }
 
     fn setting_with(&self, origin: &Origin) -> String {
+        if self.ceiling.is_some() {
+            return format!("\"{origin}\" in `http`, both in the deployment's settings and in its ceiling");
+        }
         if !self.headers.is_empty() {
             // Don't suggest a complete `http = [...]` line, because pasting it would drop the grants' secret headers.
             return format!("\"{origin}\" added to `http` under `{}` in jobq.toml", table_of(&self.job_type));

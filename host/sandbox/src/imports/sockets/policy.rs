@@ -5,7 +5,7 @@ use std::net::{IpAddr, SocketAddr};
 use crate::grants::address::reserved;
 use crate::grants::origin::Host;
 use crate::grants::tcp::TcpGrant;
-use crate::output::denials::table_of;
+use crate::output::denials::place_of;
 
 /// The maximum number of resolved addresses to remember. Without a limit, repeated lookups could fill the host's
 /// memory.
@@ -16,14 +16,15 @@ const MAX_FOUND: usize = 256;
 pub(super) struct TcpPolicy {
     granted: Vec<TcpGrant>,
     pub(super) job_type: String,
+    is_deployed: bool,
     /// Each granted host name that has been looked up, paired with each of its addresses that the guest may connect to.
     /// The most recent lookup is at the end.
     found: Vec<(Host, IpAddr)>,
 }
 
 impl TcpPolicy {
-    pub(super) fn new(granted: Vec<TcpGrant>, job_type: String) -> Self {
-        Self { granted, job_type, found: Vec::new() }
+    pub(super) fn new(granted: Vec<TcpGrant>, job_type: String, is_deployed: bool) -> Self {
+        Self { granted, job_type, is_deployed, found: Vec::new() }
     }
 
     /// Fails unless a grant has the host `name`, with any port.
@@ -127,7 +128,7 @@ impl TcpPolicy {
     fn setting_with(&self, wanted: impl ToString) -> String {
         let all = self.granted.iter().map(ToString::to_string).chain([wanted.to_string()]);
         let list: Vec<_> = all.map(|peer| format!("\"{peer}\"")).collect();
-        format!("`tcp = [{}]` under `{}` in jobq.toml", list.join(", "), table_of(&self.job_type))
+        format!("`tcp = [{}]` {}", list.join(", "), place_of(&self.job_type, self.is_deployed))
     }
 }
 
@@ -137,7 +138,7 @@ mod tests {
 
     fn policy(granted: &[&str]) -> TcpPolicy {
         let granted = granted.iter().map(|text| TcpGrant::parse(text).expect("a grant"));
-        TcpPolicy::new(granted.collect(), "report".to_owned())
+        TcpPolicy::new(granted.collect(), "report".to_owned(), false)
     }
 
     fn host(text: &str) -> Host {

@@ -32,6 +32,7 @@ pub(crate) struct Denials {
     /// The guest paths of the granted directories.
     granted: Vec<String>,
     is_program: bool,
+    pub(crate) is_deployed: bool,
     reads: Vec<FileDenial>,
     changes: Vec<FileDenial>,
     /// The errors the guest got for follow-up jobs that its type may not enqueue.
@@ -51,7 +52,13 @@ struct FileDenial {
 impl Denials {
     pub(crate) fn new(grants: &Grants, kind: Kind) -> Self {
         let granted = grants.dirs.iter().map(|dir| dir.guest.clone()).collect();
-        Self { secrets: grants.secrets.clone(), granted, is_program: kind == Kind::Program, ..Self::default() }
+        Self {
+            secrets: grants.secrets.clone(),
+            granted,
+            is_program: kind == Kind::Program,
+            is_deployed: grants.is_deployed(),
+            ..Self::default()
+        }
     }
 
     /// Records that `path`, which is relative to the root, is in no granted directory. Probes aren't recorded.
@@ -128,7 +135,12 @@ impl Denials {
     pub(crate) fn log(&self, job_type: &str, failed: bool, output: &Output) {
         let table = table_of(job_type);
         for FileDenial { operation, reason } in self.changes.iter().chain(&self.reads) {
-            output.deny(format!("denied {operation}: {}", reason.explain(&table)));
+            let why = if self.is_deployed && reason.needs_a_directory() {
+                "a deployed handler is granted no directories".to_owned()
+            } else {
+                reason.explain(&table)
+            };
+            output.deny(format!("denied {operation}: {why}"));
         }
         for reason in &self.follow_ups {
             output.deny(format!("denied a follow-up job: {reason}"));
@@ -142,6 +154,15 @@ impl Denials {
                  built; import at the top of the module, not inside functions"
             ));
         }
+    }
+}
+
+/// Returns where to raise a limit or add a grant of a job type, such as ``under `[jobs.resize]` in jobq.toml``.
+pub(crate) fn place_of(job_type: &str, is_deployed: bool) -> String {
+    if is_deployed {
+        "in the deployment's settings and in its ceiling".to_owned()
+    } else {
+        format!("under `{}` in jobq.toml", table_of(job_type))
     }
 }
 

@@ -40,6 +40,11 @@ impl Reason {
         }
     }
 
+    /// Returns whether the remedy is a grant in `dirs`.
+    pub(super) fn needs_a_directory(&self) -> bool {
+        matches!(self, Self::Ungranted { .. } | Self::EmptyRoot | Self::ReadOnly { .. } | Self::Escape { .. })
+    }
+
     /// Explains the denial and its remedy. `table` is the header of the job type's table in jobq.toml.
     pub(super) fn explain(&self, table: &str) -> String {
         match self {

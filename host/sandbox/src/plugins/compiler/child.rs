@@ -13,11 +13,12 @@ use wasmtime::CacheStore;
 use super::budget::Budget;
 use super::precompiled::Precompiled;
 use super::request::{CompileRequest, MAX_REQUEST, REFUSED, Refusal, Task};
+use crate::load::componentize::componentize_with;
 use crate::load::import_check::check_before_compiling;
 use crate::load::instrument::precompile;
 use crate::plugins::cache::code::Compiled;
 use crate::plugins::cache::function_store::{FunctionStore, Functions};
-use crate::{CodeSettings, UnknownImports, componentize};
+use crate::{CodeSettings, UnknownImports};
 
 /// Seconds between SIGXCPU and SIGKILL, once the CPU time is used up.
 const BEFORE_KILL: u64 = 5;
@@ -73,7 +74,7 @@ fn compile(
     functions: Option<Functions>,
     budget: Budget,
 ) -> Result<Vec<u8>, Refusal> {
-    let component = componentize(wasm).map_err(unloadable)?;
+    let component = componentize_with(wasm, unknown_imports).map_err(unloadable)?;
     let functions = functions.and_then(|functions| FunctionStore::open(functions).ok()).map(Arc::new);
     let store = functions.clone().map(|functions| functions as Arc<dyn CacheStore>);
     let engine = settings.compiler(store).map_err(|error| refusal(&error))?;

@@ -22,9 +22,10 @@ use self::request::{CompileLimits, CompileRequest, REFUSED, Refusal, Task};
 use self::stop::Stop;
 use super::cache::Cache;
 use super::cache::code::Compiled;
+use crate::load::componentize::componentize_with;
 use crate::load::import_check::check_before_compiling;
 use crate::load::instrument::precompile;
-use crate::{LoadError, LoadOptions, Sandbox, componentize};
+use crate::{LoadError, LoadOptions, Sandbox};
 
 /// The maximum number of bytes of a compiler process's stderr to include in an error.
 const MAX_STDERR: u64 = 16 << 10;
@@ -103,13 +104,13 @@ fn after_colon(text: &str) -> String {
 }
 
 /// Compiles components.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub struct Compiler {
     /// The program to start for each component, or `None` to compile in this process.
     program: Option<Program>,
 }
 
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 struct Program {
     path: PathBuf,
     args: Vec<OsString>,
@@ -168,7 +169,7 @@ impl Compiler {
 
 fn compile_in_process(compilation: &Compilation<'_>, sandbox: &Sandbox, mut output: &File) -> Result<(), CompileError> {
     let engine = sandbox.engine(compilation.options.metering).map_err(LoadError::from)?;
-    let component = componentize(compilation.wasm)?;
+    let component = componentize_with(compilation.wasm, compilation.options.unknown_imports)?;
     check_before_compiling(engine, &component, compilation.options.unknown_imports)?;
     let code = precompile(engine, &component).map_err(|error| LoadError::from_compile(&error))?;
     Ok(output.write_all(&code)?)

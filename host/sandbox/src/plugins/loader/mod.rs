@@ -153,8 +153,14 @@ impl Runner {
             return Ok(Progress::NeedsEngine { len: source.len() as u64 });
         }
         let LoadRequest { options, made_at, stop, .. } = &task.request;
-        let loader =
-            ScriptLoader { language, options, sandbox: &self.sandbox, cache: &self.cache, compiler: &self.compiler };
+        let loader = ScriptLoader {
+            language,
+            options,
+            max_memory: usize::MAX,
+            sandbox: &self.sandbox,
+            cache: &self.cache,
+            compiler: &self.compiler,
+        };
         Ok(Progress::Loaded(loader.load(name, source, *made_at, Arc::clone(stop))?))
     }
 
@@ -225,6 +231,11 @@ fn work(shared: &Shared, lane: Lane, done: impl Fn(Loaded)) {
             Err(error) => done(Loaded { request: task.request, result: Err(error) }),
         }
     }
+}
+
+/// Gives this thread the priority for a compilation that may take long.
+pub(super) fn lower_priority_to_compile() {
+    lower_priority(Lane::Slow);
 }
 
 /// Sets the nice value of this thread, which its compiler processes inherit. The values stay well below the maximum of

@@ -27,6 +27,7 @@ use super::loader::Loader;
 use super::loads::{LoadCounts, LoadResult};
 use super::options::PluginOptions;
 use super::removals::Removals;
+use super::state::State;
 use super::version::Version;
 use super::watch::Watch;
 use crate::Sandbox;
@@ -119,6 +120,11 @@ impl Registry {
     /// Returns the version that serves `job_type`.
     pub fn current(&self, job_type: &str) -> Option<Arc<Version>> {
         self.table.load().get(job_type)?.version.clone()
+    }
+
+    /// Returns whether a file exists for `job_type`, whether or not it loads.
+    pub fn has_file(&self, job_type: &str) -> bool {
+        self.table.load().get(job_type).is_some_and(|entry| entry.state != State::Missing || entry.version.is_some())
     }
 
     /// Returns the types that are served.

@@ -12,7 +12,7 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use jobq_queue::{Claim, Claimed, Claims, Exhausted, JobType, Lease, RulesByType, Want, WorkerName};
+use jobq_queue::{Claim, Claimed, Claims, Exhausted, JobType, Lease, RulesByType, TypePattern, Want, WorkerName};
 
 use self::type_state::{Backlog, Load, Ready, TypeState};
 use super::isolation::Isolation;
@@ -41,10 +41,21 @@ pub(crate) struct Capacity {
     /// The types without a `concurrency` setting of their own. They must leave some slots free for types that have no
     /// running job.
     pub(crate) sharing: BTreeSet<JobType>,
+    /// The types that share the slots of a pattern.
+    pub(crate) patterns: BTreeMap<JobType, PatternShare>,
+    /// Whether types that aren't in `types` may become so when they get a job.
+    pub(crate) has_inactive_types: bool,
     pub(crate) lease: Duration,
     /// The rules that claims store with the attempts of each type.
     pub(crate) rules: Arc<RulesByType>,
     pub(crate) poll: PollIntervals,
+}
+
+/// The slots that the types of one pattern may use together.
+#[derive(Clone, Debug)]
+pub(crate) struct PatternShare {
+    pub(crate) pattern: TypePattern,
+    pub(crate) slots: usize,
 }
 
 /// The settings `poll_interval` and `max_poll_interval`.
@@ -327,6 +338,7 @@ impl Dispatch {
             let state = self.state(job_type);
             state.limit = *limit;
             state.is_sharing = capacity.sharing.contains(job_type);
+            state.pattern = capacity.patterns.get(job_type).cloned();
         }
         self.types.retain(|_, state| !state.is_obsolete());
         self.capacity = capacity;
@@ -341,6 +353,7 @@ impl Dispatch {
             backlog: Backlog::MayHaveDue,
             is_limited: false,
             is_sharing: false,
+            pattern: None,
         })
     }
 
@@ -360,9 +373,11 @@ impl Dispatch {
             self.changed();
             actions.push(Action::Unclaim(overdue.into_iter().map(|job| job.lease).collect()));
         }
+        let load = self.load();
         let has_slot = |job: &Claimed| {
             let state = self.types.get(&job.job_type);
-            self.running < self.capacity.slots && state.is_some_and(|state| state.running < state.limit)
+            self.running < self.capacity.slots
+                && state.is_some_and(|state| state.running < state.limit && state.room_in_pattern(&load) > 0)
         };
         if let Some(job) = self.suspects.poll(self.running, has_slot, now) {
             self.running += 1;
@@ -375,7 +390,7 @@ impl Dispatch {
     fn start_ready(&mut self, actions: &mut Vec<Action>) {
         while self.running < self.capacity.slots && self.ready > 0 && !self.suspects.blocks_others() {
             let load = self.load();
-            let startable = self.types.values_mut().filter(|state| state.room(load) > 0);
+            let startable = self.types.values_mut().filter(|state| state.room(&load) > 0);
             let first = startable.filter(|state| !state.ready.is_empty()).min_by_key(|state| state.ready[0].position);
             let Some(state) = first else { return };
             let Some(Ready { job, .. }) = state.ready.pop_front() else { return };
@@ -470,14 +485,21 @@ impl Dispatch {
 
     fn load(&self) -> Load {
         let idle_types = self.types.values().filter(|state| state.limit > 0 && state.running == 0).count();
-        Load { slots: self.capacity.slots, running: self.running, idle_types }
+        let idle_types = idle_types + usize::from(self.capacity.has_inactive_types);
+        let mut by_pattern = BTreeMap::new();
+        for state in self.types.values().filter(|state| state.running > 0) {
+            if let Some(share) = &state.pattern {
+                *by_pattern.entry(share.pattern.clone()).or_default() += state.running;
+            }
+        }
+        Load { slots: self.capacity.slots, running: self.running, idle_types, by_pattern }
     }
 
     /// Returns the number of slots that are neither in use nor needed by claimed jobs. A claimed job that can't start
     /// because its type is at its limit doesn't count as needing a slot.
     fn free(&self) -> usize {
         let load = self.load();
-        let needed: usize = self.types.values().map(|state| state.ready.len().min(state.room(load))).sum();
+        let needed: usize = self.types.values().map(|state| state.ready.len().min(state.room(&load))).sum();
         self.capacity.slots.saturating_sub(self.running + needed)
     }
 
@@ -494,7 +516,7 @@ impl Dispatch {
         let mut wants = Vec::new();
         for (job_type, state) in asked() {
             let limit = state.limit.min(self.capacity.slots);
-            let slots = free.min(state.room(load).saturating_sub(state.ready.len()));
+            let slots = free.min(state.room(&load).saturating_sub(state.ready.len()));
             // Any change to the queue makes the idle types part of the claim too. They rarely have a job, so they don't
             // reduce what the busy types may prefetch.
             let sharers = if state.running > 0 { busy_types } else { asked_types };

@@ -25,6 +25,8 @@ impl Pool {
             slots: 2,
             types,
             sharing: BTreeSet::new(),
+            patterns: BTreeMap::new(),
+            has_inactive_types: false,
             lease: Duration::from_secs(15),
             rules: Arc::default(),
             poll: POLL,
@@ -217,6 +219,8 @@ fn a_waiting_suspect_is_unclaimed_at_shutdown_or_when_its_type_is_gone() {
         slots: 2,
         types: BTreeMap::new(),
         sharing: BTreeSet::new(),
+        patterns: BTreeMap::new(),
+        has_inactive_types: false,
         lease: POLL.max,
         rules: Arc::default(),
         poll: POLL,
@@ -401,6 +405,21 @@ fn busy_types_leave_a_slot_to_one_that_runs_nothing() {
         let Some(Action::Claim(_, claim)) = actions.last() else { panic!("{actions:?}") };
         assert_eq!(claim.wants, [Want { job_type: job_type("third"), slots: 1, ahead: 0 }]);
     }
+}
+
+#[test]
+fn the_types_of_a_pattern_share_its_slots() {
+    let mut pool = Pool::new(&[("a.one", 7), ("a.two", 7), ("other", 7)]);
+    let share = PatternShare { pattern: TypePattern::parse("a.*").unwrap(), slots: 3 };
+    let patterns = BTreeMap::from([(job_type("a.one"), share.clone()), (job_type("a.two"), share)]);
+    pool.take(Event::Capacity(Capacity { slots: 8, patterns, ..pool.machine.capacity.clone() }));
+    let (number, _) = pool.claims();
+    let jobs = ["a.one", "a.one", "a.two", "a.two"].map(|name| pool.job(name)).into();
+    pool.take(Event::Claimed(number, Some(Claims { jobs, ..Claims::default() })));
+    let actions = pool.act();
+    assert_eq!(started(&actions), 3);
+    let Some(Action::Claim(_, claim)) = actions.last() else { panic!("{actions:?}") };
+    assert_eq!(claim.wants, [Want { job_type: job_type("other"), slots: 5, ahead: 0 }]);
 }
 
 #[test]

@@ -1,11 +1,12 @@
 //! What the dispatcher tracks for each job type: its claimed jobs, its share of the slots, and whether more jobs may be
 //! due.
 
-use std::collections::VecDeque;
+use std::collections::{BTreeMap, VecDeque};
 use std::time::Instant;
 
-use jobq_queue::Claimed;
+use jobq_queue::{Claimed, TypePattern};
 
+use super::PatternShare;
 use crate::machine::share::reserved_slots;
 
 /// What the last claim showed about the due jobs of a type.
@@ -39,12 +40,14 @@ pub(super) struct Ready {
 }
 
 /// How a pool's slots are used.
-#[derive(Clone, Copy, Debug)]
+#[derive(Debug)]
 pub(super) struct Load {
     pub(super) slots: usize,
     pub(super) running: usize,
     /// The number of served types that have no running job.
     pub(super) idle_types: usize,
+    /// The running jobs of each pattern that has any.
+    pub(super) by_pattern: BTreeMap<TypePattern, usize>,
 }
 
 /// The claimed jobs of one type, and what the pool knows about that type's jobs in the queue.
@@ -59,12 +62,14 @@ pub(super) struct TypeState {
     pub(super) is_limited: bool,
     /// Whether the type has no `concurrency` of its own, and so has to leave some slots to idle types.
     pub(super) is_sharing: bool,
+    /// The slots that the type shares with the others of its pattern. Its running jobs count even if it isn't served.
+    pub(super) pattern: Option<PatternShare>,
 }
 
 impl TypeState {
     /// Returns how many more jobs of this type may start if no other type starts any.
-    pub(super) fn room(&self, load: Load) -> usize {
-        let room = self.limit.saturating_sub(self.running);
+    pub(super) fn room(&self, load: &Load) -> usize {
+        let room = self.limit.saturating_sub(self.running).min(self.room_in_pattern(load));
         if !self.is_sharing {
             return room;
         }
@@ -80,6 +85,12 @@ impl TypeState {
         }
         let unreserved = load.slots.saturating_sub(load.running + reserved);
         room.min(unreserved.max(first))
+    }
+
+    /// Returns how many more jobs the types of this type's pattern may start.
+    pub(super) fn room_in_pattern(&self, load: &Load) -> usize {
+        let Some(share) = &self.pattern else { return usize::MAX };
+        share.slots.saturating_sub(load.by_pattern.get(&share.pattern).copied().unwrap_or(0))
     }
 
     /// Returns whether the type is no longer served and has no claimed jobs, so that its state can be dropped.

@@ -95,6 +95,7 @@ mod tests {
             obstacle: None,
             daemons: vec![daemon],
             concurrency: None,
+            pattern: None,
             running: 0,
             latest: Vec::new(),
         }

@@ -34,7 +34,9 @@ pub(super) struct Facts {
     /// The type's `concurrency` setting: how many of its jobs a daemon runs at once. If this is `None`, the type may
     /// use all slots except a few that are kept for other types.
     pub(super) concurrency: Option<NonZeroU32>,
-    /// The number of running jobs of the same type.
+    /// The pattern whose types share that `concurrency`, if the type has a ceiling.
+    pub(super) pattern: Option<String>,
+    /// The number of running jobs of the same type, or of all the types of `pattern`.
     pub(super) running: usize,
     /// Up to `SAMPLED` running jobs of any type, most recently enqueued first.
     pub(super) latest: Vec<JobSummary>,
@@ -48,13 +50,27 @@ impl Facts {
         let wait = Suspension::read(store, id).await?;
         let steps = store.steps(id).await?;
         let concurrency = settings.worker.job_types.of(&job.job_type).concurrency;
+        let pattern = settings.worker.job_types.ceiling_of(&job.job_type).map(|(pattern, _)| pattern.to_string());
 
         let all_running = Filter { states: vec![Status::Running], ..Filter::default() };
-        let of_type = Filter { job_type: Some(job.job_type.clone()), ..all_running.clone() };
+        let of_type =
+            Filter { job_type: Some(pattern.as_ref().unwrap_or(&job.job_type).clone()), ..all_running.clone() };
         let running = store.matching(of_type, COUNTED).await?;
         let latest = store.summaries(Filter { limit: SAMPLED, ..all_running }).await?.jobs;
 
         let daemons = daemons::running(store).await?;
-        Ok(Self { now: store.now(), job, parents, wait, steps, obstacle, daemons, concurrency, running, latest })
+        Ok(Self {
+            now: store.now(),
+            job,
+            parents,
+            wait,
+            steps,
+            obstacle,
+            daemons,
+            concurrency,
+            pattern,
+            running,
+            latest,
+        })
     }
 }

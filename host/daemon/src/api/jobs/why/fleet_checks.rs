@@ -79,9 +79,10 @@ pub(super) fn isolation(Facts { now, job, daemons, latest, .. }: &Facts) -> Opti
 }
 
 /// Returns a reason if all slots that the job's type may use are busy.
-pub(super) fn slots(Facts { job, daemons, concurrency, running, .. }: &Facts) -> Option<Reason> {
+pub(super) fn slots(Facts { job, daemons, concurrency, pattern, running, .. }: &Facts) -> Option<Reason> {
     let serving: Vec<&Daemon> = daemons::serving(&job.job_type, daemons).collect();
-    let job_type = cell(&job.job_type, 64);
+    let job_type = cell(pattern.as_ref().unwrap_or(&job.job_type), 64);
+    let table = if job_type.contains(['.', '*']) { format!("jobs.\"{job_type}\"") } else { format!("jobs.{job_type}") };
     if serving.iter().all(|daemon| daemon.busy >= daemon.slots) {
         let slots: u32 = serving.iter().map(|daemon| daemon.slots).sum();
         let message = format!(
@@ -97,7 +98,7 @@ pub(super) fn slots(Facts { job, daemons, concurrency, running, .. }: &Facts) ->
         }
         let message = format!(
             "{running} jobs of `{job_type}` are running, which is the most that this type may run: raise \
-             `jobs.{job_type}.concurrency`, or wait until one finishes"
+             `{table}.concurrency`, or wait until one finishes"
         );
         return Some(Reason::new("type_full", message));
     }
@@ -111,7 +112,7 @@ pub(super) fn slots(Facts { job, daemons, concurrency, running, .. }: &Facts) ->
     let slots = serving.iter().map(|daemon| daemon.slots).max()?;
     let message = format!(
         "{running} jobs of `{job_type}` are running, and the remaining slots are reserved so that other types can \
-         start: wait until one finishes, add slots, or set `jobs.{job_type}.concurrency = {slots}` to let this type \
+         start: wait until one finishes, add slots, or set `{table}.concurrency = {slots}` to let this type \
          use them all"
     );
     Some(Reason::new("slots_reserved", message))

@@ -1,0 +1,187 @@
+//! Reads what there is to deploy: handler files, and their settings, secrets and schedules from jobq.toml.
+
+use std::collections::BTreeMap;
+use std::fs;
+use std::path::Path;
+
+use anyhow::Context as _;
+use base64::Engine as _;
+use base64::engine::general_purpose::STANDARD;
+use jobq_daemon::api::deployments::{CodeLanguage, DeploymentFields};
+use jobq_daemon::config::{ConfigError, Settings};
+use jobq_queue::{Digest, JobType, ScheduleSpec};
+use jobq_sandbox::plugins::{Admission, PluginTypes, extension_of, not_pinned, stem};
+use serde_json::value::{RawValue, to_raw_value};
+use serde_json::{Map, Value};
+
+use crate::commands::plugin::build::bundle_all;
+use crate::commands::plugin::target::Target;
+use crate::context::Context;
+use crate::exit::{Code, Failure};
+use crate::print::output::print_stderr;
+
+/// The keys of `[jobs.NAME]` that say what to send, and aren't sent themselves.
+const LOCAL_KEYS: [&str; 4] = ["handler", "plugin", "digest", "secrets"];
+
+/// The handlers and schedules to deploy.
+pub(super) struct Project {
+    pub(super) types: BTreeMap<JobType, DeploymentFields>,
+    pub(super) schedules: Vec<ScheduleSpec>,
+}
+
+/// Where the values of secrets come from.
+#[derive(Clone, Copy)]
+pub(super) enum Secrets {
+    /// From this machine's variables and files.
+    Read,
+    /// From the version that is deployed.
+    Keep,
+}
+
+/// The project's jobq.toml, both validated and as it was written.
+struct SettingsFile {
+    settings: Settings,
+    written: Value,
+    secrets: Secrets,
+}
+
+impl Project {
+    /// Reads one handler. Without `job_type`, it is deployed as every type that the settings give it, or else under its
+    /// own name.
+    pub(super) fn of_file(
+        file: &Path,
+        job_type: Option<JobType>,
+        secrets: Secrets,
+        context: &Context,
+    ) -> anyhow::Result<Self> {
+        let source = SettingsFile::read(secrets, context)?;
+        let name = file.file_name().unwrap_or_default().to_string_lossy();
+        let Some(own_name) = stem(&name) else {
+            return Err(
+                Failure::usage(format!("`{}` is not a .js, .ts, .py, .pyz or .wasm handler", file.display())).into()
+            );
+        };
+
+        let mut job_types = match job_type {
+            Some(job_type) => vec![job_type],
+            None => source.types_with_plugin(&name)?,
+        };
+        if job_types.is_empty() {
+            let parsed = JobType::parse(own_name);
+            job_types
+                .push(parsed.map_err(|error| Failure::usage(error.to_string()).hint("choose the type with `--type`"))?);
+        }
+
+        let mut types = BTreeMap::new();
+        for job_type in job_types {
+            types.insert(job_type.clone(), source.deployment(&job_type, file)?);
+        }
+        Ok(Self { types, schedules: Vec::new() })
+    }
+
+    /// Reads every handler and schedule. An application is bundled first, so that no outdated bundle is deployed.
+    pub(super) fn whole(secrets: Secrets, context: &Context) -> anyhow::Result<Self> {
+        let source = SettingsFile::read(secrets, context)?;
+        if let Some(Target::Applications(applications)) = Target::find(None)? {
+            bundle_all(&applications, context)?;
+        }
+
+        let dir = &source.settings.plugins.dir;
+        let plugins = PluginTypes::read(&source.settings.plugins);
+        for ignored in plugins.unused() {
+            print_stderr(format!("warning: {ignored}"));
+        }
+        let mut types = BTreeMap::new();
+        for name in plugins.names() {
+            let served = plugins.serving(name).map_err(|why| Failure::new(Code::NotFound, why.message(name)))?;
+            let job_type = JobType::parse(name)?;
+            types.insert(job_type.clone(), source.deployment(&job_type, &dir.join(&served.file))?);
+        }
+
+        let schedules = source.settings.worker.schedules.clone().unwrap_or_default();
+        if types.is_empty() && schedules.is_empty() {
+            let failure = Failure::new(Code::NotFound, format!("there is nothing to deploy in `{}`", dir.display()));
+            return Err(failure.hint("run this in the project's directory, or name a file").into());
+        }
+        Ok(Self { types, schedules })
+    }
+}
+
+impl SettingsFile {
+    fn read(secrets: Secrets, context: &Context) -> anyhow::Result<Self> {
+        let (settings, problems) = context.load_valid_parts()?;
+        ConfigError::unless_empty(problems)?;
+        let text = settings.file.as_ref().map(fs::read_to_string).transpose()?.unwrap_or_default();
+        let written = toml::from_str(text.trim_start_matches('\u{feff}'))?;
+        Ok(Self { settings, written, secrets })
+    }
+
+    /// Returns the types whose `plugin` is the file `name`.
+    fn types_with_plugin(&self, name: &str) -> anyhow::Result<Vec<JobType>> {
+        let mut types = Vec::new();
+        for (job_type, options) in &self.settings.plugins.types {
+            if options.file.as_deref() == Some(name) {
+                types.push(JobType::parse(job_type)?);
+            }
+        }
+        Ok(types)
+    }
+
+    fn deployment(&self, job_type: &JobType, file: &Path) -> anyhow::Result<DeploymentFields> {
+        if !file.exists() {
+            return Err(Failure::new(Code::NotFound, format!("there is no file `{}`", file.display())).into());
+        }
+        let code = fs::read(file).with_context(|| format!("cannot read `{}`", file.display()))?;
+        self.check_digest(job_type, &code)?;
+
+        let table = &self.written["jobs"][job_type.as_str()];
+        let settings = merged(&self.written["defaults"], table);
+        let secrets = if table["secrets"].is_null() { None } else { Some(self.secrets_of(job_type)?) };
+        Ok(DeploymentFields {
+            language: CodeLanguage::of_extension(extension_of(&file.file_name().unwrap_or_default().to_string_lossy())),
+            source: None,
+            source_base64: Some(STANDARD.encode(code)),
+            settings: Some(to_raw_value(&settings)?),
+            secrets,
+        })
+    }
+
+    fn check_digest(&self, job_type: &JobType, code: &[u8]) -> Result<(), Failure> {
+        let found = Digest::of(code).0;
+        if let Some(options) = self.settings.plugins.types.get(job_type.as_str())
+            && let Admission::Pinned(pinned) = options.admission
+            && found != pinned
+        {
+            return Err(Failure::new(
+                Code::Problems,
+                format!("`{job_type}` is refused: {}", not_pinned(found, pinned)),
+            ));
+        }
+        Ok(())
+    }
+
+    fn secrets_of(&self, job_type: &JobType) -> anyhow::Result<Box<RawValue>> {
+        let mut values = Map::new();
+        let mut problems = Vec::new();
+        for source in self.settings.secret_variables(job_type.as_str()) {
+            let value = match self.secrets {
+                Secrets::Read => source.value(|name| std::env::var_os(name)).map(Value::String),
+                Secrets::Keep => Ok(Value::Bool(true)),
+            };
+            match value {
+                Ok(value) => _ = values.insert(source.name().to_owned(), value),
+                Err(problem) => problems.push(problem.with_help("provide it on this machine, or use `--keep-secrets`")),
+            }
+        }
+        ConfigError::unless_empty(problems)?;
+        Ok(to_raw_value(&values)?)
+    }
+}
+
+/// Combines `[defaults]` with a type's table as a daemon does: a key of the table replaces the default's whole value.
+fn merged(defaults: &Value, table: &Value) -> Map<String, Value> {
+    let mut settings = defaults.as_object().cloned().unwrap_or_default();
+    settings.extend(table.as_object().cloned().unwrap_or_default());
+    settings.retain(|key, _| !LOCAL_KEYS.contains(&key.as_str()));
+    settings
+}

@@ -1,0 +1,136 @@
+//! Deployments as JSON.
+
+use jobq_queue::{DeployedVersion, Deployment};
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+use serde_json::value::RawValue;
+use serde_json::{Map, Value};
+
+use super::format::enums::PluginVersionState;
+use super::format::instant::Instant;
+
+/// The language of a deployment's code.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "lowercase")]
+pub enum CodeLanguage {
+    /// JavaScript.
+    Js,
+    /// TypeScript.
+    Ts,
+    /// A Python script, or a `.pyz` bundle from `jobq plugin build`.
+    Python,
+    /// A WebAssembly file.
+    Wasm,
+}
+
+impl CodeLanguage {
+    /// Returns the language of a plugin file with this extension.
+    pub fn of_extension(extension: &str) -> Self {
+        match extension {
+            "js" => Self::Js,
+            "ts" => Self::Ts,
+            "py" | "pyz" => Self::Python,
+            _ => Self::Wasm,
+        }
+    }
+
+    /// Returns the extension that `code` would have as a plugin file.
+    pub(crate) fn extension(self, code: &[u8]) -> &'static str {
+        match self {
+            Self::Js => "js",
+            Self::Ts => "ts",
+            Self::Python if code.starts_with(b"PK\x03\x04") => "pyz",
+            Self::Python => "py",
+            Self::Wasm => "wasm",
+        }
+    }
+}
+
+/// A handler to deploy, with its settings and secrets.
+#[derive(Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+#[schemars(rename = "NewDeployment")]
+pub struct DeploymentFields {
+    /// The language of the code.
+    pub language: CodeLanguage,
+    /// The script. Give either this or `source_base64`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub source: Option<String>,
+    /// The file in standard Base64, for code that isn't text.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub source_base64: Option<String>,
+    /// The keys of `[jobs.NAME]`, such as `{"timeout": "5s"}`. They replace all previous settings, and an omitted key
+    /// has the value of the ceiling.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(with = "Option<Map<String, Value>>")]
+    pub settings: Option<Box<RawValue>>,
+    /// The value of each secret, or `true` to keep its deployed value. Secrets that aren't listed are removed. If this
+    /// field is omitted, all secrets are kept.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(with = "Option<Map<String, Value>>")]
+    pub secrets: Option<Box<RawValue>>,
+}
+
+/// The newest version of a deployed job type, in a list.
+#[derive(Debug, Serialize, JsonSchema)]
+#[schemars(rename = "DeployedType")]
+pub struct VersionObject {
+    /// The job type.
+    pub r#type: String,
+    /// The number of the version, counted from 1.
+    pub version: u64,
+    /// Identifies the code, the settings and the secrets together. It is also the `ETag`, and the `digest` of the
+    /// version's attempts.
+    pub digest: String,
+    /// The state of the version's trial. While it is `quarantined`, an earlier version runs.
+    pub state: PluginVersionState,
+}
+
+impl From<&DeployedVersion> for VersionObject {
+    fn from(version: &DeployedVersion) -> Self {
+        Self {
+            r#type: version.job_type.to_string(),
+            version: version.number,
+            digest: version.digest.to_string(),
+            state: PluginVersionState(version.state),
+        }
+    }
+}
+
+/// One version of a deployed job type.
+#[derive(Debug, Serialize, JsonSchema)]
+#[schemars(rename = "DeployedVersion")]
+pub struct DeploymentObject {
+    /// Which version this is.
+    #[serde(flatten)]
+    pub version: VersionObject,
+    /// The language of the code.
+    pub language: CodeLanguage,
+    /// The SHA-256 of the code.
+    pub code_sha256: String,
+    /// The size of the code.
+    pub code_bytes: u64,
+    /// The settings as they were deployed; `null` for a plugin that jobq 0.1.0 has pushed.
+    pub settings: Option<Map<String, Value>>,
+    /// The names of the secrets. Their values can't be read.
+    pub secrets: Vec<String>,
+    /// When it was deployed.
+    pub deployed_at: Instant,
+    /// The token and the address that deployed it. Empty after a dry run.
+    pub deployed_by: String,
+}
+
+impl From<Deployment> for DeploymentObject {
+    fn from(Deployment { version, spec, code_len, deployed_at, deployed_by }: Deployment) -> Self {
+        Self {
+            version: VersionObject::from(&version),
+            language: CodeLanguage::of_extension(&spec.extension),
+            code_sha256: spec.code_digest.to_string(),
+            code_bytes: code_len,
+            settings: spec.settings.and_then(|json| serde_json::from_str(&json).ok()),
+            secrets: spec.secret_names,
+            deployed_at: Instant(deployed_at),
+            deployed_by,
+        }
+    }
+}

@@ -1,0 +1,96 @@
+//! The settings of a deployment: those keys of `[jobs.NAME]` that its author may choose, as a JSON object.
+
+use std::sync::Arc;
+
+use jobq_sandbox::UnknownImports;
+use jobq_worker::JobTypeOptions;
+use serde_json::{Map, Value as Json};
+
+use super::{ceiling, command, defaults, grants, jobs, limits};
+use crate::config::problem::{Findings, Problem, shown};
+use crate::config::section::Section;
+use crate::config::source::span::{Origin, Source};
+use crate::config::source::tree;
+
+/// The keys of `[jobs.NAME]` that only the operator may set, besides those of the ceiling itself.
+const RESERVED: &[&str] = &["dirs", "secrets", "handler", "plugin", "digest", "priority", "disk_reserve", "stdout"];
+
+/// What a deployment asks for. It hasn't been compared with the ceiling yet.
+pub(crate) struct DeployedSettings {
+    pub(crate) options: JobTypeOptions,
+    pub(crate) unknown_imports: UnknownImports,
+    /// The first key that only the operator may set.
+    pub(crate) reserved_key: Option<&'static str>,
+    /// A message for each invalid key. Such a key keeps the ceiling's value.
+    pub(crate) problems: Vec<String>,
+}
+
+impl DeployedSettings {
+    /// Reads the `settings` of the job type `name`. An absent key keeps its value from `ceiling`, and
+    /// `unknown_imports` is the ceiling's value of that key.
+    pub(crate) fn read(
+        settings: &Map<String, Json>,
+        name: &str,
+        ceiling: &JobTypeOptions,
+        unknown_imports: UnknownImports,
+    ) -> Self {
+        let mut reserved = RESERVED.iter().chain(ceiling::KEYS).copied();
+        let reserved_key = reserved.find(|key| settings.contains_key(*key));
+        let mut read = Self { options: ceiling.clone(), unknown_imports, reserved_key, problems: Vec::new() };
+        if reserved_key.is_some() {
+            return read;
+        }
+
+        let root = match to_tree(settings) {
+            Ok(root) => root,
+            Err(problem) => return Self { problems: vec![problem], ..read },
+        };
+        let mut findings = Findings::default();
+        let mut section =
+            Section::open("settings".to_owned(), root.get("settings").map(|entry| &entry.value), &mut findings);
+        read.read_keys(&mut section, name);
+        section.close();
+
+        let unknown = findings.unknown_keys.into_iter().map(|key| key.problem);
+        read.problems = findings.problems.into_iter().chain(unknown).map(|problem| describe(&problem)).collect();
+        read
+    }
+
+    fn read_keys(&mut self, section: &mut Section<'_, '_>, name: &str) {
+        let mut options = defaults::read(section, &self.options);
+        section.key("concurrency", jobs::type_concurrency().map(Some), &mut options.concurrency);
+        section.key("start_within", jobs::start_within().map(Some), &mut options.start_within);
+        section.key("unknown_imports", jobs::unknown_imports(), &mut self.unknown_imports);
+        section.key("read_results", grants::job_types(), &mut options.read_results);
+        grants::read_deployed(section, &mut options.grants);
+        options.queue_limits = limits::read(section, options.queue_limits);
+        options.command = Arc::new(command::read(section, name, &[]));
+        self.options = options;
+    }
+}
+
+/// Converts the settings to a TOML document with the table `settings`, so that they are read like those in a file.
+fn to_tree(settings: &Map<String, Json>) -> Result<tree::Table, String> {
+    let mut table = toml::Table::new();
+    for (key, value) in settings {
+        let value = toml::Value::try_from(value).map_err(|_| {
+            format!("`settings.{}` holds a null or too large a number; omit a key to get its default", shown(key))
+        })?;
+        table.insert(key.clone(), value);
+    }
+    let document = toml::Table::from_iter([("settings".to_owned(), toml::Value::Table(table))]);
+    let text = toml::to_string(&document).map_err(|error| format!("`settings` cannot be read: {error}"))?;
+    tree::parse(&Source::new(Origin::File, "settings", text)).map_err(|_| "`settings` is nested too deeply".to_owned())
+}
+
+/// Describes a problem without its line, which is a line of the converted document.
+fn describe(problem: &Problem) -> String {
+    let mut text = problem.message().to_owned();
+    if let Some(expected) = problem.expected() {
+        text += &format!(" ({expected})");
+    }
+    if let Some(help) = problem.help() {
+        text += &format!("; {help}");
+    }
+    text
+}

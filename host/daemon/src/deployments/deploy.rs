@@ -1,0 +1,304 @@
+//! Deploys, restores and deletes job types.
+//!
+//! A new version is checked and loaded first, and stored last, in one transaction. That transaction fails if another
+//! version has been stored in between, because the secrets to keep and the reported changes came from the old one.
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+
+use jobq_queue::{
+    Deployed, DeployedVersion, Deployment, DeploymentSpec, Digest, JobType, NewDeployment, PatternQuota, PluginReport,
+    VersionState,
+};
+use jobq_worker::DeploymentLoader as _;
+use serde_json::value::RawValue;
+use serde_json::{Map, Value};
+use sha2::{Digest as _, Sha256};
+
+use super::error::DeployError;
+use super::loader::{Loader, Resolved, ceiling};
+use super::secrets::{Opened, SecretValues};
+use crate::api::fleet::daemons;
+
+/// How often a request starts over because another one has deployed the same type.
+const MAX_TRIES: usize = 10;
+
+/// A new version, as a request describes it.
+pub(crate) struct Draft {
+    /// The extension that the code would have as a file.
+    pub(crate) extension: String,
+    pub(crate) code: Arc<[u8]>,
+    pub(crate) settings: Map<String, Value>,
+    pub(crate) secrets: DraftSecrets,
+}
+
+/// Where the secrets of a new version come from.
+pub(crate) enum DraftSecrets {
+    /// Those of the newest version are kept.
+    Keep,
+    /// The `secrets` of the request.
+    Given(Box<RawValue>),
+    /// Those of the version that is restored.
+    Of(DeploymentSpec),
+}
+
+/// What a request expects of the type's newest version (RFC 9110, section 13.1).
+#[derive(Debug, Default)]
+pub(crate) struct Precondition {
+    /// The type must be deployed, and one of these must be `*` or the version's digest.
+    pub(crate) if_match: Option<Vec<String>>,
+    /// If the type is deployed, none of these may be `*` or the version's digest.
+    pub(crate) if_none_match: Vec<String>,
+}
+
+impl Precondition {
+    fn check(&self, job_type: &JobType, newest: Option<Digest>) -> Result<(), DeployError> {
+        let matches = |tags: &[String]| {
+            newest.is_some_and(|digest| tags.iter().any(|tag| tag == "*" || *tag == digest.to_string()))
+        };
+        if self.if_match.as_deref().is_none_or(matches) && !matches(&self.if_none_match) {
+            return Ok(());
+        }
+        Err(DeployError::PreconditionFailed(job_type.clone()))
+    }
+}
+
+/// The result of a deployment.
+pub(crate) struct Outcome {
+    /// The type's newest version or, after a dry run, what it would be.
+    pub(crate) deployment: Deployment,
+    /// What differs from the previous version, such as `code` or `secrets.API_KEY`.
+    pub(crate) changes: Vec<String>,
+    /// Whether the type wasn't deployed before.
+    pub(crate) is_new: bool,
+}
+
+/// A version that has passed every check.
+struct Checked {
+    spec: DeploymentSpec,
+    changes: Vec<String>,
+    quota: PatternQuota,
+}
+
+impl Loader {
+    /// Makes `draft` the newest version of `job_type`, unless it already is. A dry run stores nothing.
+    pub(crate) async fn deploy(
+        &self,
+        job_type: &JobType,
+        draft: &Draft,
+        precondition: &Precondition,
+        is_dry_run: bool,
+    ) -> Result<Outcome, DeployError> {
+        for _ in 0..MAX_TRIES {
+            let newest = self.store.deployments(job_type.clone()).await?.into_iter().next();
+            let replaces = newest.as_ref().map(|newest| newest.spec.digest);
+            precondition.check(job_type, replaces)?;
+            let Checked { spec, changes, quota } = self.check(job_type, draft, newest.as_ref()).await?;
+
+            let is_new = newest.is_none();
+            let number = match newest {
+                Some(deployment) if deployment.spec.digest == spec.digest => {
+                    return Ok(Outcome { deployment, changes, is_new });
+                }
+                Some(deployment) => deployment.version.number + 1,
+                None => 1,
+            };
+            let too_many = DeployError::TooManyTypes { pattern: quota.pattern.clone(), max: quota.max };
+            let deployment = self.describe(job_type, number, &spec, draft);
+            if is_dry_run {
+                if is_new && self.store.deployed_types(quota.pattern).await?.len() as u64 >= quota.max {
+                    return Err(too_many);
+                }
+                return Ok(Outcome { deployment, changes, is_new });
+            }
+
+            let new = NewDeployment { job_type: job_type.clone(), spec, code: draft.code.to_vec(), replaces, quota };
+            match self.store.deploy(new).await? {
+                Deployed::Stored => {
+                    return Ok(Outcome { deployment: self.as_stored(deployment).await, changes, is_new });
+                }
+                Deployed::OverQuota => return Err(too_many),
+                Deployed::Outdated => {}
+            }
+        }
+        Err(DeployError::Contended(job_type.clone()))
+    }
+
+    /// Returns a draft with the code, the settings and the secrets of a stored version.
+    pub(crate) async fn draft_of(&self, job_type: &JobType, number: u64) -> Result<Draft, DeployError> {
+        let versions = self.store.deployments(job_type.clone()).await?;
+        let found = versions.into_iter().find(|deployment| deployment.version.number == number);
+        let deployment = found.ok_or_else(|| DeployError::NoVersion(job_type.clone(), number))?;
+        Ok(Draft {
+            extension: deployment.spec.extension.clone(),
+            code: self.stored_code(&deployment).await?,
+            settings: settings_of(&deployment.spec),
+            secrets: DraftSecrets::Of(deployment.spec),
+        })
+    }
+
+    /// Deletes every version of a type.
+    pub(crate) async fn undeploy(&self, job_type: &JobType, precondition: &Precondition) -> Result<(), DeployError> {
+        for _ in 0..MAX_TRIES {
+            let newest = self.store.deployed_versions(job_type.clone()).await?.first().map(|version| version.digest);
+            precondition.check(job_type, newest)?;
+            let newest = newest.ok_or_else(|| DeployError::NotDeployed(job_type.clone()))?;
+            if self.store.undeploy(job_type.clone(), newest).await? {
+                return Ok(());
+            }
+        }
+        Err(DeployError::Contended(job_type.clone()))
+    }
+
+    /// Checks `draft` against its ceiling, and loads its code.
+    async fn check(
+        &self,
+        job_type: &JobType,
+        draft: &Draft,
+        newest: Option<&Deployment>,
+    ) -> Result<Checked, DeployError> {
+        let settings = self.settings.load_full();
+        let (pattern, ceiling) = ceiling(job_type, &settings)?;
+        self.check_has_no_file(job_type).await?;
+        if draft.code.len() > ceiling.max_code {
+            return Err(DeployError::TooLarge {
+                pattern: pattern.clone(),
+                len: draft.code.len(),
+                max: ceiling.max_code,
+            });
+        }
+
+        let before = newest.map(|newest| &newest.spec);
+        let (secrets, sealed_secrets) = self.secrets(job_type, &draft.secrets, before)?;
+        let spec = spec_of(draft, secrets.names(), sealed_secrets);
+
+        let mut resolved = Resolved::of(job_type, &spec, &settings)?;
+        // An excess comes first, because a long `timeout` is also reported as a conflict with `max_timeout`.
+        if let Some(excess) = resolved.excesses.first() {
+            return Err(DeployError::OverCeiling { pattern: pattern.clone(), excess: excess.clone() });
+        }
+        if let Some(problem) = resolved.problems.first() {
+            return Err(DeployError::Invalid(problem.clone()));
+        }
+        resolved.add_secrets(&secrets)?;
+        self.load_code(&self.for_checks, job_type, &spec, &resolved, async { Ok(draft.code.clone()) }).await?;
+
+        let old_secrets = before.and_then(|before| Opened::of(before, job_type, &self.keys).ok()).unwrap_or_default();
+        let changes = changes(before, &spec, |name| secrets.has_same_value(&old_secrets.values, name));
+        Ok(Checked { spec, changes, quota: PatternQuota { pattern: pattern.clone(), max: ceiling.max_types } })
+    }
+
+    async fn check_has_no_file(&self, job_type: &JobType) -> Result<(), DeployError> {
+        let running = daemons::running(&*self.store).await?;
+        let is_file =
+            |report: &PluginReport| report.job_type == job_type.as_str() && report.file != PluginReport::DEPLOYED;
+        if self.has_file(job_type.as_str()) || running.iter().flat_map(|daemon| &daemon.plugins).any(is_file) {
+            return Err(DeployError::FromFile(job_type.clone()));
+        }
+        Ok(())
+    }
+
+    /// Returns the secrets of a new version, in the clear and encrypted. Secrets that haven't changed keep their
+    /// ciphertext, so that an unchanged deployment keeps its digest.
+    fn secrets(
+        &self,
+        job_type: &JobType,
+        wanted: &DraftSecrets,
+        newest: Option<&DeploymentSpec>,
+    ) -> Result<(SecretValues, Vec<u8>), DeployError> {
+        let open = |spec: Option<&DeploymentSpec>| match spec {
+            Some(spec) => Opened::of(spec, job_type, &self.keys),
+            None => Ok(Opened::default()),
+        };
+        let (values, source) = match wanted {
+            DraftSecrets::Keep => (open(newest)?.values, newest),
+            DraftSecrets::Given(json) => (SecretValues::requested(json, || Ok(open(newest)?.values))?, newest),
+            DraftSecrets::Of(spec) => (open(Some(spec))?.values, Some(spec)),
+        };
+        if let Some(source) = source
+            && open(Some(source)).is_ok_and(|stored| stored.has_current_key && stored.values == values)
+        {
+            return Ok((values, source.sealed_secrets.clone()));
+        }
+        let sealed = values.seal(job_type, &self.keys)?;
+        Ok((values, sealed))
+    }
+
+    fn describe(&self, job_type: &JobType, number: u64, spec: &DeploymentSpec, draft: &Draft) -> Deployment {
+        let state = VersionState::Trial;
+        Deployment {
+            version: DeployedVersion {
+                job_type: job_type.clone(),
+                number,
+                digest: spec.digest,
+                state,
+                is_pushed: false,
+            },
+            spec: spec.clone(),
+            code_len: draft.code.len() as u64,
+            deployed_at: self.store.now(),
+            deployed_by: String::new(),
+        }
+    }
+
+    /// Returns the stored form of a version that has just been deployed. The deployment has succeeded even if that
+    /// can't be read, so this then returns `expected`.
+    async fn as_stored(&self, expected: Deployment) -> Deployment {
+        let versions = self.store.deployments(expected.version.job_type.clone()).await.unwrap_or_default();
+        versions.into_iter().find(|stored| stored.spec.digest == expected.spec.digest).unwrap_or(expected)
+    }
+}
+
+fn spec_of(draft: &Draft, secret_names: Vec<String>, sealed_secrets: Vec<u8>) -> DeploymentSpec {
+    let code_digest = Digest::of(&draft.code);
+    let mut settings = Value::Object(draft.settings.clone());
+    settings.sort_all_objects();
+    let settings = settings.to_string();
+
+    // The digest covers the ciphertext of the secrets. Covering their values would let anyone test guesses.
+    let mut digest = Sha256::new();
+    for part in [draft.extension.as_bytes(), &code_digest.0, settings.as_bytes(), &sealed_secrets] {
+        digest.update(Sha256::digest(part));
+    }
+    DeploymentSpec {
+        digest: Digest(digest.finalize().into()),
+        extension: draft.extension.clone(),
+        code_digest,
+        settings: Some(settings),
+        secret_names,
+        sealed_secrets,
+    }
+}
+
+fn settings_of(spec: &DeploymentSpec) -> Map<String, Value> {
+    spec.settings.as_deref().and_then(|json| serde_json::from_str(json).ok()).unwrap_or_default()
+}
+
+/// Names what differs between two versions.
+fn changes(old: Option<&DeploymentSpec>, new: &DeploymentSpec, has_same_secret: impl Fn(&str) -> bool) -> Vec<String> {
+    let mut changes = Vec::new();
+    if old.is_none_or(|old| old.code_digest != new.code_digest || old.extension != new.extension) {
+        changes.push("code".to_owned());
+    }
+
+    let old_settings = old.map(settings_of).unwrap_or_default();
+    let new_settings = settings_of(new);
+    let keys: BTreeSet<&String> = old_settings.keys().chain(new_settings.keys()).collect();
+    for key in keys.into_iter().filter(|key| old_settings.get(*key) != new_settings.get(*key)) {
+        changes.push(format!("settings.{key}"));
+    }
+
+    let names: BTreeSet<&String> = old.into_iter().chain([new]).flat_map(|spec| &spec.secret_names).collect();
+    for name in names.into_iter().filter(|name| !new.secret_names.contains(name) || !has_same_secret(name)) {
+        changes.push(format!("secrets.{name}"));
+    }
+
+    // A pushed plugin has got settings of its own, or the secrets have got a new key.
+    if changes.is_empty()
+        && let Some(old) = old
+        && old.digest != new.digest
+    {
+        changes.push(if old.settings.is_none() { "settings" } else { "secrets" }.to_owned());
+    }
+    changes
+}

@@ -1,0 +1,234 @@
+//! Turns a stored deployment into a handler and its options, under the daemon's current settings.
+
+use std::collections::HashMap;
+use std::sync::Arc;
+
+use arc_swap::ArcSwap;
+use async_trait::async_trait;
+use jobq_queue::{Deployment, DeploymentSpec, JobType, Store, TrialRules, TypePattern};
+use jobq_sandbox::plugins::{Admission, Registry, TypeOptions, Upload, UploadLoader, Version, not_pinned};
+use jobq_sandbox::{Sandbox, UnknownImports, Variables};
+use jobq_worker::{Ceiling, DeploymentLoader, JobTypeOptions, LoadFailure, LoadedDeployment};
+use parking_lot::Mutex;
+use tokio::sync::Semaphore;
+
+use super::cache::{Input, LoadedHandlers};
+use super::error::DeployError;
+use super::secret_keys::SecretKeys;
+use super::secrets::{Opened, SecretValues};
+use crate::config::{DeployedSettings, Excess, Settings, lower_to_ceiling};
+
+/// Loads the deployments of one daemon.
+pub(crate) struct Loader {
+    pub(super) store: Arc<dyn Store>,
+    pub(super) keys: SecretKeys,
+    pub(super) settings: ArcSwap<Settings>,
+    sandbox: Arc<Sandbox>,
+    registry: Arc<Registry>,
+    uploads: UploadLoader,
+    loaded: Mutex<LoadedHandlers>,
+    /// The loads of types that have due jobs.
+    for_jobs: Lane,
+    /// The loads that check new deployments. They have their own lane, so that they never delay a job.
+    pub(super) for_checks: Lane,
+}
+
+/// Limits concurrent loads. A pattern gets only half of them, because its top-level code can be slow on purpose.
+pub(super) struct Lane {
+    all: Semaphore,
+    share: usize,
+    by_pattern: Mutex<HashMap<TypePattern, Arc<Semaphore>>>,
+}
+
+impl Lane {
+    fn new(loads: usize) -> Self {
+        Self { all: Semaphore::new(loads), share: loads / 2, by_pattern: Mutex::default() }
+    }
+
+    async fn run<T>(&self, pattern: &TypePattern, load: impl Future<Output = T>) -> T {
+        let new_share = || Arc::new(Semaphore::new(self.share));
+        let own = self.by_pattern.lock().entry(pattern.clone()).or_insert_with(new_share).clone();
+        let _own = own.acquire().await;
+        let _any = self.all.acquire().await;
+        load.await
+    }
+}
+
+/// A deployment's options under its ceiling.
+pub(super) struct Resolved {
+    pattern: TypePattern,
+    pub(super) options: JobTypeOptions,
+    unknown_imports: UnknownImports,
+    /// What had to be lowered to the ceiling.
+    pub(super) excesses: Vec<Excess>,
+    /// Why some of the settings were ignored.
+    pub(super) problems: Vec<String>,
+}
+
+/// Returns the ceiling under which `job_type` can be deployed.
+pub(super) fn ceiling<'s>(
+    job_type: &JobType,
+    settings: &'s Settings,
+) -> Result<(&'s TypePattern, &'s Ceiling), DeployError> {
+    if settings.names(job_type.as_str()) {
+        return Err(DeployError::FromFile(job_type.clone()));
+    }
+    let found = settings.worker.job_types.ceiling_of(job_type.as_str());
+    let (pattern, ceiling) = found.ok_or_else(|| DeployError::NoCeiling(job_type.clone()))?;
+    if ceiling.options.is_out_of_service {
+        return Err(DeployError::OutOfService(pattern.clone()));
+    }
+    Ok((pattern, ceiling))
+}
+
+impl Resolved {
+    /// Applies the settings of `spec` to its type's ceiling. The result has no secrets.
+    pub(super) fn of(job_type: &JobType, spec: &DeploymentSpec, settings: &Settings) -> Result<Self, DeployError> {
+        let name = job_type.as_str();
+        let source = settings.plugins.source(name, String::new());
+        let unknown_imports = source.options.unknown_imports;
+        let Some(json) = &spec.settings else {
+            // Whoever pushed this plugin had the database's credentials, and it has always been treated like a file.
+            if let Admission::Pinned(pinned) = source.admission
+                && pinned != spec.code_digest.0
+            {
+                return Err(DeployError::Unloadable(not_pinned(spec.code_digest.0, pinned)));
+            }
+            let options = JobTypeOptions::clone(settings.worker.job_types.of(name));
+            return Ok(Self {
+                pattern: job_type.into(),
+                options,
+                unknown_imports,
+                excesses: Vec::new(),
+                problems: Vec::new(),
+            });
+        };
+
+        let (pattern, ceiling) = ceiling(job_type, settings)?;
+        let json =
+            serde_json::from_str(json).map_err(|_| DeployError::Invalid("`settings` must be an object".to_owned()))?;
+        let read = DeployedSettings::read(&json, name, &ceiling.options, unknown_imports);
+        let DeployedSettings { mut options, unknown_imports, reserved_key, problems } = read;
+        if let Some(key) = reserved_key {
+            return Err(DeployError::Reserved(key));
+        }
+        let excesses = lower_to_ceiling(&mut options, &ceiling.options);
+        Ok(Self { pattern: pattern.clone(), options, unknown_imports, excesses, problems })
+    }
+
+    pub(super) fn add_secrets(&mut self, secrets: &SecretValues) -> Result<(), DeployError> {
+        let names = secrets.names();
+        if let Some(name) = names.iter().find(|name| self.options.grants.env.contains_key(*name)) {
+            return Err(DeployError::Invalid(format!("`{name}` is both in `settings.env` and in `secrets`")));
+        }
+        if !names.is_empty() {
+            self.options.grants.secrets = secrets.to_grant();
+        }
+        Ok(())
+    }
+
+    fn input(&self, job_type: &JobType, spec: &DeploymentSpec) -> Input {
+        let JobTypeOptions { limits, grants, .. } = &self.options;
+        let options = TypeOptions {
+            unknown_imports: self.unknown_imports,
+            variables: Variables::of(grants),
+            ..TypeOptions::new(limits.metering(), Admission::Every)
+        };
+        let source = options.source(format!("{job_type}.{}", spec.extension));
+        Input { file: source.file, code: spec.code_digest, options: source.options, max_memory: limits.memory }
+    }
+}
+
+impl Loader {
+    pub(crate) fn new(
+        store: Arc<dyn Store>,
+        keys: SecretKeys,
+        settings: Settings,
+        sandbox: Arc<Sandbox>,
+        registry: Arc<Registry>,
+        uploads: UploadLoader,
+    ) -> Self {
+        Self {
+            store,
+            keys,
+            settings: ArcSwap::from_pointee(settings),
+            sandbox,
+            registry,
+            uploads,
+            loaded: Mutex::default(),
+            // The sandbox has six slots for uploads.
+            for_jobs: Lane::new(4),
+            for_checks: Lane::new(2),
+        }
+    }
+
+    /// Applies new settings. Call this before the pool gets them, because that makes it load its types again.
+    pub(crate) fn reconfigure(&self, settings: Settings) {
+        self.settings.store(Arc::new(settings));
+    }
+
+    /// Returns the loaded code of `spec`. `code` is only awaited if it has to be loaded.
+    pub(super) async fn load_code(
+        &self,
+        lane: &Lane,
+        job_type: &JobType,
+        spec: &DeploymentSpec,
+        resolved: &Resolved,
+        code: impl Future<Output = Result<Arc<[u8]>, DeployError>>,
+    ) -> Result<Arc<Version>, DeployError> {
+        let input = resolved.input(job_type, spec);
+        if let Some(version) = self.loaded.lock().get(job_type, &input) {
+            return Ok(version);
+        }
+
+        let load = async {
+            let Input { file, options, max_memory, .. } = input.clone();
+            let upload = Upload { name: file, code: code.await?, options, max_memory };
+            self.uploads.load(upload).await.map_err(|error| DeployError::from_load(&error, max_memory))
+        };
+        let version = Arc::new(lane.run(&resolved.pattern, load).await?);
+        let needed = version.plugin().minimum_memory();
+        if needed > input.max_memory as u64 {
+            return Err(DeployError::needs_memory(input.max_memory));
+        }
+        let max_bytes = self.settings.load().max_loaded as u64;
+        self.loaded.lock().insert(job_type.clone(), input, version.clone(), max_bytes);
+        Ok(version)
+    }
+
+    pub(super) async fn stored_code(&self, deployment: &Deployment) -> Result<Arc<[u8]>, DeployError> {
+        let version = &deployment.version;
+        let code = self.store.deployed_code(version.job_type.clone(), version.digest).await?;
+        Ok(code.ok_or_else(|| DeployError::NoVersion(version.job_type.clone(), version.number))?.into())
+    }
+
+    async fn load_for_jobs(&self, deployment: &Deployment) -> Result<LoadedDeployment, DeployError> {
+        let Deployment { version, spec, .. } = deployment;
+        let job_type = &version.job_type;
+        let mut resolved = Resolved::of(job_type, spec, &self.settings.load())?;
+        resolved.add_secrets(&Opened::of(spec, job_type, &self.keys)?.values)?;
+        let version = self.load_code(&self.for_jobs, job_type, spec, &resolved, self.stored_code(deployment)).await?;
+        Ok(LoadedDeployment { sandbox: self.sandbox.clone(), version, options: resolved.options })
+    }
+}
+
+#[async_trait]
+impl DeploymentLoader for Loader {
+    fn has_file(&self, job_type: &str) -> bool {
+        self.registry.has_file(job_type)
+    }
+
+    fn trial_rules(&self, deployment: &Deployment) -> Option<TrialRules> {
+        match Resolved::of(&deployment.version.job_type, &deployment.spec, &self.settings.load()) {
+            Ok(resolved) => resolved.options.trial,
+            Err(_) => Some(TrialRules::default()),
+        }
+    }
+
+    async fn load(&self, deployment: &Deployment) -> Result<LoadedDeployment, LoadFailure> {
+        self.load_for_jobs(deployment).await.map_err(|error| match error {
+            DeployError::Store(error) => LoadFailure::Store(error),
+            error => LoadFailure::Unusable(error.to_string()),
+        })
+    }
+}

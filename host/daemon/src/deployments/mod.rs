@@ -1,0 +1,18 @@
+//! Handlers that are stored in the queue, each version with its settings and secrets.
+//!
+//! [`deploy`] checks a new version against its ceiling, loads it, and only then stores it. When a type has due jobs, the
+//! worker pool asks the [`Loader`] for its handler. `docs/design/deployments.md` explains the design.
+
+mod cache;
+pub(crate) mod deploy;
+mod error;
+mod loader;
+mod pushed_copies;
+mod secret_keys;
+mod secrets;
+
+pub(crate) use self::error::DeployError;
+pub(crate) use self::loader::Loader;
+pub(crate) use self::pushed_copies::retire_pushed_copies;
+pub use self::secret_keys::SecretKeyError;
+pub(crate) use self::secret_keys::SecretKeys;

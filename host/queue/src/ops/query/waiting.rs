@@ -1,0 +1,117 @@
+//! Finds the job types that have waiting jobs, and counts the waiting jobs of a pattern.
+//!
+//! The indexes of waiting jobs begin with the type. The queries seek from one type to the next, which is known as a
+//! loose index scan, so their cost depends neither on the number of jobs nor on the types that have none.
+
+use std::collections::BTreeMap;
+
+use crate::ops::dispatch::deferred::TOLERATED;
+use crate::ops::indexes::from_index;
+use crate::sql::{Result, Row, Sql, Tx, sql};
+use crate::{JobType, TypePattern, WaitingTypes};
+
+/// Selects the type and due time of the first job of each type in `$index`, whose order after the type is `$order`.
+///
+/// If that job isn't due, one further on may be. `$next_of_type` is an expression that finds the next candidate after
+/// the job `head`, or NULL. A type with more than `$1` candidates that aren't due is reported as due, which bounds the
+/// search and leads to a claim that defers them.
+///
+/// Each row of `heads` describes one job, and has the `seq` of the next. `seen` counts the jobs of the type so far.
+macro_rules! first_of_each_type {
+    ($index:ident, $order:literal, $next_of_type:expr) => {
+        sql!(
+            "WITH RECURSIVE heads (found, last_type, due_at, seen) AS (SELECT (SELECT seq",
+            from_index!($index),
+            concat!("ORDER BY type, ", $order, r#" LIMIT 1), '' {postgres: COLLATE "C"}, $now, 0"#),
+            " UNION ALL SELECT coalesce(
+                  CASE WHEN head.scheduled_at > $now AND (head.type <> last_type OR seen < $1::bigint) THEN ",
+            $next_of_type,
+            " END, (SELECT seq",
+            from_index!($index),
+            concat!("AND type > head.type ORDER BY type, ", $order, " LIMIT 1)),"),
+            r#" head.type, head.scheduled_at, CASE WHEN head.type = last_type THEN seen + 1 ELSE 1 END
+                FROM heads JOIN "jobs" AS head ON head.seq = found)
+            SELECT last_type AS type, CASE WHEN seen > $1 THEN $now ELSE due_at END AS due_at FROM heads WHERE seen > 0"#
+        )
+    };
+}
+
+const FIRST_JOBS: [Sql; 3] = [
+    // The candidates are the earliest jobs of each priority.
+    first_of_each_type!(
+        claim,
+        "priority DESC, scheduled_at",
+        concat!(
+            "(SELECT seq",
+            from_index!(claim),
+            "AND type = head.type AND priority < head.priority ORDER BY priority DESC, scheduled_at LIMIT 1)"
+        )
+    ),
+    // The candidates are the earliest jobs of each group of each priority.
+    first_of_each_type!(
+        grouped,
+        "priority DESC, group_key, scheduled_at",
+        concat!(
+            "coalesce((SELECT seq",
+            from_index!(grouped),
+            "AND type = head.type AND priority = head.priority AND group_key > head.group_key
+             ORDER BY group_key, scheduled_at LIMIT 1), (SELECT seq",
+            from_index!(grouped),
+            "AND type = head.type AND priority < head.priority ORDER BY priority DESC, group_key, scheduled_at LIMIT 1))"
+        )
+    ),
+    // The first job is the earliest.
+    first_of_each_type!(deferred, "scheduled_at", "CAST(NULL AS bigint)"),
+];
+
+const HAS_CHANGED_PARENTS: Sql = sql!(r#"SELECT 1 FROM "jobs__changed_parents" LIMIT 1"#);
+
+const REFUNDS: Sql = sql!(
+    r#"
+    SELECT type, digest FROM (SELECT DISTINCT type, digest FROM "jobs__spent") AS spent
+    WHERE (SELECT state FROM "jobs__versions" AS version
+           WHERE version.type = spent.type AND version.digest = spent.digest) = 'quarantined'"#
+);
+
+/// Counts up to `$3` jobs of `$index` whose type is in `$1..$2`.
+macro_rules! count_in {
+    ($index:ident) => {
+        sql!(
+            "SELECT count(*) AS count FROM (SELECT 1",
+            from_index!($index),
+            "AND type >= $1 AND type < $2 LIMIT $3) AS first"
+        )
+    };
+}
+
+const COUNTS: [Sql; 4] = [count_in!(claim), count_in!(grouped), count_in!(deferred), count_in!(blocked)];
+
+pub(crate) async fn types(tx: &dyn Tx) -> Result<WaitingTypes> {
+    let read_type = |row: &dyn Row| row.get::<String>("type").map(|name| JobType::parse(&name).ok());
+    let has_changed_parents = tx.exists(HAS_CHANGED_PARENTS, &[]).await?;
+    let mut waiting = WaitingTypes { now: tx.now(), due_at: BTreeMap::new(), has_changed_parents, refunds: Vec::new() };
+
+    for sql in FIRST_JOBS {
+        for (job_type, due_at) in tx.all(sql, &[&TOLERATED], |row| Ok((read_type(row)?, row.get("due_at")?))).await? {
+            if let Some(job_type) = job_type {
+                waiting.add(job_type, due_at);
+            }
+        }
+    }
+    for (job_type, digest) in tx.all(REFUNDS, &[], |row| Ok((read_type(row)?, row.get("digest")?))).await? {
+        if let Some(job_type) = job_type {
+            waiting.refunds.push((job_type, digest));
+        }
+    }
+    Ok(waiting)
+}
+
+pub(crate) async fn count(tx: &dyn Tx, pattern: &TypePattern, limit: u64) -> Result<u64> {
+    let range = pattern.range();
+    let mut sum = 0;
+    for sql in COUNTS {
+        let left = limit - sum;
+        sum += tx.first(sql, &[&range.start, &range.end, &left], |row| row.get::<u64>("count")).await?.unwrap_or(0);
+    }
+    Ok(sum)
+}

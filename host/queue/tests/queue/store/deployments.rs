@@ -1,0 +1,258 @@
+//! Handlers that are stored in the queue, and their versions.
+
+use std::sync::Arc;
+
+use jobq_queue::{
+    Deployed, DeployedVersion, Deployment, DeploymentSpec, Digest, NewDeployment, Next, PauseScope, Quota, Store,
+    TypeLimits, VersionState, acting_for,
+};
+use tokio::task::JoinSet;
+
+use super::limits::max_running;
+use super::type_patterns::{pattern, quota};
+use super::versions::{BAD, counted, rules};
+use super::{Queue, job, job_type};
+
+/// Returns the first deployment of a type. Its digest is filled with `byte`, and its code contains it.
+pub(crate) fn deployment(name: &str, byte: u8) -> NewDeployment {
+    let code = vec![0, 1, 255, byte, b'\\', b'\n', 0];
+    let spec = DeploymentSpec {
+        digest: Digest([byte; 32]),
+        extension: "wasm".into(),
+        code_digest: Digest::of(&code),
+        settings: Some("{}".into()),
+        secret_names: Vec::new(),
+        sealed_secrets: Vec::new(),
+    };
+    NewDeployment { job_type: job_type(name), spec, code, replaces: None, quota: quota("*", u64::MAX) }
+}
+
+/// Like [`deployment`], with secrets and with settings that a database could be tempted to normalize.
+pub(crate) fn with_secrets(name: &str, byte: u8) -> NewDeployment {
+    let mut deployment = deployment(name, byte);
+    deployment.spec.settings = Some("{\"b\":  1.0,\n\t\"a\": \"\\u0000 é \u{fdd0}\"}".into());
+    deployment.spec.secret_names = vec!["API_KEY".into(), "TOKEN".into()];
+    deployment.spec.sealed_secrets = (0..=255).collect();
+    deployment
+}
+
+fn replacing(name: &str, old: u8, new: u8) -> NewDeployment {
+    NewDeployment { replaces: Some(Digest([old; 32])), ..deployment(name, new) }
+}
+
+impl Queue {
+    /// Deploys the next version of a type.
+    pub(crate) async fn deploy(&self, name: &str, byte: u8) {
+        let replaces = self.deployed(name).await.first().map(|newest| newest.digest);
+        let deployed = self.store.deploy(NewDeployment { replaces, ..deployment(name, byte) }).await.unwrap();
+        assert_eq!(deployed, Deployed::Stored);
+    }
+
+    async fn deployed(&self, name: &str) -> Vec<DeployedVersion> {
+        self.store.deployed_versions(job_type(name)).await.unwrap()
+    }
+
+    async fn numbers(&self, name: &str) -> Vec<u64> {
+        self.deployed(name).await.iter().map(|version| version.number).collect()
+    }
+
+    async fn states(&self, name: &str) -> Vec<VersionState> {
+        self.deployed(name).await.iter().map(|version| version.state).collect()
+    }
+
+    async fn code(&self, name: &str, byte: u8) -> Option<Vec<u8>> {
+        self.store.deployed_code(job_type(name), Digest([byte; 32])).await.unwrap()
+    }
+}
+
+#[test]
+async fn a_deployment_is_kept_byte_for_byte() {
+    let (queue, clock) = Queue::with_clock();
+    let large = NewDeployment { code: (0..=255).cycle().take(1 << 20).collect(), ..with_secrets("large", 1) };
+    let empty = NewDeployment { code: Vec::new(), ..deployment("empty", 1) };
+    for new in [large, empty] {
+        let deployed = acting_for("ana".into(), queue.store.deploy(new.clone())).await.unwrap();
+        assert_eq!(deployed, Deployed::Stored);
+
+        let version = DeployedVersion {
+            job_type: new.job_type.clone(),
+            number: 1,
+            digest: new.spec.digest,
+            state: VersionState::Trial,
+            is_pushed: false,
+        };
+        let expected = Deployment {
+            version: version.clone(),
+            spec: new.spec,
+            code_len: new.code.len() as u64,
+            deployed_at: clock.now(),
+            deployed_by: "ana".into(),
+        };
+        let name = new.job_type.as_str();
+        assert_eq!(queue.store.deployments(job_type(name)).await.unwrap(), [expected]);
+        assert_eq!(queue.deployed(name).await, [version]);
+        assert!(queue.code(name, 1).await == Some(new.code), "{name}");
+    }
+    assert_eq!(queue.code("large", 2).await, None);
+    assert_eq!(queue.code("other", 1).await, None);
+    assert_eq!(queue.store.deployments(job_type("other")).await.unwrap(), []);
+}
+
+#[test]
+async fn a_deployment_replaces_only_the_version_that_it_expects() {
+    let queue = Queue::fresh();
+    assert_eq!(queue.store.deploy(replacing("work", 1, 9)).await.unwrap(), Deployed::Outdated);
+    queue.deploy("work", 1).await;
+    queue.deploy("work", 2).await;
+    let trials = queue.store.versions().await.unwrap();
+
+    for outdated in [deployment("work", 9), replacing("work", 1, 9), replacing("work", 9, 9)] {
+        assert_eq!(queue.store.deploy(outdated).await.unwrap(), Deployed::Outdated);
+    }
+    assert_eq!(queue.numbers("work").await, [2, 1]);
+    assert_eq!(queue.store.versions().await.unwrap(), trials);
+}
+
+#[test]
+async fn the_quota_counts_types_and_not_their_versions() {
+    let queue = Queue::fresh();
+    let deploy = async |new| queue.store.deploy(NewDeployment { quota: quota("acme.*", 2), ..new }).await.unwrap();
+    assert_eq!(deploy(deployment("acme.a", 1)).await, Deployed::Stored);
+    assert_eq!(deploy(replacing("acme.a", 1, 2)).await, Deployed::Stored);
+    assert_eq!(deploy(deployment("acme.b", 1)).await, Deployed::Stored);
+    assert_eq!(deploy(deployment("acme.c", 1)).await, Deployed::OverQuota);
+    assert_eq!(queue.deployed("acme.c").await, []);
+    assert_eq!(deploy(replacing("acme.b", 1, 2)).await, Deployed::Stored);
+
+    assert!(queue.store.undeploy(job_type("acme.a"), Digest([2; 32])).await.unwrap());
+    assert_eq!(deploy(deployment("acme.c", 1)).await, Deployed::Stored);
+}
+
+/// Stores the deployments concurrently, spread over `stores`. Returns those that weren't refused with `refusal`.
+async fn race(
+    stores: &[Arc<dyn Store>],
+    deployments: impl Iterator<Item = NewDeployment>,
+    refusal: Deployed,
+) -> Vec<NewDeployment> {
+    let mut calls = JoinSet::new();
+    for (new, store) in deployments.zip(stores.iter().cloned().cycle()) {
+        calls.spawn(async move { (store.deploy(new.clone()).await.unwrap(), new) });
+    }
+    let mut winners = Vec::new();
+    for (deployed, new) in calls.join_all().await {
+        if deployed != refusal {
+            assert_eq!(deployed, Deployed::Stored);
+            winners.push(new);
+        }
+    }
+    winners
+}
+
+/// Checks that concurrent deployments neither replace the same version nor exceed a quota. `stores` share one queue.
+pub(crate) async fn check_concurrent_deployments(stores: &[Arc<dyn Store>]) {
+    let mut replaces = None;
+    for round in 1..=5 {
+        let rivals = (0..8).map(|rival| NewDeployment { replaces, ..deployment("work", 10 * round + rival) });
+        let winners = race(stores, rivals, Deployed::Outdated).await;
+        assert_eq!(winners.len(), 1);
+        let newest = stores[0].deployments(job_type("work")).await.unwrap().remove(0);
+        assert_eq!(newest.spec, winners[0].spec);
+        assert_eq!(newest.version.number, u64::from(round));
+        replaces = Some(newest.spec.digest);
+    }
+
+    for max in 1..=5 {
+        let rival =
+            |rival| NewDeployment { quota: quota("acme.*", max), ..deployment(&format!("acme.{max}.{rival}"), 1) };
+        assert_eq!(race(stores, (0..8).map(rival), Deployed::OverQuota).await.len(), 1);
+    }
+    assert_eq!(stores[0].deployed_types(pattern("acme.*")).await.unwrap().len(), 5);
+}
+
+#[test]
+async fn concurrent_deployments_take_turns() {
+    let queue = Queue::fresh();
+    check_concurrent_deployments(std::slice::from_ref(&queue.store)).await;
+}
+
+#[test]
+async fn the_latest_ten_versions_of_a_type_are_kept() {
+    let queue = Queue::fresh();
+    queue.deploy("other", 1).await;
+    for byte in 1..=12 {
+        queue.deploy("work", byte).await;
+    }
+    assert_eq!(queue.numbers("work").await, [12, 11, 10, 9, 8, 7, 6, 5, 4, 3]);
+    assert_eq!(queue.code("work", 2).await, None);
+    assert_eq!(queue.code("work", 3).await, Some(deployment("work", 3).code));
+
+    let newest = [queue.deployed("other").await.remove(0), queue.deployed("work").await.remove(0)];
+    assert_eq!(queue.store.deployed_types(pattern("*")).await.unwrap(), newest);
+}
+
+#[test]
+async fn a_version_that_has_passed_its_trial_is_restored_without_another() {
+    let queue = Queue::fresh();
+    queue.deploy("work", BAD.0[0]).await;
+    queue.deploy("other", BAD.0[0]).await;
+    let claimed = queue.running().await;
+    queue.store.complete(counted(&claimed, rules()), "done".into(), vec![]).await.unwrap();
+
+    queue.deploy("work", 1).await;
+    queue.deploy("work", BAD.0[0]).await;
+    assert_eq!(queue.states("work").await, [VersionState::Good, VersionState::Trial, VersionState::Good]);
+    assert_eq!(queue.states("other").await, [VersionState::Trial]);
+}
+
+#[test]
+async fn a_quarantined_version_gets_another_trial_when_it_is_deployed_again() {
+    let queue = Queue::fresh();
+    queue.deploy("work", BAD.0[0]).await;
+    queue.quarantined(Next::Dead).await;
+    queue.deploy("work", 1).await;
+    assert_eq!(queue.states("work").await, [VersionState::Trial, VersionState::Quarantined]);
+
+    queue.deploy("work", BAD.0[0]).await;
+    assert_eq!(queue.states("work").await, [VersionState::Trial; 3]);
+    assert_eq!(queue.version().await.trial.bad_attempts, 0);
+}
+
+#[test]
+async fn undeploying_needs_the_digest_of_the_newest_version() {
+    let queue = Queue::fresh();
+    let undeploy = async |byte| queue.store.undeploy(job_type("work"), Digest([byte; 32])).await.unwrap();
+    assert!(!undeploy(1).await);
+    queue.deploy("work", 1).await;
+    queue.deploy("work", 2).await;
+    assert!(!undeploy(1).await);
+    assert_eq!(queue.numbers("work").await, [2, 1]);
+
+    assert!(undeploy(2).await);
+    assert_eq!(queue.code("work", 1).await, None);
+    queue.deploy("work", 3).await;
+    assert_eq!(queue.numbers("work").await, [1]);
+}
+
+#[test]
+async fn undeploying_deletes_trials_and_limits_but_keeps_jobs_and_pauses() {
+    let queue = Queue::fresh();
+    let limits = TypeLimits { total: max_running(9), per_group: Quota::default() };
+    for name in ["other", "work"] {
+        queue.deploy(name, BAD.0[0]).await;
+        queue.store.set_limits(vec![(job_type(name), limits)]).await.unwrap();
+    }
+    queue.quarantined(Next::Dead).await;
+    queue.add(job("work")).await;
+    queue.store.pause(PauseScope::Type(job_type("work")), None, None).await.unwrap();
+    let jobs = queue.all().await;
+
+    assert!(queue.store.undeploy(job_type("work"), BAD).await.unwrap());
+    assert_eq!(queue.all().await, jobs);
+    assert_eq!(queue.store.deployed_types(pattern("*")).await.unwrap(), queue.deployed("other").await);
+    assert_eq!(queue.store.versions_of(vec![job_type("work")]).await.unwrap(), []);
+    assert_eq!(queue.store.versions_of(vec![job_type("other")]).await.unwrap().len(), 1);
+    let states = queue.store.types().await.unwrap().by_type;
+    assert_eq!(states["work"].limits, TypeLimits::default());
+    assert!(states["work"].pause.is_some());
+    assert_eq!(states["other"].limits, limits);
+}

@@ -1,0 +1,159 @@
+//! Which types have waiting jobs, and how many of them a pattern has.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use jobq_queue::{Claim, Dependency, Due, Group, Id, NewJob, Next, Priority, Status, Timestamp};
+
+use super::type_patterns::pattern;
+use super::versions::BAD;
+use super::{DAY, HOUR, Queue, claim, failure, job, job_type, receipt};
+
+const NOW: Duration = Duration::ZERO;
+
+fn waiting(name: &str, priority: Priority, group: Option<&str>, delay: Duration) -> NewJob {
+    let group = group.map(|group| Group::parse(group).unwrap());
+    NewJob { priority, group, due: Due::In(delay), ..job(name) }
+}
+
+fn blocked(name: &str, parent: &Id) -> NewJob {
+    NewJob { after: vec![Dependency { parent: parent.clone(), any_end: false }], ..job(name) }
+}
+
+impl Queue {
+    /// Returns how long until each type may have a due job.
+    async fn delays(&self) -> BTreeMap<String, Duration> {
+        let waiting = self.store.waiting_types().await.unwrap();
+        let delay = |due_at: Timestamp| due_at.since(waiting.now);
+        waiting.due_at.iter().map(|(job_type, due_at)| (job_type.to_string(), delay(*due_at))).collect()
+    }
+}
+
+fn delays<const N: usize>(delays: [(&str, Duration); N]) -> BTreeMap<String, Duration> {
+    delays.into_iter().map(|(name, delay)| (name.to_owned(), delay)).collect()
+}
+
+#[test]
+async fn only_pending_and_failed_jobs_wait() {
+    let (queue, _clock) = Queue::with_clock();
+    assert_eq!(queue.delays().await, delays([]));
+    queue.other_jobs().await;
+    assert_eq!(queue.delays().await, delays([("other-failed", NOW), ("other-pending", NOW)]));
+    assert_eq!(queue.store.count_waiting(pattern("*"), 99).await.unwrap(), 2);
+}
+
+#[test]
+async fn a_type_is_due_with_its_earliest_job_of_any_priority_or_group() {
+    let (queue, clock) = Queue::with_clock();
+    let jobs = vec![
+        waiting("groups", 0, Some("a"), DAY),
+        waiting("groups", 0, Some("b"), 3 * DAY),
+        waiting("groups", 0, Some("b"), HOUR),
+        waiting("groups", 0, Some("c"), DAY),
+        waiting("groups-due", 5, Some("b"), DAY),
+        waiting("groups-due", 0, Some("a"), NOW),
+        waiting("mixed", 0, None, DAY),
+        waiting("mixed", 0, Some("a"), 2 * HOUR),
+        waiting("priorities", 5, None, DAY),
+        waiting("priorities", 0, None, 2 * DAY),
+        waiting("priorities", 0, None, 3 * HOUR),
+        waiting("priorities", -5, None, DAY),
+        waiting("priorities-due", Priority::MAX, None, DAY),
+        waiting("priorities-due", Priority::MIN, None, NOW),
+    ];
+    queue.store.enqueue(jobs).await.unwrap();
+    let expected = |passed: Duration| {
+        delays([
+            ("groups", HOUR.saturating_sub(passed)),
+            ("groups-due", NOW),
+            ("mixed", 2 * HOUR - passed),
+            ("priorities", 3 * HOUR - passed),
+            ("priorities-due", NOW),
+        ])
+    };
+    assert_eq!(queue.delays().await, expected(NOW));
+    clock.set(clock.now().after(2 * HOUR));
+    assert_eq!(queue.delays().await, expected(2 * HOUR));
+}
+
+#[test]
+async fn a_job_that_is_retried_or_snoozed_is_not_due_before_its_time() {
+    let (queue, _clock) = Queue::with_clock();
+    for group in [None, Some("a")] {
+        queue.store.enqueue(vec![waiting("work", 0, group, NOW), waiting("work", 0, group, NOW)]).await.unwrap();
+        let claimed = queue.claim(2).await;
+        queue.store.snooze(receipt(&claimed[0]), DAY).await.unwrap();
+        queue.store.fail(receipt(&claimed[1]), failure(Next::Retry(HOUR))).await.unwrap();
+        assert_eq!(queue.delays().await, delays([("work", HOUR)]), "{group:?}");
+    }
+}
+
+#[test]
+async fn a_due_job_is_found_behind_any_number_of_future_ones() {
+    let (queue, _clock) = Queue::with_clock();
+    for number in 1..=40 {
+        let group = format!("a{number}");
+        let future = vec![waiting("groups", 0, Some(&group), DAY), waiting("priorities", number, None, DAY)];
+        queue.store.enqueue(future).await.unwrap();
+    }
+    let due = vec![waiting("groups", 0, Some("z"), NOW), waiting("priorities", 0, None, NOW)];
+    queue.store.enqueue(due).await.unwrap();
+    queue.add(waiting("work", 0, Some("a"), HOUR)).await;
+    assert_eq!(queue.delays().await, delays([("groups", NOW), ("priorities", NOW), ("work", HOUR)]));
+}
+
+#[test]
+async fn a_type_with_many_future_groups_is_not_due_once_a_claim_has_seen_them() {
+    let (queue, _clock) = Queue::with_clock();
+    let future = (0..40).map(|number| waiting("work", 0, Some(&number.to_string()), HOUR));
+    queue.store.enqueue(future.collect()).await.unwrap();
+    assert!(queue.claim(1).await.is_empty());
+    assert_eq!(queue.delays().await, delays([("work", HOUR)]));
+}
+
+#[test]
+async fn a_blocked_job_appears_after_its_parent_has_finished_and_any_claim_has_run() {
+    let (queue, _clock) = Queue::with_clock();
+    let has_changed_parents = async || queue.store.waiting_types().await.unwrap().has_changed_parents;
+    let parent = job("work");
+    queue.store.enqueue(vec![parent.clone(), blocked("child", &parent.id)]).await.unwrap();
+    let claimed = queue.claim(1).await.remove(0);
+    assert_eq!(queue.delays().await, delays([]));
+    assert!(!has_changed_parents().await);
+
+    queue.store.complete(receipt(&claimed), String::new(), vec![]).await.unwrap();
+    assert!(has_changed_parents().await);
+    queue.store.claim(Claim { wants: Vec::new(), ..claim("work", 0) }).await.unwrap();
+    assert_eq!(queue.delays().await, delays([("child", NOW)]));
+    assert!(!has_changed_parents().await);
+}
+
+#[test]
+async fn a_quarantined_version_is_listed_until_its_attempts_are_refunded() {
+    let queue = Queue::fresh();
+    queue.quarantined(Next::Dead).await;
+    assert_eq!(queue.store.waiting_types().await.unwrap().refunds, [(job_type("work"), BAD)]);
+    queue.store.refund_attempts(job_type("work"), BAD).await.unwrap();
+    assert_eq!(queue.store.waiting_types().await.unwrap().refunds, []);
+}
+
+#[test]
+async fn waiting_jobs_of_every_kind_are_counted_up_to_the_limit() {
+    let queue = Queue::fresh();
+    queue.in_state_of_type("acme.a", Status::Running).await;
+    queue.add(waiting("acme.a", 0, Some("a"), NOW)).await;
+    let snoozed = queue.store.claim(claim("acme.a", 1)).await.unwrap().jobs.remove(0);
+    queue.store.snooze(receipt(&snoozed), DAY).await.unwrap();
+    let parent = queue.add(job("work")).await;
+    let jobs = vec![
+        waiting("acme.a", 0, None, NOW),
+        waiting("acme.b", 5, None, DAY),
+        waiting("acme.c", 0, Some("a"), NOW),
+        waiting("acme.d", 0, Some("a"), DAY),
+        blocked("acme.e", &parent),
+    ];
+    queue.store.enqueue(jobs).await.unwrap();
+    for limit in (0..8).chain([u64::MAX]) {
+        assert_eq!(queue.store.count_waiting(pattern("acme.*"), limit).await.unwrap(), limit.min(6));
+    }
+}

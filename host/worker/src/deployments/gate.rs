@@ -1,0 +1,79 @@
+//! Decides whether a type that matches a pattern may get more jobs.
+
+use std::sync::Arc;
+
+use jobq_queue::{JobType, StoreError};
+use thiserror::Error;
+
+use super::backlog::Room;
+use crate::authorization::Denial;
+use crate::state::PoolState;
+
+/// A pool's view of the deployed types, for code that enqueues or deploys. Cheap to clone.
+#[derive(Clone)]
+pub struct DeploymentGate(pub(crate) Arc<PoolState>);
+
+/// Why jobs weren't admitted.
+#[derive(Debug, Error)]
+pub enum GateError {
+    /// The type isn't deployed, or its pattern has too many waiting jobs.
+    #[error(transparent)]
+    Denied(#[from] Denial),
+    /// The queue couldn't be read.
+    #[error(transparent)]
+    Store(#[from] StoreError),
+}
+
+impl DeploymentGate {
+    /// Returns whether a deployment or a plugin file exists for `job_type`.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the store does.
+    pub async fn has_handler(&self, job_type: &JobType) -> Result<bool, StoreError> {
+        let pool = &self.0;
+        let has_file = match pool.handlers.deployment_loader() {
+            Some(loader) => loader.has_file(job_type.as_str()),
+            None => pool.handlers.current(job_type.as_str()).is_some(),
+        };
+        if has_file || pool.deployed.serving(job_type.as_str()).is_some() {
+            return Ok(true);
+        }
+        Ok(!pool.store.deployed_versions(job_type.clone()).await?.is_empty())
+    }
+
+    /// Checks that a type which matches a pattern has a handler. This keeps a customer from filling the queue's indexes
+    /// and statistics with made-up names.
+    ///
+    /// # Errors
+    ///
+    /// Returns [`Denial::NotDeployed`], or the store's error.
+    pub async fn require_handler(&self, job_type: &JobType) -> Result<(), GateError> {
+        let has_ceiling = self.0.job_types.load().ceiling_of(job_type.as_str()).is_some();
+        if has_ceiling && !self.has_handler(job_type).await? {
+            return Err(Denial::NotDeployed(job_type.clone()).into());
+        }
+        Ok(())
+    }
+
+    /// Reserves room for `jobs` new jobs under the `max_pending` of their type's ceiling, if it has one.
+    ///
+    /// # Errors
+    ///
+    /// Returns [`Denial::PatternFull`], or the store's error.
+    pub async fn reserve(&self, job_type: &JobType, jobs: u64) -> Result<Option<Room>, GateError> {
+        let pool = &self.0;
+        let job_types = pool.job_types.load_full();
+        let Some((pattern, ceiling)) = job_types.ceiling_of(job_type.as_str()) else { return Ok(None) };
+        match pool.backlogs.reserve(&*pool.store, pattern, jobs, ceiling.max_pending).await? {
+            Some(room) => Ok(Some(room)),
+            None => Err(Denial::PatternFull { pattern: pattern.clone(), max: ceiling.max_pending }.into()),
+        }
+    }
+
+    /// Tells the pool that a type has been deployed or deleted. The pool would also notice that by itself, before the
+    /// type's next attempt.
+    pub fn changed(&self, job_type: &JobType) {
+        self.0.deployed.outdate(job_type);
+    }
+}

@@ -1,0 +1,99 @@
+//! A loaded version of a deployed type, and the check that it is still the one to run.
+
+use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering};
+use std::time::Instant;
+
+use jobq_queue::{DeployedVersion, Digest, JobType, StoreError, VersionState};
+use tokio::sync::Mutex;
+
+use crate::handlers::Plugin;
+use crate::state::PoolState;
+use crate::{Handler, JobTypeOptions, JobTypes, LoadedDeployment};
+
+/// The code, the settings and the secrets of one version. An attempt takes all of them from here, so it can't see a
+/// mixture of versions.
+pub(crate) struct Serving {
+    pub(crate) job_type: JobType,
+    pub(crate) digest: Digest,
+    pub(crate) handler: Arc<dyn Handler>,
+    /// The pool's options, with those of this version for its type.
+    pub(crate) job_types: Arc<JobTypes>,
+    pub(super) basis: Basis,
+    pub(super) attempts: AtomicU64,
+    last_check: Mutex<Check>,
+}
+
+/// What the choice of a version and of its options depends on.
+#[derive(Clone)]
+pub(super) struct Basis {
+    /// The digest of each stored version, newest first, and whether it is quarantined.
+    versions: Vec<(Digest, bool)>,
+    /// The pool's options, which hold the ceiling.
+    pub(super) job_types: Arc<JobTypes>,
+}
+
+impl Basis {
+    pub(super) fn new<'v>(versions: impl IntoIterator<Item = &'v DeployedVersion>, job_types: Arc<JobTypes>) -> Self {
+        let summary = |version: &DeployedVersion| (version.digest, version.state == VersionState::Quarantined);
+        Self { versions: versions.into_iter().map(summary).collect(), job_types }
+    }
+
+    pub(super) fn is_same(&self, other: &Self) -> bool {
+        self.versions == other.versions && Arc::ptr_eq(&self.job_types, &other.job_types)
+    }
+}
+
+#[derive(Default)]
+struct Check {
+    /// When the latest read of the stored versions began.
+    began: Option<Instant>,
+    /// The state of this version, or `None` if another one has to run.
+    state: Option<VersionState>,
+}
+
+impl Serving {
+    pub(super) fn new(version: &DeployedVersion, loaded: LoadedDeployment, basis: Basis) -> Self {
+        let DeployedVersion { job_type, digest, .. } = version.clone();
+        let deployed = Some((job_type.clone(), Arc::new(loaded.options)));
+        let job_types = Arc::new(JobTypes { deployed, ..JobTypes::clone(&basis.job_types) });
+        let handler = Arc::new(Plugin { sandbox: loaded.sandbox, version: loaded.version, digest });
+        Self { job_type, digest, handler, job_types, basis, attempts: AtomicU64::new(0), last_check: Mutex::default() }
+    }
+
+    pub(crate) fn options(&self) -> &Arc<JobTypeOptions> {
+        self.job_types.of(self.job_type.as_str())
+    }
+
+    /// Returns the state of this version's trial if an attempt may start on it. Otherwise, has the type loaded again.
+    ///
+    /// The stored versions are read after the job was claimed. So a job that is enqueued after a deployment has
+    /// returned never runs on an older version, whichever daemon claims it. The jobs of a claim share one read.
+    pub(crate) async fn confirm(self: &Arc<Self>, pool: &PoolState) -> Option<VersionState> {
+        let claimed_at = pool.deployed.last_claim();
+        let mut check = self.last_check.lock().await;
+        if check.began.is_none_or(|began| began < claimed_at) {
+            let began = Instant::now();
+            let state = self.read_state(pool).await.unwrap_or_else(|error| {
+                pool.health.store_failed("check which version of a deployment to run", &error);
+                None
+            });
+            *check = Check { began: Some(began), state };
+        }
+
+        if check.state.is_none() || !Arc::ptr_eq(&self.basis.job_types, &pool.job_types.load()) {
+            pool.deployed.outdate_version(self);
+            return None;
+        }
+        self.attempts.fetch_add(1, Ordering::Relaxed);
+        check.state
+    }
+
+    async fn read_state(&self, pool: &PoolState) -> Result<Option<VersionState>, StoreError> {
+        let versions = pool.store.deployed_versions(self.job_type.clone()).await?;
+        if !Basis::new(&versions, self.basis.job_types.clone()).is_same(&self.basis) {
+            return Ok(None);
+        }
+        Ok(versions.iter().find(|version| version.digest == self.digest).map(|version| version.state))
+    }
+}

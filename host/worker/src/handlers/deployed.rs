@@ -1,0 +1,49 @@
+//! The interface between a pool and the code that turns a stored deployment into a handler.
+
+use std::sync::Arc;
+
+use async_trait::async_trait;
+use jobq_queue::{Deployment, StoreError, TrialRules};
+use jobq_sandbox::Sandbox;
+use jobq_sandbox::plugins::Version;
+use thiserror::Error;
+
+use crate::JobTypeOptions;
+
+/// Loads the handlers that are deployed to the queue. A pool calls it when a type has due jobs.
+#[async_trait]
+pub trait DeploymentLoader: Send + Sync + 'static {
+    /// Returns whether there is a plugin file for `job_type`. A deployment never serves such a type.
+    fn has_file(&self, job_type: &str) -> bool;
+
+    /// Returns the rules for the trial of `deployment`, or `None` if it has no trial.
+    fn trial_rules(&self, deployment: &Deployment) -> Option<TrialRules>;
+
+    /// Loads `deployment` under the current settings.
+    ///
+    /// # Errors
+    ///
+    /// See [`LoadFailure`].
+    async fn load(&self, deployment: &Deployment) -> Result<LoadedDeployment, LoadFailure>;
+}
+
+/// Why a deployment wasn't loaded.
+#[derive(Debug, Error)]
+pub enum LoadFailure {
+    /// It can't run on this daemon, for this reason.
+    #[error("{0}")]
+    Unusable(String),
+    /// Its code couldn't be read. The pool tries again.
+    #[error(transparent)]
+    Store(StoreError),
+}
+
+/// A deployment that can run.
+pub struct LoadedDeployment {
+    /// The sandbox that its code was compiled for.
+    pub sandbox: Arc<Sandbox>,
+    /// Its code.
+    pub version: Arc<Version>,
+    /// Its limits, grants and secrets.
+    pub options: JobTypeOptions,
+}

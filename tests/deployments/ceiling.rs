@@ -1,0 +1,152 @@
+//! A deployment can't exceed its ceiling.
+
+use jobq_harness::eventually;
+use serde_json::{Value, json};
+
+use super::support::{returning, settings, start, wasm, with};
+
+const CEILING: &str = "timeout = '10s'
+memory = '64MiB'
+fuel = 5000000000
+concurrency = 2
+rate = '100/1s'
+http = ['https://*.example.com']
+tcp = ['db.example.com:5432']
+enqueue = ['acme.*']
+read_results = ['acme.*']";
+
+#[test]
+fn a_setting_beyond_the_ceiling_is_refused_with_its_key_and_its_bound() {
+    let served = start(CEILING);
+    for (key, value, bound) in [
+        ("timeout", json!("11s"), "10s"),
+        ("max_timeout", json!("1h"), "10s"),
+        ("memory", json!("65MiB"), "64MiB"),
+        ("fuel", json!("unlimited"), "5000000000"),
+        ("max_attempts", json!(2), "at most 1"),
+        ("max_log", json!("512MiB"), "at most"),
+        ("concurrency", json!(3), "at most 2"),
+        ("rate", json!("101/1s"), "100/1s"),
+        ("follow_ups", json!({ "max_priority": 101 }), "at most 100"),
+        ("http", json!(["https://*"]), "https://*.example.com"),
+        ("http", json!(["http://api.example.com"]), "https://*.example.com"),
+        ("http", json!(["https://api.example.com:8443"]), "https://*.example.com"),
+        ("tcp", json!(["127.0.0.1:5432"]), "db.example.com:5432"),
+        ("enqueue", json!(["zeta.a"]), "acme.*"),
+        ("enqueue", json!(["*"]), "acme.*"),
+        ("read_results", json!(["acme2.a"]), "acme.*"),
+        ("dirs", json!([{ "host": "/", "guest": "/host" }]), "operator"),
+        ("secrets", json!({ "API_KEY": { "env": "JOBQ_SECRET_KEY" } }), "operator"),
+        ("plugin", json!("other.wasm"), "operator"),
+        ("handler", json!("external"), "operator"),
+        ("priority", json!(100), "operator"),
+        ("max_types", json!(1000), "operator"),
+    ] {
+        let deployment = with(returning("1"), "settings", json!({ key: value }));
+        served.try_deploy("acme.a", &deployment).refusal(403, "over_ceiling", &[&format!("settings.{key}"), bound]);
+    }
+
+    let header = json!({ "origin": "https://api.example.com", "headers": { "x-key": { "env": "JOBQ_SECRET_KEY" } } });
+    for (key, value) in [
+        ("http", json!([header])),
+        ("timeuot", json!("1s")),
+        ("timeout", Value::Null),
+        ("env", json!({ "A": { "env": "HOME" } })),
+    ] {
+        let deployment = with(returning("1"), "settings", json!({ key: value }));
+        served.try_deploy("acme.a", &deployment).refusal(400, "bad_request", &[key]);
+    }
+    assert_eq!(served.project.count("SELECT count(*) FROM jobs__deployments"), 0);
+}
+
+#[test]
+fn omitted_settings_come_from_the_ceiling_and_tightening_it_lowers_the_others() {
+    let served = start(CEILING);
+    let code = returning("(job.enqueue('acme.next'), `${job.timeoutMs} ${job.memoryLimit >> 20}`)");
+    served.deploy("acme.next", &returning("1"));
+    served.deploy("acme.a", &with(code, "settings", json!({ "timeout": "8s", "enqueue": ["acme.next"] })));
+    assert_eq!(served.result("acme.a"), "8000 64");
+
+    served.reload(&settings("timeout = '7s'\nmemory = '32MiB'\nenqueue = ['acme.*']"));
+    assert_eq!(served.result("acme.a"), "7000 32");
+    served.acme("POST", "/v1/types/acme.a/restore", &json!({ "version": 1 })).refusal(403, "over_ceiling", &["7s"]);
+
+    served.reload(&settings(""));
+    let error = served.finish("acme.a", &json!({}))["error"].to_string();
+    assert!(error.contains("may not enqueue `acme.next`") && !error.contains("jobq.toml"), "{error}");
+}
+
+#[test]
+fn a_job_cannot_ask_for_more_than_the_ceiling_either() {
+    let served = start(CEILING);
+    served.deploy("acme.a", &returning("1"));
+    for (key, value) in [("timeout", json!("11s")), ("priority", json!(101)), ("max_attempts", json!(1_000_000))] {
+        let response = served.acme("POST", "/v1/jobs", &json!({ "type": "acme.a", key: value }));
+        assert!(matches!(response.status, 400 | 403) && response.body.contains(key), "{response:?}");
+    }
+}
+
+#[test]
+fn a_deployment_sees_only_its_own_variables() {
+    let served = start("");
+    served.deploy("zeta.a", &with(returning("1"), "secrets", json!({ "THEIRS": "twelve bytes" })));
+    assert_eq!(served.result("zeta.a"), "1");
+    let code =
+        returning("Object.keys(process.env).filter((name) => !name.startsWith('JOBQ_') || name.includes('SECRET'))");
+    served.deploy("acme.a", &with(code, "settings", json!({ "env": { "MINE": "1" } })));
+    assert_eq!(served.result("acme.a"), r#"["MINE"]"#);
+}
+
+#[test]
+fn a_pattern_bounds_its_types_its_code_and_its_waiting_jobs() {
+    let served = start("max_types = 2\nmax_code = '1KiB'\nmax_pending = 3");
+    served.deploy("acme.a", &returning("1"));
+    served.deploy("acme.b", &returning("1"));
+    served.try_deploy("acme.c", &returning("1")).refusal(403, "over_ceiling", &["max_types", "2"]);
+    served.deploy("acme.b", &returning("2"));
+    served.try_deploy("acme.b", &returning(&"1".repeat(1024))).refusal(413, "too_large", &["max_code", "1024"]);
+
+    let later = |job_type: &str| json!({ "type": job_type, "in": "1h" });
+    assert_eq!(served.acme("POST", "/v1/jobs/bulk", &json!([later("acme.a"), later("acme.b")])).status, 200);
+    let refused = served.acme("POST", "/v1/jobs/bulk", &json!([later("acme.a"), later("acme.b")]));
+    assert!(refused.status == 429 && refused.body.contains("max_pending"), "{refused:?}");
+    assert_eq!(served.acme("POST", "/v1/jobs", &later("acme.a")).status, 201);
+    assert_eq!(served.acme("POST", "/v1/jobs", &later("acme.b")).status, 429);
+
+    served.deploy("zeta.a", &returning("1"));
+    assert_eq!(served.result("zeta.a"), "1");
+}
+
+#[test]
+fn the_types_of_a_pattern_share_its_slots() {
+    let served = start("concurrency = 2\ntimeout = '1h'\n[worker]\nconcurrency = 4");
+    let sleepers = ["acme.a", "acme.b", "acme.c"];
+    for job_type in sleepers {
+        served.deploy(job_type, &wasm("sleep"));
+        served.project.enqueue_copies(job_type, r#"{"ms": 3000000}"#, 2);
+    }
+    for job_type in sleepers {
+        served.project.await_plugin(job_type, "serving");
+    }
+    let running = || served.project.count("SELECT count(*) FROM jobs WHERE status = 'running'");
+    eventually("the pattern's slots to fill", || (running() == 2).then_some(()));
+
+    served.deploy("zeta.a", &returning("1"));
+    assert_eq!(served.result("zeta.a"), "1");
+    assert_eq!(running(), 2);
+
+    let waiting = served.add_job("acme.a", &json!({}));
+    let why = served.read("acme", &format!("/v1/jobs/{waiting}/why")).to_string();
+    assert!(why.contains("2 jobs of `acme.*` are running"), "{why}");
+}
+
+#[test]
+fn top_level_code_is_held_to_the_memory_of_its_own_type() {
+    let served = start("memory = '32MiB'");
+    let source = "const kept = new Uint8Array(48 << 20).fill(1)\nexport const handle = () => kept.length";
+    served.try_deploy("acme.a", &json!({ "language": "js", "source": source })).refusal(
+        422,
+        "invalid_code",
+        &["memory"],
+    );
+}

@@ -1,0 +1,148 @@
+//! `jobq deploy`, `jobq deployment` and `jobq schedule set`, on a machine that has no access to the database.
+
+use std::fs;
+
+use serde_json::json;
+
+use super::support::{returning, start, wasm};
+use crate::project::{CommandOutput, TestProject};
+use crate::server::client::Served;
+
+const SETTINGS: &str = "[defaults]
+timeout = '9s'
+backoff = { base = '1s' }
+[jobs.'acme.greet']
+backoff = { max = '20s' }
+env = { GREETING = 'hello' }
+secrets = { API_KEY = { env = 'LOCAL_KEY' } }
+[jobs.'acme.other']
+plugin = 'shared.wasm'
+[schedules.'acme.nightly']
+type = 'acme.greet'
+cron = '0 3 * * *'
+zone = 'Europe/Madrid'
+[schedules.'acme.weekly']
+type = 'acme.greet'
+every = '7d'
+payload = { full = true }
+";
+
+const GREET: &str =
+    "export const handle = (_: unknown, job: any) => `${job.env.GREETING} ${job.env.API_KEY.length} ${job.timeoutMs}`";
+
+fn project() -> TestProject {
+    let project = TestProject::at(None, SETTINGS);
+    project.plugin("shared", "version_one");
+    fs::write(project.path("plugins/acme.greet.ts"), GREET).unwrap();
+    project
+}
+
+#[track_caller]
+fn deploy(served: &Served, project: &TestProject, args: &[&str]) -> String {
+    let mut command = served.remote_command(project, &[&["deploy"], args].concat());
+    let output = CommandOutput::from(command.env("LOCAL_KEY", "twelve bytes").output().unwrap());
+    assert_eq!(output.code, 0, "{output:?}");
+    output.stdout
+}
+
+#[test]
+fn a_project_is_deployed_with_its_settings_secrets_and_schedules() {
+    let served = start("");
+    let project = project();
+    let plan = "add    type acme.greet: code, settings.backoff, settings.env, settings.timeout, secrets.API_KEY\n\
+                add    type acme.other: code, settings.backoff, settings.timeout\n\
+                add    schedule acme.nightly\n\
+                add    schedule acme.weekly\n";
+    assert_eq!(deploy(&served, &project, &["--dry-run"]), plan);
+    assert_eq!(
+        served.project.count("SELECT (SELECT count(*) FROM jobs__deployments) + count(*) FROM jobs__schedules"),
+        0
+    );
+
+    assert_eq!(deploy(&served, &project, &[]), plan);
+    assert_eq!([served.result("acme.greet"), served.result("acme.other")], ["hello 12 9000", "version one"]);
+    assert_eq!(served.read("acme", "/v1/types/acme.greet")["settings"]["backoff"], json!({ "max": "20s" }));
+    assert!(!project.path("jobq.db").exists());
+
+    project.configure(&SETTINGS.replace("hello", "hola").replace("0 3", "0 4"));
+    let plan = "change type acme.greet: settings.env\n\
+                keep   type acme.other\n\
+                change schedule acme.nightly: cron\n\
+                keep   schedule acme.weekly\n";
+    assert_eq!(served.remote(&project, &["deploy"]).code, 2, "the secret isn't on this machine");
+    assert_eq!(served.remote(&project, &["deploy", "--keep-secrets"]).stdout, plan);
+    assert_eq!(served.result("acme.greet"), "hola 12 9000");
+}
+
+#[test]
+fn one_refused_handler_keeps_the_whole_project_from_being_deployed() {
+    let served = start("");
+    let project = project();
+    fs::write(project.path("plugins/acme.zzz.js"), "\nexport const handle = (").unwrap();
+    let mut command = served.remote_command(&project, &["deploy"]);
+    let output = CommandOutput::from(command.env("LOCAL_KEY", "twelve bytes").output().unwrap());
+    assert!(output.code == 5 && output.stderr.contains("acme.zzz.js:2"), "{output:?}");
+    assert_eq!(served.project.count("SELECT count(*) FROM jobs__deployments"), 0);
+}
+
+#[test]
+fn one_file_is_deployed_listed_restored_and_deleted() {
+    let served = start("");
+    let project = project();
+    served.deploy("acme.other", &returning("'first'"));
+    assert!(deploy(&served, &project, &["plugins/shared.wasm"]).starts_with("change type acme.other: code"));
+    assert_eq!(served.result("acme.other"), "version one");
+    let refused = served.remote(&project, &["deploy", "plugins/shared.wasm", "--type", "zeta.a"]);
+    assert!(refused.code == 2 && refused.stderr.contains("zeta.a"), "{refused:?}");
+
+    assert_eq!(served.remote(&project, &["deployment", "list"]).stdout.lines().count(), 2);
+    assert_eq!(served.remote(&project, &["deployment", "list", "acme.other"]).stdout.lines().count(), 3);
+    assert_eq!(served.remote(&project, &["deployment", "restore", "acme.other", "1"]).code, 0);
+    assert_eq!(served.result("acme.other"), "first");
+    assert_eq!(served.remote(&project, &["deployment", "delete", "acme.other"]).code, 0);
+    assert_eq!(served.remote(&project, &["deployment", "delete", "acme.other"]).code, 3);
+}
+
+#[test]
+fn a_schedule_is_set_and_deleted() {
+    let served = start("");
+    let project = project();
+    served.deploy("acme.a", &returning("1"));
+    let set = served
+        .remote(&project, &["schedule", "set", "acme.sync", "acme.a", "[1]", "--every", "15m", "--overlap", "skip"]);
+    assert_eq!(set.code, 0, "{set:?}");
+    let stored = served.read("acme", "/v1/schedules")["schedules"][0].take();
+    assert_eq!(
+        [&stored["payload"], &stored["every_ms"], &stored["overlap"]],
+        [&json!("[1]"), &json!(900_000), &json!("skip")]
+    );
+    assert_eq!(served.remote(&project, &["schedule", "delete", "acme.sync"]).code, 0);
+    assert_eq!(served.remote(&project, &["schedule", "delete", "acme.sync"]).code, 3);
+}
+
+#[test]
+fn a_wrong_url_or_token_is_explained() {
+    let served = start("");
+    let project = project();
+    for (variable, value, code, part) in [
+        ("JOBQ_TOKEN", "wrong", 2, "JOBQ_TOKEN"),
+        ("JOBQ_URL", "localhost:7440", 2, "https://"),
+        ("JOBQ_URL", "http://127.0.0.1:1", 1, "no response"),
+    ] {
+        let mut command = served.remote_command(&project, &["deployment", "list"]);
+        let output = CommandOutput::from(command.env(variable, value).output().unwrap());
+        assert!(output.code == code && output.stderr.contains(part), "{output:?}");
+    }
+}
+
+#[test]
+fn the_commands_that_use_the_database_know_deployed_types() {
+    let served = start("");
+    served.deploy("acme.a", &wasm("version_two"));
+    let project = &served.project;
+    assert_eq!(project.jobq(&["pause", "acme.a"]).code, 0);
+    let id = project.enqueue("acme.a", "{}", &[]);
+    assert_eq!(project.jobq(&["plugin", "run", "--job", &id]).stdout.trim_end(), "version two");
+    project.assert_exit(&["enqueue", "acme.b"], 3, "did you mean `acme.a`?");
+    assert_eq!(project.jobq(&["check"]).code, 0);
+}

@@ -1,0 +1,11 @@
+//! Handlers that are deployed over HTTP, within a ceiling.
+
+mod ceiling;
+mod command;
+mod fleet;
+mod idle;
+mod schedules;
+mod secrets;
+pub(crate) mod support;
+mod usage;
+mod versions;
