@@ -1,25 +1,32 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 
+import { Deployments } from './deploy/over-http.js'
 import { milliseconds } from './duration.js'
 import { addToPostgres, addToSqlite, checkConnection, isConnection, isSqlite } from './enqueue/connection.js'
 import { EncodedJob } from './enqueue/new-job.js'
 import { HttpEnqueuer } from './enqueue/over-http.js'
 import { validate } from './enqueue/validate.js'
 import { JobFailed, WaitTimeout } from './errors.js'
-import { Api, lockTimeoutParameter, MAX_WAIT } from './http/api.js'
+import { Api, lockTimeoutParameter, MAX_WAIT, pathTo } from './http/api.js'
 import { jobOf } from './job.js'
 import { encode } from './json.js'
 import { checkOptions } from './options.js'
+import { deleteSchedule, setSchedule } from './schedules.js'
 import { signalOnPostgres, signalOnSqlite } from './signal/connection.js'
 import { NewSignal } from './signal/new-signal.js'
 import { signalOverHttp } from './signal/over-http.js'
+import { readUsage } from './usage.js'
 
+/** @import { DeployedType, DeployedVersion, Deployment, DeployResult } from './deploy/deployment.js' */
+/** @import { DeployOptions, LoadOptions } from './deploy/over-http.js' */
 /** @import { Duration } from './duration.js' */
 /** @import { PgConnection, SqliteConnection } from './enqueue/connection.js' */
 /** @import { AnyJobs, Enqueued, JobOptions, NewJob, TypeWithoutPayload } from './enqueue/new-job.js' */
 /** @import { HttpOptions } from './enqueue/over-http.js' */
 /** @import { Job } from './job.js' */
+/** @import { Schedule, ScheduleOptions } from './schedules.js' */
 /** @import { SentSignal, SignalTarget } from './signal/new-signal.js' */
+/** @import { Usage, UsageOptions } from './usage.js' */
 
 /**
  * @typedef {object} ClientOptions
@@ -50,6 +57,7 @@ export class Client {
   #queue
   #enqueuer
   #longPolls
+  #deployments
 
   /**
    * @param {string | URL | ClientOptions} [urlOrOptions]
@@ -75,6 +83,7 @@ export class Client {
     this.api = new Api(this.url, token ?? process.env.JOBQ_TOKEN, milliseconds(timeout))
     this.#enqueuer = new HttpEnqueuer(this.api)
     this.#longPolls = this.api.newTransport()
+    this.#deployments = new Deployments(this.api)
   }
 
   /**
@@ -248,8 +257,7 @@ export class Client {
    * @returns {Promise<Job>}
    */
   async get(id) {
-    const request = { method: 'GET', path: pathOf(id), isExpected: isJob }
-    return jobOf(await this.api.retry((timeout) => this.api.send(request, timeout)))
+    return jobOf(await this.api.get(pathOf(id), isJob))
   }
 
   /**
@@ -302,6 +310,96 @@ export class Client {
   }
 
   /**
+   * Deploys a handler with its settings and secrets, and returns once its code has loaded. `dryRun` checks and loads it
+   * without storing it. The request isn't retried.
+   *
+   * Throws `InvalidCode`, `OverCeiling`, `NoSecretKey` or `PreconditionFailed` if the deployment is rejected.
+   * @param {string} type
+   * @param {string | Uint8Array} source
+   * @param {DeployOptions} options
+   * @returns {Promise<DeployResult>}
+   */
+  deploy(type, source, options) {
+    return this.#deployments.deploy(type, source, options)
+  }
+
+  /**
+   * Returns the newest version of a type, with its `source`. Throws `NotFound` if it isn't deployed.
+   * @param {string} type
+   * @returns {Promise<Deployment>}
+   */
+  getDeployment(type) {
+    return this.#deployments.get(type)
+  }
+
+  /**
+   * Returns the newest version of each deployed type that the token covers, sorted by type.
+   * @returns {Promise<DeployedType[]>}
+   */
+  listDeployments() {
+    return this.#deployments.list()
+  }
+
+  /**
+   * Returns the latest ten versions of a type, newest first. Throws `NotFound` if it isn't deployed.
+   * @param {string} type
+   * @returns {Promise<DeployedVersion[]>}
+   */
+  listVersions(type) {
+    return this.#deployments.versions(type)
+  }
+
+  /**
+   * Deploys an earlier version again, with its settings and secrets. The request isn't retried.
+   * @param {string} type
+   * @param {number} version
+   * @param {LoadOptions} [options]
+   * @returns {Promise<DeployResult>}
+   */
+  restoreDeployment(type, version, options = {}) {
+    return this.#deployments.restore(type, version, options)
+  }
+
+  /**
+   * Deletes every version of a type, but not its jobs or schedules. Throws `NotFound` if it isn't deployed.
+   * @param {string} type
+   * @param {{ ifMatch?: string }} [options] `ifMatch` is the `digest` that the newest version must have
+   */
+  deleteDeployment(type, options = {}) {
+    return this.#deployments.delete(type, options)
+  }
+
+  /**
+   * Adds or replaces a schedule.
+   * @template {keyof Jobs & string} Type
+   * @param {string} name
+   * @param {Type} type
+   * @param {Jobs[Type]} payload
+   * @param {ScheduleOptions} options
+   * @returns {Promise<Schedule>}
+   */
+  setSchedule(name, type, payload, options) {
+    return setSchedule(this.api, name, type, payload, options)
+  }
+
+  /**
+   * Deletes a schedule, but not the jobs that it has enqueued. Throws `NotFound` if there is none.
+   * @param {string} name
+   */
+  deleteSchedule(name) {
+    return deleteSchedule(this.api, name)
+  }
+
+  /**
+   * Returns what each job type has consumed on each day, sorted by day and then by type.
+   * @param {UsageOptions} [options]
+   * @returns {Promise<Usage[]>}
+   */
+  usage(options = {}) {
+    return readUsage(this.api, options)
+  }
+
+  /**
    * Sends a raw HTTP API request, such as `request('GET', '/v1/jobs?status=dead')`. Returns the JSON of the
    * response, or `null` for a 204.
    * @param {string} method
@@ -346,10 +444,7 @@ function inStyleOf(options, write) {
 }
 
 /** @param {string} id */
-function pathOf(id) {
-  if (typeof id !== 'string' || id === '') throw new TypeError(`expected the id of a job, not ${JSON.stringify(id)}`)
-  return `/v1/jobs/${encodeURIComponent(id)}`
-}
+const pathOf = (id) => pathTo('jobs', id, 'the id of a job')
 
 /** @param {any} body */
 const isJob = (body) => typeof body?.id === 'string' && typeof body.status === 'string'

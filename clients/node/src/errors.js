@@ -100,9 +100,11 @@ export class BadRequest extends ApiError {}
 export class Unauthorized extends ApiError {}
 /** The token doesn't allow this, or the host name in the URL isn't one of the daemon's `hosts`. */
 export class Forbidden extends ApiError {}
-/** There is no such job or type. */
+/** The deployment asks for more than its ceiling allows; the message names the key and its bound. */
+export class OverCeiling extends Forbidden {}
+/** There is no such job, type, version or schedule. */
 export class NotFound extends ApiError {}
-/** The job's state doesn't allow this. */
+/** The state of the job, type or schedule doesn't allow this. */
 export class WrongState extends ApiError {}
 /** The signal was refused because its job has completed or was cancelled. */
 export class JobFinished extends WrongState {}
@@ -114,7 +116,13 @@ export class TooManySignals extends WrongState {}
 export class KeyConflict extends ApiError {}
 /** The attempt is over: its job was cancelled, has timed out, or is running elsewhere. */
 export class LeaseLost extends ApiError {}
-/** The payload, the result or the value of a signal is too large. */
+/** The code of a deployment doesn't load. */
+export class InvalidCode extends ApiError {}
+/** The daemon has no key for secrets, or not the one that the stored secrets were encrypted with. */
+export class NoSecretKey extends ApiError {}
+/** `ifMatch` isn't the digest of the type's newest version. */
+export class PreconditionFailed extends ApiError {}
+/** The payload, the result, the value of a signal or the code of a deployment is too large. */
 export class TooLarge extends ApiError {}
 /** Too many jobs are waiting; see `retryAfter`. */
 export class TooManyRequests extends ApiError {}
@@ -128,6 +136,7 @@ const BY_CODE = {
   bad_request: BadRequest,
   unauthorized: Unauthorized,
   forbidden: Forbidden,
+  over_ceiling: OverCeiling,
   not_found: NotFound,
   wrong_state: WrongState,
   job_finished: JobFinished,
@@ -136,6 +145,9 @@ const BY_CODE = {
   ambiguous_signal: WrongState,
   key_conflict: KeyConflict,
   lease_lost: LeaseLost,
+  invalid_code: InvalidCode,
+  no_secret_key: NoSecretKey,
+  precondition_failed: PreconditionFailed,
   database_locked: DatabaseLocked,
 }
 

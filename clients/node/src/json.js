@@ -2,6 +2,8 @@
 
 import { parse } from 'lossless-json'
 
+import { kindOf } from './options.js'
+
 /**
  * What a value of type `T` is after a round trip through JSON: a `Date` is a string, and a `bigint` is a number if it
  * fits into one.
@@ -93,7 +95,7 @@ function write(value, ancestors) {
  * @param {object[]} ancestors
  */
 function writeObject(value, ancestors) {
-  const kind = Object.prototype.toString.call(value).slice('[object '.length, -1)
+  const kind = kindOf(value)
   if (ArrayBuffer.isView(value)) throw new Unencodable('is binary data: encode it as base64 text')
   if (kind === 'Date' && !(value.getUTCFullYear() >= 0 && value.getUTCFullYear() <= 9999)) {
     throw new Unencodable('is an invalid Date: expected one in the years 0 to 9999')

@@ -1,5 +1,3 @@
-import { inspect } from 'node:util'
-
 /**
  * Throws unless `options` is a plain object whose keys are all among `names`, if given.
  * @param {string} owner such as `a client`
@@ -7,8 +5,9 @@ import { inspect } from 'node:util'
  * @param {readonly string[]} [names]
  */
 export function checkOptions(owner, options, names) {
-  if (Object.prototype.toString.call(options) !== '[object Object]') {
-    throw new TypeError(`the options of ${owner} must be an object, not ${inspect(options, { depth: 0 })}`)
+  if (kindOf(options) !== 'Object') {
+    // The value isn't shown, because it may contain a token or a secret.
+    throw new TypeError(`the options of ${owner} have the type ${kindOf(options)}: expected an object`)
   }
   for (const name of Object.keys(/** @type {object} */ (options))) {
     if (names && !names.includes(name)) {
@@ -16,3 +15,9 @@ export function checkOptions(owner, options, names) {
     }
   }
 }
+
+/**
+ * Returns the built-in type of a value, such as `Object`, `Map` or `Undefined`.
+ * @param {unknown} value
+ */
+export const kindOf = (value) => Object.prototype.toString.call(value).slice('[object '.length, -1)

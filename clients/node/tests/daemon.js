@@ -1,6 +1,7 @@
 // A daemon in a directory of its own, and a program with a worker.
 
 import { spawn } from 'node:child_process'
+import { createHash } from 'node:crypto'
 import { once } from 'node:events'
 import { mkdir, mkdtemp, rm, writeFile } from 'node:fs/promises'
 import { connect, createServer } from 'node:net'
@@ -41,7 +42,21 @@ handler = "external"
 handler = "external"
 `
 
-/** Listens at the same address after each start. */
+/**
+ * What a daemon with a token needs for deployments.
+ * @param {string} token
+ */
+const deploymentSettings = (token) => `
+[jobs."acme.*"]
+timeout = "10m"
+
+[server.tokens.acme]
+sha256 = "${createHash('sha256').update(token).digest('hex')}"
+roles = ["deploy", "enqueue", "read"]
+types = ["acme.*"]
+`
+
+/** Listens at the same address after each start. With a token, it accepts deployments of `acme.*`. */
 export class Daemon {
   /** @type {import('node:child_process').ChildProcess | undefined} */
   #process
@@ -49,25 +64,32 @@ export class Daemon {
   /**
    * @param {string} path
    * @param {number} port
+   * @param {string} [token]
    */
-  constructor(path, port) {
+  constructor(path, port, token) {
     this.path = path
     this.port = port
     this.url = `http://127.0.0.1:${port}`
-    this.client = new Client({ url: this.url, timeout: WAIT_TIMEOUT })
+    this.client = new Client({ url: this.url, token, timeout: WAIT_TIMEOUT })
   }
 
-  static async start(database = 'jobq.db') {
-    const daemon = new Daemon(await mkdtemp(join(tmpdir(), 'jobq-client-')), await reservePort())
+  /**
+   * @param {string} [database]
+   * @param {string} [token]
+   */
+  static async start(database = 'jobq.db', token) {
+    const daemon = new Daemon(await mkdtemp(join(tmpdir(), 'jobq-client-')), await reservePort(), token)
     await mkdir(join(daemon.path, 'plugins'))
-    await writeFile(join(daemon.path, 'jobq.toml'), settings(daemon.port, database))
+    const toml = settings(daemon.port, database) + (token ? deploymentSettings(token) : '')
+    await writeFile(join(daemon.path, 'jobq.toml'), toml)
     await daemon.start()
     return daemon
   }
 
   async start() {
     const jobq = resolve(process.env.JOBQ ?? 'JOBQ must be the path of a jobq binary')
-    const child = spawn(jobq, ['run'], { cwd: this.path, stdio: ['ignore', 'pipe', 'pipe'] })
+    const env = { ...process.env, JOBQ_SECRET_KEY: '5e'.repeat(32) }
+    const child = spawn(jobq, ['run'], { cwd: this.path, env, stdio: ['ignore', 'pipe', 'pipe'] })
     this.#process = child
     let log = ''
     await new Promise((resolve, reject) => {

@@ -50,6 +50,16 @@ const sending: Promise<SentSignal> = typed.sendSignal(id, 'paid')
 // @ts-expect-error There is no such type.
 await typed.sendSignal({ type: 'invoce', key: '1' }, 'paid')
 
+const { digest } = await typed.deploy('acme.a', Buffer.alloc(0), { language: 'wasm', secrets: { KEY: true } })
+const deployedAt: Date = (await typed.restoreDeployment('acme.a', 1, { ifMatch: digest })).deployedAt
+// @ts-expect-error The language is required.
+await typed.deploy('acme.a', '', {})
+// @ts-expect-error The variable may be unset.
+await typed.deploy('acme.a', '', { language: 'js', secrets: { KEY: process.env.KEY } })
+const upcoming: Date[] = (await typed.setSchedule('nightly', 'cleanup', { days: 1 }, { every: '1d' })).upcoming
+// @ts-expect-error The payload is that of another type.
+await typed.setSchedule('nightly', 'invoice', { days: 1 }, { every: '1d' })
+
 new Worker<Jobs>(new Client()).handle('cleanup', (job) => job.payload.days?.toFixed())
 new Worker<Jobs>(client).handle('cleanup', () => {})
 new Worker(typed)

@@ -13,6 +13,7 @@ worker.run()
 """
 
 from .client import AsyncClient, Client
+from .deployment import DeployedType, DeployedVersion, Deployment, DeployResult
 from .errors import (
     ApiError,
     BadRequest,
@@ -20,12 +21,16 @@ from .errors import (
     DatabaseLocked,
     EncodingError,
     Forbidden,
+    InvalidCode,
     JobFailed,
     JobFinished,
     JobqError,
     KeyConflict,
     LeaseLost,
+    NoSecretKey,
     NotFound,
+    OverCeiling,
+    PreconditionFailed,
     QueueNotFound,
     SignalTooLate,
     TooLarge,
@@ -42,6 +47,8 @@ from .job_type import JobType
 from .new_job import JobOptions, NewJob
 from .new_signal import JobKey, SentSignal
 from .outcomes import Fatal, Retry, SignalTimeout, Snooze, Suspended
+from .schedule import Schedule, ScheduleOptions
+from .usage import Usage
 from .worker import Worker, waits
 from .worker.async_running import AsyncRunningJob
 from .worker.job_log import JobLogHandler
@@ -56,12 +63,17 @@ __all__ = [
     "Client",
     "ConnectionFailed",
     "DatabaseLocked",
+    "DeployResult",
+    "DeployedType",
+    "DeployedVersion",
+    "Deployment",
     "EncodingError",
     "Enqueued",
     "Fatal",
     "FinishedJob",
     "FirstWait",
     "Forbidden",
+    "InvalidCode",
     "Job",
     "JobFailed",
     "JobFinished",
@@ -73,11 +85,16 @@ __all__ = [
     "KeyConflict",
     "LeaseLost",
     "NewJob",
+    "NoSecretKey",
     "NotFound",
+    "OverCeiling",
+    "PreconditionFailed",
     "Progress",
     "QueueNotFound",
     "Retry",
     "RunningJob",
+    "Schedule",
+    "ScheduleOptions",
     "SentSignal",
     "SignalTimeout",
     "SignalTooLate",
@@ -89,6 +106,7 @@ __all__ = [
     "Unauthorized",
     "Unavailable",
     "UnexpectedResponse",
+    "Usage",
     "WaitTimeout",
     "Worker",
     "WrongState",

@@ -3,22 +3,27 @@
 import asyncio
 from collections.abc import Awaitable, Callable, Iterable, Mapping
 from concurrent.futures import Future
+from datetime import date
 from typing import Any, TypeVar
 
 from typing_extensions import Unpack
 
+from .deployment import DeployedType, DeployedVersion, Deployment, DeployResult, Language
 from .duration import Duration
 from .encoding import encode
-from .http import operations
+from .http import deployments, operations
 from .http.background import background
 from .http.enqueuer import Call
 from .http.transport import Endpoint, Transport
 from .job import Enqueued, Job
 from .job_type import JobType, P
+from .new_deployment import Secrets, encode_deployment
 from .new_job import JobOptions, NewJob
 from .new_signal import JobKey, NewSignal, SentSignal
+from .schedule import Schedule, ScheduleOptions, encode_schedule
 from .sql import drivers
 from .sql.statements import Table
+from .usage import Usage
 from .validation import validate
 
 T = TypeVar("T")
@@ -125,6 +130,79 @@ class Client(BaseClient):
         """Retries a failed, dead or cancelled job now. Raises `WrongState` in any other state."""
         _result(self._run(operations.retry, id))
 
+    def deploy(
+        self,
+        type: str | JobType,
+        source: str | bytes,
+        *,
+        language: Language,
+        settings: Mapping[str, Any] | None = None,
+        secrets: Secrets | None = None,
+        if_match: str | None = None,
+        dry_run: bool = False,
+        timeout: Duration = deployments.LOAD_TIMEOUT,
+    ) -> DeployResult:
+        """Deploys a handler with its settings and secrets, and returns once its code has loaded.
+
+        `settings` has the keys of `[jobs.NAME]`, and replaces all previous settings. `secrets` maps each name to its
+        value, or to `True` to keep the deployed value; other secrets are removed. Without `secrets`, all are kept.
+
+        With `if_match`, the newest version must have that `digest`. `dry_run` checks and loads the deployment without
+        storing it. `timeout` replaces the client's, because compiling can take minutes. The request isn't retried.
+
+        Raises `InvalidCode`, `OverCeiling`, `NoSecretKey` or `PreconditionFailed` if the deployment is rejected.
+        """
+        body = encode_deployment(source, language, settings, secrets)
+        return _result(self._run(deployments.deploy, type, body, if_match, dry_run, timeout))
+
+    def get_deployment(self, type: str | JobType) -> Deployment:
+        """Returns the newest version of a type, with its `source`. Raises `NotFound` if it isn't deployed."""
+        return _result(self._run(deployments.get, type))
+
+    def list_deployments(self) -> list[DeployedType]:
+        """Returns the newest version of each deployed type that the token covers, sorted by type."""
+        return _result(self._run(deployments.list_types))
+
+    def list_versions(self, type: str | JobType) -> list[DeployedVersion]:
+        """Returns the latest ten versions of a type, newest first. Raises `NotFound` if it isn't deployed."""
+        return _result(self._run(deployments.list_versions, type))
+
+    def restore_deployment(
+        self,
+        type: str | JobType,
+        version: int,
+        *,
+        if_match: str | None = None,
+        timeout: Duration = deployments.LOAD_TIMEOUT,
+    ) -> DeployResult:
+        """Deploys an earlier version again, with its settings and secrets. See `deploy` for the other arguments."""
+        return _result(self._run(deployments.restore, type, version, if_match, timeout))
+
+    def delete_deployment(self, type: str | JobType, *, if_match: str | None = None) -> None:
+        """Deletes every version of a type, but not its jobs or schedules. Raises `NotFound` if it isn't deployed."""
+        _result(self._run(deployments.delete, type, if_match))
+
+    def set_schedule(
+        self, name: str, type: str | JobType[P], payload: P | None = None, **options: Unpack[ScheduleOptions]
+    ) -> Schedule:
+        """Adds or replaces a schedule. The payload defaults to `{}`, and `ScheduleOptions` lists the options."""
+        body = encode_schedule(type, payload, options)
+        return _result(self._run(deployments.set_schedule, name, body))
+
+    def delete_schedule(self, name: str) -> None:
+        """Deletes a schedule, but not the jobs that it has enqueued. Raises `NotFound` if there is none."""
+        _result(self._run(deployments.delete_schedule, name))
+
+    def usage(
+        self, *, since: date | str | None = None, until: date | str | None = None, type: str | JobType | None = None
+    ) -> list[Usage]:
+        """Returns what each job type has consumed on each day, sorted by day and then by type.
+
+        `since` and `until` are days in UTC, and both are included. `until` defaults to today, and `since` to 30 days
+        before `until`. `type` can be a pattern, such as `acme.*`.
+        """
+        return _result(self._run(deployments.usage, since, until, type))
+
     def request(
         self,
         method: str,
@@ -209,6 +287,66 @@ class AsyncClient(BaseClient):
     async def retry(self, id: str) -> None:
         """See `Client.retry`."""
         await asyncio.wrap_future(self._run(operations.retry, id))
+
+    async def deploy(
+        self,
+        type: str | JobType,
+        source: str | bytes,
+        *,
+        language: Language,
+        settings: Mapping[str, Any] | None = None,
+        secrets: Secrets | None = None,
+        if_match: str | None = None,
+        dry_run: bool = False,
+        timeout: Duration = deployments.LOAD_TIMEOUT,
+    ) -> DeployResult:
+        """See `Client.deploy`."""
+        body = encode_deployment(source, language, settings, secrets)
+        return await asyncio.wrap_future(self._run(deployments.deploy, type, body, if_match, dry_run, timeout))
+
+    async def get_deployment(self, type: str | JobType) -> Deployment:
+        """See `Client.get_deployment`."""
+        return await asyncio.wrap_future(self._run(deployments.get, type))
+
+    async def list_deployments(self) -> list[DeployedType]:
+        """See `Client.list_deployments`."""
+        return await asyncio.wrap_future(self._run(deployments.list_types))
+
+    async def list_versions(self, type: str | JobType) -> list[DeployedVersion]:
+        """See `Client.list_versions`."""
+        return await asyncio.wrap_future(self._run(deployments.list_versions, type))
+
+    async def restore_deployment(
+        self,
+        type: str | JobType,
+        version: int,
+        *,
+        if_match: str | None = None,
+        timeout: Duration = deployments.LOAD_TIMEOUT,
+    ) -> DeployResult:
+        """See `Client.restore_deployment`."""
+        return await asyncio.wrap_future(self._run(deployments.restore, type, version, if_match, timeout))
+
+    async def delete_deployment(self, type: str | JobType, *, if_match: str | None = None) -> None:
+        """See `Client.delete_deployment`."""
+        await asyncio.wrap_future(self._run(deployments.delete, type, if_match))
+
+    async def set_schedule(
+        self, name: str, type: str | JobType[P], payload: P | None = None, **options: Unpack[ScheduleOptions]
+    ) -> Schedule:
+        """See `Client.set_schedule`."""
+        body = encode_schedule(type, payload, options)
+        return await asyncio.wrap_future(self._run(deployments.set_schedule, name, body))
+
+    async def delete_schedule(self, name: str) -> None:
+        """See `Client.delete_schedule`."""
+        await asyncio.wrap_future(self._run(deployments.delete_schedule, name))
+
+    async def usage(
+        self, *, since: date | str | None = None, until: date | str | None = None, type: str | JobType | None = None
+    ) -> list[Usage]:
+        """See `Client.usage`."""
+        return await asyncio.wrap_future(self._run(deployments.usage, since, until, type))
 
     async def request(
         self,

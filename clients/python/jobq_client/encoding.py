@@ -15,6 +15,13 @@ from .errors import EncodingError
 _dumps = json.JSONEncoder(ensure_ascii=False, check_circular=False, separators=(",", ":")).encode
 
 
+class Confidential(bytes):
+    """JSON that may contain secrets. Its `repr` hides them from tools that log the variables of a traceback."""
+
+    def __repr__(self) -> str:
+        return f"<{len(self)} confidential bytes>"
+
+
 def encode(value: object, name: str) -> bytes:
     """Returns compact JSON in UTF-8. Raises `EncodingError` with the path of the problem, which starts with `name`."""
     try:

@@ -81,12 +81,16 @@ class Forbidden(ApiError):
     """The token doesn't allow this, or the host name in the URL isn't one of the daemon's `hosts`."""
 
 
+class OverCeiling(Forbidden):
+    """The deployment asks for more than its ceiling allows. The message names the key and its bound."""
+
+
 class NotFound(ApiError):
-    """There is no such job or job type."""
+    """There is no such job, job type, version or schedule."""
 
 
 class WrongState(ApiError):
-    """The job's status doesn't allow this."""
+    """The state of the job, job type or schedule doesn't allow this."""
 
 
 class JobFinished(WrongState):
@@ -109,8 +113,20 @@ class LeaseLost(ApiError):
     """The attempt is over: the job was cancelled, has timed out, or is running elsewhere."""
 
 
+class InvalidCode(ApiError):
+    """The code of a deployment doesn't load."""
+
+
+class NoSecretKey(ApiError):
+    """The daemon has no key for secrets, or not the one that the stored secrets were encrypted with."""
+
+
+class PreconditionFailed(ApiError):
+    """`if_match` isn't the digest of the type's newest version."""
+
+
 class TooLarge(ApiError):
-    """The payload, the result or the value of a signal is too large."""
+    """The payload, the result, the value of a signal or the code of a deployment is too large."""
 
 
 class TooManyRequests(ApiError):
@@ -130,6 +146,7 @@ _BY_CODE: dict[str, type[ApiError]] = {
     "duplicate_step": BadRequest,
     "unauthorized": Unauthorized,
     "forbidden": Forbidden,
+    "over_ceiling": OverCeiling,
     "not_found": NotFound,
     "wrong_state": WrongState,
     "job_finished": JobFinished,
@@ -138,6 +155,9 @@ _BY_CODE: dict[str, type[ApiError]] = {
     "ambiguous_signal": WrongState,
     "key_conflict": KeyConflict,
     "lease_lost": LeaseLost,
+    "invalid_code": InvalidCode,
+    "no_secret_key": NoSecretKey,
+    "precondition_failed": PreconditionFailed,
     "database_locked": DatabaseLocked,
 }
 

@@ -34,6 +34,10 @@ class JobType(Generic[P]):
         return payload
 
 
+def name_of(type: str | JobType) -> str:
+    return type.name if isinstance(type, JobType) else type
+
+
 def _nested(kind: Any, value: object) -> object:
     """Decodes a pydantic model inside a type that msgspec decodes."""
     if not hasattr(kind, "model_validate_json"):

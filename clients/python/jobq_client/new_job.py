@@ -8,7 +8,7 @@ from typing_extensions import Unpack
 
 from .duration import Duration, milliseconds
 from .encoding import encode
-from .job_type import JobType, P
+from .job_type import JobType, P, name_of
 
 
 class JobOptions(TypedDict, total=False):
@@ -65,11 +65,9 @@ class NewJob:
         if unknown := options.keys() - JobOptions.__annotations__.keys():
             expected = ", ".join(JobOptions.__annotations__)
             raise TypeError(f"a job has no option {', '.join(sorted(unknown))}: expected one of {expected}")
-        self.type = type.name if isinstance(type, JobType) else type
-        self.payload = b"{}" if payload is None else encode(payload, "payload")
+        self.type = name_of(type)
+        self.payload = encode_payload(type, payload)
         """As JSON."""
-        if isinstance(type, JobType):
-            type.decode(self.payload)
         self.ref = ref
         self.options = {name: _normalize(name, value) for name, value in options.items() if value is not None}
         """With durations in milliseconds."""
@@ -82,6 +80,14 @@ class NewJob:
         """Returns the id or ref of each parent, with whether any outcome satisfies it. Those of `after` come last."""
         kinds = {"after_settled": True, "after": False}
         return [(parent, any_end) for name, any_end in kinds.items() for parent in self.options.get(name, ())]
+
+
+def encode_payload(type: str | JobType[P], payload: P | None) -> bytes:
+    """Encodes a payload, which defaults to `{}`. Raises `EncodingError` if it doesn't match its `JobType`."""
+    encoded = b"{}" if payload is None else encode(payload, "payload")
+    if isinstance(type, JobType):
+        type.decode(encoded)
+    return encoded
 
 
 def _normalize(name: str, value: Any) -> Any:

@@ -4,7 +4,7 @@ from dataclasses import dataclass
 
 from .encoding import encode
 from .errors import api_error
-from .job_type import JobType
+from .job_type import JobType, name_of
 from .validation import is_text
 
 MAX_NAME_BYTES = 128
@@ -51,7 +51,7 @@ class NewSignal:
 
 def _target(job: str | JobKey) -> dict[str, str]:
     if isinstance(job, JobKey):
-        target = {"type": job.type.name if isinstance(job.type, JobType) else job.type, "key": job.key}
+        target = {"type": name_of(job.type), "key": job.key}
     else:
         target = {"id": job}
     if not all(isinstance(text, str) and text and "\0" not in text for text in target.values()):

@@ -1,5 +1,6 @@
 """A daemon in a directory of its own, and a program with a worker."""
 
+import hashlib
 import logging
 import os
 import socket
@@ -44,27 +45,42 @@ handler = "external"
 max_attempts = 2
 """
 
+# What a daemon with a token needs for deployments.
+DEPLOYMENT_SETTINGS = """
+[jobs."acme.*"]
+timeout = "10m"
+
+[server.tokens.acme]
+sha256 = "{sha256}"
+roles = ["deploy", "enqueue", "read"]
+types = ["acme.*"]
+"""
+
 
 class Daemon:
-    """Listens at the same address after each start."""
+    """Listens at the same address after each start. With a `token`, it accepts deployments of `acme.*`."""
 
-    def __init__(self, database: str = "jobq.db", lease: str = "3s") -> None:
+    def __init__(self, database: str = "jobq.db", lease: str = "3s", token: str | None = None) -> None:
         self._dir = tempfile.TemporaryDirectory(prefix="jobq-client-")
         self.path = Path(self._dir.name)
         self._reservation = reserve_port()
         self.port: int = self._reservation.getsockname()[1]
         self.url = f"http://127.0.0.1:{self.port}"
         (self.path / "plugins").mkdir()
-        (self.path / "jobq.toml").write_text(SETTINGS.format(port=self.port, database=database, lease=lease))
-        self.client = Client(self.url, timeout=WAIT_TIMEOUT)
+        settings = SETTINGS.format(port=self.port, database=database, lease=lease)
+        if token:
+            settings += DEPLOYMENT_SETTINGS.format(sha256=hashlib.sha256(token.encode()).hexdigest())
+        (self.path / "jobq.toml").write_text(settings)
+        self.client = Client(self.url, token=token, timeout=WAIT_TIMEOUT)
         self.start()
 
     def start(self) -> None:
         jobq = Path(os.environ["JOBQ"]).resolve()
+        env = {**os.environ, "JOBQ_SECRET_KEY": "5e" * 32}
         log = self.path / "daemon.log"
         with open(log, "a") as file:
             begin = file.tell()
-            self.process = subprocess.Popen([jobq, "run"], cwd=self.path, stdout=file, stderr=file)
+            self.process = subprocess.Popen([jobq, "run"], cwd=self.path, env=env, stdout=file, stderr=file)
 
         def is_ready() -> bool:
             text = log.read_text()[begin:]

@@ -11,6 +11,7 @@ import { Transport } from './transport.js'
  * @property {string} [method] default: `POST`
  * @property {string} path
  * @property {string} [body] JSON
+ * @property {boolean} [isConfidential] whether `body` may contain secrets
  * @property {Record<string, string>} [headers]
  * @property {(json: any) => unknown} isExpected checks the body of a successful response; `undefined` stands for a 204
  * @property {Transport} [transport] default: the shared pool
@@ -31,6 +32,17 @@ export function lockTimeoutParameter(timeout) {
   // The daemon checks this limit only once a second.
   const lockTimeout = Math.round(Math.max(50, Math.min(timeout / 2, timeout - 1500)))
   return `lock_timeout=${lockTimeout}ms`
+}
+
+/**
+ * Returns the path of one item of a collection, such as `/v1/jobs/ID`.
+ * @param {string} collection
+ * @param {string} name
+ * @param {string} what describes `name` in an error
+ */
+export function pathTo(collection, name, what) {
+  if (typeof name !== 'string' || name === '') throw new TypeError(`expected ${what} as a non-empty string`)
+  return `/v1/${collection}/${encodeURIComponent(name)}`
 }
 
 /** The HTTP API of one daemon. */
@@ -76,11 +88,32 @@ export class Api {
    * @param {number} [timeout] in milliseconds
    * @returns {Promise<any>}
    */
-  async send({ method = 'POST', path, body, headers, isExpected, transport, signal }, timeout = this.timeout) {
-    headers = { ...this.#headers, ...(body !== undefined && { 'content-type': 'application/json' }), ...headers }
-    const request = { method, path: this.#prefix + path, headers, body }
-    const response = await (transport ?? this.#shared).send(request, Math.max(100, timeout), signal)
-    return this.#read(response, isExpected)
+  async send(request, timeout = this.timeout) {
+    const { method = 'POST', body, transport, signal } = request
+    const path = this.#prefix + request.path
+    const contentType = body !== undefined && { 'content-type': 'application/json' }
+    const headers = { ...this.#headers, ...contentType, ...request.headers }
+    const pool = transport ?? this.#shared
+    const response = await pool.send({ method, path, headers, body }, Math.max(100, timeout), signal)
+    return this.#read(response, request)
+  }
+
+  /**
+   * Sends a GET request with retries, and returns the body of the response.
+   * @param {string} path
+   * @param {ApiRequest['isExpected']} isExpected
+   */
+  get(path, isExpected) {
+    return this.retry((timeout) => this.send({ method: 'GET', path, isExpected }, timeout))
+  }
+
+  /**
+   * Sends a DELETE request once. If its response were lost, a retry would find nothing to delete.
+   * @param {string} path
+   * @param {Record<string, string>} [headers]
+   */
+  async delete(path, headers) {
+    await this.send({ method: 'DELETE', path, headers, isExpected: (body) => body === undefined })
   }
 
   /**
@@ -106,9 +139,9 @@ export class Api {
 
   /**
    * @param {HttpResponse} response
-   * @param {ApiRequest['isExpected']} isExpected
+   * @param {ApiRequest} request
    */
-  #read({ status, headers, text }, isExpected) {
+  #read({ status, headers, text }, { isExpected, isConfidential }) {
     let json
     try {
       json = JSON.parse(text)
@@ -122,7 +155,9 @@ export class Api {
       throw new UnexpectedResponse(`${this.#origin} redirects to ${target} (${status}): use the daemon's own URL`)
     }
     if ((json !== undefined || status === 204) && isExpected(json)) return json
-    const body = text === '' ? 'an empty body' : JSON.stringify(text.slice(0, 100))
+    // Whatever has responded may be echoing the request.
+    const shown = isConfidential ? `${text.length} characters` : JSON.stringify(text.slice(0, 100))
+    const body = text === '' ? 'an empty body' : shown
     throw new UnexpectedResponse(`${this.#origin} is not a jobq daemon: it responded with ${status} and ${body}`)
   }
 }

@@ -14,6 +14,7 @@ import aiohttp
 import msgspec
 
 from ..duration import Duration, seconds
+from ..encoding import Confidential
 from ..errors import ConnectionFailed, JobqError, Unavailable, UnexpectedResponse, api_error
 from .backoff import delays
 
@@ -110,6 +111,7 @@ class Transport:
                 timeout=aiohttp.ClientTimeout(total=timeout, connect=0.9 * timeout, ceil_threshold=float("inf")),
                 allow_redirects=False,
                 expect100=is_large,
+                middlewares=[_send_once] if method in ("PUT", "DELETE") else None,
             ) as response:
                 content = await response.read()
         except (aiohttp.ClientError, asyncio.TimeoutError, OSError) as cause:
@@ -131,7 +133,9 @@ class Transport:
             try:
                 return parse(None if status == 204 else content)
             except (ValueError, LookupError, TypeError, msgspec.MsgspecError):
-                what = f"responded with status {status} and {content[:80]!r}, which is not a jobq daemon's response"
+                # Whatever has responded may be echoing the request.
+                shown = Confidential(content) if isinstance(body, Confidential) else content[:80]
+                what = f"responded with status {status} and {shown!r}, which is not a jobq daemon's response"
         else:
             what = f"redirects to {response.headers.get('Location')} (status {status}), and redirects aren't followed"
         error = UnexpectedResponse(f"{url} {what}. Check the URL and any proxy in between.", status)
@@ -163,6 +167,20 @@ class Transport:
                 if not is_transient or time.monotonic() + delay > deadline:
                     raise
             await asyncio.sleep(delay)
+
+
+async def _send_once(request: aiohttp.ClientRequest, send: aiohttp.ClientHandlerType) -> aiohttp.ClientResponse:
+    """Keeps aiohttp from repeating a PUT or DELETE whose connection breaks, which may already have taken effect.
+
+    aiohttp has no option for this, but repeats a request only after the two errors that are converted here:
+    https://github.com/aio-libs/aiohttp/blob/v3.12.0/aiohttp/client.py
+    """
+    try:
+        return await send(request)
+    except aiohttp.ClientConnectorError:
+        raise
+    except (aiohttp.ClientOSError, aiohttp.ServerDisconnectedError) as error:
+        raise aiohttp.ClientConnectionError(str(error)) from error
 
 
 def _problem(content_type: str, body: bytes) -> dict[str, Any]:
