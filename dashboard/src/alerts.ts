@@ -2,7 +2,7 @@
 
 import type { DeadGroup, Pause, Plugin, ScheduleRow, SettingsProblem, Status, TypeRow } from './api/schema';
 import { age, duration, percent, plural, shortDigest } from './format';
-import { jobsHref, typeHref } from './links';
+import { jobsHref, schedulesHref, typeHref } from './links';
 import { healthOf } from './schedule_health';
 import { errorSeverity, versionsOf } from './versions';
 
@@ -56,11 +56,15 @@ const bySeverity = (a: Symptom, b: Symptom) => ORDER[a.severity] - ORDER[b.sever
 /** Sorted by severity, highest first. */
 export function alerts(observed: Observed): Alert[] {
   const { status, types, schedules } = observed;
-  const names = new Set([...types, ...schedules].map(({ type }) => type));
+  const byType = new Map(types.map((row) => [row.type, ofType(row, observed)]));
+  for (const schedule of schedules) {
+    const symptoms = byType.get(schedule.type) ?? [];
+    byType.set(schedule.type, [...symptoms, ...ofSchedule(schedule)]);
+  }
   return [
     ...alert('Queue', ofQueue(observed)),
     ...status.daemons.flatMap((daemon) => alert(`Daemon ${daemon.worker}`, ofDaemon(daemon, observed.now))),
-    ...[...names].flatMap((type) => alert(type, ofType(type, observed))),
+    ...[...byType].flatMap(([type, symptoms]) => alert(type, symptoms)),
   ].sort(bySeverity);
 }
 
@@ -107,13 +111,11 @@ function ofSettings(problems: SettingsProblem[]): Symptom[] {
 }
 
 /** Causes come before their effects, because the first of equally severe symptoms becomes the alert. */
-function ofType(type: string, observed: Observed): Symptom[] {
-  const { status, types, schedules, now } = observed;
-  const row = types.find((row) => row.type === type);
+function ofType(row: TypeRow, observed: Observed): Symptom[] {
+  const { status, now } = observed;
   const checks = [unserved, version, died, failing, delayed];
-  const symptoms = row ? [...paused(type, row, status, now), ...checks.flatMap((check) => check(row, observed))] : [];
-  const scheduled = schedules.filter((schedule) => schedule.type === type).flatMap(ofSchedule);
-  return [...symptoms, ...scheduled].map((symptom) => ({ href: typeHref(type), ...symptom }));
+  const symptoms = [...paused(row.type, row, status, now), ...checks.flatMap((check) => check(row, observed))];
+  return symptoms.map((symptom) => ({ href: typeHref(row.type), ...symptom }));
 }
 
 function paused(type: string | null, counts: Status | TypeRow, status: Status, now: number): Symptom[] {
@@ -138,9 +140,10 @@ function unserved(row: TypeRow, { plugins }: Observed): Symptom[] {
 
 function version(row: TypeRow, { plugins, now }: Observed): Symptom[] {
   if (row.external) return [];
-  const { serving, quarantined, isRolledBack } = versionsOf(row, plugins, now);
+  const { serving, isIdle, quarantined, isRolledBack } = versionsOf(row, plugins, now);
   if (quarantined) {
-    const crashed = `${shortDigest(quarantined.digest)} crashed`;
+    const crashed = `${shortDigest(quarantined)} crashed`;
+    if (isIdle) return [{ severity: 'info', text: `Version ${crashed} and is quarantined` }];
     if (isRolledBack) return [{ severity: 'info', text: `Rolled back to ${serving.map(shortDigest).join(', ')} after ${crashed}` }];
     const outcome = serving.length > 0 ? 'is still serving' : `is out of service${backlog(row)}`;
     return [{ severity: 'bad', text: `Version ${crashed} and ${outcome}` }];
@@ -190,8 +193,8 @@ function delayed(row: TypeRow, { status, now }: Observed): Symptom[] {
 }
 
 function ofSchedule(schedule: ScheduleRow): Symptom[] {
-  const { name, error } = schedule;
-  const href = '#/schedules';
+  const { name, type, error } = schedule;
+  const href = schedulesHref(type);
   switch (healthOf(schedule)) {
     case 'invalid':
       return [{ severity: 'bad', text: `Schedule ${name} is invalid`, detail: error, href }];

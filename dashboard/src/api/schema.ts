@@ -192,6 +192,8 @@ export interface components {
             /** @description The worker's display name, such as `web-1`. */
             worker?: string | null;
         };
+        /** @description The language of a deployment's code. */
+        CodeLanguage: "js" | "ts" | "python" | "wasm";
         /** @description The result of an attempt that has no follow-up jobs. */
         Completion: {
             /** @description The `lease` of the claimed job. */
@@ -253,6 +255,28 @@ export interface components {
             /** @description One entry per daemon. */
             daemons: components["schemas"]["Daemon"][];
         };
+        /** @description What the attempts of one job type have consumed on one day. An attempt counts on the day on which it ends. */
+        DailyUsage: {
+            /**
+             * Format: uint64
+             * @description The number of attempts, with any outcome.
+             */
+            attempts: number;
+            /** @description The date in UTC, such as `2026-12-01`. */
+            day: string;
+            /**
+             * Format: uint64
+             * @description The fuel that they used. It is 0 with `fuel = "unlimited"`.
+             */
+            fuel: number;
+            /**
+             * Format: double
+             * @description Their total duration, which doesn't include attempts that were lost with their daemon.
+             */
+            run_ms: number;
+            /** @description The job type. */
+            type: string;
+        };
         /** @description Dead jobs of one type with the same error. */
         DeadGroup: {
             /**
@@ -307,6 +331,148 @@ export interface components {
         };
         /** @enum {string} */
         Dependency: "waiting" | "broken" | "waived" | "met";
+        /** @description The result of a deployment. */
+        DeployResult: {
+            /**
+             * @description What differs from the previous version: `code`, `settings.KEY` and `secrets.NAME`. If it is empty, no new version
+             *     was needed.
+             */
+            changes: string[];
+            /**
+             * Format: uint64
+             * @description The size of the code.
+             */
+            code_bytes: number;
+            /** @description The SHA-256 of the code. */
+            code_sha256: string;
+            /** @description When it was deployed. */
+            deployed_at: components["schemas"]["Instant"];
+            /** @description The token and the address that deployed it. Empty after a dry run. */
+            deployed_by: string;
+            /**
+             * @description Identifies the code, the settings and the secrets together. It is also the `ETag`, and the `digest` of the
+             *     version's attempts.
+             */
+            digest: string;
+            /** @description The language of the code. */
+            language: components["schemas"]["CodeLanguage"];
+            /** @description The names of the secrets. Their values can't be read. */
+            secrets: string[];
+            /** @description The settings as they were deployed; `null` for a plugin that jobq 0.1.0 has pushed. */
+            settings: {
+                [key: string]: unknown;
+            } | null;
+            /** @description The state of the version's trial. While it is `quarantined`, an earlier version runs. */
+            state: components["schemas"]["PluginVersionState"];
+            /** @description The job type. */
+            type: string;
+            /**
+             * Format: uint64
+             * @description The number of the version, counted from 1.
+             */
+            version: number;
+        };
+        /** @description The newest version of a job type, with its script. */
+        DeployedSource: {
+            /**
+             * Format: uint64
+             * @description The size of the code.
+             */
+            code_bytes: number;
+            /** @description The SHA-256 of the code. */
+            code_sha256: string;
+            /** @description When it was deployed. */
+            deployed_at: components["schemas"]["Instant"];
+            /** @description The token and the address that deployed it. Empty after a dry run. */
+            deployed_by: string;
+            /**
+             * @description Identifies the code, the settings and the secrets together. It is also the `ETag`, and the `digest` of the
+             *     version's attempts.
+             */
+            digest: string;
+            /** @description The language of the code. */
+            language: components["schemas"]["CodeLanguage"];
+            /** @description The names of the secrets. Their values can't be read. */
+            secrets: string[];
+            /** @description The settings as they were deployed; `null` for a plugin that jobq 0.1.0 has pushed. */
+            settings: {
+                [key: string]: unknown;
+            } | null;
+            /** @description The script; `null` if the code isn't text, or is larger than 1 MiB. */
+            source: string | null;
+            /** @description The state of the version's trial. While it is `quarantined`, an earlier version runs. */
+            state: components["schemas"]["PluginVersionState"];
+            /** @description The job type. */
+            type: string;
+            /**
+             * Format: uint64
+             * @description The number of the version, counted from 1.
+             */
+            version: number;
+        };
+        /** @description The newest version of a deployed job type, in a list. */
+        DeployedType: {
+            /**
+             * @description Identifies the code, the settings and the secrets together. It is also the `ETag`, and the `digest` of the
+             *     version's attempts.
+             */
+            digest: string;
+            /** @description The state of the version's trial. While it is `quarantined`, an earlier version runs. */
+            state: components["schemas"]["PluginVersionState"];
+            /** @description The job type. */
+            type: string;
+            /**
+             * Format: uint64
+             * @description The number of the version, counted from 1.
+             */
+            version: number;
+        };
+        /** @description The deployed job types, sorted by name. */
+        DeployedTypes: {
+            /** @description The newest version of each type. */
+            deployments: components["schemas"]["DeployedType"][];
+        };
+        /** @description One version of a deployed job type. */
+        DeployedVersion: {
+            /**
+             * Format: uint64
+             * @description The size of the code.
+             */
+            code_bytes: number;
+            /** @description The SHA-256 of the code. */
+            code_sha256: string;
+            /** @description When it was deployed. */
+            deployed_at: components["schemas"]["Instant"];
+            /** @description The token and the address that deployed it. Empty after a dry run. */
+            deployed_by: string;
+            /**
+             * @description Identifies the code, the settings and the secrets together. It is also the `ETag`, and the `digest` of the
+             *     version's attempts.
+             */
+            digest: string;
+            /** @description The language of the code. */
+            language: components["schemas"]["CodeLanguage"];
+            /** @description The names of the secrets. Their values can't be read. */
+            secrets: string[];
+            /** @description The settings as they were deployed; `null` for a plugin that jobq 0.1.0 has pushed. */
+            settings: {
+                [key: string]: unknown;
+            } | null;
+            /** @description The state of the version's trial. While it is `quarantined`, an earlier version runs. */
+            state: components["schemas"]["PluginVersionState"];
+            /** @description The job type. */
+            type: string;
+            /**
+             * Format: uint64
+             * @description The number of the version, counted from 1.
+             */
+            version: number;
+        };
+        /** @description The stored versions of a job type. */
+        DeployedVersions: {
+            /** @description The latest ten, newest first. */
+            versions: components["schemas"]["DeployedVersion"][];
+        };
         /** @description A deployment or rollback of a plugin version. */
         Deployment: {
             /** @description The SHA-256 of the version that was deployed or quarantined. */
@@ -947,6 +1113,29 @@ export interface components {
              */
             next: number;
         };
+        /** @description A handler to deploy, with its settings and secrets. */
+        NewDeployment: {
+            /** @description The language of the code. */
+            language: components["schemas"]["CodeLanguage"];
+            /**
+             * @description The value of each secret, or `true` to keep its deployed value. Secrets that aren't listed are removed. If this
+             *     field is omitted, all secrets are kept.
+             */
+            secrets?: {
+                [key: string]: unknown;
+            } | null;
+            /**
+             * @description The keys of `[jobs.NAME]`, such as `{"timeout": "5s"}`. They replace all previous settings, and an omitted key
+             *     has the value of the ceiling.
+             */
+            settings?: {
+                [key: string]: unknown;
+            } | null;
+            /** @description The script. Give either this or `source_base64`. */
+            source?: string | null;
+            /** @description The file in standard Base64, for code that isn't text. */
+            source_base64?: string | null;
+        };
         /** @description A job to be enqueued. */
         NewJob: {
             /**
@@ -1011,6 +1200,25 @@ export interface components {
             /** @description Hold the key for this long, even if the job completes earlier. */
             unique_for?: string | null;
         };
+        /** @description What a schedule enqueues, and when. */
+        NewSchedule: {
+            /** @description A cron expression, such as `0 3 * * *`. Give either this or `every`. */
+            cron?: string | null;
+            /** @description An interval, such as `15m`. */
+            every?: string | null;
+            /** @description The maximum random delay of each job, such as `30s`. */
+            jitter?: string | null;
+            /** @description Which missed occurrences are enqueued: `last` (the default), `all`, or none with `skip`. */
+            missed?: string | null;
+            /** @description Whether a job is enqueued while an earlier one is unfinished: `allow` (the default) or `skip`. */
+            overlap?: string | null;
+            /** @description The payload of its jobs: any JSON value of up to 16 KiB. Defaults to `{}`. */
+            payload?: unknown;
+            /** @description The type of its jobs. */
+            type: string;
+            /** @description The time zone of `cron`, such as `Europe/Madrid`. Defaults to UTC. */
+            zone?: string | null;
+        };
         /** @description A signal and the job that receives it. Set either `id`, or both `type` and `key`. */
         NewSignal: {
             /** @description The id of the job. */
@@ -1065,7 +1273,10 @@ export interface components {
              */
             reason: string | null;
         };
-        /** @description A job type's plugin in one daemon. Its grants and limits come from the settings of the daemon that responds. */
+        /**
+         * @description A job type's plugin in one daemon. Its grants and limits come from the settings of the daemon that responds.
+         *     For a deployed type, they are those of its ceiling.
+         */
         Plugin: {
             /**
              * Format: uint64
@@ -1074,7 +1285,7 @@ export interface components {
             attempts: number | null;
             /** @description The SHA-256 of the active version. */
             digest: string | null;
-            /** @description The file name in the plugin directory, or `(external workers)` for an external type. */
+            /** @description The file name in the plugin directory, `(deployed)`, or `(external workers)` for an external type. */
             file: string;
             /** @description The resources that it may access. */
             grants: components["schemas"]["Grants"];
@@ -1096,7 +1307,7 @@ export interface components {
             state: string;
             /** @description The progress of the active version's trial; `null` if it isn't on trial. */
             trial: components["schemas"]["OnTrial"] | null;
-            /** @description The job type that the plugin serves. */
+            /** @description The job type that the plugin serves, or a pattern that stands for its idle deployed types. */
             type: string;
             /** @description Its latest versions, newest first. */
             versions: components["schemas"]["Version"][];
@@ -1195,6 +1406,14 @@ export interface components {
             /** @description The `error` that was stored. */
             error: string;
         };
+        /** @description Which version to restore. */
+        Restore: {
+            /**
+             * Format: uint64
+             * @description The number of a stored version.
+             */
+            version: number;
+        };
         /** @description The counts for a bulk retry. */
         RetriedJobs: {
             /**
@@ -1266,7 +1485,7 @@ export interface components {
             paused_at: components["schemas"]["Instant"] | null;
             /** @description The payload of its jobs, as JSON text. */
             payload: string;
-            /** @description `toml` if it is defined in the settings, or `sql` if another program inserted it. */
+            /** @description `toml` if it is defined in the settings, or `sql` if it was added with SQL, the API or `jobq schedule set`. */
             source: string;
             /** @description The type of the jobs that it enqueues. */
             type: string;
@@ -1305,9 +1524,9 @@ export interface components {
             paused_at: components["schemas"]["Instant"] | null;
             /** @description The payload of its jobs, as JSON text. */
             payload: string;
-            /** @description Its five most recent jobs, newest first. */
+            /** @description Its five most recent jobs, newest first. Empty after the first 200 schedules. */
             recent: components["schemas"]["JobLink"][];
-            /** @description `toml` if it is defined in the settings, or `sql` if another program inserted it. */
+            /** @description `toml` if it is defined in the settings, or `sql` if it was added with SQL, the API or `jobq schedule set`. */
             source: string;
             /** @description The type of the jobs that it enqueues. */
             type: string;
@@ -1367,11 +1586,11 @@ export interface components {
         Session: {
             /** @description The current time, by the database's clock. */
             now: components["schemas"]["Instant"];
-            /** @description Any of `read`, `enqueue`, `signal`, `work` and `operate`. */
+            /** @description Any of `read`, `enqueue`, `signal`, `work`, `deploy` and `operate`. */
             roles: string[];
             /** @description The name of the token; `null` if the daemon has no tokens. */
             token: string | null;
-            /** @description The job types that the roles apply to; `null` for all types. */
+            /** @description The job types and patterns that the roles apply to; `null` for all types. */
             types: string[] | null;
         };
         /** @description A reason why a daemon's saved settings aren't in effect. */
@@ -1566,6 +1785,8 @@ export interface components {
              * @description The number of jobs that have failed permanently.
              */
             dead: number;
+            /** @description Whether its handler is a deployment. */
+            deployed: boolean;
             /** @description The SHA-256 of the newest version of its plugin. */
             digest: string | null;
             /** @description The run times of attempts that completed or failed; `null` if there were none. */
@@ -1619,8 +1840,20 @@ export interface components {
         };
         /** @description The job types, sorted by name. */
         Types: {
+            /**
+             * Format: uint
+             * @description The number of deployed types that are left out because they are idle. `/v1/deployments` lists them all.
+             */
+            omitted: number;
             /** @description One entry per job type. */
             types: components["schemas"]["TypeRow"][];
+        };
+        /** @description The usage of a range of days. */
+        UsagePage: {
+            /** @description If the response ends early, the `since` for the next request; otherwise `null`. */
+            next: string | null;
+            /** @description One entry for each day and job type with attempts, sorted by day and then by type. */
+            usage: components["schemas"]["DailyUsage"][];
         };
         /** @description A version of a plugin. */
         Version: {
@@ -1942,15 +2175,23 @@ export type Changed = components['schemas']['Changed'];
 export type ChangedJob = components['schemas']['ChangedJob'];
 export type ChangedJobs = components['schemas']['ChangedJobs'];
 export type Claim = components['schemas']['Claim'];
+export type CodeLanguage = components['schemas']['CodeLanguage'];
 export type Completion = components['schemas']['Completion'];
 export type CompletionErrors = components['schemas']['CompletionErrors'];
 export type Count = components['schemas']['Count'];
 export type Daemon = components['schemas']['Daemon'];
 export type Daemons = components['schemas']['Daemons'];
+export type DailyUsage = components['schemas']['DailyUsage'];
 export type DeadGroup = components['schemas']['DeadGroup'];
 export type DeadGroups = components['schemas']['DeadGroups'];
 export type DeletedJobs = components['schemas']['DeletedJobs'];
 export type Dependency = components['schemas']['Dependency'];
+export type DeployResult = components['schemas']['DeployResult'];
+export type DeployedSource = components['schemas']['DeployedSource'];
+export type DeployedType = components['schemas']['DeployedType'];
+export type DeployedTypes = components['schemas']['DeployedTypes'];
+export type DeployedVersion = components['schemas']['DeployedVersion'];
+export type DeployedVersions = components['schemas']['DeployedVersions'];
 export type Deployment = components['schemas']['Deployment'];
 export type DeploymentKind = components['schemas']['DeploymentKind'];
 export type DryRun = components['schemas']['DryRun'];
@@ -1982,7 +2223,9 @@ export type Limits = components['schemas']['Limits'];
 export type LineSource = components['schemas']['LineSource'];
 export type LogLine = components['schemas']['LogLine'];
 export type Logs = components['schemas']['Logs'];
+export type NewDeployment = components['schemas']['NewDeployment'];
 export type NewJob = components['schemas']['NewJob'];
+export type NewSchedule = components['schemas']['NewSchedule'];
 export type NewSignal = components['schemas']['NewSignal'];
 export type OnTrial = components['schemas']['OnTrial'];
 export type Pause = components['schemas']['Pause'];
@@ -1998,6 +2241,7 @@ export type Released = components['schemas']['Released'];
 export type Renewal = components['schemas']['Renewal'];
 export type Renewed = components['schemas']['Renewed'];
 export type ReplayedFailure = components['schemas']['ReplayedFailure'];
+export type Restore = components['schemas']['Restore'];
 export type RetriedJobs = components['schemas']['RetriedJobs'];
 export type RetryOptions = components['schemas']['RetryOptions'];
 export type Schedule = components['schemas']['Schedule'];
@@ -2016,6 +2260,7 @@ export type StepValues = components['schemas']['StepValues'];
 export type TypeCounts = components['schemas']['TypeCounts'];
 export type TypeRow = components['schemas']['TypeRow'];
 export type Types = components['schemas']['Types'];
+export type UsagePage = components['schemas']['UsagePage'];
 export type Version = components['schemas']['Version'];
 export type Wait = components['schemas']['Wait'];
 export type WaitingFor = components['schemas']['WaitingFor'];

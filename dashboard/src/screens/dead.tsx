@@ -7,6 +7,7 @@ import { CACHED_MS } from '../repeat';
 import { useResource } from '../resource';
 import { Empty } from '../ui/empty';
 import { Loaded } from '../ui/loaded';
+import { Paged } from '../ui/paged';
 import { When } from '../ui/time';
 import { RetryGroup } from './confirm_bulk';
 
@@ -30,31 +31,37 @@ export function Dead() {
           groups.length === 0 ? (
             <Empty title="No dead jobs">Jobs that run out of attempts or fail permanently appear here.</Empty>
           ) : (
-            <div class="scroll">
-              <table class="dead">
-                <thead>
-                  <tr>
-                    <th class="number">Jobs</th>
-                    <th>Type</th>
-                    <th class="wide">Error</th>
-                    <th class="number wide">Last seen</th>
-                    <th class="number wide">First seen</th>
-                    <th>
-                      <span class="offscreen">Actions</span>
-                    </th>
-                  </tr>
-                </thead>
-                <tbody>
-                  {groups.map((group) => (
-                    <Row key={group.fingerprint} group={group} />
-                  ))}
-                </tbody>
-              </table>
-            </div>
+            <Paged items={groups}>{(shown) => <Table groups={shown} />}</Paged>
           )
         }
       </Loaded>
     </section>
+  );
+}
+
+function Table({ groups }: { groups: DeadGroup[] }) {
+  return (
+    <div class="scroll">
+      <table class="dead">
+        <thead>
+          <tr>
+            <th class="number">Jobs</th>
+            <th>Type</th>
+            <th class="wide">Error</th>
+            <th class="number wide">Last seen</th>
+            <th class="number wide">First seen</th>
+            <th>
+              <span class="offscreen">Actions</span>
+            </th>
+          </tr>
+        </thead>
+        <tbody>
+          {groups.map((group) => (
+            <Row key={group.fingerprint} group={group} />
+          ))}
+        </tbody>
+      </table>
+    </div>
   );
 }
 

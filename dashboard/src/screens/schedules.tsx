@@ -1,18 +1,25 @@
-/** Schedules for recurring jobs. */
+/** Schedules for recurring jobs: all, or those of a job type or a pattern (`?type=`). */
 
 import { post } from '../api/client';
 import type { EnqueuedJob, ScheduleRow } from '../api/schema';
-import { duration, localTime, shortId } from '../format';
-import { jobHref, jobsHref, typeHref } from '../links';
+import { count, duration, localTime, shortId } from '../format';
+import { jobHref, jobsHref, schedulesHref, typeHref } from '../links';
+import { withType } from '../patterns';
 import { useResource } from '../resource';
+import { go, place } from '../router';
 import { type Health, SCHEDULE_TAG, healthOf } from '../schedule_health';
 import { Action } from '../ui/action';
 import { Empty } from '../ui/empty';
 import { Loaded } from '../ui/loaded';
+import { Paged } from '../ui/paged';
 import { type Look, None, State, Status } from '../ui/status';
 import { When } from '../ui/time';
+import { TypeFilter } from '../ui/type_filter';
 
 const EXAMPLE = '[schedules.hourly]\ntype = "flaky"\nevery = "1h"';
+
+/** The daemon lists the recent runs of only this many schedules. */
+const WITH_RECENT = 200;
 
 const LOOKS: Record<Health, Look> = {
   invalid: { icon: 'dead', tone: 'bad' },
@@ -23,24 +30,39 @@ const LOOKS: Record<Health, Look> = {
 };
 
 export function Schedules() {
-  const schedules = useResource<{ schedules: ScheduleRow[] }>('v1/schedules', 2_000);
+  const type = place.value.query.get('type') ?? '';
+  const schedules = useResource<{ schedules: ScheduleRow[] }>(withType('v1/schedules', type), 2_000);
   return (
     <section>
       <header class="bar">
         <h1>Schedules</h1>
+        <span class="fill" />
+        <TypeFilter value={type} suggestions={schedules.data.value?.schedules ?? []} onSubmit={(type) => go(schedulesHref(type))} />
       </header>
-      <Loaded from={schedules}>
-        {(data) =>
-          data.schedules.length === 0 ? (
-            <Empty title="No schedules" command={EXAMPLE}>
-              Add one to jobq.toml:
-            </Empty>
-          ) : (
-            <Table schedules={data.schedules} />
-          )
-        }
-      </Loaded>
+      <Loaded from={schedules}>{(data) => <List type={type} schedules={data.schedules} />}</Loaded>
     </section>
+  );
+}
+
+function List({ type, schedules }: { type: string; schedules: ScheduleRow[] }) {
+  if (schedules.length === 0 && type) return <Empty title={`No schedules for ${type}`} />;
+  if (schedules.length === 0) {
+    return (
+      <Empty title="No schedules" command={EXAMPLE}>
+        Add one to jobq.toml:
+      </Empty>
+    );
+  }
+  return (
+    <>
+      {schedules.length > WITH_RECENT && (
+        <p class="muted">
+          Only the first {WITH_RECENT} of these {count(schedules.length)} schedules show their recent runs and failures. To check another, enter its
+          type or a narrower pattern.
+        </p>
+      )}
+      <Paged items={schedules}>{(shown) => <Table schedules={shown} />}</Paged>
+    </>
   );
 }
 

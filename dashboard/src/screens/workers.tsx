@@ -4,6 +4,7 @@ import { post } from '../api/client';
 import type { Daemon, Plugin, Plugins, Workers as WorkerList } from '../api/schema';
 import { count, shortDigest } from '../format';
 import { typeHref } from '../links';
+import { isPattern } from '../patterns';
 import { CACHED_MS } from '../repeat';
 import { useResource } from '../resource';
 import { status } from '../status';
@@ -13,6 +14,9 @@ import { Empty } from '../ui/empty';
 import { Loaded } from '../ui/loaded';
 import { State } from '../ui/status';
 import { When } from '../ui/time';
+
+/** How many plugins are named for each daemon, which may have loaded over a hundred deployed types. */
+const LISTED_PLUGINS = 20;
 
 export function Workers() {
   return (
@@ -97,11 +101,7 @@ function DaemonRow({ daemon, plugins }: { daemon: Daemon; plugins: Plugin[] }) {
       </td>
       <td class="number wide">{daemon.pid}</td>
       <td class="main wide">
-        {plugins.map(({ type, digest }) => digest && (
-          <a key={type} class="label" href={typeHref(type)}>
-            {type} <code>{shortDigest(digest)}</code>
-          </a>
-        ))}
+        <Served plugins={plugins} />
       </td>
       <td class="buttons">
         <Action needs="operate" run={() => (paused_at ? resume(worker) : askPause(worker))}>
@@ -109,6 +109,22 @@ function DaemonRow({ daemon, plugins }: { daemon: Daemon; plugins: Plugin[] }) {
         </Action>
       </td>
     </tr>
+  );
+}
+
+/** The versions that a daemon has loaded, and the patterns whose deployed types it loads on demand. */
+function Served({ plugins }: { plugins: Plugin[] }) {
+  const served = plugins.filter(({ type, digest }) => digest || isPattern(type));
+  const others = served.length - LISTED_PLUGINS;
+  return (
+    <>
+      {served.slice(0, LISTED_PLUGINS).map(({ type, digest }) => (
+        <a key={type} class="label" href={typeHref(type)}>
+          {type} {digest && <code>{shortDigest(digest)}</code>}
+        </a>
+      ))}
+      {others > 0 && <small>and {count(others)} more</small>}
+    </>
   );
 }
 

@@ -1,20 +1,6 @@
-import { createHash } from 'node:crypto';
-
-import type { Page } from '@playwright/test';
-
-import { expect, test } from './fixtures';
-
-/** The settings of a token whose secret is its name. */
-function token(name: string, roles: string[], rest = ''): string {
-  return `[server.tokens.${name}]\nsha256 = "${createHash('sha256').update(name).digest('hex')}"\nroles = ${JSON.stringify(roles)}\n${rest}\n`;
-}
+import { expect, signIn, test, token } from './fixtures';
 
 const ADMIN = token('admin', ['read', 'enqueue', 'operate', 'work']);
-
-async function signIn(page: Page, secret: string): Promise<void> {
-  await page.getByLabel('Token').fill(secret);
-  await page.getByRole('button', { name: 'Sign in' }).click();
-}
 
 test('a token that is of no use gets a message, and a good one can sign out', async ({ page, start }) => {
   const daemon = await start({ settings: ADMIN + token('shop', ['enqueue']) + token('billing', ['read'], 'types = ["mail"]') });

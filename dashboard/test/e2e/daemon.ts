@@ -151,6 +151,10 @@ export class Daemon {
     return parseBody(await fetch(this.url + path, { method: 'POST', body: json, headers: this.#headers() }));
   }
 
+  async put(path: string, body: unknown): Promise<void> {
+    await parseBody(await fetch(this.url + path, { method: 'PUT', body: JSON.stringify(body), headers: this.#headers() }));
+  }
+
   #headers(): Record<string, string> {
     return { 'Content-Type': 'application/json', ...(this.token && { Authorization: `Bearer ${this.token}` }) };
   }

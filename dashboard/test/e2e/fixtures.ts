@@ -1,3 +1,5 @@
+import { createHash } from 'node:crypto';
+
 import { type Page, test as base } from '@playwright/test';
 
 import { Daemon, type Options } from './daemon';
@@ -58,6 +60,16 @@ export const test = base.extend<Fixtures, { daemon: Daemon }>({
 });
 
 export { expect } from '@playwright/test';
+
+/** The settings of a token whose secret is its name. */
+export function token(name: string, roles: string[], rest = ''): string {
+  return `[server.tokens.${name}]\nsha256 = "${createHash('sha256').update(name).digest('hex')}"\nroles = ${JSON.stringify(roles)}\n${rest}\n`;
+}
+
+export async function signIn(page: Page, secret: string): Promise<void> {
+  await page.getByLabel('Token').fill(secret);
+  await page.getByRole('button', { name: 'Sign in' }).click();
+}
 
 export async function search(page: Page, text: string): Promise<void> {
   await page.getByRole('searchbox').fill(text);

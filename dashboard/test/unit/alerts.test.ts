@@ -72,6 +72,19 @@ test('a quarantine is an outage only if no other version takes over', () => {
   expect(lines(crashed('bb'))).toEqual(['bad: Version bb crashed and is still serving']);
 });
 
+test('an idle deployed type is no outage, even if its newest version is quarantined', () => {
+  const plugins = [plugin({ type: 'acme.*', digest: null })];
+  const idle = type({ type: 'acme.sync', deployed: true, pending: 0 });
+  expect(lines({ plugins, types: [idle] })).toEqual([]);
+  expect(lines({ plugins, types: [{ ...idle, version: 'quarantined' }] })).toEqual(['info: Version aa crashed and is quarantined']);
+});
+
+test("a schedule's alert links to the schedules of its type, even if the type isn't listed", () => {
+  expect(found({ schedules: [schedule(['dead'], { type: 'acme.sync' })] })).toMatchObject([
+    { subject: 'acme.sync', href: '#/schedules?type=acme.sync' },
+  ]);
+});
+
 test('daemons that serve different versions are named, unless one is just swapping', () => {
   const first = plugin({ worker: 'web-1', since: ago(9 * MINUTE) });
   const other = { ...first, digest: 'bb', worker: 'web-2' };

@@ -10,6 +10,7 @@ import { useResource } from '../../resource';
 import { go } from '../../router';
 import { status as queue } from '../../status';
 import { Icon } from '../../ui/icon';
+import { TypeFilter } from '../../ui/type_filter';
 import { SearchField } from './search_field';
 
 const TIMES: Record<string, string> = { '15m': 'Last 15 min', '1h': 'Last hour', '24h': 'Last 24 hours', '7d': 'Last 7 days' };
@@ -45,22 +46,13 @@ export function StatusTabs({ filters }: { filters: Filters }) {
 export function FilterBar({ filters }: { filters: Filters }) {
   const types = useResource<Types>('v1/types', 30_000);
   const apply = (changed: Partial<Filters>) => go(jobsHref({ ...filters, ...changed }));
-  const names = new Set(types.data.value?.types.map((row) => row.type));
-  if (filters.type) names.add(filters.type);
   const times = filters.since ? { [filters.since]: `Since ${filters.since}`, ...TIMES } : TIMES;
   const onlyWaiting = filters.status.length > 0 && filters.status.every((status) => WAITING_STATUSES.includes(status));
 
   return (
     <div class="filters">
       <SearchField filters={filters} />
-      <select aria-label="Type" value={filters.type} onChange={(event) => apply({ type: event.currentTarget.value })}>
-        <option value="">All types</option>
-        {[...names].sort().map((name) => (
-          <option key={name} value={name}>
-            {name}
-          </option>
-        ))}
-      </select>
+      <TypeFilter value={filters.type} suggestions={types.data.value?.types ?? []} onSubmit={(type) => apply({ type })} />
       <select aria-label="Time" value={filters.since} onChange={(event) => apply({ since: event.currentTarget.value })}>
         <option value="">Any time</option>
         {Object.keys({ ...TIMES, ...times }).map((value) => (

@@ -6,6 +6,7 @@ import { useEffect, useMemo } from 'preact/hooks';
 import { FilterError, type Filters, NO_FILTERS, fromQuery, isNarrowed } from '../../filters';
 import { count, localTime, plural } from '../../format';
 import { jobsHref } from '../../links';
+import { isPattern } from '../../patterns';
 import { place } from '../../router';
 import { Empty } from '../../ui/empty';
 import { FirstJob } from '../../ui/first_job';
@@ -26,7 +27,7 @@ export function Jobs() {
       <header class="bar">
         <h1>Jobs</h1>
         <span class="fill" />
-        <Enqueue type={filters.type} />
+        <Enqueue type={isPattern(filters.type) ? '' : filters.type} />
       </header>
       <StatusTabs filters={filters} />
       <FilterBar filters={filters} />

@@ -4,6 +4,7 @@ import { useSignal } from '@preact/signals';
 
 import { resumeType } from '../../actions';
 import type { Alert } from '../../alerts';
+import { count } from '../../format';
 import { Action } from '../../ui/action';
 import { Command } from '../../ui/copy';
 import { Icon, type IconName } from '../../ui/icon';
@@ -14,10 +15,13 @@ const ICONS: Record<Alert['severity'], IconName> = { bad: 'dead', warn: 'warning
 
 /** How many alerts are shown before the list is expanded. */
 const SHOWN = 4;
+/** How many alerts each expansion adds. */
+const MORE = 100;
 
 export function AlertList({ alerts }: { alerts: Alert[] }) {
-  const isExpanded = useSignal(false);
-  const shown = isExpanded.value || alerts.length <= SHOWN + 1 ? alerts : alerts.slice(0, SHOWN);
+  const limit = useSignal(SHOWN);
+  const shown = alerts.length <= limit.value + 1 ? alerts : alerts.slice(0, limit.value);
+  const hidden = alerts.length - shown.length;
   return (
     <ul class="alerts" aria-label="Alerts">
       {alerts.every(({ severity }) => severity === 'info') && (
@@ -29,10 +33,10 @@ export function AlertList({ alerts }: { alerts: Alert[] }) {
       {shown.map((alert) => (
         <Line key={alert.subject} alert={alert} />
       ))}
-      {shown.length < alerts.length && (
+      {hidden > 0 && (
         <li>
-          <button type="button" class="link" onClick={() => { isExpanded.value = true; }}>
-            Show {alerts.length - shown.length} more
+          <button type="button" class="link" onClick={() => { limit.value += MORE; }}>
+            {hidden > MORE + 1 ? `Show ${MORE} of ${count(hidden)} more` : `Show ${hidden} more`}
           </button>
         </li>
       )}

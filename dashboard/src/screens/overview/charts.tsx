@@ -17,6 +17,8 @@ const STEPS: Record<number, string> = { 60_000: 'minute', 3_600_000: 'hour' };
 
 /** How many deployments are named below the charts. */
 const LISTED_DEPLOYMENTS = 6;
+/** How many are marked in the charts, which more would cover up. */
+const MARKED_DEPLOYMENTS = 30;
 
 /** `type` limits the charts to one job type. */
 export function Charts({ type }: { type?: string }) {
@@ -59,7 +61,7 @@ function Drawn({ history }: { history: History }) {
   const axis = {
     times: buckets.map((bucket) => Date.parse(bucket.time) / 1_000),
     step_s: step_ms / 1_000,
-    markers: deployments.map(({ time, kind }) => ({ time: Date.parse(time) / 1_000, isRollback: kind === 'rolled_back' })),
+    markers: deployments.slice(-MARKED_DEPLOYMENTS).map(({ time, kind }) => ({ time: Date.parse(time) / 1_000, isRollback: kind === 'rolled_back' })),
   };
   return (
     <div class="charts">
@@ -120,7 +122,6 @@ function Drawn({ history }: { history: History }) {
 /** The legend for the markers in the charts. */
 function Deployments({ history: { deployments } }: { history: History }) {
   if (deployments.length === 0) return null;
-  const earlier = deployments.length - LISTED_DEPLOYMENTS;
   return (
     <ul class="deployments" aria-label="Deployments">
       {deployments.slice(-LISTED_DEPLOYMENTS).reverse().map(({ time, type, digest, kind }) => (
@@ -129,7 +130,7 @@ function Deployments({ history: { deployments } }: { history: History }) {
           {kind === 'rolled_back' ? 'rolled back from' : 'deployed'} <code>{shortDigest(digest)}</code>
         </li>
       ))}
-      {earlier > 0 && <li>and {earlier} earlier</li>}
+      {deployments.length > LISTED_DEPLOYMENTS && <li>and earlier ones</li>}
     </ul>
   );
 }

@@ -25,6 +25,7 @@ import { Feed } from './feed';
 export function Overview() {
   const types = useResource<Types>('v1/types', 2_000);
   const plugins = useResource<Plugins>('v1/plugins', 2_000);
+  const omitted = types.data.value?.omitted ?? 0;
   return (
     <>
       <header class="bar">
@@ -46,6 +47,11 @@ export function Overview() {
           <h2>
             <a href="#/types">Types</a>
           </h2>
+          {omitted > 0 && (
+            <p class="muted">
+              This list omits {plural(omitted, 'idle deployed type')}. <a href="#/types">Find one by name</a>.
+            </p>
+          )}
           <Loaded from={types}>
             {(data) => <Loaded from={plugins}>{(all) => <TypeTable types={data.types} plugins={all.plugins} brief />}</Loaded>}
           </Loaded>

@@ -1,18 +1,20 @@
-/** Job types and their plugins: the list, or one of them (`?type=`). */
+/** Job types and their plugins: the list, those that match a pattern (`?type=acme.*`), or one of them (`?type=mail`). */
 
 import type { Plugin, Plugins, TypeRow, Types as TypeList } from '../../api/schema';
 import { now } from '../../clock';
 import { WAITING_STATUSES } from '../../filters';
-import { count, duration, percent } from '../../format';
-import { jobsHref } from '../../links';
+import { count, duration, percent, plural } from '../../format';
+import { jobsHref, typeHref } from '../../links';
+import { isPattern, withType } from '../../patterns';
 import { useResource } from '../../resource';
-import { place } from '../../router';
+import { go, place } from '../../router';
 import { Empty } from '../../ui/empty';
 import { Figure, Figures } from '../../ui/figures';
 import { Loaded } from '../../ui/loaded';
 import { None } from '../../ui/status';
 import { Age } from '../../ui/time';
-import { type Versions, errorSeverity, versionsOf } from '../../versions';
+import { TypeFilter } from '../../ui/type_filter';
+import { type Versions, errorSeverity, pluginsOf, versionsOf } from '../../versions';
 import { Enqueue } from '../enqueue';
 import { Charts } from '../overview/charts';
 import { ExternalWorkers } from '../workers';
@@ -21,31 +23,36 @@ import { PluginDetails, Quarantine } from './plugin';
 import { TypeState, TypeTable } from './table';
 
 export function Types() {
-  const types = useResource<TypeList>('v1/types', 2_000);
+  const type = place.value.query.get('type') ?? '';
+  const types = useResource<TypeList>(withType('v1/types', type), 2_000);
   const plugins = useResource<Plugins>('v1/plugins', 2_000);
-  const type = place.value.query.get('type');
-  const show = (rows: TypeRow[], all: Plugin[]) => {
-    if (type === null) return <AllTypes rows={rows} plugins={all} />;
-    const row = rows.find((row) => row.type === type);
-    if (row) return <OneType key={type} row={row} plugins={all.filter((plugin) => plugin.type === type)} />;
+  const show = (list: TypeList, all: Plugin[]) => {
+    if (type === '' || isPattern(type)) return <ManyTypes pattern={type} list={list} plugins={all} />;
+    const row = list.types.find((row) => row.type === type);
+    if (row) return <OneType key={type} row={row} plugins={pluginsOf(row, all)} />;
     return (
       <Empty title={`Unknown job type: ${type}`}>
         It has no handler and no waiting jobs. <a href={jobsHref({ type })}>Show its past jobs</a>.
       </Empty>
     );
   };
-  return <Loaded from={types}>{(data) => <Loaded from={plugins}>{(loaded) => show(data.types, loaded.plugins)}</Loaded>}</Loaded>;
+  return <Loaded from={types}>{(data) => <Loaded from={plugins}>{(loaded) => show(data, loaded.plugins)}</Loaded>}</Loaded>;
 }
 
-function AllTypes({ rows, plugins }: { rows: TypeRow[]; plugins: Plugin[] }) {
+/** `pattern` is empty for all types. */
+function ManyTypes({ pattern, list: { types, omitted }, plugins }: { pattern: string; list: TypeList; plugins: Plugin[] }) {
   return (
     <section>
       <header class="bar">
         <h1>Types</h1>
         <span class="fill" />
-        <PauseButton type={null} />
+        <TypeFilter value={pattern} suggestions={[...plugins, ...types]} onSubmit={(type) => go(typeHref(type))} />
+        {!pattern && <PauseButton type={null} />}
       </header>
-      <TypeTable types={rows} plugins={plugins} />
+      {omitted > 0 && (
+        <p class="muted">This list omits {plural(omitted, 'idle deployed type')}. To find one, enter its name or a narrower pattern.</p>
+      )}
+      {pattern && types.length === 0 ? <Empty title={`No job types match ${pattern}`} /> : <TypeTable types={types} plugins={plugins} />}
     </section>
   );
 }
@@ -59,6 +66,7 @@ function OneType({ row, plugins }: { row: TypeRow; plugins: Plugin[] }) {
         <div>
           <h1>{type}</h1>
           <TypeState row={row} versions={versions} />
+          {row.deployed && <span class="label">deployed</span>}
         </div>
         <div class="actions">
           <PauseButton type={type} />
@@ -68,10 +76,13 @@ function OneType({ row, plugins }: { row: TypeRow; plugins: Plugin[] }) {
           </a>
         </div>
       </header>
-      <Quarantine type={type} versions={versions} plugins={plugins} />
+      <Quarantine row={row} versions={versions} plugins={plugins} />
       <Numbers row={row} versions={versions} />
+      {row.deployed && row.error_rate === null && (
+        <p class="muted">Statistics are kept for a limited number of types, so this one may have run jobs that the charts don't show.</p>
+      )}
       <Charts type={type} />
-      {row.external ? <ExternalWorkers type={type} /> : <PluginDetails type={type} plugins={plugins} versions={versions} />}
+      {row.external ? <ExternalWorkers type={type} /> : <PluginDetails row={row} plugins={plugins} versions={versions} />}
     </article>
   );
 }

@@ -1,15 +1,16 @@
 /** A type's plugin: its state in each daemon, its grants and its version history. */
 
 import { ApiError, get, post } from '../../api/client';
-import type { Plugin, PluginVersionState, Released, Types } from '../../api/schema';
+import type { Plugin, PluginVersionState, Released, TypeRow, Types } from '../../api/schema';
 import { bytes, count, duration, shortCount, shortDigest } from '../../format';
+import { withType } from '../../patterns';
 import { Action } from '../../ui/action';
 import { ask } from '../../ui/dialog';
 import { Empty } from '../../ui/empty';
 import { Prose } from '../../ui/problem';
 import { type Look, State, UNKNOWN } from '../../ui/status';
 import { When } from '../../ui/time';
-import type { Versions } from '../../versions';
+import { type Versions, isIdle } from '../../versions';
 
 const STATES: Record<string, Look> = {
   serving: { icon: 'completed', tone: 'ok' },
@@ -28,23 +29,23 @@ const VERSIONS: Record<PluginVersionState, Look> = {
 };
 
 interface Props {
-  type: string;
+  row: TypeRow;
   /** The type's plugin in each daemon. */
   plugins: Plugin[];
   versions: Versions;
 }
 
 /** Explains a quarantine, and offers to release the version. */
-export function Quarantine({ type, plugins, versions: { quarantined, isRolledBack, serving } }: Props) {
-  if (!quarantined) return null;
-  const crashed = shortDigest(quarantined.digest);
+export function Quarantine({ row: { type }, plugins, versions }: Props) {
+  if (!versions.quarantined) return null;
+  const crashed = shortDigest(versions.quarantined);
+  const since = plugins[0]?.versions.find(({ digest }) => digest === versions.quarantined)?.since;
   const reason = plugins.find((plugin) => plugin.reason)?.reason;
   return (
-    <div class={`notice ${isRolledBack ? '' : 'outage'}`}>
+    <div class={`notice ${versions.isRolledBack || versions.isIdle ? '' : 'outage'}`}>
       <div>
         <p>
-          Version <code>{crashed}</code> crashed and was quarantined <When at={quarantined.since} />.{' '}
-          {serving.length > 0 ? <>Jobs now run on <code>{serving.map(shortDigest).join(', ')}</code>.</> : 'Jobs will wait until another version is deployed.'}
+          Version <code>{crashed}</code> crashed and was quarantined{since && <> <When at={since} /></>}. <Consequence versions={versions} />
         </p>
         {reason && (
           <details class="muted">
@@ -58,6 +59,12 @@ export function Quarantine({ type, plugins, versions: { quarantined, isRolledBac
   );
 }
 
+function Consequence({ versions: { serving, isIdle } }: { versions: Versions }) {
+  if (isIdle) return <>Jobs will run on an earlier version, if there is a usable one.</>;
+  if (serving.length === 0) return <>Jobs will wait until another version is deployed.</>;
+  return <>Jobs now run on <code>{serving.map(shortDigest).join(', ')}</code>.</>;
+}
+
 function askRelease(type: string, version: string): void {
   ask({
     title: `Release version ${version}?`,
@@ -65,7 +72,7 @@ function askRelease(type: string, version: string): void {
     action: 'Release',
     run: async () => {
       // The daemon releases whichever version is the newest.
-      const newest = (await get<Types>('v1/types')).types.find((row) => row.type === type)?.digest;
+      const newest = (await get<Types>(withType('v1/types', type))).types.find((row) => row.type === type)?.digest;
       if (!newest?.startsWith(version)) throw ApiError.invalid('another version has been deployed in the meantime');
       const { digest } = await post<Released>(`v1/plugins/${encodeURIComponent(type)}/release`);
       return `Released version ${shortDigest(digest)}`;
@@ -73,8 +80,12 @@ function askRelease(type: string, version: string): void {
   });
 }
 
-export function PluginDetails({ type, plugins, versions }: Props) {
+export function PluginDetails({ row, plugins, versions }: Props) {
+  const { type, deployed } = row;
   const [plugin] = plugins;
+  if (!plugin && deployed) {
+    return <Empty title={`No daemon serves ${type}`}>It is deployed, but no running daemon has a ceiling for it and runs its jobs.</Empty>;
+  }
   if (!plugin) {
     return (
       <Empty title={`No plugin serves ${type}`} command={`cp ${type}.wasm plugins/`}>
@@ -86,7 +97,7 @@ export function PluginDetails({ type, plugins, versions }: Props) {
   return (
     <>
       <section>
-        <h2>Plugin</h2>
+        <h2>{deployed ? 'Deployment' : 'Plugin'}</h2>
         <div class="scroll">
           <table>
             <thead>
@@ -106,8 +117,8 @@ export function PluginDetails({ type, plugins, versions }: Props) {
                     <PluginState plugin={one} />
                   </td>
                   <td>{one.digest ? <code title={one.digest}>{shortDigest(one.digest)}</code> : '–'}</td>
-                  <td class="number wide">{one.attempts === null ? '–' : count(one.attempts)}</td>
-                  <td class="number">{one.since ? <When at={one.since} /> : '–'}</td>
+                  <td class="number wide">{one.attempts === null || isIdle(one) ? '–' : count(one.attempts)}</td>
+                  <td class="number">{one.since && !isIdle(one) ? <When at={one.since} /> : '–'}</td>
                 </tr>
               ))}
             </tbody>
@@ -116,16 +127,18 @@ export function PluginDetails({ type, plugins, versions }: Props) {
         {!versions.quarantined && [...reasons].map((reason) => reason && <pre class="error">{reason}</pre>)}
       </section>
       <div class="columns three">
-        <VersionList plugin={plugin} />
-        <Grants plugin={plugin} />
-        <Limits plugin={plugin} />
+        {deployed && plugin.versions.length === 0 ? <NewestVersion row={row} /> : <VersionList plugin={plugin} />}
+        <Grants plugin={plugin} deployed={deployed} />
+        <Limits plugin={plugin} deployed={deployed} />
       </div>
+      {deployed && <p class="muted">The deployment may have fewer grants and lower limits than its ceiling, and its own variables and secrets.</p>}
     </>
   );
 }
 
 /** A daemon that refuses a new file keeps serving the version that it has. */
 function PluginState({ plugin }: { plugin: Plugin }) {
+  if (isIdle(plugin)) return <State icon="pending" tone="quiet" text="idle" />;
   const state = plugin.state === 'refused' && plugin.digest ? 'serving' : plugin.state;
   return <State {...(STATES[state] ?? UNKNOWN)} text={state} />;
 }
@@ -153,7 +166,27 @@ function VersionList({ plugin }: { plugin: Plugin }) {
   );
 }
 
-function Grants({ plugin }: { plugin: Plugin }) {
+/** Daemons report only the versions of the types that they have loaded. */
+function NewestVersion({ row: { type, digest, version } }: { row: TypeRow }) {
+  return (
+    <section>
+      <h2>Newest version</h2>
+      {digest && version && (
+        <ul class="versions">
+          <li>
+            <State {...VERSIONS[version]} text={version} />
+            <code title={digest}>{shortDigest(digest)}</code>
+          </li>
+        </ul>
+      )}
+      <p class="muted">
+        <code>jobq deployment list {type}</code> lists its versions.
+      </p>
+    </section>
+  );
+}
+
+function Grants({ plugin, deployed }: { plugin: Plugin; deployed: boolean }) {
   const { http, tcp, dirs, env, secrets, enqueue } = plugin.grants;
   const rows: [string, string[]][] = [
     ['Directories', dirs],
@@ -166,8 +199,8 @@ function Grants({ plugin }: { plugin: Plugin }) {
   const given = rows.filter(([, values]) => values.length > 0);
   return (
     <section>
-      <h2>Grants</h2>
-      {given.length === 0 && <p class="nothing">No grants. The plugin can only access its payload.</p>}
+      <h2>{deployed ? 'Grants of its ceiling' : 'Grants'}</h2>
+      {given.length === 0 && <p class="nothing">No grants.{!deployed && ' The plugin can only access its payload.'}</p>}
       <dl class="facts">
         {given.map(([name, values]) => (
           <div key={name}>
@@ -184,7 +217,7 @@ function Grants({ plugin }: { plugin: Plugin }) {
   );
 }
 
-function Limits({ plugin }: { plugin: Plugin }) {
+function Limits({ plugin, deployed }: { plugin: Plugin; deployed: boolean }) {
   const { timeout_ms, fuel, memory_bytes, max_attempts, concurrency } = plugin.limits;
   const rows: [string, string][] = [
     ['Timeout', duration(timeout_ms)],
@@ -195,7 +228,7 @@ function Limits({ plugin }: { plugin: Plugin }) {
   ];
   return (
     <section>
-      <h2>Limits</h2>
+      <h2>{deployed ? 'Limits of its ceiling' : 'Limits'}</h2>
       <dl class="facts">
         {rows.map(([name, value]) => (
           <div key={name}>

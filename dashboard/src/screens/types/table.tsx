@@ -5,11 +5,14 @@ import { now } from '../../clock';
 import { count, duration, percent, shortDigest } from '../../format';
 import { typeHref } from '../../links';
 import { Empty } from '../../ui/empty';
+import { Paged } from '../../ui/paged';
 import { None, State } from '../../ui/status';
 import { Age } from '../../ui/time';
 import { type Versions, errorSeverity, versionsOf } from '../../versions';
 
-/** `brief` leaves out the columns that don't fit on the overview. */
+const BRIEF_ROWS = 15;
+
+/** `brief` leaves out the rows and columns that don't fit on the overview. */
 export function TypeTable({ types, plugins, brief = false }: { types: TypeRow[]; plugins: Plugin[]; brief?: boolean }) {
   if (types.length === 0) {
     return (
@@ -18,7 +21,15 @@ export function TypeTable({ types, plugins, brief = false }: { types: TypeRow[];
       </Empty>
     );
   }
-  const rows = types.toSorted((a, b) => trouble(b) - trouble(a) || a.type.localeCompare(b.type));
+  const rows = types.toSorted((a, b) => trouble(b) - trouble(a) || Number(isUnused(a)) - Number(isUnused(b)) || a.type.localeCompare(b.type));
+  return (
+    <Paged items={rows} size={brief ? BRIEF_ROWS : undefined}>
+      {(shown) => <Table rows={shown} plugins={plugins} brief={brief} />}
+    </Paged>
+  );
+}
+
+function Table({ rows, plugins, brief }: { rows: TypeRow[]; plugins: Plugin[]; brief: boolean }) {
   return (
     <div class="scroll">
       <table>
@@ -52,6 +63,7 @@ function Row({ row, versions, brief }: { row: TypeRow; versions: Versions; brief
     <tr data-row>
       <th scope="row">
         <a href={typeHref(row.type)}>{row.type}</a>
+        {row.deployed && <small> deployed</small>}
         <small class="narrow">
           <TypeState row={row} versions={versions} />
         </small>
@@ -79,12 +91,23 @@ function Row({ row, versions, brief }: { row: TypeRow; versions: Versions; brief
           <td class="number wide">{row.rate === null ? <None /> : `${count(row.starts_left ?? 0)} of ${row.rate}`}</td>
           <td class="number wide">{row.oldest_due ? <Age since={row.oldest_due} /> : <None />}</td>
           <td class="wide">
-            {versions.serving.length > 0 ? <code>{versions.serving.map(shortDigest).join(', ')}</code> : <None />}
-            {row.version === 'trial' && versions.serving.some((digest) => digest === row.digest) && <small> on trial</small>}
+            <CurrentVersion row={row} versions={versions} />
           </td>
         </>
       )}
     </tr>
+  );
+}
+
+/** The versions that are serving, or the one that an idle type will load. */
+function CurrentVersion({ row, versions: { serving, isIdle, quarantined } }: { row: TypeRow; versions: Versions }) {
+  const digests = isIdle && row.digest && !quarantined ? [row.digest] : serving;
+  if (digests.length === 0) return <None />;
+  return (
+    <>
+      <code>{digests.map(shortDigest).join(', ')}</code>
+      {row.version === 'trial' && digests.some((digest) => digest === row.digest) && <small> on trial</small>}
+    </>
   );
 }
 
@@ -93,7 +116,8 @@ export function TypeState({ row, versions }: { row: TypeRow; versions: Versions 
   if (row.unserved) return <State icon="dead" tone="bad" text="not served" />;
   if (row.external) return <State icon="info" tone="quiet" text="external" />;
   if (versions.isRolledBack) return <State icon="rollback" tone="quiet" text="rolled back" />;
-  if (versions.quarantined) return <State icon="dead" tone="bad" text="quarantined" />;
+  if (versions.quarantined) return <State icon="dead" tone={versions.isIdle ? 'warn' : 'bad'} text="quarantined" />;
+  if (versions.isIdle) return <State icon="pending" tone="quiet" text="idle" />;
   if (versions.serving.length === 0) return <State icon="warning" tone="warn" text="not served" />;
   return <State icon="completed" tone="quiet" text="serving" />;
 }
@@ -101,6 +125,11 @@ export function TypeState({ row, versions }: { row: TypeRow; versions: Versions 
 /** Types that aren't running come first, then those with the most failures. */
 function trouble(row: TypeRow): number {
   return (row.unserved ? 100 : 0) + (row.paused_at ? 10 : 0) + 5 * (row.error_rate ?? 0) + (row.dead > 0 ? 1 : 0);
+}
+
+/** Whether a deployed type has had no work in the last hour. There may be thousands of these, so they come last. */
+function isUnused({ deployed, pending, running, failed, error_rate }: TypeRow): boolean {
+  return deployed && pending + running + failed === 0 && error_rate === null;
 }
 
 /** A number that is muted when it is zero. */
