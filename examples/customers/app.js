@@ -1,0 +1,64 @@
+// The web application. It has no database, because jobq stores the scripts, secrets, schedules and runs.
+
+import express from 'express'
+import { ApiError } from 'jobq-client'
+
+import { Customer } from './customer.js'
+import { customerPage, indexPage, runPage } from './pages.js'
+
+const customers = new Map()
+for (const name of ['acme', 'globex', 'mallory']) {
+  customers.set(name, new Customer(name, `${name}-token-of-the-example`))
+}
+
+const app = express().use(express.urlencoded())
+
+// A real application takes the customer from the login session, not from the URL.
+app.param('customer', (request, response, next, name) => {
+  request.customer = customers.get(name)
+  if (request.customer) next()
+  else response.sendStatus(404)
+})
+
+app.get('/', (request, response) => {
+  response.send(indexPage([...customers.keys()]))
+})
+
+app.get('/customers/:customer', async (request, response) => {
+  respond(response, customerPage, await request.customer.overview())
+})
+
+app.post('/customers/:customer', async ({ customer, body }, response) => {
+  const { name = '', source = '', secret = '', schedule = '', timeout = '' } = body ?? {}
+  try {
+    await customer.save({ name, source, secret, schedule, timeout })
+    response.redirect(303, `/customers/${customer.name}`)
+  } catch (error) {
+    // The client throws a `TypeError` for a value that it can't send, such as an invalid interval.
+    if (!(error instanceof ApiError || error instanceof TypeError)) throw error
+    const refused = { name, source, schedule, timeout, error: error.detail ?? error.message }
+    respond(response.status(error.status ?? 400), customerPage, { ...(await customer.overview()), refused })
+  }
+})
+
+app.get('/customers/:customer/runs/:id', async (request, response) => {
+  respond(response, runPage, await request.customer.run(request.params.id))
+})
+
+app.use((error, request, response, next) => {
+  if (error instanceof ApiError) response.status(error.status).type('text').send(error.detail)
+  else next(error)
+})
+
+/** Sends JSON to programs, and a page to browsers. */
+function respond(response, page, data) {
+  response.format({
+    json: () => response.json(data),
+    html: () => response.send(page(data)),
+  })
+}
+
+const server = app.listen(process.env.PORT ?? 3000, '127.0.0.1', (error) => {
+  if (error) throw error
+  console.log(`listening on http://127.0.0.1:${server.address().port}`)
+})
