@@ -55,7 +55,7 @@ fn no_attempt_sees_a_mixture_while_daemons_are_killed_during_deployments() {
         assert!([round * 10, round * 10 + 1].iter().any(|mark| stored == mark.to_string()), "{stored}");
     }
 
-    let project = &survivor.project;
+    let project = &first;
     let total = i64::from(ROUNDS) * 2 * JOBS_PER_ROUND as i64;
     let completed = "SELECT count(*) FROM jobs WHERE status = 'completed'";
     eventually("every job to complete", || (project.count(completed) == total).then_some(()));

@@ -678,7 +678,7 @@ export interface components {
         History: {
             /** @description One bucket per `step_ms`, oldest first. The last one is still in progress. */
             buckets: components["schemas"]["Bucket"][];
-            /** @description The plugin deployments and rollbacks in this range, oldest first. */
+            /** @description The latest 100 deployments and rollbacks in this range, oldest first. */
             deployments: components["schemas"]["Deployment"][];
             /** @description The start of the first bucket. */
             from: components["schemas"]["Instant"];

@@ -122,10 +122,24 @@ fn described(key: &str) -> (Value, Value) {
     })
 }
 
+/// Returns whether only the table of a pattern has this key.
+fn is_for_patterns(key: &str) -> bool {
+    let key = key.strip_prefix("jobs.NAME.");
+    matches!(key, Some("max_types" | "max_schedules" | "max_pending" | "max_code"))
+}
+
+#[test]
+fn every_key_of_a_pattern_changes_something() {
+    let before = check_text("[jobs.'acme.*']", &[]).unwrap();
+    for line in ["max_types = 5", "max_schedules = 5", "max_pending = 5", "max_code = '5KiB'"] {
+        assert_ne!(check_text(&format!("[jobs.'acme.*']\n{line}"), &[]).unwrap(), before, "{line}");
+    }
+}
+
 #[test]
 fn every_key_changes_something_by_its_variable() {
     let is_inner = |key: &str| ["jobs.NAME.dirs.", "jobs.NAME.per_group."].iter().any(|table| key.starts_with(table));
-    for key in keys().iter().filter(|key| *key != "server.listen" && !is_inner(key)) {
+    for key in keys().iter().filter(|key| *key != "server.listen" && !is_inner(key) && !is_for_patterns(key)) {
         let variable = format!("JOBQ_{}", key.replace('.', "__").to_uppercase());
         let (schema, default) = described(key);
         let value = match key.as_str() {

@@ -1,6 +1,7 @@
 //! Where an attempt takes its handler and its options from.
 
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 
 use jobq_queue::{Digest, JobType, VersionState};
 
@@ -43,7 +44,7 @@ impl Source {
             }
             Self::Deployed(serving) => {
                 drop(starting);
-                let deployed_state = Some(serving.confirm(pool).await?);
+                let deployed_state = Some(confirm(&serving, pool).await?);
                 Some(Resolved {
                     handler: serving.handler.clone(),
                     job_types: serving.job_types.clone(),
@@ -52,6 +53,20 @@ impl Source {
             }
         }
     }
+}
+
+/// Returns the state of a version's trial if an attempt may start on it. Otherwise, has its type loaded again.
+async fn confirm(serving: &Arc<Serving>, pool: &PoolState) -> Option<VersionState> {
+    let state = serving.state(&*pool.store, pool.deployed.last_claim()).await.unwrap_or_else(|error| {
+        pool.health.store_failed("check which version of a deployment to run", &error);
+        None
+    });
+    if state.is_none() || !Arc::ptr_eq(&serving.basis.job_types, &pool.job_types.load()) {
+        pool.deployed.outdate_version(serving);
+        return None;
+    }
+    serving.attempts.fetch_add(1, Ordering::Relaxed);
+    state
 }
 
 impl Resolved {

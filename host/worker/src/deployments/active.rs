@@ -100,7 +100,7 @@ impl DeployedTypes {
         self.state.lock().last_claim = Instant::now();
     }
 
-    pub(super) fn last_claim(&self) -> Instant {
+    pub(crate) fn last_claim(&self) -> Instant {
         self.state.lock().last_claim
     }
 
@@ -128,7 +128,7 @@ impl DeployedTypes {
     }
 
     /// Like [`outdate`](Self::outdate), unless `version` has already been replaced.
-    pub(super) fn outdate_version(&self, version: &Arc<Serving>) {
+    pub(crate) fn outdate_version(&self, version: &Arc<Serving>) {
         if self.serving(version.job_type.as_str()).is_some_and(|serving| Arc::ptr_eq(&serving, version)) {
             self.outdate(&version.job_type);
         }

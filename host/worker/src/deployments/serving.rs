@@ -1,14 +1,13 @@
 //! A loaded version of a deployed type, and the check that it is still the one to run.
 
 use std::sync::Arc;
-use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::atomic::AtomicU64;
 use std::time::Instant;
 
-use jobq_queue::{DeployedVersion, Digest, JobType, StoreError, VersionState};
+use jobq_queue::{DeployedVersion, Digest, JobType, Store, StoreError, VersionState};
 use tokio::sync::Mutex;
 
 use crate::handlers::Plugin;
-use crate::state::PoolState;
 use crate::{Handler, JobTypeOptions, JobTypes, LoadedDeployment};
 
 /// The code, the settings and the secrets of one version. An attempt takes all of them from here, so it can't see a
@@ -19,18 +18,18 @@ pub(crate) struct Serving {
     pub(crate) handler: Arc<dyn Handler>,
     /// The pool's options, with those of this version for its type.
     pub(crate) job_types: Arc<JobTypes>,
-    pub(super) basis: Basis,
-    pub(super) attempts: AtomicU64,
+    pub(crate) basis: Basis,
+    pub(crate) attempts: AtomicU64,
     last_check: Mutex<Check>,
 }
 
 /// What the choice of a version and of its options depends on.
 #[derive(Clone)]
-pub(super) struct Basis {
+pub(crate) struct Basis {
     /// The digest of each stored version, newest first, and whether it is quarantined.
     versions: Vec<(Digest, bool)>,
     /// The pool's options, which hold the ceiling.
-    pub(super) job_types: Arc<JobTypes>,
+    pub(crate) job_types: Arc<JobTypes>,
 }
 
 impl Basis {
@@ -65,32 +64,25 @@ impl Serving {
         self.job_types.of(self.job_type.as_str())
     }
 
-    /// Returns the state of this version's trial if an attempt may start on it. Otherwise, has the type loaded again.
+    /// Returns the state of this version's trial, or `None` if another version has to run.
     ///
-    /// The stored versions are read after the job was claimed. So a job that is enqueued after a deployment has
-    /// returned never runs on an older version, whichever daemon claims it. The jobs of a claim share one read.
-    pub(crate) async fn confirm(self: &Arc<Self>, pool: &PoolState) -> Option<VersionState> {
-        let claimed_at = pool.deployed.last_claim();
+    /// The stored versions are read after `claimed_at`. So a job that is enqueued after a deployment has returned never
+    /// runs on an older version, whichever daemon claims it. The jobs of a claim share one read.
+    pub(crate) async fn state(
+        &self,
+        store: &dyn Store,
+        claimed_at: Instant,
+    ) -> Result<Option<VersionState>, StoreError> {
         let mut check = self.last_check.lock().await;
         if check.began.is_none_or(|began| began < claimed_at) {
             let began = Instant::now();
-            let state = self.read_state(pool).await.unwrap_or_else(|error| {
-                pool.health.store_failed("check which version of a deployment to run", &error);
-                None
-            });
-            *check = Check { began: Some(began), state };
+            *check = Check { began: Some(began), state: self.read_state(store).await? };
         }
-
-        if check.state.is_none() || !Arc::ptr_eq(&self.basis.job_types, &pool.job_types.load()) {
-            pool.deployed.outdate_version(self);
-            return None;
-        }
-        self.attempts.fetch_add(1, Ordering::Relaxed);
-        check.state
+        Ok(check.state)
     }
 
-    async fn read_state(&self, pool: &PoolState) -> Result<Option<VersionState>, StoreError> {
-        let versions = pool.store.deployed_versions(self.job_type.clone()).await?;
+    async fn read_state(&self, store: &dyn Store) -> Result<Option<VersionState>, StoreError> {
+        let versions = store.deployed_versions(self.job_type.clone()).await?;
         if !Basis::new(&versions, self.basis.job_types.clone()).is_same(&self.basis) {
             return Ok(None);
         }

@@ -12,7 +12,7 @@ const INTRODUCTION: &str = "A daemon serves this reference as an OpenAPI 3.1 doc
 /// The sections of the page, each with the path segments after `/v1` that select its endpoints.
 const SECTIONS: [(&str, &[&str]); 5] = [
     ("Job endpoints", &["jobs", "signals", "dead"]),
-    ("Queue endpoints", &["status", "events", "history", "types", "plugins"]),
+    ("Queue endpoints", &["status", "events", "history", "usage", "types", "deployments", "plugins"]),
     ("Schedule endpoints", &["schedules"]),
     ("External worker endpoints", &["work", "workers"]),
     ("Daemon endpoints", &["daemons", "session", "livez", "readyz", "metrics"]),

@@ -111,8 +111,7 @@ impl SettingsFile {
     fn read(secrets: Secrets, context: &Context) -> anyhow::Result<Self> {
         let (settings, problems) = context.load_valid_parts()?;
         ConfigError::unless_empty(problems)?;
-        let text = settings.file.as_ref().map(fs::read_to_string).transpose()?.unwrap_or_default();
-        let written = toml::from_str(text.trim_start_matches('\u{feff}'))?;
+        let written = settings.as_written().context("cannot read the settings")?;
         Ok(Self { settings, written, secrets })
     }
 

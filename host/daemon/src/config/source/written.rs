@@ -13,6 +13,20 @@ pub struct Written {
     root: Table,
 }
 
+impl Settings {
+    /// Reads the settings file again, and returns its keys and values as they were written. Without a file, the object is
+    /// empty.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the file can no longer be read or parsed.
+    pub fn as_written(&self) -> std::io::Result<serde_json::Value> {
+        let text = self.file.as_ref().map(std::fs::read_to_string).transpose()?.unwrap_or_default();
+        toml::from_str(text.trim_start_matches('\u{feff}'))
+            .map_err(|error| std::io::Error::other(error.message().to_owned()))
+    }
+}
+
 impl Written {
     /// Reads the file of `settings`.
     pub fn of(settings: &Settings) -> Self {

@@ -12,8 +12,9 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use jobq_queue::{Claim, Claimed, Claims, Exhausted, JobType, Lease, RulesByType, TypePattern, Want, WorkerName};
+use jobq_queue::{Claim, Claimed, Claims, Exhausted, JobType, Lease, RulesByType, Want, WorkerName};
 
+pub(crate) use self::type_state::PatternShare;
 use self::type_state::{Backlog, Load, Ready, TypeState};
 use super::isolation::Isolation;
 use super::prefetch::Prefetch;
@@ -49,13 +50,6 @@ pub(crate) struct Capacity {
     /// The rules that claims store with the attempts of each type.
     pub(crate) rules: Arc<RulesByType>,
     pub(crate) poll: PollIntervals,
-}
-
-/// The slots that the types of one pattern may use together.
-#[derive(Clone, Debug)]
-pub(crate) struct PatternShare {
-    pub(crate) pattern: TypePattern,
-    pub(crate) slots: usize,
 }
 
 /// The settings `poll_interval` and `max_poll_interval`.

@@ -2,6 +2,8 @@
 
 use jobq_queue::{Crashes, Id, JobRef, Timestamp};
 
+use jobq_queue::TypePattern;
+
 use super::*;
 
 const POLL: PollIntervals = PollIntervals { min: Duration::from_secs(1), max: Duration::from_secs(10) };

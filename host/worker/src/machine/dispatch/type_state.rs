@@ -6,8 +6,14 @@ use std::time::Instant;
 
 use jobq_queue::{Claimed, TypePattern};
 
-use super::PatternShare;
 use crate::machine::share::reserved_slots;
+
+/// The slots that the types of one pattern may use together.
+#[derive(Clone, Debug)]
+pub(crate) struct PatternShare {
+    pub(crate) pattern: TypePattern,
+    pub(crate) slots: usize,
+}
 
 /// What the last claim showed about the due jobs of a type.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
