@@ -19,15 +19,19 @@ fn restore(release: &str, test: &str) -> TestProject {
     if let Some(Server { url, schema }) = &project.server {
         project.execute(&format!("DROP SCHEMA {schema} CASCADE"));
         let dump = fs::read_to_string(fixtures.join(release).join("postgres.sql")).unwrap();
-        fs::write(project.path("dump.sql"), dump.replace(&saved_schema, schema)).unwrap();
-        let mut psql = postgres::psql();
-        psql.args([url, "--set=ON_ERROR_STOP=1", "--file"]).arg(project.path("dump.sql"));
-        let output = psql.output().unwrap();
-        assert!(output.status.success(), "{output:?}");
+        run_script(&project, url, &dump.replace(&saved_schema, schema));
     } else {
         fs::copy(fixtures.join(release).join("sqlite.db"), project.path("jobq.db")).unwrap();
     }
     project
+}
+
+/// Runs SQL on PostgreSQL from a file, because it may be too long for an argument.
+fn run_script(project: &TestProject, url: &str, sql: &str) {
+    let file = project.path("script.sql");
+    fs::write(&file, sql).unwrap();
+    let output = postgres::psql().args([url, "--set=ON_ERROR_STOP=1", "--file"]).arg(file).output().unwrap();
+    assert!(output.status.success(), "{output:?}");
 }
 
 fn run(project: &TestProject, args: &[&str]) -> String {
@@ -83,7 +87,10 @@ fn a_plugin_that_0_1_0_has_pushed_runs_as_a_deployment_and_its_copy_is_removed()
         let values = [blob(&digest), project.instant(0), "'ada'".to_owned(), blob(&hex::encode(&code))].join(", ");
         sql += &format!("INSERT INTO jobs__plugin_files VALUES ('{name}', {values});");
     }
-    project.execute(&sql);
+    match &project.server {
+        Some(Server { url, schema }) => run_script(&project, url, &format!("SET search_path TO {schema}; {sql}")),
+        None => project.execute(&sql),
+    }
     fs::write(project.path("plugins/.fetched"), format!("greet {digest} 0\nedited {digest} 0\n")).unwrap();
     project.plugin("greet", "version_two").plugin("edited", "version_one");
 

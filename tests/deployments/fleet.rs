@@ -52,7 +52,8 @@ fn no_attempt_sees_a_mixture_while_daemons_are_killed_during_deployments() {
         victim.daemon.kill();
 
         let stored = survivor.read("acme", "/v1/types/acme.a")["settings"]["env"]["MARK"].clone();
-        assert!([round * 10, round * 10 + 1].iter().any(|mark| stored == mark.to_string()), "{stored}");
+        let stored: u32 = stored.as_str().unwrap().parse().unwrap();
+        assert!([round * 10, round * 10 + 1].contains(&stored), "{stored}");
     }
 
     let project = &first;

@@ -14,6 +14,7 @@ const OPERATIONS: &[&str] = &[
     "post /v1/daemons/{worker}/resume",
     "get /v1/dead",
     "post /v1/dead/{fingerprint}/retry",
+    "get /v1/deployments",
     "get /v1/events",
     "get /v1/history",
     "get /v1/jobs",
@@ -34,6 +35,8 @@ const OPERATIONS: &[&str] = &[
     "get /v1/plugins",
     "post /v1/plugins/{type}/release",
     "get /v1/schedules",
+    "delete /v1/schedules/{name}",
+    "put /v1/schedules/{name}",
     "post /v1/schedules/{name}/pause",
     "post /v1/schedules/{name}/resume",
     "post /v1/schedules/{name}/run",
@@ -41,8 +44,14 @@ const OPERATIONS: &[&str] = &[
     "post /v1/signals",
     "get /v1/status",
     "get /v1/types",
+    "delete /v1/types/{type}",
+    "get /v1/types/{type}",
+    "put /v1/types/{type}",
     "post /v1/types/{type}/pause",
+    "post /v1/types/{type}/restore",
     "post /v1/types/{type}/resume",
+    "get /v1/types/{type}/versions",
+    "get /v1/usage",
     "post /v1/work/claim",
     "post /v1/work/complete",
     "post /v1/work/complete/batch",
@@ -103,6 +112,7 @@ fn every_route_is_described_and_responds_as_described() {
     for path in [
         "/v1/daemons",
         "/v1/dead",
+        "/v1/deployments",
         "/v1/history",
         "/v1/jobs",
         "/v1/jobs/count",
@@ -111,6 +121,7 @@ fn every_route_is_described_and_responds_as_described() {
         "/v1/session",
         "/v1/status",
         "/v1/types",
+        "/v1/usage",
     ] {
         check("get", path, path, "");
     }

@@ -92,7 +92,7 @@ const ATTEMPTS: &[(&str, &str, u16)] = &[
     ("GET /v1/usage", "", 200),
     ("GET /v1/usage?type=hidden", "", 403),
     ("GET /v1/usage?type=*", "", 200),
-    ("GET /v1/jobs?type=*", "", 200),
+    ("GET /v1/jobs?type=*", "", 403),
     ("GET /v1/deployments", "", 200),
     ("GET /v1/types/{type}", "", 403),
     ("PUT /v1/types/{type}", r#"{"language": "js", "source": ""}"#, 403),
