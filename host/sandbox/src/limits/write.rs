@@ -8,7 +8,7 @@ use bytesize::ByteSize;
 use parking_lot::Mutex;
 use thiserror::Error;
 
-use super::disk::{Disk, DiskReserve, DiskSpace};
+use super::disk::{Disk, DiskReserve, DiskSpace, Need};
 use super::file_threads::FileThreads;
 
 /// The size of a disk block, in bytes. A new file, directory or link is charged this much, and every write is assumed
@@ -64,24 +64,25 @@ impl WriteBudget {
 
     /// Charges one block for a new file, directory or link.
     pub(crate) fn create(self: &Arc<Self>) -> Result<Charge, WriteRefused> {
-        self.charge(BLOCK, BLOCK)
+        self.charge(BLOCK, Need { bytes: BLOCK, inodes: 1 })
     }
 
-    /// Charges `bytes` against `max_write`, and allots disk space for the `data` bytes that are actually written.
+    /// Charges `bytes` against `max_write`, and allots the disk space that is actually needed.
     ///
-    /// A hole in a file is charged when it is made, not when it is filled. So `bytes` is greater than `data` for a
-    /// write that leaves a hole, and less than `data` for a write that fills one.
-    fn charge(self: &Arc<Self>, bytes: u64, data: u64) -> Result<Charge, WriteRefused> {
+    /// A hole in a file is charged when it is made, not when it is filled. So `bytes` is greater than the need of a
+    /// write that leaves a hole, and less than that of a write that fills one.
+    fn charge(self: &Arc<Self>, bytes: u64, need: Need) -> Result<Charge, WriteRefused> {
         let spent = self.remaining.fetch_update(Relaxed, Relaxed, |remaining| remaining.checked_sub(bytes));
         spent.map_err(|_| WriteRefused::MaxWrite(ByteSize::b(self.max_write)))?;
 
         let _entered = self.threads.enter();
         let disks = self.disks.lock();
         let mut space = Vec::new();
-        if data > 0 {
+        if need.bytes > 0 {
+            let need = Need { bytes: need.bytes.max(BLOCK), ..need };
             for disk in disks.iter() {
                 let reserve = self.reserve.bytes(disk.capacity);
-                let Some(allotted) = disk.take(data.max(BLOCK), reserve) else {
+                let Some(allotted) = disk.take(need, reserve) else {
                     return Err(WriteRefused::DiskReserve(ByteSize::b(reserve)));
                 };
                 space.push(allotted);
@@ -130,14 +131,14 @@ impl FileMeter {
         let inside = size.saturating_sub(offset).min(len);
         let filled = inside.min(self.prepaid.fetch_add(hole, Relaxed));
         self.prepaid.fetch_sub(filled, Relaxed);
-        self.budget.charge(hole.saturating_add(len - filled), len)
+        self.budget.charge(hole.saturating_add(len - filled), Need { bytes: len, inodes: 0 })
     }
 
     /// Charges for truncating or extending the file to `size` bytes.
     pub(crate) fn resize(&self, size: u64) -> Result<Charge, WriteRefused> {
         let hole = size.saturating_sub(self.size.swap(size, Relaxed));
         self.prepaid.fetch_add(hole, Relaxed);
-        self.budget.charge(hole, 0)
+        self.budget.charge(hole, Need { bytes: 0, inodes: 0 })
     }
 
     /// Records that the file has at least `size` bytes.
