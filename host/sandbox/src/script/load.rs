@@ -1,5 +1,6 @@
 //! Loads a script: compiles it, runs as much of its top-level code as attempts can share, and takes a snapshot.
 
+use std::io;
 use std::pin::pin;
 use std::sync::Arc;
 use std::task::{Context, Poll, Wake, Waker};
@@ -7,6 +8,7 @@ use std::thread::{self, Thread};
 use std::time::{Duration, Instant};
 
 use bytesize::ByteSize;
+use memmap2::{MmapMut, MmapOptions};
 
 use super::bindings::exports::jobq::engine::script::{Effect, Plan};
 use super::engine::ScriptEngine;
@@ -131,7 +133,7 @@ impl Load<'_> {
 
     async fn evaluate(&self, code: &[u8]) -> Result<Evaluation, ScriptError> {
         let mut instance = self.instance().await?;
-        let base = instance.read(<[u8]>::to_vec).await?;
+        let base = self.copy_state(&mut instance).await?;
         instance.install(code).await?;
         if let Some(effect) = instance.evaluate(&self.variables).await? {
             return Ok(Evaluation::Effect(effect));
@@ -148,10 +150,24 @@ impl Load<'_> {
     /// Takes a snapshot in which no top-level code has run.
     async fn install_only(&self, code: &[u8]) -> Result<Snapshot, ScriptError> {
         let mut instance = self.instance().await?;
-        let base = instance.read(<[u8]>::to_vec).await?;
+        let base = self.copy_state(&mut instance).await?;
         instance.install(code).await?;
         let snapshot = instance.read(|state| Snapshot::diff(&base, state, self.max_snapshot)).await?;
         snapshot.ok_or(ScriptError::TooLarge(self.max_snapshot))
+    }
+
+    /// Copies the state of `instance`, which has tens of megabytes. The copy isn't on the heap, because glibc would keep
+    /// that much in each of its arenas, and every load runs on a new thread.
+    async fn copy_state(&self, instance: &mut Sealed<'_>) -> Result<MmapMut, ScriptError> {
+        let copy = |state: &[u8]| {
+            let mut copy = MmapOptions::new().len(state.len()).populate().map_anon()?;
+            copy.copy_from_slice(state);
+            Ok(copy)
+        };
+        instance.read(copy).await?.map_err(|error: io::Error| ScriptError::NoEngine {
+            language: self.engine.runtime.language.name,
+            reason: format!("cannot copy its memory: {error}"),
+        })
     }
 
     async fn instance(&self) -> Result<Sealed<'_>, ScriptError> {
