@@ -141,7 +141,7 @@ impl Sandbox {
         deadline: Instant,
     ) -> Result<(Host, Option<StdoutFile>), GuestOutcome> {
         let mut wasi = wasi::builder(plugin.kind(), call, grants, output);
-        let destination = wasi::add_command(&mut wasi, plugin.kind(), call, grants)?;
+        let destination = wasi::add_command(&mut wasi, plugin.kind(), call, grants).await?;
 
         let mut files = FileGate::new(Arc::clone(&self.files));
         let mut stdout = None;

@@ -16,6 +16,9 @@ use crate::output::Output;
 use crate::output::denials::table_of;
 use crate::output::sink::Sink;
 
+/// The most bytes of payload that are read on the attempt's own thread to expand a command.
+const MAX_INLINE_EXPANSION: usize = 64 << 10;
+
 /// The environment variables that describe the job to a program.
 const JOB_VARIABLES: [&str; 4] = ["JOBQ_JOB_ID", "JOBQ_JOB_TYPE", "JOBQ_ATTEMPT", "JOBQ_MAX_ATTEMPTS"];
 
@@ -58,7 +61,7 @@ pub(crate) fn builder(kind: Kind, call: &Call, grants: &Grants, output: &Arc<Out
 }
 
 /// Gives a program its arguments and stdin, taking the payload out of `call`. Returns its `stdout` file, if any.
-pub(super) fn add_command(
+pub(super) async fn add_command(
     wasi: &mut WasiCtxBuilder,
     kind: Kind,
     call: &mut Call,
@@ -77,8 +80,22 @@ pub(super) fn add_command(
         };
     }
 
-    let invocation = call.command.expand(&call.job_type, std::mem::take(&mut call.payload), &grants.dirs);
-    let Invocation { args, stdin, stdout } = invocation.map_err(|error| GuestOutcome::Fatal(error.to_string()))?;
+    let Invocation { args, stdin, stdout } = expand(call, grants).await?;
     wasi.args(&args).stdin(MemoryInputPipe::new(stdin));
     Ok(stdout)
+}
+
+/// Expands the command of `call`. Looking up fields in a large payload is slow, so that is done on a blocking thread.
+async fn expand(call: &mut Call, grants: &Grants) -> Result<Invocation, GuestOutcome> {
+    let payload = std::mem::take(&mut call.payload);
+    let invocation = if payload.len().saturating_mul(call.command.lookups()) <= MAX_INLINE_EXPANSION {
+        call.command.expand(&call.job_type, payload, &grants.dirs)
+    } else {
+        let command = Arc::clone(&call.command);
+        let job_type = call.job_type.clone();
+        let dirs = grants.dirs.clone();
+        let expanding = tokio::task::spawn_blocking(move || command.expand(&job_type, payload, &dirs));
+        expanding.await.map_err(|error| GuestOutcome::failed(format!("cannot expand its arguments: {error}")))?
+    };
+    invocation.map_err(|error| GuestOutcome::Fatal(error.to_string()))
 }

@@ -71,6 +71,12 @@ impl Command {
         self.args[..self.options_end()].iter().position(is_unnamed)
     }
 
+    /// Returns how often the host reads through the payload to replace the placeholders: once for `{payload}` or
+    /// `{payload.a}`, twice for `{payload.a.b}`, and so on. Each time may add a copy of it to the result.
+    pub fn lookups(&self) -> usize {
+        self.args.iter().chain(&self.stdin).chain(&self.stdout).map(Template::lookups).sum()
+    }
+
     fn options_end(&self) -> usize {
         let is_end = |arg: &Template| arg.is_literal() && arg.prefix() == END_OF_OPTIONS;
         self.args.iter().position(is_end).unwrap_or(self.args.len())

@@ -111,6 +111,11 @@ impl Template {
         self.placeholders.is_empty()
     }
 
+    /// Returns how often an expansion reads through the payload: once for `{payload}`, or for each key of a field.
+    pub(super) fn lookups(&self) -> usize {
+        self.placeholders.iter().map(|placeholder| placeholder.name.matches('.').count().max(1)).sum()
+    }
+
     /// Replaces the placeholders. Values are never scanned for further placeholders.
     pub(super) fn expand(&self, payload: &str) -> Result<Expanded<'_>, FieldError> {
         self.fill(|name| value(payload, name))

@@ -6,6 +6,8 @@ use std::collections::BTreeMap;
 use std::fmt;
 use std::sync::Arc;
 
+use tokio::runtime::{Handle, RuntimeFlavor};
+
 /// The minimum length of a secret, in bytes. Shorter values would match unrelated text and be redacted there.
 pub const MIN_SECRET_LEN: usize = 8;
 
@@ -14,6 +16,9 @@ pub const MAX_SECRET_LEN: usize = 8 << 10;
 
 /// The number of bytes of a long text to search before yielding to other tasks.
 const SLICE: usize = 64 << 10;
+
+/// A search is slow if the bytes of its text, times the number of spellings, are more than this.
+const SLOW_SEARCH: usize = 16 << 20;
 
 /// Directives for tracing's `Targets` that a program must apply on top of its own log filter.
 ///
@@ -83,7 +88,8 @@ impl Secrets {
     /// Returns the name of a secret that occurs in `text`, if any does.
     pub(crate) fn found_in(&self, text: &str) -> Option<&str> {
         let known = self.0.as_ref()?;
-        known.spellings.iter().find(|spelling| text.contains(&spelling.text)).map(|spelling| spelling.name.as_str())
+        let found = known.search(text, || known.spellings.iter().find(|spelling| text.contains(&spelling.text)));
+        found.map(|spelling| spelling.name.as_str())
     }
 
     /// Returns the name of a secret that occurs in `text`, if any does. A long text is searched in slices, yielding
@@ -121,13 +127,11 @@ impl Secrets {
     }
 
     /// Replaces each secret in `text` with `[secret NAME]`.
-    pub(crate) fn redact(&self, mut text: String) -> String {
-        for spelling in self.0.iter().flat_map(|known| &known.spellings) {
-            if text.contains(&spelling.text) {
-                text = text.replace(&spelling.text, &format!("[secret {}]", spelling.name));
-            }
+    pub(crate) fn redact(&self, text: String) -> String {
+        match &self.0 {
+            Some(known) if self.found_in(&text).is_some() => known.search(&text, || known.redact(&text)),
+            _ => text,
         }
-        text
     }
 
     /// Redacts a job's result. If redacting would make valid JSON invalid, because the secret wasn't inside a string,
@@ -149,6 +153,39 @@ impl Secrets {
     /// Returns the length in bytes of the longest secret in any of its escaped forms, or 0 if there are no secrets.
     pub(crate) fn longest(&self) -> usize {
         self.0.iter().flat_map(|known| &known.spellings).map(|spelling| spelling.text.len()).max().unwrap_or(0)
+    }
+}
+
+impl Known {
+    /// Runs a `search` through `text`. If that is slow, the runtime's other tasks move to another thread.
+    fn search<T>(&self, text: &str, search: impl FnOnce() -> T) -> T {
+        let is_slow = text.len().saturating_mul(self.spellings.len()) > SLOW_SEARCH;
+        if is_slow && Handle::try_current().is_ok_and(|it| it.runtime_flavor() == RuntimeFlavor::MultiThread) {
+            return tokio::task::block_in_place(search);
+        }
+        search()
+    }
+
+    /// Blanks out every secret first, and inserts the names last. A name may contain another secret, so searching the
+    /// inserted names too could make the text grow exponentially.
+    fn redact(&self, text: &str) -> String {
+        let mut blanked = text.to_owned();
+        let mut found = BTreeMap::new();
+        for spelling in &self.spellings {
+            if blanked.contains(&spelling.text) {
+                found.extend(blanked.match_indices(&spelling.text).map(|(start, _)| (start, spelling)));
+                blanked = blanked.replace(&spelling.text, &"\0".repeat(spelling.text.len()));
+            }
+        }
+
+        let mut redacted = String::new();
+        let mut end = 0;
+        for (start, spelling) in found {
+            redacted.push_str(&blanked[end.min(start)..start]);
+            redacted.push_str(&format!("[secret {}]", spelling.name));
+            end = end.max(start + spelling.text.len());
+        }
+        redacted + &blanked[end..]
     }
 }
 
@@ -291,6 +328,25 @@ mod tests {
             .into_iter()
             .collect();
         assert_eq!(secrets.redact("password-and-more password".into()), "[secret LONG] [secret SHORT]");
+    }
+
+    #[test]
+    fn the_name_of_a_secret_is_not_redacted_again() {
+        let secrets: Secrets = [("A_password_password", "a longer one"), ("B", "password")]
+            .map(|(name, value)| (name.to_owned(), Secret::new(value)))
+            .into_iter()
+            .collect();
+        assert_eq!(secrets.redact("a longer one, password".into()), "[secret A_password_password], [secret B]");
+    }
+
+    #[tokio::test(flavor = "multi_thread", worker_threads = 1)]
+    async fn a_slow_search_leaves_the_runtime_to_other_tasks() {
+        let searching = tokio::spawn(async {
+            let (sender, receiver) = std::sync::mpsc::channel();
+            tokio::spawn(async move { sender.send(()) });
+            secrets("hunter2hunter2").0.unwrap().search(&"x".repeat(SLOW_SEARCH + 1), || receiver.recv())
+        });
+        searching.await.unwrap().unwrap();
     }
 
     #[test]
