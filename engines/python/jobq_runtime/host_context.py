@@ -85,7 +85,7 @@ def http_error(request: jobq.Request, error: http.HttpError) -> jobq.HttpError:
         case http.HttpError_TimedOut():
             return jobq.http.Timeout(label, f": no complete response within {request.timeout:.3g} s")
         case http.HttpError_TooLarge(limit):
-            remedy = "raise `max_response` in jobq.toml, and stream large bodies with urllib, requests or httpx"
+            remedy = "raise the job type's `max_response`, and stream large bodies with urllib, requests or httpx"
             return jobq.http.TooLarge(label, f": the body has more than {limit} bytes; {remedy}")
         case http.HttpError_Connect(why):
             return jobq.http.ConnectError(label, f": {why}")

@@ -150,9 +150,7 @@ impl JobOptionError {
     /// Returns a suggested remedy, unless the message already includes one.
     pub fn hint(&self) -> Option<&'static str> {
         match self {
-            Self::LongTimeout(..) => {
-                Some("raise `max_timeout` for this job type in jobq.toml, or choose a shorter timeout")
-            }
+            Self::LongTimeout(..) => Some("raise `max_timeout` for this job type, or choose a shorter timeout"),
             Self::UniqueForDeletedJob(..) => {
                 Some("raise `retention.completed` in jobq.toml, or choose a shorter duration")
             }

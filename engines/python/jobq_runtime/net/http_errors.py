@@ -8,7 +8,7 @@ from wit_world.imports import wasi_http_types as types
 
 from .tls_errors import SSL_ERROR_SSL, SSLCertVerificationError, SSLError
 
-SETTINGS = "under [jobs.TYPE] in jobq.toml"
+SETTINGS = "in the job type's settings"
 
 
 def exception_for(code: types.ErrorCode | None, origin: str) -> OSError:

@@ -190,7 +190,7 @@ def os_errors(peer: str) -> Iterator[None]:
     except Err as error:
         code = error.value
         if code == ErrorCode.ACCESS_DENIED:
-            remedy = f'add "{peer}" to `tcp` under [jobs.TYPE] in jobq.toml'
+            remedy = f"add \"{peer}\" to `tcp` in the job type's settings"
             raise PermissionError(errno.EACCES, f"a raw connection to {peer} is not granted: {remedy}") from None
         if code == ErrorCode.NAME_UNRESOLVABLE or "RESOLVER" in code.name:
             raise _socket.gaierror(_socket.EAI_NONAME, f"cannot resolve {peer}") from None

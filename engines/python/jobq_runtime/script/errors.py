@@ -37,7 +37,7 @@ def advice_for(error: BaseException) -> str | None:
     """Returns the remedy for an error that comes from running in jobq, during a load or in an attempt."""
     modules = [frame.f_globals.get("__name__") for frame, _ in traceback.walk_tb(error.__traceback__)]
     if isinstance(error, KeyError) and modules[-1:] == ["os"]:
-        return "Add that variable to `env` or `secrets` for the job type in jobq.toml"
+        return "Add that variable to `env` or `secrets` in the job type's settings"
     if not isinstance(error, ModuleNotFoundError) or not error.name or extensions.cause_of(error):
         return None
     if error.name.partition(".")[0] in sys.stdlib_module_names:

@@ -243,7 +243,7 @@ fn refusal(id: &Id, job: Option<&Candidate>, readable: &TypeSet) -> Option<Strin
     if !job.is_child && !readable.contains(job_type) {
         return Some(format!(
             "this job may not read the result of its dependency `{id}`; add \"{job_type}\" to `read_results` in the \
-             settings of this job's type in jobq.toml"
+             settings of this job's type"
         ));
     }
     if job.is_dependent && !job.status.is_terminal() {

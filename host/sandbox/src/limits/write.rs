@@ -21,7 +21,7 @@ const BLOCK: u64 = 4 << 10;
 pub(crate) enum WriteRefused {
     #[error(
         "it wrote more than `max_write` allows ({0}), counting 4 KiB for each new or renamed file, directory or link; \
-         raise the setting for its job type in jobq.toml"
+         raise that setting for its job type"
     )]
     MaxWrite(ByteSize),
     #[error(

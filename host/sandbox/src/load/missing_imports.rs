@@ -17,7 +17,7 @@ const MAX_NAME: usize = 200;
 
 /// The remedy for a file that would load with [`UnknownImports::Trap`].
 const TRAP_REMEDY: &str =
-    ". If it doesn't need them, set `unknown_imports = \"trap\"` in its `[jobs.NAME]`; only calling one then fails";
+    ". If it doesn't need them, set `unknown_imports = \"trap\"` for its job type; only calling one then fails";
 
 /// Something that a component imports and this host doesn't provide.
 #[derive(Debug)]

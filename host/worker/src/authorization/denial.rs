@@ -68,7 +68,7 @@ pub enum Denial {
     #[error("the follow-up jobs of one attempt can have at most {0} dependencies in total")]
     TooManyDependencies(usize),
     /// The job exceeds one of the guest's [`FollowUpLimits`](crate::FollowUpLimits).
-    #[error("{what} is more than `follow_ups.{key}` allows ({max}); raise it for `{guest}` in jobq.toml")]
+    #[error("{what} is more than `follow_ups.{key}` allows ({max}); raise it in the settings of `{guest}`")]
     OverLimit {
         /// What the guest asked for.
         what: String,

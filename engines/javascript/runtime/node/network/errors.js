@@ -19,7 +19,7 @@ const CODES = {
   failed: 'ECONNRESET',
 }
 
-const DENIED = "add its host and port to `tcp` under `[jobs.TYPE]` in jobq.toml; the attempt's log has the details"
+const DENIED = "add its host and port to `tcp` in the job type's settings; the attempt's log has the details"
 
 /** Converts the error of a native function. `target` is the name or address that `syscall` was about. */
 export function socketError(error, syscall, target) {

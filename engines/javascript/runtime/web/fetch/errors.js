@@ -6,20 +6,14 @@ import { HttpError } from '#sdk/attempt/http-error.js'
 const ERROR_CODES = {
   HttpRequestDenied: [
     'denied',
-    'denied: add the origin to `http` under `[jobs.TYPE]` in jobq.toml. An attempt is also limited to 1,000 requests',
+    "denied: add the origin to `http` in the job type's settings. An attempt is also limited to 1,000 requests",
   ],
-  DestinationIpProhibited: [
-    'denied',
-    'denied: the address is private; add it to `http` under `[jobs.TYPE]` in jobq.toml',
-  ],
+  DestinationIpProhibited: ['denied', "denied: the address is private; add it to `http` in the job type's settings"],
   HttpRequestUriInvalid: ['invalid', 'the URL is invalid'],
   HttpRequestMethodInvalid: ['invalid', 'the method is invalid'],
   HttpRequestHeaderSectionSize: ['invalid', 'the headers exceed 64 KiB or 200 lines'],
   HttpRequestBodySize: ['too-large', 'the request body differs from its Content-Length or exceeds 256 MiB'],
-  HttpResponseBodySize: [
-    'too-large',
-    'the response is too large: raise `max_response` under `[jobs.TYPE]` in jobq.toml',
-  ],
+  HttpResponseBodySize: ['too-large', "the response is too large: raise `max_response` in the job type's settings"],
   DnsError: ['connect', 'the name could not be resolved', 'ENOTFOUND'],
   DnsTimeout: ['connect', 'resolving the name timed out', 'EAI_AGAIN'],
   ConnectionRefused: ['connect', 'the connection was refused', 'ECONNREFUSED'],
