@@ -26,7 +26,8 @@ macro_rules! select {
 const VERSIONS: Sql = sql!(select!("", "WHERE type = $1 ORDER BY number DESC"));
 
 const OF_TYPE: Sql = sql!(select!(
-    ", extension, code_digest, settings, secret_names, sealed_secrets, length(code) AS code_len, deployed_at, deployed_by",
+    ", extension, code_digest, settings, secret_names, sealed_secrets, length(code) AS code_len,
+       deployed_at, deployed_by",
     "WHERE type = $1 ORDER BY number DESC"
 ));
 
@@ -38,7 +39,8 @@ const NEWEST: Sql = sql!(select!(
 ));
 
 const COUNT_TYPES: Sql = sql!(
-    r#"SELECT count(*) AS count FROM (SELECT DISTINCT type FROM "jobs__deployments" WHERE type >= $1 AND type < $2) AS named"#
+    r#"SELECT count(*) AS count
+       FROM (SELECT DISTINCT type FROM "jobs__deployments" WHERE type >= $1 AND type < $2) AS named"#
 );
 
 const CODE: Sql = sql!(r#"SELECT code FROM "jobs__deployments" WHERE type = $1 AND digest = $2 LIMIT 1"#);

@@ -31,7 +31,8 @@ macro_rules! first_of_each_type {
             concat!("AND type > head.type ORDER BY type, ", $order, " LIMIT 1)),"),
             r#" head.type, head.scheduled_at, CASE WHEN head.type = last_type THEN seen + 1 ELSE 1 END
                 FROM heads JOIN "jobs" AS head ON head.seq = found)
-            SELECT last_type AS type, CASE WHEN seen > $1 THEN $now ELSE due_at END AS due_at FROM heads WHERE seen > 0"#
+            SELECT last_type AS type, CASE WHEN seen > $1 THEN $now ELSE due_at END AS due_at
+            FROM heads WHERE seen > 0"#
         )
     };
 }
@@ -57,7 +58,8 @@ const FIRST_JOBS: [Sql; 3] = [
             "AND type = head.type AND priority = head.priority AND group_key > head.group_key
              ORDER BY group_key, scheduled_at LIMIT 1), (SELECT seq",
             from_index!(grouped),
-            "AND type = head.type AND priority < head.priority ORDER BY priority DESC, group_key, scheduled_at LIMIT 1))"
+            "AND type = head.type AND priority < head.priority
+             ORDER BY priority DESC, group_key, scheduled_at LIMIT 1))"
         )
     ),
     // The first job is the earliest.

@@ -21,7 +21,8 @@ INSERT INTO "jobs__deployments"
 SELECT name, 1, digest, pushed_at, pushed_by,
        CASE WHEN header = 0 THEN 'wasm' ELSE convert_from(substr(content, 15, header - 15), 'UTF8') END,
        digest, NULL, '', '', substr(content, header + 1)
-FROM (SELECT *, CASE WHEN substr(content, 2, 13) = 'jobq script .' THEN position(decode('0a', 'hex') IN content) ELSE 0 END AS header
+FROM (SELECT *, CASE WHEN substr(content, 2, 13) = 'jobq script .'
+                     THEN position(decode('0a', 'hex') IN content) ELSE 0 END AS header
       FROM "jobs__plugin_files") AS pushed;
 
 DROP TABLE "jobs__plugin_files";

@@ -21,7 +21,8 @@ INSERT INTO "jobs__deployments"
 SELECT name, 1, digest, pushed_at, pushed_by,
        CASE WHEN header = 0 THEN 'wasm' ELSE CAST(substr(content, 15, header - 15) AS TEXT) END,
        digest, NULL, '', x'', substr(content, header + 1)
-FROM (SELECT *, CASE WHEN substr(content, 2, 13) = CAST('jobq script .' AS BLOB) THEN instr(content, x'0a') ELSE 0 END AS header
+FROM (SELECT *, CASE WHEN substr(content, 2, 13) = CAST('jobq script .' AS BLOB)
+                     THEN instr(content, x'0a') ELSE 0 END AS header
       FROM "jobs__plugin_files");
 
 DROP TABLE "jobs__plugin_files";
