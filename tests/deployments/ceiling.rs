@@ -1,5 +1,7 @@
 //! A deployment can't exceed its ceiling.
 
+use base64::Engine as _;
+use base64::engine::general_purpose::STANDARD;
 use jobq_harness::eventually;
 use serde_json::{Value, json};
 
@@ -9,6 +11,8 @@ const CEILING: &str = "timeout = '10s'
 memory = '64MiB'
 fuel = 5000000000
 concurrency = 2
+dead_on = ['out_of_fuel']
+retry.timed_out.max_attempts = 1
 rate = '100/1s'
 http = ['https://*.example.com']
 tcp = ['db.example.com:5432']
@@ -24,6 +28,8 @@ fn a_setting_beyond_the_ceiling_is_refused_with_its_key_and_its_bound() {
         ("memory", json!("65MiB"), "64MiB"),
         ("fuel", json!("unlimited"), "5000000000"),
         ("max_attempts", json!(2), "at most 1"),
+        ("dead_on", json!(["trapped"]), "out_of_fuel"),
+        ("retry", json!({ "timed_out": { "max_attempts": 2 } }), "at most 1"),
         ("max_log", json!("512MiB"), "at most"),
         ("concurrency", json!(3), "at most 2"),
         ("rate", json!("101/1s"), "100/1s"),
@@ -50,12 +56,21 @@ fn a_setting_beyond_the_ceiling_is_refused_with_its_key_and_its_bound() {
     for (key, value) in [
         ("http", json!([header])),
         ("timeuot", json!("1s")),
+        ("stdin", json!("only programs have it")),
         ("timeout", Value::Null),
         ("env", json!({ "A": { "env": "HOME" } })),
     ] {
         let deployment = with(returning("1"), "settings", json!({ key: value }));
         served.try_deploy("acme.a", &deployment).refusal(400, "bad_request", &[key]);
     }
+    for placeholders in ["{payload}".repeat(33), format!("{{payload{}}}", ".0".repeat(33))] {
+        let too_many = with(returning("1"), "settings", json!({ "args": [placeholders] }));
+        served.try_deploy("acme.a", &too_many).refusal(400, "bad_request", &["settings.args", "at most 32"]);
+    }
+    let too_many = with(returning("1"), "settings", json!({ "dead_on": vec![1; 20_000] }));
+    served.try_deploy("acme.a", &too_many).refusal(400, "bad_request", &["at most 1000"]);
+    let too_many = with(returning("1"), "secrets", json!({ "KEY": "eight by\n".repeat(257) }));
+    served.try_deploy("acme.a", &too_many).refusal(400, "bad_request", &["256 lines"]);
     assert_eq!(served.project.count("SELECT count(*) FROM jobs__deployments"), 0);
 }
 
@@ -118,6 +133,40 @@ fn a_pattern_bounds_its_types_its_code_and_its_waiting_jobs() {
 }
 
 #[test]
+fn a_deleted_type_keeps_its_place_while_it_has_waiting_jobs_or_is_paused() {
+    let served = start("max_types = 2");
+    served.deploy("acme.waiting", &returning("1"));
+    served.acme("POST", "/v1/jobs", &json!({ "type": "acme.waiting", "in": "1h" }));
+    served.deploy("acme.paused", &returning("1"));
+    served.acme("POST", "/v1/types/acme.paused/pause", &json!({}));
+    for job_type in ["acme.waiting", "acme.paused"] {
+        assert_eq!(served.acme("DELETE", &format!("/v1/types/{job_type}"), &Value::Null).status, 204);
+    }
+    served.try_deploy("acme.new", &returning("1")).refusal(403, "over_ceiling", &["allows 2", "deleted"]);
+
+    served.deploy("acme.waiting", &returning("1"));
+    served.acme("POST", "/v1/types/acme.paused/resume", &json!({}));
+    served.deploy("acme.new", &returning("1"));
+}
+
+#[test]
+fn retries_cannot_exceed_max_pending() {
+    let served = start("max_pending = 2");
+    served.deploy("acme.a", &returning("1"));
+    served.acme("POST", "/v1/types/acme.a/pause", &json!({}));
+    let cancelled = [(); 2].map(|()| served.add_job("acme.a", &json!({})));
+    served.acme("POST", "/v1/jobs/cancel", &json!({ "all": true }));
+    let job = json!({ "type": "acme.a" });
+    eventually("room for a job", || (served.acme("POST", "/v1/jobs", &job).status == 201).then_some(()));
+
+    let retry = |id: &str| served.acme("POST", &format!("/v1/jobs/{id}/retry"), &json!({})).status;
+    let all = json!({ "filter": { "status": ["cancelled"] } });
+    assert_eq!(served.acme("POST", "/v1/jobs/retry", &all).status, 429);
+    assert_eq!([retry(&cancelled[0]), retry(&cancelled[1])], [200, 429]);
+    assert_eq!(served.send_as("root", "POST", "/v1/jobs/retry", &all.to_string()).status, 200);
+}
+
+#[test]
 fn the_types_of_a_pattern_share_its_slots() {
     let served = start("concurrency = 2\ntimeout = '1h'\n[worker]\nconcurrency = 4");
     let sleepers = ["acme.a", "acme.b", "acme.c"];
@@ -149,4 +198,38 @@ fn top_level_code_is_held_to_the_memory_of_its_own_type() {
         "invalid_code",
         &["memory"],
     );
+}
+
+#[test]
+fn a_ceiling_whose_memory_needs_a_restart_takes_no_deployment_that_would_run_out() {
+    let served = start("");
+    served.project.configure(&settings("memory = '1GiB'"));
+    assert!(served.project.reload().stdout.contains("restart"));
+    served.try_deploy("acme.a", &returning("1")).refusal(409, "wrong_state", &["memory", "restart"]);
+    served.deploy("acme.a", &with(returning("1"), "settings", json!({ "memory": "64MiB" })));
+}
+
+#[test]
+fn errors_reveal_nothing_about_other_prefixes() {
+    let served = start("enqueue = ['acme.*']\n[jobs.'other.*']\ntimeout = '37s'");
+    served.deploy("zeta.invoice_sync", &returning("1"));
+    served.result("zeta.invoice_sync");
+    let paused = served.acme("POST", "/v1/types/acme.invoice_sync/pause", &json!({}));
+    assert!(paused.status == 404 && !paused.body.contains("zeta"), "{paused:?}");
+
+    let bulk = served.acme("POST", "/v1/jobs/bulk", &json!([{ "type": "other.a", "timeout": "999h" }]));
+    assert!(bulk.status == 403 && !bulk.body.contains("37s"), "{bulk:?}");
+
+    served.deploy("acme.a", &returning("job.enqueue('other.a', {}, { timeout: '999h' })"));
+    let error = served.finish("acme.a", &json!({}))["error"].to_string();
+    assert!(error.contains("may not enqueue") && !error.contains("37s"), "{error}");
+}
+
+#[test]
+fn code_whose_table_exceeds_its_limit_is_refused() {
+    let served = start("");
+    let wasm = wat::parse_str(r#"(module (table 9000 funcref) (memory (export "memory") 1) (func (export "_start")))"#);
+    let source = STANDARD.encode(wasm.unwrap());
+    let deployment = json!({ "language": "wasm", "source_base64": source, "settings": { "max_table_elements": 5000 } });
+    served.try_deploy("acme.a", &deployment).refusal(422, "invalid_code", &["9000", "max_table_elements"]);
 }

@@ -1,6 +1,6 @@
 //! Schedules that are set over HTTP.
 
-use jobq_harness::eventually;
+use jobq_harness::{Backend, eventually};
 use serde_json::{Value, json};
 
 use super::support::{returning, settings, start};
@@ -42,7 +42,7 @@ fn a_schedule_stays_within_its_tokens_types_and_its_ceiling() {
         ("acme.fixed", nightly("acme.a"), 409, "jobq.toml"),
         ("acme.one", json!({ "type": "acme.a", "cron": "61 * * * *" }), 400, "cron"),
         ("acme.one", json!({ "type": "acme.a", "cron": "0 3 * * *", "zone": "Mars/Olympus" }), 400, "Mars/Olympus"),
-        ("acme.one", json!({ "type": "acme.a", "every": "1ms" }), 400, ""),
+        ("acme.one", json!({ "type": "acme.a", "every": "1ms" }), 400, "`every` must be from 1s"),
         ("acme.one", json!({ "type": "acme.a" }), 400, "`cron` or `every`"),
         ("acme.one", nightly("acme.a"), 201, ""),
         ("acme.two", nightly("acme.a"), 409, "max_schedules"),
@@ -54,4 +54,19 @@ fn a_schedule_stays_within_its_tokens_types_and_its_ceiling() {
     served.acme("DELETE", "/v1/schedules/acme.fixed", &Value::Null).problem(409, "wrong_state");
     served.acme("DELETE", "/v1/schedules/zeta.nightly", &Value::Null).problem(403, "forbidden");
     assert_eq!(served.project.count("SELECT count(*) FROM jobs__schedules"), 3);
+}
+
+#[test]
+fn a_schedule_catches_up_on_more_occurrences_than_max_pending_allows_at_once() {
+    let served = start("max_pending = 2");
+    served.deploy("acme.a", &returning("1"));
+    let schedule = json!({ "type": "acme.a", "every": "1d", "missed": "all" });
+    assert_eq!(served.acme("PUT", "/v1/schedules/acme.daily", &schedule).status, 201);
+    let count = |sql: &str| served.project.count(sql);
+    eventually("its next occurrence", || (count("SELECT count(next_at) FROM jobs__schedules") == 1).then_some(()));
+
+    let five_days = if Backend::current() == Backend::Postgres { "interval '5 days'" } else { "5 * 86400000" };
+    served.project.execute(&format!("UPDATE jobs__schedules SET next_at = next_at - {five_days}"));
+    let completed = "SELECT count(DISTINCT scheduled_at) FROM jobs WHERE status = 'completed'";
+    eventually("every occurrence", || (count(completed) >= 5).then_some(()));
 }

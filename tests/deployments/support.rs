@@ -53,7 +53,7 @@ pub(super) fn wasm(name: &str) -> Value {
 }
 
 /// Returns `deployment` with another field.
-pub(super) fn with(mut deployment: Value, field: &str, value: Value) -> Value {
+pub(crate) fn with(mut deployment: Value, field: &str, value: Value) -> Value {
     deployment[field] = value;
     deployment
 }
@@ -79,12 +79,12 @@ impl Served {
     }
 
     /// Asks to deploy a type, with the token that is named after its prefix.
-    pub(super) fn try_deploy(&self, job_type: &str, deployment: &Value) -> Response {
+    pub(crate) fn try_deploy(&self, job_type: &str, deployment: &Value) -> Response {
         self.send_as(owner(job_type), "PUT", &format!("/v1/types/{job_type}"), &deployment.to_string())
     }
 
     #[track_caller]
-    pub(super) fn deploy(&self, job_type: &str, deployment: &Value) -> Value {
+    pub(crate) fn deploy(&self, job_type: &str, deployment: &Value) -> Value {
         let response = self.try_deploy(job_type, deployment);
         assert!(matches!(response.status, 200 | 201), "{response:?}");
         response.json()
@@ -109,7 +109,7 @@ impl Served {
 
     /// Runs a job, which must complete, and returns its result.
     #[track_caller]
-    pub(super) fn result(&self, job_type: &str) -> String {
+    pub(crate) fn result(&self, job_type: &str) -> String {
         let job = self.finish(job_type, &json!({}));
         result_of(&job)
     }
@@ -141,7 +141,7 @@ fn owner(job_type: &str) -> &str {
 impl Response {
     /// Asserts that the response is an error with this status and code, whose detail contains each of `parts`.
     #[track_caller]
-    pub(super) fn refusal(&self, status: u16, code: &str, parts: &[&str]) {
+    pub(crate) fn refusal(&self, status: u16, code: &str, parts: &[&str]) {
         let problem = self.problem(status, code);
         for part in parts {
             assert!(problem["detail"].as_str().unwrap().contains(part), "{part}: {problem}");

@@ -38,3 +38,18 @@ fn usage_outlives_the_jobs_and_the_deployment_and_is_private() {
     assert_eq!(totals(&served, "root").1, 3);
     served.acme("GET", "/v1/usage?since=yesterday", &Value::Null).refusal(400, "bad_request", &["since"]);
 }
+
+#[test]
+fn the_history_can_be_of_one_type_or_of_a_pattern() {
+    let served = start("");
+    for job_type in ["acme.a", "acme.b", "zeta.a"] {
+        served.deploy(job_type, &returning("1"));
+        served.result(job_type);
+    }
+    let completed = |types: &str| -> u64 {
+        let history = served.read("root", &format!("/v1/history?type={types}"));
+        history["buckets"].as_array().unwrap().iter().map(|bucket| bucket["completed"].as_u64().unwrap()).sum()
+    };
+    eventually("the attempts to be counted", || (completed("*") == 3).then_some(()));
+    assert_eq!([completed("acme.*"), completed("acme.a")], [2, 1]);
+}

@@ -127,6 +127,7 @@ fn a_failed_trial_rolls_back_the_code_the_settings_and_the_secrets() {
         "SELECT count(*) FROM jobs WHERE status = 'completed' AND result = '\"1 1 1 1\"' AND attempts = 1";
     eventually("every job to run on the first version", || (served.project.count(rolled_back) == 21).then_some(()));
     assert_eq!(served.read("acme", "/v1/types/acme.a")["state"], "quarantined");
+    served.try_deploy("acme.a", &crashing).refusal(409, "wrong_state", &["quarantined"]);
 
     let served = served.restart(KEY);
     assert_eq!(served.result("acme.a"), "1 1 1 1");
@@ -156,7 +157,7 @@ fn a_type_that_comes_from_a_file_cannot_be_replaced() {
     let served = start("[jobs.'acme.external']\nhandler = 'external'");
     served.project.plugin("acme.file", "version_one").await_plugin("acme.file", "serving");
     for job_type in ["acme.file", "acme.external"] {
-        served.try_deploy(job_type, &returning("1")).refusal(409, "wrong_state", &["defined by a file"]);
+        served.try_deploy(job_type, &returning("1")).refusal(409, "wrong_state", &["plugin file"]);
         served.acme("DELETE", &format!("/v1/types/{job_type}"), &Value::Null).problem(404, "not_found");
     }
     assert_eq!(served.result("acme.file"), "version one");

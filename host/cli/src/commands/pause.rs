@@ -57,7 +57,7 @@ pub(crate) fn run(args: Args, context: &Context) -> anyhow::Result<Code> {
     let scope = args.which.scope();
     context.block_on(async {
         if let PauseScope::Type(job_type) = &scope {
-            require_known_to_pause(job_type, &settings, &*store).await?;
+            require_known_to_pause(job_type, None, &settings, &*store).await?;
         }
         let pause = store.pause(scope.clone(), args.length, args.reason).await?;
         let is_unchanged = args.length.is_some_and(|length| pause.until != Some(pause.since.after(length)));

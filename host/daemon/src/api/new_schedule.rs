@@ -1,9 +1,11 @@
 //! Adds, replaces and deletes the schedules that applications manage, as opposed to those in the settings.
 
+use std::time::Duration;
+
 use jobq_queue::{
     JobType, NewSchedule, PatternQuota, Payload, ScheduleRefusal, ScheduleSpec, Scheduler, TypePattern, TypeSet,
 };
-use jobq_worker::{Ceiling, Missed, Overlap, Plan};
+use jobq_worker::{Ceiling, Missed, Overlap, Plan, PlanError};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::value::RawValue;
@@ -101,9 +103,16 @@ impl ScheduleFields {
             overlap: self.overlap.clone().unwrap_or_else(|| Overlap::Allow.as_str().to_owned()),
             jitter_ms: self.jitter.as_deref().map_or(Ok(0), |text| millis("jitter", text))?,
         };
-        Plan::of(&spec).map_err(|error| Failure::usage(error.to_string()))?;
+        Plan::of(&spec).map_err(invalid)?;
         Ok(spec)
     }
+}
+
+/// Describes `error` with the names of the request's fields, instead of the table's columns.
+fn invalid(error: PlanError) -> Failure {
+    let PlanError::Number { column, min, max, .. } = error else { return Failure::usage(error.to_string()) };
+    let text = |millis: u128| jobq_duration::format(Duration::from_millis(u64::try_from(millis).unwrap_or(u64::MAX)));
+    Failure::usage(format!("`{}` must be from {} to {}", column.trim_end_matches("_ms"), text(min), text(max)))
 }
 
 fn millis(key: &str, text: &str) -> Result<i64, Failure> {
@@ -116,7 +125,8 @@ fn millis(key: &str, text: &str) -> Result<i64, Failure> {
 ///
 /// # Errors
 ///
-/// Fails if the name belongs to the settings or to another type, if there are too many schedules, or if the store fails.
+/// Fails if the name belongs to the settings or to another type, if there are too many schedules, or if the store
+/// fails.
 pub(crate) async fn put(
     store: &dyn Scheduler,
     spec: ScheduleSpec,

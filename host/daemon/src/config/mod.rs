@@ -29,6 +29,7 @@ use std::path::Path;
 
 pub use self::check::{check, check_valid_parts};
 pub use self::exposure::Exposure;
+pub use self::keys::ceiling::CEILING_KEYS;
 pub use self::keys::database::Database;
 pub(crate) use self::keys::deployed::DeployedSettings;
 pub use self::keys::secrets::SecretSource;

@@ -47,6 +47,12 @@ impl Problem {
         self
     }
 
+    /// Removes the suggested fix, for a caller that has a better one.
+    #[must_use]
+    pub fn without_help(self) -> Self {
+        Self { help: None, ..self }
+    }
+
     pub(super) fn with_scope(self, scope: Scope) -> Self {
         Self { scope, ..self }
     }

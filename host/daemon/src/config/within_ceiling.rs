@@ -6,7 +6,7 @@
 use std::fmt::Display;
 use std::time::Duration;
 
-use jobq_queue::{Quota, Rate, TypePattern, TypeSet};
+use jobq_queue::{Quota, Rate, RetryPolicy, TypePattern, TypeSet};
 use jobq_sandbox::{Grants, Limits};
 use jobq_worker::{FollowUpLimits, JobTypeOptions};
 
@@ -41,8 +41,9 @@ pub(crate) fn lower_to_ceiling(asked: &mut JobTypeOptions, ceiling: &JobTypeOpti
         is_external: _,
         is_out_of_service: _,
         priority: _,
-        // These affect only the type's own jobs.
+        // This has a fixed bound, which is checked when it is read.
         command: _,
+        // These affect only the type's own jobs.
         hold_group_on_retry_after: _,
         keep_steps: _,
         step_reuse: _,
@@ -53,7 +54,7 @@ pub(crate) fn lower_to_ceiling(asked: &mut JobTypeOptions, ceiling: &JobTypeOpti
     found.limits(limits, &ceiling.limits);
     found.at_most("max_timeout", max_timeout, ceiling.max_timeout, duration);
     found.at_most("max_retry_after", max_retry_after, ceiling.max_retry_after, duration);
-    found.at_most("max_attempts", &mut policy.max_attempts, ceiling.policy.max_attempts, plain);
+    found.retries(policy, &ceiling.policy);
     found.limited("concurrency", concurrency, ceiling.concurrency);
     found.follow_ups(follow_ups, ceiling.follow_ups);
     found.quota("", &mut queue_limits.total, ceiling.queue_limits.total);
@@ -92,6 +93,23 @@ impl Excesses {
         self.at_most("max_write", max_write, max.max_write, size);
         self.at_most("max_handles", max_handles, max.max_handles, plain);
         self.at_most("max_table_elements", max_table_elements, max.max_table_elements, plain);
+    }
+
+    fn retries(&mut self, asked: &mut RetryPolicy, max: &RetryPolicy) {
+        // The delays are the deployment's own.
+        let RetryPolicy { max_attempts, dead_on, by_outcome, backoff: _ } = asked;
+        self.at_most("max_attempts", max_attempts, max.max_attempts, plain);
+
+        for outcome in &max.dead_on {
+            if dead_on.insert(*outcome) {
+                self.add("dead_on", format!("retries after `{outcome}`"), "none".to_owned());
+            }
+        }
+        for (outcome, policy) in &max.by_outcome {
+            let Some(max) = policy.max_attempts else { continue };
+            let asked = by_outcome.entry(*outcome).or_default().max_attempts.get_or_insert(max);
+            self.at_most(&format!("retry.{outcome}.max_attempts"), asked, max, plain);
+        }
     }
 
     fn follow_ups(&mut self, asked: &mut FollowUpLimits, max: FollowUpLimits) {

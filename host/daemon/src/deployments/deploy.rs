@@ -8,9 +8,10 @@ use std::sync::Arc;
 
 use jobq_queue::{
     Deployed, DeployedVersion, Deployment, DeploymentSpec, Digest, JobType, NewDeployment, PatternQuota, PluginReport,
-    VersionState,
+    TypePattern, VersionState,
 };
-use jobq_worker::DeploymentLoader as _;
+use jobq_sandbox::{Kind, Plugin};
+use jobq_worker::{DeploymentLoader as _, JobTypeOptions};
 use serde_json::value::RawValue;
 use serde_json::{Map, Value};
 use sha2::{Digest as _, Sha256};
@@ -90,10 +91,14 @@ impl Loader {
         is_dry_run: bool,
     ) -> Result<Outcome, DeployError> {
         for _ in 0..MAX_TRIES {
-            let newest = self.store.deployments(job_type.clone()).await?.into_iter().next();
+            let stored = self.store.deployments(job_type.clone()).await?;
+            let newest = stored.first().cloned();
             let replaces = newest.as_ref().map(|newest| newest.spec.digest);
             precondition.check(job_type, replaces)?;
-            let Checked { spec, changes, quota } = self.check(job_type, draft, newest.as_ref()).await?;
+            let Checked { spec, changes, mut quota } = self.check(job_type, draft, newest.as_ref()).await?;
+            if is_quarantined(&stored, spec.digest) {
+                return Err(DeployError::Quarantined(job_type.clone()));
+            }
 
             let is_new = newest.is_none();
             let number = match newest {
@@ -104,6 +109,9 @@ impl Loader {
                 None => 1,
             };
             let too_many = DeployError::TooManyTypes { pattern: quota.pattern.clone(), max: quota.max };
+            if is_new {
+                quota.max = quota.max.saturating_sub(self.count_leftovers(job_type, &quota.pattern).await?);
+            }
             let deployment = self.describe(job_type, number, &spec, draft);
             if is_dry_run {
                 if is_new && self.store.deployed_types(quota.pattern).await?.len() as u64 >= quota.max {
@@ -129,6 +137,10 @@ impl Loader {
         let versions = self.store.deployments(job_type.clone()).await?;
         let found = versions.into_iter().find(|deployment| deployment.version.number == number);
         let deployment = found.ok_or_else(|| DeployError::NoVersion(job_type.clone(), number))?;
+        // With a new key for its secrets it would get a new digest, and so return to service.
+        if deployment.version.state == VersionState::Quarantined {
+            return Err(DeployError::Quarantined(job_type.clone()));
+        }
         Ok(Draft {
             extension: deployment.spec.extension.clone(),
             code: self.stored_code(&deployment).await?,
@@ -180,12 +192,38 @@ impl Loader {
         if let Some(problem) = resolved.problems.first() {
             return Err(DeployError::Invalid(problem.clone()));
         }
+        let max_memory = self.sandbox.options().max_memory;
+        if resolved.options.limits.memory > max_memory {
+            return Err(DeployError::MemoryNeedsRestart(max_memory));
+        }
         resolved.add_secrets(&secrets)?;
-        self.load_code(&self.for_checks, job_type, &spec, &resolved, async { Ok(draft.code.clone()) }).await?;
+        let code = async { Ok(draft.code.clone()) };
+        let version = self.load_code(&self.for_checks, job_type, &spec, &resolved, code).await?;
+        check_can_start(version.plugin(), &resolved.options)?;
 
         let old_secrets = before.and_then(|before| Opened::of(before, job_type, &self.keys).ok()).unwrap_or_default();
         let changes = changes(before, &spec, |name| secrets.has_same_value(&old_secrets.values, name));
         Ok(Checked { spec, changes, quota: PatternQuota { pattern: pattern.clone(), max: ceiling.max_types } })
+    }
+
+    /// Counts the types under the ceiling of `pattern`, other than `new`, that have no handler but have waiting jobs or
+    /// are paused. Daemons keep track of these, so deleting types must not be a way to get any number of them.
+    async fn count_leftovers(&self, new: &JobType, pattern: &TypePattern) -> Result<u64, DeployError> {
+        let waiting = self.store.waiting_types().await?.due_at.into_keys().map(|job_type| job_type.to_string());
+        let states = self.store.types().await?.by_type;
+        let paused = states.into_iter().filter(|(_, state)| state.pause.is_some()).map(|(name, _)| name);
+        let mut names: BTreeSet<String> = waiting.chain(paused).collect();
+
+        let settings = self.settings.load_full();
+        let is_under_ceiling =
+            |name: &str| settings.worker.job_types.ceiling_of(name).is_some_and(|(it, _)| it == pattern);
+        names.retain(|name| name != new.as_str() && is_under_ceiling(name) && !self.has_file(name));
+        if !names.is_empty() {
+            for deployed in self.store.deployed_types(pattern.clone()).await? {
+                names.remove(deployed.job_type.as_str());
+            }
+        }
+        Ok(names.len() as u64)
     }
 
     async fn check_has_no_file(&self, job_type: &JobType) -> Result<(), DeployError> {
@@ -247,6 +285,25 @@ impl Loader {
         let versions = self.store.deployments(expected.version.job_type.clone()).await.unwrap_or_default();
         versions.into_iter().find(|stored| stored.spec.digest == expected.spec.digest).unwrap_or(expected)
     }
+}
+
+/// Refuses code that has loaded, but whose every attempt would fail under `options`.
+fn check_can_start(plugin: &Plugin, options: &JobTypeOptions) -> Result<(), DeployError> {
+    if plugin.minimum_table() > options.limits.max_table_elements as u64 {
+        return Err(DeployError::needs_table(plugin.minimum_table()));
+    }
+    if plugin.kind() != Kind::Program
+        && let Some(setting) = options.command.program_setting()
+    {
+        let message = format!("`settings.{setting}` only applies to programs, but this code is a handler");
+        return Err(DeployError::Invalid(message));
+    }
+    Ok(())
+}
+
+fn is_quarantined(stored: &[Deployment], digest: Digest) -> bool {
+    let mut versions = stored.iter().map(|deployment| &deployment.version);
+    versions.any(|version| version.digest == digest && version.state == VersionState::Quarantined)
 }
 
 fn spec_of(draft: &Draft, secret_names: Vec<String>, sealed_secrets: Vec<u8>) -> DeploymentSpec {

@@ -18,15 +18,25 @@ pub(crate) enum DeployError {
     NoCeiling(JobType),
     #[error("the ceiling for `{0}` has a mistake, so its types are out of service")]
     OutOfService(TypePattern),
-    #[error("`{0}` is defined by a file on a daemon, which a deployment cannot replace")]
+    #[error(
+        "the ceiling's `memory` takes effect only after the daemon restarts; until then, set `settings.memory` to at \
+         most {}", ByteSize::b(*.0 as u64)
+    )]
+    MemoryNeedsRestart(usize),
+    #[error("`{0}` has a plugin file or a `[jobs.NAME]` table on a daemon, so it cannot be deployed")]
     FromFile(JobType),
     #[error("`settings.{0}` can only be set by the operator, in jobq.toml")]
     Reserved(&'static str),
-    #[error("`settings.{}` asks for {}, but the ceiling for `{pattern}` allows {}", excess.key, excess.asked, excess.bound)]
+    #[error(
+        "`settings.{}` asks for {}, but the ceiling for `{pattern}` allows {}", excess.key, excess.asked, excess.bound
+    )]
     OverCeiling { pattern: TypePattern, excess: Excess },
     #[error("the code has {len} bytes, but `max_code` for `{pattern}` allows at most {max}")]
     TooLarge { pattern: TypePattern, len: usize, max: usize },
-    #[error("there is no room for another type: `max_types` allows {max} deployed types of `{pattern}`")]
+    #[error(
+        "there is no room for another type: `max_types` allows {max} types of `{pattern}`, including deleted ones that \
+         have waiting jobs or are paused"
+    )]
     TooManyTypes { pattern: TypePattern, max: u64 },
     #[error("this daemon has no key for secrets, because JOBQ_SECRET_KEY is not set")]
     NoSecretKey,
@@ -35,13 +45,15 @@ pub(crate) enum DeployError {
     /// The code doesn't load. The message names the line.
     #[error("{0}")]
     Unloadable(String),
+    #[error("this version of `{0}` has failed its trial and is quarantined, so it would not run")]
+    Quarantined(JobType),
     #[error("`{0}` is not deployed")]
     NotDeployed(JobType),
     #[error("`{0}` has no version {1}")]
     NoVersion(JobType, u64),
     #[error("the newest version of `{0}` is not the one that the request expects")]
     PreconditionFailed(JobType),
-    #[error("`{0}` keeps being deployed by other requests")]
+    #[error("`{0}` is being changed by concurrent requests; try again")]
     Contended(JobType),
     #[error(transparent)]
     Store(#[from] StoreError),
@@ -60,9 +72,16 @@ impl DeployError {
         ) {
             return Self::needs_memory(max_memory);
         }
+        if let LoadFileError::Invalid(LoadError::Table { minimum, .. }) = error {
+            return Self::needs_table(*minimum);
+        }
         let mut message = error.to_string();
         message.truncate(message.floor_char_boundary(MAX_LOAD_ERROR));
         Self::Unloadable(message)
+    }
+
+    pub(super) fn needs_table(elements: u64) -> Self {
+        Self::Unloadable(format!("the code needs a table of {elements} elements, more than its `max_table_elements`"))
     }
 
     pub(super) fn needs_memory(max_memory: usize) -> Self {

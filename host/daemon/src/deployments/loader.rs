@@ -23,7 +23,7 @@ pub(crate) struct Loader {
     pub(super) store: Arc<dyn Store>,
     pub(super) keys: SecretKeys,
     pub(super) settings: ArcSwap<Settings>,
-    sandbox: Arc<Sandbox>,
+    pub(super) sandbox: Arc<Sandbox>,
     registry: Arc<Registry>,
     uploads: UploadLoader,
     loaded: Mutex<LoadedHandlers>,

@@ -14,6 +14,12 @@ use crate::config::is_variable;
 /// The most secrets of one deployment. Each has to be searched for in everything that the handler prints.
 const MAX_SECRETS: usize = 64;
 
+/// The most bytes in all values together.
+const MAX_TOTAL_LEN: usize = 32 << 10;
+
+/// The most lines in all values together. Each line is searched for separately.
+const MAX_LINES: usize = 256;
+
 /// The longest name of a secret, in bytes.
 const MAX_NAME_LEN: usize = 128;
 
@@ -68,13 +74,14 @@ impl SecretValues {
         for (name, value) in given {
             check_name(&name)?;
             let value = if is_kept(value) {
-                kept.0.remove(&name).ok_or("is to be kept, but the deployed version has no such secret".to_owned())
+                kept.0.remove(&name).ok_or("has no deployed value to keep".to_owned())
             } else {
                 parse_value(value)
             };
             let value = value.map_err(|what| DeployError::Invalid(format!("`secrets.{name}` {what}")))?;
             values.insert(name, value);
         }
+        check_total(&values)?;
         Ok(Self(values))
     }
 
@@ -98,6 +105,17 @@ impl SecretValues {
     }
 }
 
+fn check_total(values: &BTreeMap<String, String>) -> Result<(), DeployError> {
+    let len: usize = values.values().map(String::len).sum();
+    let lines: usize = values.values().map(|value| value.lines().count()).sum();
+    if len <= MAX_TOTAL_LEN && lines <= MAX_LINES {
+        return Ok(());
+    }
+    Err(DeployError::Invalid(format!(
+        "`secrets` has {len} bytes in {lines} lines, but may have at most {MAX_TOTAL_LEN} bytes and {MAX_LINES} lines"
+    )))
+}
+
 fn check_name(name: &str) -> Result<(), DeployError> {
     if is_variable(name) && name.len() <= MAX_NAME_LEN && !name.starts_with("JOBQ_") {
         return Ok(());
@@ -115,7 +133,7 @@ fn parse_value(json: &RawValue) -> Result<String, String> {
         serde_json::from_str(json.get()).map_err(|_| "must be a string, or `true` to keep its value")?;
     if value.len() < MIN_SECRET_LEN {
         return Err(format!(
-            "has fewer than {MIN_SECRET_LEN} bytes, so it cannot be redacted from logs; put it in `settings.env` instead"
+            "has fewer than {MIN_SECRET_LEN} bytes, so it cannot be redacted from logs; put it in `settings.env`"
         ));
     }
     if value.len() > MAX_SECRET_LEN {

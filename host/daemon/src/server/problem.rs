@@ -210,6 +210,7 @@ impl From<BulkError> for Problem {
     fn from(error: BulkError) -> Self {
         let detail = error.to_string();
         match error {
+            BulkError::Denied(denial) => denial.into(),
             BulkError::Syntax(_) => Self::bad_request(detail),
             BulkError::TooMany(..) => Self::too_large(detail).hint("split the jobs into several requests"),
             BulkError::Invalid(errors) => {

@@ -325,7 +325,8 @@ fn deploying(routes: Routes) -> Routes {
         )
         .add(loading(Method::POST, "/v1/types/{type}/restore", "Deploy an earlier version again"), deployments::restore)
         .add(
-            operation(Method::PUT, "/v1/schedules/{name}", "Add or replace a schedule; returns 200 if it exists"),
+            operation(Method::PUT, "/v1/schedules/{name}", "Add or replace a schedule; returns 200 if it exists")
+                .query("dry_run", "Set to `true` to check the schedule's fields and its type without storing it."),
             schedules::put,
         )
         .add(operation(Method::DELETE, "/v1/schedules/{name}", "Delete a schedule"), schedules::delete)

@@ -90,7 +90,7 @@ impl Outbox {
         let gate = DeploymentGate(self.pool.clone());
         let admit = async {
             gate.require_handler(job_type).await?;
-            gate.reserve(job_type, 1).await
+            gate.reserve(job_type.as_str(), 1).await
         };
         match admit.await {
             Ok(room) => self.rooms.lock().extend(room),
@@ -191,6 +191,10 @@ fn parse_options(json: &str) -> Result<JobOptions, String> {
 impl FollowUps for Outbox {
     async fn enqueue(&self, job: FollowUp, owner: Owner) -> Result<String, FollowUpError> {
         let commits = self.jobs().commits(&owner)?;
+        // This comes first, because validating the job could reveal the settings of its type.
+        if JobType::parse(&job.job_type).is_ok() {
+            self.caller.check_type(&job.job_type, &self.job_types)?;
+        }
         let mut job = self.job_types.follow_up(job)?;
         inherit_trace(&mut job, self.trace_parent.as_ref());
 

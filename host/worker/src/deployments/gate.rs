@@ -56,15 +56,16 @@ impl DeploymentGate {
         Ok(())
     }
 
-    /// Reserves room for `jobs` new jobs under the `max_pending` of their type's ceiling, if it has one.
+    /// Reserves room for `jobs` new jobs under the `max_pending` of their ceiling, if they have one. `name` is their
+    /// type, or a pattern that they all match.
     ///
     /// # Errors
     ///
     /// Returns [`Denial::PatternFull`], or the store's error.
-    pub async fn reserve(&self, job_type: &JobType, jobs: u64) -> Result<Option<Room>, GateError> {
+    pub async fn reserve(&self, name: &str, jobs: u64) -> Result<Option<Room>, GateError> {
         let pool = &self.0;
         let job_types = pool.job_types.load_full();
-        let Some((pattern, ceiling)) = job_types.ceiling_of(job_type.as_str()) else { return Ok(None) };
+        let Some((pattern, ceiling)) = job_types.ceiling_of(name) else { return Ok(None) };
         match pool.backlogs.reserve(&*pool.store, pattern, jobs, ceiling.max_pending).await? {
             Some(room) => Ok(Some(room)),
             None => Err(Denial::PatternFull { pattern: pattern.clone(), max: ceiling.max_pending }.into()),

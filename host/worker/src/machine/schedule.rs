@@ -40,10 +40,23 @@ pub(crate) struct DueOccurrences {
     pub(crate) occurrences: Vec<Timestamp>,
     /// The first occurrence that was missed.
     pub(crate) missed_since: Option<Timestamp>,
-    /// The latest occurrence that has passed.
+    /// The latest occurrence that has been dealt with.
     pub(crate) last_at: Option<Timestamp>,
-    /// The next occurrence in the future, if there is one.
+    /// The first occurrence after `last_at`, if there is one.
     pub(crate) next_at: Option<Timestamp>,
+}
+
+impl DueOccurrences {
+    /// Leaves the later half of the occurrences due, for another tick. Returns `false` if there are fewer than two.
+    pub(crate) fn halve(&mut self) -> bool {
+        if self.occurrences.len() < 2 {
+            return false;
+        }
+        let later = self.occurrences.split_off(self.occurrences.len() / 2);
+        self.last_at = self.occurrences.last().copied();
+        self.next_at = later.first().copied();
+        true
+    }
 }
 
 /// Decides what to do about a schedule at `now`.

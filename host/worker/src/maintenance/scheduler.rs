@@ -16,7 +16,7 @@ use super::writes::Writes;
 use crate::machine::declared_schedules::{is_any_missing, is_served, to_keep};
 use crate::machine::schedule::{Decision, DueOccurrences, decide};
 use crate::state::PoolState;
-use crate::{DeploymentGate, GateError, WorkerOptions};
+use crate::{DeploymentGate, GateError, Room, WorkerOptions};
 
 /// A write to the queue triggers a poll, but no sooner than this after the previous poll. This is also the pause after
 /// an error.
@@ -131,23 +131,21 @@ async fn poll(
 
 /// Enqueues a schedule's due occurrences. Returns `false` if the schedule has changed since it was read, is locked,
 /// or has to wait for room.
-async fn tick(pool: Arc<PoolState>, schedule: Schedule, due: DueOccurrences) -> Result<bool, StoreError> {
+async fn tick(pool: Arc<PoolState>, schedule: Schedule, mut due: DueOccurrences) -> Result<bool, StoreError> {
+    let name = schedule.spec.name.clone();
+    let all = due.occurrences.len();
+    let _room = match reserve(&pool, &mut due).await {
+        Ok(room) => room,
+        // Without room, the occurrences stay due, and the schedule's `missed` policy applies once there is some.
+        Err(GateError::Denied(denial)) => return record_error(&pool, &name, &denial.to_string()).await.map(|()| false),
+        Err(GateError::Store(error)) => return Err(error),
+    };
+
     let DueOccurrences { plan, occurrences, missed_since, last_at, next_at } = due;
+    let is_complete = occurrences.len() == all;
     let priority = pool.job_types.load().of(plan.job_type().as_str()).priority;
     let jobs: Vec<NewJob> =
         occurrences.into_iter().map(|occurrence| plan.job(Due::At(plan.due(occurrence)), priority)).collect();
-    let name = schedule.spec.name.clone();
-    let mut _room = None;
-    if !jobs.is_empty() {
-        // Without room, the occurrences stay due, and the schedule's `missed` policy applies once there is some.
-        _room = match DeploymentGate(pool.clone()).reserve(plan.job_type(), jobs.len() as u64).await {
-            Ok(room) => room,
-            Err(GateError::Denied(denial)) => {
-                return record_error(&pool, &name, &denial.to_string()).await.map(|()| false);
-            }
-            Err(GateError::Store(error)) => return Err(error),
-        };
-    }
     let jobs = match pool.store.tick(Tick { schedule, next_at, last_at, jobs }).await {
         Ok(Ticked::Done(jobs)) => jobs,
         Ok(Ticked::Outdated) => return Ok(false),
@@ -172,7 +170,21 @@ async fn tick(pool: Arc<PoolState>, schedule: Schedule, due: DueOccurrences) -> 
             }
         }
     }
-    Ok(true)
+    Ok(is_complete)
+}
+
+/// Reserves room under the ceiling's `max_pending` for the `due` occurrences, or for the earliest of them if not all fit.
+async fn reserve(pool: &Arc<PoolState>, due: &mut DueOccurrences) -> Result<Option<Room>, GateError> {
+    if due.occurrences.is_empty() {
+        return Ok(None);
+    }
+    let gate = DeploymentGate(pool.clone());
+    loop {
+        match gate.reserve(due.plan.job_type().as_str(), due.occurrences.len() as u64).await {
+            Err(GateError::Denied(_)) if due.halve() => {}
+            reserved => return reserved,
+        }
+    }
 }
 
 /// Stores why a schedule can't be used. Only the first daemon to store the error logs it.

@@ -118,8 +118,9 @@ pub fn unserved(job_type: &str, running: &[Daemon], settings: &Settings, now: Ti
 
 /// Returns a "did you mean" suffix that suggests the name in `known` closest to `typed`, or an empty string if no name
 /// is close. `known` can contain `typed` itself, such as when a daemon has the type's plugin but can't serve the type,
-/// so an exact match is skipped.
+/// so an exact match is skipped. So are the patterns of ceilings, which aren't types.
 fn suggestion(typed: &str, known: &[String]) -> String {
-    let near = suggest::closest(typed, known.iter().map(String::as_str).filter(|name| *name != typed));
+    let others = known.iter().map(String::as_str).filter(|name| *name != typed && !name.ends_with('*'));
+    let near = suggest::closest(typed, others);
     near.map_or(String::new(), |near| format!("; did you mean `{near}`?"))
 }

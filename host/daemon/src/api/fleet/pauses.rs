@@ -1,6 +1,6 @@
 //! Pauses of job types, as JSON and as text.
 
-use jobq_queue::{JobType, Pause, PauseScope, Store, Timestamp, TypeStates};
+use jobq_queue::{JobType, Pause, PauseScope, Store, Timestamp, TypeSet, TypeStates};
 use schemars::JsonSchema;
 use serde::Serialize;
 
@@ -79,9 +79,11 @@ pub fn describe(what: &str, pause: &Pause, now: Timestamp) -> String {
     text
 }
 
-/// Rejects a type that no setting, daemon or job has, because a typo would otherwise pause nothing.
+/// Rejects a type that no setting, daemon or job has, because a typo would otherwise pause nothing. The error
+/// suggests only a name that is in `visible`, if that is given.
 pub async fn require_known_to_pause(
     job_type: &JobType,
+    visible: Option<&TypeSet>,
     settings: &Settings,
     store: &dyn Store,
 ) -> Result<(), RequestError> {
@@ -95,6 +97,7 @@ pub async fn require_known_to_pause(
         return Ok(());
     }
 
+    known.retain(|name| visible.is_none_or(|types| types.contains(name)));
     let message = format!("unknown job type `{job_type}`: nothing serves it and no job has it");
     let hint = match suggest::closest(job_type.as_str(), known.iter().map(String::as_str)) {
         Some(near) => format!("did you mean `{near}`?"),

@@ -5,12 +5,13 @@
 use std::fmt;
 
 use jobq_queue::NewJob;
+use jobq_worker::authorization::{Caller, Denial};
 use serde::Deserializer as _;
 use serde::de::{self, SeqAccess, Visitor};
 use serde_json::value::RawValue;
 use thiserror::Error;
 
-use super::new_job::ManyJobs;
+use super::new_job::{JobFields, ManyJobs};
 use crate::api::format::cell::cell;
 
 /// The maximum number of tags and dependencies, summed over all the jobs in one body.
@@ -43,14 +44,19 @@ pub enum BulkError {
     /// The first 20 invalid jobs, each with its zero-based index.
     #[error("nothing was added, because some jobs are invalid")]
     Invalid(Vec<(usize, String)>),
+    /// The caller may not use the type of a job.
+    #[error(transparent)]
+    Denied(#[from] Denial),
 }
 
-/// Parses and validates up to `max_jobs` jobs.
+/// Parses and validates the jobs that `caller` has sent.
 ///
 /// # Errors
 ///
-/// Fails if the body is malformed, a job is invalid, or there are too many jobs or over 500,000 tags and dependencies.
-pub fn parse(body: &[u8], format: Format, max_jobs: usize, mut many: ManyJobs<'_>) -> Result<Vec<NewJob>, BulkError> {
+/// Fails if the body is malformed, a job is invalid or of a type that the caller may not use, or there are too many jobs
+/// or over 500,000 tags and dependencies.
+pub fn parse(body: &[u8], format: Format, caller: &Caller, mut many: ManyJobs<'_>) -> Result<Vec<NewJob>, BulkError> {
+    let max_jobs = caller.rights().max_jobs;
     let max_len = many.max_len();
     let mut jobs = Vec::new();
     let mut errors = Vec::new();
@@ -60,11 +66,13 @@ pub fn parse(body: &[u8], format: Format, max_jobs: usize, mut many: ManyJobs<'_
         if index == max_jobs {
             return Err(BulkError::TooMany(max_jobs, "jobs"));
         }
-        let len = item.len();
-        let job = if len > max_len {
-            Err(format!("the job has {len} bytes, more than `queue.max_payload` allows"))
-        } else {
-            many.add(item)
+        let job = match fields_of(item, max_len) {
+            Ok(fields) => {
+                // This comes first, because validating the job could reveal the settings of its type.
+                caller.check_type(&fields.r#type, &many.settings.worker.job_types)?;
+                many.job(fields).map_err(|failure| failure.in_one_line())
+            }
+            Err(error) => Err(error),
         };
         match job {
             Ok(job) => {
@@ -81,6 +89,13 @@ pub fn parse(body: &[u8], format: Format, max_jobs: usize, mut many: ManyJobs<'_
         }
     }
     if errors.is_empty() { Ok(jobs) } else { Err(BulkError::Invalid(errors)) }
+}
+
+fn fields_of(item: &[u8], max_len: usize) -> Result<JobFields, String> {
+    if item.len() > max_len {
+        return Err(format!("the job has {} bytes, more than `queue.max_payload` allows", item.len()));
+    }
+    JobFields::parse(item)
 }
 
 /// Returns the JSON text of the first `count` jobs in `body`, without copying it.

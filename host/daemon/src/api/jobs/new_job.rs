@@ -155,7 +155,7 @@ impl JobFields {
 
 /// Builds a batch of jobs that are enqueued together.
 pub struct ManyJobs<'s> {
-    settings: &'s Settings,
+    pub(super) settings: &'s Settings,
     known: &'s KnownTypes,
     /// Maps the `ref` of each earlier job in the batch to that job's id.
     refs: HashMap<String, Id>,
@@ -194,7 +194,7 @@ impl<'s> ManyJobs<'s> {
     /// # Errors
     ///
     /// Fails if a field is invalid, the job type is unknown, or an earlier job has the same `ref`.
-    fn job(&mut self, mut fields: JobFields) -> Result<NewJob, Failure> {
+    pub(super) fn job(&mut self, mut fields: JobFields) -> Result<NewJob, Failure> {
         let id = if self.accepts_ids { fields.id.take() } else { None };
         let mut job = fields.job(fields.payload(), self.settings)?;
         if let Some(id) = id {

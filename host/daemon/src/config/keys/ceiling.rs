@@ -5,8 +5,8 @@ use jobq_worker::Ceiling;
 use crate::config::kind::{Kind, integer, size};
 use crate::config::section::Section;
 
-/// The keys that this module reads.
-pub(super) const KEYS: &[&str] = &["max_types", "max_schedules", "max_pending", "max_code"];
+/// The keys that only the table of a pattern has.
+pub const CEILING_KEYS: &[&str] = &["max_types", "max_schedules", "max_pending", "max_code"];
 
 /// The keys of `[jobs.NAME]` that only make sense for a single type.
 const FOR_ONE_TYPE: &[&str] = &["handler", "plugin", "digest", "args", "stdin", "stdout", "fatal_exit_codes"];

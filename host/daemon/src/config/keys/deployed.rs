@@ -15,6 +15,13 @@ use crate::config::source::tree;
 /// The keys of `[jobs.NAME]` that only the operator may set, besides those of the ceiling itself.
 const RESERVED: &[&str] = &["dirs", "secrets", "handler", "plugin", "digest", "priority", "disk_reserve", "stdout"];
 
+/// The most [lookups](jobq_sandbox::Command::lookups) in `args` and `stdin`. The host does them outside the guest's
+/// limits.
+const MAX_LOOKUPS: usize = 32;
+
+/// The most values in the settings, at any depth. Each can have a problem, and describing one is slow.
+const MAX_VALUES: usize = 1_000;
+
 /// What a deployment asks for. It hasn't been compared with the ceiling yet.
 pub(crate) struct DeployedSettings {
     pub(crate) options: JobTypeOptions,
@@ -34,7 +41,7 @@ impl DeployedSettings {
         ceiling: &JobTypeOptions,
         unknown_imports: UnknownImports,
     ) -> Self {
-        let mut reserved = RESERVED.iter().chain(ceiling::KEYS).copied();
+        let mut reserved = RESERVED.iter().chain(ceiling::CEILING_KEYS).copied();
         let reserved_key = reserved.find(|key| settings.contains_key(*key));
         let mut read = Self { options: ceiling.clone(), unknown_imports, reserved_key, problems: Vec::new() };
         if reserved_key.is_some() {
@@ -53,6 +60,15 @@ impl DeployedSettings {
 
         let unknown = findings.unknown_keys.into_iter().map(|key| key.problem);
         read.problems = findings.problems.into_iter().chain(unknown).map(|problem| describe(&problem)).collect();
+
+        let lookups = read.options.command.lookups();
+        if lookups > MAX_LOOKUPS {
+            read.options.command = Arc::default();
+            read.problems.push(format!(
+                "the placeholders in `settings.args` and `settings.stdin` have {lookups} keys, but may have at most \
+                 {MAX_LOOKUPS}; let the program read the payload from stdin instead"
+            ));
+        }
         read
     }
 
@@ -71,6 +87,11 @@ impl DeployedSettings {
 
 /// Converts the settings to a TOML document with the table `settings`, so that they are read like those in a file.
 fn to_tree(settings: &Map<String, Json>) -> Result<tree::Table, String> {
+    let values: usize = settings.values().map(count_values).sum();
+    if values > MAX_VALUES {
+        return Err(format!("`settings` has {values} values, but may have at most {MAX_VALUES}"));
+    }
+
     let mut table = toml::Table::new();
     for (key, value) in settings {
         let value = toml::Value::try_from(value).map_err(|_| {
@@ -79,8 +100,17 @@ fn to_tree(settings: &Map<String, Json>) -> Result<tree::Table, String> {
         table.insert(key.clone(), value);
     }
     let document = toml::Table::from_iter([("settings".to_owned(), toml::Value::Table(table))]);
-    let text = toml::to_string(&document).map_err(|error| format!("`settings` cannot be read: {error}"))?;
+    // This puts each item of a list on its own line. The cost of a problem grows with the length of its line.
+    let text = toml::to_string_pretty(&document).map_err(|error| format!("`settings` cannot be read: {error}"))?;
     tree::parse(&Source::new(Origin::File, "settings", text)).map_err(|_| "`settings` is nested too deeply".to_owned())
+}
+
+fn count_values(value: &Json) -> usize {
+    1 + match value {
+        Json::Array(items) => items.iter().map(count_values).sum(),
+        Json::Object(fields) => fields.values().map(count_values).sum(),
+        _ => 0,
+    }
 }
 
 /// Describes a problem without its line, which is a line of the converted document.

@@ -114,7 +114,7 @@ impl Jobs {
         let command = Arc::new(command::read(&mut section, program, &grants.dirs));
         let mut inherited = defaults::read(&mut section, default);
         if pattern.prefix().is_none() {
-            section.without_effect(ceiling::KEYS, "this key is for a pattern, such as [jobs.\"acme.*\"]");
+            section.without_effect(ceiling::CEILING_KEYS, "this key is for a pattern, such as [jobs.\"acme.*\"]");
         } else {
             ceiling::refuse_others(&mut section);
             // Each job can ask for a timeout of its own, which would otherwise get around the ceiling's.

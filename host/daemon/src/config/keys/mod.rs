@@ -1,6 +1,6 @@
 //! The keys of `jobq.toml`, one file per table or subject.
 
-mod ceiling;
+pub(super) mod ceiling;
 mod command;
 pub(crate) mod database;
 pub(crate) mod defaults;

@@ -27,6 +27,7 @@ use crate::server::request::author::Author;
 use crate::server::request::body::JsonBody;
 use crate::server::request::job_filter::JobFilter;
 use crate::server::request::job_set::JobSet;
+use crate::server::request::retried_jobs::{readmit_all, readmit_one};
 use crate::server::request::view::View;
 use crate::server::response::IfReadable;
 
@@ -161,6 +162,7 @@ pub(crate) async fn retry(
     let max_payload = app.settings().queue.max_payload;
     let payload = options.payload.map(|raw| Payload::parse(raw.get().to_owned(), max_payload)).transpose();
     let payload = payload.map_err(|error| Problem::bad_request(error.to_string()))?;
+    let _room = readmit_one(&app, &client, &id).await?;
     let was = author.scope(change::retry(&app.queue(), &id, steps, payload, client.may_read())).await?;
     app.dead.forget();
     Ok(Json(ChangedJob::new(&id, was, RETRY.now)))
@@ -238,7 +240,8 @@ async fn many(
     change: Change,
 ) -> Result<Json<Changed>, Problem> {
     let operation = change.operation();
-    if body.fresh && !matches!(change, Change::Retry(_)) {
+    let is_retry = matches!(change, Change::Retry(_));
+    if body.fresh && !is_retry {
         return Err(Problem::bad_request("`fresh` is only valid for retries"));
     }
     if body.children && !matches!(change, Change::Cancel(_)) {
@@ -255,6 +258,7 @@ async fn many(
     if body.dry_run {
         return Ok(Json(Changed::from(&selected)));
     }
+    let _rooms = if is_retry { readmit_all(app, client, &filter).await? } else { Vec::new() };
     let sum = author.scope(change.many(&app.queue(), &selected.jobs, &filter.states, |_| ())).await?;
     app.dead.forget();
     Ok(Json(Changed::Done(change.object(&sum))))

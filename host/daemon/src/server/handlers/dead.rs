@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use axum::Json;
 use axum::extract::{Path, State};
-use jobq_queue::{DropSteps, Selected, Status};
+use jobq_queue::{DropSteps, Filter, Selected, Status};
 use schemars::JsonSchema;
 use serde::Deserialize;
 
@@ -17,6 +17,7 @@ use crate::server::request::access::Client;
 use crate::server::request::author::Author;
 use crate::server::request::body::JsonBody;
 use crate::server::request::job_set::JobSet;
+use crate::server::request::retried_jobs::readmit_all;
 use crate::server::request::view::View;
 
 /// Lists dead jobs, grouped by type and error.
@@ -58,6 +59,9 @@ pub(crate) async fn retry(
     if dry_run {
         return Ok(Json(Changed::from(&Selected { jobs, first: Vec::new() })));
     }
+    let filter =
+        Filter { states: vec![Status::Dead], among: Some(jobs.clone()), limit: jobs.len(), ..Filter::default() };
+    let _rooms = readmit_all(&app, &client, &filter).await?;
     let change = Change::Retry(DropSteps::None);
     let sum = author.scope(change.many(&app.queue(), &jobs, &[Status::Dead], |_| ())).await?;
     app.dead.forget();

@@ -117,7 +117,7 @@ pub(crate) async fn deploy(
     body: RawBody<DeploymentFields>,
 ) -> Result<(HeaderMap, Created<DeployResult>), Problem> {
     let job_type = deployable(&client, &name)?;
-    let is_dry_run = parameters.word("dry_run", &[("true", true), ("false", false)])?.unwrap_or(false);
+    let is_dry_run = parameters.flag("dry_run")?;
     parameters.end()?;
     let draft = tokio::task::spawn_blocking(move || parse(body.json()?)).await??;
 
@@ -227,9 +227,13 @@ impl From<DeployError> for Problem {
                 Self::new(StatusCode::FORBIDDEN, "over_ceiling", detail)
             }
             DeployError::TooLarge { .. } => Self::too_large(detail),
-            DeployError::OutOfService(_) | DeployError::FromFile(_) | DeployError::Contended(_) => {
-                Self::new(StatusCode::CONFLICT, "wrong_state", detail)
-            }
+            DeployError::OutOfService(_)
+            | DeployError::MemoryNeedsRestart(_)
+            | DeployError::FromFile(_)
+            | DeployError::Contended(_) => Self::new(StatusCode::CONFLICT, "wrong_state", detail),
+            DeployError::Quarantined(job_type) => Self::new(StatusCode::CONFLICT, "wrong_state", detail).hint(format!(
+                "fix it, deploy an earlier version, or give it a new trial with `POST /v1/plugins/{job_type}/release`"
+            )),
             DeployError::NoSecretKey | DeployError::WrongSecretKey => {
                 Self::new(StatusCode::CONFLICT, "no_secret_key", detail)
                     .hint("the operator has to give every daemon the same JOBQ_SECRET_KEY")

@@ -49,7 +49,7 @@ pub(crate) async fn add(
     mut parameters: Parameters,
     body: RawBody<JobFields>,
 ) -> Result<(HeaderMap, Created<EnqueuedObject>), Problem> {
-    let force = force(&mut parameters)?;
+    let force = parameters.flag("force")?;
     let lock_timeout = parameters.parsed("lock_timeout", parse::duration)?;
     parameters.end()?;
     let key = idempotency::key_of(&body.headers, &body.bytes, &client)?;
@@ -97,7 +97,7 @@ pub(crate) async fn add_many(
     mut parameters: Parameters,
     body: RawBody<Vec<JobFields>>,
 ) -> Result<(HeaderMap, Json<EnqueuedJobs>), Problem> {
-    let force = force(&mut parameters)?;
+    let force = parameters.flag("force")?;
     let lock_timeout = parameters.parsed("lock_timeout", parse::duration)?;
     parameters.end()?;
     // Hashing and parsing a large body can take a second each. Both run on a blocking thread, so that they don't delay
@@ -124,9 +124,9 @@ async fn admit_many<'a>(
     let trace = trace_of(&body.headers);
     let known = known(force, FORCE, client, app).await?;
     let caller = Caller::Client(client.token());
-    let max_jobs = caller.rights().max_jobs;
+    let sender = caller.clone();
     let parse = move || -> Result<_, Problem> {
-        let mut jobs = bulk::parse(&body.bytes, format, max_jobs, ManyJobs::new(&settings, &known))?;
+        let mut jobs = bulk::parse(&body.bytes, format, &sender, ManyJobs::new(&settings, &known))?;
         for job in &mut jobs {
             if job.trace_parent.is_none() {
                 job.trace_parent.clone_from(&trace);
@@ -147,10 +147,6 @@ pub(crate) fn max_bulk(settings: &Settings) -> usize {
 /// as the W3C Trace Context standard requires.
 fn trace_of(headers: &HeaderMap) -> Option<TraceParent> {
     TraceParent::parse(headers.get("traceparent")?.to_str().ok()?).ok()
-}
-
-fn force(parameters: &mut Parameters) -> Result<bool, Problem> {
-    Ok(parameters.word("force", &[("true", true), ("false", false)])?.unwrap_or(false))
 }
 
 /// Returns the types that may be enqueued. For a token that is limited to some types, every type counts as known,

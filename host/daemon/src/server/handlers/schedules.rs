@@ -1,12 +1,11 @@
 //! `/v1/schedules`: recurring jobs.
 
-use crate::server::request::parameters::Parameters;
 use std::sync::Arc;
 
 use axum::Json;
 use axum::extract::{Path, State};
 use axum::response::NoContent;
-use jobq_queue::JobType;
+use jobq_queue::{JobType, Schedule};
 use schemars::JsonSchema;
 use serde::Serialize;
 
@@ -19,6 +18,7 @@ use crate::server::problem::Problem;
 use crate::server::request::access::Client;
 use crate::server::request::author::Author;
 use crate::server::request::body::JsonBody;
+use crate::server::request::parameters::Parameters;
 use crate::server::response::{Created, IfReadable};
 
 /// How many recent jobs are listed for each schedule.
@@ -73,8 +73,11 @@ pub(crate) async fn put(
     client: Client,
     Path(name): Path<String>,
     author: Author,
+    mut parameters: Parameters,
     JsonBody(fields): JsonBody<ScheduleFields>,
 ) -> Result<Created<ScheduleObject>, Problem> {
+    let is_dry_run = parameters.flag("dry_run")?;
+    parameters.end()?;
     check_name(&client, &name)?;
     client.check_type(&fields.r#type)?;
     let settings = app.settings();
@@ -84,6 +87,12 @@ pub(crate) async fn put(
         return Err(
             Problem::not_found(format!("`{job_type}` has no handler")).hint("check its name, or deploy it first")
         );
+    }
+
+    if is_dry_run {
+        let schedule =
+            Schedule { spec, is_from_settings: false, next_at: None, last_at: None, paused_at: None, error: None };
+        return Ok(Created { is_new: false, object: ScheduleObject::new(schedule, app.store.now()) });
     }
 
     let is_new = author.scope(new_schedule::put(&*app.store, spec, client.types().cloned(), &settings)).await?;
@@ -116,10 +125,7 @@ pub(crate) async fn run(
 ) -> Result<Json<EnqueuedObject>, Problem> {
     require_visible(&app, &client, &name).await?;
     let schedule = find(&*app.store, &name, &app.settings()).await?;
-    let _room = match JobType::parse(&schedule.spec.job_type) {
-        Ok(job_type) => app.gate.reserve(&job_type, 1).await?,
-        Err(_) => None,
-    };
+    let _room = app.gate.reserve(&schedule.spec.job_type, 1).await?;
     let result = author.scope(run_now(&*app.store, &name, &app.settings())).await?;
     Ok(Json(EnqueuedObject::from(&result)))
 }

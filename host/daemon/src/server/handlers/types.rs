@@ -106,7 +106,7 @@ pub(crate) async fn pause(
     if let PauseScope::Type(job_type) = &scope
         && !app.gate.has_handler(job_type).await?
     {
-        require_known_to_pause(job_type, &app.settings(), &*app.reads).await?;
+        require_known_to_pause(job_type, client.types(), &app.settings(), &*app.reads).await?;
     }
     if options.for_ms == Some(0) {
         return Err(Problem::bad_request("`for_ms` is 0: omit it to pause indefinitely"));

@@ -211,7 +211,7 @@ fn claimable_types(names: &[String], client: &Client, settings: &Settings) -> Re
     let mut refused = Vec::new();
     let mut first_problem = None;
     for name in names {
-        match client.check_type(name).and_then(|()| external(name, settings)) {
+        match client.check_type(name).and_then(|()| external(name, client, settings)) {
             Ok(job_type) => {
                 types.insert(job_type);
             }
@@ -228,7 +228,7 @@ fn claimable_types(names: &[String], client: &Client, settings: &Settings) -> Re
 }
 
 /// Checks that a type is configured for external workers.
-fn external(name: &str, settings: &Settings) -> Result<JobType, Problem> {
+fn external(name: &str, client: &Client, settings: &Settings) -> Result<JobType, Problem> {
     let job_type = JobType::parse(name).map_err(|error| Problem::bad_request(error.to_string()))?;
     if is_external(name, settings) {
         return Ok(job_type);
@@ -241,7 +241,7 @@ fn external(name: &str, settings: &Settings) -> Result<JobType, Problem> {
         )));
     }
     let problem = Problem::bad_request(format!("unknown job type `{name}`"));
-    let external = settings.worker.job_types.external().map(JobType::as_str);
+    let external = settings.worker.job_types.external().map(JobType::as_str).filter(|name| client.covers(name));
     Err(match suggest::closest(name, external) {
         Some(near) => problem.hint(format!("did you mean `{near}`?")),
         None => problem.hint(format!("add [jobs.{name}] with `handler = \"external\"` to jobq.toml")),
@@ -466,7 +466,7 @@ pub(super) async fn follow_ups<'a>(
     let known = known(false, "add it to jobq.toml", client, app).await?;
     let many = ManyJobs::new(&settings, &known).accepting_ids();
     let caller = Caller::Worker(client.token());
-    let jobs = bulk::parse(array.as_bytes(), Format::Array, caller.rights().max_jobs, many)?;
+    let jobs = bulk::parse(array.as_bytes(), Format::Array, &caller, many)?;
 
     let problem = match admit(app, &caller, jobs).await {
         Ok(admitted) => return Ok(admitted),

@@ -12,4 +12,5 @@ pub(crate) mod lock_timeout;
 pub(crate) mod new_jobs;
 pub(crate) mod parameters;
 pub(super) mod precondition;
+pub(crate) mod retried_jobs;
 pub(crate) mod view;

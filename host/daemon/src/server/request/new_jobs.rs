@@ -54,7 +54,7 @@ async fn reserve_in_patterns(app: &App, caller: &Caller, jobs: &[NewJob]) -> Res
         if needs_handler {
             app.gate.require_handler(job_type).await?;
         }
-        rooms.extend(app.gate.reserve(job_type, count).await?);
+        rooms.extend(app.gate.reserve(job_type.as_str(), count).await?);
     }
     Ok(rooms)
 }

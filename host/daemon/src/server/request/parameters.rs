@@ -66,6 +66,11 @@ impl Parameters {
         })
     }
 
+    /// Takes a parameter that is `true` or `false`. It is false if it is absent.
+    pub(crate) fn flag(&mut self, name: &'static str) -> Result<bool, Problem> {
+        Ok(self.word(name, &[("true", true), ("false", false)])?.unwrap_or(false))
+    }
+
     /// Fails if any parameter hasn't been consumed.
     pub(crate) fn end(self) -> Result<(), Problem> {
         let Some((name, _)) = self.given.first() else { return Ok(()) };
