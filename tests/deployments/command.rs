@@ -4,7 +4,7 @@ use std::fs;
 
 use serde_json::json;
 
-use super::support::{returning, start, wasm};
+use super::support::{returning, start, wasm, with};
 use crate::project::{CommandOutput, TestProject};
 use crate::server::client::Served;
 
@@ -64,12 +64,14 @@ fn a_project_is_deployed_with_its_settings_secrets_and_schedules() {
     assert_eq!(served.read("acme", "/v1/types/acme.greet")["settings"]["backoff"], json!({ "max": "20s" }));
     assert!(!project.path("jobq.db").exists());
 
-    project.configure(&SETTINGS.replace("hello", "hola").replace("0 3", "0 4"));
+    project
+        .configure(&SETTINGS.replace("hello", "hola").replace("0 3", "0 4").replace("backoff = { base = '1s' }", ""));
     let plan = "change type acme.greet: settings.env\n\
-                keep   type acme.other\n\
+                change type acme.other: settings.backoff (removed)\n\
                 change schedule acme.nightly: cron\n\
                 keep   schedule acme.weekly\n";
-    assert_eq!(served.remote(&project, &["deploy"]).code, 2, "the secret isn't on this machine");
+    let without_secret = served.remote(&project, &["deploy"]);
+    assert!(without_secret.code == 2 && without_secret.stderr.contains("--keep-secrets"), "{without_secret:?}");
     assert_eq!(served.remote(&project, &["deploy", "--keep-secrets"]).stdout, plan);
     assert_eq!(served.result("acme.greet"), "hola 12 9000");
 }
@@ -101,6 +103,67 @@ fn one_file_is_deployed_listed_restored_and_deleted() {
     assert_eq!(served.result("acme.other"), "first");
     assert_eq!(served.remote(&project, &["deployment", "delete", "acme.other"]).code, 0);
     assert_eq!(served.remote(&project, &["deployment", "delete", "acme.other"]).code, 3);
+}
+
+#[test]
+fn a_file_that_is_deployed_without_a_settings_file_keeps_its_settings() {
+    let served = start("");
+    served.deploy("acme.a", &with(returning("1"), "settings", json!({ "env": { "GREETING": "hello" } })));
+    let project = project();
+    fs::remove_file(project.path("jobq.toml")).unwrap();
+    fs::write(project.path("acme.a.js"), "export const handle = () => process.env.GREETING").unwrap();
+    assert_eq!(deploy(&served, &project, &["acme.a.js"]), "change type acme.a: code\n");
+    assert_eq!(served.result("acme.a"), "hello");
+}
+
+#[test]
+fn a_type_without_a_table_gets_the_settings_of_its_pattern_in_the_project() {
+    let served = start("");
+    let project = project();
+    project.configure("[jobs.'acme.*']\ntimeout = '3s'\nmax_types = 5");
+    deploy(&served, &project, &["plugins/acme.greet.ts"]);
+    assert_eq!(served.read("acme", "/v1/types/acme.greet")["settings"], json!({ "timeout": "3s" }));
+}
+
+#[test]
+fn one_refused_schedule_keeps_the_whole_project_from_being_deployed() {
+    let served = start("");
+    let project = project();
+    for (name, job_type) in [("acme.typo", "acme.gret"), ("outside", "acme.greet")] {
+        project.configure(&format!("{SETTINGS}[schedules.'{name}']\ntype = '{job_type}'\nevery = '1h'"));
+        let mut command = served.remote_command(&project, &["deploy"]);
+        let output = CommandOutput::from(command.env("LOCAL_KEY", "twelve bytes").output().unwrap());
+        assert!(output.code != 0 && output.stderr.contains(&format!("schedule `{name}` is refused")), "{output:?}");
+    }
+    assert_eq!(served.project.count("SELECT count(*) FROM jobs__deployments"), 0);
+}
+
+#[test]
+fn a_job_that_is_meant_for_the_daemon_at_the_url_creates_no_local_queue() {
+    let served = start("");
+    let project = project();
+    let output = served.remote(&project, &["enqueue", "acme.greet"]);
+    assert!(output.code == 3 && output.stderr.contains("JOBQ_URL"), "{output:?}");
+    assert!(!project.path("jobq.db").exists());
+}
+
+#[test]
+fn what_a_project_has_but_is_not_deployed_is_named() {
+    let served = start("");
+    let project = project();
+    project.configure("[jobs.webhook]\nplugin = 'shared.wasm'\nhttp = ['https://example.com']\n[hooks.alert]\nurl = 'https://example.com'");
+    fs::create_dir(project.path("jobs")).unwrap();
+    fs::write(project.path("jobs/acme.report.ts"), GREET).unwrap();
+    fs::write(
+        project.path("plugins/acme.old.js"),
+        "// Bundled by jobq from tasks/acme.old.ts. Do not edit.\nexport const handle = () => 1",
+    )
+    .unwrap();
+    let mut command = served.remote_command(&project, &["deploy"]);
+    let output = CommandOutput::from(command.env("JOBQ_DEFAULTS__TIMEOUT", "1s").output().unwrap());
+    for part in ["[hooks]", "package.json", "acme.old.js` is deployed as it was last built", "JOBQ_DEFAULTS__TIMEOUT"] {
+        assert!(output.stderr.contains(part), "{part}: {output:?}");
+    }
 }
 
 #[test]

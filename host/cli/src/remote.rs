@@ -66,7 +66,7 @@ struct Problem {
 impl Remote {
     /// Reads `JOBQ_URL` and `JOBQ_TOKEN`.
     pub(crate) fn new(context: &Context) -> anyhow::Result<Self> {
-        let url = match variable("JOBQ_URL") {
+        let url = match url_variable() {
             Some(url) => url.trim_end_matches('/').to_owned(),
             None => local_url(context)?,
         };
@@ -86,8 +86,13 @@ impl Remote {
             Err(elapsed) => Err(elapsed.into()),
         };
         let (status, body) = response.map_err(|error| {
-            let failure = Failure::new(Code::Unexpected, format!("no response from a daemon at {url}: {error:#}"));
-            failure.hint("JOBQ_URL must be the address of a running daemon; it is safe to repeat the command")
+            let message = format!("no response from a daemon at {url}: {error:#}");
+            let hint = if message.contains("UnknownIssuer") {
+                "to trust a private certificate authority, set SSL_CERT_FILE to its certificate"
+            } else {
+                "JOBQ_URL must be the address of a running daemon; it is safe to repeat the command"
+            };
+            Failure::new(Code::Unexpected, message).hint(hint)
         })?;
 
         if !status.is_success() {
@@ -137,6 +142,11 @@ fn code_of(status: StatusCode) -> Code {
         _ if status.is_client_error() => Code::Usage,
         _ => Code::Unexpected,
     }
+}
+
+/// Returns the value of `JOBQ_URL`, unless it is unset or empty.
+pub(crate) fn url_variable() -> Option<String> {
+    variable("JOBQ_URL")
 }
 
 fn variable(name: &str) -> Option<String> {

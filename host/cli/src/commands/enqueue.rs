@@ -1,24 +1,27 @@
 //! `jobq enqueue`: adds one job, or many from a file in one transaction.
 
 use std::path::{Path, PathBuf};
+use std::sync::Arc;
 use std::time::Duration;
 
 use anyhow::Context as _;
 use jobq_daemon::api::RequestError;
+use jobq_daemon::api::fleet::daemons;
 use jobq_daemon::api::fleet::known_types::KnownTypes;
 use jobq_daemon::api::jobs::authorize::authorize_all;
 use jobq_daemon::api::jobs::new_job::{EnqueuedObject, JobFields, ManyJobs};
 use jobq_daemon::config::Settings;
-use jobq_queue::{Enqueued, NewJob, OpenMode, Priority, Quota, TraceParent};
+use jobq_queue::{Enqueued, NewJob, OpenMode, Priority, Quota, Store, TraceParent};
 use jobq_worker::authorization::Caller;
 
 use super::wait;
 use crate::args::input::{read_file, read_payload};
 use crate::args::parse;
 use crate::context::Context;
-use crate::exit::{Code, Failure};
+use crate::exit::{self, Code, Failure};
 use crate::print::output::print_stderr;
 use crate::print::{output, render};
+use crate::remote;
 
 /// The text that follows the options in `--help`.
 pub(crate) const HELP: &str = "\
@@ -153,7 +156,7 @@ pub(crate) fn run(args: Args, context: &Context) -> anyhow::Result<Code> {
     }
 
     let key = job.key.clone();
-    let store = context.open(&settings, OpenMode::Create)?;
+    let store = open(&settings, context)?;
     context.block_on(async {
         job.after = fields.find_parents(&*store).await?;
         let jobs = authorize_all(&Caller::CommandLine, vec![job], &*store, &settings).await;
@@ -204,6 +207,27 @@ impl Options {
     }
 }
 
+/// Opens or creates the queue. A user who has set `JOBQ_URL` may expect the jobs to go to that daemon, so they must not
+/// disappear into a local queue that nothing serves.
+fn open(settings: &Settings, context: &Context) -> anyhow::Result<Arc<dyn Store>> {
+    if remote::url_variable().is_none() {
+        return context.open(settings, OpenMode::Create);
+    }
+    let problem = format!("`jobq enqueue` doesn't use JOBQ_URL, but writes to `{}`", settings.queue.database);
+    let store = match context.open(settings, OpenMode::Existing) {
+        Err(error) if exit::code_of(&error) == Code::NotFound => {
+            let failure = Failure::new(Code::NotFound, format!("{problem}, which has no queue"));
+            let hint = "send the job with a client or `POST /v1/jobs`; to create a queue here, unset JOBQ_URL";
+            return Err(failure.hint(hint).into());
+        }
+        opened => opened?,
+    };
+    if context.block_on(async { Ok(daemons::running(&*store).await?) })?.is_empty() {
+        print_stderr(format!("warning: {problem}, where no daemon is running"));
+    }
+    Ok(store)
+}
+
 /// Returns the job types that may be enqueued. With `--force`, that is all of them.
 fn known(settings: &Settings, force: bool) -> KnownTypes {
     if force { KnownTypes::All } else { KnownTypes::of(settings, "`--force` enqueues it anyway") }
@@ -237,7 +261,7 @@ fn read_bulk(file: &Path, settings: &Settings, known: &KnownTypes) -> Result<Vec
 fn bulk(file: &Path, settings: &Settings, force: bool, context: &Context) -> anyhow::Result<Code> {
     let known = known(settings, force).with_deployed(context.deployed_types(settings));
     let jobs = read_bulk(file, settings, &known)?;
-    let store = context.open(settings, OpenMode::Create)?;
+    let store = open(settings, context)?;
     let results = context.block_on(async {
         let jobs = authorize_all(&Caller::CommandLine, jobs, &*store, settings).await;
         Ok(store.enqueue(jobs.map_err(RequestError::from)?).await?)

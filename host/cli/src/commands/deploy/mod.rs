@@ -1,5 +1,7 @@
 //! `jobq deploy`: sends handlers, with their settings and secrets, to a running daemon.
 
+mod bundles;
+mod left_out;
 mod plan;
 mod project;
 
@@ -24,10 +26,10 @@ project no longer has are left alone.
 
 A type's settings come from `[defaults]` and `[jobs.NAME]` in jobq.toml, and its
 secrets are read on this machine. A type without a `secrets` key keeps the
-secrets that it has.
+secrets that it has. Without a jobq.toml, every type keeps its settings too.
 
-The daemon checks and loads every handler before the first is deployed, and the
-command prints what will change.
+The daemon checks every handler and schedule before the first is deployed, and
+the command prints what will change.
 
 Examples:
   jobq deploy --dry-run
@@ -52,14 +54,19 @@ pub(crate) struct Args {
 
 pub(crate) fn run(args: &Args, context: &Context) -> anyhow::Result<Code> {
     let remote = Remote::new(context)?;
+    left_out::warn_about_overrides();
     let secrets = if args.keep_secrets { Secrets::Keep } else { Secrets::Read };
-    let project = match &args.file {
+    let mut project = match &args.file {
         Some(file) => Project::of_file(file, args.job_type.clone(), secrets, context)?,
         None => Project::whole(secrets, context)?,
     };
 
     context.block_on(async {
-        let mut steps = plan::make(&project, &remote).await?;
+        let replaced = plan::deployed_digests(&remote).await?;
+        if !project.has_settings {
+            plan::keep_settings(&mut project, &replaced, &remote).await?;
+        }
+        let mut steps = plan::make(&project, replaced, &remote).await?;
         if context.format() == Format::Table {
             output::print(&steps.iter().map(Step::describe).collect::<Vec<_>>().join("\n"))?;
         }

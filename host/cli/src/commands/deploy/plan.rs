@@ -11,6 +11,7 @@ use jobq_queue::ScheduleSpec;
 use serde::de::IgnoredAny;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
+use serde_json::value::RawValue;
 
 use super::project::Project;
 use crate::commands::deployment::{self, Version};
@@ -59,12 +60,37 @@ struct Deployed {
     changes: Vec<String>,
 }
 
-/// Checks every handler with a dry run, and compares every schedule.
-pub(super) async fn make<'a>(project: &'a Project, remote: &Remote) -> anyhow::Result<Vec<Step<'a>>> {
-    let deployed = deployment::newest_versions(remote).await?;
-    let mut digests: BTreeMap<String, String> =
-        deployed.into_iter().map(|Version { r#type, digest, .. }| (r#type, digest)).collect();
+/// The digest of each deployed type's newest version.
+pub(super) type Digests = BTreeMap<String, String>;
 
+pub(super) async fn deployed_digests(remote: &Remote) -> anyhow::Result<Digests> {
+    let deployed = deployment::newest_versions(remote).await?;
+    Ok(deployed.into_iter().map(|Version { r#type, digest, .. }| (r#type, digest)).collect())
+}
+
+/// Gives each type that is deployed already the settings that it has. Sending none would reset them to the ceiling.
+pub(super) async fn keep_settings(project: &mut Project, deployed: &Digests, remote: &Remote) -> anyhow::Result<()> {
+    #[derive(Deserialize)]
+    struct Newest {
+        settings: Option<Box<RawValue>>,
+    }
+
+    for (name, fields) in &mut project.types {
+        if deployed.contains_key(name.as_str()) {
+            let Newest { settings } = remote.send(Call::new(Method::GET, format!("/v1/types/{name}"))).await?;
+            fields.settings = settings;
+            print_stderr(format!("there is no jobq.toml here, so {name} keeps its settings"));
+        }
+    }
+    Ok(())
+}
+
+/// Checks every handler and schedule with a dry run. `digests` are those of the versions to replace.
+pub(super) async fn make<'a>(
+    project: &'a Project,
+    mut digests: Digests,
+    remote: &Remote,
+) -> anyhow::Result<Vec<Step<'a>>> {
     let mut steps = Vec::new();
     for (name, fields) in &project.types {
         let replaces = digests.remove(name.as_str());
@@ -79,7 +105,12 @@ pub(super) async fn make<'a>(project: &'a Project, remote: &Remote) -> anyhow::R
 
     if !project.schedules.is_empty() {
         let stored = stored_schedules(remote).await?;
-        steps.extend(project.schedules.iter().map(|spec| schedule_step(spec, stored.as_deref())));
+        for spec in &project.schedules {
+            let checked = check_schedule(spec, project, remote).await;
+            checked
+                .with_context(|| format!("nothing was deployed, because the schedule `{}` is refused", spec.name))?;
+            steps.push(schedule_step(spec, stored.as_deref()));
+        }
     }
     Ok(steps)
 }
@@ -101,6 +132,16 @@ fn deploy_call(path: &str, fields: &DeploymentFields, replaces: Option<&str>) ->
         Some(digest) => call.header(IF_MATCH, format!("\"{digest}\"")),
         None => call.header(IF_NONE_MATCH, "*".to_owned()),
     })
+}
+
+async fn check_schedule(spec: &ScheduleSpec, project: &Project, remote: &Remote) -> anyhow::Result<()> {
+    let call = Call::new(Method::PUT, format!("/v1/schedules/{}?dry_run=true", spec.name));
+    match remote.send::<IgnoredAny>(call.json(&ScheduleFields::of(spec)?)?).await {
+        Ok(_) => Ok(()),
+        // The type will have a handler by the time that the schedule is set.
+        Err(error) if exit::code_of(&error) == Code::NotFound && project.types.contains_key(&*spec.job_type) => Ok(()),
+        Err(error) => Err(error),
+    }
 }
 
 /// Returns the daemon's schedules, or `None` if the token may not read them.
@@ -149,8 +190,22 @@ impl Step<'_> {
             Action::Keep => "keep",
             Action::Set => "set",
         };
+        let mark = |change: &String| if self.removes(change) { format!("{change} (removed)") } else { change.clone() };
+        let changes: Vec<String> = changes.iter().map(mark).collect();
         let changes = if changes.is_empty() { String::new() } else { format!(": {}", changes.join(", ")) };
         format!("{verb:<6} {kind} {name}{changes}")
+    }
+
+    /// Returns whether `change` names a setting or a secret that the request doesn't have.
+    fn removes(&self, change: &str) -> bool {
+        let Request::Type { fields, .. } = &self.request else { return false };
+        let (sent, key) = match change.split_once('.') {
+            Some(("settings", key)) => (&fields.settings, key),
+            Some(("secrets", key)) => (&fields.secrets, key),
+            _ => return false,
+        };
+        let sent = sent.as_ref().and_then(|json| serde_json::from_str::<Value>(json.get()).ok());
+        sent.is_some_and(|sent| sent.get(key).is_none())
     }
 
     /// Makes the planned change, and says so on stderr.

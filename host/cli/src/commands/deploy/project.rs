@@ -8,14 +8,14 @@ use anyhow::Context as _;
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use jobq_daemon::api::deployments::{CodeLanguage, DeploymentFields};
-use jobq_daemon::config::{ConfigError, Settings};
+use jobq_daemon::config::{CEILING_KEYS, ConfigError, Settings};
 use jobq_queue::{Digest, JobType, ScheduleSpec};
 use jobq_sandbox::plugins::{Admission, PluginTypes, extension_of, not_pinned, stem};
 use serde_json::value::{RawValue, to_raw_value};
 use serde_json::{Map, Value};
 
-use crate::commands::plugin::build::bundle_all;
-use crate::commands::plugin::target::Target;
+use super::bundles::Bundles;
+use super::left_out;
 use crate::context::Context;
 use crate::exit::{Code, Failure};
 use crate::print::output::print_stderr;
@@ -27,6 +27,8 @@ const LOCAL_KEYS: [&str; 4] = ["handler", "plugin", "digest", "secrets"];
 pub(super) struct Project {
     pub(super) types: BTreeMap<JobType, DeploymentFields>,
     pub(super) schedules: Vec<ScheduleSpec>,
+    /// Whether there is a jobq.toml. Without one, nothing says what the types' settings should be.
+    pub(super) has_settings: bool,
 }
 
 /// Where the values of secrets come from.
@@ -55,6 +57,7 @@ impl Project {
         context: &Context,
     ) -> anyhow::Result<Self> {
         let source = SettingsFile::read(secrets, context)?;
+        let (bundles, file) = &Bundles::of_file(file, &source.settings, context)?;
         let name = file.file_name().unwrap_or_default().to_string_lossy();
         let Some(own_name) = stem(&name) else {
             return Err(
@@ -74,17 +77,16 @@ impl Project {
 
         let mut types = BTreeMap::new();
         for job_type in job_types {
-            types.insert(job_type.clone(), source.deployment(&job_type, file)?);
+            types.insert(job_type.clone(), source.deployment(&job_type, file, bundles)?);
         }
-        Ok(Self { types, schedules: Vec::new() })
+        Ok(Self { types, schedules: Vec::new(), has_settings: source.settings.file.is_some() })
     }
 
-    /// Reads every handler and schedule. An application is bundled first, so that no outdated bundle is deployed.
+    /// Reads every handler and schedule.
     pub(super) fn whole(secrets: Secrets, context: &Context) -> anyhow::Result<Self> {
         let source = SettingsFile::read(secrets, context)?;
-        if let Some(Target::Applications(applications)) = Target::find(None)? {
-            bundle_all(&applications, context)?;
-        }
+        let bundles = Bundles::of_project(&source.settings, context)?;
+        left_out::warn_about_hooks(&source.settings);
 
         let dir = &source.settings.plugins.dir;
         let plugins = PluginTypes::read(&source.settings.plugins);
@@ -95,7 +97,7 @@ impl Project {
         for name in plugins.names() {
             let served = plugins.serving(name).map_err(|why| Failure::new(Code::NotFound, why.message(name)))?;
             let job_type = JobType::parse(name)?;
-            types.insert(job_type.clone(), source.deployment(&job_type, &dir.join(&served.file))?);
+            types.insert(job_type.clone(), source.deployment(&job_type, &dir.join(&served.file), &bundles)?);
         }
 
         let schedules = source.settings.worker.schedules.clone().unwrap_or_default();
@@ -103,7 +105,7 @@ impl Project {
             let failure = Failure::new(Code::NotFound, format!("there is nothing to deploy in `{}`", dir.display()));
             return Err(failure.hint("run this in the project's directory, or name a file").into());
         }
-        Ok(Self { types, schedules })
+        Ok(Self { types, schedules, has_settings: source.settings.file.is_some() })
     }
 }
 
@@ -126,15 +128,16 @@ impl SettingsFile {
         Ok(types)
     }
 
-    fn deployment(&self, job_type: &JobType, file: &Path) -> anyhow::Result<DeploymentFields> {
+    fn deployment(&self, job_type: &JobType, file: &Path, bundles: &Bundles) -> anyhow::Result<DeploymentFields> {
         if !file.exists() {
             return Err(Failure::new(Code::NotFound, format!("there is no file `{}`", file.display())).into());
         }
         let code = fs::read(file).with_context(|| format!("cannot read `{}`", file.display()))?;
         self.check_digest(job_type, &code)?;
+        bundles.warn_unless_rebuilt(file, &code);
 
-        let table = &self.written["jobs"][job_type.as_str()];
-        let settings = merged(&self.written["defaults"], table);
+        let table = self.table_of(job_type);
+        let settings = merged(&self.written["defaults"], &table);
         let secrets = if table["secrets"].is_null() { None } else { Some(self.secrets_of(job_type)?) };
         Ok(DeploymentFields {
             language: CodeLanguage::of_extension(extension_of(&file.file_name().unwrap_or_default().to_string_lossy())),
@@ -143,6 +146,16 @@ impl SettingsFile {
             settings: Some(to_raw_value(&settings)?),
             secrets,
         })
+    }
+
+    /// Returns the table that applies to a type in this project: its own, or else that of its pattern.
+    fn table_of(&self, job_type: &JobType) -> Value {
+        let Some((pattern, _)) = self.settings.worker.job_types.ceiling_of(job_type.as_str()) else {
+            return self.written["jobs"][job_type.as_str()].clone();
+        };
+        let mut table = self.written["jobs"][pattern.as_str()].as_object().cloned().unwrap_or_default();
+        table.retain(|key, _| !CEILING_KEYS.contains(&key.as_str()));
+        Value::Object(table)
     }
 
     fn check_digest(&self, job_type: &JobType, code: &[u8]) -> Result<(), Failure> {
@@ -169,7 +182,10 @@ impl SettingsFile {
             };
             match value {
                 Ok(value) => _ = values.insert(source.name().to_owned(), value),
-                Err(problem) => problems.push(problem.with_help("provide it on this machine, or use `--keep-secrets`")),
+                Err(problem) => {
+                    problems
+                        .push(problem.without_help().with_help("provide it on this machine, or use `--keep-secrets`"));
+                }
             }
         }
         ConfigError::unless_empty(problems)?;

@@ -44,9 +44,13 @@ impl Target {
     fn in_current_dir() -> anyhow::Result<Option<Self>> {
         let dir = std::env::current_dir().context("cannot read the current directory")?;
         refuse_old_project(&dir)?;
-        let applications = Ecosystem::ALL.iter().filter_map(|ecosystem| Application::at(*ecosystem, &dir));
-        let applications = applications.filter(|application| application.handler_dir.is_dir());
-        Ok(Self::applications(applications.collect()).or_else(|| Project::detect(&dir).map(Self::Project)))
+        Ok(Self::applications_at(&dir).or_else(|| Project::detect(&dir).map(Self::Project)))
+    }
+
+    /// Returns the applications whose manifests and `jobs/` are in `root`, which must be absolute.
+    pub(crate) fn applications_at(root: &Path) -> Option<Self> {
+        let applications = Ecosystem::ALL.iter().filter_map(|ecosystem| Application::at(*ecosystem, root));
+        Self::applications(applications.filter(|application| application.handler_dir.is_dir()).collect())
     }
 
     /// Leaves out the languages without handlers, because a repository may have manifests for other purposes.

@@ -15,7 +15,7 @@ pub(crate) use self::bundle::Bundle;
 use super::project::Language;
 
 /// Where an application keeps its handlers, unless a command is given another directory.
-const HANDLER_DIR: &str = "jobs";
+pub(crate) const HANDLER_DIR: &str = "jobs";
 
 /// The languages that have a bundler.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -36,7 +36,7 @@ impl Ecosystem {
         }
     }
 
-    fn manifest(self) -> &'static str {
+    pub(crate) fn manifest(self) -> &'static str {
         match self {
             Self::JavaScript => javascript::MANIFEST,
             Self::Python => python::MANIFEST,
