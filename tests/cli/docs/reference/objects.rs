@@ -44,7 +44,9 @@ pub(super) fn type_of(schema: &Value) -> String {
         "object" if schema["additionalProperties"].is_object() => {
             format!("map of {}", type_of(&schema["additionalProperties"]))
         }
-        "object" => format!("object with {}", codes(entries(&schema["properties"]).map(|(name, _)| name))),
+        "object" if schema["properties"].is_object() => {
+            format!("object with {}", codes(entries(&schema["properties"]).map(|(name, _)| name)))
+        }
         other => prose(other),
     };
     let alternatives: Vec<String> = match (&schema["type"], schema.get("anyOf").or(schema.get("oneOf"))) {
