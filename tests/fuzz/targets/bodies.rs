@@ -10,9 +10,8 @@ use jobq_daemon::api::jobs::bulk::{self, Format};
 use jobq_daemon::api::jobs::edit::EditFields;
 use jobq_daemon::api::jobs::new_job::ManyJobs;
 use jobq_daemon::config::{self, Environment, Settings};
+use jobq_worker::authorization::Caller;
 use serde_json::value::RawValue;
-
-const MAX_JOBS: usize = 8;
 
 static SETTINGS: LazyLock<Settings> = LazyLock::new(|| {
     config::check("[queue]\nmax_payload = 100", "jobq.toml", Path::new(""), &Environment::default()).unwrap()
@@ -22,8 +21,7 @@ libfuzzer_sys::fuzz_target!(|body: &[u8]| {
     _ = serde_json::from_slice::<EditFields>(body);
     for format in [Format::Array, Format::Lines] {
         let many = ManyJobs::new(&SETTINGS, &KnownTypes::All);
-        let jobs = bulk::parse(body, format, MAX_JOBS, many).unwrap_or_default();
-        assert!(jobs.len() <= MAX_JOBS);
+        let jobs = bulk::parse(body, format, &Caller::CommandLine, many).unwrap_or_default();
         for job in jobs {
             let payload = job.payload.as_str();
             assert!(payload.len() <= SETTINGS.queue.max_payload && serde_json::from_str::<&RawValue>(payload).is_ok());
