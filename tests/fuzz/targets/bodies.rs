@@ -13,6 +13,8 @@ use jobq_daemon::config::{self, Environment, Settings};
 use jobq_worker::authorization::Caller;
 use serde_json::value::RawValue;
 
+const MAX_JOBS: usize = 8;
+
 static SETTINGS: LazyLock<Settings> = LazyLock::new(|| {
     config::check("[queue]\nmax_payload = 100", "jobq.toml", Path::new(""), &Environment::default()).unwrap()
 });
@@ -21,7 +23,8 @@ libfuzzer_sys::fuzz_target!(|body: &[u8]| {
     _ = serde_json::from_slice::<EditFields>(body);
     for format in [Format::Array, Format::Lines] {
         let many = ManyJobs::new(&SETTINGS, &KnownTypes::All);
-        let jobs = bulk::parse(body, format, &Caller::CommandLine, many).unwrap_or_default();
+        let jobs = bulk::parse(body, format, MAX_JOBS, &Caller::CommandLine, many).unwrap_or_default();
+        assert!(jobs.len() <= MAX_JOBS);
         for job in jobs {
             let payload = job.payload.as_str();
             assert!(payload.len() <= SETTINGS.queue.max_payload && serde_json::from_str::<&RawValue>(payload).is_ok());

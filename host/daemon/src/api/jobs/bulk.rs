@@ -53,10 +53,15 @@ pub enum BulkError {
 ///
 /// # Errors
 ///
-/// Fails if the body is malformed, a job is invalid or of a type that the caller may not use, or there are too many jobs
-/// or over 500,000 tags and dependencies.
-pub fn parse(body: &[u8], format: Format, caller: &Caller, mut many: ManyJobs<'_>) -> Result<Vec<NewJob>, BulkError> {
-    let max_jobs = caller.rights().max_jobs;
+/// Fails if the body is malformed, a job is invalid or of a type that the caller may not use, or there are over
+/// `max_jobs` jobs or 500,000 tags and dependencies.
+pub fn parse(
+    body: &[u8],
+    format: Format,
+    max_jobs: usize,
+    caller: &Caller,
+    mut many: ManyJobs<'_>,
+) -> Result<Vec<NewJob>, BulkError> {
     let max_len = many.max_len();
     let mut jobs = Vec::new();
     let mut errors = Vec::new();

@@ -124,9 +124,10 @@ async fn admit_many<'a>(
     let trace = trace_of(&body.headers);
     let known = known(force, FORCE, client, app).await?;
     let caller = Caller::Client(client.token());
+    let max_jobs = caller.rights().max_jobs;
     let sender = caller.clone();
     let parse = move || -> Result<_, Problem> {
-        let mut jobs = bulk::parse(&body.bytes, format, &sender, ManyJobs::new(&settings, &known))?;
+        let mut jobs = bulk::parse(&body.bytes, format, max_jobs, &sender, ManyJobs::new(&settings, &known))?;
         for job in &mut jobs {
             if job.trace_parent.is_none() {
                 job.trace_parent.clone_from(&trace);

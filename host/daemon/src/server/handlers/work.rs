@@ -466,7 +466,7 @@ pub(super) async fn follow_ups<'a>(
     let known = known(false, "add it to jobq.toml", client, app).await?;
     let many = ManyJobs::new(&settings, &known).accepting_ids();
     let caller = Caller::Worker(client.token());
-    let jobs = bulk::parse(array.as_bytes(), Format::Array, &caller, many)?;
+    let jobs = bulk::parse(array.as_bytes(), Format::Array, caller.rights().max_jobs, &caller, many)?;
 
     let problem = match admit(app, &caller, jobs).await {
         Ok(admitted) => return Ok(admitted),
