@@ -148,22 +148,61 @@ fn a_job_that_is_meant_for_the_daemon_at_the_url_creates_no_local_queue() {
 }
 
 #[test]
-fn what_a_project_has_but_is_not_deployed_is_named() {
+fn a_job_for_a_local_queue_without_a_daemon_gets_a_warning_if_the_url_is_set() {
     let served = start("");
     let project = project();
-    project.configure("[jobs.webhook]\nplugin = 'shared.wasm'\nhttp = ['https://example.com']\n[hooks.alert]\nurl = 'https://example.com'");
-    fs::create_dir(project.path("jobs")).unwrap();
-    fs::write(project.path("jobs/acme.report.ts"), GREET).unwrap();
-    fs::write(
-        project.path("plugins/acme.old.js"),
-        "// Bundled by jobq from tasks/acme.old.ts. Do not edit.\nexport const handle = () => 1",
-    )
-    .unwrap();
+    project.configure("");
+    project.enqueue("acme.greet", "{}", &[]);
+    let output = served.remote(&project, &["enqueue", "acme.greet"]);
+    assert!(output.code == 0 && output.stderr.contains("doesn't use JOBQ_URL"), "{output:?}");
+}
+
+#[test]
+fn settings_that_are_not_deployed_are_named() {
+    let served = start("[jobs.'*']\nhttp = ['https://example.com']");
+    let project = project();
+    project.configure(
+        "[jobs.webhook]\nplugin = 'shared.wasm'\nhttp = ['https://example.com']\n\
+         [hooks.alert]\nurl = 'https://example.com'",
+    );
     let mut command = served.remote_command(&project, &["deploy"]);
+    command.env("JOBQ_TOKEN", "root");
     let output = CommandOutput::from(command.env("JOBQ_DEFAULTS__TIMEOUT", "1s").output().unwrap());
-    for part in ["[hooks]", "package.json", "acme.old.js` is deployed as it was last built", "JOBQ_DEFAULTS__TIMEOUT"] {
+    assert_eq!(output.code, 0, "{output:?}");
+    for part in ["[hooks]", "JOBQ_DEFAULTS__TIMEOUT"] {
         assert!(output.stderr.contains(part), "{part}: {output:?}");
     }
+}
+
+#[test]
+fn a_project_whose_handlers_cannot_be_bundled_is_refused() {
+    let served = start("");
+    let project = project();
+    project.configure("[jobs.'acme.other']\nplugin = 'shared.wasm'");
+    fs::create_dir(project.path("jobs")).unwrap();
+    for (handler, manifest) in [("jobs/acme.report.py", "pyproject.toml"), ("jobs/acme.sum.ts", "package.json")] {
+        fs::write(project.path(handler), "").unwrap();
+        let output = served.remote(&project, &["deploy"]);
+        assert!(output.code == 5 && output.stderr.contains(manifest), "{output:?}");
+    }
+    assert_eq!(served.project.count("SELECT count(*) FROM jobs__deployments"), 0);
+    deploy(&served, &project, &["--no-build"]);
+}
+
+#[test]
+fn a_bundle_that_may_be_out_of_date_is_only_deployed_on_request() {
+    let served = start("");
+    let project = project();
+    project.configure("[jobs.'acme.other']\nplugin = 'shared.wasm'");
+    let bundle = "// Bundled by jobq from tasks/acme.old.ts. Do not edit.\nexport const handle = () => 1";
+    fs::write(project.path("plugins/acme.old.js"), bundle).unwrap();
+    for args in [&["deploy"][..], &["deploy", "plugins/acme.old.js"]] {
+        let output = served.remote(&project, args);
+        assert!(output.code == 5 && output.stderr.contains("acme.old.js` may be out of date"), "{output:?}");
+    }
+    assert_eq!(served.project.count("SELECT count(*) FROM jobs__deployments"), 0);
+    deploy(&served, &project, &["--no-build"]);
+    assert_eq!(served.result("acme.old"), "1");
 }
 
 #[test]

@@ -94,6 +94,25 @@ def test_the_application_beside_the_settings_file_is_bundled(jobq, remote, tmp_p
     assert remote.result("greet", {"name": "ada"}) == "Hello, Ada"
 
 
+@pytest.mark.parametrize(
+    "registry, file, source",
+    [(NPM, "tasks/rate.js", "export const handle = () => {}"), (PYPI, "tasks/fee.py", "def handle(payload): return {}")],
+    ids=["javascript", "python"],
+)
+def test_a_bundle_from_another_directory_has_to_be_built_first(jobq, remote, tmp_path, registry, file, source):
+    app = Application(jobq, registry, tmp_path)
+    app.write({file: source.format(1)})
+    app.execute(jobq, "plugin", "build", "tasks")
+
+    app.write({file: source.format(2)})
+    refused = remote.jobq("deploy", cwd=app.dir)
+    assert refused.returncode == 5 and "--no-build" in refused.stderr, refused
+
+    app.execute(jobq, "plugin", "build", "tasks")
+    assert remote.jobq("deploy", "--no-build", cwd=app.dir).returncode == 0
+    assert remote.result(Path(file).stem, {}) == 2
+
+
 def test_an_unknown_certificate_is_refused(remote, tmp_path):
     listed = remote.jobq("deployment", "list", cwd=tmp_path, SSL_CERT_FILE=SYSTEM_CERTIFICATES)
     assert listed.returncode == 1 and "SSL_CERT_FILE" in listed.stderr, listed

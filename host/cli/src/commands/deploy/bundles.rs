@@ -8,66 +8,104 @@ use jobq_daemon::config::Settings;
 
 use crate::commands::plugin::application::{Application, Bundle, Ecosystem, HANDLER_DIR};
 use crate::commands::plugin::build::bundle_all;
-use crate::commands::plugin::target::Target;
+use crate::commands::plugin::target::applications_at;
 use crate::context::Context;
-use crate::exit::Failure;
-use crate::print::output::print_stderr;
+use crate::exit::{Code, Failure};
 
-/// How the JavaScript bundler begins a bundle.
+/// How a JavaScript bundle begins. `guest-sdk/js/bundler/plugin-dir.js` writes this.
 const JAVASCRIPT_MARKER: &[u8] = b"// Bundled by jobq from ";
 
-/// The bundles that this command has brought up to date.
-#[derive(Default)]
-pub(super) struct Bundles(Vec<Bundle>);
+/// Whether to bundle a project's handlers.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Build {
+    Yes,
+    No,
+}
+
+/// The bundles that may be deployed.
+pub(super) enum Bundles {
+    /// Those that this command has brought up to date.
+    Built(Vec<Bundle>),
+    /// All of them, because the user has built them.
+    Any,
+}
 
 impl Bundles {
     /// Bundles every handler in the project's `jobs/`.
-    pub(super) fn of_project(settings: &Settings, context: &Context) -> anyhow::Result<Self> {
+    pub(super) fn of_project(build: Build, settings: &Settings, context: &Context) -> anyhow::Result<Self> {
+        if build == Build::No {
+            return Ok(Self::Any);
+        }
         let root = root_of(settings)?;
-        for ecosystem in Ecosystem::ALL {
-            if ecosystem.has_sources_in(&root.join(HANDLER_DIR)) && Application::at(ecosystem, &root).is_none() {
-                let manifest = ecosystem.manifest();
-                print_stderr(format!(
-                    "warning: handlers in {HANDLER_DIR}/ are left out, because there is no {manifest}"
-                ));
-            }
-        }
-        match Target::applications_at(&root) {
-            Some(Target::Applications(applications)) => Ok(Self(bundle_all(&applications, context)?)),
-            _ => Ok(Self::default()),
-        }
+        check_has_manifests(&root)?;
+        Ok(Self::Built(bundle_at(&root, context)?))
     }
 
     /// Bundles the project if `file` is one of the handlers in its `jobs/`, or the bundle of one. Also returns the file
     /// to deploy.
-    pub(super) fn of_file(file: &Path, settings: &Settings, context: &Context) -> anyhow::Result<(Self, PathBuf)> {
-        let handler_dir = root_of(settings)?.join(HANDLER_DIR);
+    pub(super) fn of_file(
+        file: &Path,
+        build: Build,
+        settings: &Settings,
+        context: &Context,
+    ) -> anyhow::Result<(Self, PathBuf)> {
+        if build == Build::No {
+            return Ok((Self::Any, file.to_owned()));
+        }
+        let root = root_of(settings)?;
+        let handler_dir = root.join(HANDLER_DIR);
         let is_script = file.extension().is_some_and(|extension| extension != "wasm");
         let is_bundle = is_script && is_in(file, &settings.plugins.dir) && has_namesake_in(file, &handler_dir);
         if !is_bundle && !is_in(file, &handler_dir) {
-            return Ok((Self::default(), file.to_owned()));
+            return Ok((Self::Built(Vec::new()), file.to_owned()));
         }
 
-        let bundles = Self::of_project(settings, context)?;
-        let file = match bundles.0.iter().find(|bundle| bundle.file.file_stem() == file.file_stem()) {
+        let bundles = bundle_at(&root, context)?;
+        let file = match bundles.iter().find(|bundle| bundle.file.file_stem() == file.file_stem()) {
             Some(bundle) => bundle.file.clone(),
-            None if bundles.0.is_empty() || is_bundle => file.to_owned(),
+            None if bundles.is_empty() || is_bundle => file.to_owned(),
             None => return Err(Failure::usage(format!("`{}` is not a handler", file.display())).into()),
         };
-        Ok((bundles, file))
+        Ok((Self::Built(bundles), file))
     }
 
-    /// Warns if `file`, which holds `code`, is a bundle whose sources are somewhere else.
-    pub(super) fn warn_unless_rebuilt(&self, file: &Path, code: &[u8]) {
+    /// Refuses `file`, which holds `code`, if it is a bundle in the plugin directory whose sources may have changed.
+    pub(super) fn check_is_current(&self, file: &Path, code: &[u8], settings: &Settings) -> Result<(), Failure> {
+        let Self::Built(built) = self else { return Ok(()) };
         let is_bundle = code.starts_with(JAVASCRIPT_MARKER) || file.extension().is_some_and(|found| found == "pyz");
-        if is_bundle && !self.0.iter().any(|bundle| bundle.file.file_name() == file.file_name()) {
-            print_stderr(format!(
-                "warning: `{}` is deployed as it was last built, because its source is not in this project's \
-                 {HANDLER_DIR}/; `jobq plugin build DIR` updates it",
-                file.display()
-            ));
+        let is_built = built.iter().any(|bundle| bundle.file.file_name() == file.file_name());
+        if !is_bundle || is_built || !is_in(file, &settings.plugins.dir) {
+            return Ok(());
+        }
+        let message = format!(
+            "`{}` may be out of date, because it is a bundle whose source is not in this project's {HANDLER_DIR}/",
+            file.display()
+        );
+        let hint = "update it with `jobq plugin build DIR` and deploy with `--no-build`, or delete it if its handler \
+                    is gone";
+        Err(Failure::new(Code::Problems, message).hint(hint))
+    }
+}
+
+fn bundle_at(root: &Path, context: &Context) -> anyhow::Result<Vec<Bundle>> {
+    let applications = applications_at(root);
+    if applications.is_empty() {
+        return Ok(Vec::new());
+    }
+    bundle_all(&applications, context)
+}
+
+/// Refuses handlers in `jobs/` that can't be bundled, because the project would be deployed without them.
+fn check_has_manifests(root: &Path) -> Result<(), Failure> {
+    for ecosystem in Ecosystem::ALL {
+        if ecosystem.has_sources_in(&root.join(HANDLER_DIR)) && Application::at(ecosystem, root).is_none() {
+            let manifest = ecosystem.manifest();
+            let message = format!("the handlers in {HANDLER_DIR}/ cannot be bundled, because there is no {manifest}");
+            let hint = format!("create a {manifest}, or deploy only the plugin directory with `--no-build`");
+            return Err(Failure::new(Code::Problems, message).hint(hint));
         }
     }
+    Ok(())
 }
 
 /// Returns the directory of the settings file if it has a `jobs/`, or else the current directory.

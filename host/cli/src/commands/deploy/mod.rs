@@ -7,6 +7,7 @@ mod project;
 
 use std::path::PathBuf;
 
+use self::bundles::Build;
 use self::plan::Step;
 use self::project::{Project, Secrets};
 use crate::context::Context;
@@ -50,15 +51,19 @@ pub(crate) struct Args {
     /// Keep the deployed value of each secret, instead of reading it on this machine
     #[arg(long)]
     keep_secrets: bool,
+    /// Deploy the bundles in the plugin directory as they are, instead of building those of jobs/
+    #[arg(long)]
+    no_build: bool,
 }
 
 pub(crate) fn run(args: &Args, context: &Context) -> anyhow::Result<Code> {
     let remote = Remote::new(context)?;
     left_out::warn_about_overrides();
     let secrets = if args.keep_secrets { Secrets::Keep } else { Secrets::Read };
+    let build = if args.no_build { Build::No } else { Build::Yes };
     let mut project = match &args.file {
-        Some(file) => Project::of_file(file, args.job_type.clone(), secrets, context)?,
-        None => Project::whole(secrets, context)?,
+        Some(file) => Project::of_file(file, args.job_type.clone(), build, secrets, context)?,
+        None => Project::whole(build, secrets, context)?,
     };
 
     context.block_on(async {

@@ -14,7 +14,7 @@ use jobq_sandbox::plugins::{Admission, PluginTypes, extension_of, not_pinned, st
 use serde_json::value::{RawValue, to_raw_value};
 use serde_json::{Map, Value};
 
-use super::bundles::Bundles;
+use super::bundles::{Build, Bundles};
 use super::left_out;
 use crate::context::Context;
 use crate::exit::{Code, Failure};
@@ -53,11 +53,12 @@ impl Project {
     pub(super) fn of_file(
         file: &Path,
         job_type: Option<JobType>,
+        build: Build,
         secrets: Secrets,
         context: &Context,
     ) -> anyhow::Result<Self> {
         let source = SettingsFile::read(secrets, context)?;
-        let (bundles, file) = &Bundles::of_file(file, &source.settings, context)?;
+        let (bundles, file) = &Bundles::of_file(file, build, &source.settings, context)?;
         let name = file.file_name().unwrap_or_default().to_string_lossy();
         let Some(own_name) = stem(&name) else {
             return Err(
@@ -83,9 +84,9 @@ impl Project {
     }
 
     /// Reads every handler and schedule.
-    pub(super) fn whole(secrets: Secrets, context: &Context) -> anyhow::Result<Self> {
+    pub(super) fn whole(build: Build, secrets: Secrets, context: &Context) -> anyhow::Result<Self> {
         let source = SettingsFile::read(secrets, context)?;
-        let bundles = Bundles::of_project(&source.settings, context)?;
+        let bundles = Bundles::of_project(build, &source.settings, context)?;
         left_out::warn_about_hooks(&source.settings);
 
         let dir = &source.settings.plugins.dir;
@@ -134,7 +135,7 @@ impl SettingsFile {
         }
         let code = fs::read(file).with_context(|| format!("cannot read `{}`", file.display()))?;
         self.check_digest(job_type, &code)?;
-        bundles.warn_unless_rebuilt(file, &code);
+        bundles.check_is_current(file, &code, &self.settings)?;
 
         let table = self.table_of(job_type);
         let settings = merged(&self.written["defaults"], &table);

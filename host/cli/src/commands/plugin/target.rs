@@ -31,36 +31,42 @@ impl Target {
         }
 
         let applications = Ecosystem::ALL.iter().filter_map(|ecosystem| Application::containing(*ecosystem, &dir));
-        let target = Self::applications(applications.collect()).ok_or_else(|| {
+        let applications = with_handlers(applications.collect());
+        if applications.is_empty() {
             let message = format!(
                 "`{}` is not a plugin project, and has no package.json or pyproject.toml in or above it",
                 dir.display()
             );
-            Failure::new(Code::NotFound, message).hint("to bundle handlers, create one with `npm init` or `uv init`")
-        })?;
-        Ok(Some(target))
+            let hint = "to bundle handlers, create one with `npm init` or `uv init`";
+            return Err(Failure::new(Code::NotFound, message).hint(hint).into());
+        }
+        Ok(Some(Self::Applications(applications)))
     }
 
     fn in_current_dir() -> anyhow::Result<Option<Self>> {
         let dir = std::env::current_dir().context("cannot read the current directory")?;
         refuse_old_project(&dir)?;
-        Ok(Self::applications_at(&dir).or_else(|| Project::detect(&dir).map(Self::Project)))
-    }
-
-    /// Returns the applications whose manifests and `jobs/` are in `root`, which must be absolute.
-    pub(crate) fn applications_at(root: &Path) -> Option<Self> {
-        let applications = Ecosystem::ALL.iter().filter_map(|ecosystem| Application::at(*ecosystem, root));
-        Self::applications(applications.filter(|application| application.handler_dir.is_dir()).collect())
-    }
-
-    /// Leaves out the languages without handlers, because a repository may have manifests for other purposes.
-    fn applications(mut applications: Vec<Application>) -> Option<Self> {
-        let has_handlers = |application: &Application| application.ecosystem.has_sources_in(&application.handler_dir);
-        if applications.iter().any(has_handlers) {
-            applications.retain(has_handlers);
+        let applications = applications_at(&dir);
+        if applications.is_empty() {
+            return Ok(Project::detect(&dir).map(Self::Project));
         }
-        if applications.is_empty() { None } else { Some(Self::Applications(applications)) }
+        Ok(Some(Self::Applications(applications)))
     }
+}
+
+/// Returns the applications whose manifests and `jobs/` are in `root`, which must be absolute.
+pub(crate) fn applications_at(root: &Path) -> Vec<Application> {
+    let applications = Ecosystem::ALL.iter().filter_map(|ecosystem| Application::at(*ecosystem, root));
+    with_handlers(applications.filter(|application| application.handler_dir.is_dir()).collect())
+}
+
+/// Leaves out the languages without handlers, because a repository may have manifests for other purposes.
+fn with_handlers(mut applications: Vec<Application>) -> Vec<Application> {
+    let has_handlers = |application: &Application| application.ecosystem.has_sources_in(&application.handler_dir);
+    if applications.iter().any(has_handlers) {
+        applications.retain(has_handlers);
+    }
+    applications
 }
 
 /// Fails for a project that jobq 0.1 created with `--lang js`, `--lang ts` or `--lang python`.
