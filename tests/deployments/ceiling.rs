@@ -6,6 +6,7 @@ use jobq_harness::eventually;
 use serde_json::{Value, json};
 
 use super::support::{returning, settings, start, wasm, with};
+use crate::server::client::token;
 
 const CEILING: &str = "timeout = '10s'
 memory = '64MiB'
@@ -150,6 +151,53 @@ fn a_deleted_type_keeps_its_place_while_it_has_waiting_jobs_or_is_paused() {
 }
 
 #[test]
+fn a_deleted_type_keeps_its_place_while_its_jobs_wait_for_a_parent() {
+    let served = start("max_types = 2");
+    served.deploy("acme.parent", &returning("1"));
+    served.deploy("acme.child", &returning("1"));
+    let parent = served.acme("POST", "/v1/jobs", &json!({ "type": "acme.parent", "in": "1h" })).json();
+    assert_eq!(served.acme("POST", "/v1/jobs", &json!({ "type": "acme.child", "after": [parent["id"]] })).status, 201);
+    assert_eq!(served.acme("DELETE", "/v1/types/acme.child", &Value::Null).status, 204);
+    served.try_deploy("acme.new", &returning("1")).refusal(403, "over_ceiling", &["allows 2", "deleted"]);
+}
+
+#[test]
+fn a_limit_that_needs_a_restart_is_refused_until_then() {
+    let served = start("");
+    for (key, value) in [("memory", "'1GiB'"), ("max_table_elements", "2000000")] {
+        served.project.configure(&settings(&format!("{key} = {value}")));
+        served.project.reload();
+        served.try_deploy("acme.a", &returning("1")).refusal(409, "wrong_state", &[key, "restarts"]);
+    }
+}
+
+#[test]
+fn the_jobs_of_a_deployment_whose_stored_settings_are_invalid_wait() {
+    let served = start("");
+    served.deploy("acme.a", &with(returning("job.env.MODE"), "settings", json!({ "env": { "MODE": "test" } })));
+    served.project.execute(r#"UPDATE jobs__deployments SET settings = '{"environment": {"MODE": "test"}}'"#);
+    let id = served.add_job("acme.a", &json!({}));
+    served.project.await_plugin("acme.a", "broken");
+    assert_eq!(served.project.show(&id)["attempts"], 0);
+}
+
+#[test]
+fn the_retry_of_a_group_of_dead_jobs_cannot_exceed_the_max_pending_of_an_inner_ceiling() {
+    let served = start("[jobs.'acme.free.*']");
+    served.deploy("acme.free.a", &returning("{ throw new Error('no') }"));
+    for _ in 0..2 {
+        assert_eq!(served.finish("acme.free.a", &json!({}))["status"], "dead");
+    }
+    let groups = served.read("acme", "/v1/dead");
+    let retry = format!("/v1/dead/{}/retry", groups["groups"][0]["fingerprint"].as_str().unwrap());
+
+    served.reload(&settings("[jobs.'acme.free.*']\nmax_pending = 1"));
+    served.acme("POST", &retry, &json!({})).refusal(429, "too_many_requests", &["acme.free.*"]);
+    served.reload(&settings("[jobs.'acme.free.*']"));
+    assert_eq!(served.acme("POST", &retry, &json!({})).status, 200);
+}
+
+#[test]
 fn retries_cannot_exceed_max_pending() {
     let served = start("max_pending = 2");
     served.deploy("acme.a", &returning("1"));
@@ -223,6 +271,16 @@ fn errors_reveal_nothing_about_other_prefixes() {
     served.deploy("acme.a", &returning("job.enqueue('other.a', {}, { timeout: '999h' })"));
     let error = served.finish("acme.a", &json!({}))["error"].to_string();
     assert!(error.contains("may not enqueue") && !error.contains("37s"), "{error}");
+}
+
+#[test]
+fn a_worker_is_told_of_no_external_type_outside_its_prefix() {
+    let worker = token("worker", "'work'") + "types = ['acme.*']\n";
+    let served = start(&format!("[jobs.'acmf.invoice']\nhandler = 'external'\n{worker}"));
+    let claim = json!({ "types": ["acme.invoice"], "worker": "test" });
+    let claimed = served.send_as("worker", "POST", "/v1/work/claim", &claim.to_string());
+    claimed.refusal(400, "bad_request", &["unknown job type"]);
+    assert!(!claimed.body.contains("acmf"), "{claimed:?}");
 }
 
 #[test]

@@ -128,6 +128,8 @@ fn a_failed_trial_rolls_back_the_code_the_settings_and_the_secrets() {
     eventually("every job to run on the first version", || (served.project.count(rolled_back) == 21).then_some(()));
     assert_eq!(served.read("acme", "/v1/types/acme.a")["state"], "quarantined");
     served.try_deploy("acme.a", &crashing).refusal(409, "wrong_state", &["quarantined"]);
+    let restored = served.acme("POST", "/v1/types/acme.a/restore", &json!({ "version": 2 }));
+    restored.refusal(409, "wrong_state", &["quarantined"]);
 
     let served = served.restart(KEY);
     assert_eq!(served.result("acme.a"), "1 1 1 1");

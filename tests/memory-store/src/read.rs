@@ -1,6 +1,6 @@
 //! Lists, selects and counts jobs.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use jobq_queue::{
@@ -104,6 +104,11 @@ impl Table {
 
     pub(crate) fn count_waiting(&self, pattern: &TypePattern) -> u64 {
         self.jobs().filter(|job| job.status.is_waiting() && pattern.matches(&job.job_type)).count() as u64
+    }
+
+    pub(crate) fn types_with_waiting_jobs(&self, pattern: &TypePattern) -> BTreeSet<String> {
+        let waiting = self.jobs().filter(|job| job.status.is_waiting() && pattern.matches(&job.job_type));
+        waiting.map(|job| job.job_type.clone()).collect()
     }
 
     /// Counts jobs by status, in total and for each type.

@@ -1,6 +1,6 @@
 //! Implements [`Store`] by wrapping a [`Table`] with a lock and a clock.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -392,6 +392,10 @@ impl Monitor for MemoryStore {
 
     async fn count_waiting(&self, pattern: TypePattern, limit: u64) -> Result<u64, StoreError> {
         self.with_state(|state, _| state.table.count_waiting(&pattern).min(limit))
+    }
+
+    async fn types_with_waiting_jobs(&self, pattern: TypePattern) -> Result<BTreeSet<String>, StoreError> {
+        self.with_state(|state, _| state.table.types_with_waiting_jobs(&pattern))
     }
 
     async fn outlook(&self) -> Result<Outlook, StoreError> {

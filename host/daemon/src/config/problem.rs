@@ -12,11 +12,13 @@ use super::source::span::{Origin, Span};
 #[derive(Clone, Debug, Error)]
 #[error("{message}")]
 pub struct Problem {
-    message: String,
+    message: Box<str>,
     span: Option<Span>,
     label: Option<String>,
     help: Option<String>,
     scope: Scope,
+    /// Whether the value is valid in itself, and was applied, but doesn't fit that of another key.
+    pub(super) is_conflict: bool,
 }
 
 /// What a problem affects.
@@ -32,7 +34,14 @@ pub enum Scope {
 
 impl Problem {
     pub(super) fn new(message: impl Into<String>) -> Self {
-        Self { message: printable(&message.into()), span: None, label: None, help: None, scope: Scope::Queue }
+        Self {
+            message: printable(&message.into()).into(),
+            span: None,
+            label: None,
+            help: None,
+            scope: Scope::Queue,
+            is_conflict: false,
+        }
     }
 
     /// Places the problem at `span`. `label` appears under the source line and says what was expected there.
@@ -74,7 +83,7 @@ impl Problem {
     pub fn summary(&self) -> String {
         let mut summary = match self.location() {
             Some((file, line, _)) => format!("{file}:{line}: {}", self.message),
-            None => self.message.clone(),
+            None => self.message.to_string(),
         };
         if let Some(label) = &self.label {
             summary += &format!(" ({label})");

@@ -65,9 +65,10 @@ impl<'a, 'f> Section<'a, 'f> {
         let set_both = if written.len() < 2 { ": set both" } else { "" };
         let low_value = jobq_duration::format(low_value);
         let high_value = jobq_duration::format(high_value);
-        let problem = setting
+        let mut problem = setting
             .problem("conflicts with another setting", format!("expected {low} <= {high}"))
             .with_help(format!("{low} is {low_value} and {high} is {high_value}{set_both}"));
+        problem.is_conflict = true;
         self.findings.problems.push(problem);
     }
 

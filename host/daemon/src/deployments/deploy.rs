@@ -6,11 +6,12 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
+use bytesize::ByteSize;
 use jobq_queue::{
     Deployed, DeployedVersion, Deployment, DeploymentSpec, Digest, JobType, NewDeployment, PatternQuota, PluginReport,
     TypePattern, VersionState,
 };
-use jobq_sandbox::{Kind, Plugin};
+use jobq_sandbox::{Kind, Limits, Plugin, SandboxOptions};
 use jobq_worker::{DeploymentLoader as _, JobTypeOptions};
 use serde_json::value::RawValue;
 use serde_json::{Map, Value};
@@ -189,13 +190,10 @@ impl Loader {
         if let Some(excess) = resolved.excesses.first() {
             return Err(DeployError::OverCeiling { pattern: pattern.clone(), excess: excess.clone() });
         }
-        if let Some(problem) = resolved.problems.first() {
-            return Err(DeployError::Invalid(problem.clone()));
+        if let Some(conflict) = resolved.conflicts.first() {
+            return Err(DeployError::Invalid(conflict.clone()));
         }
-        let max_memory = self.sandbox.options().max_memory;
-        if resolved.options.limits.memory > max_memory {
-            return Err(DeployError::MemoryNeedsRestart(max_memory));
-        }
+        check_fits_sandbox(&resolved.options.limits, self.sandbox.options())?;
         resolved.add_secrets(&secrets)?;
         let code = async { Ok(draft.code.clone()) };
         let version = self.load_code(&self.for_checks, job_type, &spec, &resolved, code).await?;
@@ -209,10 +207,10 @@ impl Loader {
     /// Counts the types under the ceiling of `pattern`, other than `new`, that have no handler but have waiting jobs or
     /// are paused. Daemons keep track of these, so deleting types must not be a way to get any number of them.
     async fn count_leftovers(&self, new: &JobType, pattern: &TypePattern) -> Result<u64, DeployError> {
-        let waiting = self.store.waiting_types().await?.due_at.into_keys().map(|job_type| job_type.to_string());
+        let waiting = self.store.types_with_waiting_jobs(pattern.clone()).await?;
         let states = self.store.types().await?.by_type;
         let paused = states.into_iter().filter(|(_, state)| state.pause.is_some()).map(|(name, _)| name);
-        let mut names: BTreeSet<String> = waiting.chain(paused).collect();
+        let mut names: BTreeSet<String> = waiting.into_iter().chain(paused).collect();
 
         let settings = self.settings.load_full();
         let is_under_ceiling =
@@ -285,6 +283,19 @@ impl Loader {
         let versions = self.store.deployments(expected.version.job_type.clone()).await.unwrap_or_default();
         versions.into_iter().find(|stored| stored.spec.digest == expected.spec.digest).unwrap_or(expected)
     }
+}
+
+/// Refuses limits above those that the sandbox was created with, which a reload of the settings can't raise.
+fn check_fits_sandbox(limits: &Limits, sandbox: &SandboxOptions) -> Result<(), DeployError> {
+    if limits.memory > sandbox.max_memory {
+        let max = ByteSize::b(sandbox.max_memory as u64).to_string();
+        return Err(DeployError::NeedsRestart { key: "memory", max });
+    }
+    if limits.max_table_elements > sandbox.max_table_elements {
+        let max = sandbox.max_table_elements.to_string();
+        return Err(DeployError::NeedsRestart { key: "max_table_elements", max });
+    }
+    Ok(())
 }
 
 /// Refuses code that has loaded, but whose every attempt would fail under `options`.

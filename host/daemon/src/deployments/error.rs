@@ -19,10 +19,10 @@ pub(crate) enum DeployError {
     #[error("the ceiling for `{0}` has a mistake, so its types are out of service")]
     OutOfService(TypePattern),
     #[error(
-        "the ceiling's `memory` takes effect only after the daemon restarts; until then, set `settings.memory` to at \
-         most {}", ByteSize::b(*.0 as u64)
+        "the ceiling's `{key}` takes effect only after the daemon restarts; until then, set `settings.{key}` to at \
+         most {max}"
     )]
-    MemoryNeedsRestart(usize),
+    NeedsRestart { key: &'static str, max: String },
     #[error("`{0}` has a plugin file or a `[jobs.NAME]` table on a daemon, so it cannot be deployed")]
     FromFile(JobType),
     #[error("`settings.{0}` can only be set by the operator, in jobq.toml")]

@@ -61,8 +61,8 @@ pub(super) struct Resolved {
     unknown_imports: UnknownImports,
     /// What had to be lowered to the ceiling.
     pub(super) excesses: Vec<Excess>,
-    /// Why some of the settings were ignored.
-    pub(super) problems: Vec<String>,
+    /// The values that don't fit together, which tightening a ceiling can cause.
+    pub(super) conflicts: Vec<String>,
 }
 
 /// Returns the ceiling under which `job_type` can be deployed.
@@ -83,6 +83,8 @@ pub(super) fn ceiling<'s>(
 
 impl Resolved {
     /// Applies the settings of `spec` to its type's ceiling. The result has no secrets.
+    ///
+    /// An invalid key is an error even in a stored deployment, because the code must not run without its settings.
     pub(super) fn of(job_type: &JobType, spec: &DeploymentSpec, settings: &Settings) -> Result<Self, DeployError> {
         let name = job_type.as_str();
         let source = settings.plugins.source(name, String::new());
@@ -100,7 +102,7 @@ impl Resolved {
                 options,
                 unknown_imports,
                 excesses: Vec::new(),
-                problems: Vec::new(),
+                conflicts: Vec::new(),
             });
         };
 
@@ -108,12 +110,15 @@ impl Resolved {
         let json =
             serde_json::from_str(json).map_err(|_| DeployError::Invalid("`settings` must be an object".to_owned()))?;
         let read = DeployedSettings::read(&json, name, &ceiling.options, unknown_imports);
-        let DeployedSettings { mut options, unknown_imports, reserved_key, problems } = read;
+        let DeployedSettings { mut options, unknown_imports, reserved_key, problems, conflicts } = read;
         if let Some(key) = reserved_key {
             return Err(DeployError::Reserved(key));
         }
+        if let Some(problem) = problems.into_iter().next() {
+            return Err(DeployError::Invalid(problem));
+        }
         let excesses = lower_to_ceiling(&mut options, &ceiling.options);
-        Ok(Self { pattern: pattern.clone(), options, unknown_imports, excesses, problems })
+        Ok(Self { pattern: pattern.clone(), options, unknown_imports, excesses, conflicts })
     }
 
     pub(super) fn add_secrets(&mut self, secrets: &SecretValues) -> Result<(), DeployError> {

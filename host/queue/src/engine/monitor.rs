@@ -1,5 +1,6 @@
 //! [`Monitor`] for both databases.
 
+use std::collections::BTreeSet;
 use std::time::Duration;
 
 use async_trait::async_trait;
@@ -47,6 +48,10 @@ impl<E: Engine> Monitor for E {
 
     async fn count_waiting(&self, pattern: TypePattern, limit: u64) -> Result<u64, StoreError> {
         self.read(async move |tx| waiting::count(tx, &pattern, limit).await).await
+    }
+
+    async fn types_with_waiting_jobs(&self, pattern: TypePattern) -> Result<BTreeSet<String>, StoreError> {
+        self.read(async move |tx| waiting::names(tx, &pattern).await).await
     }
 
     async fn outlook(&self) -> Result<Outlook, StoreError> {

@@ -1,5 +1,6 @@
 //! The operations that status pages, metrics and health checks use.
 
+use std::collections::BTreeSet;
 use std::time::Duration;
 
 use async_trait::async_trait;
@@ -37,6 +38,10 @@ pub trait Monitor: Send + Sync + 'static {
 
     /// Counts the pending and failed jobs whose type matches `pattern`, up to `limit`.
     async fn count_waiting(&self, pattern: TypePattern, limit: u64) -> Result<u64, StoreError>;
+
+    /// Returns the types that match `pattern` and have a pending or failed job, even if it is blocked by a parent. The
+    /// cost depends on the number of those types, not on their jobs.
+    async fn types_with_waiting_jobs(&self, pattern: TypePattern) -> Result<BTreeSet<String>, StoreError>;
 
     /// Returns whether any job is running or has a deadline. Cheap to call.
     async fn outlook(&self) -> Result<Outlook, StoreError>;

@@ -30,6 +30,8 @@ pub(crate) struct DeployedSettings {
     pub(crate) reserved_key: Option<&'static str>,
     /// A message for each invalid key. Such a key keeps the ceiling's value.
     pub(crate) problems: Vec<String>,
+    /// A message for each pair of values that don't fit together. One of the two may be the ceiling's.
+    pub(crate) conflicts: Vec<String>,
 }
 
 impl DeployedSettings {
@@ -43,7 +45,13 @@ impl DeployedSettings {
     ) -> Self {
         let mut reserved = RESERVED.iter().chain(ceiling::CEILING_KEYS).copied();
         let reserved_key = reserved.find(|key| settings.contains_key(*key));
-        let mut read = Self { options: ceiling.clone(), unknown_imports, reserved_key, problems: Vec::new() };
+        let mut read = Self {
+            options: ceiling.clone(),
+            unknown_imports,
+            reserved_key,
+            problems: Vec::new(),
+            conflicts: Vec::new(),
+        };
         if reserved_key.is_some() {
             return read;
         }
@@ -59,11 +67,16 @@ impl DeployedSettings {
         section.close();
 
         let unknown = findings.unknown_keys.into_iter().map(|key| key.problem);
-        read.problems = findings.problems.into_iter().chain(unknown).map(|problem| describe(&problem)).collect();
+        for problem in findings.problems.into_iter().chain(unknown) {
+            if problem.is_conflict {
+                read.conflicts.push(describe(&problem));
+            } else {
+                read.problems.push(describe(&problem));
+            }
+        }
 
         let lookups = read.options.command.lookups();
         if lookups > MAX_LOOKUPS {
-            read.options.command = Arc::default();
             read.problems.push(format!(
                 "the placeholders in `settings.args` and `settings.stdin` have {lookups} keys, but may have at most \
                  {MAX_LOOKUPS}; let the program read the payload from stdin instead"

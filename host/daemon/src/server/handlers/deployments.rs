@@ -228,7 +228,7 @@ impl From<DeployError> for Problem {
             }
             DeployError::TooLarge { .. } => Self::too_large(detail),
             DeployError::OutOfService(_)
-            | DeployError::MemoryNeedsRestart(_)
+            | DeployError::NeedsRestart { .. }
             | DeployError::FromFile(_)
             | DeployError::Contended(_) => Self::new(StatusCode::CONFLICT, "wrong_state", detail),
             DeployError::Quarantined(job_type) => Self::new(StatusCode::CONFLICT, "wrong_state", detail).hint(format!(

@@ -3,7 +3,7 @@
 //! The indexes of waiting jobs begin with the type. The queries seek from one type to the next, which is known as a
 //! loose index scan, so their cost depends neither on the number of jobs nor on the types that have none.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use crate::ops::dispatch::deferred::TOLERATED;
 use crate::ops::indexes::from_index;
@@ -88,6 +88,22 @@ macro_rules! count_in {
 
 const COUNTS: [Sql; 4] = [count_in!(claim), count_in!(grouped), count_in!(deferred), count_in!(blocked)];
 
+/// Selects each type in `$1..$2` that has a job in `$index`.
+macro_rules! names_in {
+    ($index:ident) => {
+        sql!(
+            "WITH RECURSIVE names (name) AS (SELECT (SELECT type",
+            from_index!($index),
+            "AND type >= $1 AND type < $2 ORDER BY type LIMIT 1) UNION ALL SELECT (SELECT type",
+            from_index!($index),
+            "AND type > names.name AND type < $2 ORDER BY type LIMIT 1) FROM names WHERE name IS NOT NULL)
+            SELECT name FROM names WHERE name IS NOT NULL"
+        )
+    };
+}
+
+const NAMES: [Sql; 4] = [names_in!(claim), names_in!(grouped), names_in!(deferred), names_in!(blocked)];
+
 pub(crate) async fn types(tx: &dyn Tx) -> Result<WaitingTypes> {
     let read_type = |row: &dyn Row| row.get::<String>("type").map(|name| JobType::parse(&name).ok());
     let has_changed_parents = tx.exists(HAS_CHANGED_PARENTS, &[]).await?;
@@ -116,4 +132,13 @@ pub(crate) async fn count(tx: &dyn Tx, pattern: &TypePattern, limit: u64) -> Res
         sum += tx.first(sql, &[&range.start, &range.end, &left], |row| row.get::<u64>("count")).await?.unwrap_or(0);
     }
     Ok(sum)
+}
+
+pub(crate) async fn names(tx: &dyn Tx, pattern: &TypePattern) -> Result<BTreeSet<String>> {
+    let range = pattern.range();
+    let mut names = BTreeSet::new();
+    for sql in NAMES {
+        names.extend(tx.all(sql, &[&range.start, &range.end], |row| row.get::<String>("name")).await?);
+    }
+    Ok(names)
 }

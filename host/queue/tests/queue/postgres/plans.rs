@@ -130,6 +130,7 @@ pub(super) async fn run_every_operation(store: &PostgresStore) {
     store.overview().await.unwrap();
     store.due_within(HOUR).await.unwrap();
     store.waiting_types().await.unwrap();
+    store.types_with_waiting_jobs(pattern("*")).await.unwrap();
     store.count_waiting(pattern("work"), 99).await.unwrap();
     store.usage(store.now(), pattern("acme.*")).await.unwrap();
     store.health().await.unwrap();

@@ -90,6 +90,8 @@ pub(crate) async fn check_statistics(queue: &Queue) {
     }
     for (text, expected) in MATCHES {
         assert_eq!(queue.store.count_waiting(pattern(text), 99).await.unwrap(), expected.len() as u64, "{text}");
+        let waiting = queue.store.types_with_waiting_jobs(pattern(text)).await.unwrap();
+        assert_eq!(Vec::from_iter(waiting), expected, "{text}");
 
         let usage = queue.store.usage(queue.store.now(), pattern(text)).await.unwrap();
         let names: Vec<&str> = usage.iter().map(|usage| usage.job_type.as_str()).collect();

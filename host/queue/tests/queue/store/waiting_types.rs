@@ -156,4 +156,6 @@ async fn waiting_jobs_of_every_kind_are_counted_up_to_the_limit() {
     for limit in (0..8).chain([u64::MAX]) {
         assert_eq!(queue.store.count_waiting(pattern("acme.*"), limit).await.unwrap(), limit.min(6));
     }
+    let types = queue.store.types_with_waiting_jobs(pattern("acme.*")).await.unwrap();
+    assert_eq!(Vec::from_iter(types), ["acme.a", "acme.b", "acme.c", "acme.d", "acme.e"]);
 }
