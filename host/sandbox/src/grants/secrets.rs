@@ -2,6 +2,7 @@
 //!
 //! This prevents accidental leaks into logs and results. A guest that encodes a secret, or prints half of it, leaks it.
 
+use std::borrow::Cow;
 use std::collections::BTreeMap;
 use std::fmt;
 use std::sync::Arc;
@@ -128,10 +129,8 @@ impl Secrets {
 
     /// Replaces each secret in `text` with `[secret NAME]`.
     pub(crate) fn redact(&self, text: String) -> String {
-        match &self.0 {
-            Some(known) if self.found_in(&text).is_some() => known.search(&text, || known.redact(&text)),
-            _ => text,
-        }
+        let Some(known) = &self.0 else { return text };
+        known.search(&text, || known.redact(&text)).unwrap_or(text)
     }
 
     /// Redacts a job's result. If redacting would make valid JSON invalid, because the secret wasn't inside a string,
@@ -168,14 +167,19 @@ impl Known {
 
     /// Blanks out every secret first, and inserts the names last. A name may contain another secret, so searching the
     /// inserted names too could make the text grow exponentially.
-    fn redact(&self, text: &str) -> String {
-        let mut blanked = text.to_owned();
+    ///
+    /// Returns `None` if `text` has no secret.
+    fn redact(&self, text: &str) -> Option<String> {
+        let mut blanked = Cow::Borrowed(text);
         let mut found = BTreeMap::new();
         for spelling in &self.spellings {
             if blanked.contains(&spelling.text) {
                 found.extend(blanked.match_indices(&spelling.text).map(|(start, _)| (start, spelling)));
-                blanked = blanked.replace(&spelling.text, &"\0".repeat(spelling.text.len()));
+                blanked = Cow::Owned(blanked.replace(&spelling.text, &"\0".repeat(spelling.text.len())));
             }
+        }
+        if found.is_empty() {
+            return None;
         }
 
         let mut redacted = String::new();
@@ -185,7 +189,7 @@ impl Known {
             redacted.push_str(&format!("[secret {}]", spelling.name));
             end = end.max(start + spelling.text.len());
         }
-        redacted + &blanked[end..]
+        Some(redacted + &blanked[end..])
     }
 }
 
@@ -344,7 +348,10 @@ mod tests {
         let searching = tokio::spawn(async {
             let (sender, receiver) = std::sync::mpsc::channel();
             tokio::spawn(async move { sender.send(()) });
-            secrets("hunter2hunter2").0.unwrap().search(&"x".repeat(SLOW_SEARCH + 1), || receiver.recv())
+            secrets("hunter2hunter2")
+                .0
+                .unwrap()
+                .search(&"x".repeat(SLOW_SEARCH + 1), || receiver.recv_timeout(std::time::Duration::from_secs(60)))
         });
         searching.await.unwrap().unwrap();
     }
