@@ -1,5 +1,7 @@
 //! A client of the daemon's HTTP API, for the commands that need no access to the database.
 
+use std::error::Error;
+use std::io;
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
 use std::time::Duration;
 
@@ -16,7 +18,7 @@ use jobq_daemon::config::credentials::redact;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use tokio_rustls::rustls::crypto::ring;
-use tokio_rustls::rustls::{ClientConfig, RootCertStore};
+use tokio_rustls::rustls::{self, CertificateError, ClientConfig, RootCertStore};
 
 use crate::context::Context;
 use crate::exit::{Code, Failure};
@@ -87,7 +89,7 @@ impl Remote {
         };
         let (status, body) = response.map_err(|error| {
             let message = format!("no response from a daemon at {url}: {error:#}");
-            let hint = if message.contains("UnknownIssuer") {
+            let hint = if error.chain().any(is_unknown_issuer) {
                 "to trust a private certificate authority, set SSL_CERT_FILE to its certificate"
             } else {
                 "JOBQ_URL must be the address of a running daemon; it is safe to repeat the command"
@@ -132,6 +134,15 @@ impl Remote {
             None => failure,
         }
     }
+}
+
+/// Returns whether `error` says that the daemon's certificate has an unknown issuer.
+fn is_unknown_issuer(error: &(dyn Error + 'static)) -> bool {
+    // The `source` of an I/O error skips the error that it wraps.
+    if let Some(wrapped) = error.downcast_ref::<io::Error>().and_then(io::Error::get_ref) {
+        return is_unknown_issuer(wrapped);
+    }
+    matches!(error.downcast_ref(), Some(rustls::Error::InvalidCertificate(CertificateError::UnknownIssuer)))
 }
 
 fn code_of(status: StatusCode) -> Code {

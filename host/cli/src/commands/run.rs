@@ -246,7 +246,7 @@ fn log_ready(daemon: &Daemon) {
     let job_types = &settings.worker.job_types;
     let external = job_types.external().filter(|name| !job_types.of(name.as_str()).is_out_of_service);
     let external = external.map(|name| format!("`{name}` (external workers)"));
-    let deployed = job_types.ceilings.keys().map(|pattern| format!("`{pattern}` (deployed)"));
+    let deployed = job_types.ceilings.keys().map(|pattern| format!("deployments of `{pattern}`"));
     let types: Vec<String> = served.map(describe).chain(external).chain(deployed).collect();
     let types = match types.len() {
         0 => "no type yet".to_owned(),
