@@ -40,7 +40,6 @@ export function handle(order) {{
 """
 ORDER = {"shipping": "standard"}
 BUSY = "busy"
-ROUNDS = 9
 COLD_SAMPLES = 200
 
 # A daemon deactivates a type that has had no jobs for five seconds.
@@ -145,15 +144,16 @@ def spread(milliseconds: list[float]) -> str:
     return f"median {median:.0f} ms, p99 {ordered[len(ordered) * 99 // 100]:.0f} ms, max {ordered[-1]:.0f} ms"
 
 
-def compare_throughput(alone: Queue, crowded: Queue, jobs: int) -> str:
+def compare_throughput(alone: Queue, crowded: Queue, jobs: int, count: int) -> str:
     """Alternates between the queues, and returns the median ratio of their rates within a round."""
     rounds = []
-    for number in range(ROUNDS):
+    for number in range(count):
         order = [alone, crowded] if number % 2 else [crowded, alone]
         rounds.append({queue: queue.jobs_per_second(jobs) for queue in order})
     ratios = [rates[crowded] / rates[alone] for rates in rounds]
     baseline = statistics.median(rates[alone] for rates in rounds)
-    return f"{statistics.median(ratios):.2f} ({min(ratios):.2f}-{max(ratios):.2f}) of {baseline:.0f} jobs/s"
+    lower, median, upper = statistics.quantiles(ratios)
+    return f"{median:.2f} (quartiles {lower:.2f}-{upper:.2f}) of {baseline:.0f} jobs/s"
 
 
 def for_each(numbers: range, request) -> float:
@@ -164,7 +164,7 @@ def for_each(numbers: range, request) -> float:
     return len(numbers) / (time.monotonic() - started)
 
 
-def measure(alone: Queue, crowded: Queue, types: int, jobs: int) -> None:
+def measure(alone: Queue, crowded: Queue, types: int, jobs: int, rounds: int) -> None:
     numbers = range(types)
     log(f"deploying {types:,} scripts")
     show("deployments per second", f"{for_each(numbers, lambda number: crowded.deploy(name_of(number), number)):.0f}")
@@ -180,10 +180,10 @@ def measure(alone: Queue, crowded: Queue, types: int, jobs: int) -> None:
     sample = numbers[1 :: max(1, types // COLD_SAMPLES)]
     show("enqueue to start, cold", spread([crowded.milliseconds_to_start(number) for number in sample]))
     show("enqueue to start, loaded", spread([crowded.milliseconds_to_start(sample[-1]) for _ in sample]))
-    show("busy type", compare_throughput(alone, crowded, jobs))
+    show("busy type", compare_throughput(alone, crowded, jobs, rounds))
 
     for_each(numbers, lambda number: crowded.schedule(name_of(number)))
-    show("busy type, with a schedule for every type", compare_throughput(alone, crowded, jobs))
+    show("busy type, with a schedule for every type", compare_throughput(alone, crowded, jobs, rounds))
     show("idle, with the schedules", crowded.describe_idle())
 
     for path in POLLED:
@@ -196,12 +196,13 @@ def main() -> None:
     parser = argparse.ArgumentParser(prog="bench/run deployments", description=__doc__.splitlines()[0])
     parser.add_argument("--types", type=int, default=5_000, help="the number of deployed scripts, from 2 to 10,000")
     parser.add_argument("--jobs", type=int, default=5_000, help="the jobs of the busy type in each round")
+    parser.add_argument("--rounds", type=int, default=25, help="the rounds of each comparison of throughput")
     parser.add_argument("--database", default="jobq.db", help="the URL of an empty PostgreSQL database")
     options = parser.parse_args()
     with contextlib.ExitStack() as stack:
         alone = Queue(stack, "alone", options.database)
         crowded = Queue(stack, "crowded", options.database)
-        measure(alone, crowded, options.types, options.jobs)
+        measure(alone, crowded, options.types, options.jobs, options.rounds)
 
 
 if __name__ == "__main__":
