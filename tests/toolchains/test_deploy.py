@@ -96,7 +96,7 @@ def test_the_application_beside_the_settings_file_is_bundled(jobq, remote, tmp_p
 
 @pytest.mark.parametrize(
     "registry, file, source",
-    [(NPM, "tasks/rate.js", "export const handle = () => {}"), (PYPI, "tasks/fee.py", "def handle(payload): return {}")],
+    [(NPM, "tasks/rate.js", "export const handle = () => {}"), (PYPI, "tasks/fee.py", "def handle(order, ctx): return {}")],
     ids=["javascript", "python"],
 )
 def test_a_bundle_from_another_directory_has_to_be_built_first(jobq, remote, tmp_path, registry, file, source):

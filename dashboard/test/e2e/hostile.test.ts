@@ -52,7 +52,7 @@ test("long names don't widen the page on a phone", async ({ page, start }) => {
   const id = await daemon.enqueue({}, { type, tags: { campaign: long } });
   await daemon.post(`/v1/jobs/${id}/cancel`, {});
   await page.setViewportSize({ width: 390, height: 800 });
-  const lastToLoad = { '/': '.feed a', '/jobs': `option:text("${type}")`, [`/jobs/${id}`]: '.facts', [`/types?type=${type}`]: '.figures' };
+  const lastToLoad = { '/': '.feed a', '/jobs': `option[value="${type}"]`, [`/jobs/${id}`]: '.facts', [`/types?type=${type}`]: '.figures' };
   for (const [path, selector] of Object.entries(lastToLoad)) {
     await page.goto(`${daemon.url}/#${path}`);
     await expect(page.locator(selector).first()).toBeAttached();
