@@ -6,8 +6,10 @@ would complete without their work.
 
 import asyncio
 import logging
+import sys
 from collections.abc import Awaitable, Coroutine
 from typing import Any
+from weakref import WeakSet
 
 from jobq.activity import is_in_handler, watch_loop
 from jobq.start_order import start_in_order
@@ -15,6 +17,13 @@ from jobq.workflow import Workflow
 
 # Seconds after which the log names the tasks that keep the attempt from ending.
 REPORT_AFTER = 1
+
+# The functions that pass the exception of a task, or of a thread pool, on to a future of their own.
+FORWARDERS = (asyncio.shield.__code__, asyncio.wrap_future.__code__)
+
+# Those futures, and those of `asyncio.gather`. asyncio reports their exceptions only when they are freed, which a
+# variable or a reference cycle can prevent.
+forwarded: WeakSet[asyncio.Future[Any]] = WeakSet()
 
 
 class Supervisor:
@@ -64,9 +73,29 @@ class Supervisor:
             loop.default_exception_handler(context)
 
 
-def is_unretrieved(task: asyncio.Task[Any]) -> bool:
-    """Whether the task has an exception that nobody has asked for. This is the flag behind asyncio's own warning."""
-    return task._log_traceback
+def is_unretrieved(future: asyncio.Future[Any]) -> bool:
+    """Whether the future has an exception that nobody has asked for. This is the flag behind asyncio's own warning."""
+    return future._log_traceback
+
+
+def raise_forwarded() -> None:
+    """Raises an exception that nobody has retrieved from a future that is still alive."""
+    for future in forwarded:
+        if is_unretrieved(future) and isinstance(error := future.exception(), Exception):
+            raise error
+
+
+def create_future(loop: asyncio.BaseEventLoop) -> asyncio.Future[Any]:
+    future = asyncio.Future(loop=loop)
+    if sys._getframe(1).f_code in FORWARDERS:
+        forwarded.add(future)
+    return future
+
+
+class GatheringFuture(asyncio.tasks._GatheringFuture):
+    def __init__(self, children: list[asyncio.Future[Any]], *, loop: asyncio.AbstractEventLoop) -> None:
+        super().__init__(children, loop=loop)
+        forwarded.add(self)
 
 
 def run(handling: Awaitable[Any], workflow: Workflow) -> Any:
@@ -83,6 +112,7 @@ def run(handling: Awaitable[Any], workflow: Workflow) -> Any:
         result = loop.run_until_complete(asyncio.Task(main(), loop=loop))
     # Only now, because the last callbacks run while the loop shuts down.
     supervisor.raise_unhandled()
+    raise_forwarded()
     return result
 
 
@@ -95,5 +125,7 @@ def install() -> None:
         watch_loop(loop)
 
     asyncio.BaseEventLoop.__init__ = initialize_and_watch
+    asyncio.BaseEventLoop.create_future = create_future
+    asyncio.tasks._GatheringFuture = GatheringFuture
     # Otherwise every attempt would search all modules for it.
     start_in_order(is_in_handler)

@@ -262,6 +262,28 @@ async def forgotten_executor(*_):
     asyncio.get_running_loop().run_in_executor(None, int, "x")
 
 
+# Futures that outlive the handler, so that asyncio never warns about them.
+kept = []
+
+
+async def kept_executor(*_):
+    kept.append(asyncio.get_running_loop().run_in_executor(None, int, "x"))
+
+
+async def kept_gather(*_):
+    kept.append(asyncio.gather(asyncio.to_thread(int, "x")))
+
+
+async def kept_shield(*_):
+    kept.append(asyncio.shield(asyncio.to_thread(int, "x")))
+
+
+async def caught_futures(*_):
+    for start in (kept_executor, kept_gather, kept_shield):
+        await start()
+    return [str(error) for error in await asyncio.gather(*kept, return_exceptions=True)]
+
+
 async def task_group(*_):
     async def work():
         raise Fatal("given up")
