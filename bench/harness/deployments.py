@@ -88,8 +88,14 @@ class Queue:
 
     def started_at(self, id: str, number: int) -> float:
         """Waits for a job of the script with this number, and returns when its handler began, in Unix time."""
-        run(JOBQ, "wait", id, cwd=self.home)
-        result = json.loads(json.loads(self.send("GET", f"/v1/jobs/{id}"))["result"])
+        # Starting `jobq wait` would take a core and new database connections just while the script is loading.
+        while True:
+            job = json.loads(self.send("GET", f"/v1/jobs/{id}?wait=30s"))
+            if job["status"] not in ("pending", "running"):
+                break
+        if job["status"] != "completed":
+            raise Failure(f"a job of script {number} is {job['status']}")
+        result = json.loads(job["result"])
         if result["price"] != number:
             raise Failure(f"a job of script {number} returned {result}")
         return result["started"] / 1000
