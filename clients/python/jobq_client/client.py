@@ -1,4 +1,4 @@
-"""The blocking and asyncio clients. Both are thin facades over the same implementation."""
+"""The blocking and asyncio clients. Both are thin facades over the modules in `http` and `sql`."""
 
 import asyncio
 from collections.abc import Awaitable, Callable, Iterable, Mapping
@@ -13,7 +13,7 @@ from .duration import Duration
 from .encoding import encode
 from .http import deployments, operations
 from .http.background import background
-from .http.enqueuer import Call
+from .http.enqueue_request import Call
 from .http.transport import Endpoint, Transport
 from .job import Enqueued, Job
 from .job_type import JobType, P
@@ -51,8 +51,7 @@ class BaseClient:
         self._table = Table(schema, table)
 
     def _submit(self, call: Call) -> Future[list[Enqueued]]:
-        background().enqueue(self.endpoint, call)
-        return call.future
+        return background().enqueue(self.endpoint, call)
 
     def _run(self, operation: Callable[..., Awaitable[T]], *args: object) -> Future[T]:
         def run(transport: Transport) -> Awaitable[T]:
@@ -225,7 +224,8 @@ class Client(BaseClient):
 
     def _add(self, call: Call, connection: object) -> list[Enqueued]:
         if connection is None:
-            return _result(self._submit(call))
+            results = background().direct(self.endpoint.url).try_enqueue(self.endpoint, call)
+            return _result(self._submit(call)) if results is None else results
         check_for_sql(call)
         return drivers.run(connection, self._table, lambda sql: sql.enqueue(call.jobs))
 

@@ -10,7 +10,7 @@ from typing import Any, TypeVar
 
 from .client import AsyncClient, BaseClient, Client, check_for_sql
 from .errors import JobqError, api_error
-from .http.enqueuer import Call
+from .http.enqueue_request import Call
 from .job import Enqueued
 from .job_type import JobType
 from .new_job import NewJob, json_array

@@ -1,4 +1,4 @@
-"""The thread on which all clients of a process do their I/O, so that they share connections and batches."""
+"""What all clients of a process share: connections, batches, and a thread for I/O."""
 
 import os
 import threading
@@ -9,8 +9,11 @@ from typing import TypeVar
 
 import aiohttp
 
+from ..job import Enqueued
 from ..threads import LoopThread
-from .enqueuer import Call, Enqueuer
+from .direct import DirectEnqueuer
+from .enqueue_request import Call
+from .enqueuer import Enqueuer, Pending
 from .transport import Endpoint, Transport, new_session
 
 T = TypeVar("T")
@@ -21,13 +24,20 @@ class Background:
 
     def __init__(self) -> None:
         self._enqueuers: dict[Endpoint, Enqueuer] = {}
+        self._direct: dict[str, DirectEnqueuer] = {}
         self._thread = LoopThread("jobq-client")
         # The loop, which its thread never releases, now owns this object. Its finalizers would otherwise run at exit,
         # and in a forked child they would unregister the parent's sockets from the epoll instance that both share.
         self._thread.call(self._thread.loop.call_later, float("inf"), lambda: self)
 
-    def enqueue(self, endpoint: Endpoint, call: Call) -> None:
-        self._thread.call(self._enqueue, endpoint, call)
+    def direct(self, url: str) -> DirectEnqueuer:
+        """Clients with different tokens share it, so that each customer's token doesn't keep a socket open."""
+        return self._direct.get(url) or self._direct.setdefault(url, DirectEnqueuer(url, self._thread))
+
+    def enqueue(self, endpoint: Endpoint, call: Call) -> Future[list[Enqueued]]:
+        pending = Pending(call, Future())
+        self._thread.call(self._enqueue, endpoint, pending)
+        return pending.future
 
     def run(self, endpoint: Endpoint, operation: Callable[[Transport], Awaitable[T]]) -> Future[T]:
         async def run() -> T:
@@ -39,10 +49,10 @@ class Background:
     def _session(self) -> aiohttp.ClientSession:
         return new_session()
 
-    def _enqueue(self, endpoint: Endpoint, call: Call) -> None:
+    def _enqueue(self, endpoint: Endpoint, pending: Pending) -> None:
         if endpoint not in self._enqueuers:
             self._enqueuers[endpoint] = Enqueuer(Transport(endpoint, self._session))
-        self._enqueuers[endpoint].submit(call)
+        self._enqueuers[endpoint].submit(pending)
 
 
 # By process id, because a forked child inherits neither the thread nor a usable lock.

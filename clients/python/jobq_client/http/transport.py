@@ -1,10 +1,8 @@
-"""Sends requests, and turns everything but the expected response into an error."""
+"""Sends requests with aiohttp."""
 
 import asyncio
 import io
-import json
 import os
-import time
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field
 from typing import Any, TypeVar
@@ -15,8 +13,9 @@ import msgspec
 
 from ..duration import Duration, seconds
 from ..encoding import Confidential
-from ..errors import ConnectionFailed, JobqError, Unavailable, UnexpectedResponse, api_error
-from .backoff import delays
+from ..errors import JobqError
+from .response import Response, no_response
+from .retries import Retries
 
 T = TypeVar("T")
 
@@ -31,6 +30,12 @@ MAX_LOCK_TIMEOUT = 30.0
 
 # Above this many bytes, a body is sent only after `100 Continue`, so that a refusal doesn't reset the connection.
 LARGE_BODY = 1 << 20
+
+# A connection isn't reused after this many idle seconds. The daemon closes it after 10, and a request could race that.
+KEEP_ALIVE = 5.0
+
+# The share of a request's timeout that connecting may take. If it times out first, we know that nothing was sent.
+CONNECT_SHARE = 0.9
 
 
 @dataclass(frozen=True)
@@ -56,6 +61,10 @@ class Endpoint:
             raise ValueError("the token is invalid: expected printable ASCII, without a trailing newline")
         return cls(url.rstrip("/"), token, seconds(timeout))
 
+    def headers(self) -> dict[str, str]:
+        """Returns the headers that every request has."""
+        return {"Authorization": f"Bearer {self.token}"} if self.token else {}
+
     def lock_timeout_parameter(self) -> str:
         """Returns the query parameter that makes the daemon report a held write lock before the request times out."""
         lock_timeout = min(MAX_LOCK_TIMEOUT, max(MIN_TIMEOUT, self.timeout) / 2)
@@ -63,8 +72,7 @@ class Endpoint:
 
 
 def new_session(**connector_options: Any) -> aiohttp.ClientSession:
-    # The daemon closes a connection after 10 idle seconds. Closing it first avoids sending a request into that race.
-    connector = aiohttp.TCPConnector(limit=0, keepalive_timeout=5, **connector_options)
+    connector = aiohttp.TCPConnector(limit=0, keepalive_timeout=KEEP_ALIVE, **connector_options)
     return aiohttp.ClientSession(connector=connector, cookie_jar=aiohttp.DummyCookieJar())
 
 
@@ -84,7 +92,7 @@ class Transport:
     def __init__(self, endpoint: Endpoint, session: aiohttp.ClientSession) -> None:
         self.endpoint = endpoint
         self._session = session
-        self._headers = {"Authorization": f"Bearer {endpoint.token}"} if endpoint.token else {}
+        self._headers = endpoint.headers()
 
     async def send(
         self,
@@ -99,6 +107,7 @@ class Transport:
         """Sends a request once. `parse` gets the body of a successful response, or `None` for status 204."""
         url = self.endpoint.url
         timeout = max(MIN_TIMEOUT, self.endpoint.timeout if timeout is None else timeout)
+        limits = aiohttp.ClientTimeout(total=timeout, connect=CONNECT_SHARE * timeout, ceil_threshold=float("inf"))
         is_large = body is not None and len(body) > LARGE_BODY
         content_type = {} if body is None else {"Content-Type": "application/json"}
         try:
@@ -107,8 +116,7 @@ class Transport:
                 url + path,
                 data=io.BytesIO(body or b"") if is_large else body,
                 headers={**self._headers, **content_type, **(headers or {})},
-                # Connecting times out first, which tells us that nothing was sent.
-                timeout=aiohttp.ClientTimeout(total=timeout, connect=0.9 * timeout, ceil_threshold=float("inf")),
+                timeout=limits,
                 allow_redirects=False,
                 expect100=is_large,
                 middlewares=[_send_once] if method in ("PUT", "DELETE") else None,
@@ -117,30 +125,11 @@ class Transport:
         except (aiohttp.ClientError, asyncio.TimeoutError, OSError) as cause:
             reason = str(cause) or f"timed out after {timeout:.3g} s"
             was_sent = not isinstance(cause, (aiohttp.ClientConnectorError, aiohttp.ConnectionTimeoutError))
-            question = "Is the daemon running?"
-            if was_sent and method != "GET" and isinstance(cause, asyncio.TimeoutError):
-                question = "Does an open transaction, possibly your own, hold SQLite's write lock?"
-                question += " If not, check the daemon and the network."
-            error: JobqError = ConnectionFailed(f"no response from {url}: {reason}. {question}")
-            error.outcome_unknown = was_sent
-            raise error from cause
+            may_be_locked = method != "GET" and isinstance(cause, asyncio.TimeoutError)
+            raise no_response(url, reason, was_sent=was_sent, may_be_locked=may_be_locked) from cause
 
-        status = response.status
-        if status >= 400:
-            wait = response.headers.get("Retry-After", "")
-            raise api_error(status, _problem(response.content_type, content), float(wait) if wait.isdecimal() else None)
-        if 200 <= status < 300:
-            try:
-                return parse(None if status == 204 else content)
-            except (ValueError, LookupError, TypeError, msgspec.MsgspecError):
-                # Whatever has responded may be echoing the request.
-                shown = Confidential(content) if isinstance(body, Confidential) else content[:80]
-                what = f"responded with status {status} and {shown!r}, which is not a jobq daemon's response"
-        else:
-            what = f"redirects to {response.headers.get('Location')} (status {status}), and redirects aren't followed"
-        error = UnexpectedResponse(f"{url} {what}. Check the URL and any proxy in between.", status)
-        error.outcome_unknown = True
-        raise error
+        received = Response(url, response.status, response.headers, content)
+        return received.result(parse, is_confidential=isinstance(body, Confidential))
 
     async def send_with_retries(
         self,
@@ -153,18 +142,13 @@ class Transport:
         headers: Mapping[str, str] | None = None,
     ) -> T:
         """Repeats the identical request while the daemon is unreachable or unavailable, for up to `timeout`."""
-        deadline = time.monotonic() + (self.endpoint.timeout if timeout is None else timeout)
-        backoff, outcome_unknown = delays(max_delay=1), False
+        retries = Retries(self.endpoint.timeout if timeout is None else timeout)
         while True:
             try:
-                left = deadline - time.monotonic()
-                return await self.send(method, path, body, parse, timeout=left, headers=headers)
+                return await self.send(method, path, body, parse, timeout=retries.time_left(), headers=headers)
             except JobqError as error:
-                error.outcome_unknown = outcome_unknown = outcome_unknown or error.outcome_unknown
-                delay = max(next(backoff), getattr(error, "retry_after", None) or 0)
-                is_redirect = isinstance(error, UnexpectedResponse) and error.status >= 300
-                is_transient = isinstance(error, (ConnectionFailed, Unavailable)) and not is_redirect
-                if not is_transient or time.monotonic() + delay > deadline:
+                delay = retries.delay_after(error)
+                if delay is None:
                     raise
             await asyncio.sleep(delay)
 
@@ -181,12 +165,3 @@ async def _send_once(request: aiohttp.ClientRequest, send: aiohttp.ClientHandler
         raise
     except (aiohttp.ClientOSError, aiohttp.ServerDisconnectedError) as error:
         raise aiohttp.ClientConnectionError(str(error)) from error
-
-
-def _problem(content_type: str, body: bytes) -> dict[str, Any]:
-    """Parses the daemon's description of an error. Returns `{}` for a proxy's error page."""
-    try:
-        problem = json.loads(body) if content_type == "application/problem+json" else None
-    except ValueError:
-        return {}
-    return problem if isinstance(problem, dict) and isinstance(problem.get("code"), str) else {}
