@@ -9,7 +9,7 @@ from jobq.duration import milliseconds
 from jobq.encoding import to_json
 from wit_world.imports import jobq_handler_types as types
 
-from . import event_loop, lost_work, shutdown, threads
+from . import event_loop, futures, lost_work, shutdown, threads
 from .host_context import HostContext
 from .host_steps import HostSteps
 from .script.errors import advice_for
@@ -50,6 +50,7 @@ def call_handler(program: Program, job: types.Job) -> str:
         raise
     lost_work.check()
     threads.raise_unnoticed()
+    futures.raise_unnoticed()
     return "" if result is None else result_text(result)
 
 

@@ -14,7 +14,7 @@ from jobq.answers import unicode
 from jobq.failures import StepFailure
 from jobq.scheduler import First, Wait
 
-from . import lost_work, threads
+from . import futures, lost_work, threads
 from .files.archive import is_library
 from .shutdown import flush_output
 
@@ -39,6 +39,7 @@ class HostSteps:
         else:
             lost_work.check()
             threads.raise_unnoticed(name)
+            futures.raise_unnoticed(name)
             ended = host_steps.StepOutcome_Finished(outcome)
         call(name, host_steps.end, unicode(name), ended, is_ordered)
 

@@ -278,6 +278,68 @@ async def kept_shield(*_):
     kept.append(asyncio.shield(asyncio.to_thread(int, "x")))
 
 
+async def kept_task(*_):
+    kept.append(asyncio.create_task(asyncio.to_thread(int, "x")))
+    await asyncio.wait(kept)
+
+
+def forgotten_executor_on_own_loop(*_):
+    asyncio.run(forgotten_executor())
+
+
+def kept_executor_on_own_loop(*_):
+    asyncio.run(kept_executor())
+
+
+def kept_task_on_own_loop(*_):
+    asyncio.run(kept_task())
+
+
+def failed_callback_on_own_loop(*_):
+    async def main():
+        asyncio.get_running_loop().call_soon(int, "x")
+
+    asyncio.run(main())
+
+
+def failed_cleanup_on_own_loop(*_):
+    async def clean_up():
+        try:
+            await asyncio.sleep(3600)
+        finally:
+            int("x")
+
+    async def main():
+        kept.append(asyncio.create_task(clean_up()))
+        await asyncio.sleep(0)
+
+    asyncio.run(main())
+
+
+def forgotten_executor_before_step(_, ctx):
+    asyncio.run(forgotten_executor())
+    ctx.step("mail", lambda: None)
+    raise Fatal("the step was stored")
+
+
+def caught_on_own_loop(*_):
+    return asyncio.run(caught_futures())
+
+
+def kept_executor_in_step(_, ctx):
+    ctx.step("mail", lambda: asyncio.run(kept_executor()))
+    raise Fatal("the step was stored")
+
+
+async def forgotten_executor_in_async_step(_, ctx):
+    async def work():
+        await forgotten_executor()
+        await asyncio.sleep(0.01)
+
+    await ctx.step("mail", work)
+    raise Fatal("the step was stored")
+
+
 async def caught_futures(*_):
     for start in (kept_executor, kept_gather, kept_shield):
         await start()

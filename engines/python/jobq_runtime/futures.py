@@ -1,0 +1,91 @@
+"""Finds the exceptions that asyncio would only log, on every event loop, including one that a handler runs itself."""
+
+import asyncio
+import sys
+from collections.abc import Coroutine
+from typing import Any
+from weakref import WeakSet
+
+from jobq.workflow import current_step
+
+# The functions that pass the exception of a task, or of a thread pool, on to a future of their own.
+FORWARDERS = (asyncio.shield.__code__, asyncio.wrap_future.__code__)
+
+# The keys under which asyncio names the source of an exception that it reports.
+SOURCES = ("handle", "future", "task")
+
+# The forwarders' futures, those of `asyncio.gather`, and all tasks. asyncio reports their exceptions only when they are
+# freed, which a variable or a reference cycle can prevent.
+watched: WeakSet[asyncio.Future[Any]] = WeakSet()
+
+# The exceptions of callbacks and of futures that have been freed, each with the step that it belongs to.
+reported: list[tuple[Exception, str | None]] = []
+
+
+def raise_reported(step: str | None = None) -> None:
+    for error, owner in reported:
+        if step in (None, owner):
+            raise error
+
+
+def raise_unnoticed(step: str | None = None) -> None:
+    """Raises the first exception that nobody has retrieved from the futures and callbacks of `step`, or from any."""
+    raise_reported(step)
+    for future in list(watched):
+        if step in (None, owner_of(future)) and is_unretrieved(future) and isinstance(future._exception, Exception):
+            # This doesn't count as retrieving it, so the attempt fails even if the handler catches it.
+            raise future._exception
+
+
+def is_unretrieved(future: asyncio.Future[Any]) -> bool:
+    """Whether the future has an exception that nobody has asked for. This is the flag behind asyncio's own warning."""
+    return getattr(future, "_log_traceback", False)
+
+
+def watch(future: asyncio.Future[Any]) -> None:
+    watched.add(future)
+    # An attribute, because weak references to a future may be gone by the time that asyncio reports it.
+    future._jobq_step = current_step.get()
+
+
+def owner_of(source: object) -> str | None:
+    """Returns the name of the step that has created a future or scheduled a callback."""
+    if isinstance(source, asyncio.Handle):
+        step = source.get_context().get(current_step)
+    else:
+        step = getattr(source, "_jobq_step", current_step.get())
+    return None if step is None else step.name
+
+
+def create_future(loop: asyncio.BaseEventLoop) -> asyncio.Future[Any]:
+    future = asyncio.Future(loop=loop)
+    if sys._getframe(1).f_code in FORWARDERS:
+        watch(future)
+    return future
+
+
+class GatheringFuture(asyncio.tasks._GatheringFuture):
+    def __init__(self, children: list[asyncio.Future[Any]], *, loop: asyncio.AbstractEventLoop) -> None:
+        super().__init__(children, loop=loop)
+        watch(self)
+
+
+def install() -> None:
+    create_task = asyncio.BaseEventLoop.create_task
+    log_exception = asyncio.BaseEventLoop.default_exception_handler
+
+    def create_watched_task(loop: asyncio.BaseEventLoop, coro: Coroutine, **options: Any) -> asyncio.Task[Any]:
+        task = create_task(loop, coro, **options)
+        watch(task)
+        return task
+
+    def report_and_log(loop: asyncio.BaseEventLoop, context: dict[str, Any]) -> None:
+        sources = [context[key] for key in SOURCES if key in context]
+        if sources and isinstance(error := context.get("exception"), Exception):
+            reported.append((error, owner_of(sources[0])))
+        log_exception(loop, context)
+
+    asyncio.BaseEventLoop.create_task = create_watched_task
+    asyncio.BaseEventLoop.default_exception_handler = report_and_log
+    asyncio.BaseEventLoop.create_future = create_future
+    asyncio.tasks._GatheringFuture = GatheringFuture
