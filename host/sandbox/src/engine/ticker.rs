@@ -14,8 +14,9 @@ use wasmtime::{Engine, EngineWeak};
 /// How often each running guest calls its epoch callback.
 const TICK: Duration = Duration::from_millis(5);
 
-/// After this many ticks without a running guest, the ticker thread sleeps until a guest starts.
-const IDLE_TICKS: u32 = 100;
+/// After this many ticks without a running guest, the ticker thread sleeps until a guest starts. A tick costs
+/// about as much as waking the thread again.
+const IDLE_TICKS: u32 = 2;
 
 /// Increments the epochs of its engines while guests run.
 pub(crate) struct Ticker {
