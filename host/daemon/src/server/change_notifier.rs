@@ -1,11 +1,12 @@
-//! Wakes requests that are waiting for the queue to change. One task watches the store for all of them.
+//! Wakes requests that are waiting for the queue to change. One task watches the store for all of them,
+//! and only while there are any.
 
 use std::sync::Arc;
 use std::time::Duration;
 
 use jobq_queue::{ChangeCursor, Inspector};
 use jobq_worker::Health;
-use tokio::sync::watch;
+use tokio::sync::{Notify, watch};
 use tokio_util::task::AbortOnDropHandle;
 
 /// The minimum time between notifications. A busy queue changes thousands of times a second.
@@ -22,27 +23,35 @@ const RETRY: Duration = Duration::from_secs(1);
 
 /// Notifies listeners when the queue has changed, at most every 25 ms.
 pub(super) struct ChangeNotifier {
+    /// Only cloned, so it doesn't count as a listener.
     beats: watch::Receiver<u64>,
+    listener_added: Arc<Notify>,
     _task: AbortOnDropHandle<()>,
 }
 
 impl ChangeNotifier {
     pub(super) fn start(store: Arc<dyn Inspector>, health: &Health) -> Self {
         let (beat, beats) = watch::channel(0);
-        Self { beats, _task: AbortOnDropHandle::new(health.spawn(follow(store, beat))) }
+        let listener_added = Arc::new(Notify::new());
+        let task = health.spawn(follow(store, beat, listener_added.clone()));
+        Self { beats, listener_added, _task: AbortOnDropHandle::new(task) }
     }
 
-    /// Returns a receiver for future notifications.
+    /// Returns a receiver for future notifications. The first may be about an earlier change.
     pub(super) fn listen(&self) -> watch::Receiver<u64> {
         let mut beats = self.beats.clone();
         beats.mark_unchanged();
+        self.listener_added.notify_one();
         beats
     }
 }
 
-async fn follow(store: Arc<dyn Inspector>, beat: watch::Sender<u64>) {
+async fn follow(store: Arc<dyn Inspector>, beat: watch::Sender<u64>, listener_added: Arc<Notify>) {
     let mut seen = ChangeCursor::default();
     loop {
+        while beat.receiver_count() <= 1 {
+            listener_added.notified().await;
+        }
         match store.wait_for_change(seen, POLL, MAX_POLL).await {
             Ok(cursor) => {
                 seen = cursor;

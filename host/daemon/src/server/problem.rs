@@ -107,6 +107,11 @@ impl Problem {
         Self { retry_after: Some(seconds), ..problem }
     }
 
+    /// The handler has panicked.
+    pub(crate) fn aborted() -> Self {
+        Self::new(StatusCode::INTERNAL_SERVER_ERROR, "internal", "the request was aborted; see the daemon's log")
+    }
+
     /// Another process has held the database's lock for longer than the request's `lock_timeout`.
     pub(super) fn database_locked() -> Self {
         let problem = Self::unavailable("a connection, possibly your own, holds SQLite's write lock", 1);
@@ -226,6 +231,6 @@ impl From<BulkError> for Problem {
 
 impl From<JoinError> for Problem {
     fn from(_: JoinError) -> Self {
-        Self::new(StatusCode::INTERNAL_SERVER_ERROR, "internal", "the request was aborted; see the daemon's log")
+        Self::aborted()
     }
 }

@@ -11,7 +11,7 @@ use axum::response::Response;
 use futures_util::StreamExt as _;
 
 use super::access::Client;
-use super::body;
+use super::{body, uncancellable};
 use crate::config::{Role, Settings};
 use crate::server::app::App;
 use crate::server::limits::capacity::Lane;
@@ -77,10 +77,11 @@ pub(crate) async fn admit(
             let end = holding(held, revoked);
             Ok(response.map(|body| Body::from_stream(body.into_data_stream().take_until(end))))
         }
-        // The store finishes an operation even if the client disconnects. The handler runs in its own task, so that it
-        // holds the permits until the operation has finished. Otherwise, a client could bypass the limits by
-        // disconnecting.
-        Lane::Probe | Lane::Renewal | Lane::Ordinary => tokio::spawn(holding(held, response)).await?,
+        // The store finishes an operation even if the client disconnects. The handler does too, so that it holds the
+        // permits until then. Otherwise, a client could bypass the limits by disconnecting.
+        Lane::Probe | Lane::Renewal | Lane::Ordinary => {
+            uncancellable::run(holding(held, response)).await.map_err(|_| Problem::aborted())?
+        }
     }
 }
 

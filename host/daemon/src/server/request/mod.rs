@@ -13,4 +13,5 @@ pub(crate) mod new_jobs;
 pub(crate) mod parameters;
 pub(super) mod precondition;
 pub(crate) mod retried_jobs;
+mod uncancellable;
 pub(crate) mod view;
