@@ -6,7 +6,6 @@ use std::time::Duration;
 use async_trait::async_trait;
 
 use crate::liveness::workers::Workers;
-use crate::ops::lifecycle::enqueue;
 use crate::sql::{self, Tx};
 use crate::{
     Activities, AttemptWrite, ChangeCursor, Claim, Claims, Deleted, Enqueued, JobRef, LongPoll, NewJob, Overview,
@@ -22,8 +21,7 @@ pub(crate) enum BatchOrder {
     /// The write may touch any row. It runs after the `Enqueue` writes, and before the writes to single jobs and the
     /// claims. Most operations use this position.
     First,
-    /// The write completes a job. The completions in a batch are combined into one statement.
-    #[cfg(feature = "postgres")]
+    /// The write completes a job that has no follow-ups. The completions in a batch are combined into one operation.
     Complete,
     /// The write touches only the given job. SQLite runs such writes in the order of their rows. PostgreSQL runs those
     /// for different jobs concurrently, on one connection.
@@ -35,10 +33,6 @@ pub(crate) enum BatchOrder {
 }
 
 impl BatchOrder {
-    /// A job with a unique key or parents is several times as much work for the database as a plain one. An enqueue
-    /// with more than this many such jobs would delay the rest of the batch, so it runs `Alone`.
-    const MAX_BATCHED_JOBS: usize = 500;
-
     /// A write that takes several round trips for each job runs `Alone` if it changes more than this many.
     const MAX_JOBS_IN_TURN: usize = 8;
 
@@ -47,16 +41,19 @@ impl BatchOrder {
         if jobs > Self::MAX_JOBS_IN_TURN { Self::Alone } else { Self::First }
     }
 
-    pub(crate) fn to_enqueue(jobs: &[NewJob]) -> Self {
-        let slow_jobs = jobs.iter().filter(|job| !enqueue::is_plain(job)).count();
-        if slow_jobs > Self::MAX_BATCHED_JOBS { Self::Alone } else { Self::Enqueue }
-    }
-
     /// Returns the position for a write that ends an attempt. Such a write touches only its job, unless the attempt
     /// counts towards a plugin version's trial.
     pub(crate) fn of(receipt: &Receipt) -> Self {
         if receipt.trial.is_some() { Self::First } else { Self::Row(receipt.lease.job) }
     }
+}
+
+/// Which writes a caller of [`Engine::watch`] must hear of at once.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Interest {
+    AnyChange,
+    /// Only those that may have left a job to claim.
+    Work,
 }
 
 /// A closure that runs in a transaction. It is called again if the transaction is rolled back and retried.
@@ -96,6 +93,9 @@ pub(crate) trait Engine: Send + Sync + 'static {
         self.write(BatchOrder::First, operation).await
     }
 
+    /// Returns the position for a write that enqueues this many jobs.
+    fn order_to_enqueue(&self, jobs: usize) -> BatchOrder;
+
     /// Implements [`Inspector::now`](crate::Inspector::now).
     fn read_clock(&self) -> Timestamp;
 
@@ -128,8 +128,15 @@ pub(crate) trait Engine: Send + Sync + 'static {
 
     async fn set_tag_indexes(&self, tags: Vec<String>) -> Result<(), StoreError>;
 
-    /// Implements [`Inspector::wait_for_change`](crate::Inspector::wait_for_change).
-    async fn watch(&self, since: ChangeCursor, poll: Duration, max_poll: Duration) -> Result<ChangeCursor, StoreError>;
+    /// Implements [`Inspector::wait_for_change`](crate::Inspector::wait_for_change) and
+    /// [`wait_for_work`](crate::Inspector::wait_for_work).
+    async fn watch(
+        &self,
+        interest: Interest,
+        since: ChangeCursor,
+        poll: Duration,
+        max_poll: Duration,
+    ) -> Result<ChangeCursor, StoreError>;
 
     /// Counts jobs by type and status. A job has the status `running` from the moment that it is leased. If `by_start`
     /// is set, such a job counts as pending instead when its worker's lock file shows that the attempt hasn't started.

@@ -15,7 +15,7 @@ impl<E: Engine> Producer for E {
     }
 
     async fn enqueue_once(&self, request: RequestKey, jobs: Vec<NewJob>) -> Result<KeyedResponse, StoreError> {
-        self.write(BatchOrder::to_enqueue(&jobs), async move |tx| requests::enqueue(tx, request, &jobs).await).await
+        self.write(self.order_to_enqueue(jobs.len()), async move |tx| requests::enqueue(tx, request, &jobs).await).await
     }
 
     async fn replay(&self, request: RequestKey) -> Result<Option<KeyedResponse>, StoreError> {

@@ -16,7 +16,7 @@ use super::runtime::writer::Writer;
 use super::server_clock::ServerClock;
 use super::stats::{activity, completed, health, upkeep};
 use super::{OpenError, PostgresOptions, prune};
-use crate::engine::backend::{BatchOrder, Engine, JobOf, ListOperation, Operation};
+use crate::engine::backend::{BatchOrder, Engine, Interest, JobOf, ListOperation, Operation};
 use crate::liveness::started::StartNotes;
 use crate::liveness::workers::Workers;
 use crate::model::retention::PruneCursor;
@@ -29,6 +29,10 @@ use crate::{
     Activities, AttemptWrite, ChangeCursor, Claim, Claims, Deleted, Enqueued, JobRef, LongPoll, ManualClock, NewJob,
     OpenMode, Overview, Pruned, Receipt, Retention, Status, Storage, Store, StoreError, Timestamp,
 };
+
+/// An enqueue of more jobs than this gets a connection of its own. It then doesn't delay claims and completions, and the
+/// server can work on it in parallel with them.
+const MAX_BATCHED_JOBS: usize = 200;
 
 /// A queue in PostgreSQL. It can be shared between tasks.
 pub struct PostgresStore {
@@ -113,6 +117,10 @@ impl Engine for PostgresStore {
         self.readers.write(async move |db| Ok(operation(db).await?)).await
     }
 
+    fn order_to_enqueue(&self, jobs: usize) -> BatchOrder {
+        if jobs > MAX_BATCHED_JOBS { BatchOrder::Alone } else { BatchOrder::Enqueue }
+    }
+
     fn read_clock(&self) -> Timestamp {
         match &self.manual_clock {
             Some(clock) => clock.now(),
@@ -130,7 +138,7 @@ impl Engine for PostgresStore {
 
     async fn insert_jobs(&self, jobs: Vec<NewJob>) -> Result<Vec<Enqueued>, StoreError> {
         let enqueue = async |db: &Session, calls: &[Vec<NewJob>]| Ok(enqueue::enqueue_calls(db, calls).await?);
-        self.writer.write_joined(BatchOrder::to_enqueue(&jobs), jobs, enqueue).await
+        self.writer.write_joined(self.order_to_enqueue(jobs.len()), jobs, enqueue).await
     }
 
     async fn lease_jobs(&self, claim: Claim) -> Result<Claims, StoreError> {
@@ -172,7 +180,13 @@ impl Engine for PostgresStore {
         Ok(())
     }
 
-    async fn watch(&self, since: ChangeCursor, _: Duration, max_poll: Duration) -> Result<ChangeCursor, StoreError> {
+    async fn watch(
+        &self,
+        _: Interest,
+        since: ChangeCursor,
+        _: Duration,
+        max_poll: Duration,
+    ) -> Result<ChangeCursor, StoreError> {
         self.watch.wait_for_change(since, max_poll).await
     }
 

@@ -21,7 +21,7 @@ use super::watch::ChangeWatcher;
 use super::watch::poll_timer::PollIntervals;
 use super::writer::WriterThread;
 use super::{OpenError, OpenMode, QueueOptions};
-use crate::engine::backend::{BatchOrder, Engine, JobOf, ListOperation, Operation};
+use crate::engine::backend::{BatchOrder, Engine, Interest, JobOf, ListOperation, Operation};
 use crate::liveness::started::StartNotes;
 use crate::liveness::workers::Workers;
 use crate::ops::lifecycle::{end_attempt, enqueue, rescue};
@@ -54,11 +54,12 @@ impl SqliteStore {
         let connection = open::writer(&options, mode)?;
         let files = Arc::new(DbFiles::of(&options.database)?);
         let workers = Arc::new(Workers::of(files.database(), &options.table)?);
-        let writer = WriterThread::start(connection, options.clone(), files.clone())?;
+        let watch = ChangeWatcher::start(files.clone())?;
+        let writer = WriterThread::start(connection, options.clone(), files.clone(), watch.wakeups())?;
         Ok(Self {
             readers: Readers::start(files.clone(), writer.checkpointer(), &options)?,
             writer,
-            watch: ChangeWatcher::start(files.clone())?,
+            watch,
             files,
             workers,
             cleaner: CleanerState::default(),
@@ -152,6 +153,10 @@ impl Engine for SqliteStore {
         self.write(BatchOrder::First, async move |tx| operation(tx, &items).await).await
     }
 
+    fn order_to_enqueue(&self, _: usize) -> BatchOrder {
+        BatchOrder::Enqueue
+    }
+
     fn read_clock(&self) -> Timestamp {
         read_clock(self.manual_clock.as_ref())
     }
@@ -179,9 +184,10 @@ impl Engine for SqliteStore {
     }
 
     async fn complete_plain(&self, receipt: Receipt, result: String) -> Result<AttemptWrite, StoreError> {
-        let order = BatchOrder::of(&receipt);
         let call = (receipt, result);
-        self.writer.write_joined(order, call, |db, calls| block_on(end_attempt::complete_calls(db, calls))).await
+        self.writer
+            .write_joined(BatchOrder::Complete, call, |db, calls| block_on(end_attempt::complete_calls(db, calls)))
+            .await
     }
 
     async fn delete_jobs(&self, jobs: Vec<JobRef>, from: Vec<Status>) -> Result<Deleted, StoreError> {
@@ -224,8 +230,14 @@ impl Engine for SqliteStore {
         self.writer.precheck_then_write(BatchOrder::First, tags, precheck, |db, tags| tag_indexes::set(db, tags)).await
     }
 
-    async fn watch(&self, since: ChangeCursor, poll: Duration, max_poll: Duration) -> Result<ChangeCursor, StoreError> {
-        self.watch.wait_for_change(since, PollIntervals { polled: poll, watched: max_poll }).await
+    async fn watch(
+        &self,
+        interest: Interest,
+        since: ChangeCursor,
+        poll: Duration,
+        max_poll: Duration,
+    ) -> Result<ChangeCursor, StoreError> {
+        self.watch.wait_for_change(interest, since, PollIntervals { polled: poll, watched: max_poll }).await
     }
 
     async fn count_jobs(&self, by_start: bool) -> Result<Overview, StoreError> {

@@ -1,12 +1,13 @@
 //! The loop that claims jobs and starts attempts. [`Dispatch`](crate::machine::dispatch::Dispatch) makes the decisions,
 //! and this loop carries them out.
 //!
-//! Claims and attempts run as separate tasks and report back through [`DispatcherMessage`].
+//! Attempts run as separate tasks and report back through [`DispatcherMessage`].
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Instant;
 
+use futures_util::future::BoxFuture;
 use jobq_queue::{Claim, Claimed, Claims, JobType, LongPoll, StoreError};
 use tokio::sync::{mpsc, watch};
 use tokio_util::sync::CancellationToken;
@@ -34,10 +35,21 @@ pub(crate) struct Dispatcher {
     is_paused: watch::Receiver<bool>,
     machine: Dispatch,
     long_poll: Option<LongPoll>,
+    /// The claim or long poll that is in flight. The loop polls it, because a task would wake another thread.
+    claiming: Option<BoxFuture<'static, ClaimResponse>>,
     /// Set once a drain was requested.
     drain: Option<Drain>,
     /// An empty buffer for the machine's actions, kept to avoid an allocation per event.
     actions: Vec<Action>,
+}
+
+/// The response to the claim with this `number`.
+struct ClaimResponse {
+    number: u64,
+    /// When the claim was sent. The new leases are timed from then, so that they never seem to last longer than they do
+    /// in the store.
+    asked: Instant,
+    reply: Result<Claims, StoreError>,
 }
 
 impl Dispatcher {
@@ -56,6 +68,7 @@ impl Dispatcher {
             is_paused,
             machine,
             long_poll: None,
+            claiming: None,
             drain: None,
             actions: Vec::new(),
         }
@@ -88,6 +101,7 @@ impl Dispatcher {
             let wake_at = self.machine.wake_at(Instant::now());
             tokio::select! {
                 () = stopping.cancelled() => break,
+                response = response(&mut self.claiming) => self.claimed(response),
                 _ = inbox.recv_many(&mut messages, 1024) => {
                     for message in messages.drain(..) {
                         self.take(message);
@@ -114,8 +128,10 @@ impl Dispatcher {
         self.machine.take(Event::Stop, Instant::now());
         self.act();
         while !self.machine.is_shut_down() {
-            let Some(message) = inbox.recv().await else { return };
-            self.take(message);
+            tokio::select! {
+                response = response(&mut self.claiming) => self.claimed(response),
+                Some(message) = inbox.recv() => self.take(message),
+            }
             self.act();
         }
     }
@@ -145,12 +161,12 @@ impl Dispatcher {
     fn take(&mut self, message: DispatcherMessage) {
         match message {
             DispatcherMessage::Event(event) => self.machine.take(event, Instant::now()),
-            DispatcherMessage::Claimed { number, asked, reply } => self.claimed(number, asked, reply),
             DispatcherMessage::Ping(reply) => _ = reply.send(()),
         }
     }
 
-    fn claimed(&mut self, number: u64, asked: Instant, reply: Result<Claims, StoreError>) {
+    fn claimed(&mut self, ClaimResponse { number, asked, reply }: ClaimResponse) {
+        self.claiming = None;
         match &reply {
             Ok(claims) => {
                 self.pool.health.claimed(claims);
@@ -193,28 +209,21 @@ impl Dispatcher {
         }
     }
 
-    fn claim(&self, number: u64, claim: Claim) {
-        let pool = self.pool.clone();
-        tokio::spawn(async move {
-            let asked = Instant::now();
-            let reply = pool.store.claim(claim).await;
-            pool.wakeups.send(DispatcherMessage::Claimed { number, asked, reply });
-        });
+    fn claim(&mut self, number: u64, claim: Claim) {
+        let store = self.pool.store.clone();
+        let asked = Instant::now();
+        self.claiming = Some(Box::pin(async move { ClaimResponse { number, asked, reply: store.claim(claim).await } }));
     }
 
     fn start_long_poll(&mut self, number: u64, claim: Claim) {
         let (long_poll, reply) = LongPoll::new(claim);
+        let started = Instant::now();
         self.pool.store.start_long_poll(long_poll.clone());
         self.long_poll = Some(long_poll.clone());
-        let pool = self.pool.clone();
-        tokio::spawn(async move {
+        self.claiming = Some(Box::pin(async move {
             let reply = reply.await.unwrap_or(Err(StoreError::Closed));
-            let message = match long_poll.taken_at() {
-                Some(asked) => DispatcherMessage::Claimed { number, asked, reply },
-                None => DispatcherMessage::Event(Event::Withdrawn(number)),
-            };
-            pool.wakeups.send(message);
-        });
+            ClaimResponse { number, asked: long_poll.taken_at().unwrap_or(started), reply }
+        }));
     }
 
     /// Withdraws the long poll. If it has already taken jobs, they arrive as a normal response instead.
@@ -222,6 +231,7 @@ impl Dispatcher {
         if let Some(long_poll) = self.long_poll.take()
             && long_poll.withdraw()
         {
+            self.claiming = None;
             self.machine.take(Event::Withdrawn(number), Instant::now());
             self.act();
         }
@@ -240,6 +250,13 @@ impl Dispatcher {
         }
         self.perform(Action::Unclaim(vec![job.lease]));
         self.act();
+    }
+}
+
+async fn response(claiming: &mut Option<BoxFuture<'static, ClaimResponse>>) -> ClaimResponse {
+    match claiming {
+        Some(claiming) => claiming.await,
+        None => std::future::pending().await,
     }
 }
 

@@ -1,8 +1,5 @@
 //! How the tasks of a pool wake each other, so that none of them has to poll an idle queue.
 
-use std::time::Instant;
-
-use jobq_queue::{Claims, StoreError};
 use tokio::sync::futures::Notified;
 use tokio::sync::{Notify, mpsc, oneshot, watch};
 
@@ -12,9 +9,6 @@ use crate::machine::dispatch::Event;
 pub(crate) enum DispatcherMessage {
     /// An event for the dispatcher's state machine.
     Event(Event),
-    /// The response to a claim that was sent at `asked`. The new leases are timed from `asked`, so that they never seem
-    /// to last longer than they do in the store.
-    Claimed { number: u64, asked: Instant, reply: Result<Claims, StoreError> },
     /// A request to show that the dispatcher's loop is running.
     Ping(oneshot::Sender<()>),
 }

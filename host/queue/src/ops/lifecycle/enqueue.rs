@@ -61,7 +61,7 @@ pub(crate) async fn enqueue_calls(tx: &dyn Tx, calls: &[impl AsRef<[NewJob]>]) -
 
 /// Returns whether inserting a job is all that it takes to enqueue it. That is the case if it has no unique key, no
 /// non-overlapping schedule and no parents.
-pub(crate) fn is_plain(job: &NewJob) -> bool {
+fn is_plain(job: &NewJob) -> bool {
     job.key.is_none() && job.exclusive_schedule.is_none() && job.after.is_empty()
 }
 

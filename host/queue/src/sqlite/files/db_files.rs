@@ -93,9 +93,7 @@ impl DbFiles {
     /// If a fatal error was recorded earlier, returns that error without checking the files. Otherwise, returns
     /// [`StoreError::Gone`] if a file is missing or was replaced.
     pub(crate) fn check(&self) -> Result<(), StoreError> {
-        if let Some(fatal) = self.fatal.get() {
-            return Err(fatal.clone());
-        }
+        self.check_no_fatal_error()?;
         let files = [(&self.named, &self.database), (&self.log.path, &self.log), (&self.index.path, &self.index)];
         for (path, file) in files {
             if path.metadata().ok().is_none_or(|found| identity(&found) != file.identity) {
@@ -103,6 +101,11 @@ impl DbFiles {
             }
         }
         Ok(())
+    }
+
+    /// Returns the fatal error that was recorded earlier, if there is one.
+    pub(crate) fn check_no_fatal_error(&self) -> Result<(), StoreError> {
+        self.fatal.get().cloned().map_or(Ok(()), Err)
     }
 
     /// The modification time and size of the database.

@@ -5,9 +5,9 @@
 
 pub(crate) mod file_events;
 pub(crate) mod poll_timer;
+pub(crate) mod wakeups;
 
-use std::io::{self, Read, Write};
-use std::os::unix::net::UnixStream;
+use std::io;
 use std::sync::Arc;
 use std::sync::mpsc::{self, Receiver, Sender, TryRecvError};
 use std::thread::{self, JoinHandle};
@@ -15,17 +15,20 @@ use std::time::{Duration, Instant};
 
 use parking_lot::Mutex;
 use rusqlite::Connection;
-use rustix::event::{PollFd, PollFlags, Timespec, poll};
 use tokio::sync::oneshot;
 
-use self::file_events::FileEvents;
 use self::poll_timer::{PollIntervals, PollTimer, WriteEvents};
+use self::wakeups::Wakeups;
 use super::db::open;
 use super::files::db_files::DbFiles;
+use crate::engine::backend::Interest;
 use crate::{ChangeCursor, StoreError};
 
 /// Changes whenever another connection commits. Read from shared memory in about 3 µs.
 const DATA_VERSION: &str = "PRAGMA data_version";
+
+/// The longest time between a quiet commit and the poll that reports it.
+const MAX_QUIET_DELAY: Duration = Duration::from_millis(100);
 
 /// The pause after a failed poll. It doubles each time that the same error recurs.
 const INITIAL_BACKOFF: Duration = Duration::from_millis(50);
@@ -35,13 +38,13 @@ const MAX_BACKOFF: Duration = Duration::from_secs(5);
 pub(super) struct ChangeWatcher {
     /// `None` after [`close`](Self::close).
     requests: Mutex<Option<Sender<WaitRequest>>>,
-    /// Wakes the thread when a request is sent or the watcher is closed.
-    wake: UnixStream,
+    wakeups: Arc<Wakeups>,
     thread: Mutex<Option<JoinHandle<()>>>,
 }
 
 /// A request for the first change after `since`.
 struct WaitRequest {
+    interest: Interest,
     since: ChangeCursor,
     intervals: PollIntervals,
     reply: oneshot::Sender<Result<ChangeCursor, StoreError>>,
@@ -50,26 +53,23 @@ struct WaitRequest {
 impl ChangeWatcher {
     pub(super) fn start(files: Arc<DbFiles>) -> io::Result<Self> {
         let (requests, inbox) = mpsc::channel();
-        let (wake, woken) = UnixStream::pair()?;
-        wake.set_nonblocking(true)?;
-        woken.set_nonblocking(true)?;
-        let events = FileEvents::of(&files).inspect_err(|error| {
-            tracing::warn!("cannot watch the database files, so jobq polls for writes by other processes: {error}");
-        });
-        let events = events.ok();
+        let wakeups = Arc::new(Wakeups::new(&files)?);
         let watcher = WatchLoop {
-            timer: PollTimer::new(events.is_some()),
+            timer: PollTimer::new(wakeups.has_file_events()),
             files,
             inbox,
-            woken,
-            events,
+            wakeups: wakeups.clone(),
             connection: None,
             waiting: Vec::new(),
             newest: ChangeCursor::default(),
             last_error: None,
         };
         let thread = thread::Builder::new().name("jobq-watch".to_owned()).spawn(move || watcher.run())?;
-        Ok(Self { requests: Mutex::new(Some(requests)), wake, thread: Mutex::new(Some(thread)) })
+        Ok(Self { requests: Mutex::new(Some(requests)), wakeups, thread: Mutex::new(Some(thread)) })
+    }
+
+    pub(super) fn wakeups(&self) -> Arc<Wakeups> {
+        self.wakeups.clone()
     }
 
     /// Waits until the watcher has noticed a commit after `since`. The watcher's first poll always reports a commit,
@@ -80,14 +80,15 @@ impl ChangeWatcher {
     /// Returns only fatal errors. The watcher retries after all others.
     pub(super) async fn wait_for_change(
         &self,
+        interest: Interest,
         since: ChangeCursor,
         intervals: PollIntervals,
     ) -> Result<ChangeCursor, StoreError> {
         let (reply, received) = oneshot::channel();
         match &*self.requests.lock() {
             Some(requests) => {
-                requests.send(WaitRequest { since, intervals, reply }).map_err(|_| StoreError::Closed)?;
-                self.wake_thread();
+                requests.send(WaitRequest { interest, since, intervals, reply }).map_err(|_| StoreError::Closed)?;
+                self.wakeups.wake();
             }
             None => return Err(StoreError::Closed),
         }
@@ -97,23 +98,18 @@ impl ChangeWatcher {
     /// Ends the thread and its connection.
     pub(super) async fn close(&self) {
         self.requests.lock().take();
-        self.wake_thread();
+        self.wakeups.wake();
         let Some(thread) = self.thread.lock().take() else { return };
         if !matches!(tokio::task::spawn_blocking(|| thread.join()).await, Ok(Ok(()))) {
             tracing::error!("the change watcher panicked");
         }
-    }
-
-    fn wake_thread(&self) {
-        // Fails if a wake-up is already pending or the thread has ended.
-        let _ = (&self.wake).write(&[1]);
     }
 }
 
 impl Drop for ChangeWatcher {
     fn drop(&mut self) {
         self.requests.lock().take();
-        self.wake_thread();
+        self.wakeups.wake();
     }
 }
 
@@ -122,8 +118,7 @@ struct WatchLoop {
     timer: PollTimer,
     files: Arc<DbFiles>,
     inbox: Receiver<WaitRequest>,
-    woken: UnixStream,
-    events: Option<FileEvents>,
+    wakeups: Arc<Wakeups>,
     /// The watcher's connection, and the `data_version` that it last reported. A failed query drops the connection, and
     /// the next poll opens a new one.
     connection: Option<(Connection, Option<i64>)>,
@@ -156,14 +151,18 @@ impl WatchLoop {
     fn run(mut self) {
         while self.take_requests() {
             let Some(intervals) = self.intervals() else {
-                self.sleep(None, false);
+                self.wakeups.sleep(None, false);
                 continue;
             };
             let now = Instant::now();
-            let left = self.timer.due(intervals, now).saturating_duration_since(now);
+            let mut due = self.timer.due(intervals, now);
+            if let Some(committed) = self.wakeups.first_unreported_commit() {
+                due = due.min(committed + self.quiet_delay());
+            }
+            let left = due.saturating_duration_since(now);
             if left.is_zero() {
                 self.poll();
-            } else if self.sleep(Some(left), self.timer.waits_for_writes()) {
+            } else if self.wakeups.sleep(Some(left), self.timer.waits_for_writes()) {
                 self.timer.written(Instant::now());
             }
         }
@@ -196,32 +195,27 @@ impl WatchLoop {
         })
     }
 
-    /// Sleeps until a request arrives or `time` has passed. If `watch` is set, a write to the files also ends the
-    /// sleep. Returns whether there was such a write.
-    fn sleep(&mut self, time: Option<Duration>, watch: bool) -> bool {
-        let time = time.and_then(|time| Timespec::try_from(time).ok());
-        let mut fds = vec![PollFd::new(&self.woken, PollFlags::IN)];
-        if watch && let Some(events) = &self.events {
-            fds.push(PollFd::from_borrowed_fd(events.fd(), PollFlags::IN));
-        }
-        // A signal ends the sleep early, which is harmless.
-        _ = poll(&mut fds, time.as_ref());
-        let ready: Vec<bool> = fds.iter().map(|fd| !fd.revents().is_empty()).collect();
-        if ready[0] {
-            let mut bytes = [0; 64];
-            while matches!((&self.woken).read(&mut bytes), Ok(64)) {}
-        }
-        ready.get(1).is_some_and(|ready| *ready)
+    /// Returns how long the waiting requests let a quiet commit go unreported.
+    fn quiet_delay(&self) -> Duration {
+        let only_work = self.waiting.iter().all(|request| request.interest == Interest::Work);
+        if only_work { MAX_QUIET_DELAY } else { Duration::ZERO }
     }
 
     fn poll(&mut self) {
-        let written = self.events.as_ref().is_some_and(FileEvents::drain);
-        match self.changed() {
+        let wakeups = self.wakeups.clone();
+        let written = wakeups.take_file_events();
+        let (changed, has_quiet_commit) = wakeups.report_quiet_commits(|| self.changed());
+        match changed {
             Ok(changed) => {
                 if self.last_error.take().is_some() {
                     tracing::info!("watching the queue for changes again");
                 }
-                let events = self.timer.polled(Instant::now(), written, changed);
+                // The timer would take a quiet commit for a lost event, and would look for more commits after it.
+                let is_quiet = has_quiet_commit && !written;
+                let events = self.timer.polled(Instant::now(), written, changed && !is_quiet);
+                if has_quiet_commit && written {
+                    self.timer.expect_commit();
+                }
                 if events == WriteEvents::Unreliable {
                     tracing::warn!(
                         "the system does not report all writes to the database files, so jobq polls for them from now \

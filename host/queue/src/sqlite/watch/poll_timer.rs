@@ -26,6 +26,9 @@ const DELAYS: [Duration; 11] = [
 /// are scheduled.
 const AFTER_A_CHANGE: std::ops::Range<usize> = 6..8;
 
+/// The index in [`DELAYS`] to continue from if that commit is known to have had no event of its own.
+const AFTER_ANOTHER_CHANGE: usize = 2;
+
 /// While a large transaction keeps writing to the log, the delay between polls stops growing at this index in
 /// [`DELAYS`].
 const LONG_TRANSACTION: usize = 6;
@@ -152,6 +155,12 @@ impl PollTimer {
         WriteEvents::Unchanged
     }
 
+    /// Records that the commit which the last poll found may not be the one that its write event announced.
+    pub(crate) fn expect_commit(&mut self) {
+        self.delay_index = Some(AFTER_ANOTHER_CHANGE);
+        self.end = DELAYS.len();
+    }
+
     /// Schedules the next poll after a poll that found no commit.
     fn schedule(&mut self, now: Instant, written: bool) {
         let delay_index = match (self.delay_index, written) {
@@ -227,6 +236,21 @@ mod tests {
             timer.polled(due, false, false);
         }
         assert_eq!(polls, [300, 800, 1800, 3800, 7800, 15_800, 31_800, 95_800, 223_800, 479_800, 991_800]);
+    }
+
+    #[test]
+    fn a_commit_without_an_event_does_not_end_the_polls_for_another() {
+        let start = Instant::now();
+        let mut timer = idle(start);
+        timer.written(start);
+        timer.polled(start, true, true);
+        timer.expect_commit();
+        let mut polls = Vec::new();
+        while let Some(due) = timer.due {
+            polls.push((due - start).as_millis());
+            timer.polled(due, false, false);
+        }
+        assert_eq!(polls, [1, 2, 4, 8, 16, 32, 96, 224, 480, 992]);
     }
 
     #[test]

@@ -1,13 +1,15 @@
 //! The writer thread: runs all waiting commands in one transaction and replies after the commit (group commit).
 //!
 //! There is one write connection, because SQLite allows one writer anyway and its lock is unfair. Commands share a
-//! commit, because a durable commit costs as much as a hundred of them. Nothing is delayed to fill a batch: the next
-//! batch gathers while one commits.
+//! commit, because a durable commit costs as much as a hundred of them. The next batch gathers while one
+//! commits, and only completions may linger to fill it.
 
 pub(crate) mod batch;
 pub(crate) mod checkpoint;
+pub(crate) mod linger;
 pub(crate) mod maintenance;
 pub(crate) mod pacer;
+pub(crate) mod routine;
 
 use std::cell::{Cell, RefCell};
 use std::sync::mpsc::{self, Receiver, Sender};
@@ -23,17 +25,20 @@ use tokio::sync::oneshot;
 
 use self::batch::{
     AnyCommand, Batch, BatchError, Command, Operation, Precheck, Replies, Run, Runner, Write, WriteJoined, all_or_none,
-    each_on_a_savepoint,
+    each_on_a_savepoint, orders,
 };
 use self::checkpoint::Checkpointer;
+use self::linger::Linger;
 use self::maintenance::Maintenance;
 use self::pacer::Pacer;
+use self::routine::Candidate;
 use super::db::lock_wait::{LockWait, LockWaitError};
 use super::db::session::Session;
 use super::dispatch::claim;
 use super::files::db_files::DbFiles;
 use super::options::QueueOptions;
 use super::stats::{activity, upkeep};
+use super::watch::wakeups::Wakeups;
 use crate::engine::backend::BatchOrder;
 use crate::sql::{Sql, sql};
 use crate::{LongPoll, StoreError, WriteTimes};
@@ -81,15 +86,29 @@ enum Message {
     Close,
 }
 
+impl Message {
+    fn order(&self) -> Option<BatchOrder> {
+        match self {
+            Self::Do(command) => Some(command.order()),
+            Self::Close => None,
+        }
+    }
+}
+
 impl WriterThread {
-    pub(super) fn start(connection: Connection, options: QueueOptions, files: Arc<DbFiles>) -> io::Result<Self> {
+    pub(super) fn start(
+        connection: Connection,
+        options: QueueOptions,
+        files: Arc<DbFiles>,
+        watcher: Arc<Wakeups>,
+    ) -> io::Result<Self> {
         let (inbox, inbox_end) = mpsc::channel();
         let shared = Arc::<Shared>::default();
         let of_thread = shared.clone();
         let checkpointer = Arc::new(Checkpointer::start(files.clone(), options.table.clone())?);
         let checkpoints = checkpointer.clone();
         let run = move || {
-            WriterLoop::new(&connection, &options, inbox_end, of_thread, &files, &checkpoints).run();
+            WriterLoop::new(&connection, &options, inbox_end, of_thread, &files, &checkpoints, &watcher).run();
             checkpoints.close();
             maintenance::close(connection, &files);
         };
@@ -207,7 +226,9 @@ struct WriterLoop<'c> {
     shared: Arc<Shared>,
     files: &'c DbFiles,
     checkpointer: &'c Checkpointer,
+    watcher: &'c Wakeups,
     maintenance: Maintenance<'c>,
+    linger: Cell<Linger>,
     pacer: RefCell<Pacer>,
     /// The last value of `PRAGMA data_version`.
     data_version: Cell<Option<i64>>,
@@ -223,6 +244,7 @@ impl<'c> WriterLoop<'c> {
         shared: Arc<Shared>,
         files: &'c DbFiles,
         checkpointer: &'c Checkpointer,
+        watcher: &'c Wakeups,
     ) -> Self {
         Self {
             session: Session::with_clock(connection, &options.table, options.clock.clone()),
@@ -232,6 +254,8 @@ impl<'c> WriterLoop<'c> {
             files,
             checkpointer,
             maintenance: Maintenance::new(files, &options.table, checkpointer),
+            watcher,
+            linger: Cell::default(),
             pacer: RefCell::default(),
             data_version: Cell::new(None),
             is_closing: Cell::new(false),
@@ -239,15 +263,21 @@ impl<'c> WriterLoop<'c> {
     }
 
     fn run(&self) {
+        let mut waiting = None;
         while !self.is_closing.get()
-            && let Ok(message) = self.inbox.recv()
+            && let Some(message) = waiting.take().or_else(|| self.inbox.recv().ok())
         {
             let mut batch = Batch::new();
             self.gather(&mut batch, Some(message));
             let mut batch = self.precheck(batch);
             if !batch.is_empty() {
+                self.linger(&mut batch);
                 self.yield_to_other_writers(&mut batch);
-                self.write(batch);
+                let committed = self.write(&mut batch);
+                // Look before replying, because a reply can cause the next command.
+                waiting = self.inbox.try_recv().ok();
+                self.linger.update(|linger| linger.after(orders(&batch), waiting.as_ref().and_then(Message::order)));
+                Replies { batch, committed }.send(self.shared.runtime.get());
             }
             // Skip maintenance when closing. `maintenance::close` then decides whether to checkpoint, and doesn't if
             // the store is read-only.
@@ -255,6 +285,15 @@ impl<'c> WriterLoop<'c> {
                 self.maintenance.run(&self.session);
             }
         }
+    }
+
+    /// Waits for one more command, if the batch should.
+    fn linger(&self, batch: &mut Batch) {
+        if self.is_closing.get() || batch.len() >= MAX_BATCH {
+            return;
+        }
+        let Some(time) = self.linger.get().time(orders(batch)) else { return };
+        self.gather(batch, self.inbox.recv_timeout(time).ok());
     }
 
     /// Leaves the lock free for as long as the pacer says, and adds the commands that arrive meanwhile to the batch.
@@ -322,12 +361,12 @@ impl<'c> WriterLoop<'c> {
         rest
     }
 
-    fn write(&self, mut batch: Batch) {
+    fn write(&self, batch: &mut Batch) -> Result<(), StoreError> {
         let changes = self.changes_if_failing();
-        let committed = match self.transact(&mut batch, all_or_none) {
+        let committed = match self.transact(batch, all_or_none) {
             Err(BatchError::Command(error)) => {
                 self.checkpointer.investigate(&error);
-                self.isolate_failures(&mut batch)
+                self.isolate_failures(batch)
             }
             ended => ended.map(drop),
         };
@@ -344,7 +383,7 @@ impl<'c> WriterLoop<'c> {
             }
             Err(_) => {}
         }
-        Replies { batch, committed }.send(self.shared.runtime.get());
+        committed
     }
 
     /// Runs a batch again after one of its commands has failed. Each command now gets its own savepoint, so the
@@ -381,14 +420,27 @@ impl<'c> WriterLoop<'c> {
     fn run_and_commit(&self, batch: &mut Batch, run: Runner) -> Result<Run, BatchError> {
         self.files.check()?;
         self.detect_external_commits()?;
+        let candidate = Candidate::of(&self.session, orders(batch))?;
         if run(&self.session, batch)? == Run::RolledBack {
             return Ok(Run::RolledBack);
         }
         activity::write(&self.session)?;
         upkeep::run_if_due(&self.session)?;
-        self.session.execute(sql!("COMMIT"), [])?;
+        self.commit(candidate)?;
         self.files.check()?;
         Ok(Run::Finished)
+    }
+
+    fn commit(&self, candidate: Option<Candidate>) -> Result<()> {
+        let commit = || self.session.execute(sql!("COMMIT"), []).map(drop);
+        // File events resume a moment after the lock is released, and another process could write in between.
+        let has_other_writers = self.pacer.borrow().has_other_writers(Instant::now());
+        match candidate {
+            Some(candidate) if !has_other_writers && candidate.is_routine(&self.session)? => {
+                self.watcher.commit_quietly(commit)
+            }
+            _ => commit(),
+        }
     }
 
     fn detect_external_commits(&self) -> Result<()> {
@@ -400,9 +452,9 @@ impl<'c> WriterLoop<'c> {
         Ok(())
     }
 
-    /// Takes the write lock; waits for other processes up to `busy_timeout`.
+    /// Takes the write lock; waits for other processes up to `busy_timeout`. The caller checks the files afterwards.
     fn begin(&self, batch: &mut Batch) -> Result<(), BatchError> {
-        self.files.check()?;
+        self.files.check_no_fatal_error()?;
         let try_lock = || {
             let locked = self.session.execute(sql!("BEGIN IMMEDIATE"), []);
             if locked.is_err() {
@@ -463,7 +515,8 @@ mod tests {
         let directory = tempfile::tempdir().unwrap();
         let (connection, files) = fresh(&directory);
         connection.pragma_update(None, "max_page_count", 100).unwrap();
-        let writer = WriterThread::start(connection, QueueOptions::new(files.database()), files).unwrap();
+        let watcher = Arc::new(Wakeups::new(&files).unwrap());
+        let writer = WriterThread::start(connection, QueueOptions::new(files.database()), files, watcher).unwrap();
 
         let mut stored = 0;
         let refused = loop {
@@ -503,7 +556,8 @@ mod tests {
         drop(call);
         drop(writer);
         let options = QueueOptions::new(files.database());
-        WriterLoop::new(&connection, &options, inbox_end, Arc::default(), &files, &checkpointer).run();
+        let watcher = Wakeups::new(&files).unwrap();
+        WriterLoop::new(&connection, &options, inbox_end, Arc::default(), &files, &checkpointer, &watcher).run();
         let rows: i64 = connection.query_row("SELECT count(*) FROM jobs", [], |row| row.get(0)).unwrap();
         assert_eq!(rows, 0);
     }

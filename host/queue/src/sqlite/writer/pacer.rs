@@ -40,10 +40,14 @@ impl Pacer {
         self.released = Some((now, pause.clamp(MIN_PAUSE, MAX_PAUSE)));
     }
 
+    /// Whether another process has committed recently.
+    pub(crate) fn has_other_writers(&self, now: Instant) -> bool {
+        self.last_external_commit.is_some_and(|commit| now.saturating_duration_since(commit) < MEMORY)
+    }
+
     /// How long to wait before the lock is taken again.
     pub(crate) fn pause(&self, now: Instant) -> Option<Duration> {
-        let last_external_commit = self.last_external_commit?;
-        if now.saturating_duration_since(last_external_commit) >= MEMORY {
+        if !self.has_other_writers(now) {
             return None;
         }
 

@@ -5,7 +5,7 @@ use std::time::Duration;
 use jobq_harness::eventually;
 use jobq_queue::prelude::*;
 use jobq_queue::sqlite::{OpenMode, QueueOptions, SqliteStore};
-use jobq_queue::{ChangeCursor, NewJob, Payload, StoreError};
+use jobq_queue::{ChangeCursor, LongPoll, NewJob, Payload, StoreError};
 use rusqlite::Connection;
 use tokio::time::timeout;
 
@@ -39,6 +39,32 @@ async fn an_external_write_is_noticed_once() {
     assert!(timeout(Duration::from_millis(50), one.wait_for_change(seen, PACE, NET)).await.is_err());
     file.external().execute("INSERT INTO jobs (type) VALUES ('work')", []).unwrap();
     one.wait_for_change(seen, PACE, NET).await.unwrap();
+}
+
+#[test]
+async fn quiet_commits_are_reported_and_hide_no_external_write() {
+    const NEVER: Duration = Duration::from_secs(86_400);
+    let file = File::new();
+    let store = file.store();
+    let change_after =
+        async |seen| timeout(Duration::from_secs(600), store.wait_for_work(seen, NEVER, NEVER)).await.unwrap().unwrap();
+
+    let mut seen = change_after(ChangeCursor::default()).await;
+    // After three commits that nothing has announced, the watcher would stop relying on file events.
+    for _ in 0..4 {
+        let (long_poll, claims) = LongPoll::new(claim("work", 1));
+        store.start_long_poll(long_poll);
+        seen = tokio::join!(change_after(seen), store.enqueue(vec![job("work")])).0;
+        let claimed = claims.await.unwrap().unwrap().jobs.remove(0);
+        seen = tokio::join!(change_after(seen), store.complete(receipt(&claimed), "done".into(), vec![])).0;
+    }
+
+    // A new request is followed by a poll, which could find a write without any file event.
+    let insert = async {
+        tokio::time::sleep(Duration::from_millis(100)).await;
+        file.external().execute("INSERT INTO jobs (type) VALUES ('other')", []).unwrap()
+    };
+    tokio::join!(change_after(seen), insert);
 }
 
 #[test]
