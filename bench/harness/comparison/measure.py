@@ -2,6 +2,7 @@
 
 import re
 import time
+from collections.abc import Callable
 from contextlib import ExitStack, suppress
 
 from harness import install
@@ -56,13 +57,26 @@ def _run(row: Row, workload: Workload, plan: Plan, server, known_rate: float) ->
         # The first job waits for the daemon to compile its plugin.
         with time_limit(120 if row.handler else 30):
             session = Session(stack, directory, row, workload, database)
-            session.run(1)
+            if not workload.enqueues_only:
+                session.run(1)
         with time_limit(45):
-            jobs = 20 if plan.smoke else _jobs_per_run(_warm_up(session), known_rate)
-            run = _timed(session, jobs)
+            if workload.enqueues_only:
+                run = _time_enqueues(session, plan.size(workload.enqueues_only, smoke=20))
+            else:
+                jobs = 20 if plan.smoke else _jobs_per_run(_warm_up(session), known_rate)
+                run = _timed(session, session.run, jobs)
             session.verify()
         store = {"Redis": redis, "PostgreSQL": postgres}.get(row.store)
         return session.versions + ([store.version()] if store else []), run
+
+
+def _time_enqueues(session: Session, jobs: int) -> dict:
+    """Warms up with as many jobs as it times. A worker then runs them all, to show that none was lost."""
+    session.enqueue(jobs)
+    run = _timed(session, session.enqueue, jobs)
+    session.start_worker()
+    session.run(0)
+    return run
 
 
 def _jobs_per_run(warm_up_rate: float, known_rate: float) -> int:
@@ -80,10 +94,10 @@ def _warm_up(session: Session) -> float:
         jobs = max(jobs, round(rate * SECONDS / 4))
 
 
-def _timed(session: Session, jobs: int) -> dict:
+def _timed(session: Session, work: Callable[[int], float], jobs: int) -> dict:
     daemon_cpu = cpu_seconds(session.daemon.pid) if session.daemon else None
     harness_cpu = time.process_time()
-    seconds = session.run(jobs)
+    seconds = work(jobs)
     # The harness only polls and serves the slow API, so a high share would mean that it distorts the run.
     run = {"jobs": jobs, "jobs_per_s": jobs / seconds, "harness_cores": (time.process_time() - harness_cpu) / seconds}
     if session.daemon:

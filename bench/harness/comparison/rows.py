@@ -45,6 +45,8 @@ class Workload:
     batch: int = 1
     # Whether each job calls the slow API.
     waits: bool = False
+    # If set, only enqueueing this many jobs is timed, and the worker starts afterwards.
+    enqueues_only: int | None = None
 
 
 NOOP = Row("jobq, no-op guest", "SQLite", "jobq-node", "noop")
@@ -58,6 +60,7 @@ PYTHON_WORKER = Row("jobq, external Python worker", "SQLite", "jobq-python", "ex
 
 BULLMQ = Row("BullMQ", "Redis", "bullmq", concurrency=CONCURRENCY)
 HUEY = Row("huey", "SQLite", "huey", callers=1, concurrency=4)
+CELERY = Row("Celery", "Redis", "celery", callers=1, concurrency=1)
 PLAINJOB = Row("plainjob", "SQLite", "plainjob", callers=1, concurrency=1)
 GRAPHILE = Row("graphile-worker", "PostgreSQL", "graphile-worker", concurrency=24)
 PG_BOSS = Row("pg-boss", "PostgreSQL", "pg-boss", concurrency=IN_FLIGHT)
@@ -70,13 +73,21 @@ def each(*rows: Row, **changes) -> list[Row]:
 
 
 SEQUENTIAL_JAVASCRIPT, SEQUENTIAL_BULLMQ, SEQUENTIAL_PYTHON = each(JAVASCRIPT, BULLMQ, PYTHON, callers=1)
+SEQUENTIAL_NOOP, SEQUENTIAL_NOOP_POSTGRES, SEQUENTIAL_GRAPHILE = each(NOOP, NOOP_POSTGRES, GRAPHILE, callers=1)
 DIRECT_PYTHON = replace(SEQUENTIAL_PYTHON, direct=True)
+NODE_CLIENT, PYTHON_CLIENT = each(NODE_WORKER, PYTHON_WORKER, name="jobq", callers=1)
 
 # A machine's speed drifts, so the two rows of a ratio should be close together.
 WORKLOADS = {
+    "enqueue": Workload(
+        [NODE_CLIENT, SEQUENTIAL_BULLMQ, HUEY, PYTHON_CLIENT, CELERY],
+        ratios=[(NODE_CLIENT, SEQUENTIAL_BULLMQ), (PYTHON_CLIENT, HUEY), (PYTHON_CLIENT, CELERY)],
+        rounds=5,
+        enqueues_only=2000,
+    ),
     "single": Workload(
-        [NOOP, GO, NODE_WORKER, JAVASCRIPT, BULLMQ, SEQUENTIAL_BULLMQ, SEQUENTIAL_JAVASCRIPT, PLAINJOB]
-        + [PYTHON_WORKER, PYTHON, HUEY, SEQUENTIAL_PYTHON, DIRECT_PYTHON]
+        [NOOP, SEQUENTIAL_NOOP, GO, NODE_WORKER, JAVASCRIPT, BULLMQ, SEQUENTIAL_BULLMQ, SEQUENTIAL_JAVASCRIPT, PLAINJOB]
+        + [PYTHON_WORKER, PYTHON, HUEY, DIRECT_PYTHON, SEQUENTIAL_PYTHON, CELERY]
         + [NOOP_POSTGRES, GRAPHILE, PG_BOSS, PGMQ, PROCRASTINATE],
         ratios=[
             (JAVASCRIPT, BULLMQ),
@@ -84,17 +95,19 @@ WORKLOADS = {
             (PYTHON, HUEY),
             (SEQUENTIAL_PYTHON, HUEY),
             (DIRECT_PYTHON, HUEY),
+            (SEQUENTIAL_PYTHON, CELERY),
         ],
         extra_rounds=2,
     ),
     "bulk": Workload(
         each(NOOP, JAVASCRIPT, BULLMQ, NODE_WORKER, PLAINJOB, callers=1)
         + each(NOOP_POSTGRES, GRAPHILE, PG_BOSS, PGMQ, PROCRASTINATE, callers=1),
-        ratios=[(SEQUENTIAL_JAVASCRIPT, SEQUENTIAL_BULLMQ)],
+        ratios=[(SEQUENTIAL_JAVASCRIPT, SEQUENTIAL_BULLMQ), (SEQUENTIAL_NOOP_POSTGRES, SEQUENTIAL_GRAPHILE)],
+        extra_rounds=2,
         batch=IN_FLIGHT,
     ),
     "http": Workload(
-        each(WEBHOOK, BULLMQ, NODE_WORKER, PLAINJOB, PYTHON, HUEY, concurrency=CONCURRENCY)
+        each(WEBHOOK, BULLMQ, NODE_WORKER, PLAINJOB, PYTHON, HUEY, CELERY, concurrency=CONCURRENCY)
         + each(replace(WEBHOOK, store="PostgreSQL"), GRAPHILE, PG_BOSS, PROCRASTINATE, concurrency=CONCURRENCY),
         rounds=1,
         waits=True,

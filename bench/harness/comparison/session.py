@@ -38,19 +38,30 @@ class Session:
         self.daemon = self._table = self._worker = None
         if row.handler:
             self._start_daemon(postgres, origin)
-        if row.handler in (None, "external"):
-            self._worker = self._start_driver("worker")
-            _reply(self._worker)
+        if row.handler in (None, "external") and not workload.enqueues_only:
+            self.start_worker()
         self._producer = self._start_driver("producer")
         self.versions = _reply(self._producer)
 
-    def run(self, jobs: int) -> float:
-        """Returns the seconds from the first enqueue until the queue has recorded the last completion."""
+    def start_worker(self) -> None:
+        self._worker = self._start_driver("worker")
+        _reply(self._worker)
+
+    def enqueue(self, jobs: int) -> float:
+        """Returns the seconds from the first enqueue until the last has been acknowledged."""
         self._total += jobs
         started = time.perf_counter()
-        for driver in filter(None, [self._producer, self._worker]):
-            print(self._total, file=driver.stdin, flush=True)
-            _reply(driver)
+        print(self._total, file=self._producer.stdin, flush=True)
+        _reply(self._producer)
+        return time.perf_counter() - started
+
+    def run(self, jobs: int) -> float:
+        """Returns the seconds from the first enqueue until the queue has recorded the last completion."""
+        started = time.perf_counter()
+        self.enqueue(jobs)
+        if self._worker:
+            print(self._total, file=self._worker.stdin, flush=True)
+            _reply(self._worker)
         if self._table:
             self._table.wait()
         return time.perf_counter() - started

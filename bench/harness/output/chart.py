@@ -9,6 +9,7 @@ from harness.services.slow_api import DELAY
 
 # Each panel's title, workload and `callers`. Producers that wait for each call get a panel of their own.
 PANELS = [
+    ("Enqueues alone, one call at a time", "enqueue", {1}),
     (f"One job per enqueue call, {IN_FLIGHT} calls at once", "single", {IN_FLIGHT}),
     ("One job per enqueue call, one call at a time", "single", {1}),
     (f"{IN_FLIGHT} jobs per enqueue call", "bulk", {1}),

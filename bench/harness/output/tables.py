@@ -21,6 +21,10 @@ def chart(figures: dict) -> str:
     return "![Bar charts of the comparisons below](../images/performance.svg)" if measured else ""
 
 
+def enqueue(figures: dict) -> str:
+    return _comparison(figures, "enqueue")
+
+
 def single(figures: dict) -> str:
     return _comparison(figures, "single")
 
@@ -154,7 +158,9 @@ def _comparison(figures: dict, workload: str) -> str:
         return summary.spread(summary.rates(row)) + failures
 
     def cpu(row):
-        if not row["runs"] or row["handler"] in (None, "external"):
+        # The daemon's share would understate the cost of a job that an external worker runs.
+        has_worker = row["handler"] == "external" and not WORKLOADS[workload].enqueues_only
+        if not row["runs"] or not row["handler"] or has_worker:
             return ""
         return f"{median(run['daemon_cpu_ms_per_job'] for run in row['runs']):.2f} ms"
 

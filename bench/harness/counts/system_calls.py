@@ -1,0 +1,56 @@
+"""Counts a daemon's system calls per no-op job that is enqueued over HTTP after the previous one has completed."""
+
+import http.client
+import re
+import signal
+import sqlite3
+import subprocess
+import tempfile
+import time
+import uuid
+from collections import Counter
+from contextlib import closing
+from pathlib import Path
+
+from harness.processes import Failure, background, log
+from harness.services import daemon
+
+# More than a plugin needs to pass its trial, during which each attempt costs extra.
+WARM_UP_JOBS = 200
+JOBS = 2000
+
+
+def per_job() -> float:
+    # In memory, because a slow disk would give the daemon's timers longer to add their own calls.
+    with tempfile.TemporaryDirectory(dir="/dev/shm") as name:
+        directory = Path(name)
+        with daemon.serve(directory, "noop") as server, closing(sqlite3.connect(directory / "jobq.db")) as database:
+            _run_jobs(server, database, WARM_UP_JOBS)
+            summary = directory / "summary"
+            strace = ["strace", "--follow-forks", "--summary-only", "--summary-columns=calls,name", "--output", summary]
+            with background(*strace, "--attach", server.pid, stop=signal.SIGINT, stderr=subprocess.PIPE) as tracer:
+                if "attached" not in (message := tracer.stderr.readline()):
+                    raise Failure(f"strace cannot attach to the daemon: {message}")
+                _run_jobs(server, database, JOBS)
+            daemon.JobTable(database).verify(WARM_UP_JOBS + JOBS)
+        calls = _parse(summary.read_text())
+    log(", ".join(f"{name} {count / JOBS:.1f}" for name, count in calls.most_common(12)))
+    return round(calls.total() / JOBS, 1)
+
+
+def _run_jobs(server: daemon.Daemon, database: sqlite3.Connection, jobs: int) -> None:
+    with closing(http.client.HTTPConnection(server.url.removeprefix("http://"))) as connection:
+        for _ in range(jobs):
+            headers = {"Content-Type": "application/json", "Idempotency-Key": str(uuid.uuid4())}
+            connection.request("POST", "/v1/jobs", b'{"type":"bench"}', headers)
+            response = connection.getresponse()
+            body = response.read()
+            if response.status != 201:
+                raise Failure(f"the daemon responded with {response.status}: {body}")
+            while database.execute("SELECT completed_at FROM jobs ORDER BY seq DESC LIMIT 1").fetchall() == [(None,)]:
+                time.sleep(0.001)
+
+
+def _parse(summary: str) -> Counter:
+    rows = re.findall(r"^ *(\d+) (\w+)$", summary, re.MULTILINE)
+    return Counter({name: int(count) for count, name in rows if name != "total"})
