@@ -19,6 +19,7 @@ JOBQ = Path(os.environ.get("JOBQ") or REPO / "target/release/jobq").resolve()
 TEMPLATES = {"go": "wasm", "js": "js", "python": "py"}
 PREBUILT_HANDLERS = {
     "noop": REPO / "tests/guests/noop.wasm",
+    "notify": REPO / "bench/peers/jobq-python/notify.py",
     "sleep": REPO / "tests/guests/sleep.wasm",
     "webhook": REPO / "plugins/webhook.wasm",
 }

@@ -55,6 +55,7 @@ WEBHOOK = Row("jobq, Rust webhook plugin", "SQLite", "jobq-node", "webhook")
 GO = Row("jobq, Go template", "SQLite", "jobq-node", "go")
 JAVASCRIPT = Row("jobq, JavaScript template", "SQLite", "jobq-node", "js")
 PYTHON = Row("jobq, Python template", "SQLite", "jobq-python", "python")
+PYTHON_NOTIFY = Row("jobq, Python script", "SQLite", "jobq-python", "notify")
 NODE_WORKER = Row("jobq, external Node worker", "SQLite", "jobq-node", "external", concurrency=CONCURRENCY)
 PYTHON_WORKER = Row("jobq, external Python worker", "SQLite", "jobq-python", "external", concurrency=CONCURRENCY)
 
@@ -75,7 +76,8 @@ def each(*rows: Row, **changes) -> list[Row]:
 SEQUENTIAL_JAVASCRIPT, SEQUENTIAL_BULLMQ, SEQUENTIAL_PYTHON = each(JAVASCRIPT, BULLMQ, PYTHON, callers=1)
 SEQUENTIAL_NOOP, SEQUENTIAL_NOOP_POSTGRES, SEQUENTIAL_GRAPHILE = each(NOOP, NOOP_POSTGRES, GRAPHILE, callers=1)
 DIRECT_PYTHON = replace(SEQUENTIAL_PYTHON, direct=True)
-NODE_CLIENT, PYTHON_CLIENT = each(NODE_WORKER, PYTHON_WORKER, name="jobq", callers=1)
+NODE_CLIENT = replace(NODE_WORKER, name="jobq, Node client", callers=1)
+PYTHON_CLIENT = replace(PYTHON_WORKER, name="jobq, Python client", callers=1)
 
 # A machine's speed drifts, so the two rows of a ratio should be close together.
 WORKLOADS = {
@@ -107,7 +109,7 @@ WORKLOADS = {
         batch=IN_FLIGHT,
     ),
     "http": Workload(
-        each(WEBHOOK, BULLMQ, NODE_WORKER, PLAINJOB, PYTHON, HUEY, CELERY, concurrency=CONCURRENCY)
+        each(WEBHOOK, BULLMQ, NODE_WORKER, PLAINJOB, PYTHON_NOTIFY, HUEY, CELERY, concurrency=CONCURRENCY)
         + each(replace(WEBHOOK, store="PostgreSQL"), GRAPHILE, PG_BOSS, PROCRASTINATE, concurrency=CONCURRENCY),
         rounds=1,
         waits=True,
