@@ -26,9 +26,14 @@ pub(super) async fn with_application() -> (Queue, Client) {
 }
 
 pub(super) async fn open(options: PostgresOptions) -> (Queue, Client) {
+    let application = connect_application(&options).await;
+    (Queue::of(Arc::new(PostgresStore::open(options, OpenMode::Create).unwrap())), application)
+}
+
+pub(super) async fn connect_application(options: &PostgresOptions) -> Client {
     let application = connect(url(), "jobq").await;
     application.batch_execute(&format!("SET search_path = {}", options.schema)).await.unwrap();
-    (Queue::of(Arc::new(PostgresStore::open(options, OpenMode::Create).unwrap())), application)
+    application
 }
 
 pub(super) async fn until(condition: impl AsyncFn() -> bool) {

@@ -4,12 +4,12 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use jobq_harness::TIMEOUT;
-use jobq_queue::postgres::{PostgresOptions, PostgresStore};
+use jobq_queue::postgres::{OpenError, PostgresOptions, PostgresStore};
 use jobq_queue::{Enqueued, OpenMode, Status};
 use tokio::time::timeout;
 use tokio_postgres::Client;
 
-use super::locks::{close_gate, open, open_gate, until, until_at_gate};
+use super::locks::{close_gate, connect_application, open_gate, until, until_at_gate};
 use super::proxy::{Cut, Proxy};
 use super::{options_at, url};
 use crate::store::{DAY, Queue, job, keyed};
@@ -17,6 +17,21 @@ use crate::store::{DAY, Queue, job, keyed};
 /// Returns options with which a call that isn't rescued from a silent connection waits for a day.
 fn options(url: &str) -> PostgresOptions {
     PostgresOptions { response_timeout: DAY, silence_timeout: Duration::from_millis(100), ..options_at(url) }
+}
+
+/// Opens a queue, and an application's connection.
+///
+/// On a busy machine, a response can spend longer in the proxy than these tests' `silence_timeout`. A store replaces
+/// such a connection, except while it opens.
+async fn open(options: PostgresOptions) -> (Queue, Client) {
+    let application = connect_application(&options).await;
+    let mut opened = PostgresStore::open(options.clone(), OpenMode::Create);
+    for _ in 0..10 {
+        if matches!(opened, Err(OpenError::Unreachable(_))) {
+            opened = PostgresStore::open(options.clone(), OpenMode::Create);
+        }
+    }
+    (Queue::of(Arc::new(opened.unwrap())), application)
 }
 
 /// Returns the server processes that hold the lock by which this queue's stores show that they are alive.
