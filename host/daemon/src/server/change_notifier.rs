@@ -23,7 +23,7 @@ const RETRY: Duration = Duration::from_secs(1);
 
 /// Notifies listeners when the queue has changed, at most every 25 ms.
 pub(super) struct ChangeNotifier {
-    /// Only cloned, so it doesn't count as a listener.
+    /// Each listener gets a clone of this.
     beats: watch::Receiver<u64>,
     listener_added: Arc<Notify>,
     _task: AbortOnDropHandle<()>,
@@ -49,6 +49,7 @@ impl ChangeNotifier {
 async fn follow(store: Arc<dyn Inspector>, beat: watch::Sender<u64>, listener_added: Arc<Notify>) {
     let mut seen = ChangeCursor::default();
     loop {
+        // The notifier's own receiver isn't a listener.
         while beat.receiver_count() <= 1 {
             listener_added.notified().await;
         }

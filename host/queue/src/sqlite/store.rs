@@ -55,7 +55,7 @@ impl SqliteStore {
         let files = Arc::new(DbFiles::of(&options.database)?);
         let workers = Arc::new(Workers::of(files.database(), &options.table)?);
         let watch = ChangeWatcher::start(files.clone())?;
-        let writer = WriterThread::start(connection, options.clone(), files.clone(), watch.wakeups())?;
+        let writer = WriterThread::start(connection, options.clone(), files.clone(), watch.alarm())?;
         Ok(Self {
             readers: Readers::start(files.clone(), writer.checkpointer(), &options)?,
             writer,

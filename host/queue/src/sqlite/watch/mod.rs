@@ -3,9 +3,9 @@
 //! SQLite's `data_version` changes when another connection commits. The watcher's connection never writes, so it sees
 //! every commit, including this process's. Its thread sleeps until the write-ahead log changes or the next poll is due.
 
+pub(crate) mod alarm;
 pub(crate) mod file_events;
 pub(crate) mod poll_timer;
-pub(crate) mod wakeups;
 
 use std::io;
 use std::sync::Arc;
@@ -17,8 +17,8 @@ use parking_lot::Mutex;
 use rusqlite::Connection;
 use tokio::sync::oneshot;
 
+use self::alarm::Alarm;
 use self::poll_timer::{PollIntervals, PollTimer, WriteEvents};
-use self::wakeups::Wakeups;
 use super::db::open;
 use super::files::db_files::DbFiles;
 use crate::engine::backend::Interest;
@@ -38,7 +38,7 @@ const MAX_BACKOFF: Duration = Duration::from_secs(5);
 pub(super) struct ChangeWatcher {
     /// `None` after [`close`](Self::close).
     requests: Mutex<Option<Sender<WaitRequest>>>,
-    wakeups: Arc<Wakeups>,
+    alarm: Arc<Alarm>,
     thread: Mutex<Option<JoinHandle<()>>>,
 }
 
@@ -53,23 +53,23 @@ struct WaitRequest {
 impl ChangeWatcher {
     pub(super) fn start(files: Arc<DbFiles>) -> io::Result<Self> {
         let (requests, inbox) = mpsc::channel();
-        let wakeups = Arc::new(Wakeups::new(&files)?);
+        let alarm = Arc::new(Alarm::new(&files)?);
         let watcher = WatchLoop {
-            timer: PollTimer::new(wakeups.has_file_events()),
+            timer: PollTimer::new(alarm.has_file_events()),
             files,
             inbox,
-            wakeups: wakeups.clone(),
+            alarm: alarm.clone(),
             connection: None,
             waiting: Vec::new(),
             newest: ChangeCursor::default(),
             last_error: None,
         };
         let thread = thread::Builder::new().name("jobq-watch".to_owned()).spawn(move || watcher.run())?;
-        Ok(Self { requests: Mutex::new(Some(requests)), wakeups, thread: Mutex::new(Some(thread)) })
+        Ok(Self { requests: Mutex::new(Some(requests)), alarm, thread: Mutex::new(Some(thread)) })
     }
 
-    pub(super) fn wakeups(&self) -> Arc<Wakeups> {
-        self.wakeups.clone()
+    pub(super) fn alarm(&self) -> Arc<Alarm> {
+        self.alarm.clone()
     }
 
     /// Waits until the watcher has noticed a commit after `since`. The watcher's first poll always reports a commit,
@@ -88,7 +88,7 @@ impl ChangeWatcher {
         match &*self.requests.lock() {
             Some(requests) => {
                 requests.send(WaitRequest { interest, since, intervals, reply }).map_err(|_| StoreError::Closed)?;
-                self.wakeups.wake();
+                self.alarm.wake();
             }
             None => return Err(StoreError::Closed),
         }
@@ -98,7 +98,7 @@ impl ChangeWatcher {
     /// Ends the thread and its connection.
     pub(super) async fn close(&self) {
         self.requests.lock().take();
-        self.wakeups.wake();
+        self.alarm.wake();
         let Some(thread) = self.thread.lock().take() else { return };
         if !matches!(tokio::task::spawn_blocking(|| thread.join()).await, Ok(Ok(()))) {
             tracing::error!("the change watcher panicked");
@@ -109,7 +109,7 @@ impl ChangeWatcher {
 impl Drop for ChangeWatcher {
     fn drop(&mut self) {
         self.requests.lock().take();
-        self.wakeups.wake();
+        self.alarm.wake();
     }
 }
 
@@ -118,7 +118,7 @@ struct WatchLoop {
     timer: PollTimer,
     files: Arc<DbFiles>,
     inbox: Receiver<WaitRequest>,
-    wakeups: Arc<Wakeups>,
+    alarm: Arc<Alarm>,
     /// The watcher's connection, and the `data_version` that it last reported. A failed query drops the connection, and
     /// the next poll opens a new one.
     connection: Option<(Connection, Option<i64>)>,
@@ -151,18 +151,18 @@ impl WatchLoop {
     fn run(mut self) {
         while self.take_requests() {
             let Some(intervals) = self.intervals() else {
-                self.wakeups.sleep(None, false);
+                self.alarm.sleep(None, false);
                 continue;
             };
             let now = Instant::now();
             let mut due = self.timer.due(intervals, now);
-            if let Some(committed) = self.wakeups.first_unreported_commit() {
-                due = due.min(committed + self.quiet_delay());
+            if let Some(committed) = self.alarm.first_unreported_commit() {
+                due = due.min(committed + quiet_delay(self.waiting.iter().map(|request| request.interest)));
             }
             let left = due.saturating_duration_since(now);
             if left.is_zero() {
                 self.poll();
-            } else if self.wakeups.sleep(Some(left), self.timer.waits_for_writes()) {
+            } else if self.alarm.sleep(Some(left), self.timer.waits_for_writes()) {
                 self.timer.written(Instant::now());
             }
         }
@@ -195,16 +195,10 @@ impl WatchLoop {
         })
     }
 
-    /// Returns how long the waiting requests let a quiet commit go unreported.
-    fn quiet_delay(&self) -> Duration {
-        let only_work = self.waiting.iter().all(|request| request.interest == Interest::Work);
-        if only_work { MAX_QUIET_DELAY } else { Duration::ZERO }
-    }
-
     fn poll(&mut self) {
-        let wakeups = self.wakeups.clone();
-        let written = wakeups.take_file_events();
-        let (changed, has_quiet_commit) = wakeups.report_quiet_commits(|| self.changed());
+        let alarm = self.alarm.clone();
+        let written = alarm.take_file_events();
+        let (changed, has_quiet_commit) = alarm.report_quiet_commits(|| self.changed());
         match changed {
             Ok(changed) => {
                 if self.last_error.take().is_some() {
@@ -266,9 +260,21 @@ impl WatchLoop {
     }
 }
 
+/// Returns how long requests with these `interests` let a quiet commit go unreported.
+fn quiet_delay(interests: impl IntoIterator<Item = Interest>) -> Duration {
+    let only_work = interests.into_iter().all(|interest| interest == Interest::Work);
+    if only_work { MAX_QUIET_DELAY } else { Duration::ZERO }
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_quiet_commit_is_reported_late_only_to_workers() {
+        assert_eq!(quiet_delay([Interest::Work, Interest::Work]), MAX_QUIET_DELAY);
+        assert_eq!(quiet_delay([Interest::Work, Interest::AnyChange]), Duration::ZERO);
+    }
 
     #[test]
     fn an_error_that_lasts_is_logged_once_and_costs_less_and_less() {

@@ -9,7 +9,7 @@ pub(crate) mod checkpoint;
 pub(crate) mod linger;
 pub(crate) mod maintenance;
 pub(crate) mod pacer;
-pub(crate) mod routine;
+pub(crate) mod quiet;
 
 use std::cell::{Cell, RefCell};
 use std::sync::mpsc::{self, Receiver, Sender};
@@ -31,14 +31,14 @@ use self::checkpoint::Checkpointer;
 use self::linger::Linger;
 use self::maintenance::Maintenance;
 use self::pacer::Pacer;
-use self::routine::Candidate;
+use self::quiet::Candidate;
 use super::db::lock_wait::{LockWait, LockWaitError};
 use super::db::session::Session;
 use super::dispatch::claim;
 use super::files::db_files::DbFiles;
 use super::options::QueueOptions;
 use super::stats::{activity, upkeep};
-use super::watch::wakeups::Wakeups;
+use super::watch::alarm::Alarm;
 use crate::engine::backend::BatchOrder;
 use crate::sql::{Sql, sql};
 use crate::{LongPoll, StoreError, WriteTimes};
@@ -100,7 +100,7 @@ impl WriterThread {
         connection: Connection,
         options: QueueOptions,
         files: Arc<DbFiles>,
-        watcher: Arc<Wakeups>,
+        alarm: Arc<Alarm>,
     ) -> io::Result<Self> {
         let (inbox, inbox_end) = mpsc::channel();
         let shared = Arc::<Shared>::default();
@@ -108,7 +108,7 @@ impl WriterThread {
         let checkpointer = Arc::new(Checkpointer::start(files.clone(), options.table.clone())?);
         let checkpoints = checkpointer.clone();
         let run = move || {
-            WriterLoop::new(&connection, &options, inbox_end, of_thread, &files, &checkpoints, &watcher).run();
+            WriterLoop::new(&connection, &options, inbox_end, of_thread, &files, &checkpoints, &alarm).run();
             checkpoints.close();
             maintenance::close(connection, &files);
         };
@@ -226,7 +226,7 @@ struct WriterLoop<'c> {
     shared: Arc<Shared>,
     files: &'c DbFiles,
     checkpointer: &'c Checkpointer,
-    watcher: &'c Wakeups,
+    alarm: &'c Alarm,
     maintenance: Maintenance<'c>,
     linger: Cell<Linger>,
     pacer: RefCell<Pacer>,
@@ -244,7 +244,7 @@ impl<'c> WriterLoop<'c> {
         shared: Arc<Shared>,
         files: &'c DbFiles,
         checkpointer: &'c Checkpointer,
-        watcher: &'c Wakeups,
+        alarm: &'c Alarm,
     ) -> Self {
         Self {
             session: Session::with_clock(connection, &options.table, options.clock.clone()),
@@ -254,7 +254,7 @@ impl<'c> WriterLoop<'c> {
             files,
             checkpointer,
             maintenance: Maintenance::new(files, &options.table, checkpointer),
-            watcher,
+            alarm,
             linger: Cell::default(),
             pacer: RefCell::default(),
             data_version: Cell::new(None),
@@ -436,8 +436,8 @@ impl<'c> WriterLoop<'c> {
         // File events resume a moment after the lock is released, and another process could write in between.
         let has_other_writers = self.pacer.borrow().has_other_writers(Instant::now());
         match candidate {
-            Some(candidate) if !has_other_writers && candidate.is_routine(&self.session)? => {
-                self.watcher.commit_quietly(commit)
+            Some(candidate) if !has_other_writers && candidate.is_quiet(&self.session)? => {
+                self.alarm.commit_quietly(commit)
             }
             _ => commit(),
         }
@@ -515,8 +515,8 @@ mod tests {
         let directory = tempfile::tempdir().unwrap();
         let (connection, files) = fresh(&directory);
         connection.pragma_update(None, "max_page_count", 100).unwrap();
-        let watcher = Arc::new(Wakeups::new(&files).unwrap());
-        let writer = WriterThread::start(connection, QueueOptions::new(files.database()), files, watcher).unwrap();
+        let alarm = Arc::new(Alarm::new(&files).unwrap());
+        let writer = WriterThread::start(connection, QueueOptions::new(files.database()), files, alarm).unwrap();
 
         let mut stored = 0;
         let refused = loop {
@@ -556,9 +556,48 @@ mod tests {
         drop(call);
         drop(writer);
         let options = QueueOptions::new(files.database());
-        let watcher = Wakeups::new(&files).unwrap();
-        WriterLoop::new(&connection, &options, inbox_end, Arc::default(), &files, &checkpointer, &watcher).run();
+        let alarm = Alarm::new(&files).unwrap();
+        WriterLoop::new(&connection, &options, inbox_end, Arc::default(), &files, &checkpointer, &alarm).run();
         let rows: i64 = connection.query_row("SELECT count(*) FROM jobs", [], |row| row.get(0)).unwrap();
         assert_eq!(rows, 0);
+    }
+
+    /// Returns a command that runs `write`, and the receiver that keeps it from being abandoned.
+    fn command<R: Send + 'static>(order: BatchOrder, request: R, write: Write<R, ()>) -> (Message, impl Send + use<R>) {
+        let (reply, received) = oneshot::channel();
+        (Message::Do(Box::new(Command::new(order, request, None, Operation::Single(write), reply))), received)
+    }
+
+    #[test]
+    fn a_completion_takes_the_next_enqueue_along_only_after_one_has_held_up_an_enqueue() {
+        let directory = tempfile::tempdir().unwrap();
+        let (connection, files) = fresh(&directory);
+        let (inbox, inbox_end) = mpsc::channel();
+        let checkpointer = Checkpointer::start(files.clone(), crate::TableName::default()).unwrap();
+        let options = QueueOptions::new(files.database());
+        let alarm = Alarm::new(&files).unwrap();
+        let writer = WriterLoop::new(&connection, &options, inbox_end, Arc::default(), &files, &checkpointer, &alarm);
+        let orders_after_lingering = || {
+            let (complete, _completed) = command(BatchOrder::Complete, (), |_, ()| Ok(()));
+            let (enqueue, _enqueued) = command(BatchOrder::Enqueue, (), |_, ()| Ok(()));
+            let mut batch = Batch::new();
+            writer.gather(&mut batch, Some(complete));
+            inbox.send(enqueue).unwrap();
+            writer.linger(&mut batch);
+            writer.inbox.try_iter().for_each(drop);
+            orders(&batch).collect::<Vec<_>>()
+        };
+        assert_eq!(orders_after_lingering(), [BatchOrder::Complete]);
+
+        // An enqueue arrives while a completion is being written.
+        let (complete, _completed) = command(BatchOrder::Complete, inbox.clone(), |_, inbox| {
+            inbox.send(command(BatchOrder::Enqueue, (), |_, ()| Ok(())).0).unwrap();
+            inbox.send(Message::Close).unwrap();
+            Ok(())
+        });
+        inbox.send(complete).unwrap();
+        writer.run();
+        writer.is_closing.set(false);
+        assert_eq!(orders_after_lingering(), [BatchOrder::Enqueue, BatchOrder::Complete]);
     }
 }

@@ -181,6 +181,20 @@ async fn a_large_call_with_keys_does_not_delay_the_writer() {
 }
 
 #[test]
+async fn a_large_call_without_keys_does_not_delay_the_writer() {
+    let (queue, application) = with_application().await;
+    close_gate(&application, "jobs", "new.type = 'bulk'").await;
+    let store = queue.store.clone();
+    let jobs = (0..201).map(|_| job("bulk")).collect();
+    let large = tokio::spawn(async move { store.enqueue(jobs).await });
+    until_at_gate(&application).await;
+    run_another_job(&queue).await;
+    assert!(!large.is_finished());
+    open_gate(&application).await;
+    assert_eq!(large.await.unwrap().unwrap().len(), 201);
+}
+
+#[test]
 async fn daemons_that_replace_the_same_keys_all_succeed() {
     let stores = sharing::open(&options(), 3);
     let replace = |call: usize| {

@@ -21,8 +21,8 @@ fn options(url: &str) -> PostgresOptions {
 
 /// Opens a queue, and an application's connection.
 ///
-/// On a busy machine, a response can spend longer in the proxy than these tests' `silence_timeout`. A store replaces
-/// such a connection, except while it opens.
+/// On a busy machine, a response can spend longer in the proxy than these tests' `silence_timeout`. If that happens
+/// while the store opens, it reports the server as unreachable. This then tries again, as a daemon does.
 async fn open(options: PostgresOptions) -> (Queue, Client) {
     let application = connect_application(&options).await;
     let mut opened = PostgresStore::open(options.clone(), OpenMode::Create);

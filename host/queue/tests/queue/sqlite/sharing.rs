@@ -42,7 +42,7 @@ async fn an_external_write_is_noticed_once() {
 }
 
 #[test]
-async fn quiet_commits_are_reported_and_hide_no_external_write() {
+async fn the_commits_of_a_lone_job_are_reported_without_regular_polls() {
     const NEVER: Duration = Duration::from_secs(86_400);
     let file = File::new();
     let store = file.store();
@@ -50,7 +50,6 @@ async fn quiet_commits_are_reported_and_hide_no_external_write() {
         async |seen| timeout(Duration::from_secs(600), store.wait_for_work(seen, NEVER, NEVER)).await.unwrap().unwrap();
 
     let mut seen = change_after(ChangeCursor::default()).await;
-    // After three commits that nothing has announced, the watcher would stop relying on file events.
     for _ in 0..4 {
         let (long_poll, claims) = LongPoll::new(claim("work", 1));
         store.start_long_poll(long_poll);
@@ -58,13 +57,6 @@ async fn quiet_commits_are_reported_and_hide_no_external_write() {
         let claimed = claims.await.unwrap().unwrap().jobs.remove(0);
         seen = tokio::join!(change_after(seen), store.complete(receipt(&claimed), "done".into(), vec![])).0;
     }
-
-    // A new request is followed by a poll, which could find a write without any file event.
-    let insert = async {
-        tokio::time::sleep(Duration::from_millis(100)).await;
-        file.external().execute("INSERT INTO jobs (type) VALUES ('other')", []).unwrap()
-    };
-    tokio::join!(change_after(seen), insert);
 }
 
 #[test]

@@ -1,9 +1,9 @@
-//! Recognises routine transactions, which leave no job for a worker to claim that it doesn't know about.
+//! Decides which transactions are committed quietly: those that leave no job for a worker to claim.
 //!
 //! A job that arrives alone takes two of them: one enqueues and leases it, and the other completes it. No worker
-//! needs to hear of these at once, so they are committed quietly; see `watch/wakeups.rs`.
+//! needs to hear of these at once; see `watch/alarm.rs`.
 //!
-//! Taking any other transaction for routine would delay a job by a moment, but never strand it.
+//! Committing any other transaction quietly would delay a job by a moment, but never strand it.
 
 use rusqlite::Result;
 
@@ -20,14 +20,14 @@ const ALL_LEASED: Sql = sql!(r#"SELECT coalesce(min(status = 'running'), 0) FROM
 const MAY_RELEASE_JOBS: Sql =
     sql!(r#"SELECT EXISTS (SELECT 1 FROM "jobs__changed_parents") OR EXISTS (SELECT 1 FROM "jobs__types")"#);
 
-/// A batch that only enqueues, completes, claims and counts jobs, and so may turn out to be routine.
+/// A batch that only enqueues, completes, claims and counts jobs, and so may turn out to be quiet.
 pub(super) struct Candidate {
     /// The last job before the batch, if the batch adds any.
     last_job: Option<i64>,
 }
 
 impl Candidate {
-    /// Looks at the `orders` of a batch before it runs. Returns `None` if it can't be routine.
+    /// Looks at the `orders` of a batch before it runs. Returns `None` if it can't be quiet.
     pub(super) fn of(db: &Session<'_>, orders: impl IntoIterator<Item = BatchOrder>) -> Result<Option<Self>> {
         let mut enqueues = false;
         let mut claims = false;
@@ -47,7 +47,7 @@ impl Candidate {
     }
 
     /// Decides once the batch has run.
-    pub(super) fn is_routine(&self, db: &Session<'_>) -> Result<bool> {
+    pub(super) fn is_quiet(&self, db: &Session<'_>) -> Result<bool> {
         if db.has_released_children.get() {
             return Ok(false);
         }
@@ -74,8 +74,8 @@ mod tests {
 
     const ADD: &str = "INSERT INTO jobs (type) VALUES ('work');";
 
-    /// Whether a batch with these `orders` is routine, if its effect is `sql`. `Last` claims up to two jobs of `work`.
-    fn is_routine(orders: &[BatchOrder], sql: &str) -> bool {
+    /// Whether a batch with these `orders` is quiet, if its effect is `sql`. `Last` claims up to two jobs of `work`.
+    fn is_quiet(orders: &[BatchOrder], sql: &str) -> bool {
         let directory = tempfile::tempdir().unwrap();
         let options = QueueOptions::new(directory.path().join("queue.db"));
         let connection = open::writer(&options, OpenMode::Create).unwrap();
@@ -92,34 +92,34 @@ mod tests {
             let request = Claim { wants, slots: 2, lease: Duration::from_secs(60), rules: Arc::default(), worker };
             claim::claim(&db, &request).unwrap();
         }
-        candidate.is_routine(&db).unwrap()
+        candidate.is_quiet(&db).unwrap()
     }
 
     #[test]
-    fn the_transactions_of_a_lone_job_are_routine() {
-        assert!(is_routine(&[Enqueue, Last], ADD));
-        assert!(is_routine(&[Complete], ""));
-        assert!(is_routine(&[Enqueue, Complete, Last], ADD));
+    fn the_transactions_of_a_lone_job_are_quiet() {
+        assert!(is_quiet(&[Enqueue, Last], ADD));
+        assert!(is_quiet(&[Complete], ""));
+        assert!(is_quiet(&[Enqueue, Complete, Last], ADD));
     }
 
     #[test]
-    fn an_enqueue_is_not_routine_unless_all_its_jobs_are_leased() {
-        assert!(!is_routine(&[Enqueue], ADD));
-        assert!(!is_routine(&[Enqueue, Last], &ADD.repeat(3)));
-        assert!(!is_routine(&[Enqueue, Last], &format!("INSERT INTO jobs (type) VALUES ('other'); {ADD}")));
-        assert!(!is_routine(&[Enqueue, Last], "UPDATE jobs SET payload = '\"replaced\"'"));
+    fn an_enqueue_is_not_quiet_unless_all_its_jobs_are_leased() {
+        assert!(!is_quiet(&[Enqueue], ADD));
+        assert!(!is_quiet(&[Enqueue, Last], &ADD.repeat(3)));
+        assert!(!is_quiet(&[Enqueue, Last], &format!("INSERT INTO jobs (type) VALUES ('other'); {ADD}")));
+        assert!(!is_quiet(&[Enqueue, Last], "UPDATE jobs SET payload = '\"replaced\"'"));
     }
 
     #[test]
-    fn a_completion_that_others_may_wait_for_is_not_routine() {
+    fn a_completion_that_others_may_wait_for_is_not_quiet() {
         let has_children = "INSERT INTO jobs__changed_parents VALUES (1)";
-        assert!(!is_routine(&[Complete], has_children));
-        assert!(!is_routine(&[Complete, Last], has_children));
-        assert!(!is_routine(&[Complete], "INSERT INTO jobs__types (type, max_running) VALUES ('work', 1)"));
+        assert!(!is_quiet(&[Complete], has_children));
+        assert!(!is_quiet(&[Complete, Last], has_children));
+        assert!(!is_quiet(&[Complete], "INSERT INTO jobs__types (type, max_running) VALUES ('work', 1)"));
     }
 
     #[test]
-    fn no_other_write_is_routine() {
-        assert!(!is_routine(&[First, Complete], ""));
+    fn no_other_write_is_quiet() {
+        assert!(!is_quiet(&[First, Complete], ""));
     }
 }

@@ -1,8 +1,8 @@
 //! What ends the watcher's sleep: a request, a write to the files, or a quiet commit that has waited long enough.
 //!
 //! Reporting a commit wakes several threads, and makes the pool claim again. For a job that arrives alone, that would
-//! cost more than running it. The writer therefore makes its routine commits (`writer/routine.rs`) *quietly*: they
-//! cause no file events, and while only workers are waiting, the watcher reports several of them together.
+//! cost more than running it. The writer therefore makes such commits *quietly* (`writer/quiet.rs`): they cause no
+//! file events, and while only workers are waiting, the watcher reports several of them together.
 
 use std::io::{self, Read, Write};
 use std::os::unix::net::UnixStream;
@@ -15,7 +15,7 @@ use super::file_events::FileEvents;
 use crate::sqlite::files::db_files::DbFiles;
 
 /// Shared by the watcher thread, its callers and the writer.
-pub(crate) struct Wakeups {
+pub(crate) struct Alarm {
     sender: UnixStream,
     receiver: UnixStream,
     /// `None` if the files can't be watched.
@@ -30,7 +30,7 @@ struct QuietCommits {
     first_unreported: Option<Instant>,
 }
 
-impl Wakeups {
+impl Alarm {
     pub(crate) fn new(files: &DbFiles) -> io::Result<Self> {
         let (sender, receiver) = UnixStream::pair()?;
         sender.set_nonblocking(true)?;
@@ -101,5 +101,32 @@ impl Wakeups {
             while matches!((&self.receiver).read(&mut bytes), Ok(64)) {}
         }
         ready.get(1).is_some_and(|ready| *ready)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::OpenMode;
+    use crate::sqlite::db::open;
+    use crate::sqlite::options::QueueOptions;
+
+    #[test]
+    fn a_quiet_commit_causes_no_file_event_but_is_reported_once() {
+        let directory = tempfile::tempdir().unwrap();
+        let options = QueueOptions::new(directory.path().join("queue.db"));
+        let connection = open::writer(&options, OpenMode::Create).unwrap();
+        let alarm = Alarm::new(&DbFiles::of(&options.database).unwrap()).unwrap();
+        let insert = || connection.execute("INSERT INTO jobs (type) VALUES ('work')", []).unwrap();
+
+        alarm.commit_quietly(insert);
+        assert!(!alarm.take_file_events());
+        assert!(alarm.first_unreported_commit().is_some());
+        assert_eq!(alarm.report_quiet_commits(|| ()), ((), true));
+        assert_eq!(alarm.report_quiet_commits(|| ()), ((), false));
+
+        insert();
+        assert!(alarm.take_file_events());
+        assert_eq!(alarm.first_unreported_commit(), None);
     }
 }
