@@ -69,6 +69,23 @@ class AsyncTest(DaemonTest):
         self.assertEqual(job.status, "dead")
         self.assertIn("ZeroDivisionError", job.error or "")
 
+    def test_a_task_or_thread_that_has_failed_unnoticed_fails_the_attempt(self) -> None:
+        async def handler(job: AsyncRunningJob) -> None:
+            failing: asyncio.Future[int]
+            if job.payload == "thread":
+                failing = asyncio.get_running_loop().run_in_executor(None, int, "x")
+            else:
+                failing = asyncio.create_task(asyncio.to_thread(int, "x"))
+            await asyncio.wait([failing])
+            if job.payload == "noticed":
+                failing.exception()
+
+        self.start(handler)
+        for payload in ("task", "thread"):
+            job = self.ended(self.client.enqueue("work", payload, max_attempts=1).id)
+            self.assertIn("invalid literal", job.error or "")
+        self.assertEqual(self.ended(self.client.enqueue("work", "noticed").id).status, "completed")
+
     def test_a_handler_is_cancelled_at_its_timeout_and_cannot_complete_then(self) -> None:
         async def handler(job: AsyncRunningJob) -> str:
             try:

@@ -34,6 +34,39 @@ class _History:
 _parse_history = json_as(_History)
 
 
+def _is_unretrieved(future: asyncio.Future[Any]) -> bool:
+    # asyncio has no public way to ask. This is the flag behind "Task exception was never retrieved".
+    return getattr(future, "_log_traceback", False)
+
+
+class _CheckedActivity(Activity):
+    """Also finds the handler's tasks and calls in threads that have failed without anything retrieving their error."""
+
+    def __init__(
+        self, add_timer: Callable[[Timer], Callable[[], None] | None], is_library: Callable[[FrameType], bool]
+    ) -> None:
+        super().__init__(add_timer, is_library)
+        self._checked: dict[asyncio.Future[Any], None] = {}
+
+    def add(self, future: asyncio.Future[Any], is_in_step: bool = False) -> None:
+        super().add(future, is_in_step)
+        self.check(future)
+
+    def check(self, future: asyncio.Future[Any]) -> None:
+        if future not in self._checked:
+            self._checked[future] = None
+            future.add_done_callback(self._forget_unless_failed)
+
+    def raise_unnoticed(self) -> None:
+        for future in self._checked:
+            if _is_unretrieved(future):
+                future.result()
+
+    def _forget_unless_failed(self, future: asyncio.Future[Any]) -> None:
+        if not _is_unretrieved(future):
+            del self._checked[future]
+
+
 class AsyncRunningJob(BaseRunningJob[P]):
     """The argument of a handler that is defined with `async def`. The type parameter is the type of `payload`.
 
@@ -43,9 +76,8 @@ class AsyncRunningJob(BaseRunningJob[P]):
 
     def __init__(self, attempt: Attempt, payload: P, reporter: Reporter, io: LoopThread) -> None:
         super().__init__(attempt, payload, reporter, io)
-        self._activity = Activity(self._add_timer, self._is_library)
+        self._activity = _CheckedActivity(self._add_timer, self._is_library)
         self._scheduler = Scheduler(Environment(self._history, self._first, self._is_busy, self._activity.watch_timers))
-        self._step_tasks: set[asyncio.Task[Any]] = set()
         # The top-level package of the handler, whose code is never taken for a library's.
         self._package = ""
         self._has_returned = False
@@ -80,25 +112,18 @@ class AsyncRunningJob(BaseRunningJob[P]):
             self._has_returned = True
             if strays := self._scheduler.strays():
                 raise Fatal(f"the handler returned before step `{strays[0]}` had finished; await every step")
-            self._raise_unnoticed_error()
+            self._activity.raise_unnoticed()
             self._scheduler.drop_waits()
             await self._scheduler.drain()
-            self._raise_unnoticed_error()
+            self._activity.raise_unnoticed()
         finally:
             self._has_returned = True
             self._scheduler.close()
         return result
 
-    def _raise_unnoticed_error(self) -> None:
-        """Raises the error of a task that has run a step, if nothing has retrieved it."""
-        for task in self._step_tasks:
-            # asyncio has no public way to ask. This is the flag behind "Task exception was never retrieved".
-            if getattr(task, "_log_traceback", False):
-                task.result()
-
     async def _step(self, name: str, work: Callable[[], object]) -> Any:
         if task := asyncio.current_task():
-            self._step_tasks.add(task)
+            self._activity.check(task)
         is_nested = self._is_in_step()
         with ExitStack() as running:
 
@@ -136,7 +161,7 @@ class AsyncRunningJob(BaseRunningJob[P]):
     def _wait(self, wait: Wait, caller: FrameType) -> Coroutine[Any, Any, Any]:
         async def run() -> Any:
             if task := asyncio.current_task():
-                self._step_tasks.add(task)
+                self._activity.check(task)
             try:
                 if self._has_returned:
                     raise asyncio.CancelledError
