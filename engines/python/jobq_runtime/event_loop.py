@@ -6,7 +6,7 @@ would complete without their work.
 
 import asyncio
 import logging
-from collections.abc import Awaitable, Coroutine
+from collections.abc import Awaitable
 from typing import Any
 
 from jobq.activity import is_in_handler, watch_loop
@@ -15,7 +15,7 @@ from jobq.workflow import Workflow
 
 from . import futures
 
-# Seconds after which the log names the tasks that keep the attempt from ending.
+# Seconds after which the log names the tasks that keep the attempt from ending. They are checked for failures as often.
 REPORT_AFTER = 1
 
 
@@ -24,40 +24,30 @@ class Supervisor:
 
     def __init__(self, loop: asyncio.AbstractEventLoop) -> None:
         self._running: set[asyncio.Task[Any]] = set()
-        self._failed: list[asyncio.Task[Any]] = []
-        loop.set_task_factory(self._create_task)
+        futures.task_listeners[loop] = self._add
 
     async def join(self) -> None:
         """Waits until all tasks have ended, or one has failed unnoticed."""
+        has_reported = False
         while self._running:
+            # Not `FIRST_EXCEPTION`, which would count as retrieving the exception.
             _, pending = await asyncio.wait(self._running, timeout=REPORT_AFTER)
-            self.raise_unhandled()
-            if pending:
+            if not pending:
+                continue
+            futures.raise_unnoticed()
+            if not has_reported:
                 names = ", ".join(sorted({getattr(task.get_coro(), "__qualname__", "?") for task in pending}))
                 logging.getLogger("handler").info("the handler has returned; waiting for its tasks: %s", names)
-                await asyncio.wait(pending, return_when=asyncio.FIRST_EXCEPTION)
+                has_reported = True
 
-    def raise_unhandled(self) -> None:
-        """Raises the first exception that nobody has retrieved."""
-        for task in self._failed:
-            if futures.is_unretrieved(task):
-                task.result()
-        futures.raise_reported()
-
-    def _create_task(self, loop: asyncio.AbstractEventLoop, coroutine: Coroutine, **options: Any) -> asyncio.Task[Any]:
-        task = asyncio.Task(coroutine, loop=loop, **options)
+    def _add(self, task: asyncio.Task[Any]) -> None:
         self._running.add(task)
-        task.add_done_callback(self._on_done)
-        return task
-
-    def _on_done(self, task: asyncio.Task[Any]) -> None:
-        self._running.remove(task)
-        if futures.is_unretrieved(task):
-            self._failed.append(task)
+        task.add_done_callback(self._running.remove)
 
 
 def run(handling: Awaitable[Any], workflow: Workflow) -> Any:
     async def main() -> Any:
+        supervisor = Supervisor(asyncio.get_running_loop())
         result = await workflow.supervise(handling)
         await supervisor.join()
         await workflow.drain()
@@ -65,11 +55,10 @@ def run(handling: Awaitable[Any], workflow: Workflow) -> Any:
 
     with asyncio.Runner() as runner:
         loop = runner.get_loop()
-        supervisor = Supervisor(loop)
-        # Not `create_task`, or the supervisor would wait for this task too.
+        # Not `create_task`, which would add the task to the workflow's activity. `supervise` does that.
         result = loop.run_until_complete(asyncio.Task(main(), loop=loop))
     # Only now, because the last callbacks run while the loop shuts down.
-    supervisor.raise_unhandled()
+    futures.raise_unnoticed()
     return result
 
 

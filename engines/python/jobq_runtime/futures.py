@@ -2,7 +2,7 @@
 
 import asyncio
 import sys
-from collections.abc import Coroutine
+from collections.abc import Callable, Coroutine
 from typing import Any
 from weakref import WeakSet
 
@@ -19,20 +19,19 @@ SOURCES = ("handle", "future", "task")
 watched: WeakSet[asyncio.Future[Any]] = WeakSet()
 
 # The exceptions of callbacks and of futures that have been freed, each with the step that it belongs to.
-reported: list[tuple[Exception, str | None]] = []
+reported: list[tuple[BaseException, str | None]] = []
 
-
-def raise_reported(step: str | None = None) -> None:
-    for error, owner in reported:
-        if step in (None, owner):
-            raise error
+# What to call with each new task of a loop, however the task is made.
+task_listeners: dict[asyncio.AbstractEventLoop, Callable[[asyncio.Task[Any]], None]] = {}
 
 
 def raise_unnoticed(step: str | None = None) -> None:
     """Raises the first exception that nobody has retrieved from the futures and callbacks of `step`, or from any."""
-    raise_reported(step)
+    for error, owner in reported:
+        if step in (None, owner):
+            raise error
     for future in list(watched):
-        if step in (None, owner_of(future)) and is_unretrieved(future) and isinstance(future._exception, Exception):
+        if step in (None, owner_of(future)) and is_unretrieved(future) and is_failure(future._exception):
             # This doesn't count as retrieving it, so the attempt fails even if the handler catches it.
             raise future._exception
 
@@ -42,10 +41,24 @@ def is_unretrieved(future: asyncio.Future[Any]) -> bool:
     return getattr(future, "_log_traceback", False)
 
 
+def is_failure(error: object) -> bool:
+    """Cancellation isn't one, and asyncio raises the other two from the loop itself."""
+    ignored = (asyncio.CancelledError, SystemExit, KeyboardInterrupt)
+    return isinstance(error, BaseException) and not isinstance(error, ignored)
+
+
 def watch(future: asyncio.Future[Any]) -> None:
     watched.add(future)
     # An attribute, because weak references to a future may be gone by the time that asyncio reports it.
     future._jobq_step = current_step.get()
+
+
+def watch_task(task: asyncio.Task[Any]) -> None:
+    if task in watched:
+        return
+    watch(task)
+    if listener := task_listeners.get(task.get_loop()):
+        listener(task)
 
 
 def owner_of(source: object) -> str | None:
@@ -70,22 +83,34 @@ class GatheringFuture(asyncio.tasks._GatheringFuture):
         watch(self)
 
 
+class Task(asyncio.Task):
+    """Replaces `asyncio.Task`, because a task that is built directly bypasses `create_task`."""
+
+    def __init__(self, coro: Coroutine, **options: Any) -> None:
+        super().__init__(coro, **options)
+        watch_task(self)
+
+
 def install() -> None:
     create_task = asyncio.BaseEventLoop.create_task
-    log_exception = asyncio.BaseEventLoop.default_exception_handler
+    call_exception_handler = asyncio.BaseEventLoop.call_exception_handler
 
     def create_watched_task(loop: asyncio.BaseEventLoop, coro: Coroutine, **options: Any) -> asyncio.Task[Any]:
         task = create_task(loop, coro, **options)
-        watch(task)
+        # A task factory can use a class of its own.
+        watch_task(task)
         return task
 
-    def report_and_log(loop: asyncio.BaseEventLoop, context: dict[str, Any]) -> None:
+    def report_and_handle(loop: asyncio.BaseEventLoop, context: dict[str, Any]) -> None:
         sources = [context[key] for key in SOURCES if key in context]
-        if sources and isinstance(error := context.get("exception"), Exception):
+        if sources and is_failure(error := context.get("exception")):
             reported.append((error, owner_of(sources[0])))
-        log_exception(loop, context)
+        call_exception_handler(loop, context)
 
     asyncio.BaseEventLoop.create_task = create_watched_task
-    asyncio.BaseEventLoop.default_exception_handler = report_and_log
+    asyncio.BaseEventLoop.call_exception_handler = report_and_handle
     asyncio.BaseEventLoop.create_future = create_future
     asyncio.tasks._GatheringFuture = GatheringFuture
+    for module in (asyncio, asyncio.tasks):
+        module.Task = Task
+        module.eager_task_factory = asyncio.create_eager_task_factory(Task)

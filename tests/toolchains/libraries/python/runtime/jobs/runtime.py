@@ -322,6 +322,57 @@ def forgotten_executor_before_step(_, ctx):
     raise Fatal("the step was stored")
 
 
+async def fail_after(seconds):
+    await asyncio.sleep(seconds)
+    int("x")
+
+
+async def forgotten_direct_task(*_):
+    asyncio.Task(fail_after(0.01))
+
+
+async def forgotten_eager_task(*_):
+    asyncio.get_running_loop().set_task_factory(asyncio.eager_task_factory)
+    asyncio.create_task(fail_after(0.01))
+
+
+async def forgotten_task_that_fails_late(*_):
+    # After a second, the runtime logs what it is waiting for, and goes on waiting.
+    asyncio.create_task(fail_after(1.5))
+    asyncio.create_task(asyncio.sleep(2))
+
+
+def kept_direct_task_on_own_loop(*_):
+    async def main():
+        kept.append(asyncio.Task(fail_after(0)))
+        await asyncio.wait(kept)
+
+    asyncio.run(main())
+
+
+async def failed_callback_with_exception_handler(*_):
+    loop = asyncio.get_running_loop()
+    loop.set_exception_handler(lambda loop, context: None)
+    loop.call_soon(int, "x")
+
+
+def forgotten_task_with_exception_handler(*_):
+    async def main():
+        asyncio.get_running_loop().set_exception_handler(lambda loop, context: None)
+        await asyncio.wait([asyncio.create_task(fail_after(0))])
+
+    asyncio.run(main())
+
+
+async def caught_direct_tasks(*_):
+    tasks = [asyncio.Task(fail_after(0)), asyncio.create_task(fail_after(0))]
+    if hasattr(asyncio, "eager_task_factory"):
+        asyncio.get_running_loop().set_task_factory(asyncio.eager_task_factory)
+    tasks.append(asyncio.create_task(fail_after(0)))
+    errors = await asyncio.gather(*tasks, return_exceptions=True)
+    return [[isinstance(task, asyncio.Task) for task in tasks], [str(error) for error in errors]]
+
+
 def caught_on_own_loop(*_):
     return asyncio.run(caught_futures())
 
