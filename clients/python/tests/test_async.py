@@ -86,6 +86,39 @@ class AsyncTest(DaemonTest):
             self.assertIn("invalid literal", job.error or "")
         self.assertEqual(self.ended(self.client.enqueue("work", "noticed").id).status, "completed")
 
+    def test_a_step_is_not_stored_if_its_task_has_failed_unnoticed(self) -> None:
+        async def handler(job: AsyncRunningJob) -> int:
+            async def work() -> int:
+                await asyncio.wait([asyncio.create_task(asyncio.to_thread(lambda: 1 / (job.attempt - 1)))])
+                return job.attempt
+
+            try:
+                return int(await job.step("divide", work))
+            except ZeroDivisionError as error:
+                raise Retry(after=0) from error
+
+        self.start(handler)
+        self.assertEqual(self.ended(self.client.enqueue("work", max_attempts=2).id).result, 2)
+
+    def test_a_step_that_has_lost_a_race_can_still_retrieve_an_exception(self) -> None:
+        async def handler(job: AsyncRunningJob) -> None:
+            has_failed = asyncio.Event()
+            has_returned = asyncio.Event()
+
+            async def lose() -> None:
+                failing = asyncio.create_task(asyncio.to_thread(int, "x"))
+                await asyncio.wait([failing])
+                has_failed.set()
+                await has_returned.wait()
+                failing.exception()
+
+            steps = [job.step("loser", lose), job.step("winner", has_failed.wait)]
+            await asyncio.wait([asyncio.create_task(step) for step in steps], return_when=asyncio.FIRST_COMPLETED)
+            has_returned.set()
+
+        self.start(handler)
+        self.assertEqual(self.ended(self.client.enqueue("work", max_attempts=1).id).status, "completed")
+
     def test_a_handler_is_cancelled_at_its_timeout_and_cannot_complete_then(self) -> None:
         async def handler(job: AsyncRunningJob) -> str:
             try:

@@ -18,9 +18,10 @@ from ..job_type import P
 from ..outcomes import Fatal
 from ..threads import LoopThread
 from . import waits
-from .activity import Activity, is_never_awaited, watch_loop
+from .activity import is_never_awaited, watch_loop
 from .attempt import Attempt
 from .base_job import BaseRunningJob, Begun
+from .checked_activity import CheckedActivity
 from .reporter import Reporter
 from .scheduler import Environment, First, Scheduler, Timer, Wait
 from .waits import FinishedJob
@@ -34,39 +35,6 @@ class _History:
 _parse_history = json_as(_History)
 
 
-def _is_unretrieved(future: asyncio.Future[Any]) -> bool:
-    # asyncio has no public way to ask. This is the flag behind "Task exception was never retrieved".
-    return getattr(future, "_log_traceback", False)
-
-
-class _CheckedActivity(Activity):
-    """Also finds the handler's tasks and calls in threads that have failed without anything retrieving their error."""
-
-    def __init__(
-        self, add_timer: Callable[[Timer], Callable[[], None] | None], is_library: Callable[[FrameType], bool]
-    ) -> None:
-        super().__init__(add_timer, is_library)
-        self._checked: dict[asyncio.Future[Any], None] = {}
-
-    def add(self, future: asyncio.Future[Any], is_in_step: bool = False) -> None:
-        super().add(future, is_in_step)
-        self.check(future)
-
-    def check(self, future: asyncio.Future[Any]) -> None:
-        if future not in self._checked:
-            self._checked[future] = None
-            future.add_done_callback(self._forget_unless_failed)
-
-    def raise_unnoticed(self) -> None:
-        for future in self._checked:
-            if _is_unretrieved(future):
-                future.result()
-
-    def _forget_unless_failed(self, future: asyncio.Future[Any]) -> None:
-        if not _is_unretrieved(future):
-            del self._checked[future]
-
-
 class AsyncRunningJob(BaseRunningJob[P]):
     """The argument of a handler that is defined with `async def`. The type parameter is the type of `payload`.
 
@@ -76,7 +44,7 @@ class AsyncRunningJob(BaseRunningJob[P]):
 
     def __init__(self, attempt: Attempt, payload: P, reporter: Reporter, io: LoopThread) -> None:
         super().__init__(attempt, payload, reporter, io)
-        self._activity = _CheckedActivity(self._add_timer, self._is_library)
+        self._activity = CheckedActivity(self._add_timer, self._is_library, self._enclosing_step)
         self._scheduler = Scheduler(Environment(self._history, self._first, self._is_busy, self._activity.watch_timers))
         # The top-level package of the handler, whose code is never taken for a library's.
         self._package = ""
@@ -112,7 +80,6 @@ class AsyncRunningJob(BaseRunningJob[P]):
             self._has_returned = True
             if strays := self._scheduler.strays():
                 raise Fatal(f"the handler returned before step `{strays[0]}` had finished; await every step")
-            self._activity.raise_unnoticed()
             self._scheduler.drop_waits()
             await self._scheduler.drain()
             self._activity.raise_unnoticed()
@@ -152,6 +119,7 @@ class AsyncRunningJob(BaseRunningJob[P]):
                 value = work()
                 if inspect.isawaitable(value):
                     value = await value
+                self._activity.raise_unnoticed(name)
         except Exception as error:
             failure = error
             await end(lambda: self._fail_step(name, failure, is_nested, is_ordered=not is_nested))

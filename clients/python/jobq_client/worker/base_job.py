@@ -234,8 +234,14 @@ class BaseRunningJob(Generic[P]):
             raise self._fatal
 
     def _is_in_step(self) -> bool:
+        return self._enclosing_step() is not None
+
+    def _enclosing_step(self) -> str | None:
+        """Returns the name of the running step that the calling code belongs to."""
         step = _current_step.get()
-        return step is not None and step[0] is self and step[1] in self._working
+        if step is None or step[0] is not self or step[1] not in self._working:
+            return None
+        return step[1]
 
     def _replay(self, name: str, begun: Begun, is_nested: bool) -> Any:
         """Returns or raises the outcome that an earlier attempt has stored."""
