@@ -15,7 +15,7 @@ from jobq.workflow import Workflow
 
 from . import futures
 
-# Seconds after which the log names the tasks that keep the attempt from ending. They are checked for failures as often.
+# Seconds after which the log names the tasks that keep the attempt from ending.
 REPORT_AFTER = 1
 
 
@@ -23,22 +23,25 @@ class Supervisor:
     """Keeps track of the tasks of a loop."""
 
     def __init__(self, loop: asyncio.AbstractEventLoop) -> None:
+        self._loop = loop
         self._running: set[asyncio.Task[Any]] = set()
         futures.task_listeners[loop] = self._add
 
     async def join(self) -> None:
-        """Waits until all tasks have ended, or one has failed unnoticed."""
+        """Waits until all tasks have ended, or one has failed and nothing can retrieve its exception."""
         has_reported = False
         while self._running:
             # Not `FIRST_EXCEPTION`, which would count as retrieving the exception.
-            _, pending = await asyncio.wait(self._running, timeout=REPORT_AFTER)
-            if not pending:
-                continue
-            futures.raise_unnoticed()
-            if not has_reported:
+            pending = (await asyncio.wait(self._running, timeout=REPORT_AFTER))[1]
+            futures.raise_reported()
+            if pending and not has_reported:
                 names = ", ".join(sorted({getattr(task.get_coro(), "__qualname__", "?") for task in pending}))
                 logging.getLogger("handler").info("the handler has returned; waiting for its tasks: %s", names)
                 has_reported = True
+
+    def is_idle(self) -> bool:
+        """Whether no task is running, and no callback is ready to start one."""
+        return not self._running and not self._loop._ready
 
     def _add(self, task: asyncio.Task[Any]) -> None:
         self._running.add(task)
@@ -49,9 +52,12 @@ def run(handling: Awaitable[Any], workflow: Workflow) -> Any:
     async def main() -> Any:
         supervisor = Supervisor(asyncio.get_running_loop())
         result = await workflow.supervise(handling)
-        await supervisor.join()
-        await workflow.drain()
-        return result
+        while True:
+            await supervisor.join()
+            await workflow.drain()
+            if supervisor.is_idle():
+                return result
+            await asyncio.sleep(0)
 
     with asyncio.Runner() as runner:
         loop = runner.get_loop()

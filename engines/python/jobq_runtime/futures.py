@@ -12,7 +12,7 @@ from jobq.workflow import current_step
 FORWARDERS = (asyncio.shield.__code__, asyncio.wrap_future.__code__)
 
 # The keys under which asyncio names the source of an exception that it reports.
-SOURCES = ("handle", "future", "task")
+SOURCES = ("handle", "future", "task", "asyncgen")
 
 # The forwarders' futures, those of `asyncio.gather`, and all tasks. asyncio reports their exceptions only when they are
 # freed, which a variable or a reference cycle can prevent.
@@ -25,11 +25,16 @@ reported: list[tuple[BaseException, str | None]] = []
 task_listeners: dict[asyncio.AbstractEventLoop, Callable[[asyncio.Task[Any]], None]] = {}
 
 
-def raise_unnoticed(step: str | None = None) -> None:
-    """Raises the first exception that nobody has retrieved from the futures and callbacks of `step`, or from any."""
+def raise_reported(step: str | None = None) -> None:
+    """Like `raise_unnoticed`, but only for exceptions that nobody can retrieve any more."""
     for error, owner in reported:
         if step in (None, owner):
             raise error
+
+
+def raise_unnoticed(step: str | None = None) -> None:
+    """Raises the first exception that nobody has retrieved from the futures and callbacks of `step`, or from any."""
+    raise_reported(step)
     for future in list(watched):
         if step in (None, owner_of(future)) and is_unretrieved(future) and is_failure(future._exception):
             # This doesn't count as retrieving it, so the attempt fails even if the handler catches it.

@@ -1,6 +1,7 @@
 """A coroutine that can't be mistaken for its result."""
 
 import inspect
+import sys
 from collections.abc import Callable, Coroutine, Generator
 from typing import Any
 
@@ -25,6 +26,9 @@ class StrictCoroutine(Coroutine[Any, Any, Any]):
         self._coroutine.close()
 
     def __bool__(self) -> bool:
+        # asyncio tests a task's coroutine when it formats the task.
+        if sys._getframe(1).f_globals.get("__name__") == "asyncio.base_tasks":
+            return True
         raise self._misuse()
 
     def __eq__(self, other: object) -> bool:

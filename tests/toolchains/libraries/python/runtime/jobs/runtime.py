@@ -364,6 +364,47 @@ def forgotten_task_with_exception_handler(*_):
     asyncio.run(main())
 
 
+async def forgotten_task_from_callback(*_):
+    asyncio.get_running_loop().call_soon(lambda: asyncio.create_task(fail_after(0.01)))
+
+
+async def forgotten_task_beside_endless_ones(*_):
+    async def tick():
+        await asyncio.sleep(0.1)
+        asyncio.create_task(tick())
+
+    asyncio.create_task(fail_after(0))
+    asyncio.create_task(tick())
+
+
+async def forgotten_task_of_step(_, ctx):
+    await asyncio.wait([asyncio.create_task(ctx.step("mail", functools.partial(fail_after, 0)))])
+
+
+async def failed_generator_cleanup(*_):
+    async def rows():
+        try:
+            yield 1
+        finally:
+            int("x")
+
+    kept.append(rows())
+    await anext(kept[0])
+
+
+async def caught_late_in_forgotten_task(*_):
+    async def work():
+        await asyncio.gather(asyncio.sleep(1.5), fail_after(0), return_exceptions=True)
+
+    asyncio.create_task(work())
+
+
+async def printed_task_of_step(_, ctx):
+    task = asyncio.create_task(ctx.step("mail", functools.partial(asyncio.sleep, 0, "sent")))
+    print(task)
+    return await task
+
+
 async def caught_direct_tasks(*_):
     tasks = [asyncio.Task(fail_after(0)), asyncio.create_task(fail_after(0))]
     if hasattr(asyncio, "eager_task_factory"):
