@@ -109,11 +109,20 @@ def is_in_handler() -> bool:
     return _current.get() is not None
 
 
+def _is_outside_steps() -> bool:
+    """Whether the running code belongs to a handler, but not to one of its steps."""
+    activity, is_in_step = _current.get() or (None, False)
+    return activity is not None and not is_in_step
+
+
 def _delaying_timeouts(loop: asyncio.AbstractEventLoop, call_soon: Callable[..., Any]) -> Callable[..., Any]:
-    """`asyncio.timeout` sets no timer if its time has already passed, as it can after a stall."""
+    """`asyncio.timeout` sets no timer if its time has already passed, as it can after a stall.
+
+    Outside steps, a replay needs the timer, or else the timeout would beat a stored outcome.
+    """
 
     def call(callback: Callable[..., object], *args: Any, **options: Any) -> Any:
-        if getattr(callback, "__module__", None) == "asyncio.timeouts":
+        if getattr(callback, "__module__", None) == "asyncio.timeouts" and _is_outside_steps():
             return loop.call_at(loop.time(), callback, *args, **options)
         return call_soon(callback, *args, **options)
 

@@ -7,6 +7,7 @@ The sandbox's SDK and the Python client have identical copies of this file.
 
 import asyncio
 import functools
+import inspect
 import sys
 from collections.abc import Callable
 from types import ModuleType
@@ -21,7 +22,8 @@ def start_in_order(is_in_handler: Callable[[], bool]) -> None:
 
     @functools.wraps(original)
     def as_completed(fs: Any, **options: Any) -> Any:
-        if is_in_handler():
+        # A single future is iterable too, but the original refuses it.
+        if is_in_handler() and not inspect.isawaitable(fs):
             fs = [asyncio.ensure_future(each) for each in dict.fromkeys(fs)]
         return original(fs, **options)
 

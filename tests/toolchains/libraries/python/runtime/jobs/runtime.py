@@ -405,6 +405,17 @@ async def printed_task_of_step(_, ctx):
     return await task
 
 
+async def passed_timeout_in_step(_, ctx):
+    async def work():
+        try:
+            async with asyncio.timeout(0):
+                await asyncio.sleep(0)
+        except TimeoutError:
+            return "timed out"
+
+    return await ctx.step("mail", work)
+
+
 async def caught_direct_tasks(*_):
     tasks = [asyncio.Task(fail_after(0)), asyncio.create_task(fail_after(0))]
     if hasattr(asyncio, "eager_task_factory"):
