@@ -399,10 +399,9 @@ async def caught_late_in_forgotten_task(*_):
     asyncio.create_task(work())
 
 
-async def printed_task_of_step(_, ctx):
+async def formatted_task_of_step(_, ctx):
     task = asyncio.create_task(ctx.step("mail", functools.partial(asyncio.sleep, 0, "sent")))
-    print(task)
-    return await task
+    return [repr(task).startswith("<Task pending"), await task]
 
 
 async def passed_timeout_in_step(_, ctx):
