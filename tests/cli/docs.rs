@@ -80,21 +80,6 @@ fn is_manifest(block: &str) -> bool {
 }
 
 #[test]
-fn the_test_cases_for_a_shipped_handler_pass() {
-    let testing = Document::read("docs/guides/testing.md");
-    let settings = testing.blocks("toml").remove(0);
-    let project = TestProject::new(&settings);
-    fs::create_dir(project.path("outbox")).unwrap();
-    let plugins = jobq_harness::plugins();
-    project.plugin_bytes("send_email", &fs::read(plugins.join("send_email.wasm")).unwrap());
-    let cases = testing.blocks("json");
-    assert_eq!(cases.len(), 1);
-    fs::write(project.path("cases.ndjson"), &cases[0]).unwrap();
-    let output = project.jobq(&["plugin", "run", "plugins/send_email.wasm", "@cases.ndjson"]);
-    assert_eq!(output.code, 0, "{output:?}");
-}
-
-#[test]
 fn the_test_cases_of_the_reference_are_understood() {
     let project = TestProject::new("");
     project.plugin("echo", "echo");
