@@ -55,13 +55,21 @@ fn reader(options: &QueueOptions) -> Result<Connection, OpenError> {
 
 /// Opens a connection for the checkpoint thread, which also uses it for integrity checks.
 pub(crate) fn checkpointer(database: &Path) -> Result<Connection> {
-    let flags = OpenFlags::SQLITE_OPEN_READ_WRITE | OpenFlags::SQLITE_OPEN_NO_MUTEX;
-    let connection = Connection::open_with_flags(database, flags)?;
+    let connection = read_write(database)?;
     connection.pragma_update(None, "wal_autocheckpoint", 0)?;
     connection.pragma_update(None, "ignore_check_constraints", true)?;
     // Turn off the checkpoint that SQLite runs when a connection closes, because it can't be interrupted.
     connection.set_db_config(DbConfig::SQLITE_DBCONFIG_NO_CKPT_ON_CLOSE, true)?;
     connection.busy_timeout(READ_BUSY_TIMEOUT)?;
+    Ok(connection)
+}
+
+/// Opens a connection that can write to an existing database.
+pub(crate) fn read_write(database: &Path) -> Result<Connection> {
+    let flags = OpenFlags::SQLITE_OPEN_READ_WRITE | OpenFlags::SQLITE_OPEN_NO_MUTEX;
+    let connection = Connection::open_with_flags(database, flags)?;
+    // On macOS, `fsync` leaves data in the drive's cache, and only `F_FULLFSYNC` makes it survive a loss of power.
+    connection.pragma_update(None, "fullfsync", true)?;
     Ok(connection)
 }
 
@@ -124,8 +132,7 @@ fn closed_directory(database: &Path) -> PathBuf {
 }
 
 fn connect(options: &QueueOptions) -> Result<Connection, OpenError> {
-    let flags = OpenFlags::SQLITE_OPEN_READ_WRITE | OpenFlags::SQLITE_OPEN_NO_MUTEX;
-    let mut connection = Connection::open_with_flags(&options.database, flags)?;
+    let mut connection = read_write(&options.database)?;
     if connection.is_readonly(rusqlite::MAIN_DB)? {
         return Err(not_writable(&options.database));
     }

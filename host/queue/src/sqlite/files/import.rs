@@ -1,9 +1,10 @@
 //! Converts an application's hand-written job table into a queue.
 
-use rusqlite::{Connection, OpenFlags, Result, Row};
+use rusqlite::{Connection, Result, Row};
 use thiserror::Error;
 
 use crate::sqlite::db::lock_wait::LockWait;
+use crate::sqlite::db::open;
 use crate::sqlite::migrations;
 use crate::sqlite::open_error::OpenError;
 use crate::sqlite::options::QueueOptions;
@@ -76,12 +77,12 @@ impl From<rusqlite::Error> for ImportError {
 /// See [`ImportError`].
 pub fn import(options: &QueueOptions) -> Result<usize, ImportError> {
     let QueueOptions { database, table, .. } = options;
-    match crate::sqlite::db::open::writer(options, OpenMode::Existing) {
+    match open::writer(options, OpenMode::Existing) {
         Err(OpenError::ImportableTable { .. }) => {}
         Err(error) => return Err(error.into()),
         Ok(_) => return Err(ImportError::Queue(table.clone())),
     }
-    let mut connection = Connection::open_with_flags(database, OpenFlags::SQLITE_OPEN_READ_WRITE)?;
+    let mut connection = open::read_write(database)?;
     let lock_wait = LockWait::to_open(options.busy_timeout);
     lock_wait.set(&mut connection).map_err(OpenError::from)?;
     connection.execute_batch(KEEP_REFERENCES)?;
