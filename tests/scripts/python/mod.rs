@@ -1,5 +1,6 @@
 //! Python scripts. These tests need the engine of `jobq engine build` in `JOBQ_PYTHON_ENGINE`, and are skipped without it.
 
+mod agent_guide;
 mod deployed;
 mod errors;
 mod files;

@@ -1,4 +1,4 @@
-//! `jobq init`: creates a settings file and a plugin directory.
+//! `jobq init`: creates a settings file, a plugin directory and a guide for coding agents.
 
 use std::fs::{self, File};
 use std::io::{ErrorKind, Write};
@@ -15,14 +15,17 @@ use crate::print::output::print_stderr;
 
 /// The text that follows the options in `--help`.
 pub(crate) const HELP: &str = "\
-Creates `jobq.toml`, `plugins/`, and a `.gitignore` for the database and
-`.jobq/`. Existing files are never overwritten.
+Creates `jobq.toml`, `plugins/`, a `.gitignore` for the database and `.jobq/`,
+and `AGENTS.md`, a short guide for coding agents. Existing files are never
+overwritten.
 
 Examples:
   jobq init
   jobq init queue  # in a new directory";
 
 const SETTINGS: &str = include_str!("init/jobq.toml");
+
+const AGENT_GUIDE: &str = include_str!("init/AGENTS.md");
 
 /// The `.gitignore` entries: the database files, and the cache of a user without a home directory.
 const IGNORED: &str = "/jobq.db*\n/.jobq/\n";
@@ -71,6 +74,12 @@ pub(crate) fn run(args: &Args, context: &Context) -> anyhow::Result<Code> {
     } else {
         let lines = IGNORED.lines().collect::<Vec<_>>().join(" and ");
         print_stderr(format!("note: `.gitignore` exists and was not changed; add {lines} to it"));
+    }
+    if create(&dir.join("AGENTS.md"), AGENT_GUIDE)? {
+        files.push("AGENTS.md");
+    } else if create(&dir.join("AGENTS.jobq.md"), AGENT_GUIDE)? {
+        files.push("AGENTS.jobq.md");
+        print_stderr("note: `AGENTS.md` exists and was not changed; refer to `AGENTS.jobq.md` in it");
     }
 
     let shown = args.dir.as_deref().unwrap_or(Path::new("."));
