@@ -25,7 +25,7 @@ Describes the plugin without running a job. If the file can't be loaded, the
 command shows as much as it can read and exits with 5.
 
 Examples:
-  jobq plugin inspect plugins/resize.wasm
+  jobq plugin inspect plugins/hello.ts
   jobq plugin inspect resize.wasm --type thumbnails
   jobq plugin inspect resize.wasm -o json | jq '.imports[] | select(.access.is == \"missing\")'";
 

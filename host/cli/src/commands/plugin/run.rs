@@ -57,14 +57,14 @@ Exit codes:
   100  the attempt hit a fatal error, a trap or a limit
 
 Examples:
-  jobq plugin run ./resize.wasm '{\"n\": 2}'
+  jobq plugin run plugins/double.ts '{\"n\": 2}'
   jobq plugin run plugins/send_email.wasm @request.json --attempt 3 -o json
-  jobq plugin run resize.wasm @cases.ndjson
-  jobq plugin run checkout.wasm @order.json --steps steps.json --crash-after charge
-  jobq plugin run checkout.wasm @order.json --steps steps.json  # run the next attempt
-  jobq plugin run checkout.wasm @order.json --signal 'approval={\"approved\": true}'
+  jobq plugin run plugins/double.ts @cases.ndjson
+  jobq plugin run checkout.py @order.json --steps steps.json --crash-after charge
+  jobq plugin run checkout.py @order.json --steps steps.json  # run the next attempt
+  jobq plugin run checkout.py @order.json --signal 'approval={\"approved\": true}'
   jobq plugin run --job ID --skip-sleeps                        # use the deployed plugin
-  jobq plugin run checkout/checkout.wasm --job ID               # try a fix";
+  jobq plugin run plugins/checkout.py --job ID                  # try a fix";
 
 #[derive(Debug, clap::Args)]
 pub(crate) struct Args {
