@@ -31,7 +31,7 @@ pub(crate) struct ChildProcess {
 impl ChildProcess {
     /// Runs `jobq` with `args` in `dir`. `JOBQ_*` variables are removed, so only the settings in `dir` apply.
     pub(crate) fn start(dir: &Path, args: &[impl AsRef<OsStr>]) -> anyhow::Result<Self> {
-        let mut command = Command::new("/proc/self/exe");
+        let mut command = Command::new(std::env::current_exe()?);
         command.arg0("jobq").args(args).current_dir(dir).stdin(Stdio::null()).stdout(Stdio::null());
         for (name, _) in std::env::vars_os() {
             if name.as_encoded_bytes().starts_with(b"JOBQ_") {

@@ -98,6 +98,7 @@ fn number(status: &str, key: &str) -> u64 {
 }
 
 #[cfg(test)]
+#[cfg(target_os = "linux")]
 mod tests {
     use std::sync::mpsc::{RecvTimeoutError, channel};
 

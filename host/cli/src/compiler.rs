@@ -2,7 +2,7 @@
 //! `jobq precompile-engines`, which `dist/build` runs.
 
 use std::io::{self, Write};
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 use std::process::ExitCode;
 
 use jobq_daemon::config::Settings;
@@ -10,19 +10,14 @@ use jobq_sandbox::plugins::{Compiler, Precompiled, compile_as_child};
 use tokio::signal::unix::{SignalKind, signal};
 
 use crate::exit::Code;
+use crate::sys;
 
 pub(crate) const COMMAND: &str = "compile-plugin";
 pub(crate) const PRECOMPILE_COMMAND: &str = "precompile-engines";
 
-/// The path of this executable. The link keeps working if the file is replaced or deleted, so a running daemon always
-/// compiles with its own version.
-const THIS_EXECUTABLE: &str = "/proc/self/exe";
-
 /// Returns a compiler that runs this executable as a child process.
 pub(crate) fn child_process(settings: &Settings) -> Compiler {
-    let link = Path::new(THIS_EXECUTABLE);
-    let program =
-        if link.exists() { link.to_owned() } else { std::env::current_exe().unwrap_or(PathBuf::from("jobq")) };
+    let program = sys::this_executable().unwrap_or(PathBuf::from("jobq"));
     Compiler::child_process(program, [COMMAND], settings.compile_limits.clone())
 }
 

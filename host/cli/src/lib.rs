@@ -37,6 +37,8 @@ mod print;
 #[cfg(feature = "cli")]
 mod remote;
 #[cfg(feature = "cli")]
+mod sys;
+#[cfg(feature = "cli")]
 mod systemd;
 #[cfg(feature = "cli")]
 pub use jobq_daemon::config;

@@ -19,6 +19,7 @@ pub mod sqlite;
 #[doc(hidden)]
 pub mod statements;
 mod store;
+mod sys;
 
 pub use self::model::attempt::{AttemptFailure, AttemptPage, AttemptRecord, AttemptWrite, Progress, Receipt};
 pub use self::model::author::acting_for;

@@ -23,6 +23,7 @@ mod output;
 pub mod plugins;
 mod script;
 mod services;
+pub mod sys;
 
 pub use self::attempt::call::{Call, Kind};
 pub use self::attempt::outcome::{AttemptReport, GuestOutcome};

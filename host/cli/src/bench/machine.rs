@@ -4,6 +4,7 @@ use std::path::Path;
 
 use jobq_queue::sqlite;
 use serde::Serialize;
+use sysinfo::{CpuRefreshKind, DiskRefreshKind, Disks, System};
 
 /// The machine before the benchmark, and the versions of jobq and its main libraries.
 #[derive(Clone, Debug, Serialize)]
@@ -28,9 +29,9 @@ impl Machine {
         Self {
             cores: std::thread::available_parallelism().map_or(0, usize::from),
             cpu: cpu(),
-            kernel: rustix::system::uname().release().to_string_lossy().into_owned(),
+            kernel: kernel(),
             file_system: file_system(dir),
-            load_before: load(),
+            load_before: System::load_average().ok().map(|load| load.one),
             jobq: env!("CARGO_PKG_VERSION"),
             optimised: !cfg!(debug_assertions),
             sqlite: sqlite::version(),
@@ -44,12 +45,12 @@ impl Machine {
         let warning =
             if self.optimised { "" } else { "\nnot an optimised build: these figures are not representative" };
         format!(
-            "{} cores ({}), Linux {}, {}, load {} before; jobq {}, SQLite {}, wasmtime {}{warning}",
+            "{} cores ({}), {}, {}, load {} before; jobq {}, SQLite {}, wasmtime {}{warning}",
             self.cores,
             self.cpu.clone().unwrap_or_else(unknown),
             self.kernel,
             self.file_system.clone().unwrap_or_else(unknown),
-            self.load_before.map_or_else(unknown, |load| load.to_string()),
+            self.load_before.map_or_else(unknown, |load| format!("{load:.2}")),
             self.jobq,
             self.sqlite,
             self.wasmtime,
@@ -57,49 +58,23 @@ impl Machine {
     }
 }
 
+/// Returns the kernel's name and release, such as `Linux 6.1.0`.
+fn kernel() -> String {
+    let system = rustix::system::uname();
+    format!("{} {}", system.sysname().to_string_lossy(), system.release().to_string_lossy())
+}
+
 fn cpu() -> Option<String> {
-    let info = std::fs::read_to_string("/proc/cpuinfo").ok()?;
-    let line = info.lines().find(|line| line.starts_with("model name"))?;
-    Some(line.split_once(':')?.1.trim().to_owned())
+    let mut system = System::new().ok()?;
+    system.refresh_cpu_list(CpuRefreshKind::nothing());
+    Some(system.cpus().first()?.brand().to_owned())
 }
 
-fn load() -> Option<f64> {
-    std::fs::read_to_string("/proc/loadavg").ok()?.split(' ').next()?.parse().ok()
-}
-
+/// Returns the file system type of the deepest mount that contains `dir`.
 fn file_system(dir: &Path) -> Option<String> {
-    let mounts = std::fs::read_to_string("/proc/self/mountinfo").ok()?;
-    of_mounts(&mounts, &dir.canonicalize().ok()?)
-}
-
-/// Returns the file system type of the deepest mount that contains `dir`. `mounts` is the text of
-/// `/proc/self/mountinfo`. If several mounts have the same mount point, the last one wins.
-fn of_mounts(mounts: &str, dir: &Path) -> Option<String> {
-    let mut deepest = None;
-    let mut depth = 0;
-    for line in mounts.lines() {
-        let Some((mount, source)) = line.split_once(" - ") else { continue };
-        let Some(point) = mount.split(' ').nth(4) else { continue };
-        let point = point.replace("\\040", " ");
-        if dir.starts_with(&point) && point.len() >= depth {
-            depth = point.len();
-            deepest = source.split(' ').next();
-        }
-    }
-    deepest.map(str::to_owned)
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn the_nearest_mount_decides_about_the_file_system() {
-        let mounts = "\
-22 1 254:0 / / rw,relatime - ext4 /dev/vda rw
-23 22 0:21 / /dev/shm rw,nosuid - tmpfs tmpfs rw
-24 22 0:22 / /my\\040disk rw shared:1 - btrfs /dev/vdb rw";
-        let of = |dir: &str| of_mounts(mounts, Path::new(dir)).unwrap();
-        assert_eq!([of("/dev/shm/x"), of("/dev/shmx"), of("/my disk/q"), of("/")], ["tmpfs", "ext4", "btrfs", "ext4"]);
-    }
+    let dir = dir.canonicalize().ok()?;
+    let disks = Disks::new_with_refreshed_list_specifics(DiskRefreshKind::nothing()).ok()?;
+    let containing = disks.iter().filter(|disk| dir.starts_with(disk.mount_point()));
+    let deepest = containing.max_by_key(|disk| disk.mount_point().components().count())?;
+    Some(deepest.file_system().to_string_lossy().into_owned())
 }

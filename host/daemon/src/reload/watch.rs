@@ -7,6 +7,7 @@ use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
+use jobq_sandbox::sys::REPORTS_CLOSED_FILES;
 use notify::event::{AccessKind, ModifyKind};
 use notify::{Config, Event, EventKind, EventKindMask, RecommendedWatcher, RecursiveMode, Watcher};
 use parking_lot::Mutex;
@@ -145,7 +146,7 @@ fn record(event: &Event, writes: &OpenWrites) -> bool {
         let Some(is_open) = writes.get_mut(path) else { continue };
         is_of_interest = true;
         match event.kind {
-            EventKind::Create(_) | EventKind::Modify(ModifyKind::Data(_)) => *is_open = true,
+            EventKind::Create(_) | EventKind::Modify(ModifyKind::Data(_)) => *is_open = REPORTS_CLOSED_FILES,
             EventKind::Access(AccessKind::Close(_)) | EventKind::Remove(_) | EventKind::Modify(ModifyKind::Name(_)) => {
                 *is_open = false;
             }

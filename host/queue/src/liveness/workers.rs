@@ -18,13 +18,10 @@ use std::time::Duration;
 use parking_lot::{RwLock, RwLockReadGuard, RwLockWriteGuard};
 
 use super::worker_file::{Attempt, EMPTY_FILE, FoundFile, Header, Notes, WorkerFile};
-use crate::CrashRecorder;
 use crate::model::value::table_name::TableName;
+use crate::{CrashRecorder, sys};
 
-/// The file that holds the kernel's boot id. All containers on a host see the same id, and a reboot changes it.
-const BOOT_ID: &str = "/proc/sys/kernel/random/boot_id";
-
-/// The maximum length of a file name on Linux, in bytes.
+/// The maximum length of a file name on Linux and macOS, in bytes.
 const MAX_NAME_LEN: usize = 255;
 
 /// How long a worker may take to write the header of its new file. After this time, a file that is still blank is
@@ -78,7 +75,7 @@ impl StoppedWorker {
 impl Workers {
     /// Returns the workers of the queue that is stored in `table` of the SQLite file `database`.
     pub(crate) fn of(database: &Path, table: &TableName) -> io::Result<Self> {
-        Ok(Self::on_boot(fs::canonicalize(database)?, table, boot_id()))
+        Ok(Self::on_boot(fs::canonicalize(database)?, table, sys::boot_id().unwrap_or_default()))
     }
 
     /// Returns the workers whose files are in `directory` and have names that start with `prefix`.
@@ -88,7 +85,8 @@ impl Workers {
     pub(crate) fn within(directory: PathBuf, prefix: OsString) -> Self {
         let own = RwLock::default();
         let warned = AtomicBool::new(false);
-        Self { permissions_source: directory.clone(), directory, prefix, boot: boot_id(), own, warned }
+        let boot = sys::boot_id().unwrap_or_default();
+        Self { permissions_source: directory.clone(), directory, prefix, boot, own, warned }
     }
 
     fn on_boot(database: PathBuf, table: &TableName, boot: String) -> Self {
@@ -283,11 +281,6 @@ impl Workers {
     }
 }
 
-/// Returns the kernel's boot id, or an empty string if it can't be read.
-fn boot_id() -> String {
-    fs::read_to_string(BOOT_ID).map(|id| id.trim().to_owned()).unwrap_or_default()
-}
-
 /// Returns whether a file without a header was left by a worker that was killed while creating it.
 ///
 /// The file must be old, because a recent file may belong to a worker that is still starting. It must also contain only
@@ -434,7 +427,7 @@ mod tests {
     #[test]
     fn a_link_to_the_database_leads_to_the_same_files() {
         let dir = tempfile::tempdir().unwrap();
-        dead(&dir, "dead", &boot_id(), &[]);
+        dead(&dir, "dead", &sys::boot_id().unwrap(), &[]);
         let other = tempfile::tempdir().unwrap();
         let link = other.path().join("link.db");
         std::os::unix::fs::symlink(dir.path().join("queue.db"), &link).unwrap();

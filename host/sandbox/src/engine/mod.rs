@@ -2,7 +2,6 @@
 
 pub(crate) mod code_settings;
 pub(crate) mod crash_handler;
-pub(crate) mod empty_dir;
 pub(crate) mod error;
 pub(crate) mod ticker;
 
@@ -16,7 +15,6 @@ use wasmtime::component::Linker;
 use wasmtime::{Enabled, Engine, InstanceAllocationStrategy, PoolingAllocationConfig};
 
 use self::code_settings::{CodeSettings, settings_hash};
-use self::empty_dir::EmptyDir;
 use self::error::EngineError;
 use self::ticker::Ticker;
 use crate::attempt::state::Host;
@@ -27,6 +25,7 @@ use crate::imports::preview1::builtin_dirs::Placeholders;
 use crate::limits::{Limits, Metering};
 use crate::script::engine::ScriptEngine;
 use crate::script::shared::SharedEngines;
+use crate::sys::EmptyDir;
 use crate::{imports, limits};
 
 /// The maximum number of memories in a component. QuickJS has two, and other languages have one.

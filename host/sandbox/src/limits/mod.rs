@@ -12,6 +12,7 @@ use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
 
 use self::disk::DiskReserve;
 use crate::imports::files::path::MAX_LOOKUP_DESCRIPTORS;
+use crate::sys::MAX_FDS;
 
 /// The default of [`Limits::max_handles`].
 const DEFAULT_HANDLES: usize = 1_000;
@@ -20,10 +21,6 @@ const DEFAULT_HANDLES: usize = 1_000;
 /// many times [`Limits::max_handles`] entries. It needs more room because it also holds the component's own resources
 /// and borrows, such as the items of a poll list.
 pub(crate) const COMPONENT_HANDLES_FACTOR: usize = 4;
-
-/// jobq raises the process's soft limit on file descriptors to at most this value, which is Linux's default for
-/// `fs.nr_open`.
-const MAX_FDS: u64 = 1 << 20;
 
 /// The minimum number of handles per guest. A language runtime opens about a dozen when it starts.
 const MIN_HANDLES: usize = 64;
@@ -108,11 +105,11 @@ impl Default for Limits {
 /// guests would fail too. So this raises the soft limit as far as the system allows, and divides it among the guests.
 pub(crate) fn handles_per_guest(guests: u32) -> usize {
     let Rlimit { current, maximum } = getrlimit(Resource::Nofile);
-    let Some(soft_limit) = current else { return usize::MAX };
+    let soft_limit = current.unwrap_or(u64::MAX);
     let raised = maximum.unwrap_or(MAX_FDS).min(MAX_FDS).max(soft_limit);
     let available = match setrlimit(Resource::Nofile, Rlimit { current: Some(raised), maximum }) {
-        Ok(()) => raised,
-        Err(_) => soft_limit,
+        Ok(()) => raised.min(MAX_FDS),
+        Err(_) => soft_limit.min(MAX_FDS),
     };
 
     let share = usize::try_from(available.saturating_sub(RESERVED_FDS) / u64::from(guests)).unwrap_or(usize::MAX);

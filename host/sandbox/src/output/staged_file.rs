@@ -3,13 +3,14 @@
 
 use std::fs::File;
 use std::io::{self, Seek};
-use std::os::fd::{AsRawFd, OwnedFd};
+use std::os::fd::OwnedFd;
 
-use rustix::fs::{AtFlags, CWD, Mode, OFlags, fsync, linkat, mkdirat, openat, renameat, unlinkat};
+use rustix::fs::{AtFlags, Mode, OFlags, mkdirat, openat, renameat, unlinkat};
 use rustix::io::Errno;
 
 use crate::command::path::Destination;
 use crate::imports::files::path::open_subdir;
+use crate::sys;
 
 /// The mode of new files, before the umask.
 const FILE_MODE: Mode = Mode::from_raw_mode(0o666);
@@ -42,11 +43,7 @@ impl StagedFile {
             }
         }
 
-        let file = match openat(&dir, ".", OFlags::TMPFILE | OFlags::RDWR | OFlags::CLOEXEC, FILE_MODE) {
-            Ok(file) => file.into(),
-            // NFS and older overlay file systems lack `O_TMPFILE`.
-            Err(_) => create_unlinked(&dir)?,
-        };
+        let file = sys::create_linkable(&dir, FILE_MODE).or_else(|_| create_unlinked(&dir))?;
         Ok(Self { file, dir, missing: missing.to_vec(), name: destination.name.clone() })
     }
 
@@ -74,17 +71,19 @@ impl StagedFile {
 
 /// Links `file` into `dir` as `temporary`, or copies it there if it can't be linked, and renames it to `name`.
 fn link_and_rename(file: &mut File, dir: &OwnedFd, temporary: &str, name: &str) -> io::Result<()> {
-    let source = format!("/proc/self/fd/{}", file.as_raw_fd());
-    if linkat(CWD, source, dir, temporary, AtFlags::SYMLINK_FOLLOW).is_err() {
+    if sys::link_open_file(file, dir, temporary).is_err() {
         copy(file, create_new(dir, temporary)?)?;
     }
     Ok(renameat(dir, temporary, dir, name)?)
 }
+
 fn sync_dir(dir: &OwnedFd) -> io::Result<()> {
-    match fsync(dir) {
+    // Unlike `fsync`, `sync_all` flushes the drive's cache on macOS too.
+    let Err(error) = File::from(dir.try_clone()?).sync_all() else { return Ok(()) };
+    match Errno::from_io_error(&error) {
         // Some file systems can't sync a directory.
-        Ok(()) | Err(Errno::INVAL | Errno::NOTSUP) => Ok(()),
-        Err(error) => Err(error.into()),
+        Some(Errno::INVAL | Errno::NOTSUP) => Ok(()),
+        _ => Err(error),
     }
 }
 

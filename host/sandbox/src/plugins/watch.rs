@@ -12,6 +12,8 @@ use notify::event::ModifyKind;
 use notify::{Config, Event, EventKind, EventKindMask, RecommendedWatcher, RecursiveMode, Watcher};
 use parking_lot::Mutex;
 
+use crate::sys::REPORTS_CLOSED_FILES;
+
 /// How long after its last write a file that hasn't been closed counts as being written. The event for closing can get
 /// lost, and some changes, such as `truncate`, have none.
 const WRITER_PATIENCE: Duration = Duration::from_secs(10);
@@ -38,7 +40,7 @@ impl Watch {
         let on_event = {
             let open_files = Arc::clone(&open_files);
             move |event: notify::Result<Event>| {
-                if let Ok(event) = event {
+                if REPORTS_CLOSED_FILES && let Ok(event) = event {
                     record(&event, &mut open_files.lock());
                 }
                 hint();
@@ -56,7 +58,8 @@ impl Watch {
         watch
     }
 
-    /// Whether a program has written to the file `name`, and hasn't closed it yet.
+    /// Whether a program has written to the file `name`, and hasn't closed it yet. Always `false` on a system that
+    /// doesn't report that.
     pub(super) fn is_being_written(&self, name: &str) -> bool {
         self.open_files.lock().get(OsStr::new(name)).is_some_and(|written| written.elapsed() < WRITER_PATIENCE)
     }

@@ -11,6 +11,7 @@ use std::task::Poll;
 
 use futures_util::future::BoxFuture;
 use jobq_sandbox::AttemptHandle;
+use jobq_sandbox::sys::set_thread_nice;
 use tokio::runtime::{Builder, Runtime};
 use tokio_util::task::AbortOnDropHandle;
 
@@ -64,15 +65,7 @@ impl Drop for CpuRuntime {
 }
 
 fn start() -> io::Result<Runtime> {
-    Builder::new_multi_thread()
-        .thread_name("jobq-cpu")
-        .on_thread_start(|| {
-            // If this fails, the thread has normal priority.
-            let thread = Some(rustix::thread::gettid());
-            _ = rustix::process::setpriority_process(thread, NICE);
-        })
-        .enable_all()
-        .build()
+    Builder::new_multi_thread().thread_name("jobq-cpu").on_thread_start(|| set_thread_nice(NICE)).enable_all().build()
 }
 
 #[cfg(test)]

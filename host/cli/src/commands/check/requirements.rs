@@ -132,7 +132,7 @@ fn try_to_write(dir: &Path) -> Result<(), ErrorKind> {
 /// limit in bytes, and its concurrency limit if it has one.
 pub(crate) fn note_memory(slots: u32, types: Vec<(u64, Option<u32>)>) -> Option<String> {
     let needed = max_total_memory(slots, types);
-    let MemoryLimit { bytes, of } = memory_limit::of_this_process(Path::new("/"))?;
+    let MemoryLimit { bytes, of } = memory_limit::of_this_process()?;
     if needed <= bytes {
         return None;
     }

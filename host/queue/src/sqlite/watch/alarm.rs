@@ -11,8 +11,8 @@ use std::time::{Duration, Instant};
 use parking_lot::Mutex;
 use rustix::event::{PollFd, PollFlags, Timespec, poll};
 
-use super::file_events::FileEvents;
 use crate::sqlite::files::db_files::DbFiles;
+use crate::sys::FileEvents;
 
 /// Shared by the watcher thread, its callers and the writer.
 pub(crate) struct Alarm {
@@ -35,10 +35,11 @@ impl Alarm {
         let (sender, receiver) = UnixStream::pair()?;
         sender.set_nonblocking(true)?;
         receiver.set_nonblocking(true)?;
-        let events = FileEvents::of(files).inspect_err(|error| {
+        let events = FileEvents::of(files.database(), files.log(), files.index()).unwrap_or_else(|error| {
             tracing::warn!("cannot watch the database files, so jobq polls for writes by other processes: {error}");
+            None
         });
-        Ok(Self { sender, receiver, events: events.ok(), quiet: Mutex::default() })
+        Ok(Self { sender, receiver, events, quiet: Mutex::default() })
     }
 
     pub(super) fn has_file_events(&self) -> bool {
@@ -105,6 +106,7 @@ impl Alarm {
 }
 
 #[cfg(test)]
+#[cfg(all(target_os = "linux", not(feature = "portable")))]
 mod tests {
     use super::*;
     use crate::OpenMode;

@@ -4,7 +4,6 @@
 //! every commit, including this process's. Its thread sleeps until the write-ahead log changes or the next poll is due.
 
 pub(crate) mod alarm;
-pub(crate) mod file_events;
 pub(crate) mod poll_timer;
 
 use std::io;

@@ -63,7 +63,7 @@ impl TmpDirs {
 }
 
 impl TmpDir {
-    fn create(parent: &Path) -> io::Result<Self> {
+    pub(crate) fn create(parent: &Path) -> io::Result<Self> {
         loop {
             let mut builder = tempfile::Builder::new();
             let builder = builder.prefix(PREFIX).suffix(SUFFIX).permissions(Permissions::from_mode(0o700));
@@ -142,7 +142,8 @@ fn clear(dir: &File) -> io::Result<Vec<CString>> {
         let name = entry?.file_name().to_owned();
         match unlinkat(dir, &name, AtFlags::empty()) {
             _ if matches!(name.to_bytes(), b"." | b"..") => {}
-            Err(Errno::ISDIR) => subdirs.push(name),
+            // Linux refuses to unlink a directory with `EISDIR`, and other systems with `EPERM`.
+            Err(Errno::ISDIR | Errno::PERM) => subdirs.push(name),
             removed => removed?,
         }
     }

@@ -7,12 +7,12 @@ use wasmtime_wasi::filesystem::{WasiFilesystemCtx, WasiFilesystemView as _};
 use wasmtime_wasi::p1::WasiP1Ctx;
 use wasmtime_wasi::{FsPerms, WasiCtxBuilder};
 
-use crate::engine::empty_dir::EmptyDir;
 use crate::grants::DirGrant;
 use crate::imports::files::builtin::Builtin;
 use crate::imports::files::gate::FileGate;
 use crate::imports::files::open_dir::OpenDir;
 use crate::imports::files::tmp::TMP;
+use crate::sys::EmptyDir;
 
 /// The descriptor of the first directory. Descriptors 0 to 2 are stdin, stdout and stderr.
 pub(super) const FIRST_DIR: u32 = 3;

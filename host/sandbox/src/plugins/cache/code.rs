@@ -4,12 +4,12 @@ use std::fs::File;
 use std::io::{self, Read, Seek, Write};
 use std::os::fd::AsRawFd;
 
-use rustix::fs::{MemfdFlags, memfd_create};
 use sha2::{Digest as _, Sha256};
 use wasmtime::Engine;
 use wasmtime::component::Component;
 
 use super::key::{CacheKey, TAG_LEN};
+use crate::sys;
 
 /// A file with the output of wasmtime's compiler. It was written by this process or its compiler process, or is an
 /// entry of the cache with a valid tag.
@@ -21,7 +21,7 @@ pub(crate) struct Compiled(File);
 impl Compiled {
     /// Creates a file without a name, for a compiler's output.
     pub(crate) fn empty_file() -> io::Result<File> {
-        Ok(File::from(memfd_create("jobq-code", MemfdFlags::CLOEXEC)?))
+        sys::anonymous_file()
     }
 
     /// Wraps an [`empty_file`](Self::empty_file) to which a compiler has written its output.

@@ -22,7 +22,6 @@ use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicBool, Ordering};
 
 use parking_lot::Mutex;
-use rustix::fs::{StatVfsMountFlags, statvfs};
 
 use self::code::Compiled;
 use self::eviction::NotStored;
@@ -31,6 +30,7 @@ use self::function_store::Functions;
 use self::key::CacheKey;
 pub use self::options::CacheOptions;
 use self::private::private_dir;
+use crate::sys;
 use crate::{EngineError, Metering, Sandbox};
 
 /// The bytes that are written to test whether the directory is writable and has room.
@@ -210,7 +210,7 @@ fn open_key(file: Option<&Path>) -> Result<CacheKey, String> {
 }
 
 fn noexec_problem(dir: &Path) -> Option<String> {
-    if !statvfs(dir).is_ok_and(|disk| disk.f_flag.contains(StatVfsMountFlags::NOEXEC)) {
+    if !sys::is_mounted_noexec(dir) {
         return None;
     }
     Some(format!(

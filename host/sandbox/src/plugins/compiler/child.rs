@@ -1,6 +1,6 @@
 //! The child process that compiles one component under resource limits.
 
-use std::fs::{self, File};
+use std::fs::File;
 use std::io::{self, BufRead, BufReader, Read, Seek, Write};
 use std::os::fd::AsFd;
 use std::process::ExitCode;
@@ -18,7 +18,7 @@ use crate::load::import_check::check_before_compiling;
 use crate::load::instrument::precompile;
 use crate::plugins::cache::code::Compiled;
 use crate::plugins::cache::function_store::{FunctionStore, Functions};
-use crate::{CodeSettings, UnknownImports};
+use crate::{CodeSettings, UnknownImports, sys};
 
 /// Seconds between SIGXCPU and SIGKILL, once the CPU time is used up.
 const BEFORE_KILL: u64 = 5;
@@ -31,9 +31,6 @@ const BEFORE_KILL: u64 = 5;
 ///
 /// Fails if it can't read its input or write its output.
 pub fn compile_as_child(precompiled: Precompiled) -> io::Result<ExitCode> {
-    // Ask the kernel to kill this process, rather than the daemon, if memory runs out.
-    _ = fs::write("/proc/self/oom_score_adj", "1000");
-
     let mut input = BufReader::new(io::stdin());
     let mut line = String::new();
     input.by_ref().take(MAX_REQUEST).read_line(&mut line)?;
@@ -92,9 +89,9 @@ fn compile(
 /// Loads `code` as the daemon would, and refuses it if that takes too much memory.
 fn measure(code: &Compiled, settings: &CodeSettings, budget: Budget) -> Result<(), Refusal> {
     let engine = settings.compiler(None).map_err(|error| refusal(&error))?;
-    let before = private_memory();
+    let before = sys::private_memory();
     let loaded = code.load_mapped(&engine);
-    let after = private_memory();
+    let after = sys::private_memory();
     // Other errors are left to the daemon, which can explain them, or may succeed by copying the code.
     if let Err(error) = &loaded
         && is_out_of_memory(error)
@@ -102,14 +99,6 @@ fn measure(code: &Compiled, settings: &CodeSettings, budget: Budget) -> Result<(
         return Err(Refusal::OutOfMemory);
     }
     budget.check_memory(after.saturating_sub(before)).map_err(unloadable)
-}
-
-/// Returns the bytes of this process's anonymous memory, or 0 if the system doesn't report it.
-fn private_memory() -> u64 {
-    let status = fs::read_to_string("/proc/self/status").unwrap_or_default();
-    let field = status.lines().find_map(|line| line.strip_prefix("RssAnon:")).unwrap_or_default();
-    let kibibytes: u64 = field.trim().trim_end_matches(" kB").parse().unwrap_or(0);
-    kibibytes << 10
 }
 
 fn refuse(mut output: File, refusal: &Refusal) -> io::Result<ExitCode> {
@@ -122,12 +111,10 @@ fn refuse(mut output: File, refusal: &Refusal) -> io::Result<ExitCode> {
 fn apply_limits(request: &CompileRequest) -> io::Result<()> {
     let limit =
         |resource, soft: u64, hard: u64| setrlimit(resource, Rlimit { current: Some(soft), maximum: Some(hard) });
-    let memory = request.limits.memory;
     let cpu_time = request.limits.cpu_time.as_secs();
-    limit(Resource::Data, memory, memory)?;
     limit(Resource::Cpu, cpu_time, cpu_time.saturating_add(BEFORE_KILL))?;
     limit(Resource::Core, 0, 0)?;
-    Ok(())
+    sys::limit_memory(request.limits.memory)
 }
 
 /// Starts a thread that kills this process when its parent exits. The parent keeps stdin open, so end-of-file means

@@ -9,8 +9,9 @@ pub(super) mod stop;
 use std::ffi::OsString;
 use std::fs::File;
 use std::io::{self, Read, Seek, Write};
+use std::os::unix::fs::MetadataExt;
 use std::os::unix::process::{CommandExt, ExitStatusExt};
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::process::{Child, ChildStdin, Command, ExitStatus, Stdio};
 use std::time::Duration;
 
@@ -86,6 +87,9 @@ pub enum CompileError {
         /// The start of the process's stderr.
         stderr_text: String,
     },
+    /// The program's file has been replaced, so it may be another version of jobq.
+    #[error("`{}` has been replaced since this process started; restart it to compile plugins", .0.display())]
+    Replaced(PathBuf),
     /// The process can't be started.
     #[error("cannot start `{}` to compile it: {source}", program.display())]
     NotStarted {
@@ -113,6 +117,8 @@ pub struct Compiler {
 #[derive(Clone, Debug)]
 struct Program {
     path: PathBuf,
+    /// The inode that `path` referred to when the compiler was created.
+    inode: Option<u64>,
     args: Vec<OsString>,
     limits: CompileLimits,
 }
@@ -144,7 +150,8 @@ impl Compiler {
         limits: CompileLimits,
     ) -> Self {
         let args = args.into_iter().map(Into::into).collect();
-        Self { program: Some(Program { path: program.into(), args, limits }) }
+        let path = program.into();
+        Self { program: Some(Program { inode: inode_of(&path), path, args, limits }) }
     }
 
     /// Compiles a component for the engine of a sandbox.
@@ -223,6 +230,10 @@ impl Program {
     }
 
     fn start(&self, output: File) -> Result<(Child, ChildStdin), CompileError> {
+        if inode_of(&self.path) != self.inode {
+            return Err(CompileError::Replaced(self.path.clone()));
+        }
+
         let not_started = |source| CompileError::NotStarted { program: self.path.clone(), source };
         let mut command = Command::new(&self.path);
         // The environment is cleared because it may contain secrets. The child gets its own process group so that
@@ -238,6 +249,10 @@ impl Program {
         let stdin = child.stdin.take().ok_or_else(|| not_started(io::Error::other("it has no stdin")))?;
         Ok((child, stdin))
     }
+}
+
+fn inode_of(path: &Path) -> Option<u64> {
+    path.metadata().ok().map(|file| file.ino())
 }
 
 fn send(request: &CompileRequest, component: &[u8], stdin: &mut ChildStdin) -> io::Result<()> {

@@ -247,8 +247,7 @@ fn lower_priority(lane: Lane) {
         Lane::Quick => 5,
         Lane::Slow => 10,
     };
-    let thread = rustix::process::Pid::from_raw(rustix::thread::gettid().as_raw_pid());
-    _ = rustix::process::setpriority_process(thread, nice);
+    crate::sys::set_thread_nice(nice);
 }
 
 fn message(panic: &(dyn Any + Send)) -> &str {

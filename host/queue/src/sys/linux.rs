@@ -1,34 +1,39 @@
-//! Uses inotify to watch for writes to the write-ahead log, and for database files that are moved or deleted.
-//!
-//! The files are never opened, because closing a descriptor would release SQLite's locks on them. The kernel coalesces
-//! unread write events into one.
+//! The implementation for Linux.
 
-use std::io;
 use std::mem::MaybeUninit;
 use std::os::fd::{AsFd, BorrowedFd, OwnedFd};
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
+use std::{fs, io};
 
 use rustix::fs::inotify::{self, CreateFlags, Reader, WatchFlags};
 use rustix::io::Errno;
 
-use crate::sqlite::files::db_files::DbFiles;
-
 /// The events of a file that is moved, deleted or replaced.
 const LOSS: WatchFlags = WatchFlags::ATTRIB.union(WatchFlags::MOVE_SELF).union(WatchFlags::DELETE_SELF);
 
-/// A watch on the files of one database.
+/// Returns an id that a reboot changes, if it can be read. All containers on a host see the same one.
+pub(crate) fn boot_id() -> Option<String> {
+    let id = fs::read_to_string("/proc/sys/kernel/random/boot_id").ok()?;
+    Some(id.trim().to_owned())
+}
+
+/// Watches for writes to a database's write-ahead log, and for files of it that are moved or deleted.
+///
+/// The files are never opened, because closing a descriptor would release SQLite's locks on them. The kernel coalesces
+/// unread write events into one.
 pub(crate) struct FileEvents {
     inotify: OwnedFd,
     log: PathBuf,
 }
 
 impl FileEvents {
-    pub(crate) fn of(files: &DbFiles) -> io::Result<Self> {
+    /// Starts watching. Never returns `None` on this system.
+    pub(crate) fn of(database: &Path, log: &Path, index: &Path) -> io::Result<Option<Self>> {
         let events = inotify::init(CreateFlags::NONBLOCK | CreateFlags::CLOEXEC)?;
-        inotify::add_watch(&events, files.log(), LOSS | WatchFlags::MODIFY)?;
-        inotify::add_watch(&events, files.index(), LOSS)?;
-        inotify::add_watch(&events, files.database(), LOSS)?;
-        Ok(Self { inotify: events, log: files.log().to_owned() })
+        inotify::add_watch(&events, log, LOSS | WatchFlags::MODIFY)?;
+        inotify::add_watch(&events, index, LOSS)?;
+        inotify::add_watch(&events, database, LOSS)?;
+        Ok(Some(Self { inotify: events, log: log.to_owned() }))
     }
 
     /// Runs `write`, during which writes to the log cause no events.

@@ -1,0 +1,14 @@
+//! What the commands need from the operating system beyond POSIX.
+//!
+//! `linux` and `portable` have the same interface. The `portable` feature selects the latter on Linux, to test it.
+
+#[cfg(all(target_os = "linux", not(feature = "portable")))]
+mod linux;
+#[cfg(any(not(target_os = "linux"), feature = "portable"))]
+mod portable;
+
+#[cfg(all(target_os = "linux", not(feature = "portable")))]
+use self::linux as system;
+#[cfg(any(not(target_os = "linux"), feature = "portable"))]
+use self::portable as system;
+pub(crate) use self::system::{cgroup_memory_limit, this_executable};

@@ -1,0 +1,99 @@
+//! The implementation for Linux.
+
+use std::fs::{self, File};
+use std::io;
+use std::os::fd::{AsRawFd, OwnedFd};
+use std::path::{Path, PathBuf};
+
+use rustix::fs::{AtFlags, CWD, MemfdFlags, Mode, OFlags, StatVfsMountFlags, linkat, memfd_create, openat, statvfs};
+use rustix::process::{Resource, Rlimit, setpriority_process, setrlimit};
+use rustix::thread::gettid;
+
+/// Whether a file watcher gets an event when a file is closed, and can therefore tell that it is still being written.
+pub const REPORTS_CLOSED_FILES: bool = true;
+
+/// The most file descriptors that a process can count on. This is the default of `fs.nr_open`.
+pub(crate) const MAX_FDS: u64 = 1 << 20;
+
+/// Sets the nice value of this thread, which its child processes inherit. If that fails, its priority is unchanged.
+pub fn set_thread_nice(nice: i32) {
+    _ = setpriority_process(Some(gettid()), nice);
+}
+
+/// Makes this process's allocations fail beyond `bytes`, and asks the kernel to kill it first if memory runs out.
+pub(crate) fn limit_memory(bytes: u64) -> io::Result<()> {
+    _ = fs::write("/proc/self/oom_score_adj", "1000");
+    Ok(setrlimit(Resource::Data, Rlimit { current: Some(bytes), maximum: Some(bytes) })?)
+}
+
+/// Returns the bytes of this process's anonymous memory, or 0 if the system doesn't report it.
+pub(crate) fn private_memory() -> u64 {
+    let status = fs::read_to_string("/proc/self/status").unwrap_or_default();
+    let field = status.lines().find_map(|line| line.strip_prefix("RssAnon:")).unwrap_or_default();
+    let kibibytes: u64 = field.trim().trim_end_matches(" kB").parse().unwrap_or(0);
+    kibibytes << 10
+}
+
+/// Returns whether `dir` is known to be on a file system from which code can't be mapped.
+pub(crate) fn is_mounted_noexec(dir: &Path) -> bool {
+    statvfs(dir).is_ok_and(|disk| disk.f_flag.contains(StatVfsMountFlags::NOEXEC))
+}
+
+/// Creates a file without a name, in memory.
+pub(crate) fn anonymous_file() -> io::Result<File> {
+    Ok(File::from(memfd_create("jobq-code", MemfdFlags::CLOEXEC)?))
+}
+
+/// Creates a file in `dir` that has no name until [`link_open_file`] gives it one. NFS and older overlay file systems
+/// can't do this.
+pub(crate) fn create_linkable(dir: &OwnedFd, mode: Mode) -> io::Result<File> {
+    Ok(openat(dir, ".", OFlags::TMPFILE | OFlags::RDWR | OFlags::CLOEXEC, mode)?.into())
+}
+
+/// Links a file from [`create_linkable`] into `dir` as `name`.
+pub(crate) fn link_open_file(file: &File, dir: &OwnedFd, name: &str) -> io::Result<()> {
+    Ok(linkat(CWD, path_of(file), dir, name, AtFlags::SYMLINK_FOLLOW)?)
+}
+
+/// Returns a path through which this process can reach `file`, even if it has no name.
+fn path_of(file: &File) -> PathBuf {
+    format!("/proc/self/fd/{}", file.as_raw_fd()).into()
+}
+
+/// A directory that was deleted while it was open. It has no name, and nobody can create anything in it.
+#[derive(Debug)]
+pub(crate) struct EmptyDir(File);
+
+impl EmptyDir {
+    /// Creates a directory in `parent`, and deletes it.
+    ///
+    /// # Errors
+    ///
+    /// Fails if no directory can be created in `parent`, or if the deleted directory can't be reopened through
+    /// [`path`](Self::path).
+    pub(crate) fn create(parent: &Path) -> io::Result<Self> {
+        let dir = tempfile::tempdir_in(parent)?;
+        let open = Self(File::open(dir.path())?);
+        dir.close()?;
+        File::open(open.path())?;
+        Ok(open)
+    }
+
+    /// Returns a path through which this process can open the deleted directory.
+    pub(crate) fn path(&self) -> PathBuf {
+        path_of(&self.0)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn nothing_can_be_created_in_it() {
+        let dir = EmptyDir::create(&std::env::temp_dir()).unwrap();
+        assert_eq!(fs::read_dir(dir.path()).unwrap().count(), 0);
+        assert_eq!(File::create(dir.path().join("a")).unwrap_err().kind(), io::ErrorKind::NotFound);
+        assert_eq!(fs::create_dir(dir.path().join("a")).unwrap_err().kind(), io::ErrorKind::NotFound);
+    }
+}

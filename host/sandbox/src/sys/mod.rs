@@ -1,0 +1,17 @@
+//! What the sandbox needs from the operating system beyond POSIX.
+//!
+//! `linux` and `portable` have the same interface. The `portable` feature selects the latter on Linux, to test it.
+
+#[cfg(all(target_os = "linux", not(feature = "portable")))]
+mod linux;
+#[cfg(any(not(target_os = "linux"), feature = "portable"))]
+mod portable;
+
+#[cfg(all(target_os = "linux", not(feature = "portable")))]
+use self::linux as system;
+#[cfg(any(not(target_os = "linux"), feature = "portable"))]
+use self::portable as system;
+pub(crate) use self::system::{
+    EmptyDir, MAX_FDS, anonymous_file, create_linkable, is_mounted_noexec, limit_memory, link_open_file, private_memory,
+};
+pub use self::system::{REPORTS_CLOSED_FILES, set_thread_nice};
