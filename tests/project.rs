@@ -88,7 +88,8 @@ impl TestProject {
 
     /// The same with the queue on a server, or in a file of the project.
     pub(crate) fn at(server: Option<Server>, settings: &str) -> Self {
-        let dir = tempfile::tempdir().unwrap();
+        // On macOS, the temporary directory is behind a symbolic link, which jobq resolves in its messages.
+        let dir = tempfile::tempdir_in(std::env::temp_dir().canonicalize().unwrap()).unwrap();
         fs::create_dir(dir.path().join("plugins")).unwrap();
         let project = Self { dir, server };
         project.configure(settings);

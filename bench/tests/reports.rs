@@ -63,6 +63,7 @@ fn scale_is_reported_for_each_kind_of_rows() {
 }
 
 #[test]
+#[cfg_attr(not(target_os = "linux"), ignore = "only Linux has /proc")]
 fn cpu_and_wakeups_of_an_idle_daemon_are_reported() {
     let report = report(bench(&project_with(""), &["idle", "--time", "1s"]));
     all_positive(&report, &["cpu_percent", "wakeups_per_s", "rss_mb"]);
@@ -88,6 +89,7 @@ fn start_times_are_reported_cold_and_cached() {
 }
 
 #[test]
+#[cfg_attr(not(target_os = "linux"), ignore = "only Linux has /proc")]
 fn memory_is_reported_idle_and_at_load() {
     let report = report(bench(&project_with(""), &["memory", "--jobs", "300"]));
     all_positive(&report, &["idle_rss_mb", "jobs_per_s"]);
@@ -112,6 +114,7 @@ fn latency_is_reported_for_both_sources_at_each_load() {
 }
 
 #[test]
+#[cfg_attr(not(target_os = "linux"), ignore = "only Linux has /proc")]
 fn slot_use_is_reported_alone_and_beside_a_short_type() {
     let args = ["types", "--naps", "4", "--nap", "10ms", "--jobs", "150", "--poll-interval", "20ms"];
     let report = report(bench(&project_with(""), &args));

@@ -1,6 +1,6 @@
 //! `jobq check`: it tries what `jobq run` needs, and agrees with the daemon and `enqueue` about which types are served.
 
-use jobq_harness::skip;
+use jobq_harness::{needs_linux, skip};
 use rcgen::{CertificateParams, KeyPair, date_time_ymd};
 
 use crate::project::{CommandOutput, JOBQ, TestProject};
@@ -101,6 +101,7 @@ const NOT_WRITABLE: &str = "/sys/kernel";
 
 #[test]
 fn check_refuses_a_database_that_the_daemon_could_not_write() {
+    needs_linux("/sys");
     let refuse = |database: &str, reason: &str| {
         let project = TestProject::new(&format!("[queue]\ndatabase = \"{database}\"\n"));
         std::fs::write(project.path("text"), "not a database, but text").unwrap();
@@ -128,6 +129,7 @@ fn check_accepts_the_database_of_a_queue_and_leaves_it_alone() {
 
 #[test]
 fn check_notes_a_cache_that_cannot_be_written() {
+    needs_linux("/sys");
     let project = TestProject::new("");
     project.plugin("echo", "echo");
     std::fs::write(project.path("jobq.toml"), format!("[plugins]\ncache_dir = \"{NOT_WRITABLE}/cache\"\n")).unwrap();
@@ -146,7 +148,9 @@ fn check_notes_a_cache_that_is_mounted_noexec() {
     project.plugin("echo", "echo");
     let mut check = project.with_tmpfs("noexec,mode=700", JOBQ);
     let output = CommandOutput::from(check.arg("check").env("JOBQ_PLUGINS__CACHE_DIR", "disk/cache").output().unwrap());
-    assert!(output.code == 0 && output.stdout.contains("on a file system mounted `noexec`"), "{output:?}");
+    assert_eq!(output.code, 0, "{output:?}");
+    // The portable code can't see the flag.
+    assert_eq!(output.stdout.contains("on a file system mounted `noexec`"), !cfg!(feature = "portable"), "{output:?}");
 }
 
 #[test]

@@ -3,7 +3,7 @@
 use std::fs;
 use std::path::Path;
 
-use jobq_harness::{eventually, guest};
+use jobq_harness::{eventually, guest, needs_linux};
 
 use super::plugin_build::{project, save};
 use crate::project::{Daemon, TestProject};
@@ -81,6 +81,7 @@ fn a_copy_of_its_own_output_is_ignored() {
 
 #[test]
 fn a_running_build_ends_with_it() {
+    needs_linux("/proc");
     let project = project();
     fs::write(project.path("resize/build.sh"), "echo \"compiler $$\"; exec sleep 100000").unwrap();
     let mut dev = start(&project, &["dev", "resize"]);

@@ -4,7 +4,7 @@ use std::fs;
 use std::io::{BufRead, BufReader, Read};
 use std::process::{Command, Stdio};
 
-use jobq_harness::{guest, skip};
+use jobq_harness::{guest, needs_linux, skip};
 use rustix::process::{Pid, Signal, kill_process};
 
 use crate::project::TestProject;
@@ -99,6 +99,7 @@ os.execv(sys.argv[1], sys.argv[1:])";
 
 #[test]
 fn a_system_that_forbids_executable_memory_is_named_as_the_reason() {
+    needs_linux("`prctl`");
     let project = TestProject::new("");
     let guest = guest("echo").display().to_string();
     let args = ["-c", FORBID_EXECUTABLE_MEMORY, env!("CARGO_BIN_EXE_jobq"), "plugin", "run", &guest, "1"];

@@ -6,7 +6,7 @@ use std::io::{BufRead, BufReader};
 use std::os::unix::fs::MetadataExt;
 use std::process::Stdio;
 
-use jobq_harness::eventually;
+use jobq_harness::{eventually, needs_linux};
 use serde_json::Value;
 
 use super::fixture;
@@ -97,6 +97,7 @@ fn plugin_list_counts_the_attempts_of_each_type_of_a_shared_file() {
 
 #[test]
 fn what_is_claimed_ahead_is_pending_for_readers() {
+    needs_linux("/proc");
     let project = TestProject::new("");
     project.plugin("echo", "echo");
     let id = project.enqueue("echo", "1", &[]);
@@ -169,9 +170,9 @@ fn a_list_that_is_cut_reports_how_many_jobs_there_are() {
 }
 
 /// The list has 60 MB of payloads, results and errors.
-#[cfg(target_os = "linux")]
 #[test]
 fn a_long_list_takes_little_memory() {
+    needs_linux("/proc");
     let project = TestProject::new("");
     project.plugin("echo", "echo");
     project.enqueue("echo", "1", &[]);

@@ -5,7 +5,7 @@ use std::os::unix::fs::PermissionsExt;
 use std::os::unix::process::CommandExt;
 use std::process::Command;
 
-use jobq_harness::skip;
+use jobq_harness::{needs_linux, skip};
 
 use super::fixture;
 use crate::project::{CommandOutput, JOBQ, TestProject};
@@ -19,6 +19,7 @@ fn set_mode(project: &TestProject, name: &str, mode: u32) {
 
 /// Runs a command as another user.
 fn as_other_user(project: &TestProject, args: &[&str]) -> CommandOutput {
+    needs_linux("/proc");
     if !rustix::process::geteuid().is_root() {
         skip("only root can run a program as another user");
     }

@@ -4,7 +4,7 @@ use std::fs;
 use std::process::Stdio;
 use std::time::{Duration, Instant};
 
-use jobq_harness::eventually;
+use jobq_harness::{eventually, needs_linux};
 use rustix::process::{Pid, Signal, kill_process};
 use serde_json::Value;
 
@@ -112,7 +112,6 @@ fn a_job_that_is_deleted_meanwhile_ends_the_wait() {
 }
 
 /// Returns how many descriptors a process has open for the database file.
-#[cfg(target_os = "linux")]
 fn connections(pid: Pid) -> usize {
     let Ok(descriptors) = fs::read_dir(format!("/proc/{}/fd", pid.as_raw_pid())) else { return 0 };
     let files = descriptors.flatten().filter_map(|entry| fs::read_link(entry.path()).ok());
@@ -120,9 +119,9 @@ fn connections(pid: Pid) -> usize {
 }
 
 /// The command is frozen until its timeout has passed, so it sees the finished job only afterwards.
-#[cfg(target_os = "linux")]
 #[test]
 fn a_job_that_ended_in_time_is_not_reported_as_unfinished() {
+    needs_linux("/proc");
     let project = project();
     let id = project.enqueue("echo", "1", &[]);
     for limit in [1, 10, 100] {

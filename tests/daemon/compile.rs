@@ -7,7 +7,7 @@ use std::time::SystemTime;
 
 use jobq::plugins::{Cache, CacheOptions, CompileError, CompileLimits, Compiler, LoadFileError, load_file};
 use jobq::sandbox::{Metering, Sandbox, SandboxOptions};
-use jobq_harness::{eventually, guest};
+use jobq_harness::{eventually, guest, needs_linux};
 
 use crate::project::TestProject;
 
@@ -102,7 +102,7 @@ fn an_interrupted_command_ends_its_compiler() {
 }
 
 #[test]
-fn a_daemon_whose_executable_was_replaced_still_compiles() {
+fn a_daemon_never_compiles_with_an_executable_that_replaced_its_own() {
     let project = project_with_own_cache();
     let copy = project.path("jobq");
     // Don't use `fs::copy`. A process that another test forks meanwhile would inherit the descriptor until it calls
@@ -114,7 +114,12 @@ fn a_daemon_whose_executable_was_replaced_still_compiles() {
     fs::write(project.path("new"), "an upgrade").unwrap();
     fs::rename(project.path("new"), &copy).unwrap();
     project.plugin("e", "echo");
-    project.await_plugin("e", "serving");
+    if cfg!(all(target_os = "linux", not(feature = "portable"))) {
+        project.await_plugin("e", "serving");
+    } else {
+        let plugin = project.await_plugin("e", "broken").to_string();
+        assert!(plugin.contains("has been replaced since this process started; restart it"), "{plugin}");
+    }
     send("TERM", daemon.id());
     assert!(daemon.wait().unwrap().success());
 }
@@ -289,6 +294,7 @@ fn compiling(parent: u32) -> u32 {
 }
 
 fn compilers(parent: u32) -> Vec<u32> {
+    needs_linux("/proc");
     let processes = fs::read_dir("/proc").unwrap().flatten();
     let ids = processes.filter_map(|entry| entry.file_name().to_str()?.parse::<u32>().ok());
     ids.filter(|id| stat(*id).is_some_and(|(_, of)| of == parent) && command(*id).contains("compile-plugin")).collect()

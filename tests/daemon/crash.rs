@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::fs;
 use std::time::Duration;
 
-use jobq_harness::eventually;
+use jobq_harness::{eventually, needs_linux};
 
 use crate::project::{Daemon, TestProject};
 
@@ -35,6 +35,7 @@ fn bulk(project: &TestProject, lines: impl IntoIterator<Item = String>) {
 
 /// Stops all threads of a daemon, but not while it holds the database lock.
 fn freeze(project: &TestProject, daemon: &Daemon) {
+    needs_linux("/proc");
     eventually("the daemon to be stopped without the lock", || {
         daemon.signal("STOP");
         eventually("its threads to stop", || {

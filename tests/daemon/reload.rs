@@ -4,7 +4,7 @@ use std::ffi::OsStr;
 use std::fs;
 use std::os::unix::ffi::OsStrExt;
 
-use jobq_harness::{eventually, guest};
+use jobq_harness::{eventually, guest, needs_linux};
 
 use crate::project::TestProject;
 
@@ -57,6 +57,7 @@ fn a_file_that_does_not_load_leaves_the_old_version_serving_and_reports_why() {
 
 #[test]
 fn files_that_cannot_be_plugins_are_reported_and_block_nothing() {
+    needs_linux("file names that aren't UTF-8");
     let project = TestProject::new("");
     project.plugin("echo", "echo").plugin_bytes("native", b"\x7fELF\x02\x01\x01");
     fs::write(project.path("plugins/fast.cwasm"), "\x7fELF").unwrap();

@@ -2,7 +2,7 @@
 
 use std::time::{Duration, Instant};
 
-use jobq_harness::eventually;
+use jobq_harness::{eventually, needs_linux};
 
 use crate::project::TestProject;
 
@@ -76,7 +76,6 @@ fn an_attempt_that_ends_within_the_grace_period_is_recorded() {
 }
 
 /// Returns the CPU time that a process has used, in hundredths of a second.
-#[cfg(target_os = "linux")]
 fn computed(pid: u32) -> u64 {
     let stat = std::fs::read_to_string(format!("/proc/{pid}/stat")).unwrap();
     let fields = stat.rsplit_once(')').unwrap().1.split_ascii_whitespace();
@@ -84,9 +83,9 @@ fn computed(pid: u32) -> u64 {
 }
 
 /// The settings are so long that the daemon is still reading them when the signals come.
-#[cfg(target_os = "linux")]
 #[test]
 fn a_signal_during_startup_stops_the_daemon() {
+    needs_linux("/proc");
     let types = (0..60_000).map(|number| format!("[jobs.t{number}]\ntimeout = \"5s\"\n"));
     let project = TestProject::new(&types.collect::<String>());
     let mut daemon = project.spawn();

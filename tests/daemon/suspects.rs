@@ -5,7 +5,9 @@ use std::net::{TcpListener, TcpStream};
 use std::os::unix::process::ExitStatusExt;
 
 use jobq_harness::{TIMEOUT, eventually};
-use rustix::process::{Pid, Resource, Rlimit, Signal, kill_process, prlimit};
+use rustix::process::{Pid, Signal, kill_process};
+#[cfg(target_os = "linux")]
+use rustix::process::{Resource, Rlimit, prlimit};
 use serde_json::json;
 
 use crate::project::{Daemon, TestProject};
@@ -52,6 +54,8 @@ impl Supervisor {
     fn end(&mut self, signal: Signal) {
         let mut daemon = self.daemon.take().unwrap();
         let pid = Pid::from_raw(daemon.pid().cast_signed()).unwrap();
+        // macOS writes no core dumps by default.
+        #[cfg(target_os = "linux")]
         prlimit(Some(pid), Resource::Core, Rlimit { current: Some(0), maximum: Some(0) }).unwrap();
         kill_process(pid, signal).unwrap();
         assert_eq!(daemon.await_end().signal(), Some(signal.as_raw()), "{}", daemon.log());

@@ -3,10 +3,10 @@
 use std::fs;
 use std::os::unix::fs::symlink;
 use std::os::unix::net::UnixListener;
+use std::process::Command;
 use std::time::{Duration, Instant};
 
-use jobq_harness::{TIMEOUT, eventually};
-use rustix::fs::{CWD, Mode, mkfifoat};
+use jobq_harness::{TIMEOUT, eventually, needs_linux};
 use serde_json::{Value, json};
 
 use crate::project::TestProject;
@@ -64,13 +64,14 @@ impl Usage {
 impl Arena {
     /// Starts a daemon with two runtime threads. `settings` are appended to the table `[jobs.hostile]`.
     pub(super) fn start(settings: &str) -> Self {
+        needs_linux("/proc");
         let project = TestProject::new(&format!("{SETTINGS}{settings}"));
         project.plugin("healthy", "noop");
         fs::create_dir(project.path("data")).unwrap();
         fs::write(project.path("data/file"), [b'x'; 100_000]).unwrap();
         let key: String = (0..20).map(|line| format!("aaaaaaaa/{line}\n")).collect();
         fs::write(project.path("key"), key).unwrap();
-        mkfifoat(CWD, project.path("data/fifo"), Mode::RWXU).unwrap();
+        assert!(Command::new("mkfifo").arg(project.path("data/fifo")).status().unwrap().success());
         UnixListener::bind(project.path("data/sock")).unwrap();
         symlink("fifo", project.path("data/link")).unwrap();
         let daemon = project.daemon_with(&[

@@ -4,6 +4,7 @@ use std::fs;
 use std::os::unix::fs::symlink;
 
 use crate::project::TestProject;
+use jobq_harness::needs_linux;
 
 fn project(settings: &str) -> TestProject {
     let project = TestProject::new("");
@@ -57,10 +58,15 @@ fn a_grant_of_private_files_is_refused() {
         ("keys", "[jobs.b]\nsecrets = { KEY = { file = 'token' } }", "read the secret `token`"),
         ("keys", header, "read the secret `keys/api`"),
         ("keys", "[server]\ntls = { cert = 'cert.pem', key = 'keys/api' }", "read the TLS key"),
-        ("/proc/self", "", "read the daemon's memory"),
     ] {
         assert_refused(&project(&(grant("a", dir, false) + more)), expected);
     }
+}
+
+#[test]
+fn a_grant_of_the_daemons_memory_is_refused() {
+    needs_linux("/proc");
+    assert_refused(&project(&grant("a", "/proc/self", false)), "read the daemon's memory");
 }
 
 #[test]

@@ -4,6 +4,7 @@ use std::io::{BufRead, BufReader, Read, Write};
 use std::net::{SocketAddr, TcpStream};
 use std::time::Duration;
 
+use jobq_harness::needs_linux;
 use serde_json::Value;
 use sha2::{Digest, Sha256};
 use ureq::{Agent, Body, BodyReader, http};
@@ -90,6 +91,7 @@ impl Served {
 
     /// The daemon's peak resident memory in MiB.
     pub(crate) fn peak_memory(&self) -> u64 {
+        needs_linux("/proc");
         let status = std::fs::read_to_string(format!("/proc/{}/status", self.daemon.pid())).unwrap();
         status.split_whitespace().skip_while(|word| *word != "VmHWM:").nth(1).unwrap().parse::<u64>().unwrap() >> 10
     }

@@ -30,4 +30,4 @@ pub use self::eventually::{TIMEOUT, eventually};
 pub use self::paths::{guest, plugins, repository};
 pub use self::port::ReservedPort;
 pub use self::runner::{Backend, Test, run};
-pub use self::skip::skip;
+pub use self::skip::{needs_linux, skip};

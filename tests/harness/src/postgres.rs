@@ -101,13 +101,13 @@ while read -r command argument; do
       start "$1" ;;
     start) start "$1" ;;
     crash) kill -QUIT $server; wait $server ;;
-    freeze) kill -STOP $server $(ps -o pid= --ppid $server) ;;
-    thaw) kill -CONT $server $(ps -o pid= --ppid $server) ;;
+    freeze) kill -STOP $server $(pgrep -P $server) ;;
+    thaw) kill -CONT $server $(pgrep -P $server) ;;
     pool) pool "$1" ;;
   esac
   echo ready
 done
-kill -CONT $server $(ps -o pid= --ppid $server)
+kill -CONT $server $(pgrep -P $server)
 kill -QUIT $server
 wait $server
 [ -z "$pooler" ] || { kill -KILL $pooler; wait $pooler; }

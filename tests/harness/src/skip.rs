@@ -9,3 +9,10 @@ pub(crate) struct Skipped(pub(crate) String);
 pub fn skip(reason: &str) -> ! {
     panic::resume_unwind(Box::new(Skipped(reason.to_owned())))
 }
+
+/// Skips the running test on any system but Linux. `what` is what it needs, such as `/proc`.
+pub fn needs_linux(what: &str) {
+    if !cfg!(target_os = "linux") {
+        skip(&format!("only Linux has {what}"));
+    }
+}

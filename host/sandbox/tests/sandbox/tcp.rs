@@ -3,6 +3,7 @@
 use std::net::{IpAddr, Ipv4Addr};
 use std::time::Duration;
 
+use jobq_harness::needs_linux;
 use jobq_sandbox::{GuestOutcome, TcpGrant};
 use serde_json::{Value, json};
 use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt};
@@ -163,6 +164,7 @@ async fn what_is_no_address_or_no_name_is_refused() {
 
 #[test]
 async fn after_a_change_in_dns_only_addresses_that_were_found_are_reached() {
+    needs_linux("127.0.0.2 by default");
     let server = plain().await;
     let port = server.address.port();
     let named = format!("moved.test:{port}");

@@ -76,7 +76,7 @@ async fn a_changed_link_is_another_database() {
 }
 
 #[test]
-#[cfg(target_os = "linux")]
+#[cfg(all(target_os = "linux", not(feature = "portable")))]
 async fn waiting_for_a_change_ends_when_a_file_is_lost() {
     for suffix in ["", "-wal", "-shm"] {
         let file = File::new();

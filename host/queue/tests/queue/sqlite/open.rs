@@ -4,6 +4,7 @@ use std::sync::Barrier;
 use std::time::Duration;
 use std::{fs, thread};
 
+use jobq_harness::needs_linux;
 use jobq_queue::StoreError;
 use jobq_queue::prelude::*;
 use jobq_queue::sqlite::{Durability, OpenError, OpenMode, QueueOptions, SqliteStore, TableName};
@@ -63,8 +64,8 @@ fn a_database_with_a_second_hard_link_is_refused() {
 
 /// The test uses `/proc`, because root may write in any ordinary directory.
 #[test]
-#[cfg(target_os = "linux")]
 fn an_unwritable_directory_is_refused() {
+    needs_linux("/proc");
     let error = refused(QueueOptions::new("/proc/queue.db"), OpenMode::Create);
     assert!(matches!(error, OpenError::ReadOnly { .. }), "{error}");
 }

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use jobq_harness::eventually;
+use jobq_harness::{eventually, needs_linux};
 use jobq_queue::prelude::*;
 use jobq_queue::sqlite::{OpenMode, QueueOptions, SqliteStore};
 use jobq_queue::{ChangeCursor, LongPoll, NewJob, Payload, StoreError};
@@ -144,7 +144,7 @@ async fn a_long_read_transaction_blocks_no_writer() {
 /// The other connection uses `synchronous = NORMAL`. With `FULL`, a slow disk could delay a commit until after the
 /// polls that follow its write.
 #[test]
-#[cfg(target_os = "linux")]
+#[cfg(all(target_os = "linux", not(feature = "portable")))]
 async fn external_commits_are_noticed_without_polling() {
     const NEVER: Duration = Duration::from_secs(3600);
     let file = File::new();
@@ -187,8 +187,8 @@ async fn the_log_is_checkpointed_after_a_long_read_transaction() {
 /// On a slow disk, checkpointing a large log takes longer than a lease lasts, so the thread that renews leases must not
 /// do it. The test counts written bytes, so it doesn't depend on the speed of this disk.
 #[test]
-#[cfg(target_os = "linux")]
 async fn a_large_log_is_not_written_back_by_the_thread_that_renews_leases() {
+    needs_linux("/proc");
     let file = File::new();
     let store = file.store();
     store.enqueue(vec![job("work")]).await.unwrap();
@@ -233,7 +233,6 @@ fn pages_left(db: &Connection) -> i64 {
 }
 
 /// The writer threads of this process, with the number of bytes that each has written.
-#[cfg(target_os = "linux")]
 fn writers() -> std::collections::BTreeMap<std::path::PathBuf, u64> {
     let threads = std::fs::read_dir("/proc/self/task").unwrap().map(|thread| thread.unwrap().path());
     let written = |thread: std::path::PathBuf| {
