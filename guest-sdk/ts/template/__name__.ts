@@ -1,5 +1,6 @@
 // The handler for the job type `__name__`: doubles a number.
 
+// jobq provides this module. Don't install `jobq` from npm, where that name belongs to an unrelated project.
 import { type Context, fatal, retry, retryAfter, snooze } from 'jobq'
 
 // The largest accepted number.
