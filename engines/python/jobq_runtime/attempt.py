@@ -9,7 +9,7 @@ from jobq.duration import milliseconds
 from jobq.encoding import to_json
 from wit_world.imports import jobq_handler_types as types
 
-from . import event_loop, futures, lost_work, shutdown, threads
+from . import event_loop, futures, lost_work, shutdown, stored_steps, threads
 from .host_context import HostContext
 from .host_steps import HostSteps
 from .script.errors import advice_for
@@ -18,7 +18,7 @@ from .script.program import Program
 
 def run(program: Program, job: types.Job) -> str:
     try:
-        result = call_handler(program, job)
+        result = call_and_check(program, job)
     except BaseException as error:
         if advice := advice_for(error):
             error.add_note(advice)
@@ -31,6 +31,16 @@ def run(program: Program, job: types.Job) -> str:
         shutdown.run()
     except BaseException as error:
         raise Err(job_error(answer_to(error))) from None
+    return result
+
+
+def call_and_check(program: Program, job: types.Job) -> str:
+    try:
+        result = call_handler(program, job)
+    except BaseException as error:
+        stored_steps.check(error)
+        raise
+    stored_steps.check()
     return result
 
 

@@ -13,7 +13,7 @@ from jobq.activity import is_in_handler, watch_loop
 from jobq.start_order import start_in_order
 from jobq.workflow import Workflow
 
-from . import futures
+from . import futures, stored_steps
 
 # Seconds after which the log names the tasks that keep the attempt from ending.
 REPORT_AFTER = 1
@@ -50,6 +50,15 @@ class Supervisor:
 
 def run(handling: Awaitable[Any], workflow: Workflow) -> Any:
     async def main() -> Any:
+        try:
+            return await handle_and_join()
+        except (Exception, asyncio.CancelledError) as error:
+            # Closing the loop cancels the remaining tasks, and would hide that they hadn't ended.
+            await stored_steps.let_finish()
+            stored_steps.check(error)
+            raise
+
+    async def handle_and_join() -> Any:
         supervisor = Supervisor(asyncio.get_running_loop())
         result = await workflow.supervise(handling)
         while True:

@@ -6,7 +6,10 @@ from collections.abc import Callable, Coroutine
 from typing import Any
 from weakref import WeakSet
 
-from jobq.workflow import current_step
+from jobq import leftovers
+from jobq.workflow import RunningStep, current_step
+
+from .files.archive import is_library
 
 # The functions that pass the exception of a task, or of a thread pool, on to a future of their own.
 FORWARDERS = (asyncio.shield.__code__, asyncio.wrap_future.__code__)
@@ -19,7 +22,7 @@ SOURCES = ("handle", "future", "task", "asyncgen")
 watched: WeakSet[asyncio.Future[Any]] = WeakSet()
 
 # The exceptions of callbacks and of futures that have been freed, each with the step that it belongs to.
-reported: list[tuple[BaseException, str | None]] = []
+reported: list[tuple[BaseException, RunningStep | None]] = []
 
 # What to call with each new task of a loop, however the task is made.
 task_listeners: dict[asyncio.AbstractEventLoop, Callable[[asyncio.Task[Any]], None]] = {}
@@ -28,7 +31,7 @@ task_listeners: dict[asyncio.AbstractEventLoop, Callable[[asyncio.Task[Any]], No
 def raise_reported(step: str | None = None) -> None:
     """Like `raise_unnoticed`, but only for exceptions that nobody can retrieve any more."""
     for error, owner in reported:
-        if step in (None, owner):
+        if step in (None, name_of(owner)):
             raise error
 
 
@@ -36,26 +39,17 @@ def raise_unnoticed(step: str | None = None) -> None:
     """Raises the first exception that nobody has retrieved from the futures and callbacks of `step`, or from any."""
     raise_reported(step)
     for future in list(watched):
-        if step in (None, owner_of(future)) and is_unretrieved(future) and is_failure(future._exception):
+        if step in (None, name_of(step_of(future))) and leftovers.is_unretrieved(future):
             # This doesn't count as retrieving it, so the attempt fails even if the handler catches it.
-            raise future._exception
-
-
-def is_unretrieved(future: asyncio.Future[Any]) -> bool:
-    """Whether the future has an exception that nobody has asked for. This is the flag behind asyncio's own warning."""
-    return getattr(future, "_log_traceback", False)
-
-
-def is_failure(error: object) -> bool:
-    """Cancellation isn't one, and asyncio raises the other two from the loop itself."""
-    ignored = (asyncio.CancelledError, SystemExit, KeyboardInterrupt)
-    return isinstance(error, BaseException) and not isinstance(error, ignored)
+            raise leftovers.exception_of(future)
 
 
 def watch(future: asyncio.Future[Any]) -> None:
     watched.add(future)
     # An attribute, because weak references to a future may be gone by the time that asyncio reports it.
     future._jobq_step = current_step.get()
+    if future._jobq_step is not None:
+        future._jobq_is_applications = leftovers.is_applications(future, lambda frame: is_library(frame.f_code.co_filename))
 
 
 def watch_task(task: asyncio.Task[Any]) -> None:
@@ -66,13 +60,20 @@ def watch_task(task: asyncio.Task[Any]) -> None:
         listener(task)
 
 
-def owner_of(source: object) -> str | None:
-    """Returns the name of the step that has created a future or scheduled a callback."""
+def step_of(source: object) -> RunningStep | None:
+    """Returns the step that has created a future or scheduled a callback."""
     if isinstance(source, asyncio.Handle):
-        step = source.get_context().get(current_step)
-    else:
-        step = getattr(source, "_jobq_step", current_step.get())
+        return source.get_context().get(current_step)
+    return getattr(source, "_jobq_step", current_step.get())
+
+
+def name_of(step: RunningStep | None) -> str | None:
     return None if step is None else step.name
+
+
+def is_applications(future: asyncio.Future[Any]) -> bool:
+    """Whether the application's code in a step, and not a library's, has created the future."""
+    return getattr(future, "_jobq_is_applications", False)
 
 
 def create_future(loop: asyncio.BaseEventLoop) -> asyncio.Future[Any]:
@@ -108,8 +109,8 @@ def install() -> None:
 
     def report_and_handle(loop: asyncio.BaseEventLoop, context: dict[str, Any]) -> None:
         sources = [context[key] for key in SOURCES if key in context]
-        if sources and is_failure(error := context.get("exception")):
-            reported.append((error, owner_of(sources[0])))
+        if sources and leftovers.is_failure(error := context.get("exception")):
+            reported.append((error, step_of(sources[0])))
         call_exception_handler(loop, context)
 
     asyncio.BaseEventLoop.create_task = create_watched_task

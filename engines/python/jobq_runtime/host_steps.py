@@ -14,7 +14,7 @@ from jobq.answers import unicode
 from jobq.failures import StepFailure
 from jobq.scheduler import First, Wait
 
-from . import futures, lost_work, threads
+from . import futures, lost_work, stored_steps, threads
 from .files.archive import is_library
 from .shutdown import flush_output
 
@@ -56,6 +56,7 @@ class HostSteps:
         names = "`, `".join(wait.name for wait in waits[:3])
         converted = [host_steps.Wait(unicode(wait.name), condition(wait)) for wait in waits]
         if suspends:
+            stored_steps.check()
             # The host may end the attempt instead of returning.
             flush_output()
             return first_wait(call(names, host_steps.wait_for_first, converted))

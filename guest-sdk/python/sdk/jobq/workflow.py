@@ -25,6 +25,8 @@ class RunningStep:
     name: str
     parent: "RunningStep | None"
     is_running: bool = True
+    # Whether its value is stored, so that later attempts skip it.
+    is_stored: bool = False
     # How many waits inside the step aren't over.
     waits: int = 0
 
@@ -81,9 +83,10 @@ class Workflow:
         if started.has_outcome():
             return self._replay(name, started, is_nested)
         try:
-            with self._work(name, started, once):
+            with self._work(name, started, once) as step:
                 value = _serialize(name, work())
             self._host.end(name, value, False)
+            step.is_stored = True
         except Exception as error:
             self._host.end(name, self._failures.add(name, error, is_nested), False)
             raise
@@ -214,7 +217,7 @@ class Workflow:
         return json.loads(started.value or b"null")
 
     @contextmanager
-    def _work(self, name: str, started: steps.Started, once: bool) -> Iterator[None]:
+    def _work(self, name: str, started: steps.Started, once: bool) -> Iterator[RunningStep]:
         if once and started.interrupted > 0:
             raise steps.Interrupted(name)
         step = RunningStep(name, current_step.get())
@@ -222,7 +225,7 @@ class Workflow:
         token = current_step.set(step)
         try:
             with self.activity.watching(is_in_step=True):
-                yield
+                yield step
         finally:
             current_step.reset(token)
             step.is_running = False
@@ -246,20 +249,27 @@ class Workflow:
     async def _perform(
         self, name: str, work: Callable[[], Awaitable[Any]], started: steps.Started, once: bool, is_nested: bool
     ) -> Any:
-        async def end(outcome: Callable[[], bytes | StepFailure]) -> None:
+        async def end(store: Callable[[], None]) -> None:
             async def request() -> None:
-                self._host.end(name, outcome(), not is_nested)
+                store()
                 self._failures.move_on()
 
             await (request() if is_nested else self._scheduler.end(name, request))
 
+        def store_value() -> None:
+            self._host.end(name, value, not is_nested)
+            step.is_stored = True
+
+        def store_failure() -> None:
+            self._host.end(name, self._failures.add(name, failure, is_nested), not is_nested)
+
         try:
-            with self._work(name, started, once):
+            with self._work(name, started, once) as step:
                 value = _serialize(name, await work())
-            await end(lambda: value)
+            await end(store_value)
         except Exception as error:
             failure = error
-            await end(lambda: self._failures.add(name, failure, is_nested))
+            await end(store_failure)
             raise
         return json.loads(value)
 

@@ -381,6 +381,72 @@ async def forgotten_task_of_step(_, ctx):
     await asyncio.wait([asyncio.create_task(ctx.step("mail", functools.partial(fail_after, 0)))])
 
 
+async def leave_task(ctx, work, start=asyncio.create_task):
+    """Stores a step that has left a task running."""
+
+    async def notify():
+        start(work)
+
+    await ctx.step("notify", notify)
+
+
+def start_and_keep(work):
+    kept.append(asyncio.create_task(work))
+
+
+async def failure_after_step(_, ctx):
+    await leave_task(ctx, fail_after(0.05))
+
+
+async def failure_after_step_before_sleep(_, ctx):
+    await leave_task(ctx, fail_after(0.05))
+    await ctx.sleep("grace", "1d")
+
+
+async def kept_failure_after_step_before_sleep(_, ctx):
+    await leave_task(ctx, fail_after(0.05), start_and_keep)
+    await ctx.sleep("grace", "1d")
+
+
+async def failure_after_step_before_retry(_, ctx):
+    await leave_task(ctx, fail_after(0.05))
+    raise ConnectionError
+
+
+async def failure_after_step_that_is_rethrown(_, ctx):
+    await leave_task(ctx, fail_after(0.05), start_and_keep)
+    await kept[0]
+
+
+async def failure_after_step_that_is_caught(_, ctx):
+    await leave_task(ctx, fail_after(0.05), start_and_keep)
+    await asyncio.gather(*kept, return_exceptions=True)
+    await ctx.sleep("grace", "1d")
+
+
+async def success_after_step_before_retry(_, ctx):
+    await leave_task(ctx, asyncio.sleep(0.05))
+    raise ConnectionError
+
+
+async def endless_task_of_step_before_retry(_, ctx):
+    await leave_task(ctx, asyncio.sleep(3600))
+    raise ConnectionError
+
+
+async def direct_task_of_step_before_sleep(_, ctx):
+    await leave_task(ctx, asyncio.sleep(3600), asyncio.Task)
+    await ctx.sleep("grace", "1d")
+
+
+async def task_of_step_before_swallowed_sleep(_, ctx):
+    await leave_task(ctx, asyncio.sleep(0.05))
+    try:
+        ctx.sleep("grace", "1d")
+    except Exception:
+        pass
+
+
 async def failed_generator_cleanup(*_):
     async def rows():
         try:
