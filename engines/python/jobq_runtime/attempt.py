@@ -50,7 +50,8 @@ def call_handler(program: Program, job: types.Job) -> str:
     workflow = ctx._workflow
     try:
         with workflow.activity.watching():
-            result = handler.handle(handler.read_payload(job.payload), ctx)
+            payload = handler.read_payload(job.payload)
+            result = handler.handle(payload, ctx) if handler.takes_context else handler.handle(payload)
             if not isinstance(result, dict) and inspect.isawaitable(result):
                 result = event_loop.run(result, workflow)
         workflow.check_settled()

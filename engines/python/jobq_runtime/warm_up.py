@@ -38,7 +38,7 @@ def handle(payload: Payload, ctx: Context) -> dict[str, Any]:
 
 
 def run() -> None:
-    handler = SimpleNamespace(handle=handle, read_payload=payload_reader(handle))
+    handler = SimpleNamespace(handle=handle, takes_context=True, read_payload=payload_reader(handle))
     program = SimpleNamespace(resume=lambda: handler)
     with (
         replaced(lost_work, "reasons", []),

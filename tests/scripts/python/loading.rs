@@ -57,10 +57,11 @@ fn a_script_that_cannot_be_imported_never_replaces_the_working_version() {
 
     project.script("a.py", "open('/data/settings')\ndef handel(payload, ctx): pass\n");
     await_reason(&project, "it defines no function `handle");
-    project.script("a.py", "def handle(payload): pass\n");
-    await_reason(&project, "must take two arguments");
+    project.script("a.py", "def handle(): pass\n");
+    await_reason(&project, "must take one or two arguments");
     assert_eq!(project.job_result("a"), "working");
     project.script("a.py", &returning("'fixed'")).await_result("a", "fixed");
+    project.script("a.py", "def handle(payload): return 'no context'\n").await_result("a", "no context");
 }
 
 fn await_reason(project: &TestProject, problem: &str) -> String {

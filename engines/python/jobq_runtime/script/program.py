@@ -2,15 +2,14 @@
 
 import importlib
 import importlib.util
-import inspect
 import sys
 import types
-from annotationlib import Format
 from collections.abc import Callable, Coroutine, Generator
 from typing import Any
 
 from jobq.answers import Fatal
 from jobq.payload import payload_reader
+from jobq.signature import takes_context
 
 from .. import environment, logs
 from . import assumptions, generators, renewed
@@ -26,17 +25,9 @@ class Handler:
         if not callable(getattr(module, "handle", None)):
             raise Fatal(NO_HANDLE)
         self.handle: Callable[..., Any] = module.handle
-        check_signature(self.handle)
+        self.takes_context = takes_context(self.handle)
         self.read_payload = payload_reader(self.handle)
         logs.start(module.__name__)
-
-
-def check_signature(handle: Callable[..., Any]) -> None:
-    try:
-        # A decorator may supply further arguments.
-        inspect.signature(handle, follow_wrapped=False, annotation_format=Format.FORWARDREF).bind("payload", "ctx")
-    except TypeError:
-        raise Fatal("`handle` must take two arguments, as in `def handle(payload, ctx)`") from None
 
 
 class Pause:

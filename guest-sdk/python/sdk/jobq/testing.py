@@ -23,6 +23,7 @@ from .fake_host import FakeHost
 from .fake_steps import FakeSteps
 from .follow_up import FollowUp
 from .http import Request, Response
+from .signature import takes_context
 
 NOON = datetime(2026, 1, 1, 12, tzinfo=timezone.utc)
 
@@ -71,12 +72,13 @@ class FakeContext(Context):
         self._answer: Send = http if callable(http) else in_order(http)
         self._may_connect = network
 
-    def run(self, handle: Callable[[Any, Context], Any], payload: Any) -> Any:
+    def run(self, handle: Callable[[Any, Context], Any] | Callable[[Any], Any], payload: Any) -> Any:
         """Calls a handler, which may be async, and returns its result. Raises Snooze if it has to sleep or wait."""
+        arguments = (payload, self) if takes_context(handle) else (payload,)
         try:
             with mock.patch.object(socket.socket, "connect", self._guard(socket.socket.connect)):
                 with self._workflow.activity.watching():
-                    result = handle(payload, self)
+                    result = handle(*arguments)
                     result = asyncio.run(self._run_async(result)) if inspect.iscoroutine(result) else result
             self._workflow.check_settled()
         except BaseException as error:
