@@ -13,7 +13,7 @@ const COPIES: [(&str, &str, &[&str]); 3] = [
     (
         "clients/python/jobq_client/worker",
         "guest-sdk/python/sdk/jobq",
-        &["activity.py", "failures.py", "rebuild.py", "scheduler.py", "snapshot.py", "start_order.py"],
+        &["activity.py", "failures.py", "leftovers.py", "rebuild.py", "scheduler.py", "snapshot.py", "start_order.py"],
     ),
 ];
 

@@ -4,6 +4,7 @@ import asyncio
 from collections.abc import Awaitable, Callable
 from typing import Any
 
+import aiohttp
 import anyio
 import httpx
 import pydantic
@@ -69,6 +70,25 @@ class LibraryTest(DaemonTest):
             str(replay.request.headers["Authorization"])
         with self.assertRaisesRegex(LookupError, "`error.response.iter_lines` wasn't stored"):
             replay.response.iter_lines()
+
+    def test_a_job_does_not_wait_for_the_pools_that_it_opens(self) -> None:
+        clients: list[Any] = []
+
+        async def handler(job: AsyncRunningJob) -> None:
+            async def call() -> None:
+                clients.extend([aiohttp.ClientSession(), httpx.AsyncClient()])
+                for client in clients:
+                    await client.get(self.daemon.url.replace("127.0.0.1", "localhost"))
+
+            if job.payload == "close":
+                await asyncio.gather(clients[0].close(), clients[1].aclose())
+            else:
+                await job.step("call", call)
+                await job.sleep("nap", "1s")
+
+        self.start(handler)
+        for payload in ("open", "close"):
+            self.assertEqual(self.ended(self.client.enqueue("work", payload, max_attempts=1).id).status, "completed")
 
     def test_an_anyio_timeout_ends_a_wait(self) -> None:
         async def decide(job: AsyncRunningJob) -> bool:

@@ -3,9 +3,10 @@
 import asyncio
 import inspect
 import sys
+import time
 from collections.abc import Awaitable, Callable, Coroutine, Iterable
 from concurrent.futures import Future
-from contextlib import ExitStack
+from contextlib import ExitStack, suppress
 from dataclasses import dataclass
 from types import FrameType
 from typing import Any
@@ -15,9 +16,9 @@ import msgspec
 from ..duration import Duration
 from ..http.transport import json_as
 from ..job_type import P
-from ..outcomes import Fatal
+from ..outcomes import Fatal, Retry
 from ..threads import LoopThread
-from . import waits
+from . import leftovers, waits
 from .activity import is_never_awaited, watch_loop
 from .attempt import Attempt
 from .base_job import BaseRunningJob, Begun
@@ -34,6 +35,9 @@ class _History:
 
 _parse_history = json_as(_History)
 
+# Seconds before the timeout at which a job stops waiting for its tasks, so that it can still report which they are.
+REPORT_MARGIN = 1
+
 
 class AsyncRunningJob(BaseRunningJob[P]):
     """The argument of a handler that is defined with `async def`. The type parameter is the type of `payload`.
@@ -44,11 +48,13 @@ class AsyncRunningJob(BaseRunningJob[P]):
 
     def __init__(self, attempt: Attempt, payload: P, reporter: Reporter, io: LoopThread) -> None:
         super().__init__(attempt, payload, reporter, io)
-        self._activity = CheckedActivity(self._add_timer, self._is_library, self._enclosing_step)
+        self._activity = CheckedActivity(self._add_timer, self._is_library, self._originating_step)
         self._scheduler = Scheduler(Environment(self._history, self._first, self._is_busy, self._activity.watch_timers))
         # The top-level package of the handler, whose code is never taken for a library's.
         self._package = ""
         self._has_returned = False
+        # Whether the handler has returned without leaving the losers of a race behind, so that no wait may begin.
+        self._refuses_waits = False
 
     def step(self, name: str, work: Callable[[], Awaitable[object] | object]) -> Coroutine[Any, Any, Any]:
         """Like `RunningJob.step`, but must be awaited. If `work` returns an awaitable, that is awaited."""
@@ -69,24 +75,70 @@ class AsyncRunningJob(BaseRunningJob[P]):
         return self._wait(waits.jobs(name, ids), sys._getframe(1))
 
     async def _supervise(self, handler: Callable[["AsyncRunningJob[P]"], Awaitable[object]]) -> object:
-        """Runs the handler. If it returns, lets the steps that have lost a race finish, and drops such waits."""
+        """Runs the handler. If it returns, waits for its tasks and steps, and drops the waits that have lost a race."""
         watch_loop(asyncio.get_running_loop())
         self._package = str(getattr(handler, "__module__", "")).partition(".")[0]
         if task := asyncio.current_task():
-            self._activity.add(task)
+            self._activity.open(task)
         try:
             with self._activity.watching():
                 result = await handler(self)
             self._has_returned = True
             if strays := self._scheduler.strays():
                 raise Fatal(f"the handler returned before step `{strays[0]}` had finished; await every step")
+            self._refuses_waits = not self._scheduler.has_unsettled()
             self._scheduler.drop_waits()
-            await self._scheduler.drain()
-            self._activity.raise_unnoticed()
+            await self._join()
         finally:
             self._has_returned = True
             self._scheduler.close()
         return result
+
+    async def _join(self) -> None:
+        """Waits for what the handler has left running, and raises if any of it has failed unnoticed."""
+        activity = self._activity
+        deadline = self._join_deadline()
+        while True:
+            await self._scheduler.drain()
+            await activity.join(lambda: list(activity.running), deadline)
+            if self._scheduler.is_drained() or time.monotonic() >= deadline:
+                break
+        activity.raise_unnoticed()
+        if activity.running:
+            raise Retry(
+                f"the handler has returned, but its tasks didn't end in time: {leftovers.names_of(activity.running)}; "
+                "await or cancel them, and start a task that outlives the job with "
+                "`contextvars.Context().run(asyncio.create_task, …)`"
+            )
+
+    def _join_deadline(self) -> float:
+        timeout = self._attempt.job.timeout_ms / 1000
+        return self._attempt.deadline - min(REPORT_MARGIN, timeout / 10)
+
+    async def _finish_stored_steps(self, error: BaseException) -> None:
+        """Called when the attempt fails. Makes the job dead if a retry would skip work that isn't done."""
+        if self.cancel_reason:
+            return
+        if self._stored_steps:
+            deadline = min(time.monotonic() + leftovers.GRACE, self._join_deadline())
+            with suppress(asyncio.CancelledError):
+                await self._activity.join(lambda: list(self._tasks_of_stored_steps()), deadline)
+        if self._fatal is None:
+            self._fatal = self._lost_work(error)
+
+    def _tasks_of_stored_steps(self) -> dict[asyncio.Future[Any], str]:
+        running = self._activity.running
+        return {task: name for task, step in running.items() if (name := self._stored_step(step)) and not task.done()}
+
+    def _lost_work(self, error: BaseException | None) -> Fatal | None:
+        """Returns why the attempt must not end now, with `error` or else by a suspension."""
+        for future, origin in self._activity.checked.items():
+            is_unhandled = leftovers.is_unretrieved(future) or leftovers.has_led_to(future, error)
+            if origin.is_applications and is_unhandled and (name := self._stored_step(origin.step)):
+                return _fatal(leftovers.failed_late(name), leftovers.exception_of(future))
+        for task, name in self._tasks_of_stored_steps().items():
+            return _fatal(leftovers.cut_off(name, task), error)
+        return None
 
     async def _step(self, name: str, work: Callable[[], object]) -> Any:
         if task := asyncio.current_task():
@@ -131,6 +183,9 @@ class AsyncRunningJob(BaseRunningJob[P]):
             if task := asyncio.current_task():
                 self._activity.check(task)
             try:
+                if self._refuses_waits:
+                    self._fatal = Fatal(f"the wait `{wait.name}` began after the handler had returned; await its task")
+                    raise self._fatal
                 if self._has_returned:
                     raise asyncio.CancelledError
                 return waits.outcome(wait, await self._scheduler.wait(wait))
@@ -152,6 +207,10 @@ class AsyncRunningJob(BaseRunningJob[P]):
         return (await asyncio.wrap_future(request)).names
 
     async def _first(self, candidates: list[Wait], suspends: bool) -> First:
+        if suspends and self._fatal is None:
+            self._fatal = self._lost_work(None)
+        if suspends and self._fatal is not None:
+            raise self._fatal
         response = await asyncio.wrap_future(self._io.submit(self._send_waits(candidates, suspends)))
         if response is None:
             raise asyncio.CancelledError
@@ -166,3 +225,9 @@ class AsyncRunningJob(BaseRunningJob[P]):
     def _is_library(self, frame: FrameType) -> bool:
         package = str(frame.f_globals.get("__name__", "")).partition(".")[0]
         return "-packages" in frame.f_code.co_filename and package not in (self._package, "jobq_client")
+
+
+def _fatal(message: str, cause: BaseException | None) -> Fatal:
+    fatal = Fatal(message)
+    fatal.__cause__ = cause
+    return fatal

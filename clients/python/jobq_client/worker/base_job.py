@@ -102,6 +102,10 @@ class BaseRunningJob(Generic[P]):
         # How many steps had failed when the handler did. It never saw the later failures.
         self._seen_failures = 0
         self._working: dict[str, _Work] = {}
+        # For each step that has run in this attempt, the step whose work has started it.
+        self._parents: dict[str, str | None] = {}
+        # The steps whose values this attempt has stored.
+        self._stored_steps: set[str] = set()
         # An error that ends the job even if the handler catches it.
         self._fatal: Fatal | None = None
         # The step or wait that gave up on SQLite's write lock. The attempt fails even if the handler catches the error,
@@ -238,10 +242,24 @@ class BaseRunningJob(Generic[P]):
 
     def _enclosing_step(self) -> str | None:
         """Returns the name of the running step that the calling code belongs to."""
+        name = self._originating_step()
+        return name if name in self._working else None
+
+    def _originating_step(self) -> str | None:
+        """Like `_enclosing_step`, but the step may have ended."""
         step = _current_step.get()
-        if step is None or step[0] is not self or step[1] not in self._working:
+        if step is None or step[0] is not self:
             return None
         return step[1]
+
+    def _stored_step(self, name: str | None) -> str | None:
+        """Returns the outermost stored step among `name` and those around it. A replay never reaches the others."""
+        stored = None
+        while name is not None:
+            if name in self._stored_steps:
+                stored = name
+            name = self._parents[name]
+        return stored
 
     def _replay(self, name: str, begun: Begun, is_nested: bool) -> Any:
         """Returns or raises the outcome that an earlier attempt has stored."""
@@ -256,6 +274,7 @@ class BaseRunningJob(Generic[P]):
             raise _attempt_is_over(self.cancel_reason)
         with self._lock:
             work = self._working[name] = _Work(begun.interrupted, [])
+            self._parents[name] = self._originating_step()
         token = _current_step.set((self, name))
         try:
             yield work.follow_ups
@@ -275,6 +294,7 @@ class BaseRunningJob(Generic[P]):
             no_content(body)
             self._failures.move_on()
             with self._lock:
+                self._stored_steps.add(name)
                 self._uncommitted_ids.difference_update(job.id for job in jobs)
             return json.loads(text)
 

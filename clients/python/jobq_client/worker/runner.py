@@ -95,9 +95,14 @@ class Runner:
             return job._end(await job._supervise(handler.function), None)
         except BaseException as error:
             await _wait_for(_on_failure(attempt, job, error))
-            await _wait_for(job._retry_failed_steps(error) if job else [])
-            return job._end(None, error) if job else raised(error)
+            if job is None:
+                return raised(error)
+            await _wait_for(job._retry_failed_steps(error))
+            await job._finish_stored_steps(error)
+            return job._end(None, error)
         finally:
+            if job is not None:
+                job._activity.close()
             if attempt.cancel_reason:
                 await self._executor.wait_for_calls_of(attempt)
 

@@ -242,9 +242,12 @@ class Scheduler:
         self._beginning.clear()
         self.drop_waits()
 
+    def is_drained(self) -> bool:
+        """Whether no step or wait is left, and all outcomes are stored."""
+        return not self._unsettled and (self._task is None or self._task.done())
+
     async def drain(self) -> None:
-        """Returns when no step or wait is left, and all outcomes are stored."""
-        while self._unsettled or (self._task is not None and not self._task.done()):
+        while not self.is_drained():
             if self._task is not None and not self._task.done():
                 await asyncio.wait([self._task])
             else:

@@ -1,0 +1,155 @@
+"""Tasks that an async handler or one of its steps starts and doesn't await."""
+
+import asyncio
+import contextvars
+from collections.abc import Awaitable, Callable
+from typing import Any
+from unittest import mock
+
+from jobq_client import AsyncRunningJob, Job
+
+from .daemon import DaemonTest
+
+FAILED_LATE = "step `notify` was stored before work that it had started failed"
+CUT_OFF = "step `notify` was stored before work that it had started had ended"
+
+
+async def fail_later() -> None:
+    await asyncio.sleep(0.1)
+    int("x")
+
+
+async def leave_task(job: AsyncRunningJob, work: Callable[[], Any]) -> list[asyncio.Task[None]]:
+    """Stores a step that leaves a task running. Returns that task, unless the step is replayed."""
+    tasks: list[asyncio.Task[None]] = []
+    await job.step("notify", lambda: tasks.append(asyncio.create_task(work())))
+    return tasks
+
+
+class LeftoverTest(DaemonTest):
+    def outcome(self, handler: Callable[[AsyncRunningJob], Awaitable[Any]], **options: Any) -> Job:
+        self.start(handler)
+        return self.ended(self.client.enqueue("work", **options).id)
+
+    def assert_dead_at_once(self, job: Job, *texts: str) -> None:
+        self.assertEqual((job.status, job.attempts), ("dead", 1))
+        for text in texts:
+            self.assertIn(text, job.error or "")
+
+    def test_a_job_completes_after_its_tasks_and_theirs(self) -> None:
+        async def handler(job: AsyncRunningJob) -> None:
+            async def work(depth: int) -> None:
+                await asyncio.sleep(0.1)
+                job.enqueue("other", tags={"from": job.id})
+                if depth > 0:
+                    asyncio.create_task(work(depth - 1))
+
+            asyncio.create_task(work(1))
+
+        self.assertEqual(len(self.tagged(f"from={self.outcome(handler).id}")), 2)
+
+    def test_work_that_fails_after_the_handler_has_returned_fails_the_attempt(self) -> None:
+        starters: dict[str, Callable[[], object]] = {
+            "task": lambda: asyncio.create_task(fail_later()),
+            "gather": lambda: asyncio.gather(asyncio.gather(fail_later())),
+            "shield": lambda: asyncio.shield(fail_later()),
+            "thread": lambda: asyncio.get_running_loop().run_in_executor(None, lambda: asyncio.run(fail_later())),
+            "callback": lambda: asyncio.get_running_loop().call_soon(asyncio.create_task, fail_later()),
+        }
+
+        async def handler(job: AsyncRunningJob) -> None:
+            starters[job.payload]()
+
+        self.start(handler)
+        for name in starters:
+            with self.subTest(name):
+                job = self.ended(self.client.enqueue("work", name, max_attempts=1).id)
+                self.assert_dead_at_once(job, "invalid literal")
+
+    def test_caught_and_cancelled_work_is_no_failure(self) -> None:
+        async def handler(job: AsyncRunningJob) -> None:
+            async def catch() -> None:
+                await asyncio.gather(asyncio.shield(fail_later()), asyncio.gather(fail_later()), return_exceptions=True)
+
+            asyncio.create_task(catch())
+            asyncio.create_task(asyncio.sleep(3600)).cancel()
+            asyncio.gather(asyncio.sleep(3600)).cancel()
+
+        self.assertEqual(self.outcome(handler, max_attempts=1).status, "completed")
+
+    def test_an_endless_task_is_named_before_the_timeout(self) -> None:
+        async def handler(job: AsyncRunningJob) -> None:
+            asyncio.create_task(asyncio.Event().wait())
+
+        job = self.outcome(handler, timeout="5s", max_attempts=1)
+        self.assert_dead_at_once(job, "`Event.wait`", "contextvars.Context()")
+
+    def test_a_task_with_an_empty_context_may_outlive_the_job(self) -> None:
+        async def handler(job: AsyncRunningJob) -> None:
+            contextvars.Context().run(asyncio.create_task, asyncio.sleep(3600))
+
+        self.assertEqual(self.outcome(handler, timeout="5s", max_attempts=1).status, "completed")
+
+    def test_a_forgotten_task_cannot_skip_a_wait(self) -> None:
+        async def handler(job: AsyncRunningJob) -> None:
+            async def remind() -> None:
+                await asyncio.sleep(0.1)
+                await job.sleep("nap", "1d")
+
+            asyncio.create_task(remind())
+
+        self.assert_dead_at_once(self.outcome(handler), "`nap`")
+
+    def test_a_stored_steps_failure_is_fatal_however_the_attempt_ends(self) -> None:
+        async def handler(job: AsyncRunningJob) -> None:
+            tasks = await leave_task(job, fail_later)
+            if job.payload == "sleep":
+                await job.sleep("nap", "1s")
+            elif job.payload == "raise" and job.attempt == 1:
+                raise ConnectionError
+            elif job.payload == "rethrow":
+                await asyncio.gather(*tasks)
+
+        self.start(handler)
+        for ending in ("return", "sleep", "raise", "rethrow"):
+            with self.subTest(ending):
+                job = self.ended(self.client.enqueue("work", ending).id)
+                self.assert_dead_at_once(job, FAILED_LATE, "invalid literal")
+
+    def test_the_error_names_the_outermost_step_because_a_replay_skips_the_others(self) -> None:
+        async def handler(job: AsyncRunningJob) -> None:
+            async def outer() -> None:
+                await leave_task(job, lambda: fail_when(is_stored))
+
+            async def fail_when(event: asyncio.Event) -> None:
+                await event.wait()
+                int("x")
+
+            is_stored = asyncio.Event()
+            await job.step("outer", outer)
+            is_stored.set()
+
+        self.assert_dead_at_once(self.outcome(handler), "--from outer")
+
+    def test_a_retry_waits_for_the_task_of_a_stored_step(self) -> None:
+        events = []
+
+        async def work() -> None:
+            await asyncio.sleep(0.5)
+            events.append("done")
+
+        async def handler(job: AsyncRunningJob) -> None:
+            events.append("attempt")
+            if await leave_task(job, work):
+                raise ConnectionError
+
+        self.assertEqual(self.outcome(handler).status, "completed")
+        self.assertEqual(events, ["attempt", "done", "attempt"])
+
+    def test_a_retry_cannot_leave_the_task_of_a_stored_step_behind(self) -> None:
+        async def handler(job: AsyncRunningJob) -> None:
+            if await leave_task(job, asyncio.Event().wait):
+                raise ConnectionError
+
+        with mock.patch("jobq_client.worker.leftovers.GRACE", 0.1):
+            self.assert_dead_at_once(self.outcome(handler), CUT_OFF, "ConnectionError")
