@@ -118,17 +118,17 @@ export class Daemon {
   }
 }
 
-/** `program.js` in a process of its own. */
+/** A program of this directory in a process of its own. */
 export class Program {
   #process
   #lines
 
   /**
    * @param {Daemon} daemon
-   * @param {import('jobq-client').WorkerOptions} options
+   * @param {import('jobq-client').WorkerOptions | { hasListener: boolean }} options
    */
-  constructor(daemon, options) {
-    const program = fileURLToPath(new URL('program.js', import.meta.url))
+  constructor(daemon, options, file = 'program.js') {
+    const program = fileURLToPath(new URL(file, import.meta.url))
     this.#process = spawn(process.execPath, [program, JSON.stringify(options)], { env: { ...process.env, JOBQ_URL: daemon.url } })
     this.exit = once(this.#process, 'exit')
     this.stderr = text(this.#process.stderr)

@@ -5,11 +5,13 @@ import { encode, jsonArray } from '../json.js'
 import { Activity, unwatched } from './activity.js'
 import { Fatal, Retry, Snooze } from './outcomes.js'
 import { readable } from './rebuild.js'
+import { rejectionsReported, watchRejections } from './rejections.js'
 import { RunningJob } from './running-job.js'
 import { Steps } from './steps.js'
 import { Updates } from './updates.js'
 
 /** @import { Reporter } from './reporter.js' */
+/** @import { Logger } from './worker.js' */
 
 /**
  * The request that ends an attempt.
@@ -31,6 +33,9 @@ export class Attempt {
   #raw
   #reporter
   #onSuspended
+  #logger
+  /** What the attempt fails with, because a promise was rejected and nothing handled it. @type {Error | undefined} */
+  #rejection
   // These are created on first use, because most short jobs never need them.
   /** @type {AbortController | undefined} */
   #controller
@@ -47,11 +52,13 @@ export class Attempt {
    * @param {any} raw a job of a claim
    * @param {Reporter} reporter
    * @param {(attempt: Attempt) => void} onSuspended
+   * @param {Logger} logger
    */
-  constructor(raw, reporter, onSuspended) {
+  constructor(raw, reporter, onSuspended, logger) {
     this.#raw = raw
     this.#reporter = reporter
     this.#onSuspended = onSuspended
+    this.#logger = logger
     this.label = `job ${raw.id} of type ${raw.type}`
     /** @type {string} */
     this.lease = raw.lease
@@ -96,10 +103,13 @@ export class Attempt {
   async run(handler) {
     try {
       if (!handler) throw new Retry(`this worker has no handler for ${this.#raw.type}`)
-      const result = await this.activity.watch(() => handler(new RunningJob(this.#raw, this)))
+      const call = () => this.activity.watch(() => handler(new RunningJob(this.#raw, this)))
+      const result = await watchRejections(call, (reason) => this.#onRejection(reason))
       if (this.#steps) await this.#steps.requireFinished()
+      await rejectionsReported()
       if (this.#steps?.fatal) throw this.#steps.fatal
       if (this.#steps?.locked) throw this.#steps.locked
+      if (this.#rejection) throw this.#rejection
       if (result instanceof Retry || result instanceof Fatal || result instanceof Snooze) throw result
       return completion(result, this.#steps?.followUps ?? [])
     } catch (error) {
@@ -109,6 +119,32 @@ export class Attempt {
       // No timer can fire while a handler blocks the event loop.
       if (performance.now() >= this.deadline) this.cancel('timed_out')
     }
+  }
+
+  /**
+   * Called in the context of a promise that the handler has made, and whose rejection nothing handles.
+   * @param {unknown} reason
+   * @returns {boolean} whether the attempt is still running, and will deal with it
+   */
+  #onRejection(reason) {
+    if (this.hasReturned || this.cancelled) {
+      // The end of an attempt rejects whatever was given `job.signal`, which is no news.
+      if (!this.cancelled || reason !== this.signal.reason) this.#logLateRejection(reason)
+      return false
+    }
+    this.#logger.error(`${this.label} didn't await a promise that was rejected: ${inspect(reason)}`)
+    if (!this.#steps?.blame(reason)) this.#rejection ??= notAwaited(reason)
+    return true
+  }
+
+  /** @param {unknown} reason */
+  #logLateRejection(reason) {
+    const step = this.#steps?.currentStoredStep()
+    const remedy = step === undefined ? '' : `, and run it again with \`jobq retry ${this.#raw.id} --from ${step}\``
+    this.#logger.error(
+      `${this.label} may lack some of its work, because a promise that it didn't await was rejected after the ` +
+        `attempt had ended; await everything that the handler starts${remedy}\n${inspect(reason)}`,
+    )
   }
 
   /** Sends the log lines and progress that have accumulated. */
@@ -170,6 +206,10 @@ export class Attempt {
     return `{"lease":${JSON.stringify(this.lease)}${fields && ','}${fields}}`
   }
 }
+
+/** @param {unknown} cause */
+const notAwaited = (cause) =>
+  new Error("a promise that the handler didn't await was rejected; await everything that it starts", { cause })
 
 /**
  * @param {unknown} result

@@ -8,6 +8,7 @@ import { unwatched } from './activity.js'
 import { Failures, notCaughtAgain } from './failures.js'
 import { collectGarbage } from './garbage.js'
 import { Fatal, Retry, Snooze } from './outcomes.js'
+import { rejectionsReported } from './rejections.js'
 import { Scheduler } from './scheduler.js'
 import { watchedPromise } from './watched-promise.js'
 
@@ -22,7 +23,18 @@ const BLIND_MS = 1000
 /** The errors that decide how an attempt ends. */
 const KNOWN_ERRORS = [Fatal, Retry, Snooze]
 
-/** The step whose work is running. @type {AsyncLocalStorage<{ owner: Steps, name: string, jobs: FollowUp[] }>} */
+/**
+ * A step whose work this attempt has begun.
+ * @typedef {object} Work
+ * @property {Steps} owner
+ * @property {string} name
+ * @property {FollowUp[]} jobs
+ * @property {Work | undefined} parent the step whose work has started this one
+ * @property {boolean} isStored whether its value is stored, or is about to be
+ * @property {unknown[]} rejections those that nothing handled while its work was running
+ */
+
+/** The step whose work has started the running code. @type {AsyncLocalStorage<Work>} */
 const currentStep = new AsyncLocalStorage()
 
 /** The steps, waits and follow-up jobs of one attempt. */
@@ -153,6 +165,32 @@ export class Steps {
     return Promise.reject((this.fatal ??= error))
   }
 
+  /**
+   * Called in the context of a promise whose rejection nothing handles. Fails the running steps that have led to it,
+   * and the job if a replay would skip one of those steps.
+   * @param {unknown} reason
+   * @returns {boolean} whether that has failed anything
+   */
+  blame(reason) {
+    const running = this.#currentSteps().filter(({ name }) => this.#working.has(name))
+    for (const step of running) step.rejections.push(reason)
+    const stored = this.currentStoredStep()
+    if (stored !== undefined) this.fatal ??= failedLate(stored, reason)
+    return stored !== undefined || running.length > 0
+  }
+
+  /** The name of the outermost stored step that has started the running code. A replay never reaches the others. */
+  currentStoredStep() {
+    return this.#currentSteps().find(({ isStored }) => isStored)?.name
+  }
+
+  /** The step that has started the running code and the steps around it, the outermost first. They may have ended. */
+  #currentSteps() {
+    const steps = []
+    for (let step = currentStep.getStore(); step?.owner === this; step = step.parent) steps.unshift(step)
+    return steps
+  }
+
   /** The running step whose work made the current call, if any. */
   #enclosingStep() {
     const step = currentStep.getStore()
@@ -222,6 +260,7 @@ export class Steps {
       if (suspends) {
         this.#refuseOtherPath(this.#failures.handledDifferently())
         await this.#attempt.flushAll()
+        if (this.fatal) throw this.fatal
       }
       const fields = JSON.stringify({ waits, poll: !suspends }).slice(1, -1)
       const response = await this.#attempt.request('step/wait-for-first', fields)
@@ -280,7 +319,8 @@ export class Steps {
     }
 
     this.#attempt.signal.throwIfAborted()
-    const step = { owner: this, name, jobs: [] }
+    /** @type {Work} */
+    const step = { owner: this, name, jobs: [], parent: currentStep.getStore(), isStored: false, rejections: [] }
     /** @param {() => Promise<any>} request */
     const end = (request) => {
       this.#working.delete(name)
@@ -291,10 +331,13 @@ export class Steps {
     let result
     try {
       result = await currentStep.run(step, work, interrupted)
+      await rejectionsReported()
+      if (step.rejections.length > 0) throw step.rejections[0]
     } catch (error) {
       await end(() => this.#storeFailure(name, error, isNested))
       throw error
     }
+    step.isStored = true
     return decode(await end(() => this.#store(step, result, isNested)))
   }
 
@@ -445,3 +488,14 @@ export class Steps {
 /** @param {string} name */
 const startedTooLate = (name) =>
   new Fatal(`step \`${name}\` started after its handler had ended; await everything that the handler starts`)
+
+/**
+ * @param {string} name
+ * @param {unknown} cause
+ */
+const failedLate = (name, cause) =>
+  new Fatal(
+    `step \`${name}\` was stored before work that it had started failed; await everything that the step starts, and ` +
+      `run it again with \`jobq retry ID --from ${name}\``,
+    { cause },
+  )

@@ -175,7 +175,7 @@ export class Worker {
       if (signal.aborted) return
       try {
         const jobs = await claims.next([...this.#handlers.keys()], freeSlots(), signal)
-        const attempts = jobs.map((job) => new Attempt(job, reporter, onSuspended))
+        const attempts = jobs.map((job) => new Attempt(job, reporter, onSuspended, this.#logger))
         running.add(attempts)
         attempts.forEach((attempt, index) => this.#work(attempt, this.#handlers.get(jobs[index].type), running))
         delays = undefined

@@ -1,0 +1,46 @@
+// A worker whose handler forgets a promise that rejects. The test runner would take that for its own failure.
+
+import { setTimeout as delay } from 'node:timers/promises'
+
+import { Client, Worker } from 'jobq-client'
+
+/** @import { RunningJob } from 'jobq-client' */
+
+const { hasListener } = JSON.parse(process.argv[2])
+if (hasListener) process.on('unhandledRejection', () => {})
+
+/** @param {unknown} [moment] */
+async function failAfter(moment) {
+  await moment
+  throw new Error('mail is down')
+}
+
+const nextLine = () => new Promise((resolve) => process.stdin.once('data', resolve))
+
+/** @type {Record<string, (job: RunningJob) => unknown>} */
+const handlers = {
+  atOnce() {
+    failAfter()
+  },
+  async inStep(job) {
+    await job.step('notify', () => void (job.attempt === 1 && failAfter()))
+    return job.attempt
+  },
+  async afterStep(job) {
+    const stored = new AbortController()
+    const isStored = new Promise((resolve) => (stored.signal.onabort = resolve))
+    await job.step('outer', () => job.step('notify', () => void failAfter(isStored)))
+    stored.abort()
+    await job.sleep('nap', '1s')
+  },
+  async afterJob(job) {
+    await job.step('notify', () => void failAfter(nextLine()))
+  },
+  async caught() {
+    failAfter(delay(1)).catch(() => {})
+    await delay(20)
+  },
+}
+
+const worker = new Worker(new Client(), { logger: { info: console.log, warn: console.log, error: console.log } })
+await worker.handle('work', (job) => handlers[job.payload](job)).run()
