@@ -108,9 +108,10 @@ fn a_daemon_never_compiles_with_an_executable_that_replaced_its_own() {
     // Don't use `fs::copy`. A process that another test forks meanwhile would inherit the descriptor until it calls
     // `exec`, and Linux refuses to execute a file that is open for writing (`ETXTBSY`).
     assert!(Command::new("cp").arg(env!("CARGO_BIN_EXE_jobq")).arg(&copy).status().unwrap().success());
-    let mut daemon =
-        Command::new(&copy).arg("run").current_dir(project.path("")).stderr(Stdio::null()).spawn().unwrap();
-    eventually("the daemon to open the database", || project.path("jobq.db").exists().then_some(()));
+    let mut command = project.prepare(Command::new(&copy));
+    command.arg("run");
+    let mut daemon = project.start(command);
+    daemon.await_line("ready");
     fs::write(project.path("new"), "an upgrade").unwrap();
     fs::rename(project.path("new"), &copy).unwrap();
     project.plugin("e", "echo");
@@ -120,8 +121,7 @@ fn a_daemon_never_compiles_with_an_executable_that_replaced_its_own() {
         let plugin = project.await_plugin("e", "broken").to_string();
         assert!(plugin.contains("has been replaced since this process started; restart it"), "{plugin}");
     }
-    send("TERM", daemon.id());
-    assert!(daemon.wait().unwrap().success());
+    daemon.stop();
 }
 
 #[test]

@@ -59,7 +59,9 @@ impl Files {
     pub(super) fn poll(&mut self) -> Poll {
         self.watch.renew(self.settling.seen().paths());
         let stamps = self.settling.seen().renewed();
-        let verdict = self.settling.observe(stamps, &self.watch.open_files(), Instant::now());
+        let changed = stamps.differences(self.settling.read());
+        let open = changed.filter(|path| self.watch.is_being_written(path)).map(PathBuf::from).collect();
+        let verdict = self.settling.observe(stamps, &open, Instant::now());
         let Verdict::Proceed { must_read, busy } = verdict else {
             let writing = if self.settling.has_settings_file_changed() { Writing::Settings } else { Writing::Briefly };
             return Poll { saved: None, writing };

@@ -58,6 +58,11 @@ impl Settling {
         &self.seen
     }
 
+    /// Returns the files as they were when they were last read.
+    pub(super) fn read(&self) -> &Stamps {
+        &self.read
+    }
+
     pub(super) fn has_changes(&self) -> bool {
         !self.changes.is_empty()
     }

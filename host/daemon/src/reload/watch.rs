@@ -7,7 +7,7 @@ use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-use jobq_sandbox::sys::REPORTS_CLOSED_FILES;
+use jobq_sandbox::sys;
 use notify::event::{AccessKind, ModifyKind};
 use notify::{Config, Event, EventKind, EventKindMask, RecommendedWatcher, RecursiveMode, Watcher};
 use parking_lot::Mutex;
@@ -48,10 +48,10 @@ impl Watch {
         self.files.renew(files.iter().map(PathBuf::as_path), &files);
     }
 
-    /// Returns the paths whose file has been created or written, and not yet closed.
-    pub(super) fn open_files(&self) -> BTreeSet<PathBuf> {
-        let open = self.resolved.iter().filter(|(_, file)| self.files.is_open(file) || self.directories.is_open(file));
-        open.map(|(path, _)| path.clone()).collect()
+    /// Returns whether the file at `path` has been created or written, and not yet closed.
+    pub(super) fn is_being_written(&self, path: &Path) -> bool {
+        let Some(file) = self.resolved.get(path) else { return false };
+        sys::is_being_written(file, self.files.is_open(file) || self.directories.is_open(file))
     }
 
     /// Counts every file as closed until it is written again, except for those at `paths`.
@@ -146,7 +146,7 @@ fn record(event: &Event, writes: &OpenWrites) -> bool {
         let Some(is_open) = writes.get_mut(path) else { continue };
         is_of_interest = true;
         match event.kind {
-            EventKind::Create(_) | EventKind::Modify(ModifyKind::Data(_)) => *is_open = REPORTS_CLOSED_FILES,
+            EventKind::Create(_) | EventKind::Modify(ModifyKind::Data(_)) => *is_open = true,
             EventKind::Access(AccessKind::Close(_)) | EventKind::Remove(_) | EventKind::Modify(ModifyKind::Name(_)) => {
                 *is_open = false;
             }

@@ -12,7 +12,7 @@ use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
 
 use self::disk::DiskReserve;
 use crate::imports::files::path::MAX_LOOKUP_DESCRIPTORS;
-use crate::sys::MAX_FDS;
+use crate::sys;
 
 /// The default of [`Limits::max_handles`].
 const DEFAULT_HANDLES: usize = 1_000;
@@ -21,6 +21,13 @@ const DEFAULT_HANDLES: usize = 1_000;
 /// many times [`Limits::max_handles`] entries. It needs more room because it also holds the component's own resources
 /// and borrows, such as the items of a poll list.
 pub(crate) const COMPONENT_HANDLES_FACTOR: usize = 4;
+
+/// jobq raises the process's soft limit on file descriptors to at most this value, which is Linux's default for
+/// `fs.nr_open`.
+const MAX_FDS: u64 = 1 << 20;
+
+/// The highest limit on file descriptors that every version of macOS accepts.
+const OPEN_MAX: u64 = 10_240;
 
 /// The minimum number of handles per guest. A language runtime opens about a dozen when it starts.
 const MIN_HANDLES: usize = 64;
@@ -104,17 +111,23 @@ impl Default for Limits {
 /// Each handle may be a file descriptor. If one guest used up the process's descriptors, the database and the other
 /// guests would fail too. So this raises the soft limit as far as the system allows, and divides it among the guests.
 pub(crate) fn handles_per_guest(guests: u32) -> usize {
-    let Rlimit { current, maximum } = getrlimit(Resource::Nofile);
-    let soft_limit = current.unwrap_or(u64::MAX);
-    let raised = maximum.unwrap_or(MAX_FDS).min(MAX_FDS).max(soft_limit);
-    let available = match setrlimit(Resource::Nofile, Rlimit { current: Some(raised), maximum }) {
-        Ok(()) => raised.min(MAX_FDS),
-        Err(_) => soft_limit.min(MAX_FDS),
-    };
+    raise_fd_limit(OPEN_MAX);
+    raise_fd_limit(MAX_FDS);
+    let available = sys::fd_limit();
 
     let share = usize::try_from(available.saturating_sub(RESERVED_FDS) / u64::from(guests)).unwrap_or(usize::MAX);
     // Resolving a path briefly uses descriptors too, so part of each guest's share is kept back for that. Keep back
     // less if the guest would otherwise get fewer than `DEFAULT_HANDLES`.
     let without_lookups = share.saturating_sub(MAX_LOOKUP_DESCRIPTORS);
     without_lookups.max(share.clamp(MIN_HANDLES, DEFAULT_HANDLES))
+}
+
+/// Raises the soft limit on file descriptors to `wanted`, or to the hard limit if that is lower. If the system refuses,
+/// the limit is unchanged.
+fn raise_fd_limit(wanted: u64) {
+    let Rlimit { current, maximum } = getrlimit(Resource::Nofile);
+    let raised = maximum.unwrap_or(wanted).min(wanted);
+    if current.is_some_and(|current| current < raised) {
+        _ = setrlimit(Resource::Nofile, Rlimit { current: Some(raised), maximum });
+    }
 }

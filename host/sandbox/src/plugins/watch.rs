@@ -12,7 +12,8 @@ use notify::event::ModifyKind;
 use notify::{Config, Event, EventKind, EventKindMask, RecommendedWatcher, RecursiveMode, Watcher};
 use parking_lot::Mutex;
 
-use crate::sys::REPORTS_CLOSED_FILES;
+use super::scan::Fingerprint;
+use crate::sys;
 
 /// How long after its last write a file that hasn't been closed counts as being written. The event for closing can get
 /// lost, and some changes, such as `truncate`, have none.
@@ -40,7 +41,7 @@ impl Watch {
         let on_event = {
             let open_files = Arc::clone(&open_files);
             move |event: notify::Result<Event>| {
-                if REPORTS_CLOSED_FILES && let Ok(event) = event {
+                if let Ok(event) = event {
                     record(&event, &mut open_files.lock());
                 }
                 hint();
@@ -58,10 +59,14 @@ impl Watch {
         watch
     }
 
-    /// Whether a program has written to the file `name`, and hasn't closed it yet. Always `false` on a system that
-    /// doesn't report that.
-    pub(super) fn is_being_written(&self, name: &str) -> bool {
-        self.open_files.lock().get(OsStr::new(name)).is_some_and(|written| written.elapsed() < WRITER_PATIENCE)
+    /// Whether a program has written to the file `name`, and hasn't closed it yet.
+    pub(super) fn is_being_written(&self, name: &str, fingerprint: &Fingerprint) -> bool {
+        if fingerprint.is_unchanged_for(WRITER_PATIENCE) {
+            return false;
+        }
+        let last_write = self.open_files.lock().get(OsStr::new(name)).copied();
+        let is_unclosed = last_write.is_some_and(|written| written.elapsed() < WRITER_PATIENCE);
+        sys::is_being_written(&self.dir.join(name), is_unclosed)
     }
 
     /// Renews the watch if the directory has been created, removed or replaced.

@@ -6,14 +6,19 @@ use std::os::fd::{AsRawFd, OwnedFd};
 use std::path::{Path, PathBuf};
 
 use rustix::fs::{AtFlags, CWD, MemfdFlags, Mode, OFlags, StatVfsMountFlags, linkat, memfd_create, openat, statvfs};
-use rustix::process::{Resource, Rlimit, setpriority_process, setrlimit};
+use rustix::process::{Resource, Rlimit, getrlimit, setpriority_process, setrlimit};
 use rustix::thread::gettid;
 
-/// Whether a file watcher gets an event when a file is closed, and can therefore tell that it is still being written.
-pub const REPORTS_CLOSED_FILES: bool = true;
+/// Returns whether a program is still writing the file at `path`. `is_unclosed` says whether a file watcher has seen a
+/// write to it that no close has followed, which is all that it takes on this system.
+pub const fn is_being_written(_path: &Path, is_unclosed: bool) -> bool {
+    is_unclosed
+}
 
-/// The most file descriptors that a process can count on. This is the default of `fs.nr_open`.
-pub(crate) const MAX_FDS: u64 = 1 << 20;
+/// Returns how many file descriptors this process may have open.
+pub(crate) fn fd_limit() -> u64 {
+    getrlimit(Resource::Nofile).current.unwrap_or(u64::MAX)
+}
 
 /// Sets the nice value of this thread, which its child processes inherit. If that fails, its priority is unchanged.
 pub fn set_thread_nice(nice: i32) {

@@ -12,6 +12,7 @@ use self::linux as system;
 #[cfg(any(not(target_os = "linux"), feature = "portable"))]
 use self::portable as system;
 pub(crate) use self::system::{
-    EmptyDir, MAX_FDS, anonymous_file, create_linkable, is_mounted_noexec, limit_memory, link_open_file, private_memory,
+    EmptyDir, anonymous_file, create_linkable, fd_limit, is_mounted_noexec, limit_memory, link_open_file,
+    private_memory,
 };
-pub use self::system::{REPORTS_CLOSED_FILES, set_thread_nice};
+pub use self::system::{is_being_written, set_thread_nice};

@@ -4,6 +4,7 @@ use std::alloc::{Layout, handle_alloc_error};
 use std::fs::File;
 use std::os::fd::OwnedFd;
 use std::path::{Path, PathBuf};
+use std::process::Command;
 use std::time::Duration;
 use std::{io, process, thread};
 
@@ -12,15 +13,28 @@ use sysinfo::{Pid, Process, ProcessRefreshKind, ProcessesToUpdate, System};
 
 use crate::imports::files::tmp::TmpDir;
 
-/// Whether a file watcher gets an event when a file is closed, and can therefore tell that it is still being written.
-pub const REPORTS_CLOSED_FILES: bool = false;
-
-/// The most file descriptors that a process can count on. This is `OPEN_MAX` on macOS, where a higher limit is refused
-/// or has no effect.
-pub(crate) const MAX_FDS: u64 = 10_240;
+/// The default limit on file descriptors on macOS.
+const DEFAULT_FD_LIMIT: u64 = 256;
 
 /// The time between two checks of [`limit_memory`].
 const MEMORY_CHECK_INTERVAL: Duration = Duration::from_millis(20);
+
+/// Returns whether a program is still writing the file at `path`. This call blocks.
+///
+/// macOS sends no event when a file is closed, so this asks `lsof`, which sees the programs of the same user. Returns
+/// `false` if `lsof` isn't installed.
+pub fn is_being_written(path: &Path, _is_unclosed: bool) -> bool {
+    // `-F a` prints each descriptor's access mode: `aw` for writing, and `au` for reading and writing.
+    let Ok(output) = Command::new("lsof").args(["-w", "-n", "-P", "-F", "a", "--"]).arg(path).output() else {
+        return false;
+    };
+    String::from_utf8_lossy(&output.stdout).lines().any(|line| matches!(line, "aw" | "au"))
+}
+
+/// Returns how many file descriptors this process may have open. On macOS, that can be less than its resource limit.
+pub(crate) fn fd_limit() -> u64 {
+    System::open_files_limit().map_or(DEFAULT_FD_LIMIT, |limit| limit as u64)
+}
 
 /// Does nothing, because POSIX has nice values only for whole processes.
 pub const fn set_thread_nice(_nice: i32) {}

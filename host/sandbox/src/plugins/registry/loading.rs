@@ -148,7 +148,7 @@ impl RegistryThread {
                     return false;
                 }
                 // Unlike truncated WebAssembly, the first half of a script can be valid.
-                if Language::of(&name).is_some() && self.watch.is_being_written(&name) {
+                if Language::of(&name).is_some() && self.watch.is_being_written(&name, fingerprint) {
                     return false;
                 }
                 state.fingerprint = Some(fingerprint.clone());
