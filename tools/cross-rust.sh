@@ -1,8 +1,8 @@
-# How Rust builds for another system on this machine; to be sourced after .ci/runner.sh.
+# Sets up Rust for cross-compilation. Source this file after .ci/runner.sh.
 
 # need_rust_target TRIPLE: lets Cargo build for TRIPLE in this shell.
 #
-# If rustup can't add the target, Rust comes from conda-forge instead, and builds the standard library from source.
+# If rustup can't add the target, this uses conda-forge's Rust and builds the standard library from source.
 need_rust_target() {
   if [[ -d $(rustc --print sysroot)/lib/rustlib/$1 ]] || timeout 120 rustup --quiet target add "$1"; then
     return

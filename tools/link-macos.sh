@@ -3,8 +3,9 @@
 #
 #   tools/link-macos.sh TARGET
 #
-# Needs cargo-zigbuild. Zig knows the symbols of libSystem, but not those of Apple's other libraries. Those get stubs, with
-# whatever the first link misses and has one of their prefixes. The binary is therefore not meant to be run.
+# Needs cargo-zigbuild. Zig knows the symbols of libSystem, but not those of Apple's other libraries. This script
+# replaces those libraries with stubs. It links once to find the undefined symbols, adds those with an Apple prefix to
+# the stubs, and links again. The resulting binary isn't meant to be run.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 
@@ -14,7 +15,7 @@ trap 'rm -rf "$stubs"' EXIT
 libraries=(libobjc {CoreFoundation,CoreServices,IOKit,Security,SystemConfiguration}.framework)
 prefixes='(k?(CF|FSEvents?|IO|Sec|SC)[A-Z]|objc_)'
 
-# write_stubs SYMBOL...: every stub exports all of them.
+# write_stubs SYMBOL...: writes a stub for each library. Every stub exports all the symbols.
 write_stubs() {
   local library file symbols
   symbols=$(IFS=, && echo "$*")
@@ -36,7 +37,7 @@ TBD
   done
 }
 
-# Builds without optimisation, which also keeps more of the calls.
+# Builds without optimisation, which also leaves more calls for the linker to check.
 link() {
   cargo-zigbuild rustc --locked --quiet --package jobq --bin jobq --target "$target" \
     --profile link --config 'profile.link.inherits="release"' --config profile.link.opt-level=0 \
