@@ -3,12 +3,8 @@
 Writes the engine to OUTPUT. Each step keeps its result in CACHE_DIRECTORY until its inputs change.
 """
 
-import sys
-
-if sys.version_info < (3, 11):
-    sys.exit(f"error: building the engine needs Python 3.11 or newer, not {sys.version.split()[0]}")
-
 import contextlib
+import sys
 import time
 from collections.abc import Iterator
 from pathlib import Path

@@ -4,14 +4,10 @@ Messages go to stderr. The bundles go to stdout as a JSON array. A new bundle is
 plugin directory.
 """
 
-import sys
-
-if sys.version_info < (3, 11):
-    sys.exit(f"error: bundling needs Python 3.11 or newer, not {sys.version.split()[0]}")
-
 import argparse
 import fcntl
 import json
+import sys
 from pathlib import Path
 
 import bundle

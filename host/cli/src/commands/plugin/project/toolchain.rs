@@ -57,8 +57,15 @@ fn has_clang_for_wasi() -> bool {
     clang.output().is_ok_and(|output| output.status.success())
 }
 
-/// Returns a command that starts a Python in which `requirements` are installed.
+/// Returns a command that starts Python 3.11 or newer, with `requirements` installed.
 pub(crate) fn python_with(requirements: &[&str]) -> anyhow::Result<Command> {
+    // This comes first, because an environment keeps the interpreter that has created it. macOS has Python 3.9.
+    let check = "import sys; print(sys.version_info < (3, 11))";
+    if output_of(Command::new("python3").args(["-I", "-c", check])).is_some_and(|is_old| is_old == "True") {
+        let failure = Failure::new(Code::Problems, "`python3` is older than Python 3.11");
+        return Err(failure.hint("install a newer Python, and put it first on the PATH").into());
+    }
+
     let mut command = Command::new("python3");
     add_tools(&mut command, requirements)?;
     Ok(command)
