@@ -78,7 +78,7 @@ def note_omissions(application: Application, omitted: list[Path]) -> None:
 
 def choose(root: Path, private: list[Path]) -> Choice:
     """Chooses among the files below `root`, without those in `private`."""
-    hidden = {path.resolve() for path in private} - {root.resolve(), *root.resolve().parents}
+    hidden = identities(private) - identities([root, *root.resolve().parents])
     files = []
     omitted = []
     outer_rules = [(root, EXCLUDED), *inherited_rules(root)]
@@ -90,7 +90,7 @@ def choose(root: Path, private: list[Path]) -> Choice:
         for path in sorted(directory.iterdir()):
             target = path.resolve()
             is_tooling = is_ignored(path, [(root, TOOLING)]) or os.path.exists(path / "pyvenv.cfg")
-            is_private = not hidden.isdisjoint([target, *target.parents])
+            is_private = not hidden.isdisjoint(identities([target, *target.parents]))
             if is_tooling or is_private or target in ancestors:
                 continue
             if is_ignored(path, rules):
@@ -106,6 +106,12 @@ def choose(root: Path, private: list[Path]) -> Choice:
 
     walk(root, outer_rules, set())
     return Choice(files, omitted)
+
+
+def identities(paths: list[Path]) -> set[tuple[int, int]]:
+    """Returns the device and inode of each path that exists. Paths can't be compared if the file system ignores case."""
+    found = [path.stat() for path in paths if os.path.exists(path)]
+    return {(status.st_dev, status.st_ino) for status in found}
 
 
 def named_in_settings(settings_file: Path | None) -> list[Path]:
