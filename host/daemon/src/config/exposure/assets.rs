@@ -86,6 +86,9 @@ fn of_daemon(settings: &Settings) -> Vec<Asset> {
         add("the TLS certificate", &tls.cert, Access::Read, Some("server.tls"));
     }
     add("the daemon's memory and environment in", Path::new("/proc"), Access::None, None);
+    if cfg!(target_os = "macos") {
+        add("the daemon's open files in", Path::new("/dev/fd"), Access::None, None);
+    }
     add("the settings", file, Access::Read, Some("--config"));
     add("the plugins in", &settings.plugins.dir, Access::Read, Some("plugins.dir"));
     // A plugin can be a symbolic link to a file outside the plugin directory, so each link's target must be protected

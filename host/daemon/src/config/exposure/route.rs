@@ -8,6 +8,9 @@ use std::path::{Component, Path, PathBuf};
 /// The number of symbolic links after which Linux returns `ELOOP`.
 const MAX_LINKS: u32 = 40;
 
+/// On macOS, directories such as `/Users` and `/private` are also below this one, although their paths don't show it.
+const DATA_VOLUME: &str = "/System/Volumes/Data";
+
 /// The target of a path, and the directories on the way to it. The target doesn't have to exist.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 pub(super) struct Route {
@@ -40,7 +43,11 @@ impl Route {
         let mut route = Self::default();
         let mut target = PathBuf::new();
         route.walk(&mut target, &std::env::current_dir().unwrap_or_default().join(path), &mut 0);
-        Self { ancestors: target.ancestors().map(Place::at).collect(), ..route }
+        let mut ancestors: Vec<Place> = target.ancestors().map(Place::at).collect();
+        if cfg!(target_os = "macos") {
+            ancestors.extend(Path::new(DATA_VOLUME).ancestors().map(Place::at));
+        }
+        Self { ancestors, ..route }
     }
 
     fn walk(&mut self, current: &mut PathBuf, path: &Path, links: &mut u32) {
