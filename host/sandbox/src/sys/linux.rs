@@ -9,8 +9,8 @@ use rustix::fs::{AtFlags, CWD, MemfdFlags, Mode, OFlags, StatVfsMountFlags, link
 use rustix::process::{Resource, Rlimit, getrlimit, setpriority_process, setrlimit};
 use rustix::thread::gettid;
 
-/// Returns whether a program is still writing the file at `path`. `is_unclosed` says whether a file watcher has seen a
-/// write to it that no close has followed, which is all that it takes on this system.
+/// Returns whether a program is still writing the file at `path`. On Linux, this is just `is_unclosed`: whether
+/// a file watcher has seen a write, but no close since.
 pub const fn is_being_written(_path: &Path, is_unclosed: bool) -> bool {
     is_unclosed
 }
@@ -39,7 +39,7 @@ pub(crate) fn private_memory() -> u64 {
     kibibytes << 10
 }
 
-/// Returns whether `dir` is known to be on a file system from which code can't be mapped.
+/// Returns whether `dir` is known to be on a file system mounted with `noexec`.
 pub(crate) fn is_mounted_noexec(dir: &Path) -> bool {
     statvfs(dir).is_ok_and(|disk| disk.f_flag.contains(StatVfsMountFlags::NOEXEC))
 }

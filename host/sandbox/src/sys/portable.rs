@@ -9,14 +9,14 @@ use std::time::Duration;
 use std::{io, process, thread};
 
 use rustix::fs::Mode;
-use sysinfo::{Pid, Process, ProcessRefreshKind, ProcessesToUpdate, System};
+use sysinfo::System;
 
 use crate::imports::files::tmp::TmpDir;
 
 /// The default limit on file descriptors on macOS.
 const DEFAULT_FD_LIMIT: u64 = 256;
 
-/// The time between two checks of [`limit_memory`].
+/// The interval between the memory checks of [`limit_memory`].
 const MEMORY_CHECK_INTERVAL: Duration = Duration::from_millis(20);
 
 /// Returns whether a program is still writing the file at `path`. This call blocks.
@@ -24,10 +24,10 @@ const MEMORY_CHECK_INTERVAL: Duration = Duration::from_millis(20);
 /// macOS sends no event when a file is closed, so this asks `lsof`, which sees the programs of the same user. Returns
 /// `false` if `lsof` isn't installed.
 pub fn is_being_written(path: &Path, _is_unclosed: bool) -> bool {
-    // `-F a` prints each descriptor's access mode: `aw` for writing, and `au` for reading and writing.
-    let Ok(output) = Command::new("lsof").args(["-w", "-n", "-P", "-F", "a", "--"]).arg(path).output() else {
-        return false;
-    };
+    // `-S 2` gives up on an unresponsive mount after two seconds. `-F a` prints each descriptor's access mode: `aw` for
+    // writing, and `au` for reading and writing.
+    let run = |lsof| Command::new(lsof).args(["-w", "-n", "-P", "-S", "2", "-F", "a", "--"]).arg(path).output();
+    let Ok(output) = run("/usr/sbin/lsof").or_else(|_| run("lsof")) else { return false };
     String::from_utf8_lossy(&output.stdout).lines().any(|line| matches!(line, "aw" | "au"))
 }
 
@@ -52,9 +52,25 @@ pub(crate) fn limit_memory(bytes: u64) -> io::Result<()> {
     thread::Builder::new().name("memory".into()).spawn(watch).map(drop)
 }
 
-/// Returns the bytes of this process's resident memory, or 0 if the system doesn't report it. This is an upper bound,
-/// because it includes the pages of files that have been mapped and read.
+/// Returns the bytes of this process's own memory, even if they are compressed or swapped out, or 0 on an error.
+///
+/// Resident memory won't do. On Arm, loading code flushes it from the instruction cache, which makes it all resident.
+#[cfg(target_os = "macos")]
+#[expect(unsafe_code, reason = "sysinfo doesn't report a process's footprint")]
 pub(crate) fn private_memory() -> u64 {
+    // SAFETY: `rusage_info_v0` consists of integers, so zeros are valid. It is the type that `RUSAGE_INFO_V0` writes.
+    unsafe {
+        let mut usage: libc::rusage_info_v0 = std::mem::zeroed();
+        libc::proc_pid_rusage(process::id().cast_signed(), libc::RUSAGE_INFO_V0, (&raw mut usage).cast());
+        usage.ri_phys_footprint
+    }
+}
+
+/// Returns the bytes of this process's resident memory, including mapped files, or 0 if the system doesn't report it.
+#[cfg(not(target_os = "macos"))]
+pub(crate) fn private_memory() -> u64 {
+    use sysinfo::{Pid, Process, ProcessRefreshKind, ProcessesToUpdate};
+
     let pid = Pid::from_u32(process::id());
     let only_memory = ProcessRefreshKind::nothing().without_tasks().with_memory();
     let Ok(mut system) = System::new() else { return 0 };
@@ -62,7 +78,7 @@ pub(crate) fn private_memory() -> u64 {
     system.process(pid).map_or(0, Process::memory)
 }
 
-/// Returns `false`, because POSIX has no such flag.
+/// Returns `false`, because POSIX has no `noexec` mount flag.
 pub(crate) const fn is_mounted_noexec(_dir: &Path) -> bool {
     false
 }
@@ -72,7 +88,7 @@ pub(crate) fn anonymous_file() -> io::Result<File> {
     tempfile::tempfile()
 }
 
-/// Always fails, because a file without a name can't be given one.
+/// Always fails, because this system can't link an unnamed file into a directory.
 pub(crate) fn create_linkable(_dir: &OwnedFd, _mode: Mode) -> io::Result<File> {
     Err(io::ErrorKind::Unsupported.into())
 }

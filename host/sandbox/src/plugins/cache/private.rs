@@ -174,6 +174,11 @@ impl User {
     /// Whether this user is the only member of the group `gid`. Many systems give each user a private group, and make
     /// new directories writable by it.
     fn is_alone_in(&self, gid: u32) -> bool {
+        // macOS keeps a group's members in a directory service, and leaves them out of /etc/group.
+        if cfg!(target_os = "macos") {
+            return false;
+        }
+
         // The lines are `name:password:uid:gid:…` in /etc/passwd, and `name:password:gid:members` in /etc/group.
         let has_id =
             |line: &str, field: usize, id: u32| line.split(':').nth(field).is_some_and(|text| text.parse() == Ok(id));

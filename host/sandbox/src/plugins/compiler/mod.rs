@@ -7,11 +7,11 @@ pub(crate) mod request;
 pub(super) mod stop;
 
 use std::ffi::OsString;
-use std::fs::File;
+use std::fs::{File, Metadata};
 use std::io::{self, Read, Seek, Write};
 use std::os::unix::fs::MetadataExt;
 use std::os::unix::process::{CommandExt, ExitStatusExt};
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 use std::process::{Child, ChildStdin, Command, ExitStatus, Stdio};
 use std::time::Duration;
 
@@ -117,8 +117,8 @@ pub struct Compiler {
 #[derive(Clone, Debug)]
 struct Program {
     path: PathBuf,
-    /// The inode that `path` referred to when the compiler was created.
-    inode: Option<u64>,
+    /// The file that `path` referred to when the compiler was created.
+    original: Option<Metadata>,
     args: Vec<OsString>,
     limits: CompileLimits,
 }
@@ -151,7 +151,7 @@ impl Compiler {
     ) -> Self {
         let args = args.into_iter().map(Into::into).collect();
         let path = program.into();
-        Self { program: Some(Program { inode: inode_of(&path), path, args, limits }) }
+        Self { program: Some(Program { original: path.metadata().ok(), path, args, limits }) }
     }
 
     /// Compiles a component for the engine of a sandbox.
@@ -229,8 +229,17 @@ impl Program {
         }
     }
 
+    /// Returns whether another program has taken this one's place. On macOS, every `cargo run` replaces the executable
+    /// with a copy, which has another inode but the same size and modification time.
+    fn is_replaced(&self) -> bool {
+        let Some(original) = &self.original else { return false };
+        let Ok(current) = self.path.metadata() else { return true };
+        let is_copy = current.len() == original.len() && current.modified().ok() == original.modified().ok();
+        current.ino() != original.ino() && !is_copy
+    }
+
     fn start(&self, output: File) -> Result<(Child, ChildStdin), CompileError> {
-        if inode_of(&self.path) != self.inode {
+        if self.is_replaced() {
             return Err(CompileError::Replaced(self.path.clone()));
         }
 
@@ -249,10 +258,6 @@ impl Program {
         let stdin = child.stdin.take().ok_or_else(|| not_started(io::Error::other("it has no stdin")))?;
         Ok((child, stdin))
     }
-}
-
-fn inode_of(path: &Path) -> Option<u64> {
-    path.metadata().ok().map(|file| file.ino())
 }
 
 fn send(request: &CompileRequest, component: &[u8], stdin: &mut ChildStdin) -> io::Result<()> {
