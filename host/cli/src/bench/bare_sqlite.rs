@@ -58,6 +58,7 @@ pub(super) async fn jobs_per_second(
         let mut db = Connection::open(dir.path().join("bare.db"))?;
         db.pragma_update(None, "journal_mode", "wal")?;
         db.pragma_update(None, "synchronous", super::pool::durability_name(durability))?;
+        db.pragma_update(None, "fullfsync", true)?;
         db.execute_batch(SCHEMA)?;
         db.set_transaction_behavior(TransactionBehavior::Immediate);
 
