@@ -73,16 +73,19 @@ fn tmp_is_created_on_first_use_and_removed_even_after_a_kill() {
     project.await_status(&project.enqueue("name", "{}", &[]), "completed");
     assert_eq!(modified(), before);
 
+    // The portable code keeps one empty directory for all programs.
+    let kept = usize::from(cfg!(any(not(target_os = "linux"), feature = "portable")));
     project.await_status(&project.enqueue("slow", r#"{"ms": 0}"#, &[]), "completed");
-    eventually("the directory to be removed", || tmp_dirs().is_empty().then_some(()));
+    eventually("the directory to be removed", || (tmp_dirs().len() == kept).then_some(()));
     fs::remove_file(project.path("out/slow")).unwrap();
 
     project.enqueue("slow", r#"{"ms": 3600000}"#, &["--max-attempts", "1"]);
     eventually("the scratch file", || tmp_dirs().into_iter().find(|dir| dir.join("scratch").exists()));
     daemon.kill();
-    assert_eq!((tmp_dirs().len(), entries(&project, "out").len()), (1, 0));
+    let left = tmp_dirs();
+    assert_eq!((left.len(), entries(&project, "out").len()), (kept + 1, 0));
     let _daemon = start();
-    eventually("the directory to be swept", || tmp_dirs().is_empty().then_some(()));
+    eventually("the directory to be swept", || left.iter().all(|dir| !dir.exists()).then_some(()));
 }
 
 #[test]

@@ -11,13 +11,13 @@ use rustix::io::Errno;
 /// The events of a file that is moved, deleted or replaced.
 const LOSS: WatchFlags = WatchFlags::ATTRIB.union(WatchFlags::MOVE_SELF).union(WatchFlags::DELETE_SELF);
 
-/// Returns an id that a reboot changes, if it can be read. All containers on a host see the same one.
+/// Returns the boot id, which changes on every reboot. All containers on a host see the same one.
 pub(crate) fn boot_id() -> Option<String> {
     let id = fs::read_to_string("/proc/sys/kernel/random/boot_id").ok()?;
     Some(id.trim().to_owned())
 }
 
-/// Watches for writes to a database's write-ahead log, and for files of it that are moved or deleted.
+/// Watches for writes to a database's write-ahead log, and for its files being moved or deleted.
 ///
 /// The files are never opened, because closing a descriptor would release SQLite's locks on them. The kernel coalesces
 /// unread write events into one.

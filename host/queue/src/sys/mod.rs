@@ -1,6 +1,6 @@
 //! What the queue needs from the operating system beyond POSIX.
 //!
-//! `linux` and `portable` have the same interface. The `portable` feature selects the latter on Linux, to test it.
+//! Both modules have the same interface. The `portable` feature selects `portable` on Linux, so that tests can run it.
 
 #[cfg(all(target_os = "linux", not(feature = "portable")))]
 mod linux;

@@ -9,13 +9,13 @@ use sysctl::{Ctl, Sysctl as _};
 /// The names of the boot id on macOS and on Linux.
 const BOOT_IDS: [&str; 2] = ["kern.bootsessionuuid", "kernel.random.boot_id"];
 
-/// Returns an id that a reboot changes, if the system has one.
+/// Returns the boot id, which changes on every reboot, if the system has one.
 pub(crate) fn boot_id() -> Option<String> {
     let id = BOOT_IDS.into_iter().find_map(|name| Ctl::new(name).ok()?.value_string().ok())?;
     Some(id.trim().to_owned())
 }
 
-/// A watch on the files of a database, which this system can't provide, so the queue polls instead.
+/// A placeholder for the watch on a database's files. This system can't provide one, so the queue polls instead.
 ///
 /// macOS reports writes to a file only when it is closed, and SQLite keeps its log open. See
 /// <https://github.com/notify-rs/notify/issues/613>.

@@ -42,6 +42,7 @@ async fn an_external_write_is_noticed_once() {
 }
 
 #[test]
+#[cfg(all(target_os = "linux", not(feature = "portable")))]
 async fn the_commits_of_a_lone_job_are_reported_without_regular_polls() {
     const NEVER: Duration = Duration::from_secs(86_400);
     let file = File::new();
