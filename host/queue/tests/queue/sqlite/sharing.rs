@@ -5,7 +5,7 @@ use std::time::Duration;
 use jobq_harness::{eventually, needs_linux};
 use jobq_queue::prelude::*;
 use jobq_queue::sqlite::{OpenMode, QueueOptions, SqliteStore};
-use jobq_queue::{ChangeCursor, LongPoll, NewJob, Payload, StoreError};
+use jobq_queue::{ChangeCursor, NewJob, Payload, StoreError};
 use rusqlite::Connection;
 use tokio::time::timeout;
 
@@ -52,7 +52,7 @@ async fn the_commits_of_a_lone_job_are_reported_without_regular_polls() {
 
     let mut seen = change_after(ChangeCursor::default()).await;
     for _ in 0..4 {
-        let (long_poll, claims) = LongPoll::new(claim("work", 1));
+        let (long_poll, claims) = jobq_queue::LongPoll::new(claim("work", 1));
         store.start_long_poll(long_poll);
         seen = tokio::join!(change_after(seen), store.enqueue(vec![job("work")])).0;
         let claimed = claims.await.unwrap().unwrap().jobs.remove(0);
