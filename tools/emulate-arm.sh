@@ -21,5 +21,5 @@ mkdir -p "$prefix/binfmt_misc"
 mount -t binfmt_misc binfmt_misc "$prefix/binfmt_misc"
 # Matches the ELF magic number and an `e_machine` of 0xb7 (aarch64).
 any=$(printf '\\x00%.0s' {1..14})
-echo ":aarch64:M::\\x7fELF$any\\xb7\\x00:\\xff\\xff\\xff\\xff$any\\xff\\xff:$prefix/interpreter:" >"$prefix/binfmt_misc/register"
+printf '%s' ":aarch64:M::\\x7fELF$any\\xb7\\x00:\\xff\\xff\\xff\\xff$any\\xff\\xff:$prefix/interpreter:" >"$prefix/binfmt_misc/register"
 exec "$@"
