@@ -327,3 +327,29 @@ fn a_step_can_start_as_many_jobs_as_a_wait_covers_and_more_is_fatal_at_once() {
     project.await_wait(&project.enqueue("flow", r#"{"count": 10000}"#, &["--timeout", "5m"]), "all");
     assert_eq!(project.count("SELECT count(*) FROM jobs WHERE type = 'stuck'"), 10_000);
 }
+
+#[test]
+fn a_retry_cannot_start_inside_a_stored_step() {
+    let project = flow(
+        "const work = () => new Promise((resolve) => setTimeout(resolve, 5, ctx.attempt))
+        const first = await ctx.step('first', work)
+        const inner = await ctx.step('outer', async () => {
+          await ctx.sleep('nap', '1ms')
+          return await ctx.step('inner', work)
+        })
+        if (ctx.attempt === 1) throw fatal('wrong address')
+        return [first, inner]",
+    );
+    let _daemon = project.daemon();
+    let id = project.enqueue("flow", "{}", &[]);
+    let dead = project.await_status(&id, "dead");
+
+    for nested in ["inner", "nap"] {
+        let refused = project.jobq(&["retry", &id, "--from", nested]);
+        assert!(refused.code != 0 && refused.stderr.contains("retry from step `outer` instead"), "{refused:?}");
+    }
+    assert_eq!(steps(&project.show(&id)), steps(&dead));
+
+    run(&project, &["retry", &id, "--from", "outer"]);
+    assert_eq!(result(&project, &id), json!([1, 2]));
+}

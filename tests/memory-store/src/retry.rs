@@ -30,7 +30,7 @@ impl Table {
             match self.retry_one(*job, policies, steps, now) {
                 Retried::From(_) => result.moved += 1,
                 Retried::KeyTaken(_) => result.key_taken += 1,
-                Retried::NoStep(_) => result.no_step += 1,
+                Retried::NoStep(_) | Retried::NestedStep(_) => result.no_step += 1,
                 Retried::Forbidden(_) | Retried::NotFound => result.gone += 1,
             }
         }
@@ -48,7 +48,7 @@ impl Table {
         }
         let kept = match row.kept_steps(steps) {
             Ok(kept) => kept,
-            Err(names) => return Retried::NoStep(names),
+            Err(refusal) => return refusal,
         };
         self.change(job, |row| {
             row.is_acted_on = false;

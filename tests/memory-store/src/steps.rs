@@ -2,9 +2,9 @@
 
 use std::collections::BTreeMap;
 
-use jobq_queue::policy::replace;
+use jobq_queue::policy::{replace, rerun};
 use jobq_queue::{
-    CaughtFailure, DropSteps, Id, Lease, StepBegin, StepFail, StepFinish, StepRecord, StepWrite, StoreError,
+    CaughtFailure, DropSteps, Id, Lease, Retried, StepBegin, StepFail, StepFinish, StepRecord, StepWrite, StoreError,
     StoredStep, Timestamp,
 };
 
@@ -12,15 +12,17 @@ use crate::history::{Row, Step};
 use crate::table::Table;
 
 impl Row {
-    /// Returns how many steps a manual retry keeps. If `drop` names a step that doesn't exist, the error lists the
-    /// names of the job's steps.
-    pub(crate) fn kept_steps(&self, drop: &DropSteps) -> Result<usize, Vec<String>> {
+    /// Returns how many steps a manual retry keeps, or why it is refused.
+    pub(crate) fn kept_steps(&self, drop: &DropSteps) -> Result<usize, Retried> {
         match drop {
             DropSteps::None => Ok(self.steps.len()),
             DropSteps::All => Ok(0),
             DropSteps::From(name) => {
-                let found = self.steps.iter().position(|step| step.record.name == *name);
-                found.ok_or_else(|| self.steps.iter().map(|step| step.record.name.clone()).collect())
+                let records: Vec<StepRecord> = self.steps.iter().map(|step| step.record.clone()).collect();
+                if let Some(refusal) = rerun::refusal(&records, name) {
+                    return Err(refusal);
+                }
+                Ok(records.iter().take_while(|step| step.name != *name).count())
             }
         }
     }

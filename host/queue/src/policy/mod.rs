@@ -7,6 +7,7 @@ pub mod key;
 pub mod limits;
 pub mod lost_together;
 pub mod replace;
+pub mod rerun;
 pub mod retry;
 pub mod round_robin;
 pub(crate) mod state;

@@ -46,6 +46,8 @@ pub enum Retried {
     KeyTaken(Id),
     /// The job has no step with the given name. Contains the names of the steps that it has.
     NoStep(Vec<String>),
+    /// The given step may be inside the stored step with this name, so the next attempt might not reach it.
+    NestedStep(String),
     /// There is no such job.
     NotFound,
 }
@@ -101,7 +103,7 @@ pub struct BulkResult {
     pub gone: usize,
     /// The number of jobs that were skipped because another job holds their unique key.
     pub key_taken: usize,
-    /// The number of jobs that were skipped because they don't have the step to retry from.
+    /// The number of jobs that were skipped because they don't have the step to retry from, or it is nested.
     pub no_step: usize,
 }
 

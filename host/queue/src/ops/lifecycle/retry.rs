@@ -4,6 +4,7 @@ use super::target::Target;
 use super::{awaited, changes, dependencies, holders, steps, wait_state};
 use crate::model::manual_change::retry_detail;
 use crate::ops::set_aside;
+use crate::policy::rerun;
 use crate::sql::{Result, Sql, Tx, sql};
 use crate::{BulkResult, DropSteps, Event, Id, JobRef, Retried, RetryPolicies, Status};
 
@@ -38,7 +39,7 @@ pub(crate) async fn many(
         match retry(tx, Target::selected(tx, job, from).await?, policies, steps).await? {
             Retried::From(_) => result.moved += 1,
             Retried::KeyTaken(_) => result.key_taken += 1,
-            Retried::NoStep(_) => result.no_step += 1,
+            Retried::NoStep(_) | Retried::NestedStep(_) => result.no_step += 1,
             Retried::Forbidden(_) | Retried::NotFound => result.gone += 1,
         }
     }
@@ -57,10 +58,13 @@ async fn retry(tx: &dyn Tx, target: Option<Target>, policies: &RetryPolicies, st
     {
         return Ok(Retried::KeyTaken(holder));
     }
-    if let Some(names) = steps::drop_for_retry(tx, job, steps).await? {
-        return Ok(Retried::NoStep(names));
+    if let DropSteps::From(name) = steps
+        && let Some(refusal) = rerun::refusal(&steps::of_job(tx, &id).await?, name)
+    {
+        return Ok(refusal);
     }
 
+    steps::drop_for_retry(tx, job, steps).await?;
     let max_attempts = policies.of(&job_type).limit_for_retry(attempts, max_attempts);
     set_aside::naming(tx, job, tx.execute_on(1, RETRY, &[&job, &max_attempts])).await?;
     // If the job's handler was waiting for other jobs, remove the dependencies that the wait added, because the next

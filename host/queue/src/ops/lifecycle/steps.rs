@@ -96,8 +96,6 @@ const DELETE_FROM: Sql = sql!(
     DELETE FROM "jobs__steps" WHERE seq = $1 AND position >= (SELECT position FROM "jobs__steps" WHERE seq = $1 AND name = $2)"#
 );
 
-const NAMES: Sql = sql!(r#"SELECT position, name FROM "jobs__steps" WHERE seq = $1"#);
-
 macro_rules! select_stored {
     () => {
         r#"SELECT position, name, begun, lease, digest, value, turn, error, details, caught_by FROM "jobs__steps" "#
@@ -218,20 +216,13 @@ pub(super) async fn delete_all(tx: &dyn Tx, job: JobRef) -> Result<()> {
     tx.execute(MARK, &[&job, &false]).await.map(drop)
 }
 
-/// Deletes the steps that a manual retry asks to drop, and returns `None` on success. If `steps` names a step that
-/// doesn't exist, this deletes nothing and returns the names of the steps that do exist.
-pub(super) async fn drop_for_retry(tx: &dyn Tx, job: JobRef, steps: &DropSteps) -> Result<Option<Vec<String>>> {
+/// Deletes the steps that a manual retry asks to drop.
+pub(super) async fn drop_for_retry(tx: &dyn Tx, job: JobRef, steps: &DropSteps) -> Result<()> {
     match steps {
-        DropSteps::None => {}
-        DropSteps::All => delete_all(tx, job).await?,
-        DropSteps::From(first) => {
-            if tx.execute(DELETE_FROM, &[&job, &AnyText(first)]).await? == 0 {
-                let names = tx.all(NAMES, &[&job], |row| Ok((row.get("position")?, name(row)?))).await?;
-                return Ok(Some(in_order(names)));
-            }
-        }
+        DropSteps::None => Ok(()),
+        DropSteps::All => delete_all(tx, job).await,
+        DropSteps::From(first) => tx.execute(DELETE_FROM, &[&job, &AnyText(first)]).await.map(drop),
     }
-    Ok(None)
 }
 
 /// Returns the steps of a running job, or `None` if the lease is stale.

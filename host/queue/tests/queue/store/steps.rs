@@ -332,3 +332,55 @@ async fn a_job_of_a_step_with_the_key_of_the_running_job_succeeds_it() {
     queue.store.complete(receipt(&running), String::new(), vec![]).await.unwrap();
     assert_eq!(queue.claim(1).await[0].id, next.id);
 }
+
+/// Returns a running job whose step `second` has begun and finished while its step `first` is still running.
+async fn with_overlapping_steps(queue: &Queue, is_ordered: bool) -> Claimed {
+    let claimed = queue.running().await;
+    begin(queue, &claimed, "first", 0).await;
+    begin(queue, &claimed, "second", 1).await;
+    queue.store.finish_step(StepFinish { is_ordered, ..finished(&claimed, "second", b"1") }).await.unwrap();
+
+    let begun_at = queue.store.steps(&claimed.id).await.unwrap()[1].begun_at;
+    while Timestamp::now() <= begun_at.after(Duration::from_millis(1)) {
+        tokio::task::yield_now().await;
+    }
+    claimed
+}
+
+async fn fail_and_retry_from(queue: &Queue, claimed: &Claimed, name: &str) -> Retried {
+    queue.store.fail(receipt(claimed), failure(Next::Dead)).await.unwrap();
+    queue.store.retry(&claimed.id, policies(), DropSteps::From(name.into())).await.unwrap()
+}
+
+#[test]
+async fn a_retry_from_inside_a_stored_step_changes_nothing() {
+    // Only an asynchronous handler orders its outer steps.
+    for is_ordered in [false, true] {
+        let queue = Queue::fresh();
+        let claimed = with_overlapping_steps(&queue, false).await;
+        queue.store.finish_step(StepFinish { is_ordered, ..finished(&claimed, "first", b"1") }).await.unwrap();
+        assert_eq!(fail_and_retry_from(&queue, &claimed, "second").await, Retried::NestedStep("first".into()));
+
+        let from = DropSteps::From("second".into());
+        let bulk = queue.store.retry_many(vec![claimed.lease.job], vec![Status::Dead], policies(), from).await.unwrap();
+        assert_eq!(bulk, BulkResult { no_step: 1, ..BulkResult::default() });
+        assert_eq!(queue.job(&claimed.id).await.status, Status::Dead);
+        assert_eq!(names(&queue, &claimed).await, ["first", "second"]);
+    }
+}
+
+#[test]
+async fn a_retry_can_start_inside_a_step_that_will_run_again() {
+    let queue = Queue::fresh();
+    let claimed = with_overlapping_steps(&queue, false).await;
+    assert_eq!(fail_and_retry_from(&queue, &claimed, "second").await, Retried::From(Status::Dead));
+}
+
+#[test]
+async fn a_retry_can_start_at_one_of_two_concurrent_steps() {
+    let queue = Queue::fresh();
+    let claimed = with_overlapping_steps(&queue, true).await;
+    finish(&queue, &claimed, "first", b"1").await;
+    assert_eq!(fail_and_retry_from(&queue, &claimed, "second").await, Retried::From(Status::Dead));
+    assert_eq!(names(&queue, &claimed).await, ["first"]);
+}
