@@ -2,6 +2,7 @@
 
 use std::fs;
 use std::io::Write;
+use std::time::{Duration, SystemTime};
 
 use jobq_harness::eventually;
 use jobq_queue::Digest;
@@ -76,6 +77,8 @@ fn a_script_is_not_loaded_until_its_writer_closes_it() {
 
     let mut file = fs::File::create(project.path("plugins/a.js")).unwrap();
     file.write_all(format!("let word = 'half'\n{}", returning("word")).as_bytes()).unwrap();
+    // A file server whose clock is behind has the same effect.
+    file.set_modified(SystemTime::now() - Duration::from_hours(1)).unwrap();
     // By the time that a later file serves, the daemon would have loaded the first half too.
     assert_eq!(project.script("later.js", &returning("1")).job_result("later"), 1);
     assert_eq!(project.job_result("a"), "old");

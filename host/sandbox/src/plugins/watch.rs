@@ -61,11 +61,12 @@ impl Watch {
 
     /// Whether a program has written to the file `name`, and hasn't closed it yet.
     pub(super) fn is_being_written(&self, name: &str, fingerprint: &Fingerprint) -> bool {
-        if fingerprint.is_unchanged_for(WRITER_PATIENCE) {
-            return false;
-        }
         let last_write = self.open_files.lock().get(OsStr::new(name)).copied();
         let is_unclosed = last_write.is_some_and(|written| written.elapsed() < WRITER_PATIENCE);
+        // An old modification time isn't enough, because a writer can set it, and a file server's clock can be behind.
+        if !is_unclosed && fingerprint.is_unchanged_for(WRITER_PATIENCE) {
+            return false;
+        }
         sys::is_being_written(&self.dir.join(name), is_unclosed)
     }
 
