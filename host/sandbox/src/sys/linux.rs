@@ -9,6 +9,17 @@ use rustix::fs::{AtFlags, CWD, MemfdFlags, Mode, OFlags, StatVfsMountFlags, link
 use rustix::process::{Resource, Rlimit, getrlimit, setpriority_process, setrlimit};
 use rustix::thread::gettid;
 
+/// The directories through which a process can read its own memory, environment or open files.
+pub const PROCESS_DIRS: &[&str] = &["/proc"];
+
+/// The directories that can contain a file although its path doesn't show it.
+pub const HIDDEN_PARENTS: &[&str] = &[];
+
+/// Returns the groups whose members are all known, in the format of `/etc/group`.
+pub(crate) fn groups() -> String {
+    fs::read_to_string("/etc/group").unwrap_or_default()
+}
+
 /// Returns whether a program is still writing the file at `path`. On Linux, this is just `is_unclosed`: whether
 /// a file watcher has seen a write, but no close since.
 pub const fn is_being_written(_path: &Path, is_unclosed: bool) -> bool {

@@ -12,7 +12,7 @@ use self::linux as system;
 #[cfg(any(not(target_os = "linux"), feature = "portable"))]
 use self::portable as system;
 pub(crate) use self::system::{
-    EmptyDir, anonymous_file, create_linkable, fd_limit, is_mounted_noexec, limit_memory, link_open_file,
+    EmptyDir, anonymous_file, create_linkable, fd_limit, groups, is_mounted_noexec, limit_memory, link_open_file,
     private_memory,
 };
-pub use self::system::{is_being_written, set_thread_nice};
+pub use self::system::{HIDDEN_PARENTS, PROCESS_DIRS, is_being_written, set_thread_nice};

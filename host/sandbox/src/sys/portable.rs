@@ -19,6 +19,18 @@ const DEFAULT_FD_LIMIT: u64 = 256;
 /// The interval between the memory checks of [`limit_memory`].
 const MEMORY_CHECK_INTERVAL: Duration = Duration::from_millis(20);
 
+/// The directories through which a process can read its own memory, environment or open files.
+pub const PROCESS_DIRS: &[&str] = &["/proc", "/dev/fd"];
+
+/// The directories that can contain a file although its path doesn't show it. On macOS, `/Users` and `/private` are
+/// also in the data volume.
+pub const HIDDEN_PARENTS: &[&str] = &["/System/Volumes/Data", "/System/Volumes", "/System"];
+
+/// Returns no groups, because macOS keeps their members in a directory service, and leaves them out of `/etc/group`.
+pub(crate) const fn groups() -> String {
+    String::new()
+}
+
 /// Returns whether a program is still writing the file at `path`. This call blocks.
 ///
 /// macOS sends no event when a file is closed, so this asks `lsof`, which sees the programs of the same user. Returns

@@ -4,10 +4,10 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 use jobq_queue::JobType;
+use jobq_sandbox::plugins::stem;
+use jobq_sandbox::sys::PROCESS_DIRS;
 
 use super::route::Route;
-use jobq_sandbox::plugins::stem;
-
 use crate::config::keys::database::Database;
 use crate::config::settings::Settings;
 
@@ -85,9 +85,8 @@ fn of_daemon(settings: &Settings) -> Vec<Asset> {
         add("the TLS key", &tls.key, Access::None, Some("server.tls"));
         add("the TLS certificate", &tls.cert, Access::Read, Some("server.tls"));
     }
-    add("the daemon's memory and environment in", Path::new("/proc"), Access::None, None);
-    if cfg!(target_os = "macos") {
-        add("the daemon's open files in", Path::new("/dev/fd"), Access::None, None);
+    for dir in PROCESS_DIRS {
+        add("the daemon's memory or open files in", Path::new(dir), Access::None, None);
     }
     add("the settings", file, Access::Read, Some("--config"));
     add("the plugins in", &settings.plugins.dir, Access::Read, Some("plugins.dir"));

@@ -5,11 +5,10 @@ use std::fs;
 use std::os::unix::fs::MetadataExt;
 use std::path::{Component, Path, PathBuf};
 
+use jobq_sandbox::sys::HIDDEN_PARENTS;
+
 /// The number of symbolic links after which Linux returns `ELOOP`.
 const MAX_LINKS: u32 = 40;
-
-/// On macOS, directories such as `/Users` and `/private` are also below this one, although their paths don't show it.
-const DATA_VOLUME: &str = "/System/Volumes/Data";
 
 /// The target of a path, and the directories on the way to it. The target doesn't have to exist.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
@@ -44,9 +43,7 @@ impl Route {
         let mut target = PathBuf::new();
         route.walk(&mut target, &std::env::current_dir().unwrap_or_default().join(path), &mut 0);
         let mut ancestors: Vec<Place> = target.ancestors().map(Place::at).collect();
-        if cfg!(target_os = "macos") {
-            ancestors.extend(Path::new(DATA_VOLUME).ancestors().map(Place::at));
-        }
+        ancestors.extend(HIDDEN_PARENTS.iter().map(|dir| Place::at(Path::new(dir))));
         Self { ancestors, ..route }
     }
 

@@ -12,6 +12,7 @@ use std::path::{Path, PathBuf};
 use thiserror::Error;
 
 use super::files::is_cache_file;
+use crate::sys;
 
 /// Why a directory or the key can't be trusted. Each message ends with a remedy.
 #[derive(Debug, Error)]
@@ -108,9 +109,9 @@ struct User {
 
 impl User {
     fn current() -> Self {
-        let read = |path| fs::read_to_string(path).unwrap_or_default();
         let uid = rustix::process::geteuid().as_raw();
-        Self { uid, users: read("/etc/passwd"), groups: read("/etc/group") }
+        let users = fs::read_to_string("/etc/passwd").unwrap_or_default();
+        Self { uid, users, groups: sys::groups() }
     }
 
     /// Creates the directory if it doesn't exist, and returns its absolute path.
@@ -174,11 +175,6 @@ impl User {
     /// Whether this user is the only member of the group `gid`. Many systems give each user a private group, and make
     /// new directories writable by it.
     fn is_alone_in(&self, gid: u32) -> bool {
-        // macOS keeps a group's members in a directory service, and leaves them out of /etc/group.
-        if cfg!(target_os = "macos") {
-            return false;
-        }
-
         // The lines are `name:password:uid:gid:…` in /etc/passwd, and `name:password:gid:members` in /etc/group.
         let has_id =
             |line: &str, field: usize, id: u32| line.split(':').nth(field).is_some_and(|text| text.parse() == Ok(id));
