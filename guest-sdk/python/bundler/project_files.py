@@ -90,7 +90,9 @@ def choose(root: Path, private: list[Path]) -> Choice:
         for path in sorted(directory.iterdir()):
             target = path.resolve()
             is_tooling = is_ignored(path, [(root, TOOLING)]) or os.path.exists(path / "pyvenv.cfg")
-            is_private = not hidden.isdisjoint(identities([target, *target.parents]))
+            # The walk has already checked the parents, unless a link leads elsewhere.
+            unchecked = [target, *target.parents] if path.is_symlink() else [target]
+            is_private = not hidden.isdisjoint(identities(unchecked))
             if is_tooling or is_private or target in ancestors:
                 continue
             if is_ignored(path, rules):
