@@ -91,6 +91,14 @@ class TestFiles:
         app.build()
         assert app.bundled_files("a") == ["jobs/a.py", "pyproject.toml", "rates.db"]
 
+    def test_a_secret_is_left_out_under_any_name(self, app):
+        settings = '[jobs.a]\nsecrets.TOKEN = { file = "token" }'
+        app.write({"token": "0123456789", "jobq.toml": settings, "jobs/a.py": returning("1")})
+        # Where file names ignore case, `Token` is such a name too.
+        (app.dir / "alias").hardlink_to(app.dir / "token")
+        app.build()
+        assert app.bundled_files("a") == ["jobs/a.py", "pyproject.toml"]
+
     def test_a_build_names_the_files_that_it_starts_to_omit(self, app):
         app.write({".gitignore": "b.csv\nraw/", "data/a.csv": "", "data/b.csv": "", "raw/c": "", "jobs/a.py": returning("1")})
         assert "handlers won't see data/b.csv, raw/." in app.build().stderr

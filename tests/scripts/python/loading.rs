@@ -1,8 +1,9 @@
 //! A `.py` file is a handler, and one that can't be imported never replaces a working one.
 
 use std::fs;
+use std::process::Command;
 
-use jobq_harness::eventually;
+use jobq_harness::{eventually, skip};
 use serde_json::json;
 
 use super::support::{project, returning};
@@ -16,6 +17,28 @@ fn without_the_engine_a_script_is_refused_with_the_command_that_builds_it() {
     assert_eq!(output.status.code(), Some(5));
     assert!(String::from_utf8_lossy(&output.stderr).contains("run `jobq engine build`"), "{output:?}");
     assert!(!project.path(".cache/jobq-tools").exists());
+}
+
+#[test]
+fn an_old_python_is_refused() {
+    if Command::new("python3").arg("--version").output().is_err() {
+        skip("it needs Python");
+    }
+    let project = TestProject::new("");
+    assert!(
+        Command::new("python3")
+            .args(["-m", "venv", "--without-pip"])
+            .arg(project.path("old"))
+            .status()
+            .unwrap()
+            .success()
+    );
+    // Python runs the `import` lines of a `.pth` file when it starts.
+    let library = fs::read_dir(project.path("old/lib")).unwrap().next().unwrap().unwrap().path();
+    fs::write(library.join("site-packages/old.pth"), "import sys; sys.version_info = (3, 9, 6)").unwrap();
+
+    let output = project.command(&["engine", "build"]).env("PATH", project.path("old/bin")).output().unwrap();
+    assert!(String::from_utf8_lossy(&output.stderr).contains("`python3` is older than Python 3.11"), "{output:?}");
 }
 
 #[test]

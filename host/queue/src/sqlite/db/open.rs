@@ -216,3 +216,16 @@ fn explain_reading(error: rusqlite::Error, database: &Path) -> OpenError {
         Err(_) => OpenError::Unreadable { database: database.to_owned() },
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_connection_that_writes_flushes_the_drives_cache() {
+        let file = tempfile::NamedTempFile::new().unwrap();
+        let connection = read_write(file.path()).unwrap();
+        let is_on: bool = connection.pragma_query_value(None, "fullfsync", |row| row.get(0)).unwrap();
+        assert!(is_on);
+    }
+}
