@@ -1,6 +1,6 @@
 // A worker whose handler forgets a promise that rejects. The test runner would take that for its own failure.
 
-import { setTimeout as delay } from 'node:timers/promises'
+import { setImmediate as nextTurn } from 'node:timers/promises'
 
 import { Client, Worker } from 'jobq-client'
 
@@ -37,8 +37,7 @@ const handlers = {
     await job.step('notify', () => void failAfter(nextLine()))
   },
   async caught() {
-    failAfter(delay(1)).catch(() => {})
-    await delay(20)
+    await new Promise((resolve) => void failAfter(nextTurn()).catch(resolve))
   },
 }
 

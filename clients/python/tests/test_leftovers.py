@@ -14,15 +14,27 @@ FAILED_LATE = "step `notify` was stored before work that it had started failed"
 CUT_OFF = "step `notify` was stored before work that it had started had ended"
 
 
+async def slow_call() -> None:
+    """Stands for I/O that the worker has to wait for. No test relies on it to order events."""
+    await asyncio.sleep(0.5)
+
+
 async def fail_later() -> None:
-    await asyncio.sleep(0.1)
+    await slow_call()
     int("x")
 
 
 async def leave_task(job: AsyncRunningJob, work: Callable[[], Any]) -> list[asyncio.Task[None]]:
     """Stores a step that leaves a task running. Returns that task, unless the step is replayed."""
     tasks: list[asyncio.Task[None]] = []
-    await job.step("notify", lambda: tasks.append(asyncio.create_task(work())))
+    is_stored = asyncio.Event()
+
+    async def work_once_stored() -> None:
+        await is_stored.wait()
+        await work()
+
+    await job.step("notify", lambda: tasks.append(asyncio.create_task(work_once_stored())))
+    is_stored.set()
     return tasks
 
 
@@ -39,7 +51,7 @@ class LeftoverTest(DaemonTest):
     def test_a_job_completes_after_its_tasks_and_theirs(self) -> None:
         async def handler(job: AsyncRunningJob) -> None:
             async def work(depth: int) -> None:
-                await asyncio.sleep(0.1)
+                await slow_call()
                 job.enqueue("other", tags={"from": job.id})
                 if depth > 0:
                     asyncio.create_task(work(depth - 1))
@@ -93,7 +105,7 @@ class LeftoverTest(DaemonTest):
     def test_a_forgotten_task_cannot_skip_a_wait(self) -> None:
         async def handler(job: AsyncRunningJob) -> None:
             async def remind() -> None:
-                await asyncio.sleep(0.1)
+                await slow_call()
                 await job.sleep("nap", "1d")
 
             asyncio.create_task(remind())
@@ -135,7 +147,7 @@ class LeftoverTest(DaemonTest):
         events = []
 
         async def work() -> None:
-            await asyncio.sleep(0.5)
+            await slow_call()
             events.append("done")
 
         async def handler(job: AsyncRunningJob) -> None:
