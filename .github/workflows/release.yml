@@ -11,12 +11,13 @@ jobs:
   gate:
     uses: ./.github/workflows/gate.yml
 
-  release:
+  packages:
     needs: gate
-    runs-on: ubuntu-24.04
-    timeout-minutes: 90
-    permissions:
-      contents: write
+    strategy:
+      matrix:
+        os: [ubuntu-24.04, ubuntu-24.04-arm]
+    runs-on: ${{ matrix.os }}
+    timeout-minutes: 120
     steps:
       - uses: actions/checkout@v4
         with:
@@ -27,6 +28,23 @@ jobs:
       - run: dist/build "$RUNNER_TEMP/packages"
       - run: dist/test "$RUNNER_TEMP/packages"
       - run: sudo dist/test-image "$RUNNER_TEMP/packages"
-      - run: dist/release "$GITHUB_REF_NAME" "$RUNNER_TEMP/packages"
+      - uses: actions/upload-artifact@v4
+        with:
+          name: ${{ matrix.os }}
+          path: ${{ runner.temp }}/packages
+
+  release:
+    needs: packages
+    runs-on: ubuntu-24.04
+    permissions:
+      contents: write
+    steps:
+      - uses: actions/checkout@v4
+        with:
+          persist-credentials: false
+      - uses: actions/download-artifact@v4
+        with:
+          path: ${{ runner.temp }}/packages
+      - run: dist/release "$GITHUB_REF_NAME" "$RUNNER_TEMP"/packages/*
         env:
           GH_TOKEN: ${{ github.token }}
