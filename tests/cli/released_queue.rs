@@ -6,10 +6,11 @@ use jobq_harness::{Backend, guest, postgres, repository};
 use sha2::{Digest, Sha256};
 
 use crate::project::{Server, TestProject};
+use crate::scripts::compile_engine;
 
 /// Restores a saved queue. On PostgreSQL, each `test` gets a schema of its own.
 fn restore(release: &str, test: &str) -> TestProject {
-    let fixtures = repository().join("tests/upgrade");
+    let fixtures = repository().join("tests/upgrade").join(release);
     let saved_schema = format!("release_{}", release.replace('.', "_"));
     let schema = format!("{saved_schema}_{test}");
     let server = (Backend::current() == Backend::Postgres).then(|| Server { url: postgres::url().to_owned(), schema });
@@ -18,10 +19,10 @@ fn restore(release: &str, test: &str) -> TestProject {
     fs::create_dir(project.path("effects")).unwrap();
     if let Some(Server { url, schema }) = &project.server {
         project.execute(&format!("DROP SCHEMA {schema} CASCADE"));
-        let dump = fs::read_to_string(fixtures.join(release).join("postgres.sql")).unwrap();
+        let dump = fs::read_to_string(fixtures.join("postgres.sql")).unwrap();
         run_script(&project, url, &dump.replace(&saved_schema, schema));
     } else {
-        fs::copy(fixtures.join(release).join("sqlite.db"), project.path("jobq.db")).unwrap();
+        fs::copy(fixtures.join("sqlite.db"), project.path("jobq.db")).unwrap();
     }
     project
 }
@@ -42,29 +43,53 @@ fn run(project: &TestProject, args: &[&str]) -> String {
 
 #[test]
 fn the_jobs_of_0_1_0_finish() {
-    let project = restore("0.1.0", "jobs");
+    finish_jobs(&restore("0.1.0", "jobs"));
+}
+
+#[test]
+fn the_jobs_of_0_2_0_finish_with_the_guest_of_that_release() {
+    let project = restore("0.2.0", "jobs");
+    project.plugin_bytes("steps", &fs::read(repository().join("tests/upgrade/0.2.0/steps.wasm")).unwrap());
+    finish_jobs(&project);
+}
+
+#[test]
+fn a_deployment_of_0_2_0_keeps_its_secret_its_schedule_and_its_waiting_job() {
+    compile_engine();
+    let project = restore("0.2.0", "deployed");
+    let _daemon = project.daemon_with(&[("JOBQ_SECRET_KEY", &"5".repeat(64))]);
+    assert!(run(&project, &["schedule", "list"]).contains("stocktaking"));
+
+    let id = run(&project, &["list", "-q", "--tag", "case=deployed"]);
+    run(&project, &["signal", &id, "paid", "42"]);
+    let job = project.await_status(&id, "completed");
+    assert_eq!(job["result"], r#"{"ran":[],"failure":"RangeError: declined","paid":42,"hasSecret":true}"#);
+}
+
+/// Checks the saved jobs that every release has, and runs the unfinished ones.
+fn finish_jobs(project: &TestProject) {
     // A command that writes migrates the tables. This one adds no job, because a saved job still holds the key.
     let future = project.enqueue("work", "[]", &["--key", "later"]);
-    let id = |case: &str| run(&project, &["list", "-q", "--tag", &format!("case={case}")]);
+    let id = |case: &str| run(project, &["list", "-q", "--tag", &format!("case={case}")]);
     let job = |case: &str| project.show(&id(case));
     assert_eq!(future, id("future"));
     for status in ["completed", "dead", "failed", "cancelled", "running"] {
         assert_eq!(job(status)["status"], status);
     }
     assert_eq!(job("completed")["result"], r#"["awake","awake"]"#);
-    assert!(run(&project, &["logs", &id("completed")]).contains("awake"));
-    assert!(run(&project, &["schedule", "list"]).contains("yearly"));
+    assert!(run(project, &["logs", &id("completed")]).contains("awake"));
+    assert!(run(project, &["schedule", "list"]).contains("yearly"));
 
-    run(&project, &["retry", &id("failed"), &id("cancelled")]);
+    run(project, &["retry", &id("failed"), &id("cancelled")]);
     let daemon = project.daemon();
     // The job that was running loses its attempt, and then stays `failed` because its backoff is an hour.
     project.await_status(&id("running"), "failed");
     for case in ["signal", "join", "paused", "blocked"] {
         assert_eq!(job(case)["status"], "pending", "{case}");
     }
-    run(&project, &["resume", "held"]);
-    run(&project, &["signal", &id("signal"), "go", "42"]);
-    run(&project, &["retry", &id("running")]);
+    run(project, &["resume", "held"]);
+    run(project, &["signal", &id("signal"), "go", "42"]);
+    run(project, &["retry", &id("running")]);
     for case in ["running", "join", "paused", "blocked", "failed", "cancelled"] {
         project.await_status(&id(case), "completed");
     }
