@@ -1,5 +1,6 @@
 //! Workflows take the path that their code says, and an operator can repair them. `tests/replay/` generates many more.
 
+use jobq_harness::eventually;
 use serde_json::{Value, json};
 
 use super::support::project;
@@ -352,4 +353,23 @@ fn a_retry_cannot_start_inside_a_stored_step() {
 
     run(&project, &["retry", &id, "--from", "outer"]);
     assert_eq!(result(&project, &id), json!([1, 2]));
+}
+
+#[test]
+fn a_retry_cannot_start_in_a_branch_that_has_lost_a_race_with_a_wait() {
+    let project = flow(
+        "const ask = () => ctx.step('ask', () => 1).then(() => ctx.waitForSignal('approved'))
+        await Promise.race([ctx.waitForSignal('withdrawn'), ask()])
+        throw fatal('withdrawn')",
+    );
+    let _daemon = project.daemon();
+    let id = project.enqueue("flow", "{}", &[]);
+    eventually("the last wait to begin", || (steps(&project.show(&id)).len() == 3).then_some(()));
+    run(&project, &["signal", &id, "withdrawn", "1"]);
+    project.await_status(&id, "dead");
+
+    for loser in ["ask", "approved"] {
+        let refused = project.jobq(&["retry", &id, "--from", loser]);
+        assert!(refused.code != 0 && refused.stderr.contains("retry from step `withdrawn` instead"), "{refused:?}");
+    }
 }

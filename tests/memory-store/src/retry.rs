@@ -30,7 +30,7 @@ impl Table {
             match self.retry_one(*job, policies, steps, now) {
                 Retried::From(_) => result.moved += 1,
                 Retried::KeyTaken(_) => result.key_taken += 1,
-                Retried::NoStep(_) | Retried::NestedStep(_) => result.no_step += 1,
+                Retried::NoStep(_) | Retried::HiddenBy(_) => result.no_step += 1,
                 Retried::Forbidden(_) | Retried::NotFound => result.gone += 1,
             }
         }

@@ -120,7 +120,7 @@ impl Selector {
             print_stderr(format!("skipped {}: another job holds the key", jobs(sum.key_taken)));
         }
         if sum.no_step > 0 {
-            print_stderr(format!("skipped {}: no such step, or it is inside another step", jobs(sum.no_step)));
+            print_stderr(format!("skipped {}: no such step, or a retry might not reach it", jobs(sum.no_step)));
         }
         if sum.gone > 0 {
             print_stderr(format!("skipped {}: changed in the meantime", jobs(sum.gone)));

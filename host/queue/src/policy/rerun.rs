@@ -1,7 +1,7 @@
 //! Decides whether a manual retry can start at a given step.
 //!
-//! A replay skips a stored step, and with it every step and wait inside it. If a retry deleted only an inner step, the
-//! job would complete without running it again.
+//! A replay skips a stored step, and with it every step and wait inside it. A replayed timeout cancels the branch
+//! that it raced with. If a retry deleted only a step in such a place, the job would complete without running it again.
 
 use crate::{Retried, StepRecord};
 
@@ -10,19 +10,22 @@ pub fn refusal(steps: &[StepRecord], name: &str) -> Option<Retried> {
     let Some(index) = steps.iter().position(|step| step.name == name) else {
         return Some(Retried::NoStep(steps.iter().map(|step| step.name.clone()).collect()));
     };
-    let outer = steps[..index].iter().find(|earlier| may_hide(earlier, &steps[index]))?;
-    Some(Retried::NestedStep(outer.name.clone()))
+    let hiding = steps[..index].iter().find(|earlier| may_hide(earlier, &steps[index]))?;
+    Some(Retried::HiddenBy(hiding.name.clone()))
 }
 
 /// Returns whether a replay of `earlier` may skip `step`.
 ///
-/// Handlers don't report which step is inside which, so a step that merely ran at the same time can count too.
+/// Handlers don't report nesting or races, so this can also return `true` if the two only ran concurrently.
 fn may_hide(earlier: &StepRecord, step: &StepRecord) -> bool {
-    if earlier.wait.is_some() || !earlier.is_replayed() || step.finished_at.is_none() {
+    if !earlier.is_replayed() {
         return false;
     }
-    // A nested step never has a turn, but every wait has one.
-    if step.turn.is_some() && step.wait.is_none() {
+    // A nested step ends before its outer step, and gets no turn. Any other step is allowed, so that the operator
+    // doesn't have to repeat a concurrent one.
+    let are_both_steps = earlier.wait.is_none() && step.wait.is_none();
+    let may_be_nested = step.finished_at.is_some() && step.turn.is_none();
+    if are_both_steps && !may_be_nested {
         return false;
     }
     match (earlier.turn, step.turn) {

@@ -46,8 +46,8 @@ pub enum Retried {
     KeyTaken(Id),
     /// The job has no step with the given name. Contains the names of the steps that it has.
     NoStep(Vec<String>),
-    /// The given step may be inside the stored step with this name, so the next attempt might not reach it.
-    NestedStep(String),
+    /// The next attempt might not reach the given step, because it would replay the step or wait with this name.
+    HiddenBy(String),
     /// There is no such job.
     NotFound,
 }
@@ -103,7 +103,7 @@ pub struct BulkResult {
     pub gone: usize,
     /// The number of jobs that were skipped because another job holds their unique key.
     pub key_taken: usize,
-    /// The number of jobs that were skipped because they don't have the step to retry from, or it is nested.
+    /// The number of jobs that were skipped because they don't have the step to retry from, or might not reach it.
     pub no_step: usize,
 }
 

@@ -91,7 +91,7 @@ pub struct Batch {
     pub gone: usize,
     /// Jobs whose key another job holds.
     pub key_taken: usize,
-    /// Jobs that don't have the given step, or in which it is nested.
+    /// Jobs that don't have the given step, or might not reach it.
     pub no_step: usize,
     /// Jobs that cannot be deleted.
     pub kept: usize,
@@ -319,15 +319,14 @@ fn previous_status(retried: Retried, id: &Id, steps: &DropSteps, may_read: bool)
             Err(Failure::new(Code::Conflict, message).hint(hint).into())
         }
         Retried::NoStep(names) => Err(no_such_step(id, steps, &names).into()),
-        Retried::NestedStep(outer) => Err(nested_step(id, &outer, may_read).into()),
+        Retried::HiddenBy(earlier) => Err(hidden_step(id, &earlier, may_read).into()),
     }
 }
 
-fn nested_step(id: &Id, outer: &str, may_read: bool) -> Failure {
-    let outer = if may_read { format!("step `{}`", cell(outer, 128)) } else { "an earlier step".to_owned() };
-    let message = format!("job {id} cannot be retried from a step that ran during {outer}");
-    Failure::new(Code::Conflict, message)
-        .hint(format!("a retry skips a stored step and everything inside it; retry from {outer} instead"))
+fn hidden_step(id: &Id, earlier: &str, may_read: bool) -> Failure {
+    let earlier = if may_read { format!("step `{}`", cell(earlier, 128)) } else { "an earlier step".to_owned() };
+    let message = format!("job {id} might skip that step, which may be inside {earlier} or have lost a race with it");
+    Failure::new(Code::Conflict, message).hint(format!("retry from {earlier} instead, which repeats that step too"))
 }
 
 fn no_such_step(id: &Id, steps: &DropSteps, names: &[String]) -> Failure {

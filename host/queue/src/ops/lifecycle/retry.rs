@@ -39,7 +39,7 @@ pub(crate) async fn many(
         match retry(tx, Target::selected(tx, job, from).await?, policies, steps).await? {
             Retried::From(_) => result.moved += 1,
             Retried::KeyTaken(_) => result.key_taken += 1,
-            Retried::NoStep(_) | Retried::NestedStep(_) => result.no_step += 1,
+            Retried::NoStep(_) | Retried::HiddenBy(_) => result.no_step += 1,
             Retried::Forbidden(_) | Retried::NotFound => result.gone += 1,
         }
     }

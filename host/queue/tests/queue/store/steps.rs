@@ -359,7 +359,7 @@ async fn a_retry_from_inside_a_stored_step_changes_nothing() {
         let queue = Queue::fresh();
         let claimed = with_overlapping_steps(&queue, false).await;
         queue.store.finish_step(StepFinish { is_ordered, ..finished(&claimed, "first", b"1") }).await.unwrap();
-        assert_eq!(fail_and_retry_from(&queue, &claimed, "second").await, Retried::NestedStep("first".into()));
+        assert_eq!(fail_and_retry_from(&queue, &claimed, "second").await, Retried::HiddenBy("first".into()));
 
         let from = DropSteps::From("second".into());
         let bulk = queue.store.retry_many(vec![claimed.lease.job], vec![Status::Dead], policies(), from).await.unwrap();
