@@ -216,3 +216,11 @@ fn an_endless_payload_is_refused() {
     assert_eq!(output.code, 2, "{output:?}");
     assert!(output.stderr.contains("larger than the 1048576 bytes that `queue.max_payload` allows"), "{output:?}");
 }
+
+#[test]
+fn the_payload_0_is_not_taken_for_a_timeout() {
+    let project = TestProject::new("");
+    let _daemon = project.plugin("echo", "echo").daemon();
+    let output = project.jobq(&["enqueue", "echo", "0", "--wait"]);
+    assert_eq!(output.code, 0, "{output:?}");
+}

@@ -138,6 +138,7 @@ pub(crate) fn run(args: Args, context: &Context) -> anyhow::Result<Code> {
     if let Some(Wait { timeout: None }) = args.wait
         && let Some(typed) = &args.payload
         && parse::duration(typed).is_ok()
+        && serde_json::from_str::<serde_json::Value>(typed).is_err()
     {
         let failure = Failure::usage(format!("`{typed}` is not JSON, and a timeout for `--wait` must follow a `=`"));
         return Err(failure.hint(format!("did you mean `--wait={typed}`?")).into());
