@@ -142,8 +142,10 @@ fn one_refused_schedule_keeps_the_whole_project_from_being_deployed() {
 fn a_job_that_is_meant_for_the_daemon_at_the_url_creates_no_local_queue() {
     let served = start("");
     let project = project();
-    let output = served.remote(&project, &["enqueue", "acme.greet"]);
-    assert!(output.code == 3 && output.stderr.contains("JOBQ_URL"), "{output:?}");
+    for args in [["enqueue", "acme.greet"], ["pause", "acme.greet"]] {
+        let output = served.remote(&project, &args);
+        assert!(output.code == 3 && output.stderr.contains("JOBQ_URL"), "{output:?}");
+    }
     assert!(!project.path("jobq.db").exists());
 }
 
@@ -155,6 +157,32 @@ fn a_job_for_a_local_queue_without_a_daemon_gets_a_warning_if_the_url_is_set() {
     project.enqueue("acme.greet", "{}", &[]);
     let output = served.remote(&project, &["enqueue", "acme.greet"]);
     assert!(output.code == 0 && output.stderr.contains("doesn't use JOBQ_URL"), "{output:?}");
+}
+
+#[test]
+fn commands_that_open_the_database_warn_if_the_url_is_another_daemons() {
+    let project = project();
+    project.configure("[server]\nhosts = ['jobs.example.com']");
+    let _daemon = project.daemon();
+    for (url, warnings) in [
+        ("https://production.example.com", 1),
+        ("http://127.0.0.1:7442", 1),
+        ("http://127.0.0.1:7441", 0),
+        ("http://localhost:7441/", 0),
+        ("https://jobs.example.com", 0),
+    ] {
+        for args in [["enqueue", "acme.greet"], ["pause", "acme.greet"], ["schedule", "list"]] {
+            let variables = [("JOBQ_URL", url), ("JOBQ_SERVER__LISTEN", "127.0.0.1:7441")];
+            let output = project.command(&args).envs(variables).output().unwrap();
+            let stderr = String::from_utf8_lossy(&output.stderr);
+            assert!(output.status.success(), "{stderr}");
+            assert_eq!(
+                stderr.matches("this command doesn't use JOBQ_URL").count(),
+                warnings,
+                "{url} {args:?}: {stderr}"
+            );
+        }
+    }
 }
 
 #[test]

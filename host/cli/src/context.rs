@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 use std::path::PathBuf;
-use std::sync::Arc;
+use std::sync::{Arc, Once};
 use std::time::Duration;
 
 use anyhow::Context as _;
@@ -15,6 +15,7 @@ use parking_lot::Mutex;
 use crate::args::parse;
 use crate::exit::{Code, Failure};
 use crate::print::output::{self, Format};
+use crate::remote;
 
 /// How long a command waits for another process to release the database lock.
 const TIMEOUT: Duration = Duration::from_secs(30);
@@ -54,11 +55,13 @@ pub struct Context {
     /// reopens the store to free disk space, and the space of a deleted write-ahead log isn't freed while an earlier
     /// store still has that file open.
     to_close: Arc<Mutex<Option<Arc<dyn Store>>>>,
+    /// Ensures that the warning about `JOBQ_URL` is printed at most once.
+    url_check: Arc<Once>,
 }
 
 impl Context {
     pub(crate) fn new(global: Global) -> Self {
-        Self { global, to_close: Arc::default() }
+        Self { global, to_close: Arc::default(), url_check: Arc::new(Once::new()) }
     }
 
     /// Returns the output format.
@@ -148,6 +151,7 @@ impl Context {
 
     fn try_open(&self, settings: &Settings, mode: OpenMode) -> Result<Arc<dyn Store>, OpenError> {
         let store = jobq_queue::open(settings.store_options(Some(TIMEOUT)), mode)?;
+        self.url_check.call_once(|| warn_about_url(settings));
         *self.to_close.lock() = Some(store.clone());
         Ok(store)
     }
@@ -182,9 +186,21 @@ fn warn(problems: &[Problem]) {
     }
 }
 
-/// Adds a hint if both the queue and the settings file are missing, which suggests the wrong working directory.
+/// Warns if `JOBQ_URL` points to another daemon, because the command won't use it.
+fn warn_about_url(settings: &Settings) {
+    if remote::is_url_of_another_daemon(settings) {
+        let database = &settings.queue.database;
+        output::print_stderr(format!("warning: this command doesn't use JOBQ_URL, but opens `{database}` directly"));
+    }
+}
+
+/// Adds a hint if the queue is missing, and the user seems to mean a remote one or to be in the wrong directory.
 fn explain(error: OpenError, settings: &Settings) -> anyhow::Error {
     match error {
+        OpenError::Missing(_) if remote::is_url_of_another_daemon(settings) => {
+            let message = format!("this command doesn't use JOBQ_URL, and `{}` has no queue", settings.queue.database);
+            Failure::new(Code::NotFound, message).hint("manage a remote queue with its dashboard or HTTP API").into()
+        }
         OpenError::Missing(_) if settings.file.is_none() => {
             let message = format!("there is no queue here: neither jobq.toml nor `{}`", settings.queue.database);
             Failure::new(Code::NotFound, message).hint(NO_SETTINGS).into()

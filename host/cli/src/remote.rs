@@ -14,6 +14,7 @@ use hyper_rustls::{HttpsConnector, HttpsConnectorBuilder};
 use hyper_util::client::legacy::Client;
 use hyper_util::client::legacy::connect::HttpConnector;
 use hyper_util::rt::TokioExecutor;
+use jobq_daemon::config::Settings;
 use jobq_daemon::config::credentials::redact;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
@@ -158,6 +159,19 @@ fn code_of(status: StatusCode) -> Code {
 /// Returns the value of `JOBQ_URL`, unless it is unset or empty.
 pub(crate) fn url_variable() -> Option<String> {
     variable("JOBQ_URL")
+}
+
+/// Returns whether `JOBQ_URL` is set, and isn't an address of the daemon that runs with `settings`.
+pub(crate) fn is_url_of_another_daemon(settings: &Settings) -> bool {
+    let Some(url) = url_variable() else { return false };
+    let Some(listen) = settings.server.listen else { return true };
+    let uri: Uri = url.parse().unwrap_or_default();
+    let Some(authority) = uri.authority() else { return true };
+
+    let own_addresses = [reachable(listen).to_string(), format!("localhost:{}", listen.port())];
+    let is_own_address = own_addresses.iter().any(|address| address == authority.as_str());
+    let is_own_host = settings.server.hosts.iter().any(|host| host.eq_ignore_ascii_case(authority.host()));
+    !is_own_address && !is_own_host
 }
 
 fn variable(name: &str) -> Option<String> {

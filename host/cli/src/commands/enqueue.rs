@@ -218,12 +218,14 @@ fn open(settings: &Settings, context: &Context) -> anyhow::Result<Arc<dyn Store>
     let store = match context.open(settings, OpenMode::Existing) {
         Err(error) if exit::code_of(&error) == Code::NotFound => {
             let failure = Failure::new(Code::NotFound, format!("{problem}, which has no queue"));
-            let hint = "send the job with a client or `POST /v1/jobs`; to create a queue here, unset JOBQ_URL";
+            let hint = "send the job with a client or `POST /v1/jobs`; to use a queue here, unset JOBQ_URL, \
+                        or wait until `jobq run` is ready";
             return Err(failure.hint(hint).into());
         }
         opened => opened?,
     };
-    if context.block_on(async { Ok(daemons::running(&*store).await?) })?.is_empty() {
+    let has_warned = remote::is_url_of_another_daemon(settings);
+    if !has_warned && context.block_on(async { Ok(daemons::running(&*store).await?) })?.is_empty() {
         print_stderr(format!("warning: {problem}, where no daemon is running"));
     }
     Ok(store)
