@@ -4,6 +4,7 @@ import contextlib
 import json
 import subprocess
 from collections.abc import Iterator
+from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 from daemon import wait
@@ -30,6 +31,11 @@ class Application:
     def build(self) -> subprocess.CompletedProcess:
         return self.execute(self.jobq, "plugin", "build")
 
+    def build_concurrently(self) -> None:
+        with ThreadPoolExecutor() as pool:
+            for build in [pool.submit(self.build) for _ in range(3)]:
+                build.result()
+
     def build_error(self) -> str:
         built = self.execute(self.jobq, "plugin", "build", check=False)
         assert built.returncode == 5, built
@@ -45,7 +51,7 @@ class Application:
         return json.loads(attempt["result"])
 
     def plugins(self) -> list[str]:
-        return sorted(file.name for file in self.dir.glob("plugins/*"))
+        return sorted(file.name for file in self.dir.glob("plugins/[!.]*"))
 
     @contextlib.contextmanager
     def dev(self) -> Iterator[subprocess.Popen]:

@@ -124,6 +124,18 @@ class TestPluginDirectory:
         compiled, stale = warnings(app.build())
         assert "delete plugins/b.js" in stale and "plugins/a.wasm" in compiled
 
+    def test_a_bundle_that_does_not_load_never_replaces_a_working_one(self, app):
+        app.write({"jobs/a.js": HANDLER})
+        app.build()
+        app.write({"jobs/a.js": f"{HANDLER}\nthrow new Error('too early')"})
+        assert "too early" in app.build_error()
+        assert app.result("a") == 1
+
+    def test_concurrent_builds(self, app):
+        app.write({"jobs/a.js": HANDLER})
+        app.build_concurrently()
+        assert app.result("a") == 1
+
     def test_top_level_code_is_checked(self, app):
         app.write({"jobs/a.js": f"const started = Date.now()\n{HANDLER} + started"})
         assert "jobs/a.js:1" in app.build().stderr

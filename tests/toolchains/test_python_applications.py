@@ -52,7 +52,7 @@ class TestModules:
         imports = "from shop.vat import RATE\nfrom ._shared import UNIT\nfrom jobs import b\n"
         app.write({"jobs/a.py": imports + returning("[RATE, UNIT, b.handle(None, None), __name__]")})
         assert not top_level_notes(app.build())
-        assert app.plugins() == [".staged", "a.pyz", "b.pyz"]
+        assert app.plugins() == ["a.pyz", "b.pyz"]
         assert app.result("a") == [19, "%", 1, "jobs.a"]
 
     def test_editing_one_handler_leaves_the_others_alone(self, app):
@@ -71,7 +71,7 @@ class TestModules:
     def test_handlers_in_two_languages(self, app):
         app.write({"package.json": "{}", "jobs/a.py": returning("1"), "jobs/b.js": "export const handle = () => 2"})
         app.build()
-        assert app.plugins() == [".staged", "a.pyz", "b.js"]
+        assert app.plugins() == ["a.pyz", "b.js"]
 
     def test_the_packages_of_the_engine_are_hidden(self, app):
         app.write({"jobs/a.py": "import lxml\n" + returning("1")})
@@ -98,6 +98,11 @@ class TestFiles:
         (app.dir / "alias").hardlink_to(app.dir / "token")
         app.build()
         assert app.bundled_files("a") == ["jobs/a.py", "pyproject.toml"]
+
+    def test_concurrent_builds(self, app):
+        app.write({"jobs/a.py": returning("1")})
+        app.build_concurrently()
+        assert app.result("a") == 1
 
     def test_a_build_names_the_files_that_it_starts_to_omit(self, app):
         app.write({".gitignore": "b.csv\nraw/", "data/a.csv": "", "data/b.csv": "", "raw/c": "", "jobs/a.py": returning("1")})

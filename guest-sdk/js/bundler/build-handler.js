@@ -5,7 +5,7 @@ import { BuildError } from './build-error.js'
 import { bundle } from './bundle.js'
 import { warnAboutLeftovers, writeBundle } from './plugin-dir.js'
 
-/** Builds every handler, and returns the result of `buildHandler` for each. */
+/** Builds and stages every handler, and returns the result of `buildHandler` for each. */
 export async function buildAll(application) {
   const handlers = application.handlers()
   const locales = application.locales()
@@ -16,17 +16,17 @@ export async function buildAll(application) {
     )
   }
 
-  const warn = warnOnce()
+  const options = { locales, warn: warnOnce(), stages: true }
   const bundles = []
   // esbuild uses every core for one bundle, so building several at once would only take more memory.
-  for (const handler of handlers) bundles.push(await buildHandler(application, handler, { locales, warn }))
+  for (const handler of handlers) bundles.push(await buildHandler(application, handler, options))
   return bundles
 }
 
-/** Returns `{ file, bytes, changed }`, or undefined after an error. `bundle` describes `options`. */
-export async function buildHandler(application, handler, options) {
+/** Returns `{ file, bytes, changed, staged }`, or undefined after an error. `bundle` describes `options`. */
+export async function buildHandler(application, handler, { stages = false, ...options }) {
   try {
-    return writeBundle(application, handler, await bundle(application.root, handler, options))
+    return writeBundle(application, handler, await bundle(application.root, handler, options), stages)
   } catch (error) {
     BuildError.report(error)
     return undefined

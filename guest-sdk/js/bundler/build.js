@@ -3,8 +3,10 @@
 //     node build.js HANDLER_DIR PLUGIN_DIR [--watch]
 //
 // The application is the nearest directory above HANDLER_DIR with a package.json. Messages go to stderr. The
-// bundles go to stdout as a JSON array, and the exit status is 1 if a handler failed. With `--watch`, it
-// rebuilds on every change until stdin is closed. The first run installs esbuild next to this file.
+// bundles go to stdout as a JSON array, and the exit status is 1 if a handler failed. New bundles are only staged.
+// With `--watch`, it replaces them itself, on every change until stdin is closed.
+//
+// The first run installs esbuild next to this file.
 
 import { parseArgs } from 'node:util'
 import { Application } from './application.js'

@@ -10,8 +10,11 @@ const MARKER = /^\/\/ Bundled by jobq from (.+)\. Do not edit\.\r?\n/
 /** The first line of a bundle, which distinguishes it from a hand-written script. */
 export const markerFor = (source) => `// Bundled by jobq from ${source}. Do not edit.`
 
-/** Replaces a handler's bundle in one step, so that a daemon never reads half of it. */
-export function writeBundle({ root, pluginDir }, { name, source }, text) {
+/**
+ * Replaces a handler's bundle in one step, so that a daemon never reads half of it. If `stages` is true, the bundle goes
+ * to a hidden directory instead, and jobq moves it into place if it loads.
+ */
+export function writeBundle({ root, pluginDir }, { name, source }, text, stages) {
   const file = join(pluginDir, `${name}.js`)
   const report = { file: shown(file), bytes: Buffer.byteLength(text) }
   const script = join(pluginDir, `${name}.ts`)
@@ -32,14 +35,16 @@ export function writeBundle({ root, pluginDir }, { name, source }, text) {
 
   // A daemon ignores hidden files.
   const temporary = join(pluginDir, `.${name}.${process.pid}.tmp`)
+  const staged = stages ? join(pluginDir, '.staged', `${name}.js`) : undefined
+  const destination = staged ?? file
   try {
-    mkdirSync(pluginDir, { recursive: true })
+    mkdirSync(dirname(destination), { recursive: true })
     writeFileSync(temporary, text)
-    renameSync(temporary, file)
+    renameSync(temporary, destination)
   } catch (error) {
     throw new BuildError(`cannot write ${shown(file)}: ${error.message}`)
   }
-  return { ...report, changed: true }
+  return { ...report, changed: true, staged }
 }
 
 /** Warns about files that a handler has left behind. They are kept, because jobs of their types may be waiting. */

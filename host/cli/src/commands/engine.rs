@@ -1,13 +1,12 @@
 //! `jobq engine`: builds the Python engine, which only the release packages contain.
 
-use std::fs::{self, File};
 use std::path::{Path, PathBuf};
 use std::{env, io};
 
 use anyhow::Context as _;
 use jobq_sandbox::{EngineSource, Language};
 
-use super::plugin::project::{python_with, template, tools_cache, unpack};
+use super::plugin::project::{lock_dir, python_with, template, tools_cache, unpack};
 use crate::exit::{Code, Failure};
 use crate::print::output;
 
@@ -41,7 +40,7 @@ pub(crate) fn run(command: &Command) -> anyhow::Result<Code> {
     let Command::Build = command;
     let file = cached_engine()?;
     let cache = file.parent().context("the engine's path has no directory")?;
-    let _lock = lock(cache).with_context(|| format!("cannot write to `{}`", cache.display()))?;
+    let _lock = lock_dir(cache).with_context(|| format!("cannot write to `{}`", cache.display()))?;
     if !file.exists() {
         build(cache, &file)?;
     }
@@ -64,14 +63,6 @@ pub(crate) fn locate(embedded: Option<&'static [u8]>) {
 /// Returns where the engine for this version of jobq is, once it has been built.
 fn cached_engine() -> Result<PathBuf, Failure> {
     Ok(tools_cache("the Python engine")?.join(format!("python-engine/engine-{FINGERPRINT}.wasm")))
-}
-
-/// Waits until no other build is running, and holds the lock until the returned file is dropped.
-fn lock(cache: &Path) -> io::Result<File> {
-    fs::create_dir_all(cache)?;
-    let file = File::open(cache)?;
-    file.lock()?;
-    Ok(file)
 }
 
 fn build(cache: &Path, file: &Path) -> anyhow::Result<()> {

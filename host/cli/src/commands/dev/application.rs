@@ -4,7 +4,7 @@ use jobq_daemon::config::Settings;
 
 use super::builds::Builds;
 use super::changes;
-use crate::commands::plugin::application::{Application, Bundle, Ecosystem};
+use crate::commands::plugin::application::{Application, Bundle, Ecosystem, lock_staging};
 use crate::context::Context;
 use crate::exit::{Code, Failure};
 use crate::print::output::print_stderr;
@@ -32,6 +32,7 @@ fn run_watching_bundler(application: &Application, builds: &Builds, context: &Co
 
 /// The bundler reports its own errors, and the daemon reports a bundle that doesn't load.
 fn bundle(application: &Application, settings: &Settings, builds: &Builds) -> anyhow::Result<()> {
+    let _lock = lock_staging(&settings.plugins.dir)?;
     let Some(output) = builds.run(&mut application.bundler(settings)?)? else { return Ok(()) };
     if output.stdout.is_empty() {
         return Ok(());

@@ -7,11 +7,12 @@ use std::time::{Duration, Instant};
 
 use anyhow::Context as _;
 use bytesize::ByteSize;
+use jobq_daemon::config::Settings;
 use jobq_sandbox::Sandbox;
 use jobq_sandbox::plugins::Cache;
 use serde::{Deserialize, Serialize};
 
-use super::application::{Application, Bundle};
+use super::application::{Application, Bundle, lock_staging};
 use super::plugin_file::{FileArgs, PluginFile};
 use super::project::{Outputs, Project, STATE_DIR, build_command, lock, refresh_sdk};
 use super::target::Target;
@@ -91,16 +92,18 @@ fn nothing_to_build() -> Failure {
 
 /// Bundles the handlers of `applications` into the plugin directory.
 pub(crate) fn bundle_all(applications: &[Application], context: &Context) -> anyhow::Result<Vec<Bundle>> {
+    let settings = context.settings()?;
+    let _lock = lock_staging(&settings.plugins.dir)?;
     let mut bundles = Vec::new();
     for application in applications {
-        bundles.extend(bundle(application, context)?);
+        bundles.extend(bundle(application, &settings)?);
     }
-    publish_bundles(&bundles, context)?;
+    publish_bundles(&bundles, &settings, context)?;
     Ok(bundles)
 }
 
-fn bundle(application: &Application, context: &Context) -> anyhow::Result<Vec<Bundle>> {
-    let mut bundler = application.bundler(&context.settings()?)?;
+fn bundle(application: &Application, settings: &Settings) -> anyhow::Result<Vec<Bundle>> {
+    let mut bundler = application.bundler(settings)?;
     application.install_sdk()?;
     let output = bundler.stderr(Stdio::inherit()).output().context("cannot start the bundler")?;
     if !output.status.success() {
@@ -110,8 +113,7 @@ fn bundle(application: &Application, context: &Context) -> anyhow::Result<Vec<Bu
 }
 
 /// Loads each bundle as a daemon would, which runs its top-level code, and publishes it if that succeeds.
-fn publish_bundles(bundles: &[Bundle], context: &Context) -> anyhow::Result<()> {
-    let settings = context.settings()?;
+fn publish_bundles(bundles: &[Bundle], settings: &Settings, context: &Context) -> anyhow::Result<()> {
     let sandbox = settings.sandbox(1)?;
     let cache = Cache::open(&settings.plugins.cache);
     let mut failed = 0;
@@ -124,7 +126,7 @@ fn publish_bundles(bundles: &[Bundle], context: &Context) -> anyhow::Result<()> 
     }
     if failed > 0 {
         let failure = Failure::new(Code::Problems, format!("{failed} of {} bundles cannot be loaded", bundles.len()));
-        return Err(failure.hint("a running daemon keeps serving their previous versions").into());
+        return Err(failure.hint("their files in the plugin directory weren't changed").into());
     }
     Ok(())
 }

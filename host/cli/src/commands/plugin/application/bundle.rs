@@ -1,11 +1,13 @@
 //! A bundler's report of one handler.
 
-use std::fs;
+use std::fs::{self, File};
 use std::path::{Path, PathBuf};
 
 use anyhow::Context as _;
 use bytesize::ByteSize;
 use serde::{Deserialize, Serialize};
+
+use crate::commands::plugin::project::lock_dir;
 
 /// This is also the JSON output of `jobq plugin build`.
 #[derive(Debug, Deserialize, Serialize)]
@@ -18,6 +20,11 @@ pub(crate) struct Bundle {
     /// Where the new bundle waits, if the bundler hasn't replaced `file` itself. It has the same file name.
     #[serde(default, skip_serializing)]
     staged: Option<PathBuf>,
+}
+
+/// Waits until no other build is staging bundles in `plugin_dir`, and holds the lock until the returned file is dropped.
+pub(crate) fn lock_staging(plugin_dir: &Path) -> anyhow::Result<File> {
+    lock_dir(plugin_dir).with_context(|| format!("cannot lock `{}`", plugin_dir.display()))
 }
 
 impl Bundle {

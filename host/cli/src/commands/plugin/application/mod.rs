@@ -11,7 +11,7 @@ use std::process::Command;
 
 use jobq_daemon::config::Settings;
 
-pub(crate) use self::bundle::Bundle;
+pub(crate) use self::bundle::{Bundle, lock_staging};
 use super::project::Language;
 
 /// Where an application keeps its handlers, unless a command is given another directory.

@@ -25,9 +25,13 @@ pub(super) const STATE_DIR: &str = ".jobq";
 
 /// Waits until no other build is running in `dir`, and holds the lock until the returned file is dropped.
 pub(super) fn lock(dir: &Path) -> std::io::Result<File> {
-    let state = dir.join(STATE_DIR);
-    fs::create_dir_all(&state)?;
-    let file = File::open(state)?;
+    lock_dir(&dir.join(STATE_DIR))
+}
+
+/// Creates `dir` if necessary, waits for an exclusive lock on it, and holds that until the returned file is dropped.
+pub(crate) fn lock_dir(dir: &Path) -> std::io::Result<File> {
+    fs::create_dir_all(dir)?;
+    let file = File::open(dir)?;
     file.lock()?;
     Ok(file)
 }
