@@ -108,3 +108,13 @@ fn a_read_sees_what_was_written_before_it() {
     "#;
     assert_eq!(project("").python(&handler(statements)).result(), json!(["", "abcdef", "defg", "bX", ""]));
 }
+
+#[test]
+fn a_search_of_a_relative_directory_that_is_not_bundled_gets_a_warning() {
+    let statements = r#"
+        import glob, os, pathlib
+        return [*pathlib.Path("data").glob("*.csv"), *glob.glob("data/*.csv"), *os.walk("data"), *glob.glob("/data/*")]
+    "#;
+    let log = project(DATA).python(&handler(statements)).log();
+    assert!(log.len() == 3 && log.iter().all(|line| line.contains("cannot list `data")), "{log:?}");
+}

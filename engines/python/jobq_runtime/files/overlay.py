@@ -109,8 +109,16 @@ def status(location: str, path) -> os.stat_result:
 
 def list_directory(location: str, path) -> list:
     if not is_directory(location):
+        if not os.path.isabs(path) and not is_file(location):
+            warn_about_missing_directory(os.fsdecode(path))
         raise error_for(location, path)
     return list(map(os.fsencode, directories[location]) if isinstance(path, bytes) else directories[location])
+
+
+def warn_about_missing_directory(path: str) -> None:
+    """`glob` and `os.walk` swallow the error, and the host never sees the path, so it can't log a denial."""
+    remedy = "to read the host's files, grant their directory in `dirs` and use its absolute `guest` path"
+    print(f"warning: cannot list `{path}`: {NOT_EMBEDDED}; {remedy}", file=sys.stderr)
 
 
 def read_link(location: str, path):
