@@ -306,7 +306,8 @@ fn pooling(options: &SandboxOptions) -> PoolingAllocationConfig {
         .linear_memory_keep_resident(keep_resident(slots, scan))
         .table_keep_resident(64 << 10)
         .async_stack_keep_resident(RESIDENT_STACK)
-        .max_unused_warm_slots(slots)
+        // Each warm slot keeps memory resident, and loading is too rare to need any of its own.
+        .max_unused_warm_slots(options.slots)
         .pagemap_scan(Enabled::Auto);
     pool
 }
