@@ -113,7 +113,7 @@ fn a_daemon_never_compiles_with_an_executable_that_replaced_its_own() {
     let mut daemon = project.start(command);
     daemon.await_line("ready");
 
-    // On macOS, every `cargo run` replaces the executable with such a copy.
+    // An identical copy is accepted. On macOS, every `cargo run` replaces the executable with one.
     assert!(Command::new("cp").arg("-p").arg(&copy).arg(project.path("same")).status().unwrap().success());
     fs::rename(project.path("same"), &copy).unwrap();
     project.plugin("one", "version_one").await_plugin("one", "serving");

@@ -77,7 +77,7 @@ fn a_script_is_not_loaded_until_its_writer_closes_it() {
 
     let mut file = fs::File::create(project.path("plugins/a.js")).unwrap();
     file.write_all(format!("let word = 'half'\n{}", returning("word")).as_bytes()).unwrap();
-    // A file server whose clock is behind has the same effect.
+    // Simulate a file server whose clock is behind.
     file.set_modified(SystemTime::now() - Duration::from_hours(1)).unwrap();
     // By the time that a later file serves, the daemon would have loaded the first half too.
     assert_eq!(project.script("later.js", &returning("1")).job_result("later"), 1);

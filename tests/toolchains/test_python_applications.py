@@ -94,7 +94,7 @@ class TestFiles:
     def test_a_secret_is_left_out_under_any_name(self, app):
         settings = '[jobs.a]\nsecrets.TOKEN = { file = "token" }'
         app.write({"token": "0123456789", "jobq.toml": settings, "jobs/a.py": returning("1")})
-        # Where file names ignore case, `Token` is such a name too.
+        # A hard link gives the file a second name, as `Token` would on a case-insensitive file system.
         (app.dir / "alias").hardlink_to(app.dir / "token")
         app.build()
         assert app.bundled_files("a") == ["jobs/a.py", "pyproject.toml"]

@@ -15,7 +15,7 @@ CUT_OFF = "step `notify` was stored before work that it had started had ended"
 
 
 async def slow_call() -> None:
-    """Stands for I/O that the worker has to wait for. No test relies on it to order events."""
+    """Simulates I/O that the worker has to wait for. No test relies on it to order events."""
     await asyncio.sleep(0.5)
 
 

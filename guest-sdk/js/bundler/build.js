@@ -3,8 +3,8 @@
 //     node build.js HANDLER_DIR PLUGIN_DIR [--watch]
 //
 // The application is the nearest directory above HANDLER_DIR with a package.json. Messages go to stderr. The
-// bundles go to stdout as a JSON array, and the exit status is 1 if a handler failed. New bundles are only staged.
-// With `--watch`, it replaces them itself, on every change until stdin is closed.
+// bundles go to stdout as a JSON array, and the exit status is 1 if a handler failed. New bundles are written to
+// PLUGIN_DIR/.staged. With `--watch`, they go directly to PLUGIN_DIR, on every change until stdin is closed.
 //
 // The first run installs esbuild next to this file.
 

@@ -306,7 +306,7 @@ fn pooling(options: &SandboxOptions) -> PoolingAllocationConfig {
         .linear_memory_keep_resident(keep_resident(slots, scan))
         .table_keep_resident(64 << 10)
         .async_stack_keep_resident(RESIDENT_STACK)
-        // Each warm slot keeps memory resident, and loading is too rare to need any of its own.
+        // Warm slots keep memory resident, so don't keep extra ones for loading scripts, which is rare.
         .max_unused_warm_slots(options.slots)
         .pagemap_scan(Enabled::Auto);
     pool

@@ -15,7 +15,7 @@ pub const PROCESS_DIRS: &[&str] = &["/proc"];
 /// The directories that can contain a file although its path doesn't show it.
 pub const HIDDEN_PARENTS: &[&str] = &[];
 
-/// Returns the groups whose members are all known, in the format of `/etc/group`.
+/// Returns the contents of `/etc/group`, or an empty string if it can't be read.
 pub(crate) fn groups() -> String {
     fs::read_to_string("/etc/group").unwrap_or_default()
 }

@@ -325,8 +325,9 @@ fn previous_status(retried: Retried, id: &Id, steps: &DropSteps, may_read: bool)
 
 fn hidden_step(id: &Id, earlier: &str, may_read: bool) -> Failure {
     let earlier = if may_read { format!("step `{}`", cell(earlier, 128)) } else { "an earlier step".to_owned() };
-    let message = format!("job {id} might skip that step, which may be inside {earlier} or have lost a race with it");
-    Failure::new(Code::Conflict, message).hint(format!("retry from {earlier} instead, which repeats that step too"))
+    let message =
+        format!("cannot retry job {id} from that step, because it may be inside {earlier} or have lost a race with it");
+    Failure::new(Code::Conflict, message).hint(format!("retry from {earlier} instead, which repeats both"))
 }
 
 fn no_such_step(id: &Id, steps: &DropSteps, names: &[String]) -> Failure {
@@ -414,7 +415,7 @@ pub struct RetriedJobs {
     retried: usize,
     /// The number of jobs skipped because another job holds their unique key.
     key_taken: usize,
-    /// The number of jobs skipped because they don't have the given step.
+    /// The number of jobs skipped because they don't have the given step, or might not reach it.
     no_step: usize,
     /// The number of jobs skipped because they changed after they were selected.
     changed_meanwhile: usize,

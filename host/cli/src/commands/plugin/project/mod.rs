@@ -28,7 +28,7 @@ pub(super) fn lock(dir: &Path) -> std::io::Result<File> {
     lock_dir(&dir.join(STATE_DIR))
 }
 
-/// Creates `dir` if necessary, waits for an exclusive lock on it, and holds that until the returned file is dropped.
+/// Creates `dir` if necessary and locks it. The lock is released when the returned file is dropped.
 pub(crate) fn lock_dir(dir: &Path) -> std::io::Result<File> {
     fs::create_dir_all(dir)?;
     let file = File::open(dir)?;
