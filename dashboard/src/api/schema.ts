@@ -1428,7 +1428,7 @@ export interface components {
             key_taken: number;
             /**
              * Format: uint
-             * @description The number of jobs skipped because they don't have the given step.
+             * @description The number of jobs skipped because they don't have the given step, or might not reach it.
              */
             no_step: number;
             /**
