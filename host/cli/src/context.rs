@@ -13,9 +13,9 @@ use jobq_queue::{JobType, OpenError, OpenMode, Store, TypePattern};
 use parking_lot::Mutex;
 
 use crate::args::parse;
+use crate::endpoint;
 use crate::exit::{Code, Failure};
 use crate::print::output::{self, Format};
-use crate::remote;
 
 /// How long a command waits for another process to release the database lock.
 const TIMEOUT: Duration = Duration::from_secs(30);
@@ -188,7 +188,7 @@ fn warn(problems: &[Problem]) {
 
 /// Warns if `JOBQ_URL` points to another daemon, because the command won't use it.
 fn warn_about_url(settings: &Settings) {
-    if remote::is_url_of_another_daemon(settings) {
+    if endpoint::is_url_of_another_daemon(settings) {
         let database = &settings.queue.database;
         output::print_stderr(format!("warning: this command doesn't use JOBQ_URL, but opens `{database}` directly"));
     }
@@ -197,7 +197,7 @@ fn warn_about_url(settings: &Settings) {
 /// Adds a hint if the queue is missing, and the user seems to mean a remote one or to be in the wrong directory.
 fn explain(error: OpenError, settings: &Settings) -> anyhow::Error {
     match error {
-        OpenError::Missing(_) if remote::is_url_of_another_daemon(settings) => {
+        OpenError::Missing(_) if endpoint::is_url_of_another_daemon(settings) => {
             let message = format!("this command doesn't use JOBQ_URL, and `{}` has no queue", settings.queue.database);
             Failure::new(Code::NotFound, message).hint("manage a remote queue with its dashboard or HTTP API").into()
         }

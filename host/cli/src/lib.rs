@@ -29,6 +29,8 @@ mod compiler;
 #[cfg(feature = "cli")]
 mod context;
 #[cfg(feature = "cli")]
+mod endpoint;
+#[cfg(feature = "cli")]
 mod exit;
 #[cfg(feature = "cli")]
 mod help;

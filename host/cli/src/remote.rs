@@ -2,7 +2,6 @@
 
 use std::error::Error;
 use std::io;
-use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
 use std::time::Duration;
 
 use anyhow::Context as _;
@@ -14,7 +13,6 @@ use hyper_rustls::{HttpsConnector, HttpsConnectorBuilder};
 use hyper_util::client::legacy::Client;
 use hyper_util::client::legacy::connect::HttpConnector;
 use hyper_util::rt::TokioExecutor;
-use jobq_daemon::config::Settings;
 use jobq_daemon::config::credentials::redact;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
@@ -22,6 +20,7 @@ use tokio_rustls::rustls::crypto::ring;
 use tokio_rustls::rustls::{self, CertificateError, ClientConfig, RootCertStore};
 
 use crate::context::Context;
+use crate::endpoint::{reachable, token_variable, url_variable};
 use crate::exit::{Code, Failure};
 
 /// How long the daemon may take to respond. It compiles a deployment's code first.
@@ -74,7 +73,7 @@ impl Remote {
             None => local_url(context)?,
         };
         let is_secure = is_secure(&url)?;
-        let authorization = variable("JOBQ_TOKEN").map(|token| bearer(&token)).transpose()?;
+        let authorization = token_variable().map(|token| bearer(&token)).transpose()?;
         let client = Client::builder(TokioExecutor::new()).build(connector(is_secure)?);
         Ok(Self { url, authorization, client })
     }
@@ -156,29 +155,6 @@ fn code_of(status: StatusCode) -> Code {
     }
 }
 
-/// Returns the value of `JOBQ_URL`, unless it is unset or empty.
-pub(crate) fn url_variable() -> Option<String> {
-    variable("JOBQ_URL")
-}
-
-/// Returns whether `JOBQ_URL` is set, and isn't an address of the daemon that runs with `settings`.
-pub(crate) fn is_url_of_another_daemon(settings: &Settings) -> bool {
-    let Some(url) = url_variable() else { return false };
-    let Some(listen) = settings.server.listen else { return true };
-    let uri: Uri = url.parse().unwrap_or_default();
-    let Some(authority) = uri.authority() else { return true };
-
-    let own_addresses = [reachable(listen).to_string(), format!("localhost:{}", listen.port())];
-    let is_own_address = own_addresses.iter().any(|address| address == authority.as_str());
-    let is_own_host = settings.server.hosts.iter().any(|host| host.eq_ignore_ascii_case(authority.host()));
-    !is_own_address && !is_own_host
-}
-
-fn variable(name: &str) -> Option<String> {
-    let value = std::env::var_os(name)?.to_string_lossy().trim().to_owned();
-    if value.is_empty() { None } else { Some(value) }
-}
-
 /// Returns the URL of the daemon that runs with these settings.
 fn local_url(context: &Context) -> anyhow::Result<String> {
     let server = context.queue_settings_quietly()?.server;
@@ -186,16 +162,6 @@ fn local_url(context: &Context) -> anyhow::Result<String> {
         Some(address) if server.tls.is_none() => Ok(format!("http://{}", reachable(address))),
         _ => Err(Failure::usage("JOBQ_URL is not set").hint("set it to the daemon's URL").into()),
     }
-}
-
-/// Converts a listening address to one that a client can connect to, by replacing `0.0.0.0` or `::` with localhost.
-pub(crate) fn reachable(listen: SocketAddr) -> SocketAddr {
-    let ip = match listen.ip() {
-        IpAddr::V4(Ipv4Addr::UNSPECIFIED) => Ipv4Addr::LOCALHOST.into(),
-        IpAddr::V6(Ipv6Addr::UNSPECIFIED) => Ipv6Addr::LOCALHOST.into(),
-        ip => ip,
-    };
-    SocketAddr::new(ip, listen.port())
 }
 
 /// Checks `url`, and returns whether it uses TLS.

@@ -18,10 +18,10 @@ use super::wait;
 use crate::args::input::{read_file, read_payload};
 use crate::args::parse;
 use crate::context::Context;
+use crate::endpoint;
 use crate::exit::{self, Code, Failure};
 use crate::print::output::print_stderr;
 use crate::print::{output, render};
-use crate::remote;
 
 /// The text that follows the options in `--help`.
 pub(crate) const HELP: &str = "\
@@ -211,7 +211,7 @@ impl Options {
 /// Opens or creates the queue. A user who has set `JOBQ_URL` may expect the jobs to go to that daemon, so they must not
 /// disappear into a local queue that nothing serves.
 fn open(settings: &Settings, context: &Context) -> anyhow::Result<Arc<dyn Store>> {
-    if remote::url_variable().is_none() {
+    if endpoint::url_variable().is_none() {
         return context.open(settings, OpenMode::Create);
     }
     let problem = format!("`jobq enqueue` doesn't use JOBQ_URL, but writes to `{}`", settings.queue.database);
@@ -224,7 +224,7 @@ fn open(settings: &Settings, context: &Context) -> anyhow::Result<Arc<dyn Store>
         }
         opened => opened?,
     };
-    let has_warned = remote::is_url_of_another_daemon(settings);
+    let has_warned = endpoint::is_url_of_another_daemon(settings);
     if !has_warned && context.block_on(async { Ok(daemons::running(&*store).await?) })?.is_empty() {
         print_stderr(format!("warning: {problem}, where no daemon is running"));
     }

@@ -20,9 +20,9 @@ use tokio_rustls::rustls::pki_types::{CertificateDer, ServerName, UnixTime};
 use tokio_rustls::rustls::{ClientConfig, DigitallySignedStruct, Error, SignatureScheme};
 
 use crate::context::Context;
+use crate::endpoint::reachable;
 use crate::exit::{Code, Failure};
 use crate::print::output;
-use crate::remote::reachable;
 
 /// The text that follows the options in `--help`.
 pub(crate) const HELP: &str = "\
