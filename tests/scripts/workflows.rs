@@ -358,13 +358,17 @@ fn a_retry_cannot_start_inside_a_stored_step() {
 #[test]
 fn a_retry_cannot_start_in_a_branch_that_has_lost_a_race_with_a_wait() {
     let project = flow(
-        "const ask = () => ctx.step('ask', () => 1).then(() => ctx.waitForSignal('approved'))
+        "async function ask() {
+          await ctx.sleep('pause', '1ms')
+          await ctx.step('ask', () => 1)
+          await ctx.waitForSignal('approved')
+        }
         await Promise.race([ctx.waitForSignal('withdrawn'), ask()])
         throw fatal('withdrawn')",
     );
     let _daemon = project.daemon();
     let id = project.enqueue("flow", "{}", &[]);
-    eventually("the last wait to begin", || (steps(&project.show(&id)).len() == 3).then_some(()));
+    eventually("the last wait to begin", || (steps(&project.show(&id)).len() == 4).then_some(()));
     run(&project, &["signal", &id, "withdrawn", "1"]);
     project.await_status(&id, "dead");
 
