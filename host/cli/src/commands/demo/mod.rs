@@ -11,7 +11,7 @@ use std::time::{Duration, Instant};
 use anyhow::Context as _;
 use jobq_queue::postgres::PostgresUrl;
 use jobq_queue::{Id, OpenMode, Status, Store, summary};
-use jobq_sandbox::plugins::Approvals;
+use jobq_sandbox::plugins::{Approvals, Registry, State};
 use jobq_worker::{Pool, Setup};
 use tokio_util::sync::CancellationToken;
 
@@ -24,7 +24,7 @@ use crate::print::log::LogArgs;
 use crate::print::output;
 use crate::print::output::{Format, print_stderr};
 
-/// How long to wait without progress. Compiling a plugin takes many seconds on a slow machine.
+/// How long to wait without progress. Compiling counts as progress, because it can take minutes on a slow machine.
 const TIMEOUT: Duration = Duration::from_secs(60);
 
 const POLL_INTERVAL: Duration = Duration::from_millis(100);
@@ -75,7 +75,7 @@ pub(crate) fn run(args: &Args, context: &Context) -> anyhow::Result<Code> {
 
 async fn run_jobs(project: &DemoProject, store: Arc<dyn Store>, format: Format) -> anyhow::Result<Vec<FinishedJob>> {
     let settings = project.settings()?;
-    let (handlers, _registry) =
+    let (handlers, registry) =
         jobq_daemon::start_plugins(&settings, compiler::child_process(&settings), Approvals::Automatic)?;
     let pool = Pool::start(Setup {
         store: store.clone(),
@@ -95,7 +95,7 @@ async fn run_jobs(project: &DemoProject, store: Arc<dyn Store>, format: Format) 
         demo_jobs.push((id, demo_job));
     }
     pool.waker().wake();
-    watch(&*store, &demo_jobs).await?;
+    watch(&*store, &registry, &demo_jobs).await?;
     pool.stop(CancellationToken::new()).await;
 
     let mut finished = Vec::new();
@@ -114,12 +114,12 @@ async fn run_jobs(project: &DemoProject, store: Arc<dyn Store>, format: Format) 
     Ok(finished)
 }
 
-/// Prints the job counts as they change, until all jobs have ended or the counts have stayed the same for `TIMEOUT`.
-async fn watch(store: &dyn Store, demo_jobs: &[(Id, DemoJob)]) -> anyhow::Result<()> {
+/// Prints the job counts as they change, until all jobs have ended or there has been no progress for `TIMEOUT`.
+async fn watch(store: &dyn Store, registry: &Registry, demo_jobs: &[(Id, DemoJob)]) -> anyhow::Result<()> {
     let is_terminal = std::io::stderr().is_terminal();
     let started = Instant::now();
     let mut last = String::new();
-    let mut changed_at = started;
+    let mut progressed_at = started;
     loop {
         let counts = store.counts().await?;
         let line = summary(&counts);
@@ -130,11 +130,14 @@ async fn watch(store: &dyn Store, demo_jobs: &[(Id, DemoJob)]) -> anyhow::Result
             _ = write!(stderr, "{start}{:5.1} s  {line}{end}", started.elapsed().as_secs_f64());
             _ = stderr.flush();
             last = line;
-            changed_at = Instant::now();
+            progressed_at = Instant::now();
+        }
+        if registry.entries().values().any(|entry| entry.state == State::Compiling) {
+            progressed_at = Instant::now();
         }
 
         let ended: u64 = counts.iter().filter(|(status, _)| status.is_terminal()).map(|(_, count)| count).sum();
-        if ended >= demo_jobs.len() as u64 || changed_at.elapsed() > TIMEOUT {
+        if ended >= demo_jobs.len() as u64 || progressed_at.elapsed() > TIMEOUT {
             print_stderr(if is_terminal { "\n" } else { "" });
             return Ok(());
         }
