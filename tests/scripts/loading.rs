@@ -144,3 +144,15 @@ fn random_bytes_differ_between_attempts() {
         assert_ne!(first[index], second[index]);
     }
 }
+
+#[test]
+fn a_script_that_needs_webassembly_is_told_the_remedy() {
+    let project = project("");
+    let compile = "WebAssembly.compile(new Uint8Array())";
+    project.script("on_load.js", &format!("{compile}\n{}", returning("1")));
+    project.script("in_attempt.js", &returning(compile));
+    for file in ["plugins/on_load.js", "plugins/in_attempt.js"] {
+        let output = project.jobq(&["plugin", "run", file]);
+        assert!(output.code != 0 && output.stderr.contains("replace the package that needs it"), "{output:?}");
+    }
+}

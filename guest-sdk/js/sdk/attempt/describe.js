@@ -11,6 +11,9 @@ const MAX_ERRORS = 100
 /** These have their own place in the text. */
 const SHOWN_ELSEWHERE = ['cause', 'errors', 'message', 'name', 'stack']
 
+/** The global has to stay undefined, because libraries test for it to choose a fallback. */
+const WEBASSEMBLY_REMEDY = "scripts can't run WebAssembly; upgrade or replace the package that needs it"
+
 /** Returns an error with its stack, its own fields and its causes, or any other value as Node prints it. */
 export const describe = (thrown) => (thrown instanceof Error ? describeError(thrown, 0) : `thrown: ${format(thrown)}`)
 
@@ -18,7 +21,7 @@ function describeError(thrown, depth) {
   const error = readable(thrown)
   // The stack begins with the name and message that the error had when it was created, which may have changed.
   const frames = String(error.stack).match(/^ {4}at .*/gm) ?? []
-  let text = [String(error), ...frames].join('\n')
+  let text = [headline(error), ...frames].join('\n')
   if (depth === MAX_DEPTH) return text
 
   const fields = Object.entries(error).filter(
@@ -32,6 +35,11 @@ function describeError(thrown, depth) {
     for (const cause of causes) text += describeCause('errors', cause, depth)
   }
   return text
+}
+
+function headline(error) {
+  const text = String(error)
+  return text === 'ReferenceError: WebAssembly is not defined' ? `${text}: ${WEBASSEMBLY_REMEDY}` : text
 }
 
 function describeCause(label, cause, depth) {
