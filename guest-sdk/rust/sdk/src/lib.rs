@@ -33,7 +33,7 @@
 //! crate-type = ["cdylib"]
 //!
 //! [dependencies]
-//! jobq-guest = "0.1"
+//! jobq-guest = "0.2"
 //! serde = { version = "1", features = ["derive"] }
 //! ```
 //!
