@@ -377,3 +377,22 @@ fn a_retry_cannot_start_in_a_branch_that_has_lost_a_race_with_a_wait() {
         assert!(refused.code != 0 && refused.stderr.contains("retry from step `withdrawn` instead"), "{refused:?}");
     }
 }
+
+#[test]
+fn why_suggests_a_retry_that_is_accepted() {
+    let project = flow(
+        "const work = () => new Promise((resolve) => setTimeout(resolve, 5, 'done'))
+        await ctx.step('pay', async () => {
+          await ctx.step('card', async () => { throw new Error('declined') }).catch(() => {})
+          await ctx.step('invoice', work)
+        })
+        throw fatal('wrong address')",
+    );
+    let _daemon = project.daemon();
+    let id = project.enqueue("flow", "{}", &[]);
+    project.await_status(&id, "dead");
+
+    let why = project.jobq(&["why", &id]).stdout;
+    assert!(why.contains("the failure of `card`") && why.contains("--from pay`"), "{why}");
+    run(&project, &["retry", &id, "--from", "pay"]);
+}

@@ -7,11 +7,21 @@ use crate::{Retried, StepRecord};
 
 /// Returns why a job can't be retried from the step `name`, or `None` if it can. `steps` must be sorted by position.
 pub fn refusal(steps: &[StepRecord], name: &str) -> Option<Retried> {
-    let Some(index) = steps.iter().position(|step| step.name == name) else {
+    let Some(step) = steps.iter().find(|step| step.name == name) else {
         return Some(Retried::NoStep(steps.iter().map(|step| step.name.clone()).collect()));
     };
-    let hiding = steps[..index].iter().find(|earlier| may_hide(earlier, &steps[index]))?;
-    Some(Retried::HiddenBy(hiding.name.clone()))
+    let start = starting_point(steps, step);
+    if start.name == name { None } else { Some(Retried::HiddenBy(start.name.clone())) }
+}
+
+/// Returns the step to retry from, so that `step` runs again: `step` itself, or an earlier one that may hide it.
+/// [`refusal`] always accepts the result. `steps` must be sorted by position.
+pub fn starting_point<'a>(steps: &'a [StepRecord], step: &'a StepRecord) -> &'a StepRecord {
+    let mut start = step;
+    while let Some(hiding) = steps.iter().find(|other| other.position < start.position && may_hide(other, start)) {
+        start = hiding;
+    }
+    start
 }
 
 /// Returns whether a replay of `earlier` may skip `step`.

@@ -2,6 +2,7 @@
 //!
 //! Each check returns `None` if its reason doesn't apply.
 
+use jobq_queue::policy::rerun::starting_point;
 use jobq_queue::policy::wait::{has_failed_jobs, reopened};
 use jobq_queue::{CancelledBy, DependencyState, Obstacle, Quota, Relative, Status, StepRecord, Timestamp};
 
@@ -53,7 +54,7 @@ pub(super) fn state(facts: &Facts) -> Option<Reason> {
 /// Says how to run a dead or cancelled job again. `id` is already safe to print.
 fn recovery(id: &str, steps: &[StepRecord]) -> String {
     let is_reopened = |step: &StepRecord| reopened(steps).any(|other| other.name == step.name);
-    let from = |step: &StepRecord| format!("`jobq retry {id} --from {}`", argument(&step.name));
+    let from = |step: &StepRecord| format!("`jobq retry {id} --from {}`", argument(&starting_point(steps, step).name));
     let waits = || steps.iter().filter(|step| has_failed_jobs(step));
     let repair = |step: &StepRecord| {
         let name = cell(&step.name, 128);
