@@ -278,3 +278,15 @@ fn reload_reports_each_daemon_and_exits_with_the_worst_result() {
     }
     project.assert_exit(&["reload"], 3, "no daemon is running");
 }
+
+#[test]
+fn reload_warns_about_a_granted_directory_that_is_missing() {
+    let project = TestProject::new("");
+    let _daemon = project.plugin("echo", "echo").daemon();
+    project.configure("[jobs.echo]\ndirs = [{ host = 'uploads', guest = '/data' }]");
+    let output = project.reload();
+    assert!(output.code == 0 && output.stderr.contains("uploads`, which does not exist"), "{output:?}");
+
+    std::fs::create_dir(project.path("uploads")).unwrap();
+    assert_eq!(project.reload().stderr, "");
+}

@@ -4,6 +4,7 @@ use std::time::{Duration, Instant};
 
 use jobq_daemon::api::fleet::daemons;
 use jobq_daemon::api::fleet::settings::SettingsProblemObject;
+use jobq_daemon::preflight;
 use jobq_queue::{OpenMode, Remedy, SettingsReport, Store, WorkerName};
 use serde::Serialize;
 
@@ -65,6 +66,9 @@ pub(crate) fn run(context: &Context) -> anyhow::Result<Code> {
 
     let results: Vec<Reloaded<'_>> = requests.iter().map(reloaded).collect();
     output::many(context.format(), &results, || requests.iter().map(render_text).collect::<Vec<_>>().join("\n"))?;
+    for (_, message) in preflight::missing_directories(&settings) {
+        output::print_stderr(format!("warning: {message} on this host"));
+    }
     Ok(exit_code(&requests))
 }
 
