@@ -156,7 +156,7 @@ fn a_job_for_a_local_queue_without_a_daemon_gets_a_warning_if_the_url_is_set() {
     project.configure("");
     project.enqueue("acme.greet", "{}", &[]);
     let output = served.remote(&project, &["enqueue", "acme.greet"]);
-    assert!(output.code == 0 && output.stderr.contains("doesn't use JOBQ_URL"), "{output:?}");
+    assert!(output.code == 0 && output.stderr.contains("no daemon is running on"), "{output:?}");
 }
 
 #[test]
@@ -169,7 +169,7 @@ fn commands_that_open_the_database_warn_if_the_url_is_another_daemons() {
         ("http://127.0.0.1:7442", 1),
         ("http://127.0.0.1:7441", 0),
         ("http://localhost:7441/", 0),
-        ("https://jobs.example.com", 0),
+        ("https://jobs.example.com", 1),
     ] {
         for args in [["enqueue", "acme.greet"], ["pause", "acme.greet"], ["schedule", "list"]] {
             let variables = [("JOBQ_URL", url), ("JOBQ_SERVER__LISTEN", "127.0.0.1:7441")];

@@ -247,8 +247,7 @@ fn suggest_wait_timeout(error: &mut clap::Error) {
         return;
     }
     let Some(ContextValue::String(typed)) = error.get(ContextKind::InvalidArg) else { return };
-    let after_wait = std::env::args().skip_while(|argument| argument != "--wait").nth(1);
-    if after_wait.as_ref() == Some(typed) && parse::duration(typed).is_ok() {
+    if enqueue::follows_wait(typed) && parse::duration(typed).is_ok() {
         let advice = format!("did you mean '--wait={typed}'?").into();
         error.insert(ContextKind::Suggested, ContextValue::StyledStrs(vec![advice]));
     }

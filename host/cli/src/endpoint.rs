@@ -15,7 +15,9 @@ pub(crate) fn token_variable() -> Option<String> {
     variable("JOBQ_TOKEN")
 }
 
-/// Returns whether `JOBQ_URL` is set, and isn't an address of the daemon that runs with `settings`.
+/// Returns whether `JOBQ_URL` is set, and isn't the listening address in `settings`.
+///
+/// A name in `server.hosts` proves nothing, because a developer's machine often shares the server's settings file.
 pub(crate) fn is_url_of_another_daemon(settings: &Settings) -> bool {
     let Some(url) = url_variable() else { return false };
     let Some(listen) = settings.server.listen else { return true };
@@ -23,9 +25,7 @@ pub(crate) fn is_url_of_another_daemon(settings: &Settings) -> bool {
     let Some(authority) = uri.authority() else { return true };
 
     let own_addresses = [reachable(listen).to_string(), format!("localhost:{}", listen.port())];
-    let is_own_address = own_addresses.iter().any(|address| address == authority.as_str());
-    let is_own_host = settings.server.hosts.iter().any(|host| host.eq_ignore_ascii_case(authority.host()));
-    !is_own_address && !is_own_host
+    !own_addresses.iter().any(|address| address == authority.as_str())
 }
 
 fn variable(name: &str) -> Option<String> {

@@ -134,14 +134,8 @@ pub(crate) fn run(args: Args, context: &Context) -> anyhow::Result<Code> {
     if let Some(file) = &args.bulk {
         return bulk(file, &settings, args.force, context);
     }
-    // clap parses `--wait 30s` as `--wait` without a timeout, followed by the payload `30s`.
-    if let Some(Wait { timeout: None }) = args.wait
-        && let Some(typed) = &args.payload
-        && parse::duration(typed).is_ok()
-        && serde_json::from_str::<serde_json::Value>(typed).is_err()
-    {
-        let failure = Failure::usage(format!("`{typed}` is not JSON, and a timeout for `--wait` must follow a `=`"));
-        return Err(failure.hint(format!("did you mean `--wait={typed}`?")).into());
+    if let Some(typed) = &args.payload {
+        refuse_timeout_as_payload(typed)?;
     }
 
     let text = read_payload(args.payload.as_deref().unwrap_or("{}"), settings.queue.max_payload)?;
@@ -182,6 +176,27 @@ pub(crate) fn run(args: Args, context: &Context) -> anyhow::Result<Code> {
     })
 }
 
+/// Returns whether `typed` is the argument after `--wait`. clap only takes it for the flag's value after a `=`.
+pub(crate) fn follows_wait(typed: &str) -> bool {
+    let next = std::env::args_os().skip_while(|argument| argument != "--wait").nth(1);
+    next.is_some_and(|argument| argument == typed)
+}
+
+/// Fails for `--wait 30s` and `--wait 30`, which clap parses as `--wait` without a timeout, followed by a payload.
+fn refuse_timeout_as_payload(typed: &str) -> Result<(), Failure> {
+    if !follows_wait(typed) {
+        return Ok(());
+    }
+    let hint = if typed.parse::<u64>().is_ok() {
+        format!("did you mean `--wait={typed}s`? If {typed} is the payload, put it before `--wait`")
+    } else if parse::duration(typed).is_ok() {
+        format!("did you mean `--wait={typed}`?")
+    } else {
+        return Ok(());
+    };
+    Err(Failure::usage("a timeout for `--wait` must follow a `=`").hint(hint))
+}
+
 impl Options {
     /// Converts the options to `JobFields`, so that they are validated like a job from HTTP or from a `--bulk` file.
     fn fields(&self, job_type: String) -> Result<JobFields, Failure> {
@@ -214,19 +229,19 @@ fn open(settings: &Settings, context: &Context) -> anyhow::Result<Arc<dyn Store>
     if endpoint::url_variable().is_none() {
         return context.open(settings, OpenMode::Create);
     }
-    let problem = format!("`jobq enqueue` doesn't use JOBQ_URL, but writes to `{}`", settings.queue.database);
+    let database = &settings.queue.database;
     let store = match context.open(settings, OpenMode::Existing) {
         Err(error) if exit::code_of(&error) == Code::NotFound => {
-            let failure = Failure::new(Code::NotFound, format!("{problem}, which has no queue"));
+            let message =
+                format!("`jobq enqueue` doesn't use JOBQ_URL, but writes to `{database}`, which has no queue");
             let hint = "send the job with a client or `POST /v1/jobs`; to use a queue here, unset JOBQ_URL, \
                         or wait until `jobq run` is ready";
-            return Err(failure.hint(hint).into());
+            return Err(Failure::new(Code::NotFound, message).hint(hint).into());
         }
         opened => opened?,
     };
-    let has_warned = endpoint::is_url_of_another_daemon(settings);
-    if !has_warned && context.block_on(async { Ok(daemons::running(&*store).await?) })?.is_empty() {
-        print_stderr(format!("warning: {problem}, where no daemon is running"));
+    if context.block_on(async { Ok(daemons::running(&*store).await?) })?.is_empty() {
+        print_stderr(format!("warning: no daemon is running on `{database}`, and jobs don't go to JOBQ_URL"));
     }
     Ok(store)
 }
