@@ -35,10 +35,18 @@ fn a_command_closes_the_database_before_it_exits() {
 #[test]
 fn the_limit_of_a_wait_without_its_equals_sign_is_explained() {
     let project = project();
-    for arguments in [&["echo", "--wait", "3s"][..], &["echo", "--wait", "3"], &["echo", "{}", "--wait", "3s"]] {
-        let output = project.jobq(&[&["enqueue"], arguments].concat());
-        assert_eq!(output.code, 2, "{output:?}");
-        assert!(output.stderr.contains("--wait=3s"), "{output:?}");
+    for (arguments, suggestion) in [
+        ("echo --wait 3s", "--wait=3s"),
+        ("echo --wait 3", "--wait=3s"),
+        ("echo --wait 1.5", "--wait=1.5s"),
+        ("echo {} --wait 3s", "--wait=3s"),
+        ("echo {} --wait 3", "--wait=3s"),
+        ("echo --wait 3s {}", "--wait=3s"),
+        ("--wait 3s echo", "--wait=3s"),
+    ] {
+        let mut command = vec!["enqueue"];
+        command.extend(arguments.split(' '));
+        project.assert_exit(&command, 2, suggestion);
     }
     assert!(!project.path("jobq.db").exists(), "nothing was added");
 }

@@ -8,7 +8,6 @@ use jobq_daemon::api::jobs::change;
 use jobq_daemon::config::{credentials, suggest};
 use jobq_sandbox::plugins::Precompiled;
 
-use crate::args::parse;
 use crate::commands::{
     backup, bench, cancel, check, cleanup, completions, dead, delete, demo, deploy, deployment, dev, edit, engine,
     enqueue, health, import, init, list, logs, man, many, move_queue, pause, plugin, reload, resume, retry, run,
@@ -241,15 +240,16 @@ fn filter_suggestions(error: &mut clap::Error) {
     }
 }
 
-/// Suggests `--wait=30s` for `--wait 30s`. The flag's value is optional, so clap only accepts it after a `=`.
+/// Suggests `--wait=30s` if `--wait 30s` has left a positional argument over.
 fn suggest_wait_timeout(error: &mut clap::Error) {
     if error.kind() != ErrorKind::UnknownArgument {
         return;
     }
     let Some(ContextValue::String(typed)) = error.get(ContextKind::InvalidArg) else { return };
-    if enqueue::follows_wait(typed) && parse::duration(typed).is_ok() {
-        let advice = format!("did you mean '--wait={typed}'?").into();
-        error.insert(ContextKind::Suggested, ContextValue::StyledStrs(vec![advice]));
+    if !typed.starts_with('-')
+        && let Some(hint) = enqueue::hint_for_misplaced_timeout()
+    {
+        error.insert(ContextKind::Suggested, ContextValue::StyledStrs(vec![hint.into()]));
     }
 }
 

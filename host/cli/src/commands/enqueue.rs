@@ -134,8 +134,8 @@ pub(crate) fn run(args: Args, context: &Context) -> anyhow::Result<Code> {
     if let Some(file) = &args.bulk {
         return bulk(file, &settings, args.force, context);
     }
-    if let Some(typed) = &args.payload {
-        refuse_timeout_as_payload(typed)?;
+    if let Some(hint) = hint_for_misplaced_timeout() {
+        return Err(Failure::usage("a timeout for `--wait` must follow a `=`").hint(hint).into());
     }
 
     let text = read_payload(args.payload.as_deref().unwrap_or("{}"), settings.queue.max_payload)?;
@@ -176,25 +176,18 @@ pub(crate) fn run(args: Args, context: &Context) -> anyhow::Result<Code> {
     })
 }
 
-/// Returns whether `typed` is the argument after `--wait`. clap only takes it for the flag's value after a `=`.
-pub(crate) fn follows_wait(typed: &str) -> bool {
-    let next = std::env::args_os().skip_while(|argument| argument != "--wait").nth(1);
-    next.is_some_and(|argument| argument == typed)
-}
-
-/// Fails for `--wait 30s` and `--wait 30`, which clap parses as `--wait` without a timeout, followed by a payload.
-fn refuse_timeout_as_payload(typed: &str) -> Result<(), Failure> {
-    if !follows_wait(typed) {
-        return Ok(());
-    }
-    let hint = if typed.parse::<u64>().is_ok() {
-        format!("did you mean `--wait={typed}s`? If {typed} is the payload, put it before `--wait`")
+/// Returns a hint if the argument after `--wait` looks like a timeout, such as `30s` or `30`. The flag's value is
+/// optional, so without a `=`, clap parses that argument as the job type or the payload.
+pub(crate) fn hint_for_misplaced_timeout() -> Option<String> {
+    let next = std::env::args_os().skip_while(|argument| argument != "--wait").nth(1)?;
+    let typed = next.to_str()?;
+    if typed.parse::<serde_json::Number>().is_ok() {
+        Some(format!("did you mean `--wait={typed}s`? If {typed} is the payload, put it before `--wait`"))
     } else if parse::duration(typed).is_ok() {
-        format!("did you mean `--wait={typed}`?")
+        Some(format!("did you mean `--wait={typed}`?"))
     } else {
-        return Ok(());
-    };
-    Err(Failure::usage("a timeout for `--wait` must follow a `=`").hint(hint))
+        None
+    }
 }
 
 impl Options {
