@@ -393,6 +393,6 @@ fn why_suggests_a_retry_that_is_accepted() {
     project.await_status(&id, "dead");
 
     let why = project.jobq(&["why", &id]).stdout;
-    assert!(why.contains("the failure of `card`") && why.contains("--from pay`"), "{why}");
+    assert!(why.contains("the failure of `card`") && why.contains("--from pay` (which has to repeat"), "{why}");
     run(&project, &["retry", &id, "--from", "pay"]);
 }

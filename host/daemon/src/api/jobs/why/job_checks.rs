@@ -54,7 +54,7 @@ pub(super) fn state(facts: &Facts) -> Option<Reason> {
 /// Says how to run a dead or cancelled job again. `id` is already safe to print.
 fn recovery(id: &str, steps: &[StepRecord]) -> String {
     let is_reopened = |step: &StepRecord| reopened(steps).any(|other| other.name == step.name);
-    let from = |step: &StepRecord| format!("`jobq retry {id} --from {}`", argument(&starting_point(steps, step).name));
+    let from = |step: &StepRecord| retry_from(id, steps, step);
     let waits = || steps.iter().filter(|step| has_failed_jobs(step));
     let repair = |step: &StepRecord| {
         let name = cell(&step.name, 128);
@@ -84,6 +84,16 @@ fn recovery(id: &str, steps: &[StepRecord]) -> String {
             )
         }
     }
+}
+
+/// Returns the command that runs `step` again, with a caveat if it has to start at an earlier step.
+fn retry_from(id: &str, steps: &[StepRecord], step: &StepRecord) -> String {
+    let start = starting_point(steps, step);
+    let command = format!("`jobq retry {id} --from {}`", argument(&start.name));
+    if start.name == step.name {
+        return command;
+    }
+    format!("{command} (which has to repeat all of `{}`)", cell(&start.name, 128))
 }
 
 /// Waits that began together, of which a sleep has ended while a signal or jobs were still awaited.
