@@ -39,9 +39,15 @@ impl<E: Engine> Executor for E {
     async fn renew(&self, leases: Vec<Lease>) -> Result<Vec<StaleLease>, StoreError> {
         let renew = async move |tx: &dyn Tx, leases: &[Lease]| {
             let renew_some = async |leases: &[Lease]| heartbeat::renew(tx, leases).await;
-            set_aside::each(tx, "renew its lease", leases, |lease| lease.job, renew_some).await
+            let stale = set_aside::each(tx, "renew its lease", leases, |lease| lease.job, renew_some).await?;
+            Ok((stale, leases.len()))
         };
-        self.write_without_waiting(leases, |lease| lease.job, renew).await
+        let (stale, checked) = self.write_without_waiting(leases.clone(), |lease| lease.job, renew).await?;
+        if checked == leases.len() {
+            return Ok(stale);
+        }
+        // The other jobs are locked, possibly by their next attempt. A read isn't blocked by that.
+        self.stale(leases).await
     }
 
     async fn stale(&self, leases: Vec<Lease>) -> Result<Vec<StaleLease>, StoreError> {

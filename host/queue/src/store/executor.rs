@@ -60,7 +60,8 @@ pub trait Executor: Send + Sync + 'static {
 
     /// Extends each lease by the length that its claim gave it, and returns those that are no longer valid, with the reason.
     ///
-    /// If another transaction has locked a job, its lease counts as valid and is extended in the background.
+    /// If another transaction has locked a job, its lease is extended in the background. It counts as valid unless a
+    /// committed transaction has ended it.
     async fn renew(&self, leases: Vec<Lease>) -> Result<Vec<StaleLease>, StoreError>;
 
     /// Returns the leases that are no longer valid. Unlike [`renew`](Self::renew), this never writes.

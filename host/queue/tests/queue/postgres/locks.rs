@@ -8,7 +8,7 @@ use jobq_harness::postgres::Server;
 use jobq_queue::postgres::{PostgresOptions, PostgresStore};
 use jobq_queue::{
     AttemptWrite, Dependency, DropSteps, Enqueued, Group, Id, LogCursor, NewJob, OnDuplicate, OpenMode, Progress,
-    Status, Store, StoreError, Timestamp, WaitReply,
+    StaleLease, Status, Store, StoreError, Timestamp, WaitReply,
 };
 use rustix::process::{Pid, Signal, kill_process};
 use tokio::task::JoinSet;
@@ -138,6 +138,16 @@ async fn a_locked_job_delays_no_heartbeat_and_catches_up() {
     assert!(is_updated(free).await && !is_updated(locked).await);
     application.batch_execute("COMMIT").await.unwrap();
     until(async || is_updated(locked).await).await;
+}
+
+#[test]
+async fn a_lock_does_not_hide_that_a_lease_has_ended() {
+    let (queue, application) = with_application().await;
+    let job = queue.running().await;
+    application.batch_execute("UPDATE jobs SET lease = lease + 1").await.unwrap();
+    lock(&application, &job.id).await;
+    let stale = queue.store.renew(vec![job.lease.clone()]).await.unwrap();
+    assert_eq!(stale, [StaleLease { lease: job.lease, cancelled: false }]);
 }
 
 #[test]
