@@ -240,7 +240,7 @@ fn filter_suggestions(error: &mut clap::Error) {
     }
 }
 
-/// Suggests `--wait=30s` if `--wait 30s` has left a positional argument over.
+/// Suggests `--wait=30s` if the `30s` of `--wait 30s` has caused an error about an unexpected argument.
 fn suggest_wait_timeout(error: &mut clap::Error) {
     if error.kind() != ErrorKind::UnknownArgument {
         return;
