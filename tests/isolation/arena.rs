@@ -204,11 +204,16 @@ impl Arena {
     /// The margins cover what the daemon keeps after first use: CPU threads, database readers and the allocator's
     /// arenas.
     pub(super) fn await_baseline(&self) {
+        self.await_baseline_plus(0);
+    }
+
+    /// Like [`await_baseline`](Self::await_baseline), but lets the daemon keep `extra_mib` more memory.
+    pub(super) fn await_baseline_plus(&self, extra_mib: usize) {
         let before = self.baseline;
         let start = Instant::now();
         loop {
             let now = Usage::of(&self.served);
-            if now.heap_mib <= before.heap_mib + 128
+            if now.heap_mib <= before.heap_mib + 128 + extra_mib
                 && now.threads <= before.threads + 6
                 && now.descriptors <= before.descriptors + 12
             {

@@ -26,6 +26,10 @@ const PLAUSIBLE: [i64; 9] = [0, 0, 1, 1, 4, 8, 256, 256, 0x10_0000];
 const WORDS: [&str; 9] = ["file", "fifo", ".", "../jobq.db", "/", "unserved", "{}", "localhost", "GET"];
 const WORDS_ADDRESS: usize = 0x800;
 
+/// The guest memory that the daemon keeps for reuse: up to two memories of 4 MiB for each of the arena's eight slots.
+/// These guests write enough to fill them.
+const GUEST_POOL_MIB: usize = 64;
+
 #[test]
 fn preview1_survives_extreme_arguments() {
     let main = "(call $fd_read [0] (call $buffer [4]) [0]) (local.set $a [*0x100000])
@@ -75,7 +79,7 @@ fn run(imports: &[Import], grants: &str, build: impl Fn(&str) -> Vec<u8>) {
     println!("{} imports: {tally:?}", imports.len());
     let trapped = tally.remove("trapped").unwrap_or(0);
     assert!(trapped < tally.values().sum(), "most calls should get past argument validation");
-    arena.await_baseline();
+    arena.await_baseline_plus(GUEST_POOL_MIB);
 }
 
 /// Returns a table with two functions for each import: one makes the call eight times, and the other loops forever.
