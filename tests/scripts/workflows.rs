@@ -175,6 +175,28 @@ fn the_timeout_of_an_abort_signal_ends_a_wait_after_a_suspension() {
 }
 
 #[test]
+fn branches_that_overtake_each_other_keep_their_own_timers() {
+    let project = flow(
+        "let isReplay = true
+         await ctx.step('first', () => { isReplay = false })
+         async function ask(name, ms, isSlow) {
+           await new Promise(setImmediate)
+           if (isSlow) await new Promise(setImmediate)
+           await Promise.race([new Promise((resolve) => setTimeout(resolve, ms)), ctx.waitForSignal(name)])
+           return name
+         }
+         const expired = await Promise.race([ask('short', 20, isReplay), ask('long', 864e5, !isReplay)])
+         await ctx.waitForSignal('end')
+         return expired",
+    );
+    let _daemon = project.daemon();
+    let id = project.enqueue("flow", "{}", &[]);
+    project.await_wait(&id, "end");
+    run(&project, &["signal", &id, "end"]);
+    assert_eq!(result(&project, &id), "short");
+}
+
+#[test]
 fn an_interval_that_begins_steps_beats_a_wait() {
     let project = flow(
         "const sent = []

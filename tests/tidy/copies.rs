@@ -7,13 +7,30 @@ const COPIES: [(&str, &str, &[&str]); 3] = [
     (
         "clients/node/src/worker",
         "guest-sdk/js/sdk/attempt",
-        &["abort-timeouts.js", "failures.js", "races.js", "rebuild.js", "scheduler.js", "snapshot.js"],
+        &[
+            "abort-timeouts.js",
+            "failures.js",
+            "races.js",
+            "rebuild.js",
+            "scheduler.js",
+            "snapshot.js",
+            "timer-names.js",
+        ],
     ),
     ("clients/node/src/worker", "guest-sdk/js/sdk/fake", &["garbage.js"]),
     (
         "clients/python/jobq_client/worker",
         "guest-sdk/python/sdk/jobq",
-        &["activity.py", "failures.py", "leftovers.py", "rebuild.py", "scheduler.py", "snapshot.py", "start_order.py"],
+        &[
+            "activity.py",
+            "failures.py",
+            "leftovers.py",
+            "rebuild.py",
+            "scheduler.py",
+            "snapshot.py",
+            "start_order.py",
+            "timer_names.py",
+        ],
     ),
 ];
 

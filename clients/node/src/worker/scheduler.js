@@ -6,6 +6,7 @@
 // The sandbox's SDK and the Node client have identical copies of this file.
 
 import { onRace, watchRaces } from './races.js'
+import { TimerNames } from './timer-names.js'
 
 /**
  * A sleep, or a wait for a signal or for jobs, as the worker protocol describes it.
@@ -42,6 +43,7 @@ import { onRace, watchRaces } from './races.js'
  * @property {() => unknown} [request] for a step, asks the host to begin it or to store its outcome
  * @property {Wait} [wait]
  * @property {Timer} [timer]
+ * @property {string} [alias] another name under which an earlier attempt may have stored the timer
  * @property {boolean} [isDue] whether the timer has expired
  * @property {boolean} [hasLostToWait] whether a wait ended while the timer was pending
  */
@@ -63,9 +65,6 @@ const SHORT_INTERVAL_MS = 10_000
 
 /** Each stored timer is one of the job's 1,000 steps. Beyond this many, only those that race with a wait are stored. */
 const MAX_TIMERS = 100
-
-/** The number of characters of a step's name that go into the name of a timer. */
-const TIMER_PREFIX = 24
 
 export class Scheduler {
   #environment
@@ -92,10 +91,7 @@ export class Scheduler {
   #outcomes = 0
   #storedTimers = 0
   #pruneTimersAt = 64
-  /** Timers are named after the latest step or wait, and numbered. */
-  #timerPrefix = 'timer'
-  /** @type {Map<string, number>} */
-  #timerCounts = new Map()
+  #timerNames = new TimerNames()
   /** The timers that expired before the history was needed. @type {string[]} */
   #earlyTimers = []
   /**
@@ -166,9 +162,7 @@ export class Scheduler {
    * @param {Timer} timer
    */
   addTimer(timer) {
-    const count = (this.#timerCounts.get(this.#timerPrefix) ?? 0) + 1
-    this.#timerCounts.set(this.#timerPrefix, count)
-    const name = `${this.#timerPrefix}:${count}`
+    const name = this.#timerNames.add()
     /** @type {Entry} */
     const entry = { name, timer, resolve: () => timer.fire(), reject: () => {} }
     if (this.#timers.size > this.#pruneTimersAt) this.#pruneTimers()
@@ -233,9 +227,44 @@ export class Scheduler {
       register({ name, resolve, reject })
       this.#unsettled.set(name, this.#outcomes)
       this.#watchedOutcomes = undefined
-      this.#timerPrefix = `timer:${[...name].slice(0, TIMER_PREFIX).join('')}`
+      this.#nameTimers(name)
       this.#start()
     })
+  }
+
+  /**
+   * Gives the timers that were set since the previous step or wait their final names, starting with the latest.
+   * @param {string} step
+   */
+  #nameTimers(step) {
+    const entries = [...this.#timers.values()].filter(({ alias, timer }) => alias === undefined && timer?.isActive())
+    const names = entries.toReversed().map((entry) => ({ entry, ...this.#timerNames.finalize(entry.name, step) }))
+    // Timers that are due together fire in the order of `#timers`.
+    for (const { entry, name, alias } of names.toReversed()) this.#renameTimer(entry, name, alias)
+    this.#timerNames.reach(step)
+  }
+
+  /**
+   * @param {Entry} entry
+   * @param {string} name
+   * @param {string} alias
+   */
+  #renameTimer(entry, name, alias) {
+    this.#timers.delete(entry.name)
+    entry.name = name
+    entry.alias = alias
+    this.#timers.set(name, entry)
+  }
+
+  /**
+   * If the next stored outcome has the alias of a timer, makes that the timer's name.
+   * @param {Set<string>} history
+   */
+  #resolveAlias(history) {
+    const [next] = history
+    if (next === undefined) return
+    const entry = [...this.#timers.values()].find(({ name, alias }) => alias === next && !history.has(name))
+    if (entry !== undefined) this.#renameTimer(entry, next, entry.name)
   }
 
   /** @param {Entry} entry */
@@ -316,6 +345,7 @@ export class Scheduler {
    * @param {Set<string>} history
    */
   async #advance(history) {
+    this.#resolveAlias(history)
     const [next] = history
     const stored = this.#firstReached(this.#passedOver) ?? this.#reached(next)
     if (this.#unstoredTimers.length > 0 && this.#hasWork()) {
@@ -473,7 +503,11 @@ export class Scheduler {
    * @param {Entry} step
    */
   async #request(step) {
-    await this.#call(step)
+    const resolve = (/** @type {unknown} */ outcome) => {
+      this.#timerNames.followStep(step.name)
+      step.resolve(outcome)
+    }
+    await this.#call({ ...step, resolve })
     this.#unsettled.delete(step.name)
     this.#outcomes++
   }
@@ -494,7 +528,9 @@ export class Scheduler {
    * @param {Entry} entry a wait or a timer
    * @param {unknown} [outcome]
    */
-  #settle({ name, resolve }, outcome) {
+  #settle({ name, resolve, wait }, outcome) {
+    if (wait === undefined) this.#timerNames.followTimer(name)
+    else this.#timerNames.followStep(name)
     if (this.#waits.delete(name)) {
       for (const timer of this.#timers.values()) timer.hasLostToWait = true
     }

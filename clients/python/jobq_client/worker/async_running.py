@@ -160,11 +160,11 @@ class AsyncRunningJob(BaseRunningJob[P]):
             return await self._perform(name, work, begun, is_nested)
 
     async def _perform(self, name: str, work: Callable[[], object], begun: Begun, is_nested: bool) -> Any:
-        async def end(store: Callable[[], Future[Any]]) -> Any:
-            def request() -> Awaitable[Any]:
-                return asyncio.wrap_future(store())
+        async def end(store: Callable[[bool], Future[Any]]) -> Any:
+            def request(is_ordered: bool) -> Awaitable[Any]:
+                return asyncio.wrap_future(store(is_ordered))
 
-            return await (request() if is_nested else self._scheduler.end(name, request))
+            return await (request(is_ordered=False) if is_nested else self._scheduler.end(name, request))
 
         try:
             with self._step_work(name, begun) as jobs, self._activity.watching(is_in_step=True):
@@ -174,9 +174,9 @@ class AsyncRunningJob(BaseRunningJob[P]):
                 self._activity.raise_unnoticed(name)
         except Exception as error:
             failure = error
-            await end(lambda: self._fail_step(name, failure, is_nested, is_ordered=not is_nested))
+            await end(lambda is_ordered: self._fail_step(name, failure, is_nested, is_ordered=is_ordered))
             raise
-        return await end(lambda: self._finish_step(name, value, jobs, is_ordered=not is_nested))
+        return await end(lambda is_ordered: self._finish_step(name, value, jobs, is_ordered=is_ordered))
 
     def _wait(self, wait: Wait, caller: FrameType) -> Coroutine[Any, Any, Any]:
         async def run() -> Any:

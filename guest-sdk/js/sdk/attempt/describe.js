@@ -11,7 +11,7 @@ const MAX_ERRORS = 100
 /** These have their own place in the text. */
 const SHOWN_ELSEWHERE = ['cause', 'errors', 'message', 'name', 'stack']
 
-/** The global has to stay undefined, because libraries test for it to choose a fallback. */
+/** `WebAssembly` has to stay undefined, because libraries test for it to choose a fallback. */
 const WEBASSEMBLY_REMEDY = "scripts can't run WebAssembly; upgrade or replace the package that needs it"
 
 /** Returns an error with its stack, its own fields and its causes, or any other value as Node prints it. */

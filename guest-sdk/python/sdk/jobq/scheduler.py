@@ -10,12 +10,14 @@ import asyncio
 import contextvars
 import math
 import time
-from collections import Counter, deque
+from collections import deque
 from collections.abc import Awaitable, Callable, Iterable, Iterator
 from contextlib import contextmanager
 from dataclasses import dataclass
 from itertools import islice, takewhile
 from typing import Any, Protocol
+
+from .timer_names import TimerNames
 
 # Seconds between checks whether a busy handler has become idle.
 IDLE_CHECK = 0.02
@@ -34,8 +36,8 @@ SHORT_INTERVAL = 10
 # wait.
 MAX_TIMERS = 100
 
-# The number of characters of a step's name that go into the name of a timer.
-TIMER_PREFIX = 24
+# How many of a task's latest timers may be timeouts of its next step. The limit keeps setting a timer cheap.
+MAX_NESTED_TIMEOUTS = 8
 
 # The most iterations of the event loop that a handler gets to react to an outcome. Each level of tasks takes up to 3.
 REACTION_ITERATIONS = 64
@@ -111,6 +113,12 @@ class _Timer:
     name: str
     timer: Timer
     is_due: bool = False
+    # Another name under which an earlier attempt may have stored it.
+    alias: str | None = None
+
+
+# The timers that the running task has set, or has inherited from the task that started it.
+_task_timers: contextvars.ContextVar[tuple[_Timer, ...]] = contextvars.ContextVar("task_timers", default=())
 
 
 class Scheduler:
@@ -135,11 +143,10 @@ class Scheduler:
         # For each step and wait without an outcome, how many outcomes preceded it.
         self._unsettled: dict[str, int] = {}
         self._outcomes = 0
+        self._is_latest_outcome_a_failure = False
         self._stored_timers = 0
         self._prune_timers_at = 64
-        # Timers are named after the latest step or wait, and numbered.
-        self._timer_prefix = "timer"
-        self._timer_counts: Counter[str] = Counter()
+        self._timer_names = TimerNames()
         # The timers that have beaten other work. They are stored only once the handler goes on, so that a timeout
         # which ends the attempt starts anew in the next one.
         self._unstored_timers: deque[str] = deque()
@@ -158,9 +165,13 @@ class Scheduler:
             raise asyncio.CancelledError
         self._unsettled[name] = self._outcomes
         self._watched_outcomes = None
-        self._timer_prefix = f"timer:{name[:TIMER_PREFIX]}"
+        self._name_timers(name)
         try:
             yield
+            self._note_outcome(name, is_failure=False)
+        except Exception:
+            self._note_outcome(name, is_failure=True)
+            raise
         finally:
             del self._unsettled[name]
             self._beginning.pop(name, None)
@@ -177,12 +188,22 @@ class Scheduler:
         self._start()
         return await step.turn
 
-    async def end(self, name: str, request: Callable[[], Awaitable[Any]]) -> Any:
-        """Calls `request`, which stores the outcome of a step, in that step's turn, even if the task is cancelled."""
-        step = _Step(name, Turn(), request)
+    async def end(self, name: str, request: Callable[[bool], Awaitable[Any]]) -> Any:
+        """Calls `request`, which stores the outcome of a step, in that step's turn, even if the task is cancelled.
+
+        `request` is told whether to add the outcome to the history. A step that has lost a race and was cancelled is
+        left out, because a replay may never reach it.
+        """
+        has_lost = False
+        step = _Step(name, Turn(), lambda: request(self._is_closed or not has_lost))
         self._ending.append(step)
         self._start()
-        return await step.turn
+        try:
+            return await step.turn
+        except asyncio.CancelledError:
+            # If another step's failure has cancelled this one, it keeps its turn, because that step may be retried.
+            has_lost = not self._is_latest_outcome_a_failure
+            raise
 
     async def wait(self, wait: Wait) -> Any:
         """Returns the outcome of a wait."""
@@ -201,8 +222,8 @@ class Scheduler:
 
     def add_timer(self, timer: Timer) -> Callable[[], None]:
         """Makes a timer durable while it races with steps or waits. Returns the function to call when it expires."""
-        self._timer_counts[self._timer_prefix] += 1
-        entry = _Timer(f"{self._timer_prefix}:{self._timer_counts[self._timer_prefix]}", timer)
+        entry = _Timer(self._timer_names.add(), timer)
+        _task_timers.set((*self._timers_without_alias(), entry)[-MAX_NESTED_TIMEOUTS:])
         if len(self._timers) > self._prune_timers_at:
             self._prune_timers()
         self._timers[entry.name] = entry
@@ -253,6 +274,38 @@ class Scheduler:
             else:
                 await asyncio.sleep(IDLE_CHECK)
 
+    def _note_outcome(self, name: str, is_failure: bool) -> None:
+        self._is_latest_outcome_a_failure = is_failure
+        self._timer_names.follow_step(name)
+
+    def _timers_without_alias(self) -> list[_Timer]:
+        """Returns the pending timers of the running task that no step or wait has followed yet."""
+        own = [entry for entry in _task_timers.get() if self._timers.get(entry.name) is entry]
+        return [entry for entry in own if entry.alias is None and entry.timer.is_active()]
+
+    def _name_timers(self, step: str) -> None:
+        """Gives the timers that precede a step or a wait their final names, starting with the latest."""
+        for entry in reversed(self._timers_without_alias()):
+            name, alias = self._timer_names.finalize(entry.name, step)
+            self._rename_timer(entry, name, alias)
+        self._timer_names.follow_step(step)
+
+    def _rename_timer(self, entry: _Timer, name: str, alias: str) -> None:
+        entry.name = name
+        entry.alias = alias
+        # This keeps the order, in which timers that are due together fire.
+        self._timers = {each.name: each for each in self._timers.values()}
+
+    def _resolve_alias(self, history: dict[str, None]) -> None:
+        """If the next stored outcome has the alias of a timer, makes that the timer's name."""
+        stored = next(iter(history), None)
+        if stored is None:
+            return
+        for entry in self._timers.values():
+            if entry.alias == stored and entry.name not in history:
+                self._rename_timer(entry, stored, entry.name)
+                return
+
     def _expire(self, entry: _Timer) -> None:
         if entry.name in self._timers and self._is_racing(entry):
             entry.is_due = True
@@ -274,6 +327,7 @@ class Scheduler:
     def _fire(self, entry: _Timer) -> None:
         self._timers.pop(entry.name, None)
         self.skip(entry.name)
+        self._timer_names.follow_timer(entry.name)
         self._outcomes += 1
         self._stuck_since = None
         entry.timer.fire()
@@ -343,6 +397,7 @@ class Scheduler:
 
     async def _advance(self, history: dict[str, None]) -> bool:
         """Does the next thing. Returns false if there is nothing to do."""
+        self._resolve_alias(history)
         stored = self._first_reached(self._passed_over) or self._first_reached(islice(history, 1))
         if self._unstored_timers and self._has_work():
             await self._environment.first([Wait(self._unstored_timers.popleft(), for_ms=0)], False)

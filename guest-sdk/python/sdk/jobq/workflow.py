@@ -249,19 +249,19 @@ class Workflow:
     async def _perform(
         self, name: str, work: Callable[[], Awaitable[Any]], started: steps.Started, once: bool, is_nested: bool
     ) -> Any:
-        async def end(store: Callable[[], None]) -> None:
-            async def request() -> None:
-                store()
+        async def end(store: Callable[[bool], None]) -> None:
+            async def request(is_ordered: bool) -> None:
+                store(is_ordered)
                 self._failures.move_on()
 
-            await (request() if is_nested else self._scheduler.end(name, request))
+            await (request(is_ordered=False) if is_nested else self._scheduler.end(name, request))
 
-        def store_value() -> None:
-            self._host.end(name, value, not is_nested)
+        def store_value(is_ordered: bool) -> None:
+            self._host.end(name, value, is_ordered)
             step.is_stored = True
 
-        def store_failure() -> None:
-            self._host.end(name, self._failures.add(name, failure, is_nested), not is_nested)
+        def store_failure(is_ordered: bool) -> None:
+            self._host.end(name, self._failures.add(name, failure, is_nested), is_ordered)
 
         try:
             with self._work(name, started, once) as step:

@@ -1,0 +1,102 @@
+// Names timers, so that a later attempt can recognise them.
+//
+// A timer is named after the latest step or wait that the handler has reached or got the outcome of, and numbered.
+// Outcomes are replayed in order, so the name is stable if the timer directly follows one.
+//
+// After work outside steps, the latest step may belong to a branch that is ahead in only some attempts. A timer that is
+// set just before a step, as a timeout is, is therefore named after that step instead. The other name becomes an alias,
+// in case something comes between the timer and the step in another attempt.
+//
+// The sandbox's SDK and the Node client have identical copies of this file.
+
+import { onRace } from './races.js'
+
+/** The number of characters of a step's name that go into the name of a timer. */
+const MAX_STEP_NAME = 24
+
+export class TimerNames {
+  #latestPrefix = 'timer'
+  /** @type {Map<string, number>} */
+  #counts = new Map()
+  /** Whether a step has just been reached. This lasts until the microtasks that were queued by then have run. */
+  #isStepNew = false
+  /** The timers that have just been set, unless they directly follow a step. @type {Set<string>} */
+  #newTimers = new Set()
+
+  /** Returns the name of a timer that is being set. */
+  add() {
+    const name = this.#next(this.#latestPrefix)
+    if (!this.#isStepNew) {
+      if (this.#newTimers.size === 0) queueMicrotask(() => this.#newTimers.clear())
+      this.#newTimers.add(name)
+      // Once the timer's race has started, the next step belongs to another branch.
+      onRace(() => this.#newTimers.delete(name))
+    }
+    return name
+  }
+
+  /**
+   * Records that the handler has reached a step or a wait.
+   * @param {string} step
+   */
+  reach(step) {
+    this.followStep(step)
+    if (!this.#isStepNew) queueMicrotask(() => (this.#isStepNew = false))
+    this.#isStepNew = true
+  }
+
+  /**
+   * Names the next timers after this step or wait.
+   * @param {string} step
+   */
+  followStep(step) {
+    this.#latestPrefix = `timer:${shorten(step)}`
+  }
+
+  /**
+   * Names the next timers after the same step as this timer.
+   * @param {string} timer
+   */
+  followTimer(timer) {
+    this.#latestPrefix = timer.slice(0, timer.lastIndexOf(':')).replace('timer:before:', 'timer:')
+  }
+
+  /**
+   * Returns the final name and the alias of a timer, given the first step or wait that follows it.
+   * @param {string} timer the name that `add` has returned
+   * @param {string} step
+   */
+  finalize(timer, step) {
+    const before = this.#next(`timer:before:${shorten(step)}`)
+    return this.#newTimers.has(timer) ? { name: before, alias: timer } : { name: timer, alias: before }
+  }
+
+  /** @param {string} prefix */
+  #next(prefix) {
+    const count = (this.#counts.get(prefix) ?? 0) + 1
+    this.#counts.set(prefix, count)
+    return `${prefix}:${count}`
+  }
+}
+
+/**
+ * Replaces the end of a long name with a hash, because such names often differ only in an id at their end.
+ * @param {string} name
+ */
+function shorten(name) {
+  const characters = [...name]
+  if (characters.length <= MAX_STEP_NAME) return name
+  return `${characters.slice(0, MAX_STEP_NAME).join('')}:${hash(name).toString(16)}`
+}
+
+/**
+ * The 32-bit FNV-1a hash of the UTF-16 code units of `text`.
+ * @param {string} text
+ */
+function hash(text) {
+  let value = 0x811c9dc5
+  for (let index = 0; index < text.length; index++) {
+    value = Math.imul(value ^ text.charCodeAt(index), 0x01000193)
+  }
+  return value >>> 0
+}

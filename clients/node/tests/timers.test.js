@@ -1,0 +1,150 @@
+// A timer that has won a race wins it in every attempt, however long the work outside steps takes.
+
+import assert from 'node:assert/strict'
+import { once } from 'node:events'
+import { createServer } from 'node:http'
+import { afterEach, test } from 'node:test'
+
+import { waitUntil } from './daemon.js'
+import { client, ended, signal, start } from './workers.js'
+
+/** @type {NodeJS.Timeout[]} */
+const timeouts = []
+
+// A timer that has lost would keep the process alive.
+afterEach(() => timeouts.forEach((timeout) => clearTimeout(timeout)))
+
+/** @param {number} ms */
+const timer = (ms) => new Promise((resolve) => timeouts.push(setTimeout(resolve, ms, 'expired')))
+
+/**
+ * Runs `decide` in two attempts, and returns both results. Between them, it sends the `late` signals.
+ * @param {import('node:test').TestContext} t
+ * @param {string[]} late
+ * @param {(job: any, isReplay: boolean, request: (until?: Promise<unknown>) => Promise<unknown>) => Promise<unknown>} decide
+ *   `request` makes an HTTP request, which is answered after `until`.
+ */
+async function decideTwice(t, late, decide) {
+  /** @type {unknown[]} */
+  const gates = []
+  const server = createServer(async (request, response) => {
+    await gates[Number(request.url?.slice(1))]
+    response.setHeader('connection', 'close').end()
+  })
+  await once(server.listen(0, '127.0.0.1'), 'listening')
+  t.after(() => server.close())
+  const { port } = /** @type {import('node:net').AddressInfo} */ (server.address())
+  /** @param {Promise<unknown>} [until] */
+  const request = (until) => fetch(`http://127.0.0.1:${port}/${gates.push(until) - 1}`)
+
+  /** @type {unknown[]} */
+  const decisions = []
+  start(t, async (job) => {
+    decisions.push(await decide(job, decisions.length > 0, request))
+    await job.waitForSignal('end')
+  })
+  const { id } = await client.enqueue('work')
+  await waitUntil('the job is suspended', async () => decisions.length > 0 && (await client.get(id)).status === 'pending')
+  for (const name of [...late, 'end']) await client.sendSignal(id, name, 'too late')
+  await ended(id)
+  return [decisions[0], decisions.at(-1)]
+}
+
+test('a timer stays the winner if another branch reaches its step later', async (t) => {
+  const decisions = await decideTwice(t, ['approve'], async (job, isReplay, request) => {
+    const reached = signal()
+    const set = signal()
+    async function notify() {
+      await request(isReplay ? set.promise : undefined)
+      reached.resolve()
+      await job.step('notify', () => {})
+    }
+    async function approve() {
+      await request(isReplay ? undefined : reached.promise)
+      set.resolve()
+      return Promise.race([timer(20), job.waitForSignal('approve')])
+    }
+    const [, decision] = await Promise.all([notify(), approve()])
+    return decision
+  })
+  assert.deepEqual(decisions, ['expired', 'expired'])
+})
+
+for (const isTimerFirst of [true, false]) {
+  test(`branches that set a timer ${isTimerFirst ? 'before' : 'after'} a wait can overtake each other`, async (t) => {
+    const [short, long] = ['short', 'long'].map((ending) => `a-long-name-that-ends-with-${ending}`)
+    const decisions = await decideTwice(t, [], async (job, isReplay, request) => {
+      const set = signal()
+      /** @type {(name: string, ms: number, isSlow: boolean) => Promise<string>} */
+      async function ask(name, ms, isSlow) {
+        await request(isSlow ? set.promise : undefined)
+        set.resolve()
+        await Promise.race(isTimerFirst ? [timer(ms), job.waitForSignal(name)] : [job.waitForSignal(name), timer(ms)])
+        return name
+      }
+      return Promise.race([ask(short, 20, isReplay), ask(long, 86_400_000, !isReplay)])
+    })
+    assert.deepEqual(decisions, [short, short])
+  })
+}
+
+for (const isCachedFirst of [true, false]) {
+  test(`a timer stays the winner if only the ${isCachedFirst ? 'replay' : 'first attempt'} makes a request`, async (t) => {
+    const decisions = await decideTwice(t, ['approve'], async (job, isReplay, request) => {
+      async function approve() {
+        if (isReplay === isCachedFirst) await request()
+        return job.waitForSignal('approve')
+      }
+      return Promise.race([timer(500), approve()])
+    })
+    assert.deepEqual(decisions, ['expired', 'expired'])
+  })
+}
+
+test('a timer around a request stays the winner if earlier branches have overtaken each other', async (t) => {
+  const decisions = await decideTwice(t, ['approve'], async (job, isReplay, request) => {
+    const reached = signal()
+    /** @type {(name: string, isSlow: boolean) => Promise<void>} */
+    async function prepare(name, isSlow) {
+      await request(isSlow ? reached.promise : undefined)
+      reached.resolve()
+      await job.step(name, () => {})
+    }
+    await Promise.all([prepare('a', isReplay), prepare('b', !isReplay)])
+    return Promise.race([timer(500), request().then(() => job.waitForSignal('approve'))])
+  })
+  assert.deepEqual(decisions, ['expired', 'expired'])
+})
+
+test('a timer that follows another stays the winner if the earlier loser reaches its wait sooner', async (t) => {
+  const decisions = await decideTwice(t, ['first', 'second'], async (job, isReplay, request) => {
+    const expired = signal()
+    await Promise.race([timer(500), request(isReplay ? undefined : expired.promise).then(() => job.waitForSignal('first'))])
+    expired.resolve()
+    return Promise.race([timer(500), request().then(() => job.waitForSignal('second'))])
+  })
+  assert.deepEqual(decisions, ['expired', 'expired'])
+})
+
+test('a timer is not named after the step of a branch that wakes with it in only one attempt', async (t) => {
+  const decisions = await decideTwice(t, ['approve'], async (job, isReplay, request) => {
+    const settings = request()
+    const asked = signal()
+    async function ask() {
+      await request()
+      asked.resolve()
+      return job.waitForSignal('approve')
+    }
+    async function approve() {
+      await settings
+      return Promise.race([timer(500), ask()])
+    }
+    async function notify() {
+      await (isReplay ? request(asked.promise) : settings)
+      await job.step('notify', () => {})
+    }
+    const [decision] = await Promise.all([approve(), notify()])
+    return decision
+  })
+  assert.deepEqual(decisions, ['expired', 'expired'])
+})
