@@ -71,6 +71,10 @@ impl Waits {
             Some(value) => Some(format!(r#"{{"signal":{value}}}"#).into_bytes()),
             None => self.is_past_deadline(name, now).then(|| br#""timed_out""#.to_vec()),
         };
+        // A handler that has moved on to another wait is no longer waiting for its children.
+        if !self.has_ended(name) {
+            self.awaited.clear();
+        }
         self.record(job, name, expected, reply, Some(name.to_owned()))
     }
 
