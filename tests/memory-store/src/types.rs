@@ -67,8 +67,12 @@ impl Table {
         }
     }
 
-    /// Replaces the limits of these types.
+    /// Replaces the limits of these types. Does nothing if they are all unchanged.
     pub fn set_limits(&mut self, limits: &[(JobType, TypeLimits)], now: Timestamp) {
+        let current = |job_type: &JobType| self.limits.get(job_type.as_str()).copied().unwrap_or_default();
+        if limits.iter().all(|(job_type, limits)| current(job_type) == *limits) {
+            return;
+        }
         for (job_type, limits) in limits {
             self.limits.insert(job_type.as_str().to_owned(), *limits);
             for ((_, group), stored) in self.arrivals.iter_mut().filter(|((name, _), _)| name == job_type.as_str()) {
