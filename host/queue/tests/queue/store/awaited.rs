@@ -8,7 +8,7 @@ use jobq_queue::{
 };
 use serde_json::{Value, json};
 
-use super::signals::first_of;
+use super::signals::{self, first_of};
 use super::steps::{begin, finish, finished};
 use super::{HOUR, Queue, claim, failure, job, job_type, keyed, policies, receipt};
 
@@ -90,6 +90,20 @@ async fn the_parent_wakes_after_its_last_child_and_keeps_the_outcome() {
     queue.store.retry(&b, policies(), DropSteps::None).await.unwrap();
     queue.store.requeue(receipt(&woken)).await.unwrap();
     assert_eq!(jobs(wait(&queue, &queue.claim(1).await[0], &ids).await), expected);
+}
+
+#[test]
+async fn a_parent_that_moves_on_to_a_signal_no_longer_waits_for_its_children() {
+    let (queue, _clock) = Queue::with_clock();
+    let parent = queue.running().await;
+    let ids = spawn(&queue, &parent, vec![job("child")]).await;
+    assert!(matches!(wait(&queue, &parent, &ids).await, WaitReply::Suspend(_)));
+    signals::suspend(&queue, &parent, None).await;
+
+    complete(&queue, &claim_children(&queue).await[0], "").await;
+    assert!(queue.claim(1).await.is_empty());
+    signals::send(&queue, &parent.id, "go", "null").await;
+    assert_eq!(queue.claim(1).await[0].id, parent.id);
 }
 
 #[test]
