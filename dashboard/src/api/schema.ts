@@ -1944,6 +1944,8 @@ export interface components {
             created_at: components["schemas"]["Instant"];
             /** @description The job's group; `null` if it has none. */
             group_key: string | null;
+            /** @description Whether earlier attempts have stored steps. If `false`, there is nothing to replay. */
+            has_steps: boolean;
             /** @description The job's id. */
             id: string;
             /** @description Identifies this attempt. Send it with every request about the job. */

@@ -95,6 +95,8 @@ struct WorkJob {
     attempt: u32,
     /// The maximum number of attempts.
     max_attempts: u32,
+    /// Whether earlier attempts have stored steps. If `false`, there is nothing to replay.
+    has_steps: bool,
     /// Identifies this attempt. Send it with every request about the job.
     lease: WorkLease,
     /// The lease duration. Unless the worker renews it in time, the lease expires and the job runs again.
@@ -122,6 +124,7 @@ impl WorkJob {
             payload,
             attempt: claimed.attempt,
             max_attempts,
+            has_steps: claimed.has_steps,
             lease: claimed.lease.into(),
             lease_ms: millis(claimed.lease_length),
             timeout_ms: millis(timeout),
