@@ -12,6 +12,9 @@ from dataclasses import dataclass
 # The share of side effects after which the handler is told to exit at once. In a worker, that ends all of its attempts.
 CRASH_RATE = 0.02
 
+# The share of requests outside steps that may take longer than the timeouts around them.
+SLOW_RATE = 0.2
+
 
 @dataclass
 class Effect:
@@ -52,7 +55,8 @@ class EffectServer(http.server.ThreadingHTTPServer):
 class Handler(http.server.BaseHTTPRequestHandler):
     def do_GET(self):
         """Stands for work outside steps, which takes longer in some attempts than in others."""
-        time.sleep(random.uniform(0, 0.1))
+        is_slow = random.random() < SLOW_RATE
+        time.sleep(random.uniform(0, 1.5 if is_slow else 0.1))
         self.respond("prepared")
 
     def do_POST(self):
