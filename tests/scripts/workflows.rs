@@ -418,3 +418,33 @@ fn why_suggests_a_retry_that_is_accepted() {
     assert!(why.contains("the failure of `card`") && why.contains("--from pay` (which has to repeat"), "{why}");
     run(&project, &["retry", &id, "--from", "pay"]);
 }
+
+/// Returns a project whose step beats a timer. Only the replay runs `delay` first, and only its timer is short.
+fn charge_in_time(delay: &str) -> TestProject {
+    flow(&format!(
+        "const sleep = (ms) => new Promise((resolve) => setTimeout(resolve, ms, 'expired'))
+         const isReplay = ctx.attempt > 1
+         async function charge() {{
+           if (isReplay) {delay}
+           return ctx.step('charge', () => 'charged')
+         }}
+         const winner = await Promise.race([sleep(isReplay ? 50 : 86_400_000), Promise.resolve().then(charge)])
+         if (!isReplay) throw new Error('try again')
+         return winner"
+    ))
+}
+
+#[test]
+fn a_timer_stays_the_loser_if_the_replay_is_slower() {
+    let project = charge_in_time("await sleep(200)");
+    let _daemon = project.daemon();
+    assert_eq!(result(&project, &project.enqueue("flow", "{}", &["--max-attempts", "2"])), "charged");
+}
+
+#[test]
+fn a_replay_fails_instead_of_letting_the_losing_timer_win() {
+    let project = charge_in_time("await sleep(86_400_000)");
+    let _daemon = project.daemon();
+    let job = project.await_status(&project.enqueue("flow", "{}", &["--max-attempts", "2"]), "dead");
+    assert!(job["error"].as_str().unwrap().contains("before the handler had reached step `charge`"), "{job}");
+}

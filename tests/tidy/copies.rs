@@ -10,11 +10,13 @@ const COPIES: [(&str, &str, &[&str]); 3] = [
         &[
             "abort-timeouts.js",
             "failures.js",
+            "late-timers.js",
             "races.js",
             "rebuild.js",
             "scheduler.js",
             "snapshot.js",
             "timer-names.js",
+            "timers.js",
         ],
     ),
     ("clients/node/src/worker", "guest-sdk/js/sdk/fake", &["garbage.js"]),
@@ -24,12 +26,14 @@ const COPIES: [(&str, &str, &[&str]); 3] = [
         &[
             "activity.py",
             "failures.py",
+            "late_timers.py",
             "leftovers.py",
             "rebuild.py",
             "scheduler.py",
             "snapshot.py",
             "start_order.py",
             "timer_names.py",
+            "timers.py",
         ],
     ),
 ];

@@ -1,12 +1,16 @@
-// A timer that has won a race wins it in every attempt, however long the work outside steps takes.
+// A race with a timer has the same winner in every attempt, however long the work outside steps takes.
 
 import assert from 'node:assert/strict'
+import { AsyncResource } from 'node:async_hooks'
 import { once } from 'node:events'
 import { createServer } from 'node:http'
 import { afterEach, test } from 'node:test'
+import { setTimeout as sleep } from 'node:timers/promises'
 
 import { waitUntil } from './daemon.js'
 import { client, ended, signal, start } from './workers.js'
+
+const DAY_MS = 86_400_000
 
 /** @type {NodeJS.Timeout[]} */
 const timeouts = []
@@ -18,7 +22,8 @@ afterEach(() => timeouts.forEach((timeout) => clearTimeout(timeout)))
 const timer = (ms) => new Promise((resolve) => timeouts.push(setTimeout(resolve, ms, 'expired')))
 
 /**
- * Runs `decide` in two attempts, and returns both results. Between them, it sends the `late` signals.
+ * Runs `decide` in two attempts, sending the `late` signals between them. Returns both results. If the second attempt
+ * fails, its result is the error.
  * @param {import('node:test').TestContext} t
  * @param {string[]} late
  * @param {(job: any, isReplay: boolean, request: (until?: Promise<unknown>) => Promise<unknown>) => Promise<unknown>} decide
@@ -32,7 +37,7 @@ async function decideTwice(t, late, decide) {
     response.setHeader('connection', 'close').end()
   })
   await once(server.listen(0, '127.0.0.1'), 'listening')
-  t.after(() => server.close())
+  t.after(() => server.close().closeAllConnections())
   const { port } = /** @type {import('node:net').AddressInfo} */ (server.address())
   /** @param {Promise<unknown>} [until] */
   const request = (until) => fetch(`http://127.0.0.1:${port}/${gates.push(until) - 1}`)
@@ -43,11 +48,11 @@ async function decideTwice(t, late, decide) {
     decisions.push(await decide(job, decisions.length > 0, request))
     await job.waitForSignal('end')
   })
-  const { id } = await client.enqueue('work')
+  const { id } = await client.enqueue('work', {}, { maxAttempts: 1 })
   await waitUntil('the job is suspended', async () => decisions.length > 0 && (await client.get(id)).status === 'pending')
   for (const name of [...late, 'end']) await client.sendSignal(id, name, 'too late')
-  await ended(id)
-  return [decisions[0], decisions.at(-1)]
+  const { status, error } = await ended(id)
+  return [decisions[0], status === 'completed' ? decisions.at(-1) : error]
 }
 
 test('a timer stays the winner if another branch reaches its step later', async (t) => {
@@ -82,7 +87,7 @@ for (const isTimerFirst of [true, false]) {
         await Promise.race(isTimerFirst ? [timer(ms), job.waitForSignal(name)] : [job.waitForSignal(name), timer(ms)])
         return name
       }
-      return Promise.race([ask(short, 20, isReplay), ask(long, 86_400_000, !isReplay)])
+      return Promise.race([ask(short, 20, isReplay), ask(long, DAY_MS, !isReplay)])
     })
     assert.deepEqual(decisions, [short, short])
   })
@@ -147,4 +152,95 @@ test('a timer is not named after the step of a branch that wakes with it in only
     return decision
   })
   assert.deepEqual(decisions, ['expired', 'expired'])
+})
+
+/** Resolves after `ms`, unseen by the worker, like a query on a pooled connection. */
+const unseen = AsyncResource.bind((/** @type {number} */ ms) => sleep(ms))
+
+const never = new Promise(() => {})
+
+/** @type {Record<string, (work: Promise<unknown>, ms: number) => Promise<unknown>>} */
+const limits = {
+  'a race': (work, ms) => Promise.race([work, timer(ms)]),
+  'a wrapper': (work, ms) =>
+    new Promise((resolve, reject) => {
+      timer(ms).then(resolve)
+      work.then(resolve, reject)
+    }),
+}
+
+/**
+ * Races a step against a timer. Only the replay calls `delay` first, and only its timer is short.
+ * @param {import('node:test').TestContext} t
+ * @param {string} limit
+ * @param {(request: (until?: Promise<unknown>) => Promise<unknown>) => Promise<unknown>} delay
+ */
+function chargeTwice(t, limit, delay) {
+  return decideTwice(t, [], (job, isReplay, request) => {
+    async function charge() {
+      if (isReplay) await delay(request)
+      return job.step('charge', () => 'charged')
+    }
+    return limits[limit](charge(), isReplay ? 300 : DAY_MS)
+  })
+}
+
+for (const limit of Object.keys(limits)) {
+  test(`the timer of ${limit} stays the loser if a request is slower in the replay`, async (t) => {
+    assert.deepEqual(await chargeTwice(t, limit, (request) => request(unseen(600))), ['charged', 'charged'])
+  })
+
+  test(`the timer of ${limit} stays the loser if only the replay backs off`, async (t) => {
+    const decisions = await chargeTwice(t, limit, async () => {
+      await unseen(0)
+      for (let tries = 0; tries < 12; tries++) await timer(50)
+    })
+    assert.deepEqual(decisions, ['charged', 'charged'])
+  })
+
+  test(`a replay fails instead of letting the timer of ${limit} win`, async (t) => {
+    const [, error] = await chargeTwice(t, limit, (request) => request(never).catch(() => never))
+    assert.match(String(error), /a timer expired before the handler had reached step `charge`/)
+  })
+}
+
+test('the timer of a race stays the loser if work that the worker cannot see is slower in the replay', async (t) => {
+  assert.deepEqual(await chargeTwice(t, 'a race', () => unseen(600)), ['charged', 'charged'])
+})
+
+test('a timer still ends a request that hangs only in the replay', async (t) => {
+  const decisions = await decideTwice(t, [], async (job, isReplay, request) => {
+    const aborted = signal()
+    if (isReplay) await limits['a wrapper'](request(aborted.promise), 20)
+    aborted.resolve()
+    return job.step('charge', () => 'charged')
+  })
+  assert.deepEqual(decisions, ['charged', 'charged'])
+})
+
+test('the work after the last stored step gets the full timeout', async (t) => {
+  const decisions = await decideTwice(t, [], (job, isReplay, request) => {
+    async function charge() {
+      await request(isReplay ? unseen(2100) : undefined)
+      const receipt = await job.step('charge', () => 'charged')
+      await unseen(20)
+      return receipt
+    }
+    return Promise.race([charge(), timer(isReplay ? 2000 : DAY_MS)])
+  })
+  assert.deepEqual(decisions, ['charged', 'charged'])
+})
+
+test('a held abort signal still fires after its listener is gone', async (t) => {
+  const decisions = await decideTwice(t, [], async (job, isReplay, request) => {
+    const deadline = AbortSignal.timeout(isReplay ? 20 : DAY_MS)
+    const listener = () => {}
+    deadline.addEventListener('abort', listener)
+    await request(unseen(100))
+    deadline.removeEventListener('abort', listener)
+    await job.step('charge', () => {})
+    if (isReplay) await waitUntil('the signal is aborted', async () => deadline.aborted)
+    return deadline.aborted
+  })
+  assert.deepEqual(decisions, [false, true])
 })

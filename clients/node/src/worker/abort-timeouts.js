@@ -7,7 +7,7 @@
 
 import { getEventListeners } from 'node:events'
 
-/** @import { Timer } from './scheduler.js' */
+/** @import { Timer } from './timers.js' */
 
 /**
  * Takes over a timer of the running handler, and returns what to call when it expires.
@@ -95,6 +95,10 @@ class AbortTimeout {
 
   isActive() {
     return this.#listeners.some(({ signal, listener }) => !signal.aborted && getEventListeners(signal, 'abort').includes(listener))
+  }
+
+  isCleared() {
+    return this.signal.aborted
   }
 
   remainingMs() {

@@ -10,7 +10,7 @@ import { promiseHooks } from 'node:v8'
 
 import { watchAbortTimeouts } from './abort-timeouts.js'
 
-/** @import { Timer } from './scheduler.js' */
+/** @import { Timer } from './timers.js' */
 
 /** How long a handler counts as busy after it has created a resource whose end can't be seen, in milliseconds. */
 const QUIET_MS = 200
@@ -154,6 +154,7 @@ function takeOver(timeout, activity) {
   let hasFired = false
   const expire = activity.addTimer({
     isActive: () => timeout._onTimeout !== null && timeout.hasRef(),
+    isCleared: () => timeout._onTimeout === null,
     remainingMs: () => Math.max(0, due - performance.now()),
     fire() {
       hasFired = true

@@ -64,6 +64,8 @@ export class Attempt {
     this.lease = raw.lease
     /** @type {number} */
     this.leaseMs = raw.lease_ms
+    /** Whether earlier attempts have stored steps. @type {boolean} */
+    this.hasSteps = raw.has_steps
     /** When the handler must have returned. @type {number} */
     this.deadline = performance.now() + raw.timeout_ms
   }

@@ -4,6 +4,7 @@
 
 import { NOT_STORED, NOT_STORED_TEXT, readable, rebuild } from './rebuild.js'
 import { snapshotJson } from './snapshot.js'
+import { isTimerName } from './timer-names.js'
 
 /** @typedef {{ message: string, details: string }} Failure */
 
@@ -90,7 +91,7 @@ export class Failures {
    */
   wasLeftDifferently({ caughtBy }) {
     // A timer can be the first thing after a failure, and its name isn't the handler's.
-    return caughtBy !== undefined && !this.#reached.has(caughtBy) && !caughtBy.startsWith('timer:')
+    return caughtBy !== undefined && !this.#reached.has(caughtBy) && !isTimerName(caughtBy)
   }
 
   /** The steps that have failed so far. */

@@ -5,8 +5,11 @@
 //
 // The sandbox's SDK and the Node client have identical copies of this file.
 
+import { LateTimers, missedStep, nextStep } from './late-timers.js'
 import { onRace, watchRaces } from './races.js'
-import { TimerNames } from './timer-names.js'
+import { MAX_TIMERS, PendingTimer, Timers } from './timers.js'
+
+/** @import { Timer } from './timers.js' */
 
 /**
  * A sleep, or a wait for a signal or for jobs, as the worker protocol describes it.
@@ -14,18 +17,12 @@ import { TimerNames } from './timer-names.js'
  */
 
 /**
- * A one-shot timer that the handler has set outside its steps.
- * @typedef {object} Timer
- * @property {() => boolean} isActive false once it is cleared, or no longer keeps the process alive
- * @property {() => number} remainingMs
- * @property {() => void} fire runs its callback now, and never again
- */
-
-/**
  * @typedef {object} Environment
+ * @property {() => boolean} hasHistory false if earlier attempts are known to have stored no outcome
  * @property {() => string[] | Promise<string[]>} history the names of the stored outcomes, in order
  * @property {(waits: Wait[], suspends: boolean) => any} first returns or resolves to `{ index, outcome }` for the first
  *   wait that is over, or to `{ pollInMs }`. If it suspends the job, it throws or doesn't return.
+ * @property {(message: string) => unknown} fail fails the attempt whatever the handler does, and returns the error
  * @property {() => boolean} isBusy whether the handler has work that can make progress, including running steps
  * @property {(maxMs: number) => () => boolean} watchTimers notes the pending intervals, and other timers that weren't
  *   passed to `addTimer`, whose delay is below `maxMs`. Returns a function that tells whether any of them has yet to fire.
@@ -35,17 +32,13 @@ import { TimerNames } from './timer-names.js'
  */
 
 /**
- * Something that the handler is waiting for.
+ * A step or a wait that the handler is waiting for.
  * @typedef {object} Entry
  * @property {string} name
  * @property {(value: any) => void} resolve
  * @property {(error: unknown) => void} reject
  * @property {() => unknown} [request] for a step, asks the host to begin it or to store its outcome
  * @property {Wait} [wait]
- * @property {Timer} [timer]
- * @property {string} [alias] another name under which an earlier attempt may have stored the timer
- * @property {boolean} [isDue] whether the timer has expired
- * @property {boolean} [hasLostToWait] whether a wait ended while the timer was pending
  */
 
 /** How often to check whether a busy handler has become idle, in milliseconds. */
@@ -63,8 +56,8 @@ const SHORT_TIMER_MS = 1000
  */
 const SHORT_INTERVAL_MS = 10_000
 
-/** Each stored timer is one of the job's 1,000 steps. Beyond this many, only those that race with a wait are stored. */
-const MAX_TIMERS = 100
+/** Timers raced against a step have a higher storage limit, so that sleeps can't crowd them out. */
+const MAX_RACED_TIMERS = 2 * MAX_TIMERS
 
 export class Scheduler {
   #environment
@@ -82,18 +75,13 @@ export class Scheduler {
   #ending = []
   /** @type {Map<string, Entry>} */
   #waits = new Map()
-  /** @type {Map<string, Entry>} */
-  #timers = new Map()
+  #timers = new Timers()
+  #late
   /** For each step and wait without an outcome, how many outcomes preceded it. @type {Map<string, number>} */
   #unsettled = new Map()
   /** The waits that were passed to a race. @type {Set<string>} */
   #racing = new Set()
   #outcomes = 0
-  #storedTimers = 0
-  #pruneTimersAt = 64
-  #timerNames = new TimerNames()
-  /** The timers that expired before the history was needed. @type {string[]} */
-  #earlyTimers = []
   /**
    * The timers that have beaten other work. They are stored only once the handler goes on, so that a timeout which ends
    * the attempt starts anew in the next one.
@@ -112,6 +100,7 @@ export class Scheduler {
   /** @param {Environment} environment */
   constructor(environment) {
     this.#environment = environment
+    this.#late = new LateTimers(this.#timers, environment.blindMs > 0)
     watchRaces()
   }
 
@@ -162,11 +151,7 @@ export class Scheduler {
    * @param {Timer} timer
    */
   addTimer(timer) {
-    const name = this.#timerNames.add()
-    /** @type {Entry} */
-    const entry = { name, timer, resolve: () => timer.fire(), reject: () => {} }
-    if (this.#timers.size > this.#pruneTimersAt) this.#pruneTimers()
-    this.#timers.set(name, entry)
+    const entry = this.#timers.add(timer)
     if (this.#unsettled.size > 0) this.#start()
     return () => this.#expire(entry)
   }
@@ -182,6 +167,12 @@ export class Scheduler {
     return this.#unsettled.size > 0
   }
 
+  /** Called when the handler has ended. Fails the attempt if a held timer may have made it miss a stored step. */
+  checkNoStepIsMissed() {
+    const step = nextStep(this.#history ?? [])
+    if (this.#late.overdueStep !== undefined && step !== undefined) this.#environment.fail(missedStep(step))
+  }
+
   /**
    * Forgets the pending waits, and leaves the timers to the clock. Returns the timers that a wait has beaten, or that
    * may be the timeout of a dropped wait and so would never be cleared.
@@ -190,13 +181,13 @@ export class Scheduler {
     const hadWaits = this.#waits.size > 0
     for (const name of this.#waits.keys()) this.#unsettled.delete(name)
     this.#waits.clear()
-    const timers = [...this.#timers.values()]
-    this.#timers.clear()
-    for (const { timer, isDue } of timers) {
-      if (isDue && timer?.isActive()) timer.fire()
+    const timers = this.#timers.all()
+    for (const entry of timers) {
+      this.#timers.remove(entry)
+      if (entry.hasExpired() && entry.isActive()) entry.timer.fire()
     }
     this.#wake()
-    return timers.flatMap(({ timer, hasLostToWait }) => (timer && (hasLostToWait || hadWaits) ? [timer] : []))
+    return timers.flatMap(({ timer, hasLostToWait }) => (hasLostToWait || hadWaits ? [timer] : []))
   }
 
   /** Begins nothing more. The outcomes of running steps are still stored. */
@@ -227,73 +218,112 @@ export class Scheduler {
       register({ name, resolve, reject })
       this.#unsettled.set(name, this.#outcomes)
       this.#watchedOutcomes = undefined
-      this.#nameTimers(name)
+      this.#timers.reach(name)
       this.#start()
     })
   }
 
-  /**
-   * Gives the timers that were set since the previous step or wait their final names, starting with the latest.
-   * @param {string} step
-   */
-  #nameTimers(step) {
-    const entries = [...this.#timers.values()].filter(({ alias, timer }) => alias === undefined && timer?.isActive())
-    const names = entries.toReversed().map((entry) => ({ entry, ...this.#timerNames.finalize(entry.name, step) }))
-    // Timers that are due together fire in the order of `#timers`.
-    for (const { entry, name, alias } of names.toReversed()) this.#renameTimer(entry, name, alias)
-    this.#timerNames.reach(step)
-  }
-
-  /**
-   * @param {Entry} entry
-   * @param {string} name
-   * @param {string} alias
-   */
-  #renameTimer(entry, name, alias) {
-    this.#timers.delete(entry.name)
-    entry.name = name
-    entry.alias = alias
-    this.#timers.set(name, entry)
-  }
-
-  /**
-   * If the next stored outcome has the alias of a timer, makes that the timer's name.
-   * @param {Set<string>} history
-   */
-  #resolveAlias(history) {
-    const [next] = history
-    if (next === undefined) return
-    const entry = [...this.#timers.values()].find(({ name, alias }) => alias === next && !history.has(name))
-    if (entry !== undefined) this.#renameTimer(entry, next, entry.name)
-  }
-
-  /** @param {Entry} entry */
+  /** @param {PendingTimer} entry */
   #expire(entry) {
-    if (this.#areTimersRacing() && this.#timers.has(entry.name)) {
+    if (!this.#timers.has(entry)) {
+      this.#fire(entry)
+    } else if (this.#isRacing(entry) || this.#hasDueTimer() || this.#isReplaying()) {
       entry.isDue = true
+      this.#timers.due.add(entry)
       this.#pollAt = 0
       this.#start()
-      return
+    } else {
+      this.#fireOutOfTurn(entry)
     }
-    if (this.#history !== undefined) this.#history.delete(entry.name)
-    else if (this.#earlyTimers.length < MAX_TIMERS) this.#earlyTimers.push(entry.name)
-    // A timer that beats work outside steps has also beaten the steps that this work would have led to.
-    const isCaughtUp = this.#history === undefined || this.#history.size === 0
-    const mayStore = isCaughtUp && this.#timers.has(entry.name) && this.#storedTimers < MAX_TIMERS
-    if (mayStore && this.#environment.isBusy()) this.#expireDurably(entry)
-    else this.#settle(entry)
   }
 
-  /** Whether a timer that expires now has to take its turn, and be stored. */
-  #areTimersRacing() {
-    return this.#waits.size > 0 || (this.#unsettled.size > 0 && this.#storedTimers < MAX_TIMERS)
+  /**
+   * Gives due timers their full delay again, so that a slow replay doesn't cut short the work that follows.
+   * @param {PendingTimer[]} entries
+   */
+  #restartTimers(entries) {
+    for (const entry of entries) {
+      entry.restartedAt = performance.now()
+      entry.isDue = false
+      this.#timers.due.delete(entry)
+      entry.clearRestart?.()
+      entry.clearRestart = this.#environment.delay(entry.delayMs, () => {
+        if (entry.isActive()) this.#expire(entry)
+      })
+    }
   }
 
-  #pruneTimers() {
-    for (const { name, timer } of this.#timers.values()) {
-      if (!timer?.isActive()) this.#timers.delete(name)
+  #isReplaying() {
+    if (this.#history === undefined && !this.#environment.hasHistory()) this.#history = new Set()
+    return this.#history === undefined || this.#history.size > 0
+  }
+
+  /** @param {PendingTimer} entry one that is due, and doesn't race with a step or a wait */
+  #fireOutOfTurn(entry) {
+    // Storing a timer during a replay would put it too late in the history.
+    const mayStore = !this.#isReplaying() && this.#timers.stored < MAX_TIMERS
+    if (this.#history?.delete(entry.name)) this.#timers.stored++
+    if (mayStore && this.#late.canBeatWork(entry, this.#environment.isBusy())) this.#fireDurably(entry)
+    else this.#fire(entry)
+  }
+
+  #dueOutOfTurn() {
+    return [...this.#timers.due].filter((entry) => !this.#isRacing(entry))
+  }
+
+  /**
+   * Fires the due timers that can't have lost, and holds the others up to the time limit.
+   * @param {Set<string>} history
+   */
+  async #releaseTimers(history) {
+    const due = this.#dueOutOfTurn()
+    const isBusy = this.#environment.isBusy()
+    const followsHistory = history.size > 0 && !this.#hasDiverged
+    const free = due.filter((entry) => !(followsHistory && this.#late.mayHaveLost(entry, isBusy)))
+    if (free.length > 0) {
+      await this.#fireEach(free)
+    } else if (this.#late.mayHold()) {
+      const start = performance.now()
+      await this.#pause(IDLE_CHECK_MS)
+      this.#late.heldMs += performance.now() - start
+    } else {
+      await this.#stopHolding(due, history)
     }
-    this.#pruneTimersAt = Math.max(64, 2 * this.#timers.size)
+  }
+
+  /**
+   * Fires the shortest of the held timers, which are the innermost timeouts, and restarts the others.
+   * @param {PendingTimer[]} held
+   * @param {Set<string>} history
+   */
+  async #stopHolding(held, history) {
+    const [shortest] = held.toSorted((a, b) => a.delayMs - b.delayMs)
+    const innermost = held.filter((entry) => !shortest.isShorterThan(entry))
+    const [next] = history
+    if (innermost.some((entry) => this.#late.couldWinUnnoticed(entry, next))) {
+      throw this.#environment.fail(missedStep(next))
+    }
+    this.#late.overdueStep = nextStep(history)
+    this.#restartTimers(held.filter((entry) => shortest.isShorterThan(entry)))
+    await this.#fireEach(innermost)
+  }
+
+  /** @param {PendingTimer[]} due */
+  async #fireEach(due) {
+    for (const entry of due) {
+      if (!this.#timers.due.has(entry) || !entry.isActive() || this.#isRacing(entry)) continue
+      this.#fireOutOfTurn(entry)
+      await this.#environment.nextTask()
+    }
+  }
+
+  /**
+   * Whether a timer that expires now has to take its turn, and be stored.
+   * @param {PendingTimer} entry
+   */
+  #isRacing({ isRaced }) {
+    const mayStore = this.#timers.stored < (isRaced ? MAX_RACED_TIMERS : MAX_TIMERS)
+    return this.#waits.size > 0 || (this.#unsettled.size > 0 && mayStore)
   }
 
   #start() {
@@ -309,7 +339,7 @@ export class Scheduler {
         await this.#environment.nextTask()
         this.#watchIntervals()
         this.#history ??= await this.#loadHistory()
-        this.#pruneTimers()
+        this.#timers.prune()
       } while ((await this.#advance(this.#history)) || this.#hasWork())
     } catch (error) {
       this.abort(error)
@@ -333,11 +363,7 @@ export class Scheduler {
   }
 
   async #loadHistory() {
-    const history = new Set(this.#isClosed ? [] : await this.#environment.history())
-    // A timer that is stored during a replay would get a later turn than it had.
-    if (history.size > 0) this.#unstoredTimers = []
-    for (const name of this.#earlyTimers) history.delete(name)
-    return history
+    return new Set(this.#isClosed ? [] : await this.#environment.history())
   }
 
   /**
@@ -345,18 +371,17 @@ export class Scheduler {
    * @param {Set<string>} history
    */
   async #advance(history) {
-    this.#resolveAlias(history)
+    this.#timers.resolveAlias(history)
     const [next] = history
     const stored = this.#firstReached(this.#passedOver) ?? this.#reached(next)
-    if (this.#unstoredTimers.length > 0 && this.#hasWork()) {
+    if (this.#unstoredTimers.length > 0 && this.#unsettled.size > 0 && this.#hasWork()) {
       await this.#environment.first([{ name: /** @type {string} */ (this.#unstoredTimers.shift()), for_ms: 0 }], false)
-    } else if (stored !== undefined && this.#wouldFireEarly(stored)) {
-      await this.#pause(IDLE_CHECK_MS)
+    } else if (stored !== undefined && !this.#wouldFireEarly(stored)) {
+      await this.#replay(stored, history)
+    } else if (this.#dueOutOfTurn().length > 0) {
+      await this.#releaseTimers(history)
     } else if (stored !== undefined) {
-      this.#hasDiverged = false
-      this.#passedOver.delete(stored.name)
-      history.delete(stored.name)
-      await (stored.request ? this.#request(stored) : this.#ask([stored], false))
+      await this.#pause(IDLE_CHECK_MS)
     } else if (history.size > 0 && !this.#isClosed && this.#hasWork()) {
       await this.#catchUp(history)
     } else if (this.#beginning.size > 0) {
@@ -373,11 +398,27 @@ export class Scheduler {
   }
 
   /**
-   * Whether firing a stored timer now could cut short work outside steps, which had ended when the timer first fired.
-   * @param {Entry} entry
+   * Hands over a stored outcome.
+   * @param {Entry | PendingTimer} stored
+   * @param {Set<string>} history
    */
-  #wouldFireEarly({ timer, isDue }) {
-    return timer !== undefined && !isDue && this.#environment.isBusy()
+  #replay(stored, history) {
+    this.#hasDiverged = false
+    this.#passedOver.delete(stored.name)
+    const isLast = history.delete(stored.name) && history.size === 0
+    if (stored instanceof PendingTimer) return this.#ask([stored], false)
+    if (isLast) this.#restartTimers([...this.#timers.due])
+    return stored.request ? this.#request(stored) : this.#ask([stored], false)
+  }
+
+  /**
+   * Whether firing a stored timer now could cut short work outside steps, which had ended when the timer first fired.
+   * @param {Entry | PendingTimer} entry
+   */
+  #wouldFireEarly(entry) {
+    if (!(entry instanceof PendingTimer) || entry.isDue) return false
+    const isBusy = this.#environment.isBusy()
+    return this.#unsettled.size > 0 ? isBusy : this.#late.canBeatWork(entry, isBusy)
   }
 
   /**
@@ -401,13 +442,13 @@ export class Scheduler {
   async #catchUp(history) {
     const unstored = [...this.#beginning.values()].find(({ name }) => !history.has(name))
     const later = this.#firstReached(history)
-    const due = [...this.#timers.values()].find(({ isDue }) => isDue)
-    if (this.#hasDiverged && unstored !== undefined) {
+    const step = nextStep(history)
+    if (step !== undefined && this.#isMissed(step)) {
+      throw this.#environment.fail(missedStep(step))
+    } else if (this.#hasDiverged && unstored !== undefined) {
       await this.#call(unstored)
     } else if (this.#hasDiverged && later === undefined && this.#ending.length > 0) {
       await this.#endStep()
-    } else if (due !== undefined && !history.has(due.name) && !this.#areTimersRacing()) {
-      this.#settle(due)
     } else if (this.#mayStillReachNext()) {
       await this.#pause(IDLE_CHECK_MS)
     } else if (!this.#hasDiverged) {
@@ -419,6 +460,24 @@ export class Scheduler {
     } else {
       await this.#poll()
     }
+  }
+
+  /**
+   * Whether a timer may be why the handler has reached other steps, but not the next stored one.
+   * @param {string} step
+   */
+  #isMissed(step) {
+    if (this.#reached(step) !== undefined) return false
+    if (step === this.#late.overdueStep) return true
+    if (!this.#hasDiverged) return false
+    if (this.#late.overdueStep !== undefined) return true
+    // A backoff is waiting for its turn as well. Giving up on the step would let the timeout around it win.
+    const isStuck = !this.#mayProgress() && !this.#mayStillReachNext() && !this.#hasUnstoredStep()
+    return isStuck && this.#late.hasLateBackoff()
+  }
+
+  #hasUnstoredStep() {
+    return this.#ending.length > 0 || [...this.#beginning.keys()].some((name) => !this.#history?.has(name))
   }
 
   #mayStillReachNext() {
@@ -445,25 +504,25 @@ export class Scheduler {
     return this.#request(/** @type {Entry} */ (this.#ending.shift()))
   }
 
-  /** @param {Entry} timer one that is due */
-  #expireDurably(timer) {
-    this.#storedTimers++
+  /** @param {PendingTimer} timer one that is due */
+  #fireDurably(timer) {
+    this.#timers.stored++
     this.#unstoredTimers.push(timer.name)
-    this.#settle(timer)
+    this.#fire(timer)
   }
 
   #hasDueTimer() {
-    return [...this.#timers.values()].some(({ isDue }) => isDue)
+    return this.#timers.due.size > 0
   }
 
   /** Asks the host about the waits if it is time to, and suspends the job if nothing else can make progress. */
   async #poll() {
-    const due = [...this.#timers.values()].find(({ isDue }) => isDue)
-    if (due !== undefined && this.#waits.size === 0) return this.#expireDurably(due)
+    const [due] = this.#timers.due
+    if (due !== undefined && this.#waits.size === 0) return this.#fireDurably(due)
     const isIdle = !this.#mayProgress()
     // A timer of a busy handler may be the timeout of a request. Storing it would let it expire early in a later attempt.
-    const timers = [...this.#timers.values()].filter(({ isDue }) => isIdle || isDue)
-    const isBrief = timers.some(({ timer }) => (timer?.remainingMs() ?? 0) <= SHORT_TIMER_MS)
+    const timers = this.#timers.all().filter(({ isDue }) => isIdle || isDue)
+    const isBrief = timers.some((entry) => entry.remainingMs() <= SHORT_TIMER_MS)
     const suspends = isIdle && !isBrief && this.#waits.size > 0
     // Without the timers, a wait could win although one of them expired first, while the job was suspended.
     const canDecide = timers.length > 0 || this.#timers.size === 0
@@ -476,14 +535,11 @@ export class Scheduler {
 
   /**
    * Hands over the outcome of the first of these waits and timers that is over, if any is.
-   * @param {Entry[]} entries
+   * @param {(Entry | PendingTimer)[]} entries
    * @param {boolean} suspends
    */
   async #ask(entries, suspends) {
-    const waits = entries.map(({ name, timer, wait, isDue }) =>
-      timer ? { name, for_ms: isDue ? 0 : Math.ceil(timer.remainingMs()) } : /** @type {Wait} */ (wait),
-    )
-    const { index, outcome, pollInMs } = await this.#environment.first(waits, suspends)
+    const { index, outcome, pollInMs } = await this.#environment.first(entries.map(waitOf), suspends)
     if (index === undefined) {
       this.#pollAt = performance.now() + pollInMs
       // The database's clock may be behind this one, and a busy loop would only ask again.
@@ -492,9 +548,11 @@ export class Scheduler {
     }
     const entry = entries[index]
     this.#pollAt = 0
-    if (entry.timer) this.#storedTimers++
-    if (this.#waits.has(entry.name) || (this.#timers.has(entry.name) && entry.timer?.isActive())) {
-      this.#settle(entry, outcome)
+    if (entry instanceof PendingTimer) {
+      this.#timers.stored++
+      if (this.#timers.has(entry) && entry.isActive()) this.#fire(entry)
+    } else if (this.#waits.has(entry.name)) {
+      this.#endWait(entry, outcome)
     }
   }
 
@@ -504,7 +562,7 @@ export class Scheduler {
    */
   async #request(step) {
     const resolve = (/** @type {unknown} */ outcome) => {
-      this.#timerNames.followStep(step.name)
+      this.#timers.names.followStep(step.name)
       step.resolve(outcome)
     }
     await this.#call({ ...step, resolve })
@@ -525,20 +583,26 @@ export class Scheduler {
   }
 
   /**
-   * @param {Entry} entry a wait or a timer
-   * @param {unknown} [outcome]
+   * @param {Entry} wait
+   * @param {unknown} outcome
    */
-  #settle({ name, resolve, wait }, outcome) {
-    if (wait === undefined) this.#timerNames.followTimer(name)
-    else this.#timerNames.followStep(name)
-    if (this.#waits.delete(name)) {
-      for (const timer of this.#timers.values()) timer.hasLostToWait = true
-    }
-    this.#timers.delete(name)
+  #endWait({ name, resolve }, outcome) {
+    this.#timers.names.followStep(name)
+    for (const timer of this.#timers.all()) timer.hasLostToWait = true
+    this.#waits.delete(name)
     this.#unsettled.delete(name)
     this.#outcomes++
     this.#stuckSince = undefined
     resolve(outcome)
+  }
+
+  /** @param {PendingTimer} entry */
+  #fire(entry) {
+    this.#timers.names.followTimer(entry.name)
+    this.#timers.remove(entry)
+    this.#outcomes++
+    this.#stuckSince = undefined
+    entry.timer.fire()
   }
 
   /**
@@ -555,4 +619,10 @@ export class Scheduler {
       }
     })
   }
+}
+
+/** @param {Entry | PendingTimer} entry a wait or a timer */
+function waitOf(entry) {
+  if (entry instanceof PendingTimer) return { name: entry.name, for_ms: Math.ceil(entry.remainingMs()) }
+  return /** @type {Wait} */ (entry.wait)
 }

@@ -14,7 +14,8 @@ import { watchedPromise } from './watched-promise.js'
 
 /** @import { Attempt } from './attempt.js' */
 /** @import { FollowUp } from './follow-up.js' */
-/** @import { Timer, Wait as Request } from './scheduler.js' */
+/** @import { Wait as Request } from './scheduler.js' */
+/** @import { Timer } from './timers.js' */
 /** @import { Wait } from './waits.js' */
 
 /** How long work that can't be seen, such as a query, is given to reach a stored step, in milliseconds. */
@@ -64,8 +65,8 @@ export class Steps {
   /** The jobs to add when the attempt completes. @type {FollowUp[]} */
   followUps = []
   /**
-   * Ends the job even if the handler catches it, because a retry would repeat a step or a wait would be skipped.
-   * @type {Fatal | undefined}
+   * Ends the attempt even if the handler catches it, because a step would be repeated, or a step or a wait skipped.
+   * @type {Fatal | Retry | undefined}
    */
   fatal
   /**
@@ -79,7 +80,9 @@ export class Steps {
   constructor(attempt) {
     this.#attempt = attempt
     this.#scheduler = new Scheduler({
+      hasHistory: () => attempt.hasSteps,
       history: () => this.#history(),
+      fail: (message) => this.#failReplay(message),
       first: (waits, suspends) => this.#first(waits, suspends),
       isBusy: () => this.#isBusy(),
       watchTimers: (maxMs) => attempt.activity.watchTimers(Math.min(maxMs, (attempt.deadline - performance.now()) / 2)),
@@ -158,8 +161,8 @@ export class Steps {
   }
 
   /**
-   * Rejects a wait, and makes the job dead even if the handler catches the error.
-   * @param {Fatal} error
+   * Rejects a wait, and fails the attempt even if the handler catches the error.
+   * @param {Fatal | Retry} error
    */
   refuse(error) {
     return Promise.reject((this.fatal ??= error))
@@ -236,6 +239,12 @@ export class Steps {
    */
   #refuseOtherPath(step) {
     if (step !== undefined) throw (this.fatal ??= new Fatal(notCaughtAgain(step)))
+  }
+
+  /** @param {string} message */
+  #failReplay(message) {
+    this.#silencePending()
+    return (this.fatal ??= new Retry(message))
   }
 
   /** If this throws, the scheduler begins nothing more, so later steps and waits have to be refused. */
@@ -433,6 +442,7 @@ export class Steps {
    * behind, waits for the running steps and throws.
    */
   async requireFinished() {
+    this.#scheduler.checkNoStepIsMissed()
     const steps = [...this.#pending.values()].filter(({ isAwaited }) => !isAwaited).map(({ name }) => name)
     const [name] = [...steps, ...this.#unawaited.keys(), ...this.#scheduler.strays()]
     if (name !== undefined) throw new Fatal(`the handler returned before step \`${name}\` had finished; await every step`)
@@ -454,6 +464,7 @@ export class Steps {
    */
   async fail(error) {
     this.#state = 'failed'
+    this.#scheduler.checkNoStepIsMissed()
     this.#scheduler.close()
     this.#silencePending()
     const before = this.#failures.names()

@@ -18,8 +18,9 @@ from types import AsyncGeneratorType, FrameType
 from typing import Any
 from weakref import WeakSet
 
-from .scheduler import Timer, Turn
+from .scheduler import Turn
 from .start_order import start_in_order
+from .timers import Timer
 
 # The modules in which a task waits for other tasks or for a timer, and not for the world outside.
 _COORDINATION = ("asyncio.futures", "asyncio.locks", "asyncio.queues", "asyncio.taskgroups", "asyncio.tasks")
@@ -173,6 +174,8 @@ def _reporting_timers(
 
         deadline = loop.time() + time if is_delay else time
         timer = _LoopTimer(loop, activity, deadline, callback, args, options.get("context"))
+        # Before Python 3.12, `wait_for` has the same callback as `wait`.
+        timer.leaves_loser = _module_of_callback(callback) == "asyncio.tasks" and caller.f_code.co_name != "wait_for"
         expire = activity.add_timer(timer) if is_durable else timer.fire
         if expire is None:
             return schedule(time, callback, *args, **options)
@@ -186,6 +189,7 @@ def _reporting_timers(
 
 class _LoopTimer:
     handle: asyncio.TimerHandle
+    leaves_loser: bool
 
     def __init__(
         self,

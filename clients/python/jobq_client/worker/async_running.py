@@ -24,7 +24,8 @@ from .attempt import Attempt
 from .base_job import BaseRunningJob, Begun
 from .checked_activity import CheckedActivity
 from .reporter import Reporter
-from .scheduler import Environment, First, Scheduler, Timer, Wait
+from .scheduler import Environment, First, Scheduler, Wait
+from .timers import Timer
 from .waits import FinishedJob
 
 
@@ -49,7 +50,15 @@ class AsyncRunningJob(BaseRunningJob[P]):
     def __init__(self, attempt: Attempt, payload: P, reporter: Reporter, io: LoopThread) -> None:
         super().__init__(attempt, payload, reporter, io)
         self._activity = CheckedActivity(self._add_timer, self._is_library, self._originating_step)
-        self._scheduler = Scheduler(Environment(self._history, self._first, self._is_busy, self._activity.watch_timers))
+        environment = Environment(
+            has_history=lambda: attempt.job.has_steps,
+            history=self._history,
+            first=self._first,
+            fail=self._fail_replay,
+            is_busy=self._is_busy,
+            watch_timers=self._activity.watch_timers,
+        )
+        self._scheduler = Scheduler(environment)
         # The top-level package of the handler, whose code is never taken for a library's.
         self._package = ""
         self._has_returned = False
@@ -84,6 +93,7 @@ class AsyncRunningJob(BaseRunningJob[P]):
             with self._activity.watching():
                 result = await handler(self)
             self._has_returned = True
+            self._scheduler.check_no_step_is_missed()
             if strays := self._scheduler.strays():
                 raise Fatal(f"the handler returned before step `{strays[0]}` had finished; await every step")
             self._refuses_waits = not self._scheduler.has_unsettled()
@@ -91,6 +101,7 @@ class AsyncRunningJob(BaseRunningJob[P]):
             await self._join()
         finally:
             self._has_returned = True
+            self._scheduler.check_no_step_is_missed()
             self._scheduler.close()
         return result
 
@@ -215,6 +226,11 @@ class AsyncRunningJob(BaseRunningJob[P]):
         if response is None:
             raise asyncio.CancelledError
         return First(response.index, response, response.poll_in_ms or 0)
+
+    def _fail_replay(self, message: str) -> BaseException:
+        if self._fatal is None:
+            self._fatal = Retry(message)
+        return self._fatal
 
     def _is_busy(self) -> bool:
         return bool(self._working) or self._activity.is_busy()

@@ -27,6 +27,7 @@ class Claimed:
     payload: str
     attempt: int
     max_attempts: int
+    has_steps: bool
     lease: str
     lease_ms: int
     timeout_ms: int

@@ -21,7 +21,7 @@ from ..http.transport import json_as, no_content
 from ..job import Progress
 from ..job_type import JobType, P
 from ..new_job import JobOptions, NewJob, json_array
-from ..outcomes import Fatal
+from ..outcomes import Fatal, Retry
 from ..threads import LoopThread
 from .attempt import Attempt, CancelReason, current_attempt
 from .failures import FailedStep, Failures, StepFailure
@@ -106,8 +106,8 @@ class BaseRunningJob(Generic[P]):
         self._parents: dict[str, str | None] = {}
         # The steps whose values this attempt has stored.
         self._stored_steps: set[str] = set()
-        # An error that ends the job even if the handler catches it.
-        self._fatal: Fatal | None = None
+        # An error that ends the attempt even if the handler catches it.
+        self._fatal: Fatal | Retry | None = None
         # The step or wait that gave up on SQLite's write lock. The attempt fails even if the handler catches the error,
         # because it would otherwise skip a wait, or complete without the step's follow-up jobs.
         self._locked_step: str | None = None

@@ -11,7 +11,7 @@ from typing import Any
 
 from . import leftovers
 from .activity import Activity
-from .scheduler import Timer
+from .timers import Timer
 
 _checking: ContextVar["CheckedActivity | None"] = ContextVar("checking", default=None)
 

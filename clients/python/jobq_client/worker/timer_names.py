@@ -1,10 +1,10 @@
 """Names timers, so that a later attempt can recognise them.
 
 A timer is named after the latest step or wait that the handler has reached or got the outcome of, and numbered.
-Outcomes are replayed in order, so the name is stable if the timer directly follows one.
+Outcomes are replayed in order, so the name is stable if the timer directly follows an outcome.
 
-After work outside steps, the latest step may belong to a task that is ahead in only some attempts. A timer that is set
-just before a step, as a timeout is, is therefore named after that step instead. The other name becomes an alias, in
+After work outside steps, the latest step may belong to a task that is ahead in only some attempts. So if a timer is set
+just before a step, as most timeouts are, it is named after that step instead. The other name becomes an alias, in
 case something comes between the timer and the step in another attempt.
 
 The sandbox's SDK and the Python client have identical copies of this file.
@@ -16,6 +16,10 @@ from collections import Counter
 
 # The number of characters of a step's name that go into the name of a timer.
 MAX_STEP_NAME = 24
+
+
+def is_timer_name(name: str) -> bool:
+    return name.startswith("timer:")
 
 
 class TimerNames:

@@ -50,6 +50,7 @@ export function makeTimeoutsDurable(steps) {
     const timer = {
       timeout,
       isActive: () => !timeout.isCleared && timeout.hasRef(),
+      isCleared: () => timeout.isCleared,
       remainingMs,
       fire() {
         hasFired = true

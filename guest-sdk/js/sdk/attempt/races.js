@@ -4,7 +4,7 @@
 //
 // The sandbox's SDK and the Node client have identical copies of this file.
 
-/** The callbacks of the waits that the running synchronous code has created. @type {Set<() => void>} */
+/** The callbacks of the waits and timers that the running synchronous code has created. @type {Set<(promises: unknown) => void>} */
 const callbacks = new Set()
 
 let isWatching = false
@@ -18,7 +18,7 @@ export function watchRaces() {
     Promise[name] = /** @type {any} */ (
       /** @this {unknown} */
       function (/** @type {unknown} */ promises) {
-        for (const callback of callbacks) callback()
+        for (const callback of callbacks) callback(promises)
         return Reflect.apply(original, this, [promises])
       }
     )
@@ -27,7 +27,7 @@ export function watchRaces() {
 
 /**
  * Calls `callback` if the running synchronous code goes on to start a race.
- * @param {() => void} callback
+ * @param {(promises: unknown) => void} callback
  */
 export function onRace(callback) {
   if (callbacks.size === 0) queueMicrotask(() => callbacks.clear())

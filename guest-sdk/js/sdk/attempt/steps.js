@@ -82,11 +82,14 @@ export class Steps {
   constructor(host, loop) {
     this.#host = host
     this.#loop = loop
+    const history = () => call('history', () => host.history())
     this.#scheduler = new Scheduler({
       ...loop,
       blindMs: 0,
       isBusy: () => this.#hasActiveStep() || loop.isBusy(),
-      history: () => call('history', () => host.history()),
+      hasHistory: () => history().length > 0,
+      history,
+      fail: (message) => (this.#fatal ??= new Error(message)),
       first: (waits, suspends) => this.#first(waits, suspends),
     })
   }
@@ -128,6 +131,7 @@ export class Steps {
 
   /** Called when the handler has returned. Drops the waits that have lost a race, and returns such timers. */
   returned() {
+    this.#scheduler.checkNoStepIsMissed()
     const strays = this.#scheduler.strays()
     const wait = strays.find((name) => this.#waits.has(name))
     if (wait !== undefined) this.#fatal ??= [...this.#unawaited][0]?.misuse() ?? leftBehind(wait)
@@ -170,6 +174,7 @@ export class Steps {
    * next attempt.
    */
   fail(error) {
+    this.#scheduler.checkNoStepIsMissed()
     if (this.#fatal !== undefined) return this.#fatal
     const steps = this.#failures.behind(error)
     const diverged = steps.find((step) => this.#failures.wasLeftDifferently(step))
@@ -216,6 +221,7 @@ export class Steps {
   }
 
   #reserve(name) {
+    if (this.#fatal !== undefined) throw this.#fatal
     checkName(name)
     if (this.#names.has(name)) throw refusal(name, { tag: 'duplicate' })
     this.#names.add(name)

@@ -9,6 +9,7 @@ from dataclasses import dataclass
 
 from .rebuild import rebuild
 from .snapshot import members_of, snapshot_json, text_of
+from .timer_names import is_timer_name
 
 # The host drops details of more than this many bytes.
 MAX_DETAILS = 8 << 10
@@ -96,7 +97,7 @@ class Failures:
     def was_left_differently(self, step: FailedStep) -> bool:
         """Whether the handler hasn't reached the step or wait with which it went on in an earlier attempt."""
         # A timer can be the first thing after a failure, and its name isn't the handler's.
-        if step.caught_by is None or step.caught_by.startswith("timer:"):
+        if step.caught_by is None or is_timer_name(step.caught_by):
             return False
         return step.caught_by not in self._reached
 

@@ -12,6 +12,7 @@ from .failures import StepFailure
 from .fake_steps import FakeSteps
 from .follow_up import FollowUp, Refused
 from .scheduler import First, Wait
+from .timer_names import is_timer_name
 from .waits import FinishedJob
 
 # The limits of the host.
@@ -128,7 +129,7 @@ class FakeHost:
         if deadline <= now:
             return self._finish(waits, earliest, "timed_out" if earliest.for_ms is None else round(deadline * 1000))
         # The test's clock stands still, so a timer would never expire during the attempt.
-        if suspends or any(wait.name.startswith("timer:") for wait in waits):
+        if suspends or any(is_timer_name(wait.name) for wait in waits):
             self._suspend(waits[0].name, min(deadline - now, INDEFINITELY))
         return First(poll_in_ms=POLL_MS)
 

@@ -15,9 +15,10 @@ from collections.abc import Awaitable, Callable, Iterable, Iterator
 from contextlib import contextmanager
 from dataclasses import dataclass
 from itertools import islice, takewhile
-from typing import Any, Protocol
+from typing import Any
 
-from .timer_names import TimerNames
+from .late_timers import LateTimers, missed_step, next_step
+from .timers import MAX_TIMERS, PendingTimer, Timer, Timers
 
 # Seconds between checks whether a busy handler has become idle.
 IDLE_CHECK = 0.02
@@ -31,13 +32,6 @@ SHORT_TIMER = 1
 # A timer that isn't stored may be a heartbeat, or a rate limiter that begins the next step. If it expires within this
 # many seconds, it gets to fire once after each outcome.
 SHORT_INTERVAL = 10
-
-# Each stored timer is one of the job's 1,000 steps. Beyond this many, `asyncio.sleep` is stored only if it races with a
-# wait.
-MAX_TIMERS = 100
-
-# How many of a task's latest timers may be timeouts of its next step. The limit keeps setting a timer cheap.
-MAX_NESTED_TIMEOUTS = 8
 
 # The most iterations of the event loop that a handler gets to react to an outcome. Each level of tasks takes up to 3.
 REACTION_ITERATIONS = 64
@@ -62,26 +56,16 @@ class First:
     poll_in_ms: int = 0
 
 
-class Timer(Protocol):
-    """A timer of the event loop that the handler has set outside its steps."""
-
-    # Whether it cancels or abandons other work, unlike `asyncio.sleep`.
-    is_timeout: bool
-
-    def is_active(self) -> bool: ...
-
-    def remaining(self) -> float: ...
-
-    def fire(self) -> None:
-        """Runs its callback now, and never again."""
-
-
 @dataclass
 class Environment:
+    # Returns false if earlier attempts are known to have stored no outcome.
+    has_history: Callable[[], bool]
     # Returns the names of the stored outcomes, in order.
     history: Callable[[], Awaitable[list[str]]]
     # Takes waits, and whether to suspend the job if none is over. If it does, it raises or doesn't return.
     first: Callable[[list[Wait], bool], Awaitable[First]]
+    # Takes a message, fails the attempt whatever the handler does, and returns the error.
+    fail: Callable[[str], BaseException]
     # Whether the handler has work that can make progress, including running steps.
     is_busy: Callable[[], bool]
     # Notes the timers that weren't passed to `add_timer`, and that expire within the given seconds. Returns a function
@@ -108,19 +92,6 @@ class _Wait:
     wait: Wait
 
 
-@dataclass
-class _Timer:
-    name: str
-    timer: Timer
-    is_due: bool = False
-    # Another name under which an earlier attempt may have stored it.
-    alias: str | None = None
-
-
-# The timers that the running task has set, or has inherited from the task that started it.
-_task_timers: contextvars.ContextVar[tuple[_Timer, ...]] = contextvars.ContextVar("task_timers", default=())
-
-
 class Scheduler:
     """Its methods must be called on the handler's event loop."""
 
@@ -139,14 +110,12 @@ class Scheduler:
         self._beginning: dict[str, _Step] = {}
         self._ending: deque[_Step] = deque()
         self._waits: dict[str, _Wait] = {}
-        self._timers: dict[str, _Timer] = {}
+        self.timers = Timers()
+        self._late = LateTimers(self.timers)
         # For each step and wait without an outcome, how many outcomes preceded it.
         self._unsettled: dict[str, int] = {}
         self._outcomes = 0
         self._is_latest_outcome_a_failure = False
-        self._stored_timers = 0
-        self._prune_timers_at = 64
-        self._timer_names = TimerNames()
         # The timers that have beaten other work. They are stored only once the handler goes on, so that a timeout
         # which ends the attempt starts anew in the next one.
         self._unstored_timers: deque[str] = deque()
@@ -165,7 +134,7 @@ class Scheduler:
             raise asyncio.CancelledError
         self._unsettled[name] = self._outcomes
         self._watched_outcomes = None
-        self._name_timers(name)
+        self.timers.reach(name)
         try:
             yield
             self._note_outcome(name, is_failure=False)
@@ -215,18 +184,16 @@ class Scheduler:
 
     def skip(self, name: str) -> None:
         """Records that the handler won't ask for this outcome, or has got it in another way."""
-        if self._history is not None:
-            self._history.pop(name, None)
-        elif len(self._skipped) < 10 * MAX_TIMERS:
+        if self._history is None:
             self._skipped.add(name)
+        elif name in self._history:
+            del self._history[name]
+            if not self._history:
+                self._restart_timers(list(self.timers.due))
 
     def add_timer(self, timer: Timer) -> Callable[[], None]:
         """Makes a timer durable while it races with steps or waits. Returns the function to call when it expires."""
-        entry = _Timer(self._timer_names.add(), timer)
-        _task_timers.set((*self._timers_without_alias(), entry)[-MAX_NESTED_TIMEOUTS:])
-        if len(self._timers) > self._prune_timers_at:
-            self._prune_timers()
-        self._timers[entry.name] = entry
+        entry = self.timers.add(timer)
         if self._unsettled:
             self._start()
         return lambda: self._expire(entry)
@@ -242,15 +209,29 @@ class Scheduler:
     def is_waiting(self, name: str) -> bool:
         return name in self._waits
 
+    def take_unstored_timers(self) -> list[Wait]:
+        """Returns what the caller must store before it begins a step without taking a turn."""
+        waits = [Wait(name, for_ms=0) for name in self._unstored_timers]
+        self._unstored_timers.clear()
+        return waits
+
+    def check_no_step_is_missed(self) -> None:
+        """Fails the attempt if a held timer may have made the handler miss a stored step.
+
+        Call this when the handler has ended, or is about to do something new without taking a turn.
+        """
+        if self._late.overdue_step is not None and (step := next_step(self._history or ())):
+            self._environment.fail(missed_step(step))
+
     def drop_waits(self) -> None:
         """Cancels the pending waits, and leaves the timers to the clock."""
         for entry in self._waits.values():
             entry.turn.cancel()
         self._waits.clear()
-        timers = list(self._timers.values())
-        self._timers.clear()
-        for each in timers:
-            if each.is_due and each.timer.is_active():
+        due = list(self.timers.due)
+        self.timers.clear()
+        for each in due:
+            if each.timer.is_active():
                 each.timer.fire()
         self._wake()
 
@@ -276,70 +257,96 @@ class Scheduler:
 
     def _note_outcome(self, name: str, is_failure: bool) -> None:
         self._is_latest_outcome_a_failure = is_failure
-        self._timer_names.follow_step(name)
+        self.timers.names.follow_step(name)
 
-    def _timers_without_alias(self) -> list[_Timer]:
-        """Returns the pending timers of the running task that no step or wait has followed yet."""
-        own = [entry for entry in _task_timers.get() if self._timers.get(entry.name) is entry]
-        return [entry for entry in own if entry.alias is None and entry.timer.is_active()]
-
-    def _name_timers(self, step: str) -> None:
-        """Gives the timers that precede a step or a wait their final names, starting with the latest."""
-        for entry in reversed(self._timers_without_alias()):
-            name, alias = self._timer_names.finalize(entry.name, step)
-            self._rename_timer(entry, name, alias)
-        self._timer_names.follow_step(step)
-
-    def _rename_timer(self, entry: _Timer, name: str, alias: str) -> None:
-        entry.name = name
-        entry.alias = alias
-        # This keeps the order, in which timers that are due together fire.
-        self._timers = {each.name: each for each in self._timers.values()}
-
-    def _resolve_alias(self, history: dict[str, None]) -> None:
-        """If the next stored outcome has the alias of a timer, makes that the timer's name."""
-        stored = next(iter(history), None)
-        if stored is None:
+    def _expire(self, entry: PendingTimer) -> None:
+        if not entry.timer.is_active():
             return
-        for entry in self._timers.values():
-            if entry.alias == stored and entry.name not in history:
-                self._rename_timer(entry, stored, entry.name)
-                return
-
-    def _expire(self, entry: _Timer) -> None:
-        if entry.name in self._timers and self._is_racing(entry):
+        if entry not in self.timers:
+            self._fire(entry)
+        elif self._is_racing(entry) or self.timers.due or self._is_replaying():
             entry.is_due = True
+            self.timers.due[entry] = None
             self._start()
-        elif entry.name in self._timers and self._beats_other_work():
+        else:
+            self._fire_out_of_turn(entry)
+
+    def _restart_timers(self, entries: list[PendingTimer]) -> None:
+        """Gives due timers their full delay again, so that a slow replay doesn't cut short the work that follows."""
+        for entry in entries:
+            entry.restarted_at = time.monotonic()
+            entry.is_due = False
+            del self.timers.due[entry]
+            contextvars.Context().run(asyncio.get_running_loop().call_later, entry.delay, self._expire, entry)
+
+    def _is_replaying(self) -> bool:
+        if self._history is None and not self._environment.has_history():
+            self._history = {}
+        return self._history is None or bool(self._history)
+
+    def _fire_out_of_turn(self, entry: PendingTimer) -> None:
+        """Fires a due timer that doesn't race with a step or a wait."""
+        # Storing a timer during a replay would put it too late in the history.
+        may_store = not self._is_replaying() and self.timers.stored < MAX_TIMERS
+        if self._history and entry.name in self._history:
+            self.timers.stored += 1
+        if may_store and self._late.can_beat_work(entry, self._environment.is_busy()):
             self._fire_durably(entry)
         else:
             self._fire(entry)
 
-    def _beats_other_work(self) -> bool:
-        """A timer that beats work outside steps has also beaten the steps that this work would have led to."""
-        return not self._history and self._stored_timers < MAX_TIMERS and self._environment.is_busy()
+    def _due_out_of_turn(self) -> list[PendingTimer]:
+        return [entry for entry in self.timers.due if not self._is_racing(entry)]
 
-    def _is_racing(self, entry: _Timer) -> bool:
+    async def _release_timers(self, history: dict[str, None]) -> None:
+        """Fires the due timers that can't have lost, and holds the others up to the time limit."""
+        due = self._due_out_of_turn()
+        is_busy = self._environment.is_busy()
+        follows_history = bool(history) and not self._has_diverged
+        if free := [entry for entry in due if not (follows_history and self._late.may_have_lost(entry, is_busy))]:
+            await self._fire_each(free)
+        elif self._late.may_hold():
+            start = time.monotonic()
+            await self._rest(IDLE_CHECK)
+            self._late.seconds_held += time.monotonic() - start
+        else:
+            await self._stop_holding(due, history)
+
+    async def _stop_holding(self, held: list[PendingTimer], history: dict[str, None]) -> None:
+        """Fires the shortest of the held timers, which are the innermost timeouts, and restarts the others."""
+        shortest = min(held, key=lambda entry: entry.delay)
+        innermost = [entry for entry in held if not shortest.is_shorter_than(entry)]
+        stored = next(iter(history))
+        if any(self._late.could_win_unnoticed(entry, stored) for entry in innermost):
+            raise self._environment.fail(missed_step(stored))
+        self._late.overdue_step = next_step(history)
+        self._restart_timers([entry for entry in held if shortest.is_shorter_than(entry)])
+        await self._fire_each(innermost)
+
+    async def _fire_each(self, due: list[PendingTimer]) -> None:
+        for entry in due:
+            if entry in self.timers.due and entry.timer.is_active() and not self._is_racing(entry):
+                self._fire_out_of_turn(entry)
+                await _let_handler_react()
+
+    def _is_racing(self, entry: PendingTimer) -> bool:
         """Whether a timer that expires now has to take its turn, and be stored."""
-        may_store = entry.timer.is_timeout or self._stored_timers < MAX_TIMERS
+        may_store = entry.timer.is_timeout or self.timers.stored < MAX_TIMERS
         return bool(self._waits) or (bool(self._unsettled) and may_store)
 
-    def _fire(self, entry: _Timer) -> None:
-        self._timers.pop(entry.name, None)
-        self.skip(entry.name)
-        self._timer_names.follow_timer(entry.name)
+    def _fire(self, entry: PendingTimer) -> None:
+        self.timers.remove(entry)
+        if self._history:
+            self._history.pop(entry.name, None)
+        self.timers.names.follow_timer(entry.name)
         self._outcomes += 1
         self._stuck_since = None
         entry.timer.fire()
 
-    def _fire_durably(self, entry: _Timer) -> None:
-        self._stored_timers += 1
+    def _fire_durably(self, entry: PendingTimer) -> None:
+        self.timers.stored += 1
         self._unstored_timers.append(entry.name)
         self._fire(entry)
-
-    def _prune_timers(self) -> None:
-        self._timers = {name: entry for name, entry in self._timers.items() if entry.timer.is_active()}
-        self._prune_timers_at = max(64, 2 * len(self._timers))
 
     def _start(self) -> None:
         self._wake()
@@ -354,8 +361,8 @@ class Scheduler:
     async def _run(self) -> None:
         while True:
             await _let_handler_react()
-            self._prune_timers()
-            if not self._has_work() and not (self._unsettled and self._timers and self._history):
+            self.timers.prune()
+            if not self._has_work() and not (self._unsettled and self.timers and self._history):
                 return
             try:
                 if not await self._advance(await self._load_history()):
@@ -381,33 +388,28 @@ class Scheduler:
         return self._is_interval_pending()
 
     def _has_work(self) -> bool:
-        return bool(self._beginning or self._ending or self._waits or self._due_timers())
-
-    def _due_timers(self) -> list[_Timer]:
-        return [entry for entry in self._timers.values() if entry.is_due]
+        return bool(self._beginning or self._ending or self._waits or self.timers.due)
 
     async def _load_history(self) -> dict[str, None]:
         if self._history is None:
             names = [] if self._is_closed else await self._environment.history()
-            # A timer that is stored during a replay would get a later turn than it had.
-            if names:
-                self._unstored_timers.clear()
             self._history = dict.fromkeys(name for name in names if name not in self._skipped)
+            # The handler has run meanwhile.
+            self.timers.prune()
         return self._history
 
     async def _advance(self, history: dict[str, None]) -> bool:
         """Does the next thing. Returns false if there is nothing to do."""
-        self._resolve_alias(history)
+        self.timers.resolve_alias(history)
         stored = self._first_reached(self._passed_over) or self._first_reached(islice(history, 1))
-        if self._unstored_timers and self._has_work():
+        if self._unstored_timers and self._unsettled and self._has_work():
             await self._environment.first([Wait(self._unstored_timers.popleft(), for_ms=0)], False)
-        elif isinstance(stored, _Timer) and self._would_fire_early(stored):
-            await self._rest(IDLE_CHECK)
+        elif stored is not None and not self._would_fire_early(stored):
+            await self._replay(stored, history)
+        elif self._due_out_of_turn():
+            await self._release_timers(history)
         elif stored is not None:
-            self._has_diverged = False
-            self._passed_over.pop(stored.name, None)
-            history.pop(stored.name, None)
-            await (self._begin(stored) if isinstance(stored, _Step) else self._ask([stored], False))
+            await self._rest(IDLE_CHECK)
         elif not self._has_work():
             return False
         elif history and not self._is_closed:
@@ -420,14 +422,27 @@ class Scheduler:
             await self._poll()
         return True
 
-    def _would_fire_early(self, entry: _Timer) -> bool:
-        """Whether firing a stored timer now could cut short work outside steps, which had ended when it first fired."""
-        return not entry.is_due and self._environment.is_busy()
+    async def _replay(self, stored: _Step | _Wait | PendingTimer, history: dict[str, None]) -> None:
+        """Hands over a stored outcome."""
+        self._has_diverged = False
+        self._passed_over.pop(stored.name, None)
+        if isinstance(stored, PendingTimer):
+            history.pop(stored.name, None)
+        else:
+            self.skip(stored.name)
+        await (self._begin(stored) if isinstance(stored, _Step) else self._ask([stored], False))
 
-    def _first_reached(self, names: Iterable[str]) -> _Step | _Wait | _Timer | None:
+    def _would_fire_early(self, entry: _Step | _Wait | PendingTimer) -> bool:
+        """Whether firing a stored timer now could cut short work outside steps, which had ended when it first fired."""
+        if not isinstance(entry, PendingTimer) or entry.is_due:
+            return False
+        is_busy = self._environment.is_busy()
+        return is_busy if self._unsettled else self._late.can_beat_work(entry, is_busy)
+
+    def _first_reached(self, names: Iterable[str]) -> _Step | _Wait | PendingTimer | None:
         """Returns the first of these steps, waits and timers that the handler is waiting for."""
         for name in names:
-            if entry := self._beginning.get(name) or self._waits.get(name) or self._timers.get(name):
+            if entry := self._beginning.get(name) or self._waits.get(name) or self.timers.get(name):
                 return entry
         return None
 
@@ -439,13 +454,12 @@ class Scheduler:
         """
         unstored = [step for step in self._beginning.values() if step.name not in history]
         later = self._first_reached(history)
-        due = [entry for entry in self._due_timers() if entry.name not in history and not self._is_racing(entry)]
+        if (step := next_step(history)) and self._is_missed(step, has_unstored_step=bool(unstored or self._ending)):
+            raise self._environment.fail(missed_step(step))
         if self._has_diverged and unstored:
             await self._begin(unstored[0])
         elif self._has_diverged and later is None and self._ending:
             await self._call(self._ending.popleft())
-        elif due:
-            self._fire(due[0])
         elif self._may_still_reach_next():
             await self._rest(IDLE_CHECK)
         elif not self._has_diverged:
@@ -457,10 +471,24 @@ class Scheduler:
         else:
             await self._poll()
 
+    def _is_missed(self, step: str, has_unstored_step: bool) -> bool:
+        """Whether a timer may be why the handler has reached other steps, but not the next stored one."""
+        if self._first_reached([step]):
+            return False
+        if step == self._late.overdue_step:
+            return True
+        if not self._has_diverged:
+            return False
+        if self._late.overdue_step is not None:
+            return True
+        # A backoff is waiting for its turn as well. Giving up on the step would let the timeout around it win.
+        is_stuck = not (self._may_progress() or self._may_still_reach_next() or has_unstored_step)
+        return is_stuck and self._late.has_late_backoff()
+
     def _may_still_reach_next(self) -> bool:
         if self._stuck_since is None:
             self._stuck_since = time.monotonic()
-        is_busy = bool(self._timers) or self._may_progress()
+        is_busy = bool(self.timers) or self._may_progress()
         return is_busy and time.monotonic() - self._stuck_since < PATIENCE
 
     def _pass_over(self, history: dict[str, None], next_name: str) -> None:
@@ -489,34 +517,34 @@ class Scheduler:
 
     async def _poll(self) -> None:
         """Asks the host about the waits if it is time to, and suspends the job if nothing else can make progress."""
-        if (due := self._due_timers()) and not self._waits:
-            return self._fire_durably(due[0])
+        if self.timers.due and not self._waits:
+            return self._fire_durably(next(iter(self.timers.due)))
         is_idle = not self._may_progress()
         # A timer of a busy handler may be the timeout of a request. Storing it would let it expire early later on.
-        timers = list(self._timers.values()) if is_idle else self._due_timers()
-        is_brief = any(entry.timer.remaining() <= SHORT_TIMER for entry in timers)
+        timers = list(self.timers if is_idle else self.timers.due)
+        is_brief = any(entry.remaining() <= SHORT_TIMER for entry in timers)
         suspends = is_idle and not is_brief and bool(self._waits)
         # Without the timers, a wait could win although one of them expired first, while the job was suspended.
-        can_decide = timers or not self._timers
-        if suspends or self._due_timers() or (can_decide and time.monotonic() >= self._poll_at):
+        can_decide = timers or not self.timers
+        if suspends or self.timers.due or (can_decide and time.monotonic() >= self._poll_at):
             await self._ask([*self._waits.values(), *timers], suspends)
         else:
             await self._rest(IDLE_CHECK)
 
-    async def _ask(self, entries: list[_Wait | _Timer], suspends: bool) -> None:
+    async def _ask(self, entries: list[_Wait | PendingTimer], suspends: bool) -> None:
         """Hands over the outcome of the first of these waits and timers that is over, if any is."""
         first = await self._environment.first([_wait_of(entry) for entry in entries], suspends)
         if first.index is None:
             self._poll_at = time.monotonic() + first.poll_in_ms / 1000
             # The database's clock may be behind this one, and a busy loop would only ask again.
-            if self._due_timers():
+            if self.timers.due:
                 await self._rest(min(first.poll_in_ms / 1000, IDLE_CHECK))
             return
         self._poll_at = 0
         entry = entries[first.index]
-        if isinstance(entry, _Timer):
-            self._stored_timers += 1
-            if entry.name in self._timers and entry.timer.is_active():
+        if isinstance(entry, PendingTimer):
+            self.timers.stored += 1
+            if entry in self.timers and entry.timer.is_active():
                 self._fire(entry)
         elif not entry.turn.done():
             del self._waits[entry.name]
@@ -533,10 +561,10 @@ class Scheduler:
             timer.cancel()
 
 
-def _wait_of(entry: _Wait | _Timer) -> Wait:
+def _wait_of(entry: _Wait | PendingTimer) -> Wait:
     if isinstance(entry, _Wait):
         return entry.wait
-    return Wait(entry.name, for_ms=0 if entry.is_due else math.ceil(entry.timer.remaining() * 1000))
+    return Wait(entry.name, for_ms=math.ceil(entry.remaining() * 1000))
 
 
 async def _let_handler_react() -> None:

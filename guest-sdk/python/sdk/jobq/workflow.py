@@ -12,11 +12,12 @@ from typing import Any, Literal, Protocol
 
 from . import steps
 from .activity import Activity, is_never_awaited
-from .answers import Fatal
+from .answers import Fatal, Retry
 from .encoding import to_json
 from .failures import FailedStep, Failures, StepFailure
-from .scheduler import Environment, First, Scheduler, Timer, Wait
+from .scheduler import Environment, First, Scheduler, Wait
 from .strict_coroutine import StrictCoroutine
+from .timers import Timer
 from .waits import SignalTimeout
 
 
@@ -60,7 +61,15 @@ class Workflow:
         self._host = host
         self._failures = Failures()
         self.activity = Activity(self._add_timer, host.is_library)
-        self._scheduler = Scheduler(Environment(self._history, self._first, self._is_busy, self.activity.watch_timers))
+        environment = Environment(
+            has_history=lambda: bool(host.history()),
+            history=self._history,
+            first=self._first,
+            fail=lambda message: self._refuse(Retry(message)),
+            is_busy=self._is_busy,
+            watch_timers=self.activity.watch_timers,
+        )
+        self._scheduler = Scheduler(environment)
         self._names: set[str] = set()
         # The waits that have lost a race or were cancelled, and that may therefore be made again.
         self._losers: set[str] = set()
@@ -79,16 +88,24 @@ class Workflow:
             return self._must_await(name, self._async_step(name, work, once))
         self._reserve(name)
         is_nested = _is_in_step()
+        if not is_nested:
+            for timer in self._scheduler.take_unstored_timers():
+                self._ask([timer], suspends=False)
         started = self._start(name, is_nested)
+        self._scheduler.skip(name)
         if started.has_outcome():
             return self._replay(name, started, is_nested)
+        if not is_nested:
+            self._check_same_winner(name)
+        # The step can't wait for its turn, but the timeouts that it has beaten must wait for it in a replay.
+        is_ordered = not is_nested and self._scheduler.timers.has_timeouts()
         try:
             with self._work(name, started, once) as step:
                 value = _serialize(name, work())
-            self._host.end(name, value, False)
+            self._host.end(name, value, is_ordered)
             step.is_stored = True
         except Exception as error:
-            self._host.end(name, self._failures.add(name, error, is_nested), False)
+            self._host.end(name, self._failures.add(name, error, is_nested), is_ordered)
             raise
         return json.loads(value)
 
@@ -127,6 +144,7 @@ class Workflow:
         except Exception:
             await self._close()
             raise
+        self._scheduler.check_no_step_is_missed()
         strays = self._scheduler.strays()
         if wait := next(filter(self._scheduler.is_waiting, strays), None):
             self._refuse(_left_behind(wait))
@@ -160,6 +178,7 @@ class Workflow:
 
     async def _close(self) -> None:
         self._state = "failed"
+        self._scheduler.check_no_step_is_missed()
         self._scheduler.close()
         before = len(self._failures.steps)
         await self._scheduler.drain()
@@ -189,6 +208,15 @@ class Workflow:
             self._refuse_other_path(self._failures.replaced_by(name, started.interrupted))
         self._failures.move_on()
         return started
+
+    def _check_same_winner(self, name: str) -> None:
+        """Raises if a replay is about to run a synchronous step because a race with a timer has ended differently."""
+        self._scheduler.check_no_step_is_missed()
+        timeouts = self._scheduler.timers.own_timeouts()
+        if timeouts and not timeouts.isdisjoint(self._host.history()):
+            self._refuse(_already_timed_out(name))
+        if self._fatal is not None:
+            raise self._fatal
 
     async def _start_in_turn(self, name: str) -> steps.Started:
         return self._start(name, is_nested=False)
@@ -325,6 +353,13 @@ def _is_in_step() -> bool:
 
 def _not_awaited(name: str) -> Fatal:
     return Fatal(f"step `{name}` didn't run, because it is async and wasn't awaited")
+
+
+def _already_timed_out(name: str) -> Fatal:
+    return Fatal(
+        f"step `{name}` is inside a timeout that expired in an earlier attempt; pass an `async def` function and await "
+        "the step, so that the timeout can cancel it"
+    )
 
 
 def _left_behind(name: str) -> Fatal:
