@@ -55,7 +55,31 @@ def has_late_loser(run: Observed) -> bool:
 
 def retried(run: Observed) -> set[str]:
     """Returns the outcomes with which an attempt has ended. Their steps must run again."""
-    return set(re.findall(r"declined \S+ #\d+", " ".join(run.errors)))
+    return set(re.findall(r"declined \S+ #\d+", " ".join(run.errors))) | unreported(run)
+
+
+def unreported(run: Observed) -> set[str]:
+    """Returns the rethrown failures that a crash may have kept out of the errors, after their steps were reopened."""
+    if run.crashes == 0:
+        return set()
+    steps = set(rethrown_steps(run.workflow))
+    failures = [effect for effect in run.effects if effect.outcome.startswith("declined")]
+    return {effect.outcome for effect in failures if effect.step.partition(".")[0] in steps}
+
+
+def rethrown_steps(node: dict, is_caught: bool = False) -> Iterator[str]:
+    """Yields the steps whose failure is caught, and is then certain to end the attempt."""
+    if node["kind"] == "step" and is_caught:
+        yield node["name"]
+    elif node["kind"] == "try":
+        if node["rethrows"]:
+            yield from rethrown_steps(node["body"], True)
+        yield from rethrown_steps(node["catch"], is_caught)
+    elif node["kind"] == "loop":
+        yield from rethrown_steps(node["body"], is_caught)
+    elif node["kind"] in ("sequence", "all"):
+        for part in node["parts"]:
+            yield from rethrown_steps(part, is_caught)
 
 
 def unexpected_errors(run: Observed) -> Iterator[str]:
@@ -93,7 +117,7 @@ def changed_outcomes(run: Observed) -> Iterator[str]:
 
 def changed_order(run: Observed) -> Iterator[str]:
     """Without a retried step, every attempt sees the outcomes in the same order."""
-    if run.errors:
+    if run.errors or unreported(run):
         return
     paths = sorted([run.result, *(effect.path for effect in run.effects)], key=len)
     for shorter, longer in itertools.pairwise(paths):
