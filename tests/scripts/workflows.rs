@@ -422,13 +422,15 @@ fn why_suggests_a_retry_that_is_accepted() {
 /// Returns a project whose step beats a timer. Only the replay runs `delay` first, and only its timer is short.
 fn charge_in_time(delay: &str) -> TestProject {
     flow(&format!(
-        "const sleep = (ms) => new Promise((resolve) => setTimeout(resolve, ms, 'expired'))
+        "const timers = []
+         const sleep = (ms) => new Promise((resolve) => timers.push(setTimeout(resolve, ms, 'expired')))
          const isReplay = ctx.attempt > 1
          async function charge() {{
            if (isReplay) {delay}
            return ctx.step('charge', () => 'charged')
          }}
          const winner = await Promise.race([sleep(isReplay ? 50 : 86_400_000), Promise.resolve().then(charge)])
+         timers.forEach((timer) => clearTimeout(timer))
          if (!isReplay) throw new Error('try again')
          return winner"
     ))
