@@ -62,6 +62,20 @@ fn a_finished_step_is_not_repeated_and_an_interrupted_one_reports_it() {
 }
 
 #[test]
+fn a_claim_says_whether_there_are_steps_to_replay() {
+    let served = Served::external("[defaults]\nbackoff = { base = \"0s\", max = \"0s\" }\n");
+    served.add(&json!({}));
+    let first = served.claim("60s", 1).remove(0);
+    assert_eq!(first["has_steps"], false);
+
+    let lease = &first["lease"];
+    served.report("step/begin", lease, &json!({ "name": "charge" }));
+    served.done("step/finish", lease, &json!({ "name": "charge" }));
+    served.done("fail", lease, &json!({ "error": "crashed" }));
+    assert_eq!(served.claim("60s", 1)[0]["has_steps"], true);
+}
+
+#[test]
 fn the_jobs_of_a_step_are_added_with_it_once() {
     let served = Served::external("");
     let cancelled = served.add(&json!({ "in": "1h" }));

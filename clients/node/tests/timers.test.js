@@ -7,6 +7,7 @@ import { createServer } from 'node:http'
 import { afterEach, test } from 'node:test'
 import { setTimeout as sleep } from 'node:timers/promises'
 
+import { MAX_TIMERS } from '../src/worker/timers.js'
 import { waitUntil } from './daemon.js'
 import { client, ended, signal, start } from './workers.js'
 
@@ -243,4 +244,17 @@ test('a held abort signal still fires after its listener is gone', async (t) => 
     return deadline.aborted
   })
   assert.deepEqual(decisions, [false, true])
+})
+
+test('a timer stays the winner against a step after sleeps have reached their storage limit', async (t) => {
+  const decisions = await decideTwice(t, [], async (job) => {
+    const decided = signal()
+    const charging = job.step('charge', () => decided.promise.then(() => 'charged'))
+    for (let sleeps = 0; sleeps < MAX_TIMERS; sleeps++) await timer(1)
+    const decision = await Promise.race([charging, timer(20)])
+    decided.resolve()
+    await charging
+    return decision
+  })
+  assert.deepEqual(decisions, ['expired', 'expired'])
 })

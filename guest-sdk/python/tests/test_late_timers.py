@@ -1,14 +1,16 @@
 """A timer that has lost a race doesn't win it in a replay, however long the work outside steps takes."""
 
 import asyncio
+import contextvars
 import datetime
 import threading
 import unittest
 from contextlib import suppress
-from unittest.mock import patch
+from unittest.mock import Mock, patch
 
 from jobq.answers import Fatal, Retry, Snooze
 from jobq.testing import NOON, FakeContext, FakeSteps
+from jobq.timers import Timers
 
 DAY = 86_400
 
@@ -203,3 +205,22 @@ class LateTimersTest(unittest.TestCase):
             return await asyncio.gather(charging, notify())
 
         self.assert_is_retried(decide)
+
+
+class BackoffTest(unittest.TestCase):
+    def setUp(self):
+        self.timers = Timers()
+
+    def add_sleep(self, seconds):
+        sleep = Mock(is_timeout=False, is_active=lambda: True, remaining=lambda: seconds)
+        return contextvars.Context().run(self.timers.add, sleep)
+
+    def test_a_shorter_sleep_that_starts_later_may_be_a_backoff(self):
+        limit = self.add_sleep(60)
+        self.add_sleep(1)
+        self.assertTrue(self.timers.encloses_backoff(limit))
+
+    def test_a_shorter_sleep_that_started_earlier_is_a_heartbeat(self):
+        self.add_sleep(1)
+        limit = self.add_sleep(60)
+        self.assertFalse(self.timers.encloses_backoff(limit))
