@@ -450,3 +450,23 @@ fn a_replay_fails_instead_of_letting_the_losing_timer_win() {
     let job = project.await_status(&project.enqueue("flow", "{}", &["--max-attempts", "2"]), "dead");
     assert!(job["error"].as_str().unwrap().contains("before the handler had reached step `charge`"), "{job}");
 }
+
+/// A heartbeat, for example, beats less often in a replay. Waiting for each of its timers would exceed the job's timeout.
+#[test]
+fn a_replay_does_not_wait_for_stored_timers_that_it_does_not_set() {
+    let project = flow(
+        "const isReplay = ctx.attempt > 1
+         const deadline = setTimeout(() => {}, 86_400_000)
+         for (let item = 0; item < 20; item++) {
+           const beaten = Promise.withResolvers()
+           const working = ctx.step(`item-${item}`, () => beaten.promise)
+           if (!isReplay) setTimeout(beaten.resolve, 1)
+           await working
+         }
+         clearTimeout(deadline)
+         if (!isReplay) throw new Error('try again')
+         return 'done'",
+    );
+    let _daemon = project.daemon();
+    assert_eq!(result(&project, &project.enqueue("flow", "{}", &["--max-attempts", "2"])), "done");
+}

@@ -258,3 +258,62 @@ test('a timer stays the winner against a step after sleeps have reached their st
   })
   assert.deepEqual(decisions, ['expired', 'expired'])
 })
+
+test('a replay does not wait for every stored timer that it does not set', async (t) => {
+  const decisions = await decideTwice(t, [], (job, isReplay) => {
+    async function work() {
+      for (let item = 0; item < 60; item++) {
+        const beaten = signal()
+        const working = job.step(`item-${item}`, () => beaten.promise)
+        if (!isReplay) await timer(1)
+        beaten.resolve()
+        await working
+      }
+      return 'done'
+    }
+    return Promise.race([timer(DAY_MS), work()])
+  })
+  assert.deepEqual(decisions, ['done', 'done'])
+})
+
+/** @type {Record<string, (work: () => Promise<unknown>) => Promise<unknown>>} */
+const earlyLimits = {
+  'a race with a step': (work) => Promise.race([timer(DAY_MS), work()]),
+  'a race with a branch': (work) => Promise.race([timer(DAY_MS), Promise.resolve().then(work)]),
+  'a wrapper around a step': (work) =>
+    new Promise((resolve, reject) => {
+      timer(DAY_MS).then(resolve)
+      work().then(resolve, reject)
+    }),
+}
+
+for (const [name, limit] of Object.entries(earlyLimits)) {
+  test(`the timer of ${name} is not mistaken for a heartbeat that the replay does not reach`, async (t) => {
+    const decisions = await decideTwice(t, [], async (job, isReplay) => {
+      const reserving = job.step('reserve', () => {})
+      const beat = isReplay ? undefined : timer(500)
+      await reserving
+      return limit(() => job.step('charge', () => beat?.then(() => 'charged')))
+    })
+    assert.deepEqual(decisions, ['charged', 'charged'])
+  })
+}
+
+test('a replay that has skipped a heartbeat still waits for a stored timeout', async (t) => {
+  const decisions = await decideTwice(t, [], async (job, isReplay) => {
+    const beaten = signal()
+    const reserving = job.step('reserve', () => beaten.promise)
+    if (!isReplay) await timer(1)
+    beaten.resolve()
+    await reserving
+
+    const decided = signal()
+    const charging = job.step('charge', () => decided.promise.then(() => 'charged'))
+    await unseen(50)
+    const decision = await Promise.race([charging, timer(20)])
+    decided.resolve()
+    await charging
+    return decision
+  })
+  assert.deepEqual(decisions, ['expired', 'expired'])
+})

@@ -42,7 +42,7 @@ export function nextSleep({ wait, steps }: JobDetails): Step | undefined {
 
 /** Returns whether `step` is a timer of the handler, such as `setTimeout`, that the SDK has stored as a sleep. */
 export function isTimer(step: Step): boolean {
-  return step.waits_for === 'sleep' && /^timer:(.*:)?\d+$/s.test(step.name);
+  return step.waits_for === 'sleep' && /^timer:(.*:)?(timeout-)?\d+$/s.test(step.name);
 }
 
 /** Returns what the handler got from a step, given its stored value. The daemon wraps a signal's value, and a sleep stores its end. */

@@ -106,7 +106,7 @@ test.describe('waits', () => {
   });
 
   test('timers are told from other sleeps', () => {
-    expect(['timer:1', 'timer:card:2', 'timer', 'nap'].map((name) => isTimer(step(name, 1, 0, 0, SLEEP)))).toEqual([true, true, false, false]);
+    expect(['timer:1', 'timer:card:2', 'timer:timeout-1', 'timer', 'nap'].map((name) => isTimer(step(name, 1, 0, 0, SLEEP)))).toEqual([true, true, true, false, false]);
   });
 
   test('a signal shows its value as it was sent, and a sleep shows none', () => {

@@ -10,7 +10,7 @@ from unittest.mock import Mock, patch
 
 from jobq.answers import Fatal, Retry, Snooze
 from jobq.testing import NOON, FakeContext, FakeSteps
-from jobq.timers import Timers
+from jobq.timers import MAX_TIMERS, Timers
 
 DAY = 86_400
 
@@ -137,7 +137,34 @@ class LateTimersTest(unittest.TestCase):
             ctx.step("cancel", lambda: None)
 
         self.assertRaisesRegex(Fatal, "`charge` is inside a timeout that expired", self.replay, decide)
-        self.assertEqual(list(self.store.values), ["timer:1", "cancel"])
+        self.assertEqual(list(self.store.values), ["timer:timeout-1", "cancel"])
+
+    def test_a_stored_sleep_that_the_replay_does_not_set_is_neither_awaited_nor_taken_for_a_timeout(self):
+        async def decide(is_replay, ctx):
+            beaten = asyncio.Event()
+            charging = asyncio.create_task(with_timeout(ctx.step("charge", beaten.wait), DAY))
+            if is_replay:
+                with patch("jobq.scheduler.Scheduler._rest", side_effect=AssertionError("the replay waited")):
+                    return await charging
+            await asyncio.sleep(BRIEF)
+            beaten.set()
+            return await charging
+
+        self.assertIs(self.replay(decide), True)
+
+    def test_a_replay_waits_for_unstored_sleeps_that_lead_to_a_stored_timeout(self):
+        async def decide(is_replay, ctx):
+            decided = asyncio.Event()
+            charging = asyncio.create_task(ctx.step("charge", decided.wait))
+            for _ in range(MAX_TIMERS):
+                await asyncio.sleep(0.001)
+            await asyncio.sleep(BRIEF)
+            done, _ = await asyncio.wait([charging], timeout=BRIEF)
+            decided.set()
+            await charging
+            return "charged" if done else "expired"
+
+        self.assertEqual(self.replay(decide), "expired")
 
     def test_the_work_after_the_last_stored_step_gets_the_full_timeout(self):
         async def decide(is_replay, ctx):

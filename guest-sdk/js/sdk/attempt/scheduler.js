@@ -7,6 +7,7 @@
 
 import { LateTimers, missedStep, nextStep } from './late-timers.js'
 import { onRace, watchRaces } from './races.js'
+import { hasTimeoutBeforeNextStep, isTimerName } from './timer-names.js'
 import { MAX_TIMERS, PendingTimer, Timers } from './timers.js'
 
 /** @import { Timer } from './timers.js' */
@@ -67,6 +68,8 @@ export class Scheduler {
   #passedOver = new Set()
   /** Whether the handler has failed to reach the next stored outcome, so that other steps may run. */
   #hasDiverged = false
+  /** Whether the handler has diverged while its timers didn't match the stored ones. */
+  #hasMismatchedTimers = false
   /** Since when the handler has neither reached the next stored outcome nor got any other. @type {number | undefined} */
   #stuckSince
   /** The steps that haven't begun. @type {Map<string, Entry>} */
@@ -449,10 +452,12 @@ export class Scheduler {
       await this.#call(unstored)
     } else if (this.#hasDiverged && later === undefined && this.#ending.length > 0) {
       await this.#endStep()
-    } else if (this.#mayStillReachNext()) {
+    } else if (this.#mayStillReachNext(step)) {
       await this.#pause(IDLE_CHECK_MS)
     } else if (!this.#hasDiverged) {
+      const [next] = history
       this.#hasDiverged = true
+      if (isTimerName(next) || this.#hasDueTimer()) this.#hasMismatchedTimers = true
     } else if (this.#mayProgress()) {
       await this.#pause(IDLE_CHECK_MS)
     } else if (later !== undefined) {
@@ -472,7 +477,7 @@ export class Scheduler {
     if (!this.#hasDiverged) return false
     if (this.#late.overdueStep !== undefined) return true
     // A backoff is waiting for its turn as well. Giving up on the step would let the timeout around it win.
-    const isStuck = !this.#mayProgress() && !this.#mayStillReachNext() && !this.#hasUnstoredStep()
+    const isStuck = !this.#mayProgress() && !this.#mayStillReachNext(step) && !this.#hasUnstoredStep()
     return isStuck && this.#late.hasLateBackoff()
   }
 
@@ -480,11 +485,34 @@ export class Scheduler {
     return this.#ending.length > 0 || [...this.#beginning.keys()].some((name) => !this.#history?.has(name))
   }
 
-  #mayStillReachNext() {
+  /** @param {string | undefined} step the next stored step or wait */
+  #mayStillReachNext(step) {
     this.#stuckSince ??= performance.now()
-    const isBusy = this.#mayProgress() || this.#timers.size > 0
-    const patience = isBusy ? PATIENCE_MS : this.#environment.blindMs
-    return performance.now() - this.#stuckSince < patience
+    const isStepMissing = step !== undefined && this.#reached(step) === undefined
+    return performance.now() - this.#stuckSince < this.#patienceMs(isStepMissing)
+  }
+
+  /** @param {boolean} isStepMissing false if only stored timers are missing */
+  #patienceMs(isStepMissing) {
+    if (this.#mayProgress()) return PATIENCE_MS
+    const { blindMs } = this.#environment
+    const suspectsUnseenWork = blindMs > 0 && !this.#hasMismatchedTimers
+    if (!suspectsUnseenWork && this.#isStuckOnSleeps(isStepMissing)) return isStepMissing ? blindMs : 0
+    return this.#timers.size > 0 ? PATIENCE_MS : blindMs
+  }
+
+  /**
+   * Whether an idle replay is stuck because its sleeps differ from the stored ones, so that waiting wouldn't help.
+   * @param {boolean} isStepMissing
+   */
+  #isStuckOnSleeps(isStepMissing) {
+    const timers = this.#timers.all()
+    const mayFire = timers.some((entry) => !this.#isRacing(entry))
+    if (mayFire || hasTimeoutBeforeNextStep(this.#history ?? [])) return false
+    if (!isStepMissing) return true
+    // If such a timeout expires around a backoff, the attempt has to fail.
+    const hasShortTimeout = timers.some((entry) => entry.isRaced && entry.delayMs <= PATIENCE_MS)
+    return this.#hasDueTimer() && !hasShortTimeout
   }
 
   /**

@@ -7,15 +7,28 @@
 // set just before a step, as most timeouts are, it is named after that step instead. The other name becomes an alias,
 // in case something comes between the timer and the step in another attempt.
 //
+// Heartbeats and backoffs sleep a different number of times in each attempt. The timers of races are therefore numbered
+// separately, so that a stored sleep isn't taken for a timeout.
+//
 // The sandbox's SDK and the Node client have identical copies of this file.
-
-import { onRace } from './races.js'
 
 /** The number of characters of a step's name that go into the name of a timer. */
 const MAX_STEP_NAME = 24
 
 /** @param {string} name */
 export const isTimerName = (name) => name.startsWith('timer:')
+
+/** @param {Iterable<string>} history */
+export function hasTimeoutBeforeNextStep(history) {
+  for (const name of history) {
+    if (!isTimerName(name)) return false
+    if (/^timer:before:|:timeout-\d+$/.test(name)) return true
+  }
+  return false
+}
+
+/** @param {string} timer */
+const withoutNumber = (timer) => timer.slice(0, timer.lastIndexOf(':'))
 
 export class TimerNames {
   #latestPrefix = 'timer'
@@ -28,14 +41,24 @@ export class TimerNames {
 
   /** Returns the name of a timer that is being set. */
   add() {
-    const name = this.#next(this.#latestPrefix)
+    const name = this.#next(`${this.#latestPrefix}:`)
     if (!this.#isStepNew) {
       if (this.#newTimers.size === 0) queueMicrotask(() => this.#newTimers.clear())
       this.#newTimers.add(name)
-      // Once the timer's race has started, the next step belongs to another branch.
-      onRace(() => this.#newTimers.delete(name))
     }
     return name
+  }
+
+  /**
+   * Returns the name of a timer that turns out to take part in a race.
+   * @param {string} timer the name that `add` has returned
+   */
+  asTimeout(timer) {
+    // It directly follows a step, so no sleep can come first.
+    if (!this.#newTimers.has(timer)) return timer
+    // Once the timer's race has started, the next step belongs to another branch.
+    this.#newTimers.delete(timer)
+    return this.#next(`${withoutNumber(timer)}:timeout-`)
   }
 
   /**
@@ -61,7 +84,7 @@ export class TimerNames {
    * @param {string} timer
    */
   followTimer(timer) {
-    this.#latestPrefix = timer.slice(0, timer.lastIndexOf(':')).replace('timer:before:', 'timer:')
+    this.#latestPrefix = withoutNumber(timer).replace('timer:before:', 'timer:')
   }
 
   /**
@@ -70,7 +93,7 @@ export class TimerNames {
    * @param {string} step
    */
   finalize(timer, step) {
-    const before = this.#next(`timer:before:${shorten(step)}`)
+    const before = this.#next(`timer:before:${shorten(step)}:`)
     return this.#newTimers.has(timer) ? { name: before, alias: timer } : { name: timer, alias: before }
   }
 
@@ -78,7 +101,7 @@ export class TimerNames {
   #next(prefix) {
     const count = (this.#counts.get(prefix) ?? 0) + 1
     this.#counts.set(prefix, count)
-    return `${prefix}:${count}`
+    return `${prefix}${count}`
   }
 }
 

@@ -23,6 +23,8 @@ const MAX_SEARCHED = 200
 export class PendingTimer {
   /** Another name under which an earlier attempt may have stored it. @type {string | undefined} */
   alias
+  /** The step or wait that directly follows it, and after which it is named. @type {string | undefined} */
+  limitedStep
   isDue = false
   /** The argument of the race that the code which set it went on to start, if any. @type {unknown} */
   race
@@ -102,11 +104,25 @@ export class Timers {
   /** @param {Timer} timer */
   add(timer) {
     if (this.size > this.#pruneAt) this.prune()
-    const entry = new PendingTimer(this.names.add(), timer)
+    const name = this.names.add()
+    const entry = new PendingTimer(name, timer)
     entry.followsHeartbeat = this.enclosesBackoff(entry)
-    onRace((promises) => (entry.race ??= promises))
-    this.#byName.set(entry.name, entry)
+    onRace((promises) => this.#joinRace(entry, name, promises))
+    this.#byName.set(name, entry)
     return entry
+  }
+
+  /**
+   * @param {PendingTimer} entry
+   * @param {string} firstName may have become its alias
+   * @param {unknown} race
+   */
+  #joinRace(entry, firstName, race) {
+    if (entry.isRaced || !this.has(entry)) return
+    entry.race = race
+    const name = this.names.asTimeout(firstName)
+    if (entry.name === firstName) this.#rename(entry, name, entry.alias)
+    else this.#rename(entry, entry.name, name)
   }
 
   /** @param {PendingTimer} entry */
@@ -143,7 +159,10 @@ export class Timers {
     const entries = this.all().filter((entry) => entry.alias === undefined && entry.isActive())
     const names = entries.toReversed().map((entry) => ({ entry, ...this.names.finalize(entry.name, step) }))
     // This keeps the order. Of timers that are due together, the host picks the first.
-    for (const { entry, name, alias } of names.toReversed()) this.#rename(entry, name, alias)
+    for (const { entry, name, alias } of names.toReversed()) {
+      if (name !== entry.name) entry.limitedStep = step
+      this.#rename(entry, name, alias)
+    }
     this.names.reach(step)
   }
 
@@ -155,13 +174,16 @@ export class Timers {
     const [next] = history
     if (next === undefined) return
     const entry = this.all().find(({ name, alias }) => alias === next && !history.has(name))
-    if (entry !== undefined) this.#rename(entry, next, entry.name)
+    if (entry === undefined) return
+    // Outside a race, a timeout shares its alias with sleeps. If its step has ended, the stored timer is likely one of them.
+    if (!entry.isRaced && entry.limitedStep !== undefined && history.has(entry.limitedStep)) return
+    this.#rename(entry, next, entry.name)
   }
 
   /**
    * @param {PendingTimer} entry
    * @param {string} name
-   * @param {string} alias
+   * @param {string | undefined} alias
    */
   #rename(entry, name, alias) {
     this.#byName.delete(entry.name)

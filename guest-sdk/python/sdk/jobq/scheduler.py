@@ -18,6 +18,7 @@ from itertools import islice, takewhile
 from typing import Any
 
 from .late_timers import LateTimers, missed_step, next_step
+from .timer_names import has_timeout_before_next_step
 from .timers import MAX_TIMERS, PendingTimer, Timer, Timers
 
 # Seconds between checks whether a busy handler has become idle.
@@ -454,13 +455,14 @@ class Scheduler:
         """
         unstored = [step for step in self._beginning.values() if step.name not in history]
         later = self._first_reached(history)
-        if (step := next_step(history)) and self._is_missed(step, has_unstored_step=bool(unstored or self._ending)):
+        step = next_step(history)
+        if step is not None and self._is_missed(step, has_unstored_step=bool(unstored or self._ending)):
             raise self._environment.fail(missed_step(step))
         if self._has_diverged and unstored:
             await self._begin(unstored[0])
         elif self._has_diverged and later is None and self._ending:
             await self._call(self._ending.popleft())
-        elif self._may_still_reach_next():
+        elif self._may_still_reach_next(step):
             await self._rest(IDLE_CHECK)
         elif not self._has_diverged:
             self._has_diverged = True
@@ -482,14 +484,27 @@ class Scheduler:
         if self._late.overdue_step is not None:
             return True
         # A backoff is waiting for its turn as well. Giving up on the step would let the timeout around it win.
-        is_stuck = not (self._may_progress() or self._may_still_reach_next() or has_unstored_step)
+        is_stuck = not (self._may_progress() or self._may_still_reach_next(step) or has_unstored_step)
         return is_stuck and self._late.has_late_backoff()
 
-    def _may_still_reach_next(self) -> bool:
+    def _may_still_reach_next(self, step: str | None) -> bool:
+        """`step` is the next stored step or wait."""
         if self._stuck_since is None:
             self._stuck_since = time.monotonic()
-        is_busy = bool(self.timers) or self._may_progress()
+        is_step_missing = step is not None and self._first_reached([step]) is None
+        is_busy = self._may_progress() or (bool(self.timers) and not self._is_stuck_on_sleeps(is_step_missing))
         return is_busy and time.monotonic() - self._stuck_since < PATIENCE
+
+    def _is_stuck_on_sleeps(self, is_step_missing: bool) -> bool:
+        """Whether an idle replay is stuck because its sleeps differ from the stored ones, so waiting wouldn't help."""
+        may_fire = any(not self._is_racing(entry) for entry in self.timers)
+        if may_fire or has_timeout_before_next_step(self._history or ()):
+            return False
+        if not is_step_missing:
+            return True
+        # If such a timeout expires around a backoff, the attempt has to fail.
+        has_short_timeout = any(entry.timer.is_timeout and entry.delay <= PATIENCE for entry in self.timers)
+        return bool(self.timers.due) and not has_short_timeout
 
     def _pass_over(self, history: dict[str, None], next_name: str) -> None:
         """Stops waiting for the stored outcomes before `next_name`."""

@@ -7,12 +7,18 @@ After work outside steps, the latest step may belong to a task that is ahead in 
 just before a step, as most timeouts are, it is named after that step instead. The other name becomes an alias, in
 case something comes between the timer and the step in another attempt.
 
+Heartbeats and backoffs sleep a different number of times in each attempt. Timeouts are therefore numbered separately,
+so that a stored sleep is never taken for one.
+
 The sandbox's SDK and the Python client have identical copies of this file.
 """
 
 import asyncio
+import re
 from binascii import crc32
 from collections import Counter
+from collections.abc import Iterable
+from itertools import takewhile
 
 # The number of characters of a step's name that go into the name of a timer.
 MAX_STEP_NAME = 24
@@ -22,6 +28,10 @@ def is_timer_name(name: str) -> bool:
     return name.startswith("timer:")
 
 
+def has_timeout_before_next_step(history: Iterable[str]) -> bool:
+    return any(re.search(r"^timer:before:|:timeout-\d+$", name) for name in takewhile(is_timer_name, history))
+
+
 class TimerNames:
     def __init__(self) -> None:
         self._latest_prefix = "timer"
@@ -29,9 +39,9 @@ class TimerNames:
         # The timers that have just been set.
         self._new_timers: set[str] = set()
 
-    def add(self) -> str:
+    def add(self, is_timeout: bool) -> str:
         """Returns the name of a timer that is being set."""
-        name = self._next(self._latest_prefix)
+        name = self._next(f"{self._latest_prefix}:timeout-" if is_timeout else f"{self._latest_prefix}:")
         if loop := asyncio._get_running_loop():
             self._new_timers.add(name)
             # Two iterations are enough for a new task to start, but not for a task to return from I/O.
@@ -49,12 +59,12 @@ class TimerNames:
 
     def finalize(self, timer: str, step: str) -> tuple[str, str]:
         """Returns the final name and the alias of a timer, given the first step or wait that follows it."""
-        before = self._next(f"timer:before:{_shorten(step)}")
+        before = self._next(f"timer:before:{_shorten(step)}:")
         return (before, timer) if timer in self._new_timers else (timer, before)
 
     def _next(self, prefix: str) -> str:
         self._counts[prefix] += 1
-        return f"{prefix}:{self._counts[prefix]}"
+        return f"{prefix}{self._counts[prefix]}"
 
 
 def _shorten(name: str) -> str:

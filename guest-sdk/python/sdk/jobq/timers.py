@@ -90,7 +90,7 @@ class Timers:
     def add(self, timer: Timer) -> PendingTimer:
         if len(self) > self._prune_at:
             self.prune()
-        entry = PendingTimer(self.names.add(), timer, timer.remaining())
+        entry = PendingTimer(self.names.add(timer.is_timeout), timer, timer.remaining())
         entry.follows_heartbeat = not timer.is_timeout and self.encloses_backoff(entry)
         _task_timers.set((*self._own_without_alias(), entry)[-MAX_NESTED_TIMEOUTS:])
         self._by_name[entry.name] = entry
