@@ -1,6 +1,8 @@
 //! Long responses arrive complete, and hold little memory while nobody reads them.
 
+use std::io::Read as _;
 use std::net::TcpStream;
+use std::time::Duration;
 
 use jobq_harness::eventually;
 use serde_json::{Value, json};
@@ -125,14 +127,17 @@ fn unread_large_jobs_share_a_limit_that_spares_small_responses() {
          SELECT 'large', 'invoice', error FROM doubled WHERE times = 20"
     ));
 
-    // On a slow machine, the daemon may close an unread response before the next one is ready.
-    let mut unread = Vec::new();
-    eventually("a refusal", || {
-        let (status, stream) = leave_unread(&served, "GET /v1/jobs/large");
-        unread.push(stream);
-        (status == 503).then_some(())
-    });
-    assert!(unread.len() > 1);
+    let (first_status, mut unread) = leave_unread(&served, "GET /v1/jobs/large");
+    assert_eq!(first_status, 200);
+
+    // On a slow machine, the second response can take longer than the daemon keeps an idle connection open.
+    let mut second = served.begin("", "GET /v1/jobs/large", "", 0);
+    second.set_read_timeout(Some(Duration::from_secs(1))).unwrap();
+    let mut chunk = vec![0; 256 << 10];
+    while second.peek(&mut [0]).is_err() {
+        unread.read_exact(&mut chunk).unwrap();
+    }
+    assert_eq!(status(&mut second), 503);
     assert_eq!(served.job(&small)["id"], small.as_str());
     drop(unread);
     eventually("room for the response", || (leave_unread(&served, "GET /v1/jobs/large").0 == 200).then_some(()));
