@@ -20,7 +20,6 @@ from harness.services.daemon import isolate_environment
 PARTS = {
     **{name: partial(measure.measure, workload) for name, workload in rows.WORKLOADS.items()},
     "throughput": builtin.throughput,
-    **{name: partial(builtin.developer_benchmark, name) for name in builtin.OPTIONS},
     "postgres": throughput.measure,
     "daemons": daemons.scaling,
     "postgres-idle": daemons.idle,

@@ -1,11 +1,11 @@
 //! `jobq bench`: what it prints, which options it refuses, and that it deletes its files. No test asserts a speed.
 
 use std::fs;
-use std::path::PathBuf;
-use std::process::Command;
+use std::path::{Path, PathBuf};
+use std::process::{Child, Command, Stdio};
 
-use jobq_harness::bench::{Running, all_positive, assert_refused, has_machine, number, report, workspaces};
 use jobq_harness::{eventually, guest};
+use rustix::process::{Pid, Signal, kill_process};
 use serde_json::Value;
 
 use crate::project::TestProject;
@@ -120,4 +120,74 @@ fn an_interrupted_benchmark_deletes_its_files() {
     });
     assert_eq!(bench.interrupt(), 130);
     assert_eq!(workspaces(&project.path("")), Vec::<PathBuf>::new());
+}
+
+/// Runs a benchmark and parses its report. It must leave no files in its working directory.
+fn report(mut command: Command) -> Value {
+    let output = command.args(["-o", "json"]).output().unwrap();
+    assert!(output.status.success(), "{command:?}: {output:?}");
+    assert_eq!(workspaces(command.get_current_dir().unwrap()), Vec::<PathBuf>::new(), "{command:?}");
+    serde_json::from_slice(&output.stdout).unwrap()
+}
+
+/// Asserts that a benchmark exits with `code` and an error that contains `text`, and leaves neither a report nor files.
+fn assert_refused(mut command: Command, code: i32, text: &str) {
+    let output = command.output().unwrap();
+    assert_eq!(output.status.code(), Some(code), "{command:?}: {output:?}");
+    assert!(
+        output.stdout.is_empty() && String::from_utf8_lossy(&output.stderr).contains(text),
+        "{command:?}: {output:?}"
+    );
+    assert_eq!(workspaces(command.get_current_dir().unwrap()), Vec::<PathBuf>::new(), "{command:?}");
+}
+
+/// The temporary directories of benchmarks.
+fn workspaces(dir: &Path) -> Vec<PathBuf> {
+    let entries = fs::read_dir(dir).unwrap().map(|entry| entry.unwrap().path());
+    entries.filter(|path| path.file_name().unwrap().to_string_lossy().starts_with(".jobq-bench-")).collect()
+}
+
+/// The number under `path`, such as `machine.cores`.
+fn number(report: &Value, path: &str) -> f64 {
+    let value = path.split('.').fold(report, |value, key| &value[key]);
+    value.as_f64().unwrap_or_else(|| panic!("no number `{path}` in {report:#}"))
+}
+
+/// Asserts that the number under each path is above zero.
+fn all_positive(report: &Value, paths: &[&str]) {
+    for path in paths {
+        assert!(number(report, path) > 0.0, "`{path}` in {report:#}");
+    }
+}
+
+/// Asserts that a report describes the machine.
+fn has_machine(report: &Value) {
+    assert!(number(report, "machine.cores") >= 1.0);
+    for key in ["kernel", "jobq", "sqlite", "wasmtime"] {
+        assert!(report["machine"][key].as_str().is_some_and(|text| !text.is_empty()), "{key} in {report:#}");
+    }
+}
+
+/// A running benchmark. Dropping this kills it.
+struct Running(Child);
+
+impl Drop for Running {
+    fn drop(&mut self) {
+        _ = self.0.kill();
+        _ = self.0.wait();
+    }
+}
+
+impl Running {
+    /// Starts the command.
+    fn start(mut command: Command) -> Self {
+        Self(command.stdin(Stdio::null()).stdout(Stdio::null()).stderr(Stdio::null()).spawn().unwrap())
+    }
+
+    /// Sends SIGINT and returns the exit code.
+    fn interrupt(mut self) -> i32 {
+        let pid = Pid::from_child(&self.0);
+        kill_process(pid, Signal::INT).unwrap();
+        self.0.wait().unwrap().code().unwrap()
+    }
 }

@@ -110,7 +110,7 @@ fn the_files_of_the_guarantees_contain_their_tests() {
 
 #[test]
 fn every_file_opens_with_a_doc_comment() {
-    let files = ["host", "tests", "bench/src"].into_iter().flat_map(rust_files);
+    let files = ["host", "tests"].into_iter().flat_map(rust_files);
     let silent: Vec<_> = files.filter(|(_, text)| !text.starts_with("//!")).map(|(path, _)| path).collect();
     assert!(silent.is_empty(), "these do not open with `//!`: {silent:#?}");
 }

@@ -3,7 +3,7 @@
 use super::sources;
 
 /// The directories with Rust that we maintain.
-const DIRS: [&str; 6] = ["bench", "guest-sdk/rust", "host", "plugins", "tests", "tools"];
+const DIRS: [&str; 5] = ["guest-sdk/rust", "host", "plugins", "tests", "tools"];
 
 /// Returns `PATH: LINE` for each place where `breaks_rule` accepts the code from `start` onwards.
 fn find(start: &str, breaks_rule: fn(&str) -> bool) -> Vec<String> {

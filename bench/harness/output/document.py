@@ -4,10 +4,10 @@ import re
 
 from harness.output import tables
 
-SECTION = re.compile(r"(<!-- generated: (\w+) -->\n).*?(<!-- end -->)", re.DOTALL)
+SECTION = re.compile(r"(<!-- generated: ([\w-]+) -->\n).*?(<!-- end -->)", re.DOTALL)
 
 # The sections that draw on several parts, and render whichever of those have been measured.
-COMBINED = {"chart", "versions", "resources"}
+COMBINED = {"chart", "versions"}
 
 
 def fill(document: str, figures: dict) -> str:
@@ -15,7 +15,7 @@ def fill(document: str, figures: dict) -> str:
 
     def section(match: re.Match) -> str:
         start, name, end = match.groups()
-        body = getattr(tables, name)(figures) if name in figures or name in COMBINED else ""
+        body = getattr(tables, name.replace("-", "_"))(figures) if name in figures or name in COMBINED else ""
         return f"{start}\n{body}\n\n{end}" if body else start + end
 
     return SECTION.sub(section, document)

@@ -69,47 +69,8 @@ def throughput(figures: dict) -> str:
     return _table(columns, reports)
 
 
-def scale(figures: dict) -> str:
-    labels = {
-        "nothing": "None",
-        "future": "Due next year, 10 priorities",
-        "future_priorities": "Due next year, 32,768 priorities",
-        "not_served": "Due, of a type without a handler",
-        "waiting": "Due, of the same type (a backlog)",
-    }
-    columns = {
-        "Other rows": lambda run: labels.get(run["what"], run["what"].capitalize()),
-        "Count": lambda run: f"{run['rows']:,}",
-        "Jobs/s, in-process": lambda run: f"{run['jobs_per_s']:,.0f}",
-        "Ratio to an empty table": lambda run: f"{run['ratio']:.2f}",
-    }
-    return _table(columns, figures["scale"]["beside"])
-
-
-def latency(figures: dict) -> str:
-    def percentiles(source):
-        return lambda load: "{p50_ms:.1f} / {p99_ms:.1f} ms".format(**figures["latency"][load][source])
-
-    columns = {
-        "Daemon": lambda load: load.replace("_", " ").capitalize(),
-        "From another process, p50 / p99": percentiles("other_process"),
-        "In-process, p50 / p99": percentiles("same_process"),
-    }
-    return _table(columns, ["idle", "half_load", "full_load"])
-
-
-def resources(figures: dict) -> str:
-    lines = [
-        ("One sequential client, in-process: enqueues", "client", "{enqueues_per_s:,.0f}/s"),
-        ("One sequential client, in-process: whole jobs", "client", "{whole_jobs_per_s:,.0f}/s"),
-        ("Idle daemon: wake-ups", "idle", "{wakeups_per_s:.1f}/s"),
-        ("Idle daemon: CPU", "idle", "{cpu_percent:.2f} % of a core"),
-        ("Idle daemon: statements on PostgreSQL", "postgres-idle", "{statements_per_s:.1f}/s"),
-        ("Idle daemon: memory", "idle", "{rss_mb:.0f} MB"),
-        ("Full load: peak memory", "memory", "{load_rss_mb:.0f} MB"),
-    ]
-    columns = {"Measurement": lambda line: line[0], "Result": lambda line: line[2].format(**figures[line[1]])}
-    return _table(columns, [line for line in lines if line[1] in figures])
+def postgres_idle(figures: dict) -> str:
+    return "An idle daemon sends {statements_per_s:.1f} statements per second.".format(**figures["postgres-idle"])
 
 
 def postgres(figures: dict) -> str:

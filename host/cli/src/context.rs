@@ -28,7 +28,7 @@ const LISTED_PROBLEMS: usize = 3;
 
 /// The flags that every command accepts.
 #[derive(Clone, Debug, clap::Args)]
-pub struct Global {
+pub(crate) struct Global {
     // `Location` reads `JOBQ_CONFIG`. If clap read it, setting the variable would add `--config` to every usage line.
     /// The settings file [default: jobq.toml] [env: JOBQ_CONFIG]
     #[arg(long, global = true, value_name = "FILE", value_parser = parse::file(), help_heading = "Global options")]
@@ -49,7 +49,7 @@ pub struct Global {
 
 /// The state that is passed to every command.
 #[derive(Clone)]
-pub struct Context {
+pub(crate) struct Context {
     global: Global,
     /// The most recently opened store, which [`Context::close`] closes. Earlier stores must be dropped: `jobq cleanup`
     /// reopens the store to free disk space, and the space of a deleted write-ahead log isn't freed while an earlier
@@ -65,7 +65,7 @@ impl Context {
     }
 
     /// Returns the output format.
-    pub fn format(&self) -> Format {
+    pub(crate) fn format(&self) -> Format {
         self.global.output
     }
 
@@ -79,7 +79,7 @@ impl Context {
     /// # Errors
     ///
     /// Fails with a [`ConfigError`] that lists every problem, if any of them is outside such a table.
-    pub fn settings(&self) -> anyhow::Result<Settings> {
+    pub(crate) fn settings(&self) -> anyhow::Result<Settings> {
         let (settings, problems) = self.load_valid_parts()?;
         if !problems.iter().all(|problem| matches!(problem.scope(), Scope::Type(_))) {
             ConfigError::unless_empty(problems.clone())?;

@@ -16,8 +16,7 @@
 #[cfg(feature = "cli")]
 mod args;
 #[cfg(feature = "cli")]
-#[doc(hidden)]
-pub mod bench;
+mod bench;
 #[cfg(feature = "cli")]
 mod bundled;
 #[cfg(feature = "cli")]

@@ -14,7 +14,6 @@
 
 #![allow(clippy::unwrap_used, reason = "a fixture that fails is a test that fails")]
 
-pub mod bench;
 mod eventually;
 mod paths;
 mod port;

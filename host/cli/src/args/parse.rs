@@ -41,6 +41,6 @@ pub(crate) fn count(text: &str) -> Result<usize, Failure> {
 }
 
 /// Parses a positive integer. `T` must be a `NonZero` type, because that is what rejects zero.
-pub fn positive<T: FromStr>(text: &str) -> Result<T, Failure> {
+pub(crate) fn positive<T: FromStr>(text: &str) -> Result<T, Failure> {
     text.parse().map_err(|_| Failure::usage("expected a whole number, 1 or more"))
 }

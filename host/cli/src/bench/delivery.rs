@@ -29,11 +29,10 @@ pub(super) struct Audit {
 }
 
 impl Audit {
-    /// Checks that the queue holds exactly `jobs` jobs, that at least `done` of them completed, and that every
-    /// completed job took exactly one attempt.
-    pub(super) fn judge(self, jobs: i64, done: i64) -> Delivery {
+    /// Checks that the queue holds exactly `jobs` jobs, and that each of them completed in exactly one attempt.
+    pub(super) fn judge(self, jobs: i64) -> Delivery {
         let Self { all, completed, once, dead_error } = self;
-        if all == jobs && completed >= done && once == completed {
+        if all == jobs && once == jobs {
             return Delivery { problem: None };
         }
         let dead_error = dead_error.map_or(String::new(), |error| format!("; a dead job's error: {error}"));
@@ -45,30 +44,29 @@ impl Audit {
 
 /// The result of the check. It serialises as whether every job ran exactly once.
 #[derive(Clone, Debug)]
-pub struct Delivery {
+pub(crate) struct Delivery {
     /// Describes the discrepancy, if the check found one.
     problem: Option<String>,
 }
 
 impl Delivery {
-    /// Checks that `jobs` jobs were enqueued for `workload`, and that at least `done` of them were done, none twice.
-    pub async fn check(database: PathBuf, workload: &Workload, jobs: usize, done: usize) -> anyhow::Result<Self> {
+    /// Checks that `jobs` jobs were enqueued for `workload`, and that each was done exactly once.
+    pub(crate) async fn check(database: PathBuf, workload: &Workload, jobs: usize) -> anyhow::Result<Self> {
         let job_type = workload.job_type.clone();
         let jobs = i64::try_from(jobs)?;
-        let done = i64::try_from(done)?;
         let audit = move || -> anyhow::Result<Self> {
             let sql = Connection::open(database)?;
             let job_type = [job_type.as_str()];
             let (all, completed, once): (i64, i64, i64) =
                 sql.query_row(AUDIT, job_type, |row| Ok((row.get(0)?, row.get(1)?, row.get(2)?)))?;
             let dead_error = sql.query_row(DEAD_ERROR, job_type, |row| row.get(0)).optional()?;
-            Ok(Audit { all, completed, once, dead_error }.judge(jobs, done))
+            Ok(Audit { all, completed, once, dead_error }.judge(jobs))
         };
         tokio::task::spawn_blocking(audit).await?
     }
 
     /// Combines several checks, keeping the first problem.
-    pub fn of_all(deliveries: impl IntoIterator<Item = Self>) -> Self {
+    pub(crate) fn of_all(deliveries: impl IntoIterator<Item = Self>) -> Self {
         Self { problem: deliveries.into_iter().find_map(|delivery| delivery.problem) }
     }
 
@@ -82,12 +80,12 @@ impl Delivery {
     }
 
     /// Returns the verdict as the last line of a report.
-    pub fn text(&self) -> String {
+    pub(crate) fn text(&self) -> String {
         format!("every job done exactly once: {}", self.yes_or_no())
     }
 
     /// Fails unless every job ran exactly once. Call it after printing the figures.
-    pub fn require(&self) -> anyhow::Result<()> {
+    pub(crate) fn require(&self) -> anyhow::Result<()> {
         match &self.problem {
             None => Ok(()),
             Some(problem) => Err(BenchError::NotDeliveredOnce(problem.clone()).into()),
@@ -129,18 +127,18 @@ mod tests {
         for job in &jobs[..2] {
             store.complete(Receipt::of(job, Duration::ZERO), String::new(), Vec::new()).await.unwrap();
         }
-        let check =
-            async |jobs, done| Delivery::check(pool::database(dir.path()), &workload, jobs, done).await.unwrap();
-        assert!(check(3, 2).await.is_once());
-        assert!(!check(3, 3).await.is_once(), "one has not ended");
-        assert!(!check(4, 2).await.is_once(), "one is missing");
+        let check = async |jobs| Delivery::check(pool::database(dir.path()), &workload, jobs).await.unwrap();
+        assert!(!check(3).await.is_once(), "one has not ended");
 
         let failure = AttemptFailure { outcome: Outcome::Failed, error: "no paper".into(), next: Next::Dead };
         store.fail(Receipt::of(&jobs[2], Duration::ZERO), failure).await.unwrap();
-        let problem = Delivery::of_all([check(3, 2).await, check(3, 3).await]).require().unwrap_err().to_string();
+        let problem = Delivery::of_all([Delivery { problem: None }, check(3).await]).require().unwrap_err().to_string();
         assert!(problem.contains("3 enqueued, 3 stored, 2 completed") && problem.contains("no paper"), "{problem}");
 
         let sql = Connection::open(pool::database(dir.path())).unwrap();
+        sql.execute_batch("DELETE FROM jobs WHERE status = 'dead'").unwrap();
+        assert!(!check(3).await.is_once(), "one is missing");
+
         for (change, undo) in [
             ("UPDATE jobs SET attempts = 2 WHERE seq = 1", "UPDATE jobs SET attempts = 1 WHERE seq = 1"),
             (
@@ -148,9 +146,9 @@ mod tests {
                 "UPDATE jobs__attempts SET outcome = 'completed' WHERE seq = 2",
             ),
         ] {
-            assert!(check(3, 2).await.is_once());
+            assert!(check(2).await.is_once());
             sql.execute_batch(change).unwrap();
-            assert!(!check(3, 2).await.is_once(), "{change}");
+            assert!(!check(2).await.is_once(), "{change}");
             sql.execute_batch(undo).unwrap();
         }
         store.close().await;

@@ -15,7 +15,7 @@ const SPAN: Duration = Duration::from_millis(500);
 const SIZE_INTERVAL: Duration = Duration::from_millis(20);
 
 /// Measures how many times per second the disk can overwrite one page and `fdatasync` it.
-pub async fn syncs_per_second(dir: &Path) -> anyhow::Result<f64> {
+pub(super) async fn syncs_per_second(dir: &Path) -> anyhow::Result<f64> {
     let file = dir.join("fsync-probe");
     let probed = tokio::task::spawn_blocking(move || probe(&file)).await?;
     probed.with_context(|| format!("cannot write in `{}`", dir.display()))

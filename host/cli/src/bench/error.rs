@@ -5,6 +5,8 @@ use std::path::PathBuf;
 
 use thiserror::Error;
 
+use crate::exit::{Code, Failure};
+
 /// An error that gets its own exit code or hint.
 #[derive(Debug, Error)]
 pub(super) enum BenchError {
@@ -23,4 +25,23 @@ pub(super) enum BenchError {
     Stalled(String),
     #[error("not every job was done exactly once, so the results are invalid: {0}")]
     NotDeliveredOnce(String),
+}
+
+/// Attaches an exit code and a hint to a [`BenchError`].
+pub(crate) fn explain(error: anyhow::Error) -> anyhow::Error {
+    match error.downcast::<BenchError>() {
+        Ok(error) => failure(&error).into(),
+        Err(other) => other,
+    }
+}
+
+fn failure(error: &BenchError) -> Failure {
+    let with = |code| Failure::new(code, error.to_string());
+    match error {
+        BenchError::Interrupted => with(Code::Interrupted),
+        BenchError::NoWorkspace { .. } => with(Code::Usage).hint("choose an existing, writable directory with `--dir`"),
+        BenchError::BrokenPlugin { .. } => with(Code::Problems),
+        BenchError::FailingHandler { .. } => with(Code::Unexpected).hint("pass a different payload with `--payload`"),
+        BenchError::Stalled(_) | BenchError::NotDeliveredOnce(_) => with(Code::Unexpected),
+    }
 }

@@ -1,4 +1,4 @@
-//! Loads a benchmark's plugins as the daemon does, and measures the sandbox without a queue.
+//! Loads a benchmark's plugin as the daemon does, and measures the sandbox without a queue.
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
@@ -26,61 +26,46 @@ use super::workspace::subdirectory;
 /// How long to measure the sandbox alone, at most.
 const SPAN: Duration = Duration::from_secs(2);
 
-/// A sandbox with a benchmark's plugins loaded.
-pub struct Guests {
+/// A sandbox with a benchmark's plugin loaded.
+pub(super) struct Guests {
     sandbox: Arc<Sandbox>,
     registry: Arc<Registry>,
     slots: u32,
 }
 
 impl Guests {
-    /// Writes the plugins into a directory below `workspace` and waits until all are loaded.
+    /// Writes the plugin into a directory below `workspace` and waits until it is loaded.
     ///
     /// # Errors
-    /// Fails if a plugin doesn't load.
-    pub async fn load(workspace: &Path, workloads: &[&Workload], options: &WorkerOptions) -> anyhow::Result<Self> {
+    /// Fails if the plugin doesn't load.
+    pub(super) async fn load(workspace: &Path, workload: &Workload, options: &WorkerOptions) -> anyhow::Result<Self> {
         let dir = subdirectory(workspace, "plugins")?;
-        let job_types = workloads.iter().map(|workload| options.job_types.of(workload.job_type.as_str()));
-        let max_memory = job_types.map(|type_options| type_options.limits.memory).max().unwrap_or(0);
+        let of_type = options.job_types.of(workload.job_type.as_str());
+        let max_memory = of_type.limits.memory;
         let slots = options.concurrency.get();
         let sandbox = Arc::new(Sandbox::new(jobq_sandbox::SandboxOptions { slots, max_memory, ..Default::default() })?);
 
         let cache = CacheOptions::new(workspace.join("cache"), Some(workspace.join("cache.key")));
-        let mut types = BTreeMap::new();
-        for workload in workloads {
-            let file = format!("{}.{}", workload.job_type, workload.extension);
-            let path = dir.join(&file);
-            std::fs::write(&path, &workload.plugin)?;
-            let of_type = options.job_types.of(workload.job_type.as_str());
-            let metering = of_type.limits.metering();
-            let variables = Variables::of(&of_type.grants);
-            compile(
-                path,
-                LoadOptions { variables: variables.clone(), ..metering.into() },
-                sandbox.clone(),
-                Cache::open(&cache),
-            )
-            .await?;
-            types.insert(
-                workload.job_type.to_string(),
-                TypeOptions { variables, ..TypeOptions::new(metering, Admission::Every) },
-            );
-        }
+        let path = dir.join(format!("{}.{}", workload.job_type, workload.extension));
+        std::fs::write(&path, &workload.plugin)?;
+        let metering = of_type.limits.metering();
+        let variables = Variables::of(&of_type.grants);
+        let load_options = LoadOptions { variables: variables.clone(), ..metering.into() };
+        compile(path, load_options, sandbox.clone(), Cache::open(&cache)).await?;
 
-        let metering = options.job_types.default.limits.metering();
+        let type_options = TypeOptions { variables, ..TypeOptions::new(metering, Admission::Every) };
+        let types = BTreeMap::from([(workload.job_type.to_string(), type_options)]);
         let options =
             PluginOptions { dir, prefixes: BTreeMap::new(), cache, types, metering, admission: Admission::Every };
         let registry = Registry::start(options, sandbox.clone(), Compiler::in_process())?;
 
         let guests = Self { sandbox, registry, slots };
-        for workload in workloads {
-            guests.await_service(workload).await?;
-        }
+        guests.await_service(workload).await?;
         Ok(guests)
     }
 
-    /// The plugins as handlers for a pool.
-    pub fn handlers(&self) -> Arc<dyn Handlers> {
+    /// The plugin as the handlers of a pool.
+    pub(super) fn handlers(&self) -> Arc<dyn Handlers> {
         Arc::new(PluginHandlers::new(self.sandbox.clone(), self.registry.clone()))
     }
 

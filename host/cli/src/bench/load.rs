@@ -12,33 +12,37 @@ use tokio::task::JoinSet;
 
 use super::pool::BenchPool;
 use super::workload::Workload;
+use crate::args::parse::positive;
 
 /// How many jobs to enqueue, and how.
-#[derive(Clone, Copy, Debug)]
-pub struct Load {
-    /// Number of jobs.
-    pub jobs: NonZeroUsize,
-    /// Number of concurrent enqueue calls.
-    pub outstanding: NonZeroUsize,
-    /// Jobs per enqueue call.
-    pub batch: NonZeroUsize,
+#[derive(Clone, Copy, Debug, clap::Args)]
+pub(crate) struct Load {
+    /// The number of jobs to run
+    #[arg(long, default_value = "50000", value_parser = positive::<NonZeroUsize>)]
+    pub(crate) jobs: NonZeroUsize,
+    /// The number of concurrent enqueue calls
+    #[arg(long, default_value = "256", value_parser = positive::<NonZeroUsize>)]
+    pub(crate) outstanding: NonZeroUsize,
+    /// The number of jobs per enqueue call
+    #[arg(long, default_value = "1", value_parser = positive::<NonZeroUsize>)]
+    pub(crate) batch: NonZeroUsize,
 }
 
 /// How long a load took, from its first enqueue.
-pub struct LoadResult {
+pub(super) struct LoadResult {
     /// The time until the last enqueue was acknowledged.
     pub(super) enqueued: Duration,
     /// The time until the last outcome was recorded.
-    pub total: Duration,
+    pub(super) total: Duration,
 }
 
 impl Load {
     /// Enqueues all jobs and waits until the outcome of each is recorded.
-    pub async fn drive<Q>(self, bench_pool: &BenchPool<Q>, workload: &Workload) -> anyhow::Result<LoadResult> {
+    pub(super) async fn drive<Q>(self, bench_pool: &BenchPool<Q>, workload: &Workload) -> anyhow::Result<LoadResult> {
         let ended = bench_pool.pool.recorded();
         let started = Instant::now();
         let work = async {
-            self.enqueue(&bench_pool.store, Some(&bench_pool.pool.waker()), workload).await?;
+            self.enqueue(&bench_pool.store, &bench_pool.pool.waker(), workload).await?;
             let enqueued = started.elapsed();
             bench_pool.await_ends(ended + self.jobs.get() as u64).await?;
             Ok(LoadResult { enqueued, total: started.elapsed() })
@@ -49,27 +53,20 @@ impl Load {
         }
     }
 
-    /// Enqueues all jobs. Without a `waker`, the pool is in another process and notices the writes by itself.
-    pub async fn enqueue(
-        self,
-        store: &Arc<dyn Store>,
-        waker: Option<&Waker>,
-        workload: &Workload,
-    ) -> anyhow::Result<()> {
+    /// Enqueues all jobs, and wakes the pool after each call.
+    async fn enqueue(self, store: &Arc<dyn Store>, waker: &Waker, workload: &Workload) -> anyhow::Result<()> {
         let left = Arc::new(AtomicUsize::new(self.jobs.get()));
         let workload = Arc::new(workload.clone());
         let mut clients = JoinSet::new();
         for _ in 0..self.outstanding.get() {
             let store = store.clone();
-            let waker = waker.cloned();
+            let waker = waker.clone();
             let left = left.clone();
             let workload = workload.clone();
             clients.spawn(async move {
                 while let Some(count) = take(&left, self.batch.get()) {
                     store.enqueue((0..count).map(|_| workload.job()).collect()).await?;
-                    if let Some(waker) = &waker {
-                        waker.wake();
-                    }
+                    waker.wake();
                 }
                 anyhow::Ok(())
             });

@@ -8,7 +8,7 @@ use sysinfo::{CpuRefreshKind, DiskRefreshKind, Disks, System};
 
 /// The machine before the benchmark, and the versions of jobq and its main libraries.
 #[derive(Clone, Debug, Serialize)]
-pub struct Machine {
+pub(crate) struct Machine {
     cores: usize,
     cpu: Option<String>,
     kernel: String,
@@ -25,7 +25,7 @@ pub struct Machine {
 
 impl Machine {
     /// Detects the machine. The queue will be in `dir`.
-    pub fn detect(dir: &Path) -> Self {
+    pub(crate) fn detect(dir: &Path) -> Self {
         Self {
             cores: std::thread::available_parallelism().map_or(0, usize::from),
             cpu: cpu(),
@@ -40,7 +40,7 @@ impl Machine {
     }
 
     /// Describes the machine in one line, followed by a warning if the build isn't optimised.
-    pub fn text(&self) -> String {
+    pub(crate) fn text(&self) -> String {
         let unknown = || "unknown".to_owned();
         let warning =
             if self.optimised { "" } else { "\nnot an optimised build: these figures are not representative" };

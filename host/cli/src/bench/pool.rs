@@ -20,9 +20,9 @@ const POLL_INTERVAL: Duration = Duration::from_millis(1);
 const TIMEOUT: Duration = Duration::from_secs(60);
 
 /// A queue, by default in a temporary directory, and the pool that runs its jobs.
-pub struct BenchPool<Q = TempDir> {
-    pub store: Arc<dyn Store>,
-    pub pool: Pool,
+pub(super) struct BenchPool<Q = TempDir> {
+    pub(super) store: Arc<dyn Store>,
+    pub(super) pool: Pool,
     outcome_timeout: Duration,
     /// The queue's location: a temporary directory, or a schema in PostgreSQL.
     queue: Q,
@@ -30,28 +30,19 @@ pub struct BenchPool<Q = TempDir> {
 
 impl BenchPool {
     /// Creates a queue below `workspace` and starts the pool.
-    pub fn start(
+    pub(super) fn start(
         workspace: &Path,
         durability: Durability,
         handlers: Arc<dyn Handlers>,
         options: WorkerOptions,
     ) -> anyhow::Result<Self> {
-        Self::start_in(queue_dir(workspace)?, durability, handlers, options)
-    }
-
-    /// Starts the pool on the queue in `queue_dir`, which is created if it is missing.
-    pub fn start_in(
-        queue_dir: TempDir,
-        durability: Durability,
-        handlers: Arc<dyn Handlers>,
-        options: WorkerOptions,
-    ) -> anyhow::Result<Self> {
+        let queue_dir = tempfile::Builder::new().prefix("queue-").tempdir_in(workspace)?;
         let store = open(queue_dir.path(), durability)?;
         Ok(Self::start_on(queue_dir, store, handlers, options))
     }
 
     /// The directory of the queue.
-    pub fn queue_dir(&self) -> &Path {
+    pub(super) fn queue_dir(&self) -> &Path {
         self.queue.path()
     }
 }
@@ -76,7 +67,7 @@ impl<Q> BenchPool<Q> {
     ///
     /// # Errors
     /// Fails if no outcome is recorded within an attempt's time limit plus one minute.
-    pub async fn await_ends(&self, count: u64) -> anyhow::Result<()> {
+    pub(super) async fn await_ends(&self, count: u64) -> anyhow::Result<()> {
         let mut seen = 0;
         let mut since = Instant::now();
         loop {
@@ -98,7 +89,7 @@ impl<Q> BenchPool<Q> {
     }
 
     /// Stops the pool after running attempts have ended, and closes the queue.
-    pub async fn stop(self) -> StoppedPool<Q> {
+    pub(super) async fn stop(self) -> StoppedPool<Q> {
         self.pool.stop(CancellationToken::new()).await;
         self.store.close().await;
         StoppedPool { queue: self.queue }
@@ -106,40 +97,30 @@ impl<Q> BenchPool<Q> {
 }
 
 /// A queue whose pool has stopped. Dropping this deletes its files.
-pub struct StoppedPool<Q = TempDir> {
+pub(super) struct StoppedPool<Q = TempDir> {
     pub(super) queue: Q,
 }
 
 impl StoppedPool {
     /// Checks that all of the `jobs` enqueued for `workload` were done exactly once.
-    pub async fn check(&self, workload: &Workload, jobs: usize) -> anyhow::Result<Delivery> {
-        self.check_some(workload, jobs, jobs).await
+    pub(super) async fn check(&self, workload: &Workload, jobs: usize) -> anyhow::Result<Delivery> {
+        Delivery::check(database(self.queue.path()), workload, jobs).await
     }
-
-    /// Checks that at least `done` of the `jobs` enqueued for `workload` were done, and none twice.
-    pub async fn check_some(&self, workload: &Workload, jobs: usize, done: usize) -> anyhow::Result<Delivery> {
-        Delivery::check(database(self.queue.path()), workload, jobs, done).await
-    }
-}
-
-/// Creates a temporary directory for a queue.
-pub fn queue_dir(workspace: &Path) -> anyhow::Result<TempDir> {
-    Ok(tempfile::Builder::new().prefix("queue-").tempdir_in(workspace)?)
 }
 
 /// The database of the queue in `queue_dir`.
-pub fn database(queue_dir: &Path) -> PathBuf {
+pub(super) fn database(queue_dir: &Path) -> PathBuf {
     queue_dir.join("jobq.db")
 }
 
 /// Opens the queue in `queue_dir`, and creates it if it is missing.
-pub fn open(queue_dir: &Path, durability: Durability) -> anyhow::Result<Arc<dyn Store>> {
+pub(super) fn open(queue_dir: &Path, durability: Durability) -> anyhow::Result<Arc<dyn Store>> {
     let options = QueueOptions { durability, ..QueueOptions::new(database(queue_dir)) };
     Ok(jobq_queue::open(options, OpenMode::Create)?)
 }
 
 /// Returns the name of a durability level, as written in the settings.
-pub const fn durability_name(durability: Durability) -> &'static str {
+pub(super) const fn durability_name(durability: Durability) -> &'static str {
     match durability {
         Durability::Full => "full",
         Durability::Normal => "normal",

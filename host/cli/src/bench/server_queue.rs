@@ -44,6 +44,6 @@ impl ServerQueue {
         let audit = Audit { all: found.get(0), completed: found.get(1), once: found.get(2), dead_error: found.get(3) };
 
         client.batch_execute(&format!("SET client_min_messages = warning; DROP SCHEMA {schema} CASCADE")).await?;
-        Ok(audit.judge(i64::try_from(jobs)?, i64::try_from(jobs)?))
+        Ok(audit.judge(i64::try_from(jobs)?))
     }
 }

@@ -3,12 +3,12 @@
 use std::time::Duration;
 
 /// Returns `count` divided by `time`, per second.
-pub fn rate(count: u64, time: Duration) -> f64 {
+pub(super) fn rate(count: u64, time: Duration) -> f64 {
     count as f64 / time.as_secs_f64()
 }
 
 /// Returns the median, or 0 if there are no samples.
-pub fn median(samples: impl IntoIterator<Item = f64>) -> f64 {
+pub(super) fn median(samples: impl IntoIterator<Item = f64>) -> f64 {
     let mut sorted: Vec<f64> = samples.into_iter().collect();
     sorted.sort_by(f64::total_cmp);
     match sorted.len() {

@@ -97,7 +97,7 @@ impl Figures {
 /// each time in a fresh queue.
 pub(crate) async fn measure(plan: &Plan, options: &WorkerOptions, workspace: &Path) -> anyhow::Result<Report> {
     let machine = Machine::detect(workspace);
-    let guests = Guests::load(workspace, &[&plan.workload], options).await?;
+    let guests = Guests::load(workspace, &plan.workload, options).await?;
     guests.check_once(&plan.workload, options.job_types.of(plan.workload.job_type.as_str())).await?;
 
     let mut runs = Vec::new();

@@ -10,13 +10,13 @@ const NOOP: &[u8] = include_bytes!("../../embedded/bench/noop.wasm");
 
 /// A handler and its payload.
 #[derive(Clone, Debug)]
-pub struct Workload {
-    pub job_type: JobType,
+pub(crate) struct Workload {
+    pub(crate) job_type: JobType,
     /// The extension of the plugin's file, without the dot.
-    pub extension: &'static str,
+    pub(crate) extension: &'static str,
     /// The content of the plugin's file.
-    pub plugin: Vec<u8>,
-    pub payload: Payload,
+    pub(crate) plugin: Vec<u8>,
+    pub(crate) payload: Payload,
 }
 
 /// The fields that describe a workload in a report.
@@ -27,18 +27,18 @@ pub(crate) struct WorkloadSummary {
 }
 
 /// Returns a JSON string that is `bytes` long, including its quotes. Fails if `bytes` is less than 2.
-pub fn filler(bytes: usize) -> anyhow::Result<Payload> {
+pub(crate) fn filler(bytes: usize) -> anyhow::Result<Payload> {
     Payload::parse(format!("\"{}\"", "x".repeat(bytes.saturating_sub(2))), bytes).context("a string is a payload")
 }
 
 impl Workload {
     /// The built-in no-op handler.
-    pub fn noop(payload: Payload) -> anyhow::Result<Self> {
+    pub(crate) fn noop(payload: Payload) -> anyhow::Result<Self> {
         Ok(Self { job_type: JobType::parse("noop")?, extension: WASM, plugin: NOOP.to_vec(), payload })
     }
 
     /// A job with one attempt, so that no retry hides a failure from the report.
-    pub fn job(&self) -> NewJob {
+    pub(crate) fn job(&self) -> NewJob {
         NewJob { max_attempts: Some(1), ..NewJob::new(self.job_type.clone(), self.payload.clone()) }
     }
 

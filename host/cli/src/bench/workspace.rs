@@ -11,12 +11,11 @@ use super::error::BenchError;
 /// How long to wait for remaining tasks after the benchmark has ended.
 const SHUTDOWN_TIMEOUT: Duration = Duration::from_secs(2);
 
-/// Runs `work` in a fresh directory below `dir`, on a multi-threaded runtime, until it ends or a signal arrives. A
-/// signal drops the future, so `work` must kill its child processes when it is dropped.
+/// Runs `work` in a fresh directory below `dir`, on a multi-threaded runtime, until it ends or a signal arrives.
 ///
 /// # Errors
 /// Fails if `work` fails, if a signal interrupts it, or if the directory can't be created or deleted.
-pub(super) fn in_workspace<T, W>(dir: &Path, work: impl FnOnce(PathBuf) -> W) -> anyhow::Result<T>
+pub(crate) fn in_workspace<T, W>(dir: &Path, work: impl FnOnce(PathBuf) -> W) -> anyhow::Result<T>
 where
     W: Future<Output = anyhow::Result<T>>,
 {

@@ -18,7 +18,7 @@ use super::{log, terminal};
 
 /// How data is printed on stdout.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, ValueEnum)]
-pub enum Format {
+pub(crate) enum Format {
     /// Human-readable text.
     #[default]
     Table,
@@ -29,7 +29,7 @@ pub enum Format {
 }
 
 /// Prints one value, as the text from `render_text` or as JSON.
-pub fn one<T: Serialize>(format: Format, thing: &T, render_text: impl FnOnce() -> String) -> anyhow::Result<()> {
+pub(crate) fn one<T: Serialize>(format: Format, thing: &T, render_text: impl FnOnce() -> String) -> anyhow::Result<()> {
     let text = match format {
         Format::Table => render_text(),
         Format::Json => serde_json::to_string_pretty(thing)?,
@@ -131,7 +131,7 @@ pub(crate) fn print_stderr(text: impl Display) {
 
 /// A column of a table, and what happens to it on a narrow terminal.
 #[derive(Clone, Copy, Debug)]
-pub enum Column {
+pub(crate) enum Column {
     /// Never truncated or wrapped, such as an id.
     Whole(&'static str),
     /// Truncated to fit.
@@ -171,7 +171,10 @@ const MIN_WIDTH: u16 = 12;
 const READABLE: u16 = 40;
 
 /// Formats a table with a header. On a terminal, it is fitted to the width; otherwise nothing is truncated.
-pub fn table<const N: usize, C: Into<Cell>>(columns: [Column; N], rows: impl IntoIterator<Item = [C; N]>) -> String {
+pub(crate) fn table<const N: usize, C: Into<Cell>>(
+    columns: [Column; N],
+    rows: impl IntoIterator<Item = [C; N]>,
+) -> String {
     let mut table = Table::new();
     table.load_style(NOTHING).force_no_tty().set_truncation_indicator("…");
     table.set_header(columns.map(Column::name));

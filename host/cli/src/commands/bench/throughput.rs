@@ -1,14 +1,20 @@
 //! `jobq bench throughput`.
 
 use std::num::{NonZeroU32, NonZeroUsize};
+use std::path::PathBuf;
+
+use jobq_daemon::config::Settings;
+use jobq_queue::Retention;
+use jobq_worker::{ServedTypes, WorkerOptions};
 
 use super::workload::WorkloadArgs;
 use crate::args::parse::positive;
 use crate::bench::throughput::{Plan, Report, measure};
-use crate::bench::{Durability, Load, LoadArgs, Workload, WorkspaceArgs, filler, pool_options, progress};
+use crate::bench::{Load, Workload, filler, in_workspace};
 use crate::context::Context;
 use crate::print::output;
 use crate::print::output::Column;
+use crate::print::terminal::LiveLine;
 
 /// The text that follows the options in `--help`.
 pub(super) const HELP: &str = "\
@@ -34,7 +40,7 @@ Examples:
 #[derive(Debug, clap::Args)]
 pub(crate) struct Args {
     #[command(flatten)]
-    load: LoadArgs,
+    load: Load,
     /// The durability of the temporary queue
     #[arg(long, value_enum, default_value = "full")]
     durability: Durability,
@@ -55,8 +61,27 @@ pub(crate) struct Args {
     /// Measure a standard set of option combinations, and print one row for each
     #[arg(long, conflicts_with_all = ["outstanding", "batch", "durability", "payload", "payload_bytes"])]
     all: bool,
-    #[command(flatten)]
-    workspace: WorkspaceArgs,
+    /// The directory for the temporary queue. Choose one on the disk that you want to measure
+    #[arg(long, default_value = ".")]
+    dir: PathBuf,
+}
+
+/// What an acknowledged write survives.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, clap::ValueEnum)]
+enum Durability {
+    /// Writes survive a power failure
+    Full,
+    /// Writes survive a process crash
+    Normal,
+}
+
+impl From<Durability> for jobq_queue::Durability {
+    fn from(durability: Durability) -> Self {
+        match durability {
+            Durability::Full => Self::Full,
+            Durability::Normal => Self::Normal,
+        }
+    }
 }
 
 pub(super) fn run(args: &Args, context: &Context) -> anyhow::Result<()> {
@@ -65,11 +90,13 @@ pub(super) fn run(args: &Args, context: &Context) -> anyhow::Result<()> {
     options.concurrency = args.concurrency.unwrap_or(options.concurrency);
     let plans = plans(args, workload)?;
 
-    let reports = args.workspace.run(async |workspace| {
+    let reports = in_workspace(&args.dir, async |workspace| {
         let mut reports = Vec::new();
-        let mut progress = progress();
+        let mut progress = LiveLine::on_stderr();
         for plan in &plans {
-            progress(&describe(plan));
+            if let Some(line) = &mut progress {
+                line.draw(&describe(plan));
+            }
             reports.push(measure(plan, &options, &workspace).await?);
         }
         Ok(reports)
@@ -85,10 +112,15 @@ pub(super) fn run(args: &Args, context: &Context) -> anyhow::Result<()> {
     Ok(())
 }
 
+/// Returns the worker options from the settings, changed to serve every type and to keep finished jobs.
+fn pool_options(settings: &Settings) -> WorkerOptions {
+    WorkerOptions { types: ServedTypes::All, retention: Retention::default(), ..settings.worker.clone() }
+}
+
 /// Returns the plan that the flags describe, or with `--all`, the standard combinations.
 fn plans(args: &Args, workload: Workload) -> anyhow::Result<Vec<Plan>> {
     let base = Plan {
-        load: args.load.into(),
+        load: args.load,
         durability: args.durability.into(),
         server: args.database.clone(),
         workload,
