@@ -7,7 +7,6 @@ use std::time::Duration;
 use std::{fmt, fs};
 
 use brotli_decompressor::Decompressor;
-use sha2::{Digest, Sha256};
 
 /// Every language that has an engine.
 pub(crate) static LANGUAGES: [Language; 2] = [
@@ -79,11 +78,11 @@ impl Language {
         _ = PYTHON_ENGINE.set(source);
     }
 
-    /// Returns the SHA-256 of the engine as it is stored, which identifies its code in the cache.
+    /// Returns the BLAKE3 hash of the engine as it is stored, which identifies its code in the cache.
     pub(crate) fn engine_digest(&self) -> io::Result<[u8; 32]> {
         Ok(match (self.engine)().ok_or_else(not_built)? {
-            EngineSource::Compressed(bytes) => Sha256::digest(bytes).into(),
-            EngineSource::File(path) => Sha256::digest(read_file(path)?).into(),
+            EngineSource::Compressed(bytes) => blake3::hash(bytes).into(),
+            EngineSource::File(path) => blake3::hash(&read_file(path)?).into(),
         })
     }
 

@@ -4,12 +4,15 @@ use std::fs::File;
 use std::io::{self, Read, Seek, Write};
 use std::os::fd::AsRawFd;
 
-use sha2::{Digest as _, Sha256};
 use wasmtime::Engine;
 use wasmtime::component::Component;
 
 use super::key::{CacheKey, TAG_LEN};
 use crate::sys;
+
+/// The version of an entry's layout and tag. It is part of the file name, so that an entry in another format is left to
+/// eviction instead of being reported as damaged.
+pub(super) const ENTRY_FORMAT: u32 = 2;
 
 /// A file with the output of wasmtime's compiler. It was written by this process or its compiler process, or is an
 /// entry of the cache with a valid tag.
@@ -32,11 +35,10 @@ impl Compiled {
     /// Wraps the cache entry `name`. Fails unless its tag was made with `key`.
     pub(super) fn from_entry(mut file: File, name: &str, key: &CacheKey) -> io::Result<Self> {
         let code_len = file.metadata()?.len().saturating_sub(TAG_LEN as u64);
-        let mut sum = Sha256::new();
-        io::copy(&mut (&file).take(code_len), &mut sum)?;
+        let sum = hash((&file).take(code_len))?;
         let mut tag = [0; TAG_LEN];
         file.read_exact(&mut tag)?;
-        if !key.verifies(name, &sum.finalize(), &tag) {
+        if !key.verifies(name, sum.as_bytes(), &tag) {
             return Err(io::Error::new(io::ErrorKind::InvalidData, "it is damaged, or was compiled elsewhere"));
         }
         Ok(Self(file))
@@ -49,12 +51,11 @@ impl Compiled {
 
     /// Writes the code and its tag to `entry`, which becomes the cache entry `name`.
     pub(super) fn write_entry(&mut self, entry: &mut File, name: &str, key: &CacheKey) -> io::Result<()> {
-        let mut sum = Sha256::new();
         self.0.rewind()?;
-        io::copy(&mut self.0, &mut sum)?;
+        let sum = hash(&self.0)?;
         self.0.rewind()?;
         io::copy(&mut self.0, entry)?;
-        entry.write_all(&key.sign(name, &sum.finalize()))
+        entry.write_all(&key.sign(name, sum.as_bytes()))
     }
 
     /// Loads the code. It is mapped from its file if possible, and otherwise copied, as on a file system that is
@@ -88,4 +89,10 @@ impl Compiled {
     pub(crate) fn into_file(self) -> File {
         self.0
     }
+}
+
+/// Hashes code with BLAKE3. Every process that loads a script checks up to 100 MiB, which would take SHA-256 most of a
+/// second on a processor without SHA instructions.
+fn hash(code: impl Read) -> io::Result<blake3::Hash> {
+    Ok(blake3::Hasher::new().update_reader(code)?.finalize())
 }

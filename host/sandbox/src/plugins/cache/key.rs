@@ -65,7 +65,7 @@ impl CacheKey {
         hex::encode(&self.sign("id", &[])[..4])
     }
 
-    /// Returns the tag for content with the SHA-256 `sum`. The tag also covers `name`, so that the code of one plugin
+    /// Returns the tag for content with the hash `sum`. The tag also covers `name`, so that the code of one plugin
     /// can't be passed off as that of another.
     pub(super) fn sign(&self, name: &str, sum: &[u8]) -> Tag {
         let mut tag = [0; TAG_LEN];

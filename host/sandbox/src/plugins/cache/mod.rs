@@ -23,7 +23,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 
 use parking_lot::Mutex;
 
-use self::code::Compiled;
+use self::code::{Compiled, ENTRY_FORMAT};
 use self::eviction::NotStored;
 use self::files::{CODE, mark_in_use, open_regular, temporary_file};
 use self::function_store::Functions;
@@ -180,7 +180,7 @@ pub(super) fn entry_name(digest: [u8; 32], metering: Metering, sandbox: &Sandbox
 }
 
 fn code_file(name: &str, key: &CacheKey) -> String {
-    format!("{name}-{}.{CODE}", key.id())
+    format!("{name}-{}-v{ENTRY_FORMAT}.{CODE}", key.id())
 }
 
 /// Returns the real path of the cache's directory, or the message that says why it isn't used.
