@@ -193,7 +193,18 @@ impl TestProject {
 
     /// Waits until a job is `status`, and returns what `show` prints.
     pub(crate) fn await_status(&self, id: &str, status: &str) -> Value {
-        eventually(&format!("job {id} to be {status}"), || Some(self.show(id)).filter(|job| job["status"] == status))
+        // A query is far cheaper than a process, so `show` runs only once the project's own file has the status.
+        let has_file = self.server.is_none() && self.path("jobq.db").exists();
+        let connection = has_file.then(|| self.sql());
+        eventually(&format!("job {id} to be {status}"), || {
+            if let Some(connection) = &connection {
+                let mut query = connection.prepare_cached("SELECT 1 FROM jobs WHERE id = ?1 AND status = ?2").unwrap();
+                if !query.exists([id, status]).unwrap() {
+                    return None;
+                }
+            }
+            Some(self.show(id)).filter(|job| job["status"] == status)
+        })
     }
 
     /// Waits until a job is suspended in the wait `name`, and returns what `show` prints.
