@@ -35,7 +35,7 @@ fn throughput_is_reported_with_its_floors() {
     has_machine(&report);
 }
 
-#[test]
+#[slow_test]
 fn the_figures_are_medians_of_the_runs() {
     let project = TestProject::new("");
     let args = ["throughput", "--jobs", "100", "--runs", "3", "--durability", "normal", "--payload-bytes", "4096"];
@@ -58,7 +58,7 @@ fn floors_can_be_left_out() {
     }
 }
 
-#[test]
+#[slow_test]
 fn all_usual_combinations_are_a_table() {
     let project = TestProject::new("");
     let output = project.jobq(&["bench", "throughput", "--all", "--jobs", "100", "-o", "ndjson"]);

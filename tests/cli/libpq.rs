@@ -67,7 +67,7 @@ fn tls_server(name: &str, method: &str, settings: &str) -> (Server, TestProject,
     (server, project, port)
 }
 
-#[test]
+#[slow_test]
 fn client_certificates_and_the_modes_that_verify() {
     let (_server, project, port) = tls_server("v3", "cert", "");
     let url = |host: &str, options: &str| format!("postgres://jobq@{host}:{port}/postgres?{options}");
@@ -91,7 +91,7 @@ fn client_certificates_and_the_modes_that_verify() {
     assert_both(&project, true, &url("localhost", "sslmode=verify-full"), &[]);
 }
 
-#[test]
+#[slow_test]
 fn old_and_self_signed_server_certificates() {
     for (name, settings, options) in [
         ("v1", "", "sslmode=require"),

@@ -58,7 +58,7 @@ fn commands_neither_print_a_connection_string_nor_create_a_file_for_it() {
     assert!(enqueue().env("JOBQ_QUEUE__DATABASE", "./a=b.db").output().unwrap().status.success());
 }
 
-#[test]
+#[slow_test]
 fn no_problem_in_the_settings_quotes_a_password() {
     let mut forms = Vec::from(
         [

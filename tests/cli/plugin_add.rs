@@ -4,7 +4,7 @@ use std::fs;
 
 use crate::project::TestProject;
 
-#[test]
+#[slow_test]
 fn every_bundled_plugin_can_be_added_and_then_runs() {
     let project = TestProject::new("");
     let plugins = fs::read_dir(concat!(env!("CARGO_MANIFEST_DIR"), "/../../plugins")).unwrap();

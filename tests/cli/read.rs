@@ -170,7 +170,7 @@ fn a_list_that_is_cut_reports_how_many_jobs_there_are() {
 }
 
 /// The list has 60 MB of payloads, results and errors.
-#[test]
+#[slow_test]
 fn a_long_list_takes_little_memory() {
     needs_linux("/proc");
     let project = TestProject::new("");

@@ -41,7 +41,7 @@ fn run(project: &TestProject, args: &[&str]) -> String {
     output.stdout.trim_end().to_owned()
 }
 
-#[test]
+#[slow_test]
 fn the_jobs_of_0_1_0_finish() {
     finish_jobs(&restore("0.1.0", "jobs"));
 }

@@ -173,7 +173,7 @@ fn a_compilation_is_stopped_when_its_file_is_replaced_or_removed() {
     daemon.stop();
 }
 
-#[test]
+#[slow_test]
 fn a_long_compilation_and_its_failure_are_reported_to_a_waiting_command() {
     let project = project_with_own_cache();
     let mut daemon = project.daemon();
@@ -203,7 +203,7 @@ fn imports_are_checked_before_compiling() {
     }
 }
 
-#[test]
+#[slow_test]
 fn a_changed_component_takes_intact_functions_from_the_cache() {
     let dir = tempfile::tempdir().unwrap();
     let sandbox = sandbox();

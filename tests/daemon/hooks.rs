@@ -28,7 +28,7 @@ fn receive(mut stream: TcpStream, status: &str) -> Value {
     serde_json::from_slice(&body).unwrap()
 }
 
-#[test]
+#[slow_test]
 fn many_deaths_are_reported_once_in_few_messages_and_a_late_queue_too() {
     let listener = TcpListener::bind("127.0.0.1:0").unwrap();
     let origin = format!("http://{}", listener.local_addr().unwrap());

@@ -58,7 +58,7 @@ fn a_daemon_that_is_started_again_runs_the_jobs_of_the_killed_one_at_once() {
     daemon.stop();
 }
 
-#[test]
+#[slow_test]
 fn both_hosts_run_jobs_and_show_the_same() {
     let [first, second] = hosts("[worker]\nconcurrency = 2\n");
     let one = first.daemon();
@@ -164,7 +164,7 @@ fn waits_and_signals_move_with_the_queue() {
     assert_eq!([&target.await_operations(&parent)[2], &target.await_operations(&waiter)[0]], ["[1]", "2"]);
 }
 
-#[test]
+#[slow_test]
 fn the_demo_leaves_a_queue_to_inspect_in_a_schema_of_its_own() {
     let project = TestProject::new("");
     let url = project.server.as_ref().unwrap().url.clone();
@@ -186,7 +186,7 @@ fn hosts_may_share_the_sessions_of_pgbouncer() {
     second.plugin("echo", "echo");
     let daemons = [first.daemon(), second.daemon()];
     let ids: Vec<String> =
-        (0..100).map(|number| first.enqueue("echo", &number.to_string(), &["--key", &number.to_string()])).collect();
+        (0..20).map(|number| first.enqueue("echo", &number.to_string(), &["--key", &number.to_string()])).collect();
     for (number, id) in ids.iter().enumerate() {
         let job = second.await_status(id, "completed");
         assert_eq!((&job["result"], &job["attempts"]), (&number.to_string().into(), &1.into()));
@@ -211,7 +211,7 @@ fn a_daemon_waits_for_a_server_that_starts_later() {
     daemon.stop();
 }
 
-#[test]
+#[slow_test]
 fn an_outage_of_the_server_is_logged_when_it_begins_and_when_it_ends() {
     let server = postgres::Server::start();
     let project = TestProject::at(Some(Server { url: server.url().to_owned(), schema: "away".to_owned() }), "");

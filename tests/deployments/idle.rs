@@ -17,7 +17,7 @@ fn multiply(served: &Served, count: u32) {
     ));
 }
 
-#[test]
+#[slow_test]
 fn more_types_than_can_be_active_all_get_their_turn() {
     let served = start("");
     served.deploy("acme.0", &returning("job.jobType"));

@@ -55,7 +55,7 @@ fn empty_files_leave_some_inodes() {
     assert_reserve_is_kept("size=1g,nr_inodes=5000", filler);
 }
 
-#[test]
+#[slow_test]
 fn follow_ups_are_denied_before_the_disk_is_full() {
     let served = start("size=64m", "");
     let mut results = std::iter::repeat_with(|| run(&served, 1, &follow_up())[0]["result"].to_string());

@@ -10,7 +10,7 @@ use super::arena::Arena;
 use super::loader::{component_with, large_table, nested_loops, sparse_data, unused_module};
 use super::seeds;
 
-#[test]
+#[slow_test]
 fn no_file_costs_the_daemon_more_than_its_budget() {
     let arena = Arena::start("");
     let mut loaded = 0;

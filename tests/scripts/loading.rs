@@ -80,7 +80,7 @@ fn no_state_leaks_between_attempts_or_scripts() {
     }
 }
 
-#[test]
+#[slow_test]
 fn endless_top_level_code_fails_the_load_with_its_line() {
     let attempt = run(&format!("function spin() {{\n  for (;;) {{}}\n}}\nspin()\n{}", returning("1")), "{}");
     let error = attempt.load_error();

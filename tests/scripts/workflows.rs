@@ -337,7 +337,7 @@ fn cancelling_reaches_the_children_that_are_not_awaited_only_on_request() {
     }
 }
 
-#[test]
+#[slow_test]
 fn a_step_can_start_as_many_jobs_as_a_wait_covers_and_more_is_fatal_at_once() {
     let project = flow(
         "const start = () => Array.from({ length: payload.count }, () => ctx.enqueue('stuck', {}))

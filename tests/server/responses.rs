@@ -30,7 +30,7 @@ fn field_of_each(list: &Value, name: &str) -> Vec<Value> {
     list.as_array().unwrap().iter().map(|item| item[name].clone()).collect()
 }
 
-#[test]
+#[slow_test]
 fn unread_streams_of_a_long_log_take_little_memory() {
     let served = Served::external("");
     let id = served.add(&json!({}));
@@ -67,7 +67,7 @@ fn unread_streams_of_a_long_log_take_little_memory() {
     assert_eq!(served.project.jobq(&["logs", &id, "--follow"]).stdout.lines().count(), messages.len());
 }
 
-#[test]
+#[slow_test]
 fn unread_attempts_with_long_errors_take_little_memory() {
     let served = Served::external("");
     let id = served.add(&json!({ "max_attempts": 40 }));
@@ -115,7 +115,7 @@ fn a_claim_of_large_jobs_delivers_every_payload() {
     served.done("complete", &jobs[11]["lease"], &json!({}));
 }
 
-#[test]
+#[slow_test]
 fn unread_large_jobs_share_a_limit_that_spares_small_responses() {
     let served = Served::external("");
     let small = served.add(&json!({}));

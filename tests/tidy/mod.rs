@@ -89,6 +89,17 @@ fn the_tests_of_the_invariants_and_guarantees_exist() {
     assert!(named.is_empty(), "INVARIANTS.md or GUARANTEES.md names tests that don't exist: {named:?}");
 }
 
+#[test]
+fn the_tests_of_the_invariants_are_in_the_gate() {
+    let listed = read("tests/INVARIANTS.md");
+    let files = ["tests", "host/queue/tests", "host/sandbox/tests"].map(sources).concat();
+    let marked = files.iter().flat_map(|(_, code)| code.split("\n#[slow_test").skip(1));
+    let mut slow: Vec<&str> = marked.filter_map(|code| code.split_once("fn ")?.1.split('(').next()).collect();
+    assert!(!slow.is_empty());
+    slow.retain(|name| listed.contains(&format!("::{name}`")));
+    assert!(slow.is_empty(), "INVARIANTS.md names slow tests, which the gate doesn't run: {slow:?}");
+}
+
 /// `tests/GUARANTEES.md` lists tests outside the main suites as "`name`, `name` in `path`".
 #[test]
 fn the_files_of_the_guarantees_contain_their_tests() {

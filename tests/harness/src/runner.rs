@@ -2,18 +2,23 @@
 
 use std::cell::Cell;
 use std::process::ExitCode;
+use std::sync::{LazyLock, Mutex};
+use std::time::Instant;
 use std::{env, panic, thread};
 
 use libtest_mimic::{Arguments, Completion, Failed, Trial};
 
 use crate::postgres;
 use crate::skip::Skipped;
+use crate::timings::Timings;
 
 /// If this variable is set, a skipped test fails. CI sets it.
 const NO_SKIP: &str = "JOBQ_TEST_NO_SKIP";
 
 /// How many tests run at the same time, unless `--test-threads` is given. Many spend their time waiting for a timer.
 const TESTS_PER_CORE: usize = 2;
+
+static TIMINGS: LazyLock<Mutex<Timings>> = LazyLock::new(Mutex::default);
 
 /// Where a test keeps its queue.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -44,6 +49,27 @@ impl Backend {
 pub struct Test {
     pub path: &'static str,
     pub function: fn(),
+    pub is_slow: bool,
+}
+
+impl Test {
+    /// Returns the test's path without the name of its binary.
+    fn name(&self) -> &'static str {
+        let (_binary, name) = self.path.split_once("::").unwrap();
+        name
+    }
+
+    fn trial(&self, name: String, backend: Backend) -> Trial {
+        let module = self.name().rsplit_once("::").map_or("", |(module, _)| module);
+        let function = self.function;
+        let trial = Trial::ignorable_test(name.clone(), move || {
+            let started = Instant::now();
+            let completion = run_one(name.clone(), function, backend, env::var_os(NO_SKIP).is_none())?;
+            TIMINGS.lock().unwrap().add(module, &name, started.elapsed());
+            Ok(completion)
+        });
+        trial.with_ignored_flag(self.is_slow)
+    }
 }
 
 inventory::collect!(Test);
@@ -51,46 +77,53 @@ inventory::collect!(Test);
 #[doc(hidden)]
 #[macro_export]
 macro_rules! register {
-    ($function:ident) => {
+    ($function:ident, $is_slow:literal) => {
         $crate::inventory::submit! {
-            $crate::Test { path: concat!(module_path!(), "::", stringify!($function)), function: $function }
+            $crate::Test {
+                path: concat!(module_path!(), "::", stringify!($function)),
+                function: $function,
+                is_slow: $is_slow,
+            }
         }
     };
 }
 
-/// Runs the tests that the command line selects.
+/// Runs the tests that the command line selects, and prints the slowest ones to stderr.
 ///
 /// A test in one of `modules` runs once per listed backend, with a suffix such as `::postgres`. The others run on SQLite.
+/// A test in one of `slow_on_postgres` also runs on PostgreSQL, as a [slow test](macro@crate::slow_test).
 ///
 /// # Panics
-/// If one of `modules` has no tests.
-pub fn run(modules: &[(&str, &[Backend])]) -> ExitCode {
+/// If a listed module has no tests.
+pub fn run(modules: &[(&str, &[Backend])], slow_on_postgres: &[&str]) -> ExitCode {
     let mut arguments = Arguments::from_args();
     let cores = thread::available_parallelism().map_or(1, usize::from);
     arguments.test_threads.get_or_insert(TESTS_PER_CORE * cores);
-    libtest_mimic::run(&arguments, trials(inventory::iter::<Test>, modules)).exit_code()
+    let conclusion = libtest_mimic::run(&arguments, trials(inventory::iter::<Test>, modules, slow_on_postgres));
+    eprint!("{}", TIMINGS.lock().unwrap().report());
+    conclusion.exit_code()
 }
 
-fn trials<'a>(tests: impl IntoIterator<Item = &'a Test>, modules: &[(&str, &[Backend])]) -> Vec<Trial> {
+fn trials<'a>(
+    tests: impl IntoIterator<Item = &'a Test>,
+    modules: &[(&str, &[Backend])],
+    slow_on_postgres: &[&str],
+) -> Vec<Trial> {
     let is_in = |name: &str, module: &str| name.starts_with(&format!("{module}::"));
     let mut trials = Vec::new();
-    for &Test { path, function } in tests {
-        let (_binary, name) = path.split_once("::").unwrap();
-        let trial = |name: String, backend| {
-            Trial::ignorable_test(name.clone(), move || {
-                run_one(name, function, backend, env::var_os(NO_SKIP).is_none())
-            })
-        };
-        match modules.iter().find(|(module, _)| is_in(name, module)) {
-            Some((_, backends)) => {
-                trials.extend(
-                    backends.iter().map(|&backend| trial(format!("{name}::{backend:?}").to_lowercase(), backend)),
-                );
-            }
-            None => trials.push(trial(name.to_owned(), Backend::Sqlite)),
+    for test in tests {
+        let name = test.name();
+        let on = |backend| test.trial(format!("{name}::{backend:?}").to_lowercase(), backend);
+        if let Some((_, backends)) = modules.iter().find(|(module, _)| is_in(name, module)) {
+            trials.extend(backends.iter().copied().map(on));
+        } else if slow_on_postgres.iter().any(|module| is_in(name, module)) {
+            trials.push(on(Backend::Sqlite));
+            trials.push(on(Backend::Postgres).with_ignored_flag(true));
+        } else {
+            trials.push(test.trial(name.to_owned(), Backend::Sqlite));
         }
     }
-    for (module, _) in modules {
+    for module in modules.iter().map(|(module, _)| module).chain(slow_on_postgres) {
         assert!(trials.iter().any(|trial| is_in(trial.name(), module)), "`{module}` has no tests");
     }
     trials.sort_by(|a, b| a.name().cmp(b.name()));
@@ -120,8 +153,10 @@ mod tests {
     use super::*;
     use crate::skip;
 
-    const TESTS: [Test; 2] =
-        [Test { path: "it::store::a", function: || () }, Test { path: "it::storefront::b", function: || () }];
+    const TESTS: [Test; 2] = [
+        Test { path: "it::store::a", function: || (), is_slow: false },
+        Test { path: "it::storefront::b", function: || (), is_slow: true },
+    ];
 
     #[test]
     fn a_skipped_test_is_ignored_or_fails_but_never_passes() {
@@ -138,14 +173,21 @@ mod tests {
 
     #[test]
     fn a_listed_module_runs_once_per_backend() {
-        let trials = trials(&TESTS, &[("store", &[Backend::Memory, Backend::Postgres])]);
+        let trials = trials(&TESTS, &[("store", &[Backend::Memory, Backend::Postgres])], &[]);
         let names: Vec<_> = trials.iter().map(Trial::name).collect();
         assert_eq!(names, ["store::a::memory", "store::a::postgres", "storefront::b"]);
     }
 
     #[test]
+    fn only_slow_tests_are_ignored() {
+        let trials = trials(&TESTS, &[], &["store"]);
+        let flags: Vec<_> = trials.iter().map(|trial| (trial.name(), trial.has_ignored_flag())).collect();
+        assert_eq!(flags, [("store::a::postgres", true), ("store::a::sqlite", false), ("storefront::b", true)]);
+    }
+
+    #[test]
     #[should_panic = "`moved` has no tests"]
     fn a_listed_module_must_exist() {
-        trials(&TESTS, &[("moved", &[Backend::Memory])]);
+        trials(&TESTS, &[("moved", &[Backend::Memory])], &[]);
     }
 }

@@ -67,8 +67,8 @@ proptest! {
 #[test]
 fn deep_nesting_is_refused() {
     for open in ["[", "{a="] {
-        let text = format!("x = {}", open.repeat(100_000));
+        let text = format!("x = {}", open.repeat(20_000));
         assert!(check_text(&text, &[]).is_err());
     }
-    assert!(check_text(&format!("{}a = 1", "a.".repeat(100_000)), &[]).is_err());
+    assert!(check_text(&format!("{}a = 1", "a.".repeat(20_000)), &[]).is_err());
 }

@@ -21,13 +21,16 @@ mod store;
 use jobq_harness::Backend::{Memory, Postgres, Sqlite};
 
 fn main() -> std::process::ExitCode {
-    let exit_code = jobq_harness::run(&[
-        ("store", &[Sqlite, Postgres, Memory]),
-        ("set_aside", &[Sqlite, Postgres]),
-        ("sql_keys", &[Sqlite, Postgres]),
-        ("sql_signals", &[Sqlite, Postgres]),
-        ("idle_groups", &[Sqlite, Postgres]),
-    ]);
+    let exit_code = jobq_harness::run(
+        &[
+            ("store", &[Sqlite, Postgres, Memory]),
+            ("set_aside", &[Sqlite, Postgres]),
+            ("sql_keys", &[Sqlite, Postgres]),
+            ("sql_signals", &[Sqlite, Postgres]),
+            ("idle_groups", &[Sqlite, Postgres]),
+        ],
+        &[],
+    );
     #[cfg(debug_assertions)]
     statements::assert_all_were_executed();
     exit_code

@@ -44,7 +44,7 @@ async fn every_import_of_0_1_0_still_works() {
     }
 }
 
-#[test]
+#[slow_test]
 async fn handlers_of_0_1_0_in_other_languages_still_run() {
     let failed = |message: &str, after| GuestOutcome::Failed { message: message.into(), after };
     for file in ["c.wasm", "zig.wasm", "javascript.wasm"] {

@@ -323,7 +323,7 @@ fn a_handler_without_its_function_is_refused() {
     assert!(matches!(load(&handler(module), Metering::Time), Err(LoadError::Encode(_))));
 }
 
-#[test]
+#[slow_test]
 fn a_table_can_hold_more_functions_than_wasmtime_allows_by_default() {
     let count = 33_000;
     let indexes: String = (0..count).map(|index| format!("{index} ")).collect();

@@ -43,5 +43,5 @@ mod tmp;
 mod traces;
 
 fn main() -> std::process::ExitCode {
-    jobq_harness::run(&[])
+    jobq_harness::run(&[], &[])
 }

@@ -86,7 +86,7 @@ async fn a_line_over_the_copy_limit_is_a_descriptive_trap() {
     assert!(text.contains("to the host in one call"), "{text}");
 }
 
-#[test]
+#[slow_test]
 async fn a_million_empty_lines_do_not_fill_the_host() {
     let (report, lines) = logging(1_000_000, 0).beside_a_neighbour().await;
     assert_eq!(report.outcome, GuestOutcome::Completed(String::new()));

@@ -34,8 +34,8 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use self::script::{Script, shrink};
 use self::world::World;
 
-/// The number of histories in a test run.
-const HISTORIES: u64 = 10_000;
+/// The number of histories in a test run. `.ci/full simulation` runs more.
+const HISTORIES: u64 = 1000;
 
 #[test]
 fn every_history_keeps_the_invariants() {

@@ -1,4 +1,4 @@
-//! The `#[test]` attribute of `jobq-harness`.
+//! The `#[test]` and `#[slow_test]` attributes of `jobq-harness`.
 
 use proc_macro::TokenStream;
 
@@ -8,6 +8,16 @@ use proc_macro::TokenStream;
 /// another.
 #[proc_macro_attribute]
 pub fn test(arguments: TokenStream, function: TokenStream) -> TokenStream {
+    register(&arguments, function, false)
+}
+
+/// Like [`macro@test`], but the test runs only with `--ignored` or `--include-ignored`.
+#[proc_macro_attribute]
+pub fn slow_test(arguments: TokenStream, function: TokenStream) -> TokenStream {
+    register(&arguments, function, true)
+}
+
+fn register(arguments: &TokenStream, function: TokenStream, is_slow: bool) -> TokenStream {
     let words: Vec<String> = function.clone().into_iter().map(|token| token.to_string()).collect();
     let keyword = words.iter().position(|word| word == "fn").expect("#[test] applies to functions");
     let runtime = match (words[..keyword].iter().any(|word| word == "async"), arguments.is_empty()) {
@@ -15,6 +25,6 @@ pub fn test(arguments: TokenStream, function: TokenStream) -> TokenStream {
         (true, true) => r#"#[::tokio::main(flavor = "current_thread")]"#.to_owned(),
         (true, false) => format!("#[::tokio::main({arguments})]"),
     };
-    let prefix = format!("::jobq_harness::register!({}); {runtime}", words[keyword + 1]);
+    let prefix = format!("::jobq_harness::register!({}, {is_slow}); {runtime}", words[keyword + 1]);
     prefix.parse::<TokenStream>().expect("valid tokens").into_iter().chain(function).collect()
 }

@@ -26,8 +26,8 @@ use jobq_harness::Backend;
 use self::operation::Operation;
 use self::run::Run;
 
-/// The seeds that run by default.
-const SEEDS: Range<u64> = 0..100;
+/// The seeds that run by default. `.ci/full model` runs more.
+const SEEDS: Range<u64> = 0..10;
 
 /// A long run stops after this many failures, because each one takes a while to shrink.
 const MAX_FAILURES: usize = 3;

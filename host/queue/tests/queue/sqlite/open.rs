@@ -136,7 +136,7 @@ fn concurrent_opens_all_succeed() {
     assert_eq!(versions, 1);
 }
 
-#[test]
+#[slow_test]
 fn a_queue_being_created_is_not_taken_for_an_unrelated_table() {
     for _ in 0..60 {
         let file = File::new();
