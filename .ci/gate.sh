@@ -18,18 +18,23 @@ step_format() {
 
 step clippy "lint the workspace"
 step_clippy() {
-  cargo clippy --locked --workspace --all-targets -- -D warnings
+  cargo clippy --locked --profile ci --workspace --all-targets -- -D warnings
 }
 
-step fuzz-check "type-check the fuzz targets, which are outside the workspace"
-step_fuzz_check() {
-  command -v c++ >/dev/null || apt_install g++
-  tests/fuzz/run --check
+step sdks "run the unit tests of the SDKs"
+step_sdks() {
+  guest-sdk/ci.sh
+}
+
+step build "build jobq and its tests"
+step_build() {
+  cargo test --locked --profile ci --no-run
+  mark_binaries_built
 }
 
 step demo "run the README's first command"
 step_demo() {
-  cargo run --locked -- demo
+  cargo run --locked --profile ci -- demo
 }
 
 step python-engine "build the Python engine"
@@ -41,8 +46,15 @@ step test "run the test suite, including PostgreSQL; skipped tests fail"
 step_test() {
   install_test_tools
   need_python_engine
-  JOBQ_TEST_NO_SKIP=1 cargo test --locked
+  JOBQ_TEST_NO_SKIP=1 cargo test --locked --profile ci
   mark_binaries_built
+}
+
+step client-units "run the unit tests of the Python and Node clients"
+step_client_units() {
+  need_binaries
+  command -v c++ >/dev/null || apt_install g++
+  clients/ci.sh --unit
 }
 
 step api-types "check that the dashboard's API types match the OpenAPI document"

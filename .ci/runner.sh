@@ -1,4 +1,4 @@
-# The step runner shared by `.ci/run`, `.ci/full` and `.ci/nightly`.
+# The step runner shared by `.ci/run`, `.ci/full` and `.ci/release`.
 #
 # Builds, tools and each step's log are kept in $JOBQ_CI_CACHE, which may be deleted at any time.
 
@@ -6,40 +6,53 @@ JOBQ_CI_CACHE=$(realpath -m "${JOBQ_CI_CACHE:-${XDG_CACHE_HOME:-$HOME/.cache}/jo
 CARGO_TARGET_DIR=$(realpath -m "${CARGO_TARGET_DIR:-$JOBQ_CI_CACHE/target}")
 export JOBQ_CI_CACHE CARGO_TARGET_DIR
 
-# A fresh checkout rebuilds all of our crates, which is faster without incremental state and debug information.
-export CARGO_INCREMENTAL=${CARGO_INCREMENTAL:-0}
+# A CI service has a fresh checkout, which rebuilds all of our crates. That is faster without incremental state.
+if [[ -n ${CI-} ]]; then
+  export CARGO_INCREMENTAL=${CARGO_INCREMENTAL:-0}
+fi
+# For the crates outside the workspace, which have no `ci` profile.
 export CARGO_PROFILE_DEV_DEBUG=${CARGO_PROFILE_DEV_DEBUG:-false}
 
-source tools/python-engine.sh
+source .ci/passes.sh
+source .ci/prerequisites.sh
 
 steps=()
 declare -A descriptions
+# The file that defines each step. `.ci/full` and `.ci/release` have different steps of the same name.
+declare -A origins
 failed=()
+summary=()
 
-# The gate stops at the first failure. The long runs set this, so that one run finds every broken step.
-keep_going=false
+# The gate runs every step, and stops at the first failure. A long run skips the steps that have already passed, so
+# that it can be resumed, and continues after a failure, so that it finds every broken step.
+is_long_run=false
 
 # step NAME DESCRIPTION: registers the function `step_NAME`, with underscores for hyphens.
 step() {
   steps+=("$1")
   descriptions[$1]=$2
+  origins[$1]=${BASH_SOURCE[1]##*/}
 }
 
 list_steps() {
   local name
   for name in "${steps[@]}"; do
-    printf '%-12s %s\n' "$name" "${descriptions[$name]}"
+    printf '%-14s %s\n' "$name" "${descriptions[$name]}"
   done
 }
 
-# run_steps [--list | NAME...]: runs the named steps, or all in order of registration.
+# run_steps [--list | NAME...]: runs the named steps, or all in order of registration. A named step is never skipped.
 run_steps() {
   local name
+  local may_skip=false
   if [[ $* == --list ]]; then
     list_steps
     return
   fi
-  [[ $# -gt 0 ]] || set -- "${steps[@]}"
+  if [[ $# -eq 0 ]]; then
+    may_skip=$is_long_run
+    set -- "${steps[@]}"
+  fi
   for name; do
     if [[ -z $name || -z ${descriptions[$name]-} ]]; then
       echo "error: unknown step \`$name\`. Usage: $0 [--list | STEP...], where STEP is one of:" >&2
@@ -52,13 +65,22 @@ run_steps() {
   invalidate_other_checkouts
   scratch=$(mktemp -d)
   trap 'rm -rf "$scratch"' EXIT
+  # Bash would otherwise continue after Ctrl-C if the running program handles the signal, as pytest does.
+  trap 'exit 130' INT
+  tree=$(hash_tree) || echo "warning: Git can't read this checkout, so this run can't be resumed"
   for name; do
+    if [[ $may_skip == true ]] && has_passed "$name"; then
+      report "$name" 0 "skipped: it has already passed on this tree"
+      continue
+    fi
     run_step "$name"
-    if [[ ${#failed[@]} -gt 0 && $keep_going == false ]]; then
+    if [[ ${#failed[@]} -gt 0 && $is_long_run == false ]]; then
       break
     fi
   done
 
+  echo
+  printf '%s\n' "${summary[@]}"
   if [[ ${#failed[@]} -gt 0 ]]; then
     report_failures >&2
     exit 1
@@ -76,7 +98,10 @@ invalidate_other_checkouts() {
 }
 
 run_step() {
-  local name=$1 log=$JOBQ_CI_CACHE/logs/$1.log started=$SECONDS
+  local name=$1
+  local log=$JOBQ_CI_CACHE/logs/$name.log
+  local started=$SECONDS
+  forget_pass "$name"
   echo "== $name: ${descriptions[$name]}"
   # Using `if` or `||` here would disable `set -e` inside the step.
   set +e
@@ -87,11 +112,18 @@ run_step() {
   local status=${PIPESTATUS[0]}
   set -e
   if [[ $status -eq 0 ]]; then
-    echo "== $name took $((SECONDS - started)) s"
+    record_pass "$name"
+    report "$name" $((SECONDS - started)) passed
   else
-    echo "== $name FAILED with exit status $status after $((SECONDS - started)) s"
     failed+=("$name")
+    report "$name" $((SECONDS - started)) "FAILED with exit status $status"
   fi
+}
+
+# report NAME SECONDS RESULT: prints how a step ended, and adds that to the summary.
+report() {
+  summary+=("$(printf '%-14s %5d s  %s' "$@")")
+  echo "== ${summary[-1]}"
 }
 
 # Repeats the errors, so that they are in the last lines of the output.
@@ -106,71 +138,4 @@ report_failures() {
     tail -25 "$log" | sed 's/^/  | /'
   done
   echo "CI FAILED after $((SECONDS / 60)) min $((SECONDS % 60)) s. To repeat what failed: $0 ${failed[*]}"
-}
-
-# Sets $JOBQ, and builds the binaries unless an earlier step of this run did.
-need_binaries() {
-  [[ -e $scratch/built ]] || cargo build --locked
-  mark_binaries_built
-  export JOBQ=$CARGO_TARGET_DIR/debug/jobq
-}
-
-# Steps run in subshells, so they share state through a file.
-mark_binaries_built() {
-  touch "$scratch/built"
-}
-
-# Sets $JOBQ_PYTHON_ENGINE, and builds the engine unless it is cached. Only a release package has one of its own.
-need_python_engine() {
-  need_binaries
-  python3 -c 'import ensurepip' || apt_install python3-venv
-  JOBQ_PYTHON_ENGINE=$(build_python_engine "$JOBQ")
-  export JOBQ_PYTHON_ENGINE
-}
-
-# Sets $JOBQ to the released binary, and builds the packages unless an earlier step of this run did.
-need_packages() {
-  if [[ ! -e $scratch/installed ]]; then
-    rm -rf "$scratch/packages"
-    [[ -e /usr/share/keyrings/debian-archive-keyring.gpg ]] || apt_install debian-archive-keyring
-    dist/build "$scratch/packages"
-    mkdir "$scratch/installed"
-    tar -xzf "$scratch"/packages/jobq-*.tar.gz --strip-components=1 -C "$scratch/installed"
-  fi
-  export JOBQ=$scratch/installed/bin/jobq
-}
-
-# need_conda NAME PACKAGE...: installs packages from conda-forge in $JOBQ_CI_CACHE/NAME, and adds them to the PATH.
-need_conda() {
-  local prefix=$JOBQ_CI_CACHE/$1
-  if [[ ! -e $prefix/installed || $(<"$prefix/installed") != "$*" ]]; then
-    command -v micromamba >/dev/null || { echo "error: this step needs micromamba on the PATH" >&2 && return 1; }
-    rm -rf "$prefix"
-    micromamba create --quiet --yes --prefix "$prefix" --override-channels --channel conda-forge "${@:2}"
-    echo "$*" >"$prefix/installed"
-  fi
-  PATH=$PATH:$prefix/bin
-}
-
-install_test_tools() {
-  if ! compgen -G '/usr/lib/postgresql/*/bin/initdb' >/dev/null || ! PATH=$PATH:/usr/sbin command -v pgbouncer >/dev/null; then
-    # The tests start their own servers.
-    local settings=/etc/postgresql-common/createcluster.conf
-    as_root mkdir -p "${settings%/*}"
-    [[ -e $settings ]] || as_root tee "$settings" <<<"create_main_cluster = false" >/dev/null
-    apt_install --no-install-recommends postgresql pgbouncer
-  fi
-  compgen -G '/usr/lib/*/faketime' >/dev/null || apt_install libfaketime
-  command -v sqlite3 >/dev/null || apt_install sqlite3
-  command -v openssl >/dev/null || apt_install openssl
-  command -v ps >/dev/null || apt_install procps
-}
-
-as_root() {
-  if [[ $EUID -eq 0 ]]; then "$@"; else sudo "$@"; fi
-}
-
-apt_install() {
-  as_root apt-get update -qq
-  as_root env DEBIAN_FRONTEND=noninteractive apt-get install -qq -y -o DPkg::Lock::Timeout=600 "$@"
 }

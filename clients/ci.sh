@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
 # Checks the clients for Python and Node: types, all tests against the daemon $JOBQ, and the examples that use them.
+# With --unit, runs only the quick tests of the clients' own logic, as the merge gate does.
 set -euo pipefail
 cd "$(dirname "$0")"
 : "${JOBQ:?must be the path of a jobq binary}"
@@ -8,6 +9,24 @@ export JOBQ
 
 source ../tools/venv.sh
 need_venv clients "$(<python/requirements-dev.txt)"
+(
+  cd node
+  npm ci --prefer-offline --no-audit --no-fund --ignore-scripts
+  # better-sqlite3 is compiled once per version, without optimisation, against the headers of this Node.
+  addon=$tools/better-sqlite3-$(node -p "require('better-sqlite3/package.json').version + '-' + process.version").node
+  if [ ! -f "$addon" ]; then
+    CFLAGS=-O0 CXXFLAGS=-O0 npm_config_build_from_source=true npm_config_nodedir=$(node -p "path.join(process.execPath, '../..')") \
+      npm rebuild better-sqlite3
+    cp node_modules/better-sqlite3/build/Release/better_sqlite3.node "$addon"
+  fi
+  install -D "$addon" node_modules/better-sqlite3/build/Release/better_sqlite3.node
+)
+
+if [[ $* == --unit ]]; then
+  (cd python && "$tools/bin/python" -m unittest tests.test_{async,batching,client,payloads,testing,worker,workflows})
+  (cd node && node --test --test-concurrency=3 --test-reporter=spec tests/{client,json,testing,worker,workflow}.test.js)
+  exit
+fi
 
 (
   cd python
@@ -18,15 +37,6 @@ need_venv clients "$(<python/requirements-dev.txt)"
 )
 (
   cd node
-  npm ci --no-audit --no-fund --ignore-scripts
-  # better-sqlite3 is compiled once per version, without optimisation, against the headers of this Node.
-  addon=$tools/better-sqlite3-$(node -p "require('better-sqlite3/package.json').version + '-' + process.version").node
-  if [ ! -f "$addon" ]; then
-    CFLAGS=-O0 CXXFLAGS=-O0 npm_config_build_from_source=true npm_config_nodedir=$(node -p "path.join(process.execPath, '../..')") \
-      npm rebuild better-sqlite3
-    cp node_modules/better-sqlite3/build/Release/better_sqlite3.node "$addon"
-  fi
-  install -D "$addon" node_modules/better-sqlite3/build/Release/better_sqlite3.node
   npm run check
   npm test
 )

@@ -11,7 +11,7 @@ import pytest
 from application import Application, enqueue, wait_for_log, wait_for_result
 from daemon import wait
 from project import NPM
-from tools import HERE, REPO, TIMEOUT, environment, execute
+from tools import HERE, REPO, TIMEOUT
 
 HANDLER = "export const handle = () => 1"
 
@@ -145,9 +145,6 @@ class TestPluginDirectory:
 
 
 class TestSdkPackage:
-    def test_its_own_tests(self):
-        execute("node", "--test", cwd=REPO / "guest-sdk/js/test")
-
     def test_types(self, app):
         app.execute("npm", "install", "--save-dev", "typescript@7.1.2", "@types/node@20.19.25")
         app.execute(app.jobq, "plugin", "new", "double", "--lang", "ts")

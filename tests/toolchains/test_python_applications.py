@@ -8,7 +8,7 @@ import pytest
 
 from application import Application, enqueue, wait_for_log, wait_for_result
 from project import PYPI
-from tools import REPO, UV, environment, execute, python_with
+from tools import REPO, UV, python_with
 
 ENGINE_VERSIONS = dict(re.findall(r"^([\w-]+)==(\S+)", (REPO / "engines/python/packages.txt").read_text(), re.M))
 
@@ -215,10 +215,6 @@ class TestVersions:
 
 
 class TestSdkPackage:
-    def test_its_own_tests(self):
-        env = environment() | {"PYTHONPATH": str(REPO / "guest-sdk/python/sdk")}
-        execute(sys.executable, "-B", "-m", "unittest", cwd=REPO / "guest-sdk/python/tests", env=env)
-
     def test_the_guide(self, app):
         """Follows docs/guides/pypi.md."""
         guide = (REPO / "docs/guides/pypi.md").read_text()

@@ -1,15 +1,15 @@
-name: Nightly
+name: Release checks
 
 on:
   schedule:
-    - cron: "47 1 * * *"
+    - cron: "47 1 * * 6"
   workflow_dispatch:
 
 permissions:
   contents: read
 
 jobs:
-  nightly:
+  checks:
     runs-on: ubuntu-24.04
     timeout-minutes: 360
     steps:
@@ -18,4 +18,4 @@ jobs:
           persist-credentials: false
       - uses: ./.github/actions/setup
       # The steps install packages, and start PostgreSQL as its own user.
-      - run: sudo --preserve-env env "PATH=$PATH" .ci/nightly
+      - run: sudo --preserve-env env "PATH=$PATH" .ci/release
