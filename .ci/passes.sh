@@ -32,7 +32,7 @@ record_pass() {
   if [[ $(hash_tree) == "$tree" ]]; then
     install -D -m 644 /dev/null "$(pass_file "$1")"
   else
-    echo "warning: files have changed during this run, so the next run will repeat its remaining steps"
+    echo "warning: files have changed during this run, so this step and later ones won't be recorded as passed"
     has_tree_changed=true
   fi
 }

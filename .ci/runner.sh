@@ -23,7 +23,7 @@ declare -A origins
 failed=()
 summary=()
 
-# The gate runs every step, and stops at the first failure. A long run skips the steps that have already passed, so
+# The gate skips no step, and stops at the first failure. A long run skips the steps that have already passed, so
 # that it can be resumed, and continues after a failure, so that it finds every broken step.
 is_long_run=false
 

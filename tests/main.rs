@@ -31,7 +31,7 @@ const BACKENDS: &[(&str, &[Backend])] = &[
     ("server::wrong_clock", &[Postgres]),
 ];
 
-/// The modules that only `--ignored` repeats on PostgreSQL. The queue's own tests cover their operations there.
+/// The modules that run on SQLite, and as slow tests on PostgreSQL, where the queue's suite covers their operations.
 const SLOW_ON_POSTGRES: &[&str] = &[
     "cli::dependencies",
     "cli::key_scope",

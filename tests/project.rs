@@ -193,7 +193,7 @@ impl TestProject {
 
     /// Waits until a job is `status`, and returns what `show` prints.
     pub(crate) fn await_status(&self, id: &str, status: &str) -> Value {
-        // A query is far cheaper than a process, so `show` runs only once the project's own file has the status.
+        // Starting a process is slow, so on SQLite, poll the database and run `show` only when the status matches.
         let has_file = self.server.is_none() && self.path("jobq.db").exists();
         let connection = has_file.then(|| self.sql());
         eventually(&format!("job {id} to be {status}"), || {

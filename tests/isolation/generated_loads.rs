@@ -1,5 +1,5 @@
 //! Loads random mixtures of what is expensive to load: large tables, sparse data, unused modules, many types and deep
-//! nesting. `JOBQ_TEST_LOADS=0..1000` selects the seeds.
+//! nesting. `JOBQ_TEST_LOADS=0..1000` selects the seeds. This is a slow test, so pass `--ignored`.
 
 use std::fs;
 

@@ -4,13 +4,13 @@ use std::cmp::Reverse;
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-/// The most rows in each list of a report.
+/// The maximum number of rows in each list of a report.
 const ROWS: usize = 10;
 
 /// A report leaves out whatever is quicker than this.
 const MIN_REPORTED: Duration = Duration::from_secs(1);
 
-/// The wall-clock time of each test that has passed. Tests run concurrently, so the sum exceeds the time of the run.
+/// The wall-clock time of each test that didn't fail. Tests run concurrently, so the sum exceeds the time of the run.
 #[derive(Default)]
 pub(crate) struct Timings {
     tests: BTreeMap<String, Duration>,

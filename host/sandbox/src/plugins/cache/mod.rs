@@ -173,8 +173,8 @@ impl Cache {
     }
 }
 
-/// Returns the name of compiled code in the cache: the SHA-256 of the file, a hyphen, and the hash of the engine's
-/// settings.
+/// Returns the name of compiled code in the cache: the hash of the plugin file or script engine, a hyphen, and the
+/// hash of wasmtime's settings.
 pub(super) fn entry_name(digest: [u8; 32], metering: Metering, sandbox: &Sandbox) -> Result<String, EngineError> {
     Ok(format!("{}-{}", hex::encode(digest), sandbox.settings_hash(metering)?))
 }
