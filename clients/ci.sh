@@ -23,9 +23,13 @@ need_venv clients "$(<python/requirements-dev.txt)"
 )
 
 if [[ $* == --unit ]]; then
-  (cd python && "$tools/bin/python" -m unittest tests.test_{async,batching,client,payloads,testing,worker,workflows})
-  (cd node && node --test --test-concurrency=3 --test-reporter=spec tests/{client,json,testing,worker,workflow}.test.js)
-  exit
+  # These tests spend much of their time waiting, so both languages run in parallel.
+  status=0
+  (cd python && "$tools/bin/python" -m unittest tests.test_{async,batching,client,payloads,testing,worker,workflows}) &
+  (cd node && node --test --test-concurrency=3 --test-reporter=spec tests/{client,json,testing,worker,workflow}.test.js) ||
+    status=$?
+  wait $! || status=$?
+  exit "$status"
 fi
 
 (
