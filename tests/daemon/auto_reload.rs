@@ -70,14 +70,13 @@ fn every_way_of_saving_the_file_is_noticed() {
 fn a_new_plugin_never_runs_without_the_settings_that_were_being_saved() {
     let project = TestProject::new("");
     project.plugin("a", "version_one");
-    let mut daemon = project.daemon();
+    let mut daemon = project.daemon_with(&[("JOBQ_LOG", "info,jobq_sandbox::plugins=debug")]);
     let old = run(&project);
 
     let mut file = File::create(project.path("jobq.toml")).unwrap();
     file.write_all(format!("{}[jobs.a]\n", plugins_table()).as_bytes()).unwrap();
     project.plugin("a", "env");
-    let query = "SELECT count(*) FROM jobs__versions";
-    eventually("the new version to be loaded", || (project.count(query) == 2).then_some(()));
+    daemon.await_line(&format!("version {} of plugin `a.wasm` is loaded", &guest_digest("env")[..12]));
     assert_eq!(run(&project), old);
 
     file.write_all(b"env = { COLOUR = 'red' }\n").unwrap();

@@ -11,7 +11,7 @@ use jobq_harness::TIMEOUT;
 use jobq_memory::MemoryStore;
 use jobq_queue::prelude::*;
 use jobq_queue::{Digest, JobType, NewJob, Outcome, Payload, PluginReport};
-use jobq_sandbox::plugins::{Admission, Compiler, PluginOptions, Registry};
+use jobq_sandbox::plugins::{Compiler, PluginOptions, Registry};
 use jobq_sandbox::{
     AttemptHandle, AttemptReport, Call, FollowUp, FollowUpError, FollowUps, Grants, Limits, Metering, Owner, Sandbox,
     SandboxOptions, Services,
@@ -84,7 +84,6 @@ async fn a_panic_in_a_host_function_is_a_trap_and_frees_the_slot() {
         cache: shared_cache(),
         types: BTreeMap::new(),
         metering: Metering::Fuel,
-        admission: Admission::default(),
     };
     let registry = Registry::start(plugins, sandbox.clone(), Compiler::in_process()).unwrap();
     let handlers = Arc::new(Faulty(Arc::new(PluginHandlers::new(sandbox, registry))));

@@ -28,7 +28,7 @@ pub use self::model::daemon::{Daemon, DaemonRequests, ExternalWorker, PluginRepo
 pub use self::model::deployment::{Deployed, DeployedVersion, Deployment, DeploymentSpec, NewDeployment, PatternQuota};
 pub use self::model::external_worker::{ExternalAttempt, ExternalName};
 pub use self::model::filter::{DigestError, DigestPrefix, Filter, JobTime, Moment, Order, Page, Position};
-pub use self::model::incident::{HookAdvance, HookState, Incident, IncidentKind, PendingHookEvents};
+pub use self::model::incident::{HookAdvance, HookState, Incident, PendingHookEvents};
 pub use self::model::job::{Job, JobLink, JobSummary, Waiting};
 pub use self::model::lease::{Lease, StaleLease, WorkerName};
 pub use self::model::lease_state::{HeldJob, LeaseState};
@@ -63,6 +63,7 @@ pub use self::model::value::tags::{TagError, Tags};
 pub use self::model::value::timestamp::Timestamp;
 pub use self::model::value::trace_parent::{TraceParent, TraceParentError};
 pub use self::model::value::type_pattern::{PatternError, TypePattern, TypeSet};
+pub use self::model::version::VersionRecord;
 pub use self::model::wait::{
     AwaitedJobs, AwaitedLink, FinishedJob, NamedWait, StepWait, Wait, WaitCondition, WaitKind, WaitOutcome, WaitReply,
     Waits,
@@ -75,9 +76,6 @@ pub use self::policy::limits::{Quota, Rate, TypeLimits};
 pub use self::policy::retry::{Backoff, Next, OutcomePolicy, RetryPolicies, RetryPolicy, Tries, snooze_delay};
 pub use self::policy::state::{CancelledBy, Event, Outcome, Status};
 pub use self::policy::suspicion::Crashes;
-pub use self::policy::trial::{
-    AfterTrip, BadAttempt, EndedAttempt, Refund, Trial, TrialAttempt, TrialRules, VersionRecord, VersionState,
-};
 #[cfg(feature = "postgres")]
 pub use self::postgres::PostgresOptions;
 pub use self::sqlite::files::owner::UnownedFile;

@@ -37,7 +37,6 @@ pub use self::handlers::{Handler, Handlers, PluginHandlers};
 pub use self::machine::share::{default_share, reserved_slots};
 pub use self::machine::steps::StepReuse;
 pub use self::machine::uncommitted::{Commits, Uncommitted};
-pub use self::maintenance::trials::quarantine;
 pub use self::options::{
     Ceiling, FollowUpLimits, HookEvent, HookOptions, JobTypeOptions, JobTypes, ServedTypes, WorkerOptions,
     auto_concurrency,

@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use jobq_queue::{
     ExternalRules, HeldJob, JobType, Priority, Retention, RetryPolicies, RetryPolicy, RulesByType, ScheduleSpec,
-    TrialRules, TypeLimits, TypePattern, TypeRules, TypeSet, attempt_timeout,
+    TypeLimits, TypePattern, TypeRules, TypeSet, attempt_timeout,
 };
 use jobq_sandbox::{Command, Grants, Limits};
 
@@ -117,16 +117,13 @@ pub struct HookOptions {
 pub enum HookEvent {
     /// Jobs died.
     Dead,
-    /// Versions of plugins were quarantined.
-    Quarantined,
     /// A job has been due for too long.
     Late,
 }
 
 impl HookEvent {
     /// The name of each event in the settings.
-    pub const WORDS: &[(&'static str, Self)] =
-        &[("dead", Self::Dead), ("quarantined", Self::Quarantined), ("late", Self::Late)];
+    pub const WORDS: &[(&'static str, Self)] = &[("dead", Self::Dead), ("late", Self::Late)];
 }
 
 /// The options of all job types.
@@ -274,9 +271,6 @@ pub struct JobTypeOptions {
     pub step_reuse: StepReuse,
     /// A job is cancelled if its first attempt has not started this long after it was due. Default: never.
     pub start_within: Option<Duration>,
-    /// The rules for the trial of a new plugin version. With `None`, new versions are served unconditionally. Trials
-    /// are enabled by default.
-    pub trial: Option<TrialRules>,
     /// The maximum number of concurrent attempts of this type, within [`WorkerOptions::concurrency`]. With `None`, the
     /// type may use all slots, or seven in eight if other types are served too.
     pub concurrency: Option<NonZeroU32>,
@@ -302,7 +296,6 @@ impl Default for JobTypeOptions {
             read_results: TypeSet::default(),
             step_reuse: StepReuse::AnyVersion,
             start_within: None,
-            trial: Some(TrialRules::default()),
             concurrency: None,
             queue_limits: TypeLimits::default(),
         }
@@ -319,7 +312,7 @@ impl JobTypeOptions {
     /// Returns the options that another daemon needs in order to end an attempt.
     pub(crate) fn rules(&self) -> TypeRules {
         let external = if self.is_external { Some(self.external_rules()) } else { None };
-        TypeRules { retry: self.policy.clone(), trial: self.trial.clone(), external }
+        TypeRules { retry: self.policy.clone(), external }
     }
 
     fn external_rules(&self) -> ExternalRules {
@@ -338,7 +331,7 @@ impl JobTypeOptions {
     /// Returns the options for an external worker's attempt, as its claim stored them. This daemon's own settings don't
     /// apply, because they may differ from those of the daemon that claimed the job.
     pub(crate) fn of_attempt(job: &HeldJob) -> Self {
-        let TypeRules { retry, trial, external } = job.rules.of_type.clone();
+        let TypeRules { retry, external } = job.rules.of_type.clone();
         let ExternalRules {
             timeout,
             max_timeout,
@@ -358,7 +351,6 @@ impl JobTypeOptions {
             hold_group_on_retry_after,
             keep_steps,
             read_results,
-            trial,
             ..Self::default()
         }
     }

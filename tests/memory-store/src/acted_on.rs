@@ -1,8 +1,6 @@
 //! Finds the dead and cancelled jobs whose end another job has acted on. Only a manual retry may run them again.
 
-use std::collections::BTreeSet;
-
-use jobq_queue::{CancelledBy, DependencyState, JobRef, Status};
+use jobq_queue::{DependencyState, JobRef, Status};
 
 use crate::dependencies::Entry;
 use crate::table::Table;
@@ -30,22 +28,6 @@ impl Table {
             has_released(&self.dependencies.entries[&(child, job)]) && self.rows[&child].job.started_at.is_some()
         };
         self.rows[&job].is_acted_on || self.dependencies.children_of(job).any(has_acted)
-    }
-
-    /// Like [`is_acted_on`](Self::is_acted_on), but includes the dependents that were cancelled because of `job`.
-    pub(crate) fn is_acted_on_with_dependents(&self, job: JobRef) -> bool {
-        let mut cancelled = BTreeSet::from([job]);
-        let mut next = vec![job];
-        while let Some(parent) = next.pop() {
-            for child in self.dependencies.children_of(parent) {
-                let is_broken = self.dependencies.entries[&(child, parent)].state == DependencyState::Broken;
-                let follows_parent = self.rows[&child].job.cancelled_by == Some(CancelledBy::Parent);
-                if is_broken && follows_parent && cancelled.insert(child) {
-                    next.push(child);
-                }
-            }
-        }
-        cancelled.into_iter().any(|job| self.is_acted_on(job))
     }
 }
 

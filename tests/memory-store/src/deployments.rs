@@ -3,7 +3,6 @@
 use jobq_queue::model::author::author;
 use jobq_queue::{
     Deployed, DeployedVersion, Deployment, Digest, JobType, NewDeployment, Timestamp, TypeLimits, TypePattern,
-    VersionState,
 };
 
 use crate::table::Table;
@@ -24,8 +23,6 @@ impl Table {
             job_type: job_type.clone(),
             number: newest.map_or(1, |version| version.number + 1),
             digest,
-            state: VersionState::Trial,
-            is_pushed: spec.settings.is_none(),
         };
         let code_len = code.len() as u64;
         let stored = Deployment { version, spec, code_len, deployed_at: now, deployed_by: author().to_string() };
@@ -34,7 +31,6 @@ impl Table {
         versions.truncate(Deployment::KEPT as usize);
 
         self.activate_version(&job_type, digest, now);
-        self.release_digest(&job_type, digest, now);
         Deployed::Stored
     }
 
@@ -43,21 +39,13 @@ impl Table {
             return false;
         }
         self.deployed.remove(job_type);
-        self.forget_versions(job_type);
+        self.versions.remove(job_type);
         self.set_limits(&[(job_type.clone(), TypeLimits::default())], now);
         true
     }
 
     pub(crate) fn deployments(&self, job_type: &JobType) -> Vec<Deployment> {
-        let records = self.versions();
-        let mut deployments = Vec::new();
-        for (stored, _) in self.deployed.get(job_type).into_iter().flatten() {
-            let record = records.iter().find(|it| it.job_type == job_type.as_str() && it.digest == stored.spec.digest);
-            let mut deployment = stored.clone();
-            deployment.version.state = record.map_or(VersionState::Good, |record| record.state);
-            deployments.push(deployment);
-        }
-        deployments
+        self.deployed.get(job_type).into_iter().flatten().map(|(stored, _)| stored.clone()).collect()
     }
 
     pub(crate) fn deployed_types(&self, pattern: &TypePattern) -> Vec<DeployedVersion> {

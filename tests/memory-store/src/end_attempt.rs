@@ -32,8 +32,6 @@ impl Table {
         let snapshot = if follow_ups.is_empty() { None } else { Some(self.clone()) };
         self.activity.end(&receipt, Outcome::Completed, now);
         let job = receipt.lease.job;
-        let trial = receipt.trial.clone();
-        let lease = receipt.lease.clone();
         self.change(job, |row| {
             row.job.status = Status::Completed;
             row.job.completed_at = Some(now);
@@ -54,7 +52,6 @@ impl Table {
             }
             return Err(error);
         }
-        self.count_attempt(trial, &lease, Outcome::Completed, None, now);
         Ok(AttemptWrite::Done)
     }
 
@@ -63,7 +60,6 @@ impl Table {
         self.complete_cancelled(&receipt, now);
         let AttemptFailure { outcome, error, next } = failure;
         self.count_end(&receipt, outcome, now);
-        let trial = receipt.trial.clone();
         let lease = receipt.lease.clone();
         let group_hold = receipt.group_hold;
         let holds = self.change_held(&lease, |row| {
@@ -72,11 +68,8 @@ impl Table {
             row.fail(error.clone(), next, now);
             row.job.crashes = Crashes::default();
         });
-        if holds {
-            if let Some(length) = group_hold {
-                self.hold_group(lease.job, now.after(length.min(MAX_DELAY)), now);
-            }
-            self.count_attempt(trial, &lease, outcome, Some(&error), now);
+        if holds && let Some(length) = group_hold {
+            self.hold_group(lease.job, now.after(length.min(MAX_DELAY)), now);
         }
         written(holds)
     }
@@ -86,7 +79,6 @@ impl Table {
         self.complete_cancelled(&receipt, now);
         self.count_end(&receipt, Outcome::Snoozed, now);
         let skips_delay = self.skips_snooze(receipt.lease.job);
-        let trial = receipt.trial.clone();
         let lease = receipt.lease.clone();
         let holds = self.change_held(&lease, |row| {
             row.job.status = Status::Pending;
@@ -95,9 +87,6 @@ impl Table {
             row.job.lease_until = None;
             row.end_attempt(receipt, Outcome::Snoozed, None, now);
         });
-        if holds {
-            self.count_attempt(trial, &lease, Outcome::Snoozed, None, now);
-        }
         written(holds)
     }
 

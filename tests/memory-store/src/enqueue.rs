@@ -209,7 +209,6 @@ impl Table {
                 if let Some(creator) = replace::former_creator(holder.enqueued_by.as_ref(), &new) {
                     self.disown(old, creator, now);
                 }
-                self.change(old, |row| row.is_untrusted |= new.is_untrusted);
                 let Job { id, created_at, blocked, lease, worker, enqueued_by, .. } = self.rows[&old].job.clone();
                 let job = Job {
                     id,
@@ -229,9 +228,6 @@ impl Table {
                 self.dependencies.move_children(old, successor);
                 let signals = self.change(old, |row| std::mem::take(&mut row.signals)).unwrap_or_default();
                 self.change(successor, |row| row.signals = signals);
-                if self.rows[&old].is_untrusted {
-                    self.change(successor, |row| row.is_untrusted = true);
-                }
                 let parents = self.dependencies.parents_of(old).filter_map(|(parent, entry)| {
                     let parent = self.rows.get(&parent).filter(|row| !row.job.status.is_terminal())?;
                     Some(Dependency { parent: parent.job.id.clone(), any_end: entry.any_end })
@@ -262,7 +258,6 @@ impl Table {
         let row = Row {
             signals: BTreeMap::new(),
             exclusive_schedule: new.exclusive_schedule.clone(),
-            is_untrusted: new.is_untrusted,
             is_acted_on: false,
             job: new_row(new, reference, now),
             rules: AttemptRules::default(),

@@ -20,8 +20,6 @@ pub(crate) struct Row {
     pub(crate) steps: Vec<Step>,
     /// Whether the job has ever begun a step. Deleting individual steps doesn't reset this.
     pub(crate) has_steps: bool,
-    /// Whether the job was enqueued, replaced or signalled by someone untrusted.
-    pub(crate) is_untrusted: bool,
     /// Whether another job has acted on this job's end, and left no dependency that shows it.
     pub(crate) is_acted_on: bool,
     /// The signals that the job has received, with their values, by name.

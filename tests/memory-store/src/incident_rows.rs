@@ -2,9 +2,9 @@
 
 use std::collections::BTreeMap;
 
-use jobq_queue::{HookState, Incident, IncidentKind, Job, Timestamp};
+use jobq_queue::{HookState, Incident, Job};
 
-/// The events that hooks report, such as a job's death or a version's quarantine.
+/// The deaths of jobs, which hooks report.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Incidents {
     /// The most recent incidents, oldest first.
@@ -15,36 +15,20 @@ pub(crate) struct Incidents {
 }
 
 impl Incidents {
-    /// Records the death of a job. Jobs that deliver a hook's message are exempt, or a failing hook would report
-    /// itself.
+    /// Records the death of a job, unless there is no hook to report it. Jobs that deliver a hook's message are exempt,
+    /// or a failing hook would report itself.
     pub(crate) fn job_died(&mut self, job: &Job) {
-        if job.tags.get(HookState::TAG).is_none() {
-            let at = job.completed_at.unwrap_or(job.created_at);
-            self.note(IncidentKind::Died, at, &job.job_type, job.id.as_str(), job.error.as_deref());
-        }
-    }
-
-    /// Records an incident, unless there is no hook to report it.
-    pub(crate) fn note(
-        &mut self,
-        kind: IncidentKind,
-        at: Timestamp,
-        job_type: &str,
-        subject: &str,
-        error: Option<&str>,
-    ) {
-        if self.hooks.is_empty() {
+        if self.hooks.is_empty() || job.tags.get(HookState::TAG).is_some() {
             return;
         }
         self.newest += 1;
         self.all.retain(|incident| incident.number > self.newest - Incident::KEPT);
         self.all.push(Incident {
             number: self.newest,
-            kind,
-            at,
-            job_type: job_type.to_owned(),
-            subject: subject.to_owned(),
-            error: error.map(|error| error.chars().take(Incident::MAX_ERROR).collect()),
+            at: job.completed_at.unwrap_or(job.created_at),
+            job_type: job.job_type.clone(),
+            job_id: job.id.to_string(),
+            error: job.error.as_ref().map(|error| error.chars().take(Incident::MAX_ERROR).collect()),
         });
     }
 }

@@ -34,7 +34,6 @@ mod steps;
 mod store;
 mod table;
 mod types;
-mod version_rows;
 mod versions;
 mod waits;
 

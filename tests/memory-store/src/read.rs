@@ -89,11 +89,8 @@ impl Table {
     }
 
     pub(crate) fn waiting_types(&self, now: Timestamp) -> WaitingTypes {
-        let owed = self.versions().into_iter().filter(|version| version.has_pending_refund);
-        let refunds =
-            owed.filter_map(|version| Some((JobType::parse(&version.job_type).ok()?, version.digest))).collect();
         let has_changed_parents = !self.dependencies.changed.is_empty();
-        let mut waiting = WaitingTypes { now, due_at: BTreeMap::new(), has_changed_parents, refunds };
+        let mut waiting = WaitingTypes { now, due_at: BTreeMap::new(), has_changed_parents };
         for job in self.jobs().filter(|job| job.status.is_waiting() && !job.blocked) {
             if let Ok(job_type) = JobType::parse(&job.job_type) {
                 waiting.add(job_type, job.scheduled_at);

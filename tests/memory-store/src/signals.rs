@@ -49,7 +49,6 @@ impl Table {
                 sent_by: Some(author().to_string()),
             };
             self.change(row.job.reference, |row| {
-                row.is_untrusted |= signal.is_untrusted;
                 let is_awaited = |step: &Step| step.record.name == name && step.record.wait == Some(WaitKind::Signal);
                 row.signals.insert(name.to_owned(), (record, value.to_owned()));
                 if row.job.status == Status::Pending && row.open_waits().any(is_awaited) {

@@ -12,11 +12,11 @@ use jobq_queue::{
     Fleet, HookAdvance, Id, Inspector, Job, JobLink, JobRef, JobSummary, JobType, KeyedResponse, Lease, LeaseState,
     LogCursor, LogPage, LongPoll, Maintenance, ManualChange, Monitor, NewDeployment, NewJob, NewSchedule, Obstacle,
     Outlook, Overview, Page, Pause, PauseScope, Payload, PendingHookEvents, Producer, Progress, Pruned, Receipt,
-    Recipient, Refund, Relatives, RequestKey, Rescued, Resolved, Retention, Retried, RetryPolicies, RunningAttempt,
-    Schedule, ScheduleChanges, ScheduleRefusal, ScheduleSpec, Scheduler, Schedules, Selected, Signal, StaleLease,
-    Status, StepBegin, StepFail, StepFinish, StepRecord, StepTotals, StepWait, StepWrite, Store, StoreError,
-    StoredStep, Tick, Ticked, Timestamp, TypeLimits, TypeOverview, TypePattern, TypeSet, TypeStates, Usage,
-    VersionRecord, WaitReply, WaitingTypes, Waits, WorkerName,
+    Recipient, Relatives, RequestKey, Rescued, Resolved, Retention, Retried, RetryPolicies, RunningAttempt, Schedule,
+    ScheduleChanges, ScheduleRefusal, ScheduleSpec, Scheduler, Schedules, Selected, Signal, StaleLease, Status,
+    StepBegin, StepFail, StepFinish, StepRecord, StepTotals, StepWait, StepWrite, Store, StoreError, StoredStep, Tick,
+    Ticked, Timestamp, TypeLimits, TypeOverview, TypePattern, TypeSet, TypeStates, Usage, VersionRecord, WaitReply,
+    WaitingTypes, Waits, WorkerName,
 };
 use parking_lot::{Mutex, MutexGuard};
 use tokio::sync::watch;
@@ -624,26 +624,12 @@ impl Fleet for MemoryStore {
         self.with_state(|state, _| state.table.versions())
     }
 
-    async fn versions_of(&self, types: Vec<JobType>) -> Result<Vec<VersionRecord>, StoreError> {
-        let mut versions = self.versions().await?;
-        versions.retain(|version| types.iter().any(|job_type| job_type.as_str() == version.job_type));
-        Ok(versions)
-    }
-
     async fn activate_versions(&self, versions: Vec<(JobType, Digest)>) -> Result<(), StoreError> {
         self.write(|state, now| {
             for (job_type, digest) in versions {
                 state.table.activate_version(&job_type, digest, now);
             }
         })
-    }
-
-    async fn refund_attempts(&self, job_type: JobType, digest: Digest) -> Result<Refund, StoreError> {
-        self.write(|state, now| state.table.refund_attempts(&job_type, digest, now))
-    }
-
-    async fn release_version(&self, job_type: JobType) -> Result<Option<Digest>, StoreError> {
-        self.write(|state, now| state.table.release_version(&job_type, now))
     }
 }
 

@@ -5,15 +5,14 @@ use std::collections::BTreeMap;
 use jobq_queue::model::stats::activity::Tally;
 use jobq_queue::policy::round_robin::Cursor;
 use jobq_queue::{
-    AttemptRecord, Deployment, Id, Job, JobRef, JobType, Lease, LogLine, Pause, Resolved, Schedule, Status, Timestamp,
-    TypeLimits, Usage,
+    AttemptRecord, Deployment, Digest, Id, Job, JobRef, JobType, Lease, LogLine, Pause, Resolved, Schedule, Status,
+    Timestamp, TypeLimits, Usage,
 };
 
 use crate::dependencies::Dependencies;
 use crate::history::Row;
 use crate::incident_rows::Incidents;
 use crate::indexes::Indexes;
-use crate::version_rows::Versions;
 
 /// The whole state of a queue, as a plain value.
 ///
@@ -38,7 +37,8 @@ pub struct Table {
     pub(crate) holds: BTreeMap<(String, String), Timestamp>,
     /// For each type, the position at which the next claim resumes the round-robin over its groups.
     pub(crate) round_robin_positions: BTreeMap<JobType, Cursor>,
-    pub(crate) versions: Versions,
+    /// When each version of each type went into service.
+    pub(crate) versions: BTreeMap<JobType, BTreeMap<Digest, Timestamp>>,
     /// The versions of each deployed type with their code, newest first.
     pub(crate) deployed: BTreeMap<JobType, Vec<(Deployment, Vec<u8>)>>,
     pub(crate) activity: Tally,

@@ -9,7 +9,7 @@ use std::time::{Duration, Instant, SystemTime};
 use async_trait::async_trait;
 use jobq_queue::Id;
 use jobq_sandbox::plugins::{
-    Admission, Cache, CacheOptions, Compiler, PluginOptions, Registry, State, TypeOptions, Version, load_file,
+    Cache, CacheOptions, Compiler, PluginOptions, Registry, State, TypeOptions, Version, load_file,
 };
 use jobq_sandbox::{
     AttemptHandle, Call, FollowUp, FollowUpError, FollowUps, GuestOutcome, LoadOptions, Owner, Sandbox, Services,
@@ -53,10 +53,9 @@ impl Guests {
         let load_options = LoadOptions { variables: variables.clone(), ..metering.into() };
         compile(path, load_options, sandbox.clone(), Cache::open(&cache)).await?;
 
-        let type_options = TypeOptions { variables, ..TypeOptions::new(metering, Admission::Every) };
+        let type_options = TypeOptions { variables, ..TypeOptions::new(metering) };
         let types = BTreeMap::from([(workload.job_type.to_string(), type_options)]);
-        let options =
-            PluginOptions { dir, prefixes: BTreeMap::new(), cache, types, metering, admission: Admission::Every };
+        let options = PluginOptions { dir, prefixes: BTreeMap::new(), cache, types, metering };
         let registry = Registry::start(options, sandbox.clone(), Compiler::in_process())?;
 
         let guests = Self { sandbox, registry, slots };

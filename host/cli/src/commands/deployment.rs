@@ -67,7 +67,6 @@ pub(super) struct Version {
     pub(super) r#type: String,
     version: u64,
     pub(super) digest: String,
-    state: String,
     /// The fields that only some responses have.
     #[serde(flatten)]
     details: Map<String, Value>,
@@ -125,30 +124,16 @@ async fn versions_of(job_type: &JobType, remote: &Remote) -> anyhow::Result<Vec<
 }
 
 fn render_types(versions: &[Version]) -> String {
-    let columns = [Column::Whole("TYPE"), Column::Whole("VERSION"), Column::Whole("DIGEST"), Column::Whole("STATE")];
-    let cells = |row: &Version| {
-        [cell(&row.r#type, 64), row.version.to_string(), short_digest(&row.digest), cell(&row.state, 20)]
-    };
+    let columns = [Column::Whole("TYPE"), Column::Whole("VERSION"), Column::Whole("DIGEST")];
+    let cells = |row: &Version| [cell(&row.r#type, 64), row.version.to_string(), short_digest(&row.digest)];
     output::table(columns, versions.iter().map(cells))
 }
 
 fn render_versions(versions: &[Version]) -> String {
-    let columns = [
-        Column::Whole("VERSION"),
-        Column::Whole("DIGEST"),
-        Column::Whole("STATE"),
-        Column::Whole("DEPLOYED"),
-        Column::Cut("BY"),
-    ];
+    let columns = [Column::Whole("VERSION"), Column::Whole("DIGEST"), Column::Whole("DEPLOYED"), Column::Cut("BY")];
     let cells = |row: &Version| {
         let detail = |key: &str| cell(row.details.get(key).and_then(Value::as_str).unwrap_or_default(), 80);
-        [
-            row.version.to_string(),
-            short_digest(&row.digest),
-            cell(&row.state, 20),
-            detail("deployed_at"),
-            detail("deployed_by"),
-        ]
+        [row.version.to_string(), short_digest(&row.digest), detail("deployed_at"), detail("deployed_by")]
     };
     output::table(columns, versions.iter().map(cells))
 }

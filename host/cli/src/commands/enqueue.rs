@@ -154,8 +154,9 @@ pub(crate) fn run(args: Args, context: &Context) -> anyhow::Result<Code> {
     let store = open(&settings, context)?;
     context.block_on(async {
         job.after = fields.find_parents(&*store).await?;
-        let jobs = authorize_all(&Caller::CommandLine, vec![job], &*store, &settings).await;
-        let results = store.enqueue(jobs.map_err(RequestError::from)?).await?;
+        let jobs = vec![job];
+        authorize_all(&Caller::CommandLine, &jobs, &*store, &settings).await.map_err(RequestError::from)?;
+        let results = store.enqueue(jobs).await?;
         let result = results.into_iter().next().context("the store returned no result")?;
         match (&result, &key) {
             (Enqueued::Duplicate(id), Some(key)) => {
@@ -274,8 +275,8 @@ fn bulk(file: &Path, settings: &Settings, force: bool, context: &Context) -> any
     let jobs = read_bulk(file, settings, &known)?;
     let store = open(settings, context)?;
     let results = context.block_on(async {
-        let jobs = authorize_all(&Caller::CommandLine, jobs, &*store, settings).await;
-        Ok(store.enqueue(jobs.map_err(RequestError::from)?).await?)
+        authorize_all(&Caller::CommandLine, &jobs, &*store, settings).await.map_err(RequestError::from)?;
+        Ok(store.enqueue(jobs).await?)
     })?;
 
     let duplicates = results.iter().filter(|result| matches!(result, Enqueued::Duplicate(_))).count();

@@ -5,8 +5,7 @@ use jobq_daemon::api::jobs::job::JobDetails;
 use jobq_daemon::api::jobs::lookup::job_id;
 use jobq_daemon::api::jobs::waits::Suspension;
 use jobq_daemon::config::Settings;
-use jobq_queue::{Id, Job, JobSummary, Relatives, Status, Timestamp, VersionRecord, VersionState};
-use jobq_worker::quarantine;
+use jobq_queue::{Id, Job, JobSummary, Relatives, Status, Timestamp};
 
 use super::list;
 use crate::context::Context;
@@ -37,32 +36,22 @@ pub(crate) fn run(args: &Args, context: &Context) -> anyhow::Result<Code> {
     context.block_on(async {
         let id = job_id(&*store, &args.id).await?;
         let (job, details) = JobDetails::read(&*store, &id).await?;
-        let quarantine = quarantine_reason(&job, &details, &store.versions().await?);
         let suspension = Suspension::read(&*store, &id).await?;
-        let notes = Notes { quarantine, suspension };
         output::one_coloured(context.format(), &details, || {
-            render_text(&job, &settings, &details, &notes, store.now())
+            render_text(&job, &settings, &details, suspension.as_ref(), store.now())
         })?;
         Ok(Code::Ok)
     })
 }
 
-/// What the text shows besides the job's details.
-struct Notes {
-    quarantine: Option<String>,
-    suspension: Option<Suspension>,
-}
-
-/// Returns the reason if the plugin version that ran the job's latest attempt is quarantined.
-fn quarantine_reason(job: &Job, details: &JobDetails, versions: &[VersionRecord]) -> Option<String> {
-    let digest = details.attempts_log.last()?.digest.as_deref()?;
-    let version =
-        versions.iter().find(|version| version.job_type == job.job_type && version.digest.to_string() == digest)?;
-    if version.state == VersionState::Quarantined { Some(quarantine(version)) } else { None }
-}
-
-fn render_text(job: &Job, settings: &Settings, details: &JobDetails, notes: &Notes, now: Timestamp) -> String {
-    let mut sections = vec![fields(job, settings, details, notes, now)];
+fn render_text(
+    job: &Job,
+    settings: &Settings,
+    details: &JobDetails,
+    suspension: Option<&Suspension>,
+    now: Timestamp,
+) -> String {
+    let mut sections = vec![fields(job, settings, details, suspension, now)];
     if !details.attempts_log.is_empty() {
         sections.push(render::attempts(&run::without_suspensions(details)));
     }
@@ -82,7 +71,13 @@ fn render_text(job: &Job, settings: &Settings, details: &JobDetails, notes: &Not
 }
 
 /// Formats the job's fields, one per line. Fields that don't apply to the job are left out.
-fn fields(job: &Job, settings: &Settings, details: &JobDetails, notes: &Notes, now: Timestamp) -> String {
+fn fields(
+    job: &Job,
+    settings: &Settings,
+    details: &JobDetails,
+    suspension: Option<&Suspension>,
+    now: Timestamp,
+) -> String {
     let JobDetails { attempts_log: attempts, wait, parents, children, follow_ups, .. } = details;
     let summary = JobSummary::from(job);
     let mut lines = Vec::new();
@@ -94,7 +89,7 @@ fn fields(job: &Job, settings: &Settings, details: &JobDetails, notes: &Notes, n
     if attempts.last().is_some_and(|attempt| attempt.denied) {
         line("denied", "the latest attempt was denied access, so work may be missing; `jobq logs` shows what to grant");
     }
-    if let Some(suspension) = &notes.suspension {
+    if let Some(suspension) = suspension {
         line("waits_for", &suspension.describe(now));
     }
     if let Some(time) = run::time(job, details, now) {
@@ -167,9 +162,6 @@ fn fields(job: &Job, settings: &Settings, details: &JobDetails, notes: &Notes, n
     }
     if let Some(digest) = attempts.last().and_then(|attempt| attempt.digest.as_deref()) {
         line("digest", &format!("{} (latest attempt)", render::short_digest(digest)));
-    }
-    if let Some(quarantine) = &notes.quarantine {
-        line("plugin", &cell(quarantine, 800));
     }
     line("payload", &cell(&job.payload, 400));
     if let Some(result) = &job.result {

@@ -42,7 +42,6 @@ fn render_text(found: &TypeFacts, report: &Types) -> String {
             Some(limit) => format!("{} of {limit}", found.running),
             None => found.running.to_string(),
         };
-        let version = found.digest.as_ref().zip(found.version);
         [
             Cell::new(cell(&found.r#type, 64)),
             status::counted(found.pending, Status::Pending),
@@ -51,7 +50,7 @@ fn render_text(found: &TypeFacts, report: &Types) -> String {
             status::counted(found.failed, Status::Failed),
             status::counted(found.dead, Status::Dead),
             dash(found.oldest_due.map(|at| when::relative(at.0, now))),
-            dash(version.map(|(digest, state)| format!("{} ({})", render::short_digest(digest), state.as_str()))),
+            dash(found.digest.as_deref().map(render::short_digest)),
         ]
     };
 

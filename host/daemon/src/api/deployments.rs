@@ -6,7 +6,6 @@ use serde::{Deserialize, Serialize};
 use serde_json::value::RawValue;
 use serde_json::{Map, Value};
 
-use super::format::enums::PluginVersionState;
 use super::format::instant::Instant;
 
 /// The language of a deployment's code.
@@ -82,18 +81,11 @@ pub struct VersionObject {
     /// Identifies the code, the settings and the secrets together. It is also the `ETag`, and the `digest` of the
     /// version's attempts.
     pub digest: String,
-    /// The state of the version's trial. While it is `quarantined`, an earlier version runs.
-    pub state: PluginVersionState,
 }
 
 impl From<&DeployedVersion> for VersionObject {
     fn from(version: &DeployedVersion) -> Self {
-        Self {
-            r#type: version.job_type.to_string(),
-            version: version.number,
-            digest: version.digest.to_string(),
-            state: PluginVersionState(version.state),
-        }
+        Self { r#type: version.job_type.to_string(), version: version.number, digest: version.digest.to_string() }
     }
 }
 
@@ -110,8 +102,8 @@ pub struct DeploymentObject {
     pub code_sha256: String,
     /// The size of the code.
     pub code_bytes: u64,
-    /// The settings as they were deployed; `null` for a plugin that jobq 0.1.0 has pushed.
-    pub settings: Option<Map<String, Value>>,
+    /// The settings as they were deployed.
+    pub settings: Map<String, Value>,
     /// The names of the secrets. Their values can't be read.
     pub secrets: Vec<String>,
     /// When it was deployed.
@@ -127,7 +119,7 @@ impl From<Deployment> for DeploymentObject {
             language: CodeLanguage::of_extension(&spec.extension),
             code_sha256: spec.code_digest.to_string(),
             code_bytes: code_len,
-            settings: spec.settings.and_then(|json| serde_json::from_str(&json).ok()),
+            settings: serde_json::from_str(&spec.settings).unwrap_or_default(),
             secrets: spec.secret_names,
             deployed_at: Instant(deployed_at),
             deployed_by,

@@ -136,7 +136,6 @@ impl Reader<'_> {
         let default = self.section("defaults", |section| defaults::read(section, &JobTypeOptions::default()));
         cache.disk_reserve = default.limits.disk_reserve;
         let metering = default.limits.metering();
-        let admission = jobs::admission(&default);
         let jobs = jobs::read(self.root.get("jobs").map(|entry| &entry.value), &default, base, self.findings);
         self.declared.push(DeclaredTable { name: "jobs", keys: jobs.keys });
         worker.job_types = JobTypes {
@@ -164,7 +163,7 @@ impl Reader<'_> {
         note_unused_limits(&worker, self.findings);
         note_network_grants(&worker.job_types, proxy.is_some(), &server, self.findings);
 
-        let plugins = PluginOptions { dir, cache, types: jobs.sources, prefixes: jobs.prefixes, metering, admission };
+        let plugins = PluginOptions { dir, cache, types: jobs.sources, prefixes: jobs.prefixes, metering };
         Settings {
             file: None,
             queue,

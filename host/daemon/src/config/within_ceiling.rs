@@ -48,7 +48,6 @@ pub(crate) fn lower_to_ceiling(asked: &mut JobTypeOptions, ceiling: &JobTypeOpti
         keep_steps: _,
         step_reuse: _,
         start_within: _,
-        trial: _,
     } = asked;
     let mut found = Excesses::default();
     found.limits(limits, &ceiling.limits);

@@ -17,7 +17,7 @@ use tokio_util::task::AbortOnDropHandle;
 use self::http::Http;
 pub use self::start::{StartError, open_queue, start_plugins};
 use crate::config::Settings;
-use crate::deployments::{Loader, SecretKeys, retire_pushed_copies};
+use crate::deployments::{Loader, SecretKeys};
 #[cfg(feature = "otlp")]
 use crate::otlp::SpanExporter;
 use crate::reload::{Applied, Links, Reloader, StartupSettings, Update};
@@ -69,7 +69,6 @@ impl Daemon {
     ) -> Result<Self, StartError> {
         let settings = startup.settings().clone();
         let keys = SecretKeys::of_environment()?;
-        retire_pushed_copies(&settings.plugins, &*store).await?;
         let (handlers, registry) = start_plugins(&settings, options.compiler.clone(), Approvals::Required)?;
         #[cfg(feature = "otlp")]
         let exporter = SpanExporter::of_environment()?;

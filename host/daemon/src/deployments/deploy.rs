@@ -9,7 +9,7 @@ use std::sync::Arc;
 use bytesize::ByteSize;
 use jobq_queue::{
     Deployed, DeployedVersion, Deployment, DeploymentSpec, Digest, JobType, NewDeployment, PatternQuota, PluginReport,
-    TypePattern, VersionState,
+    TypePattern,
 };
 use jobq_sandbox::{Kind, Limits, Plugin, SandboxOptions};
 use jobq_worker::{DeploymentLoader as _, JobTypeOptions};
@@ -92,14 +92,10 @@ impl Loader {
         is_dry_run: bool,
     ) -> Result<Outcome, DeployError> {
         for _ in 0..MAX_TRIES {
-            let stored = self.store.deployments(job_type.clone()).await?;
-            let newest = stored.first().cloned();
+            let newest = self.store.deployments(job_type.clone()).await?.into_iter().next();
             let replaces = newest.as_ref().map(|newest| newest.spec.digest);
             precondition.check(job_type, replaces)?;
             let Checked { spec, changes, mut quota } = self.check(job_type, draft, newest.as_ref()).await?;
-            if is_quarantined(&stored, spec.digest) {
-                return Err(DeployError::Quarantined(job_type.clone()));
-            }
 
             let is_new = newest.is_none();
             let number = match newest {
@@ -138,10 +134,6 @@ impl Loader {
         let versions = self.store.deployments(job_type.clone()).await?;
         let found = versions.into_iter().find(|deployment| deployment.version.number == number);
         let deployment = found.ok_or_else(|| DeployError::NoVersion(job_type.clone(), number))?;
-        // With a new key for its secrets it would get a new digest, and so return to service.
-        if deployment.version.state == VersionState::Quarantined {
-            return Err(DeployError::Quarantined(job_type.clone()));
-        }
         Ok(Draft {
             extension: deployment.spec.extension.clone(),
             code: self.stored_code(&deployment).await?,
@@ -261,15 +253,8 @@ impl Loader {
     }
 
     fn describe(&self, job_type: &JobType, number: u64, spec: &DeploymentSpec, draft: &Draft) -> Deployment {
-        let state = VersionState::Trial;
         Deployment {
-            version: DeployedVersion {
-                job_type: job_type.clone(),
-                number,
-                digest: spec.digest,
-                state,
-                is_pushed: false,
-            },
+            version: DeployedVersion { job_type: job_type.clone(), number, digest: spec.digest },
             spec: spec.clone(),
             code_len: draft.code.len() as u64,
             deployed_at: self.store.now(),
@@ -312,11 +297,6 @@ fn check_can_start(plugin: &Plugin, options: &JobTypeOptions) -> Result<(), Depl
     Ok(())
 }
 
-fn is_quarantined(stored: &[Deployment], digest: Digest) -> bool {
-    let mut versions = stored.iter().map(|deployment| &deployment.version);
-    versions.any(|version| version.digest == digest && version.state == VersionState::Quarantined)
-}
-
 fn spec_of(draft: &Draft, secret_names: Vec<String>, sealed_secrets: Vec<u8>) -> DeploymentSpec {
     let code_digest = Digest::of(&draft.code);
     let mut settings = Value::Object(draft.settings.clone());
@@ -332,14 +312,14 @@ fn spec_of(draft: &Draft, secret_names: Vec<String>, sealed_secrets: Vec<u8>) ->
         digest: Digest(digest.finalize().into()),
         extension: draft.extension.clone(),
         code_digest,
-        settings: Some(settings),
+        settings,
         secret_names,
         sealed_secrets,
     }
 }
 
 fn settings_of(spec: &DeploymentSpec) -> Map<String, Value> {
-    spec.settings.as_deref().and_then(|json| serde_json::from_str(json).ok()).unwrap_or_default()
+    serde_json::from_str(&spec.settings).unwrap_or_default()
 }
 
 /// Names what differs between two versions.
@@ -361,12 +341,12 @@ fn changes(old: Option<&DeploymentSpec>, new: &DeploymentSpec, has_same_secret: 
         changes.push(format!("secrets.{name}"));
     }
 
-    // A pushed plugin has got settings of its own, or the secrets have got a new key.
+    // The secrets have got a new key, or a migration has removed a key from the stored settings.
     if changes.is_empty()
         && let Some(old) = old
         && old.digest != new.digest
     {
-        changes.push(if old.settings.is_none() { "settings" } else { "secrets" }.to_owned());
+        changes.push(if old.sealed_secrets == new.sealed_secrets { "settings" } else { "secrets" }.to_owned());
     }
     changes
 }

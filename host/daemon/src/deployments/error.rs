@@ -45,8 +45,6 @@ pub(crate) enum DeployError {
     /// The code doesn't load. The message names the line.
     #[error("{0}")]
     Unloadable(String),
-    #[error("this version of `{0}` has failed its trial and is quarantined, so it would not run")]
-    Quarantined(JobType),
     #[error("`{0}` is not deployed")]
     NotDeployed(JobType),
     #[error("`{0}` has no version {1}")]

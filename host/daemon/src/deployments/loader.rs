@@ -5,8 +5,8 @@ use std::sync::Arc;
 
 use arc_swap::ArcSwap;
 use async_trait::async_trait;
-use jobq_queue::{Deployment, DeploymentSpec, JobType, Store, TrialRules, TypePattern};
-use jobq_sandbox::plugins::{Admission, Registry, TypeOptions, Upload, UploadLoader, Version, not_pinned};
+use jobq_queue::{Deployment, DeploymentSpec, JobType, Store, TypePattern};
+use jobq_sandbox::plugins::{Registry, TypeOptions, Upload, UploadLoader, Version};
 use jobq_sandbox::{Sandbox, UnknownImports, Variables};
 use jobq_worker::{Ceiling, DeploymentLoader, JobTypeOptions, LoadFailure, LoadedDeployment};
 use parking_lot::Mutex;
@@ -89,26 +89,10 @@ impl Resolved {
         let name = job_type.as_str();
         let source = settings.plugins.source(name, String::new());
         let unknown_imports = source.options.unknown_imports;
-        let Some(json) = &spec.settings else {
-            // Whoever pushed this plugin had the database's credentials, and it has always been treated like a file.
-            if let Admission::Pinned(pinned) = source.admission
-                && pinned != spec.code_digest.0
-            {
-                return Err(DeployError::Unloadable(not_pinned(spec.code_digest.0, pinned)));
-            }
-            let options = JobTypeOptions::clone(settings.worker.job_types.of(name));
-            return Ok(Self {
-                pattern: job_type.into(),
-                options,
-                unknown_imports,
-                excesses: Vec::new(),
-                conflicts: Vec::new(),
-            });
-        };
 
         let (pattern, ceiling) = ceiling(job_type, settings)?;
-        let json =
-            serde_json::from_str(json).map_err(|_| DeployError::Invalid("`settings` must be an object".to_owned()))?;
+        let json = serde_json::from_str(&spec.settings)
+            .map_err(|_| DeployError::Invalid("`settings` must be an object".to_owned()))?;
         let read = DeployedSettings::read(&json, name, &ceiling.options, unknown_imports);
         let DeployedSettings { mut options, unknown_imports, reserved_key, problems, conflicts } = read;
         if let Some(key) = reserved_key {
@@ -137,7 +121,7 @@ impl Resolved {
         let options = TypeOptions {
             unknown_imports: self.unknown_imports,
             variables: Variables::of(grants),
-            ..TypeOptions::new(limits.metering(), Admission::Every)
+            ..TypeOptions::new(limits.metering())
         };
         let source = options.source(format!("{job_type}.{}", spec.extension));
         Input { file: source.file, code: spec.code_digest, options: source.options, max_memory: limits.memory }
@@ -221,13 +205,6 @@ impl Loader {
 impl DeploymentLoader for Loader {
     fn has_file(&self, job_type: &str) -> bool {
         self.registry.has_file(job_type)
-    }
-
-    fn trial_rules(&self, deployment: &Deployment) -> Option<TrialRules> {
-        match Resolved::of(&deployment.version.job_type, &deployment.spec, &self.settings.load()) {
-            Ok(resolved) => resolved.options.trial,
-            Err(_) => Some(TrialRules::default()),
-        }
     }
 
     async fn load(&self, deployment: &Deployment) -> Result<LoadedDeployment, LoadFailure> {

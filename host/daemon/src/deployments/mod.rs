@@ -7,12 +7,10 @@ mod cache;
 pub(crate) mod deploy;
 mod error;
 mod loader;
-mod pushed_copies;
 mod secret_keys;
 mod secrets;
 
 pub(crate) use self::error::DeployError;
 pub(crate) use self::loader::Loader;
-pub(crate) use self::pushed_copies::retire_pushed_copies;
 pub use self::secret_keys::SecretKeyError;
 pub(crate) use self::secret_keys::SecretKeys;

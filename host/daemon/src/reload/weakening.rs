@@ -6,7 +6,7 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use jobq_sandbox::plugins::{Admission, TypeOptions};
+use jobq_sandbox::plugins::TypeOptions;
 
 use crate::config::{AccessToken, DEFAULT_RETENTION, Settings};
 
@@ -68,7 +68,7 @@ fn allows_more(token: &AccessToken, before: &AccessToken) -> bool {
 }
 
 fn is_pinned(source: &TypeOptions) -> bool {
-    matches!(source.admission, Admission::Pinned(_))
+    source.pin.is_some()
 }
 
 #[cfg(test)]

@@ -271,12 +271,6 @@ fn changing(routes: Routes) -> Routes {
         .post("/v1/dead/{fingerprint}/retry", "Retry a group of dead jobs", |it| it.scoped(), dead::retry)
         .post("/v1/types/{type}/pause", "Pause a job type, or all types with `*`", |it| it.scoped(), types::pause)
         .post(
-            "/v1/plugins/{type}/release",
-            "Release a quarantined plugin version for a new trial",
-            |it| it.scoped(),
-            plugins::release,
-        )
-        .post(
             "/v1/types/{type}/resume",
             "Resume a paused job type, or end a pause of all types with `*`",
             |it| it.scoped(),

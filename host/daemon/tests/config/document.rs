@@ -57,7 +57,6 @@ fn it_documents_every_key_once() {
         let (table, inline) = match section.as_str() {
             "defaults.backoff" => ("defaults", Some("backoff")),
             "defaults.follow_ups" => ("defaults", Some("follow_ups")),
-            "defaults.trial" => ("defaults", Some("trial")),
             "jobs.invoice.dirs" => ("jobs.invoice", Some("dirs")),
             "jobs.invoice.per_group" => ("jobs.invoice", Some("per_group")),
             "jobs.invoice" if key == "handler" => ("jobs.sync_crm", None),

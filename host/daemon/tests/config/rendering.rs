@@ -4,9 +4,8 @@ use std::fmt::Write;
 use std::time::Duration;
 
 use jobq_daemon::config::Settings;
-use jobq_queue::{Digest, ScheduleSpec, TrialRules};
+use jobq_queue::{Digest, ScheduleSpec};
 use jobq_sandbox::UnknownImports;
-use jobq_sandbox::plugins::Admission;
 use jobq_worker::{JobTypeOptions, ServedTypes, auto_concurrency};
 
 /// Renders one line per setting. For a job type, only the settings that differ from the defaults are shown.
@@ -26,7 +25,7 @@ pub(super) fn render(settings: &Settings) -> String {
         if settings.plugins.types.get(name.as_str()).is_some_and(|it| it.unknown_imports == UnknownImports::Trap) {
             let _ = writeln!(lines, "unknown imports trap");
         }
-        if let Some(Admission::Pinned(digest)) = settings.plugins.types.get(name.as_str()).map(|it| it.admission) {
+        if let Some(digest) = settings.plugins.types.get(name.as_str()).and_then(|it| it.pin) {
             let _ = writeln!(lines, "pinned to {:?}", Digest(digest));
         }
         let common = rule(default);
@@ -127,15 +126,10 @@ fn rule(rule: &JobTypeOptions) -> Vec<String> {
         format!("max_attempts = {}", policy.max_attempts),
         format!("backoff = {:?}", policy.backoff),
         format!("retry = {:?}", policy.by_outcome),
-        format!("trial = {}", rule.trial.as_ref().map_or("off".to_owned(), trial)),
         format!("concurrency = {:?}", rule.concurrency),
         format!("start_within = {:?}", rule.start_within),
         format!("on the queue: {}", rule.queue_limits),
     ]
-}
-
-fn trial(rules: &TrialRules) -> String {
-    format!("{} bad {:?}, then {:?}", rules.trip, rules.on, rules.then)
 }
 
 fn grants(rule: &JobTypeOptions) -> Vec<String> {

@@ -40,12 +40,6 @@ impl BatchOrder {
     pub(crate) fn to_change(jobs: usize) -> Self {
         if jobs > Self::MAX_JOBS_IN_TURN { Self::Alone } else { Self::First }
     }
-
-    /// Returns the position for a write that ends an attempt. Such a write touches only its job, unless the attempt
-    /// counts towards a plugin version's trial.
-    pub(crate) fn of(receipt: &Receipt) -> Self {
-        if receipt.trial.is_some() { Self::First } else { Self::Row(receipt.lease.job) }
-    }
 }
 
 /// Which writes a caller of [`Engine::watch`] must hear of at once.
@@ -115,7 +109,7 @@ pub(crate) trait Engine: Send + Sync + 'static {
 
     fn start_long_poll(&self, claim: LongPoll);
 
-    /// Completes a job that has no follow-ups and doesn't count towards a trial.
+    /// Completes a job that has no follow-ups.
     async fn complete_plain(&self, receipt: Receipt, result: String) -> Result<AttemptWrite, StoreError>;
 
     /// Implements [`Admin::delete_many`](crate::Admin::delete_many).

@@ -102,7 +102,7 @@ impl<E: Engine> Executor for E {
         result: String,
         follow_ups: Vec<NewJob>,
     ) -> Result<AttemptWrite, StoreError> {
-        if receipt.trial.is_none() && follow_ups.is_empty() {
+        if follow_ups.is_empty() {
             return self.complete_plain(receipt, result).await;
         }
         self.write(BatchOrder::First, async move |tx| end_attempt::complete(tx, &receipt, &result, &follow_ups).await)
@@ -110,15 +110,18 @@ impl<E: Engine> Executor for E {
     }
 
     async fn fail(&self, receipt: Receipt, failure: AttemptFailure) -> Result<AttemptWrite, StoreError> {
-        self.write(BatchOrder::of(&receipt), async move |tx| end_attempt::fail(tx, &receipt, &failure).await).await
+        let order = BatchOrder::Row(receipt.lease.job);
+        self.write(order, async move |tx| end_attempt::fail(tx, &receipt, &failure).await).await
     }
 
     async fn snooze(&self, receipt: Receipt, delay: Duration) -> Result<AttemptWrite, StoreError> {
-        self.write(BatchOrder::of(&receipt), async move |tx| end_attempt::snooze(tx, &receipt, delay).await).await
+        let order = BatchOrder::Row(receipt.lease.job);
+        self.write(order, async move |tx| end_attempt::snooze(tx, &receipt, delay).await).await
     }
 
     async fn requeue(&self, receipt: Receipt) -> Result<AttemptWrite, StoreError> {
-        self.write(BatchOrder::of(&receipt), async move |tx| end_attempt::requeue(tx, &receipt, None).await).await
+        let order = BatchOrder::Row(receipt.lease.job);
+        self.write(order, async move |tx| end_attempt::requeue(tx, &receipt, None).await).await
     }
 
     async fn unclaim(&self, leases: Vec<Lease>) -> Result<(), StoreError> {

@@ -4,9 +4,9 @@ use async_trait::async_trait;
 use tokio::task::spawn_blocking;
 
 use super::backend::{BatchOrder, Engine};
-use crate::ops::fleet::{daemons, refunds, versions};
+use crate::ops::fleet::{daemons, versions};
 use crate::ops::lifecycle::rescue;
-use crate::{Daemon, DaemonRequests, Digest, Fleet, JobType, Refund, StoreError, VersionRecord, WorkerName};
+use crate::{Daemon, DaemonRequests, Digest, Fleet, JobType, StoreError, VersionRecord, WorkerName};
 
 #[async_trait]
 impl<E: Engine> Fleet for E {
@@ -77,23 +77,7 @@ impl<E: Engine> Fleet for E {
         self.read(versions::all).await
     }
 
-    async fn versions_of(&self, types: Vec<JobType>) -> Result<Vec<VersionRecord>, StoreError> {
-        self.read(async move |tx| versions::of_types(tx, &types).await).await
-    }
-
     async fn activate_versions(&self, newest: Vec<(JobType, Digest)>) -> Result<(), StoreError> {
         self.write(BatchOrder::First, async move |tx| versions::activate(tx, &newest).await).await
-    }
-
-    async fn refund_attempts(&self, job_type: JobType, digest: Digest) -> Result<Refund, StoreError> {
-        let name = job_type.clone();
-        if !self.read(async move |tx| refunds::is_due(tx, &name, digest).await).await? {
-            return Ok(Refund::default());
-        }
-        self.write(BatchOrder::Alone, async move |tx| refunds::refund(tx, &job_type, digest).await).await
-    }
-
-    async fn release_version(&self, job_type: JobType) -> Result<Option<Digest>, StoreError> {
-        self.write(BatchOrder::First, async move |tx| versions::release(tx, &job_type).await).await
     }
 }

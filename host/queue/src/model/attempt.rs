@@ -2,9 +2,7 @@
 
 use std::time::Duration;
 
-use crate::{
-    Claimed, Digest, JobType, Lease, LogLine, Next, Outcome, OutcomePolicy, Timestamp, TraceParent, TrialAttempt,
-};
+use crate::{Claimed, Digest, JobType, Lease, LogLine, Next, Outcome, OutcomePolicy, Timestamp, TraceParent};
 
 /// Consecutive finished attempts of a job, within the [page size](super::page_size).
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -70,9 +68,6 @@ pub struct Receipt {
     pub lines: Vec<LogLine>,
     /// Whether the job has steps that are deleted when the job completes.
     pub drops_steps: bool,
-    /// Set if the attempt may decide the trial of the plugin version that ran. The transaction that ends the attempt
-    /// then counts it towards the trial.
-    pub trial: Option<Box<TrialAttempt>>,
     /// The length of the group hold that begins if the attempt failed. No job of the group starts during a hold.
     pub group_hold: Option<Duration>,
     /// The trace that the job continues, for the log.
@@ -93,7 +88,6 @@ impl Receipt {
             digest: None,
             lines: Vec::new(),
             drops_steps: false,
-            trial: None,
             group_hold: None,
             trace_parent: job.trace_parent.clone(),
         }

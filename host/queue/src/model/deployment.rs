@@ -1,25 +1,25 @@
 //! Deployments: handlers that are stored in the queue, each version with its settings and secrets.
 
-use crate::{Digest, JobType, Timestamp, TypePattern, VersionState};
+use crate::{Digest, JobType, Timestamp, TypePattern};
 
 /// What is deployed, apart from the code itself. The queue doesn't interpret the settings or the secrets.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct DeploymentSpec {
-    /// Identifies the code, the settings and the secrets together. Trials and attempts refer to this digest.
+    /// Identifies the code, the settings and the secrets together. Attempts refer to this digest.
     pub digest: Digest,
     /// The extension that the code would have as a file, such as `ts`.
     pub extension: String,
     /// The SHA-256 of the code.
     pub code_digest: Digest,
-    /// A JSON object. It is `None` for a plugin that jobq 0.1.0 has pushed, whose settings are in `jobq.toml`.
-    pub settings: Option<String>,
+    /// A JSON object.
+    pub settings: String,
     /// The names of the secrets, sorted.
     pub secret_names: Vec<String>,
     /// The encrypted values of the secrets. Empty if there are none.
     pub sealed_secrets: Vec<u8>,
 }
 
-/// One version of a deployed type, and the state of its trial.
+/// One version of a deployed type.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct DeployedVersion {
     /// The job type.
@@ -28,10 +28,6 @@ pub struct DeployedVersion {
     pub number: u64,
     /// See [`DeploymentSpec::digest`].
     pub digest: Digest,
-    /// The state of the version's trial.
-    pub state: VersionState,
-    /// Whether jobq 0.1.0 has pushed it. See [`DeploymentSpec::settings`].
-    pub is_pushed: bool,
 }
 
 /// A stored version of a deployed type, without its code.

@@ -1,4 +1,4 @@
-//! Incidents that hooks report: dead jobs and quarantined plugin versions.
+//! Incidents that hooks report: the deaths of jobs.
 //!
 //! An incident is recorded in the transaction that causes it, and each hook stores the number of the last incident that
 //! it has handled (its watermark). Each incident is therefore reported once, even with crashes and multiple daemons.
@@ -7,19 +7,17 @@ use std::collections::BTreeSet;
 
 use crate::{NewJob, Timestamp};
 
-/// An event that hooks report.
+/// The death of a job. Jobs that deliver a hook's message are excluded, so a hook never reports its own failure.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Incident {
     /// The sequence number. Later incidents have higher numbers.
     pub number: i64,
-    /// The kind of incident.
-    pub kind: IncidentKind,
     /// When the incident happened.
     pub at: Timestamp,
     /// The job type.
     pub job_type: String,
-    /// The id of the job, or the digest of the version in hex.
-    pub subject: String,
+    /// The id of the job.
+    pub job_id: String,
     /// The first 300 characters of the error.
     pub error: Option<String>,
 }
@@ -30,30 +28,6 @@ impl Incident {
 
     /// The maximum length of a stored error, in characters.
     pub const MAX_ERROR: usize = 300;
-}
-
-/// The kind of an [`Incident`].
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum IncidentKind {
-    /// A job died. Jobs that deliver a hook's message are excluded, so a hook never reports its own failure.
-    Died,
-    /// A plugin version was quarantined.
-    Quarantined,
-}
-
-impl IncidentKind {
-    /// Returns the name that is stored in the database.
-    pub(crate) const fn as_str(self) -> &'static str {
-        match self {
-            Self::Died => "died",
-            Self::Quarantined => "quarantined",
-        }
-    }
-
-    /// Parses the name that is stored in the database.
-    pub(crate) fn parse(word: &str) -> Option<Self> {
-        [Self::Died, Self::Quarantined].into_iter().find(|kind| kind.as_str() == word)
-    }
 }
 
 /// What a hook has reported so far.

@@ -26,5 +26,6 @@ pub(crate) mod signal;
 pub mod stats;
 pub(crate) mod step;
 pub(crate) mod value;
+pub(crate) mod version;
 pub(crate) mod wait;
 pub(crate) mod waiting_types;

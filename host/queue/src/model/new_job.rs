@@ -95,9 +95,6 @@ pub struct NewJob {
     pub trace_parent: Option<TraceParent>,
     /// The job whose handler adds it. The store sets this for follow-ups. Default: none.
     pub enqueued_by: Option<Id>,
-    /// Whether the job comes from a caller that isn't allowed to pause its type, such as a handler. Crashes on such a
-    /// job don't count against a plugin version's [trial](crate::Trial). Default: no.
-    pub is_untrusted: bool,
 }
 
 impl NewJob {
@@ -121,7 +118,6 @@ impl NewJob {
             after: Vec::new(),
             trace_parent: None,
             enqueued_by: None,
-            is_untrusted: false,
         }
     }
 

@@ -6,24 +6,15 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use crate::{JobType, Lease, RetryPolicy, Timestamp, TrialRules, TypeSet};
+use crate::{JobType, Lease, RetryPolicy, Timestamp, TypeSet};
 
 /// The settings of a job type that another daemon needs in order to end one of its attempts.
-#[derive(Clone, Debug, PartialEq)]
+#[derive(Clone, Debug, Default, PartialEq)]
 pub struct TypeRules {
     /// Whether and when the job runs again after the attempt fails or is lost.
     pub retry: RetryPolicy,
-    /// How a crash that the attempt causes counts against its plugin version. `None` turns trials off. By default they
-    /// are on.
-    pub trial: Option<TrialRules>,
     /// Set if an external worker runs the attempt. Default: `None`.
     pub external: Option<ExternalRules>,
-}
-
-impl Default for TypeRules {
-    fn default() -> Self {
-        Self { retry: RetryPolicy::default(), trial: Some(TrialRules::default()), external: None }
-    }
 }
 
 /// The rules of several job types. A type without an entry has the default rules.

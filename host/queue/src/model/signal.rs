@@ -9,8 +9,6 @@ use crate::{Id, JobType, Key, Payload, PayloadError, Status, Timestamp};
 pub struct Signal {
     name: String,
     value: Payload,
-    /// Whether delivering it makes the job [untrusted](crate::NewJob::is_untrusted). Default: no.
-    pub is_untrusted: bool,
 }
 
 /// Why a signal is invalid.
@@ -54,7 +52,7 @@ impl Signal {
             PayloadError::TooDeep { .. } => InvalidSignal::TooDeep,
             PayloadError::TooLong { len, .. } => InvalidSignal::TooLarge(len),
         })?;
-        Ok(Self { name, value, is_untrusted: false })
+        Ok(Self { name, value })
     }
 
     /// Returns the name.

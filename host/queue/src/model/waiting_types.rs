@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use crate::{Digest, JobType, Timestamp};
+use crate::{JobType, Timestamp};
 
 /// The job types that need a worker's attention.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -14,8 +14,6 @@ pub struct WaitingTypes {
     pub due_at: BTreeMap<JobType, Timestamp>,
     /// Whether jobs may be blocked by parents that have finished. Any claim releases them.
     pub has_changed_parents: bool,
-    /// The quarantined versions whose attempts haven't all been refunded.
-    pub refunds: Vec<(JobType, Digest)>,
 }
 
 impl WaitingTypes {

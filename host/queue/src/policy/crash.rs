@@ -10,7 +10,7 @@ use rustix::process::Signal;
 
 use crate::{
     AttemptFailure, AttemptRules, Crashes, Digest, Id, JobRef, JobType, Lease, Next, Outcome, Receipt, Rescued, Status,
-    Timestamp, TrialAttempt, Tries, WorkerName,
+    Timestamp, Tries, WorkerName,
 };
 
 /// What a worker records when it dies from an abort or a fault. A worker that is killed records nothing.
@@ -96,7 +96,6 @@ impl Lost {
             digest: None,
             lines: Vec::new(),
             drops_steps: false,
-            trial: None,
             group_hold: None,
             trace_parent: None,
         })
@@ -135,7 +134,7 @@ impl Crash {
     ///
     /// Returns `None` for a row that no worker can have claimed, such as one with an invalid type.
     pub fn verdict(&self, lost: &Lost, now: Timestamp) -> Option<Verdict> {
-        let Lost { job, token, crashes, scheduled_at, .. } = *lost;
+        let Lost { job, token, crashes, .. } = *lost;
         let receipt = lost.receipt(now)?;
 
         let ran_alone = self.alone.filter(|suspect| suspect.job == job && suspect.token == token);
@@ -152,23 +151,8 @@ impl Crash {
         let crashes = crashes.and_one_more();
         let error = self.error(outcome, &receipt.lease, crashes);
 
-        // The attempt counts against its plugin version's trial only if this job is known to have caused the crash.
         let digest = guilty.and_then(|suspect| suspect.digest);
-        let trial = if let Some(digest) = digest
-            && let Some(rules) = &lost.rules.of_type.trial
-        {
-            Some(Box::new(TrialAttempt {
-                job_type: receipt.job_type.clone(),
-                digest,
-                scheduled_at,
-                rules: rules.clone(),
-                dead_on: dead_on.clone(),
-            }))
-        } else {
-            None
-        };
-
-        let receipt = Receipt { digest, trial, ..receipt };
+        let receipt = Receipt { digest, ..receipt };
         Some(Verdict { receipt, error, crashes, outcome })
     }
 

@@ -12,5 +12,4 @@ pub mod retry;
 pub mod round_robin;
 pub(crate) mod state;
 pub(crate) mod suspicion;
-pub mod trial;
 pub mod wait;

@@ -5,8 +5,8 @@ use std::time::Duration;
 use super::error::{Error, Result};
 use super::value::Value;
 use crate::{
-    CancelledBy, Crashes, DependencyState, Digest, Id, IncidentKind, JobRef, LogSource, Outcome, Priority, Status,
-    Tags, Timestamp, VersionState, WaitKind,
+    CancelledBy, Crashes, DependencyState, Digest, Id, JobRef, LogSource, Outcome, Priority, Status, Tags, Timestamp,
+    WaitKind,
 };
 
 pub(crate) trait Row {
@@ -53,7 +53,7 @@ from_value!(Duration => Integer(millis) => Some(Self::from_millis(millis.max(0).
 from_value!(Crashes => Integer(number) => u32::from_value(&Value::Integer(number)).map(Self));
 from_value!(String => Text(bytes) => Some(Self::from_utf8_lossy(bytes).into_owned()));
 from_value!(Id, Tags => Text(bytes) => Some(Self::stored(&String::from_utf8_lossy(bytes))));
-from_value!(Status, CancelledBy, DependencyState, Outcome, LogSource, VersionState, IncidentKind, WaitKind => Text(word) => Self::parse(str::from_utf8(word).ok()?));
+from_value!(Status, CancelledBy, DependencyState, Outcome, LogSource, WaitKind => Text(word) => Self::parse(str::from_utf8(word).ok()?));
 from_value!(Result<String, std::str::Utf8Error> => Text(bytes) => Some(str::from_utf8(bytes).map(str::to_owned)));
 from_value!(Vec<u8> => Blob(bytes) => Some(bytes.to_vec()));
 from_value!(Digest => Blob(bytes) => bytes.try_into().ok().map(Self));

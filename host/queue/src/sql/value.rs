@@ -9,7 +9,7 @@ use smallvec::SmallVec;
 use crate::model::value::timestamp::millis;
 use crate::{
     CancelledBy, DependencyState, Digest, Group, Id, JobRef, JobType, Key, LogSource, Outcome, Payload, Status,
-    Timestamp, TraceParent, VersionState, WaitKind, WorkerName,
+    Timestamp, TraceParent, WaitKind, WorkerName,
 };
 
 #[derive(Clone, Debug)]
@@ -72,7 +72,7 @@ param!(Timestamp => |time| Value::Integer(time.as_millis()));
 param!(Duration => |duration| Value::Integer(millis(*duration)));
 param!(str, String, Arc<str> => |text| Value::Text(text.as_bytes()));
 param!(Id, JobType, Key, Group, Payload, TraceParent, WorkerName => |text| Value::Text(text.as_str().as_bytes()));
-param!(Status, CancelledBy, DependencyState, Outcome, LogSource, VersionState, WaitKind => |word| Value::Text(word.as_str().as_bytes()));
+param!(Status, CancelledBy, DependencyState, Outcome, LogSource, WaitKind => |word| Value::Text(word.as_str().as_bytes()));
 param!(AnyText<'_> => |text| Value::AnyText(text.0));
 param!(Blob<'_> => |blob| Value::Blob(blob.0));
 param!(Digest => |digest| Value::Blob(&digest.0));

@@ -8,11 +8,9 @@ use crate::{Deployed, DeployedVersion, Deployment, Digest, JobType, NewDeploymen
 #[async_trait]
 pub trait Deployments: Send + Sync + 'static {
     /// Stores a new version of a type, and deletes its oldest one if there are too many.
-    ///
-    /// The version is on trial, unless one with the same digest has already passed.
     async fn deploy(&self, deployment: NewDeployment) -> Result<Deployed, StoreError>;
 
-    /// Deletes all versions of a type, with their trials and the type's limits. Its jobs are kept. Returns `false`, and
+    /// Deletes all versions of a type, and the type's limits. Its jobs are kept. Returns `false`, and
     /// changes nothing, unless the type's newest version has the digest `newest`.
     async fn undeploy(&self, job_type: JobType, newest: Digest) -> Result<bool, StoreError>;
 

@@ -2,7 +2,7 @@
 
 use async_trait::async_trait;
 
-use crate::{Daemon, DaemonRequests, Digest, JobType, Refund, StoreError, VersionRecord, WorkerName};
+use crate::{Daemon, DaemonRequests, Digest, JobType, StoreError, VersionRecord, WorkerName};
 
 /// Tracks the daemons on a queue and the plugin versions that they serve.
 #[async_trait]
@@ -41,19 +41,6 @@ pub trait Fleet: Send + Sync + 'static {
     /// Returns the latest 20 plugin versions of each type.
     async fn versions(&self) -> Result<Vec<VersionRecord>, StoreError>;
 
-    /// Like [`versions`](Self::versions), for some types only. `types` must be sorted. Cheap to call.
-    async fn versions_of(&self, types: Vec<JobType>) -> Result<Vec<VersionRecord>, StoreError>;
-
-    /// Records each digest as the newest version of its type. A previously unseen version starts its trial. A type may
-    /// occur only once.
+    /// Records each digest as the newest version of its type, unless it already is. A type may occur only once.
     async fn activate_versions(&self, versions: Vec<(JobType, Digest)>) -> Result<(), StoreError>;
-
-    /// Refunds the attempts that jobs used while running a plugin version that is now quarantined.
-    ///
-    /// Jobs that the version left failed or dead become pending at their original positions in the queue. Running jobs
-    /// are left for a later call.
-    async fn refund_attempts(&self, job_type: JobType, digest: Digest) -> Result<Refund, StoreError>;
-
-    /// If the newest version of a type is quarantined, puts it on trial again and returns its digest.
-    async fn release_version(&self, job_type: JobType) -> Result<Option<Digest>, StoreError>;
 }

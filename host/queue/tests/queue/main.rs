@@ -8,7 +8,6 @@ extern crate jobq_harness;
 mod idle_groups;
 mod model;
 mod postgres;
-mod pushed_plugins;
 mod schema_outline;
 mod set_aside;
 mod sql_keys;

@@ -6,13 +6,12 @@ use std::time::Duration;
 
 use jobq_harness::Backend;
 use jobq_queue::{
-    AttemptFailure, AttemptWrite, Cascade, Claimed, Dependency, Digest, DropSteps, Due, Edit, Group, Id, ManualClock,
-    NewJob, Next, Obstacle, OnDuplicate, Outcome, Progress, Receipt, Retention, Status, StoreError, Tags, Timestamp,
-    TrialAttempt, TrialRules,
+    AttemptWrite, Cascade, Claimed, Dependency, DropSteps, Due, Edit, Group, Id, ManualClock, NewJob, Next, Obstacle,
+    OnDuplicate, Progress, Retention, Status, StoreError, Tags, Timestamp,
 };
 
 use crate::model::backend::{self, Application};
-use crate::store::{DAY, EXPIRED, HOUR, Queue, claim, failure, job, job_type, keyed, policies, receipt};
+use crate::store::{DAY, EXPIRED, HOUR, Queue, claim, failure, job, keyed, policies, receipt};
 
 /// What a trigger does, on SQLite and on PostgreSQL.
 type Fault = (&'static str, &'static str);
@@ -258,30 +257,6 @@ async fn a_job_that_a_trigger_drops_is_not_reported_as_enqueued() {
         assert!(refused.as_ref().is_err_and(|error| error.to_string().contains("a trigger")), "{refused:?}");
     }
     assert_eq!((other.unwrap().len(), it.queue.all().await.len()), (1, 1));
-}
-
-#[test]
-async fn other_jobs_get_their_attempts_refunded() {
-    for fault in FAULTS {
-        let it = Poisoned::new().await;
-        let store = &it.queue.store;
-        let digest = Digest([7; 32]);
-        store.activate_versions(vec![(job_type("work"), digest)]).await.unwrap();
-        store.enqueue(vec![bad(), job("work")]).await.unwrap();
-        for job in it.claim_all().await {
-            let rules = TrialRules { trip: 2, ..TrialRules::default() };
-            let job_type = job.job_type.clone();
-            let scheduled_at = job.scheduled_at;
-            let trial = TrialAttempt { job_type, digest, scheduled_at, rules, dead_on: BTreeSet::new() };
-            let crash = AttemptFailure { outcome: Outcome::Trapped, ..failure(Next::Dead) };
-            store.fail(Receipt { trial: Some(Box::new(trial)), ..receipt(&job) }, crash).await.unwrap();
-        }
-        it.poison(fault).await;
-        let revived = async || store.refund_attempts(job_type("work"), digest).await.unwrap().revived;
-        assert_eq!((revived().await, it.set_aside().await), (1, 1), "{fault:?}");
-        it.cure().await;
-        assert_eq!(revived().await, 1);
-    }
 }
 
 #[test]

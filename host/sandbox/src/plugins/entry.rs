@@ -4,8 +4,8 @@ use std::collections::HashMap;
 use std::sync::Arc;
 use std::time::SystemTime;
 
-use super::admission::Digest;
 use super::names::FileName;
+use super::pin::Digest;
 use super::state::State;
 use super::version::Version;
 
@@ -21,9 +21,6 @@ pub struct Entry {
     /// The active version. While the file is compiling, broken, held or refused, this is an earlier version of it, or
     /// of the file that the settings named before.
     pub version: Option<Arc<Version>>,
-    /// The SHA-256 of the version in the file. It is set only for a type with
-    /// [`Admission::Named`](super::Admission::Named).
-    pub newest: Option<[u8; 32]>,
     /// The SHA-256 of a version that will serve as soon as it is [approved](super::Registry::approve).
     pub candidate: Option<[u8; 32]>,
 }
@@ -38,7 +35,7 @@ impl Entry {
 /// The entry of each job type, by name.
 pub(super) type Table = HashMap<String, Entry>;
 
-/// Logs which version now serves a type, or why the type's newest version was refused.
+/// Logs which version now serves a type, or why the type's newest version doesn't.
 pub(super) fn log_change(job_type: &str, old: Option<&Entry>, new: &Entry) {
     let serving = |entry: &Entry| entry.version.as_ref().map(|version| version.digest());
     match (&new.state, serving(new)) {
@@ -55,6 +52,11 @@ pub(super) fn log_change(job_type: &str, old: Option<&Entry>, new: &Entry) {
         }
         _ => {}
     }
+    if let Some(candidate) = new.candidate
+        && old.is_none_or(|old| old.candidate != new.candidate)
+    {
+        tracing::debug!("version {} of plugin `{}` is loaded, and waits for approval", short(candidate), new.file);
+    }
 }
 
 /// The first characters of a digest, as `jobq plugin list` shows it.
@@ -68,11 +70,7 @@ pub(super) fn differs(old: &Table, new: &Table) -> bool {
         // Compare versions by pointer rather than by digest, because the same file may have been compiled again with or
         // without fuel counting.
         let version = |entry: &Entry| entry.version.as_ref().map(Arc::as_ptr);
-        a.state == b.state
-            && a.file == b.file
-            && a.newest == b.newest
-            && a.candidate == b.candidate
-            && version(a) == version(b)
+        a.state == b.state && a.file == b.file && a.candidate == b.candidate && version(a) == version(b)
     };
     old.len() != new.len() || new.iter().any(|(name, entry)| !old.get(name).is_some_and(|other| same(entry, other)))
 }

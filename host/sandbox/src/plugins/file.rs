@@ -11,11 +11,11 @@ use std::time::{Duration, Instant};
 use sha2::{Digest as _, Sha256};
 use thiserror::Error;
 
-use super::admission::Digest;
 use super::cache::code::Compiled;
 use super::cache::{Cache, entry_name};
 use super::compiler::stop::Stop;
 use super::compiler::{Compilation, CompileError, Compiler};
+use super::pin::Digest;
 use super::scan::Fingerprint;
 use super::script::ScriptLoader;
 use super::version::Version;
@@ -46,14 +46,6 @@ pub enum LoadFileError {
         path: PathBuf,
         /// The size of the file, in bytes.
         len: u64,
-    },
-    /// The copy of an earlier version can't be read.
-    #[error("cannot read the copy of version {}: {source}", hex::encode(digest))]
-    NoCopy {
-        /// SHA-256 of the version.
-        digest: [u8; 32],
-        /// Why reading the copy failed.
-        source: io::Error,
     },
     /// The file changed while it was being read. The registry loads it again once it stops changing.
     #[error("`{}` changed while it was read", .0.display())]

@@ -4,10 +4,10 @@ use std::collections::BTreeMap;
 
 use parking_lot::Mutex;
 
-use super::admission::Digest;
+use super::pin::Digest;
 use super::state::State;
 
-/// The result of loading a type's new file, or of an admission decision about it.
+/// The result of loading a type's new file.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum LoadResult {
     /// The file is the first version to serve the type.
@@ -16,9 +16,7 @@ pub enum LoadResult {
     Reloaded,
     /// The file doesn't load.
     Failed,
-    /// The file was active, and was replaced by an earlier version.
-    RolledBack,
-    /// The file loads, but may not serve.
+    /// The file loads, but isn't the pinned version.
     Refused,
 }
 
@@ -29,7 +27,6 @@ impl LoadResult {
             Self::Loaded => "loaded",
             Self::Reloaded => "reloaded",
             Self::Failed => "failed",
-            Self::RolledBack => "rolled_back",
             Self::Refused => "refused",
         }
     }
@@ -45,7 +42,6 @@ impl LoadResult {
         let is_new_state = old.is_none_or(|(old, _)| old != state);
         match state {
             State::Broken(_) if is_new_state => Some(Self::Failed),
-            State::Refused(_) if is_new_state && is_replaced && before.is_some() => Some(Self::RolledBack),
             State::Refused(_) if is_new_state => Some(Self::Refused),
             _ if is_replaced && before.is_some() => Some(Self::Reloaded),
             _ if is_replaced => Some(Self::Loaded),
@@ -89,7 +85,6 @@ mod tests {
             (Some((compiling, one)), (serving, two), Some(LoadResult::Reloaded)),
             (Some((compiling, one)), (serving, one), None),
             (Some((compiling, one)), (broken, one), Some(LoadResult::Failed)),
-            (Some((serving, two)), (refused, one), Some(LoadResult::RolledBack)),
             (Some((refused, one)), (refused, one), None),
             (Some((compiling, one)), (refused, one), Some(LoadResult::Refused)),
             (Some((serving, two)), (refused, None), Some(LoadResult::Refused)),

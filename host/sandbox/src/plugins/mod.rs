@@ -3,17 +3,16 @@
 //! Start with [`Registry`]. If a file doesn't load, the previous version keeps serving. A running attempt keeps the
 //! version that it started with. A type whose file is missing isn't served until the file is back.
 
-mod admission;
 mod approval;
 mod cache;
 mod compiler;
-mod earlier;
 mod entry;
 mod file;
 mod loader;
 mod loads;
 mod names;
 mod options;
+mod pin;
 mod registry;
 mod removals;
 mod scan;
@@ -24,7 +23,6 @@ mod upload;
 mod version;
 mod watch;
 
-pub use self::admission::{Admission, Admitted, not_pinned};
 pub use self::approval::{Approval, Approvals, Upgrade};
 pub use self::cache::{Cache, CacheOptions};
 pub use self::compiler::child::compile_as_child;
@@ -36,6 +34,7 @@ pub use self::file::{LoadFileError, is_compiled, load_file, read};
 pub use self::loads::LoadResult;
 pub use self::names::{FileName, Ignored, WASM, extension_of, extensions, files_named_after, stem};
 pub use self::options::{PluginOptions, Source, TypeOptions};
+pub use self::pin::pin_refusal;
 pub use self::registry::Registry;
 pub use self::script::ENGINE_LOG_TARGET;
 pub use self::state::State;

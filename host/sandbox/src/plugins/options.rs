@@ -3,7 +3,6 @@
 use std::collections::BTreeMap;
 use std::path::PathBuf;
 
-use super::admission::Admission;
 use super::cache::CacheOptions;
 use super::names::FileName;
 use crate::{Language, LoadOptions, Metering, UnknownImports, Variables};
@@ -21,8 +20,6 @@ pub struct PluginOptions {
     pub prefixes: BTreeMap<String, TypeOptions>,
     /// The engine for types that the settings don't name.
     pub metering: Metering,
-    /// Which versions may serve the types that the settings don't name.
-    pub admission: Admission,
 }
 
 impl PluginOptions {
@@ -32,7 +29,7 @@ impl PluginOptions {
         let of_prefix = || self.prefixes.iter().rev().find(|(prefix, _)| job_type.starts_with(*prefix));
         match self.types.get(job_type).or_else(|| of_prefix().map(|(_, options)| options)) {
             Some(options) => options.source(file),
-            None => TypeOptions::new(self.metering, self.admission).source(file),
+            None => TypeOptions::new(self.metering).source(file),
         }
     }
 }
@@ -47,17 +44,17 @@ pub struct TypeOptions {
     pub metering: Metering,
     /// What happens if the file imports functions that jobq doesn't provide.
     pub unknown_imports: UnknownImports,
-    /// Which versions of the file may serve.
-    pub admission: Admission,
+    /// The SHA-256 of the only version of the file that may serve. With `None`, any version that loads may.
+    pub pin: Option<[u8; 32]>,
     /// The type's environment variables.
     pub variables: Variables,
 }
 
 impl TypeOptions {
-    /// Returns options that select the file by the type's name, refuse unknown imports and have no variables.
-    pub fn new(metering: Metering, admission: Admission) -> Self {
+    /// Returns options that select the file by the type's name, refuse unknown imports and have no pin or variables.
+    pub fn new(metering: Metering) -> Self {
         let variables = Variables::default();
-        Self { file: None, metering, unknown_imports: UnknownImports::Refuse, admission, variables }
+        Self { file: None, metering, unknown_imports: UnknownImports::Refuse, pin: None, variables }
     }
 
     /// Returns `file` as the source of a type with these options.
@@ -68,7 +65,7 @@ impl TypeOptions {
             None => Variables::default(),
         };
         let options = LoadOptions { metering: self.metering, unknown_imports: self.unknown_imports, variables };
-        Source { file, options, admission: self.admission }
+        Source { file, options, pin: self.pin }
     }
 }
 
@@ -79,6 +76,6 @@ pub struct Source {
     pub file: FileName,
     /// How the file is loaded.
     pub options: LoadOptions,
-    /// Which versions of the file may serve.
-    pub admission: Admission,
+    /// The SHA-256 of the only version of the file that may serve. With `None`, any version that loads may.
+    pub pin: Option<[u8; 32]>,
 }

@@ -6,11 +6,11 @@ const MAX_REASON: usize = 20 << 10;
 /// The state of a type's newest file.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum State {
-    /// The file is being read or compiled, or is waiting for an admission decision or an approval.
+    /// The file is being read or compiled, or is waiting for an approval.
     Compiling,
     /// The file is serving its type.
     Serving,
-    /// The file loads, but may not serve, for this reason.
+    /// The file loads, but isn't the pinned version. The text names both.
     Refused(String),
     /// The file loads, but its [approval](super::Approval) is withheld for this reason.
     Held(String),

@@ -152,7 +152,7 @@ mod tests {
 
     use super::*;
     use crate::Metering;
-    use crate::plugins::{Admission, TypeOptions};
+    use crate::plugins::TypeOptions;
 
     /// An empty file name in `types` stands for a table without `plugin`.
     fn read(files: &[&str], types: &[(&str, &str)]) -> PluginTypes {
@@ -162,7 +162,7 @@ mod tests {
         }
         let source = |file: &str| TypeOptions {
             file: (!file.is_empty()).then(|| file.to_owned()),
-            ..TypeOptions::new(Metering::Fuel, Admission::Every)
+            ..TypeOptions::new(Metering::Fuel)
         };
         PluginTypes::read(&PluginOptions {
             dir: dir.path().to_owned(),
@@ -170,7 +170,6 @@ mod tests {
             cache: crate::plugins::CacheOptions::new(dir.path().join("cache"), None),
             types: types.iter().map(|(name, file)| ((*name).to_owned(), source(file))).collect(),
             metering: Metering::Fuel,
-            admission: Admission::Every,
         })
     }
 

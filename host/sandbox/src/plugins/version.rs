@@ -13,8 +13,8 @@ pub struct Version {
     digest: [u8; 32],
     options: LoadOptions,
     plugin: Plugin,
-    /// The version's code and its copy in the cache, which aren't evicted while these files are open.
-    cache_files: Vec<File>,
+    /// The version's compiled code in the cache, which isn't evicted while this file is open.
+    cache_file: Option<File>,
     /// The number of attempts started on this version. They are counted by job type, because several types may share a
     /// file.
     attempts: Mutex<BTreeMap<String, u64>>,
@@ -22,7 +22,7 @@ pub struct Version {
 
 impl Version {
     pub(super) fn new(digest: [u8; 32], options: LoadOptions, plugin: Plugin) -> Self {
-        Self { digest, options, plugin, cache_files: Vec::new(), attempts: Mutex::default() }
+        Self { digest, options, plugin, cache_file: None, attempts: Mutex::default() }
     }
 
     /// Returns the SHA-256 of the plugin file.
@@ -33,8 +33,8 @@ impl Version {
     /// Estimates the bytes that stay in use while this version is loaded: a script's snapshot, or compiled code.
     pub fn size(&self) -> u64 {
         let script = self.plugin.script().map_or(0, Script::size) as u64;
-        let files = self.cache_files.iter().filter_map(|file| file.metadata().ok());
-        script + files.map(|metadata| metadata.len()).sum::<u64>()
+        let metadata = self.cache_file.as_ref().and_then(|file| file.metadata().ok());
+        script + metadata.map_or(0, |metadata| metadata.len())
     }
 
     pub(super) fn options(&self) -> &LoadOptions {
@@ -43,7 +43,7 @@ impl Version {
 
     /// Keeps a file in the cache from being evicted while this version is loaded.
     pub(super) fn hold(&mut self, cache_file: File) {
-        self.cache_files.push(cache_file);
+        self.cache_file = Some(cache_file);
     }
 
     /// Counts an attempt of `job_type`, and returns the plugin to run it with.

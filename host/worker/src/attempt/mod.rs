@@ -9,5 +9,4 @@ pub(crate) mod record;
 pub(crate) mod run;
 pub(crate) mod source;
 pub(crate) mod steps;
-mod trial;
 pub(crate) mod wait;

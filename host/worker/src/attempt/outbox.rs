@@ -199,7 +199,7 @@ impl FollowUps for Outbox {
         inherit_trace(&mut job, self.trace_parent.as_ref());
 
         let facts = self.facts(&job, &commits).await?;
-        let job = authorize(&self.caller, job, &facts, &self.job_types)?;
+        authorize(&self.caller, &job, &facts, &self.job_types)?;
         self.totals.lock().count(&job);
 
         let holder = self.holder(&job, &commits).await;

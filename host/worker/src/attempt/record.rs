@@ -60,19 +60,12 @@ async fn earlier_outcomes(pool: &PoolState, id: &Id) -> Vec<Outcome> {
     }
 }
 
-/// Records the outcome of an attempt of job `id`, retrying transient errors for as long as they last. Returns `false`
-/// if nothing was recorded, because the lease was lost or the store failed permanently.
-pub(crate) async fn record(
-    pool: &PoolState,
-    id: &Id,
-    receipt: &Receipt,
-    end: &AttemptEnd,
-    follow_ups: &[NewJob],
-) -> bool {
+/// Records the outcome of an attempt of job `id`, retrying transient errors for as long as they last.
+pub(crate) async fn record(pool: &PoolState, id: &Id, receipt: &Receipt, end: &AttemptEnd, follow_ups: &[NewJob]) {
     let write = move || try_record(pool, id, receipt, end, follow_ups);
     let report =
         move |error: &StoreError| pool.health.store_failed(format_args!("record the outcome of job {id}"), error);
-    matches!(retry_transient(write, report).await, Ok(AttemptWrite::Done))
+    _ = retry_transient(write, report).await;
 }
 
 /// Records the outcome of an attempt of job `id`, and logs it. If the table refuses a result, the job is recorded as

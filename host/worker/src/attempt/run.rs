@@ -8,8 +8,8 @@ use jobq_sandbox::{AttemptHandle, GuestOutcome};
 
 use super::guards::{Admission, LeaseGuard, RunningAttempt, Slot, SuspectTurn};
 use super::invocation::Invocation;
+use super::record;
 use super::source::{Resolved, Source};
-use super::{record, trial};
 use crate::state::PoolState;
 
 /// How long an attempt keeps its slot after the host ran out of resources, such as memory, for its guest.
@@ -33,11 +33,10 @@ async fn run_and_record(pool: Arc<PoolState>, job: Claimed, source: Source, hand
     let _turn = SuspectTurn::begin_if_suspect(&pool, &job).await;
     let mut slot = Slot::new(&pool, &job);
     let lease = LeaseGuard::new(&pool, &job);
-    let Some(resolved) = source.resolve(&pool, &job.job_type).await else {
+    let Some(Resolved { handler, job_types }) = source.resolve(&pool, &job.job_type).await else {
         drop(slot);
         return record::unclaim(&pool, vec![job.lease.clone()]).await;
     };
-    let Resolved { handler, job_types, .. } = &resolved;
     let type_options = job_types.of(job.job_type.as_str());
     match lease.admit(type_options, &handle) {
         Admission::Start => slot.start_timing(),
@@ -62,7 +61,7 @@ async fn run_and_record(pool: Arc<PoolState>, job: Claimed, source: Source, hand
     };
 
     // 3. Run the handler, and free the slot.
-    let invocation = Invocation::new(&pool, job_types, job, &**handler, type_options);
+    let invocation = Invocation::new(&pool, &job_types, job, &*handler, type_options);
     let (outcome, mut receipt) = invocation.run(&handle).await;
     let follow_ups = invocation.finish(&outcome, &mut receipt).await;
     if let GuestOutcome::HostShortage(reason) = &outcome {
@@ -72,14 +71,10 @@ async fn run_and_record(pool: Arc<PoolState>, job: Claimed, source: Source, hand
 
     // 4. Decide what becomes of the job, and record that.
     let end = record::conclude(&pool, &job.id, &mut receipt, job.max_attempts, outcome, type_options).await;
-    receipt.trial = trial::to_count(job, resolved.on_trial(&pool, &job.job_type), type_options, end.outcome());
     if let Some(span) = span {
         span.end(&end);
     }
-    let is_recorded = record::record(&pool, &job.id, &receipt, &end, &follow_ups).await;
-    if is_recorded && receipt.trial.is_some() {
-        pool.counted_versions.notify_counted();
-    }
+    record::record(&pool, &job.id, &receipt, &end, &follow_ups).await;
 }
 
 /// Keeps the slot occupied for a moment, so that fewer guests ask for memory while the host recovers.

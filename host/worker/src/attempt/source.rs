@@ -3,7 +3,7 @@
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
-use jobq_queue::{Digest, JobType, VersionState};
+use jobq_queue::JobType;
 
 use crate::deployments::serving::Serving;
 use crate::state::PoolState;
@@ -20,8 +20,6 @@ pub(crate) enum Source {
 pub(super) struct Resolved {
     pub(super) handler: Arc<dyn Handler>,
     pub(super) job_types: Arc<JobTypes>,
-    /// The state of a deployed version's trial.
-    deployed_state: Option<VersionState>,
 }
 
 impl Source {
@@ -40,43 +38,29 @@ impl Source {
         match self {
             Self::Local(handler) => {
                 let handler = pool.handlers.current(job_type.as_str()).unwrap_or(handler);
-                Some(Resolved { handler, job_types: pool.job_types.load_full(), deployed_state: None })
+                Some(Resolved { handler, job_types: pool.job_types.load_full() })
             }
             Self::Deployed(serving) => {
                 drop(starting);
-                let deployed_state = Some(confirm(&serving, pool).await?);
-                Some(Resolved {
-                    handler: serving.handler.clone(),
-                    job_types: serving.job_types.clone(),
-                    deployed_state,
-                })
+                if !confirm(&serving, pool).await {
+                    return None;
+                }
+                Some(Resolved { handler: serving.handler.clone(), job_types: serving.job_types.clone() })
             }
         }
     }
 }
 
-/// Returns the state of a version's trial if an attempt may start on it. Otherwise, has its type loaded again.
-async fn confirm(serving: &Arc<Serving>, pool: &PoolState) -> Option<VersionState> {
-    let state = serving.state(&*pool.store, pool.deployed.last_claim()).await.unwrap_or_else(|error| {
+/// Returns whether an attempt may start on a deployed version. If not, has its type loaded again.
+async fn confirm(serving: &Arc<Serving>, pool: &PoolState) -> bool {
+    let is_newest = serving.is_newest(&*pool.store, pool.deployed.last_claim()).await.unwrap_or_else(|error| {
         pool.health.store_failed("check which version of a deployment to run", &error);
-        None
+        false
     });
-    if state.is_none() || !Arc::ptr_eq(&serving.basis.job_types, &pool.job_types.load()) {
+    if !is_newest || !Arc::ptr_eq(&serving.basis.job_types, &pool.job_types.load()) {
         pool.deployed.outdate_version(serving);
-        return None;
+        return false;
     }
     serving.attempts.fetch_add(1, Ordering::Relaxed);
-    state
-}
-
-impl Resolved {
-    /// Returns the handler's digest if it has yet to pass its trial.
-    pub(super) fn on_trial(&self, pool: &PoolState, job_type: &JobType) -> Option<Digest> {
-        let digest = self.handler.digest()?;
-        let is_on_trial = match self.deployed_state {
-            Some(state) => state != VersionState::Good,
-            None => pool.counted_versions.contains(job_type, digest),
-        };
-        if is_on_trial { Some(digest) } else { None }
-    }
+    true
 }

@@ -11,11 +11,7 @@ use crate::JobTypes;
 pub enum Caller {
     /// The command line, whose user can write to the database anyway.
     CommandLine,
-    /// A schedule.
-    Schedule,
-    /// A hook, whose job delivers a notification.
-    Hook,
-    /// An HTTP client that enqueues jobs or sends a signal.
+    /// An HTTP client that enqueues jobs.
     Client(Token),
     /// An external worker that finishes a step or completes an attempt.
     Worker(Token),
@@ -32,8 +28,6 @@ pub struct Token {
     pub name: String,
     /// The job types that it is limited to, or `None` if it isn't limited.
     pub types: Option<TypeSet>,
-    /// Whether it has the `operate` role, which can pause those types and release their versions.
-    pub may_operate: bool,
 }
 
 /// The job that a plugin is running.
@@ -45,7 +39,7 @@ pub struct Guest {
     pub job_type: JobType,
 }
 
-/// A caller's limits and trust, which are the same for every job type.
+/// A caller's limits, which are the same for every job type.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Rights {
     /// The maximum number of jobs in one request or, for a handler in the daemon, in one attempt.
@@ -54,53 +48,32 @@ pub struct Rights {
     pub max_dependencies: usize,
     /// Whether its jobs need room under `server.max_pending`.
     pub is_bound_by_max_pending: bool,
-    /// Whether its jobs and signals are [untrusted](jobq_queue::NewJob::is_untrusted).
-    pub is_untrusted: bool,
 }
 
 impl Rights {
-    const UNLIMITED: Self = Self {
-        max_jobs: usize::MAX,
-        max_dependencies: usize::MAX,
-        is_bound_by_max_pending: false,
-        is_untrusted: false,
-    };
+    const UNLIMITED: Self = Self { max_jobs: usize::MAX, max_dependencies: usize::MAX, is_bound_by_max_pending: false };
 }
 
 impl Caller {
     /// Returns the caller's rights.
     pub const fn rights(&self) -> Rights {
         match self {
-            Self::CommandLine | Self::Schedule => Rights::UNLIMITED,
-            // A hook quotes the errors of other jobs, and a handler may pass on anything that it was sent or has
-            // fetched. So their jobs are untrusted even where their code is not.
-            Self::Hook | Self::NativeHandler => Rights { is_untrusted: true, ..Rights::UNLIMITED },
-            Self::Client(token) => Rights {
-                max_jobs: 100_000,
-                is_bound_by_max_pending: true,
-                is_untrusted: !token.may_operate,
-                ..Rights::UNLIMITED
-            },
-            Self::Worker(_) => Rights {
-                max_jobs: StepLimits::AWAITED,
-                is_bound_by_max_pending: true,
-                is_untrusted: true,
-                ..Rights::UNLIMITED
-            },
+            Self::CommandLine | Self::NativeHandler => Rights::UNLIMITED,
+            Self::Client(_) => Rights { max_jobs: 100_000, is_bound_by_max_pending: true, ..Rights::UNLIMITED },
+            Self::Worker(_) => {
+                Rights { max_jobs: StepLimits::AWAITED, is_bound_by_max_pending: true, ..Rights::UNLIMITED }
+            }
             // A guest's jobs and dependencies may all be written in one transaction, which has to stay short.
-            Self::Guest(_) => Rights {
-                max_jobs: StepLimits::AWAITED,
-                max_dependencies: 2 * StepLimits::AWAITED,
-                is_untrusted: true,
-                ..Rights::UNLIMITED
-            },
+            Self::Guest(_) => {
+                Rights { max_jobs: StepLimits::AWAITED, max_dependencies: 2 * StepLimits::AWAITED, ..Rights::UNLIMITED }
+            }
         }
     }
 
     /// Returns whether the ceiling of a type binds this caller's jobs. It doesn't bind those of the operator.
     pub fn is_bound_by_ceiling(&self, job_types: &JobTypes) -> bool {
         match self {
-            Self::CommandLine | Self::Schedule | Self::Hook | Self::NativeHandler => false,
+            Self::CommandLine | Self::NativeHandler => false,
             Self::Client(token) | Self::Worker(token) => token.types.is_some(),
             Self::Guest(guest) => job_types.ceiling_of(guest.job_type.as_str()).is_some(),
         }
@@ -116,7 +89,7 @@ impl Caller {
     /// Fails if a token isn't valid for the type, or a guest hasn't been granted it.
     pub fn check_type(&self, name: &str, job_types: &JobTypes) -> Result<(), Denial> {
         match self {
-            Self::CommandLine | Self::Schedule | Self::Hook | Self::NativeHandler => Ok(()),
+            Self::CommandLine | Self::NativeHandler => Ok(()),
             Self::Client(token) | Self::Worker(token) => {
                 if token.types.as_ref().is_none_or(|types| types.contains(name)) {
                     return Ok(());

@@ -23,24 +23,24 @@ pub use self::denial::Denial;
 pub use self::facts::{DiskSpace, Facts, Parent, Totals};
 use crate::JobTypes;
 
-/// Decides whether `caller` may create `job`. Returns the job as it is to be stored, marked if it is untrusted.
+/// Decides whether `caller` may create `job`.
 ///
 /// # Errors
 ///
 /// Returns the first rule that the job breaks.
-pub fn authorize(caller: &Caller, job: NewJob, facts: &Facts, job_types: &JobTypes) -> Result<NewJob, Denial> {
+pub fn authorize(caller: &Caller, job: &NewJob, facts: &Facts, job_types: &JobTypes) -> Result<(), Denial> {
     let rights = caller.rights();
     caller.check_type(job.job_type.as_str(), job_types)?;
-    check_totals(&rights, &job, &facts.earlier)?;
+    check_totals(&rights, job, &facts.earlier)?;
     check_ceiling(caller, job.job_type.as_str(), Some(job.priority), job.max_attempts, job_types)?;
     if let Caller::Guest(guest) = caller {
-        check_options(&guest.job_type, &job, job_types)?;
-        check_room(caller, &guest.job_type, &job, facts, job_types)?;
+        check_options(&guest.job_type, job, job_types)?;
+        check_room(caller, &guest.job_type, job, facts, job_types)?;
     }
     for dependency in &job.after {
         check_parent(caller, dependency, facts, job_types)?;
     }
-    Ok(NewJob { is_untrusted: rights.is_untrusted, ..job })
+    Ok(())
 }
 
 /// Checks the priority and the attempts that `caller` gives to a new or edited job against the ceiling of its type.

@@ -1,7 +1,7 @@
 //! The task that finds the deployed types with due jobs, and has them loaded.
 //! [`ActiveTypes`](crate::machine::active_types::ActiveTypes) decides which.
 
-use std::collections::{BTreeMap, BTreeSet, HashMap};
+use std::collections::{BTreeMap, HashMap};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
@@ -14,7 +14,6 @@ use super::active::{Active, Backlog, Obstacle};
 use super::load::load;
 use crate::machine::active_types::ActiveTypes;
 use crate::maintenance::repeated_error::RepeatedError;
-use crate::maintenance::trials::log_refund;
 use crate::retry::RetryPause;
 use crate::state::PoolState;
 use crate::telemetry::headline::headline;
@@ -37,7 +36,7 @@ pub(crate) async fn run(pool: Arc<PoolState>, mut options: watch::Receiver<Arc<W
     let Some(loader) = pool.handlers.deployment_loader() else {
         return pool.deployed.set_backlog(Backlog::Impossible);
     };
-    // Wait for the first rescue of dead daemons' jobs, which may quarantine the version that crashed the last daemon.
+    // Wait for the first rescue of dead daemons' jobs, so that a drain doesn't overlook them.
     pool.lifecycle.recovered().await;
 
     let mut activation = Activation::new(pool.clone(), loader);
@@ -82,8 +81,6 @@ struct Activation {
     machine: ActiveTypes,
     loads: JoinSet<(JobType, Result<Active, StoreError>)>,
     loading: HashMap<JobType, AbortHandle>,
-    /// Whether the types that jobq 0.1.0 has pushed have been read since one may have been replaced.
-    knows_pushed: bool,
     next_recheck: Instant,
     /// How many attempts the pool had recorded at the previous poll.
     recorded: u64,
@@ -97,7 +94,6 @@ impl Activation {
             machine: ActiveTypes::default(),
             loads: JoinSet::new(),
             loading: HashMap::new(),
-            knows_pushed: false,
             next_recheck: Instant::now(),
             recorded: 0,
         }
@@ -111,16 +107,17 @@ impl Activation {
             self.machine.note_progress();
         }
         self.deactivate_outdated();
-        let pushed = self.pushed_types().await?;
-        if options.job_types.ceilings.is_empty() && pushed.is_empty() {
+        if options.job_types.ceilings.is_empty() {
             self.pool.deployed.set_backlog(Backlog::Impossible);
             self.pool.wakeups.wake_dispatcher();
             return Ok(None);
         }
 
         let waiting = self.pool.store.waiting_types().await?;
-        self.do_chores(&waiting, options).await?;
-        let (due, next_due_in) = self.due_types(&waiting, &pushed, options);
+        if waiting.has_changed_parents {
+            self.release_children(options).await?;
+        }
+        let (due, next_due_in) = self.due_types(&waiting, options);
         let now = Instant::now();
         let changes = self.machine.plan(&due, now);
         for job_type in &changes.deactivate {
@@ -143,9 +140,6 @@ impl Activation {
     /// Deactivates the types that have been deployed again, that a file now serves, or that were loaded before a reload.
     fn deactivate_outdated(&mut self) {
         let mut outdated = self.pool.deployed.take_outdated();
-        if !outdated.is_disjoint(&self.pool.deployed.pushed()) {
-            self.knows_pushed = false;
-        }
         let job_types = self.pool.job_types.load_full();
         for (job_type, active) in self.pool.deployed.all() {
             let basis = match &active {
@@ -162,51 +156,29 @@ impl Activation {
         }
     }
 
-    async fn pushed_types(&mut self) -> Result<BTreeSet<JobType>, StoreError> {
-        if !self.knows_pushed {
-            let deployed = self.pool.store.deployed_types(TypePattern::any()).await?;
-            let pushed = deployed.into_iter().filter(|version| version.is_pushed).map(|version| version.job_type);
-            self.pool.deployed.set_pushed(pushed.collect());
-            self.knows_pushed = true;
-        }
-        Ok(self.pool.deployed.pushed())
-    }
-
-    /// Does what would otherwise wait until some type is active.
-    async fn do_chores(&self, waiting: &WaitingTypes, options: &WorkerOptions) -> Result<(), StoreError> {
-        let store = &self.pool.store;
-        for (job_type, digest) in &waiting.refunds {
-            log_refund(job_type, *digest, store.refund_attempts(job_type.clone(), *digest).await?);
-        }
-        if waiting.has_changed_parents {
-            let worker = self.pool.worker.clone();
-            store
-                .claim(Claim { wants: Vec::new(), slots: 0, lease: options.lease, rules: Arc::default(), worker })
-                .await?;
-        }
-        Ok(())
+    /// Makes an empty claim, which unblocks the jobs whose parents have finished. They would otherwise wait until some
+    /// type is active.
+    async fn release_children(&self, options: &WorkerOptions) -> Result<(), StoreError> {
+        let worker = self.pool.worker.clone();
+        let claim = Claim { wants: Vec::new(), slots: 0, lease: options.lease, rules: Arc::default(), worker };
+        self.pool.store.claim(claim).await.map(drop)
     }
 
     /// Returns the types with due jobs that may be deployed, each with its pattern, and the time until another is due.
     fn due_types(
         &self,
         waiting: &WaitingTypes,
-        pushed: &BTreeSet<JobType>,
         options: &WorkerOptions,
     ) -> (BTreeMap<JobType, TypePattern>, Option<Duration>) {
         let mut due = BTreeMap::new();
         let mut delays = Vec::new();
         for (job_type, due_at) in &waiting.due_at {
             let name = job_type.as_str();
-            let pattern = match options.job_types.ceiling_of(name) {
-                Some((pattern, _)) => pattern.clone(),
-                None if pushed.contains(job_type) => job_type.into(),
-                None => continue,
-            };
+            let Some((pattern, _)) = options.job_types.ceiling_of(name) else { continue };
             if *due_at > waiting.now {
                 delays.push(due_at.since(waiting.now));
             } else if options.runs(name) && !self.loader.has_file(name) {
-                due.insert(job_type.clone(), pattern);
+                due.insert(job_type.clone(), pattern.clone());
             }
         }
         // A jump of the clock can make a job due early, so don't rely on a long delay.
@@ -287,7 +259,7 @@ impl Activation {
         if before.is_none() {
             self.machine.loaded(job_type, Instant::now());
         }
-        // A type that isn't deployed may have a file on another host, and a quarantine has been logged already.
+        // A type that isn't deployed may have a file on another host.
         let is_known = matches!(before, Some(Active::Unusable(before)) if before.reason == obstacle.reason);
         if obstacle.state == "broken" && !is_known {
             tracing::warn!(

@@ -54,8 +54,6 @@ struct State {
     types: BTreeMap<JobType, (Active, Timestamp)>,
     /// The types that have to be loaded again.
     outdated: BTreeSet<JobType>,
-    /// The types that jobq 0.1.0 has pushed. They are served even if they match no pattern.
-    pushed: BTreeSet<JobType>,
     backlog: Backlog,
     last_claim: Instant,
 }
@@ -65,7 +63,6 @@ impl DeployedTypes {
         let state = State {
             types: BTreeMap::new(),
             outdated: BTreeSet::new(),
-            pushed: BTreeSet::new(),
             backlog: Backlog::Unknown,
             last_claim: Instant::now(),
         };
@@ -175,14 +172,6 @@ impl DeployedTypes {
         }
     }
 
-    pub(super) fn pushed(&self) -> BTreeSet<JobType> {
-        self.state.lock().pushed.clone()
-    }
-
-    pub(super) fn set_pushed(&self, types: BTreeSet<JobType>) {
-        self.state.lock().pushed = types;
-    }
-
     /// Reports on each active type, and on each pattern in place of its idle types.
     pub(crate) fn report(&self, options: &WorkerOptions, started_at: Timestamp) -> Vec<PluginReport> {
         let idle = |name: &str| PluginReport {
@@ -209,9 +198,6 @@ impl DeployedTypes {
                 }
                 reports.insert(name, report);
             }
-        }
-        for job_type in state.pushed.iter().filter(|job_type| options.runs(job_type.as_str())) {
-            reports.insert(job_type.to_string(), idle(job_type.as_str()));
         }
 
         for (job_type, (active, since)) in &state.types {

@@ -4,7 +4,7 @@ use std::sync::Arc;
 use std::sync::atomic::AtomicU64;
 use std::time::Instant;
 
-use jobq_queue::{DeployedVersion, Digest, JobType, Store, StoreError, VersionState};
+use jobq_queue::{DeployedVersion, Digest, JobType, Store, StoreError};
 use tokio::sync::Mutex;
 
 use crate::handlers::Plugin;
@@ -26,20 +26,15 @@ pub(crate) struct Serving {
 /// What the choice of a version and of its options depends on.
 #[derive(Clone)]
 pub(crate) struct Basis {
-    /// The digest of each stored version, newest first, and whether it is quarantined.
-    versions: Vec<(Digest, bool)>,
+    /// The digest of the type's newest version, or `None` if it isn't deployed.
+    pub(super) newest: Option<Digest>,
     /// The pool's options, which hold the ceiling.
     pub(crate) job_types: Arc<JobTypes>,
 }
 
 impl Basis {
-    pub(super) fn new<'v>(versions: impl IntoIterator<Item = &'v DeployedVersion>, job_types: Arc<JobTypes>) -> Self {
-        let summary = |version: &DeployedVersion| (version.digest, version.state == VersionState::Quarantined);
-        Self { versions: versions.into_iter().map(summary).collect(), job_types }
-    }
-
     pub(super) fn is_same(&self, other: &Self) -> bool {
-        self.versions == other.versions && Arc::ptr_eq(&self.job_types, &other.job_types)
+        self.newest == other.newest && Arc::ptr_eq(&self.job_types, &other.job_types)
     }
 }
 
@@ -47,8 +42,8 @@ impl Basis {
 struct Check {
     /// When the latest read of the stored versions began.
     began: Option<Instant>,
-    /// The state of this version, or `None` if another one has to run.
-    state: Option<VersionState>,
+    /// Whether that read found this version to be the newest.
+    is_newest: bool,
 }
 
 impl Serving {
@@ -64,28 +59,18 @@ impl Serving {
         self.job_types.of(self.job_type.as_str())
     }
 
-    /// Returns the state of this version's trial, or `None` if another version has to run.
+    /// Returns whether this is still the type's newest version.
     ///
     /// The stored versions are read after `claimed_at`. So a job that is enqueued after a deployment has returned never
     /// runs on an older version, whichever daemon claims it. The jobs of a claim share one read.
-    pub(crate) async fn state(
-        &self,
-        store: &dyn Store,
-        claimed_at: Instant,
-    ) -> Result<Option<VersionState>, StoreError> {
+    pub(crate) async fn is_newest(&self, store: &dyn Store, claimed_at: Instant) -> Result<bool, StoreError> {
         let mut check = self.last_check.lock().await;
         if check.began.is_none_or(|began| began < claimed_at) {
             let began = Instant::now();
-            *check = Check { began: Some(began), state: self.read_state(store).await? };
+            let versions = store.deployed_versions(self.job_type.clone()).await?;
+            let is_newest = versions.first().is_some_and(|newest| newest.digest == self.digest);
+            *check = Check { began: Some(began), is_newest };
         }
-        Ok(check.state)
-    }
-
-    async fn read_state(&self, store: &dyn Store) -> Result<Option<VersionState>, StoreError> {
-        let versions = store.deployed_versions(self.job_type.clone()).await?;
-        if !Basis::new(&versions, self.basis.job_types.clone()).is_same(&self.basis) {
-            return Ok(None);
-        }
-        Ok(versions.iter().find(|version| version.digest == self.digest).map(|version| version.state))
+        Ok(check.is_newest)
     }
 }

@@ -54,7 +54,6 @@ pub(crate) async fn end(
         digest: None,
         lines: Vec::new(),
         drops_steps: job.has_steps && !type_options.keep_steps,
-        trial: None,
         trace_parent: job.trace_parent.clone(),
         group_hold: None,
     };

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use async_trait::async_trait;
-use jobq_queue::{Deployment, StoreError, TrialRules};
+use jobq_queue::{Deployment, StoreError};
 use jobq_sandbox::Sandbox;
 use jobq_sandbox::plugins::Version;
 use thiserror::Error;
@@ -15,9 +15,6 @@ use crate::JobTypeOptions;
 pub trait DeploymentLoader: Send + Sync + 'static {
     /// Returns whether there is a plugin file for `job_type`. A deployment never serves such a type.
     fn has_file(&self, job_type: &str) -> bool;
-
-    /// Returns the rules for the trial of `deployment`, or `None` if it has no trial.
-    fn trial_rules(&self, deployment: &Deployment) -> Option<TrialRules>;
 
     /// Loads `deployment` under the current settings.
     ///

@@ -9,8 +9,8 @@ pub(crate) mod native;
 use std::sync::Arc;
 
 use async_trait::async_trait;
-use jobq_queue::{Digest, JobType, PluginReport};
-use jobq_sandbox::plugins::{Admitted, Entry, Registry, State, Version};
+use jobq_queue::{Digest, PluginReport};
+use jobq_sandbox::plugins::{Entry, Registry, State, Version};
 use jobq_sandbox::{AttemptHandle, AttemptReport, Call, Grants, Limits, Sandbox, Services};
 use tokio::sync::watch;
 
@@ -26,17 +26,6 @@ pub trait Handlers: Send + Sync + 'static {
 
     /// Returns a receiver that is notified whenever the results of the other methods may have changed.
     fn changes(&self) -> watch::Receiver<u64>;
-
-    /// Returns the newest version of each type whose versions are controlled by [`admit`](Self::admit). The default is
-    /// empty.
-    fn newest(&self) -> Vec<(JobType, Digest)> {
-        Vec::new()
-    }
-
-    /// Sets which versions may serve a type, until the next call.
-    fn admit(&self, job_type: &str, admitted: Admitted) {
-        _ = (job_type, admitted);
-    }
 
     /// Returns the state of each type's plugin, for `jobq plugin list`.
     fn report(&self) -> Vec<PluginReport>;
@@ -102,16 +91,6 @@ impl Handlers for PluginHandlers {
 
     fn changes(&self) -> watch::Receiver<u64> {
         self.registry.changes()
-    }
-
-    fn newest(&self) -> Vec<(JobType, Digest)> {
-        let newest =
-            |(job_type, entry): (String, Entry)| Some((JobType::parse(&job_type).ok()?, Digest(entry.newest?)));
-        self.registry.entries().into_iter().filter_map(newest).collect()
-    }
-
-    fn admit(&self, job_type: &str, admitted: Admitted) {
-        self.registry.admit(job_type, admitted);
     }
 
     fn report(&self) -> Vec<PluginReport> {

@@ -3,7 +3,7 @@
 use std::cmp::Reverse;
 use std::time::Duration;
 
-use jobq_queue::{HookState, Incident, IncidentKind, PendingHookEvents, Timestamp};
+use jobq_queue::{HookState, Incident, PendingHookEvents, Timestamp};
 
 use crate::options::{HookEvent, HookOptions};
 
@@ -15,7 +15,6 @@ const STALE: Duration = Duration::from_secs(86_400);
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(crate) struct Message {
     pub(crate) died: Vec<Incident>,
-    pub(crate) quarantined: Vec<Incident>,
     /// The types that have become late, and how long their oldest jobs have been due, most overdue first.
     pub(crate) late: Vec<(String, Duration)>,
 }
@@ -52,11 +51,7 @@ pub(crate) fn decide(
         newly_late.retain(|(name, _)| !state.late_types.contains(name));
     }
 
-    let message = Message {
-        died: incidents(hook, pending, HookEvent::Dead, IncidentKind::Died),
-        quarantined: incidents(hook, pending, HookEvent::Quarantined, IncidentKind::Quarantined),
-        late: newly_late,
-    };
+    let message = Message { died: deaths(hook, pending), late: newly_late };
     let watermark = pending.incidents.last().map_or(state.watermark, |incident| incident.number);
     if message == Message::default() {
         let next = HookState { watermark, late_types, last_at: state.last_at };
@@ -75,13 +70,13 @@ fn wait(last_at: Option<Timestamp>, every: Duration, now: Timestamp) -> Option<D
     every.checked_sub(now.since(last_at)).filter(|wait| !wait.is_zero())
 }
 
-fn incidents(hook: &HookOptions, pending: &PendingHookEvents, event: HookEvent, kind: IncidentKind) -> Vec<Incident> {
-    if !hook.on.contains(&event) {
+fn deaths(hook: &HookOptions, pending: &PendingHookEvents) -> Vec<Incident> {
+    if !hook.on.contains(&HookEvent::Dead) {
         return Vec::new();
     }
     let is_wanted = |incident: &&Incident| {
         let is_fresh = pending.now.since(incident.at) < STALE;
-        incident.kind == kind && is_fresh && hook.types.includes(&incident.job_type)
+        is_fresh && hook.types.includes(&incident.job_type)
     };
     pending.incidents.iter().filter(is_wanted).cloned().collect()
 }
@@ -117,9 +112,8 @@ mod tests {
     }
 
     fn died(number: i64, job_type: &str) -> Incident {
-        let kind = IncidentKind::Died;
         let at = NOW.before(Duration::from_secs(1));
-        Incident { number, kind, at, job_type: job_type.into(), subject: number.to_string(), error: None }
+        Incident { number, at, job_type: job_type.into(), job_id: number.to_string(), error: None }
     }
 
     fn pending_events(state: &HookState, incidents: Vec<Incident>) -> PendingHookEvents {

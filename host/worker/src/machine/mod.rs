@@ -21,5 +21,4 @@ pub(crate) mod schedule;
 pub(crate) mod share;
 pub(crate) mod shutdown;
 pub(crate) mod steps;
-pub(crate) mod trials;
 pub(crate) mod uncommitted;

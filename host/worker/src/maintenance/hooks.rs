@@ -15,7 +15,6 @@ use tokio::time::{Instant, sleep};
 use super::oldest_due::DueAges;
 use super::repeated_error::RepeatedError;
 use super::writes::Writes;
-use crate::authorization::Caller;
 use crate::machine::hooks::{Decision, Message, decide};
 use crate::state::PoolState;
 use crate::telemetry::headline::headline;
@@ -99,27 +98,20 @@ fn job(hook: &HookOptions, message: &Message, daemon: &str) -> Option<NewJob> {
     let mut tags = Tags::default();
     tags.set(HookState::TAG, &hook.name).ok()?;
     let payload = Payload::parse(payload, MAX_MESSAGE).ok()?;
-    let is_untrusted = Caller::Hook.rights().is_untrusted;
-    Some(NewJob { tags, priority: Priority::MAX, is_untrusted, ..NewJob::new(hook.job_type.clone(), payload) })
+    Some(NewJob { tags, priority: Priority::MAX, ..NewJob::new(hook.job_type.clone(), payload) })
 }
 
 /// Builds the JSON that is posted to the hook's URL.
 fn body(hook: &HookOptions, message: &Message, daemon: &str) -> Value {
-    let listed = |incidents: &[Incident], subject: &str| -> Vec<Value> {
-        let one = |incident: &Incident| {
-            let Incident { job_type, error, at, .. } = incident;
-            json!({ "type": job_type, subject: incident.subject, "at": at.to_string(), "error": error })
-        };
-        incidents.iter().rev().take(LISTED).map(one).collect()
-    };
+    let describe = |Incident { job_type, job_id, at, error, .. }: &Incident| json!({ "type": job_type, "id": job_id, "at": at.to_string(), "error": error });
+    let last_dead: Vec<Value> = message.died.iter().rev().take(LISTED).map(describe).collect();
     let late_types: Vec<&String> = message.late.iter().take(LISTED).map(|(job_type, _)| job_type).collect();
     let late = message.late.first();
     json!({
         "text": text(message),
         "hook": hook.name,
         "daemon": daemon,
-        "dead": { "count": message.died.len(), "last": listed(&message.died, "id") },
-        "quarantined": { "count": message.quarantined.len(), "last": listed(&message.quarantined, "digest") },
+        "dead": { "count": message.died.len(), "last": last_dead },
         "late": late.map(|(job_type, age)| json!({ "type": job_type, "due_for_ms": age.as_millis() as u64, "types": late_types })),
     })
 }
@@ -133,18 +125,11 @@ fn text(message: &Message) -> String {
     };
     if let Some(last) = message.died.last() {
         parts.push(match message.died.len() {
-            1 => format!("job {} of type {} is dead{}", last.subject, last.job_type, error(last)),
-            count => format!(
-                "{count} jobs are dead, most recently {} of type {}{}",
-                last.subject,
-                last.job_type,
-                error(last)
-            ),
+            1 => format!("job {} of type {} is dead{}", last.job_id, last.job_type, error(last)),
+            count => {
+                format!("{count} jobs are dead, most recently {} of type {}{}", last.job_id, last.job_type, error(last))
+            }
         });
-    }
-    for version in &message.quarantined {
-        let digest = version.subject.get(..12).unwrap_or_default();
-        parts.push(format!("version {digest} of {} is quarantined{}", version.job_type, error(version)));
     }
     for (job_type, age) in message.late.iter().take(LISTED) {
         let age = jobq_duration::format(Duration::from_secs(age.as_secs()));
@@ -155,29 +140,24 @@ fn text(message: &Message) -> String {
 
 #[cfg(test)]
 mod tests {
-    use jobq_queue::{IncidentKind, Timestamp};
+    use jobq_queue::Timestamp;
 
     use super::*;
 
-    fn incident(kind: IncidentKind, subject: &str, error: &str) -> Incident {
+    fn incident(job_id: &str, error: &str) -> Incident {
         let at = Timestamp::from_millis(1_800_000_000_000);
         let job_type = "mail".to_owned();
-        Incident { number: 1, kind, at, job_type, subject: subject.into(), error: Some(error.into()) }
+        Incident { number: 1, at, job_type, job_id: job_id.into(), error: Some(error.into()) }
     }
 
     #[test]
     fn the_text_says_everything_in_a_line() {
-        let died = incident(IncidentKind::Died, "0193a5c2", "no such user\nat mail.rs:3");
-        let quarantined = incident(IncidentKind::Quarantined, &"5f".repeat(32), "panicked");
-        let message = Message {
-            died: vec![died.clone(); 3],
-            quarantined: vec![quarantined],
-            late: vec![("report".into(), Duration::from_millis(300_512))],
-        };
+        let died = incident("0193a5c2", "no such user\nat mail.rs:3");
+        let message =
+            Message { died: vec![died.clone(); 3], late: vec![("report".into(), Duration::from_millis(300_512))] };
         assert_eq!(
             text(&message),
-            "3 jobs are dead, most recently 0193a5c2 of type mail: no such user; version 5f5f5f5f5f5f of mail is \
-             quarantined: panicked; a job of type report has been due for 5m"
+            "3 jobs are dead, most recently 0193a5c2 of type mail: no such user; a job of type report has been due for 5m"
         );
         let one = Message { died: vec![died], ..Message::default() };
         assert_eq!(text(&one), "job 0193a5c2 of type mail is dead: no such user");

@@ -56,7 +56,6 @@ pub(crate) async fn reap(pool: &PoolState, expired_by: Option<Timestamp>) -> Res
             pool.events.rescued(job);
         }
         if !rescued.is_empty() {
-            pool.counted_versions.notify_counted();
             pool.wakeups.wake_dispatcher();
         }
         if rescued.len() < BATCH {

@@ -21,7 +21,7 @@ use crate::external::workers::ExternalWorkers;
 use crate::machine::shutdown::{Action, DEREGISTER_TIMEOUT, Event, Shutdown};
 use crate::maintenance::repeated_error::RepeatedError;
 use crate::maintenance::{
-    cleaner, daemon_status, heartbeat, hooks, oldest_due, reaper, requests, scheduler, trials, type_limits,
+    cleaner, daemon_status, heartbeat, hooks, oldest_due, reaper, requests, scheduler, type_limits, versions,
 };
 use crate::state::PoolState;
 use crate::telemetry::events;
@@ -90,7 +90,7 @@ impl Pool {
         spawn(Box::pin(cleaner::run(state.clone(), current.clone())));
         spawn(Box::pin(scheduler::run(state.clone(), current.clone())));
         spawn(Box::pin(daemon_status::publish(state.clone(), current.clone(), started_at)));
-        spawn(Box::pin(trials::run(state.clone(), current.clone())));
+        spawn(Box::pin(versions::record(state.clone())));
         spawn(Box::pin(activation::run(state.clone(), current.clone())));
         spawn(Box::pin(requests::watch(state.clone())));
         spawn(Box::pin(oldest_due::sample(state.clone(), due_ages_sender)));

@@ -10,7 +10,6 @@ use thiserror::Error;
 
 use super::cron::{CronExpression, ExpressionError};
 use super::recurrence::Recurrence;
-use crate::authorization::Caller;
 
 /// What to do about occurrences that were missed while no daemon was running.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -172,8 +171,7 @@ impl Plan {
         let mut job = NewJob::new(self.job_type.clone(), self.payload.clone());
         // This can't fail, because the table only accepts schedule names that are valid tag values.
         _ = job.tags.set(ScheduleSpec::TAG, &self.name);
-        let is_untrusted = Caller::Schedule.rights().is_untrusted;
-        NewJob { due, priority, exclusive_schedule, is_untrusted, ..job }
+        NewJob { due, priority, exclusive_schedule, ..job }
     }
 
     /// Returns when an occurrence's job is due. The jitter is deterministic, so every machine computes the same time.

@@ -24,7 +24,6 @@
 mod daemon;
 mod schedules;
 mod script;
-mod trials;
 mod world;
 
 use std::ops::Range;

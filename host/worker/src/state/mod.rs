@@ -1,7 +1,6 @@
 //! The state that the tasks of a pool share.
 
 mod attempts;
-mod counted_versions;
 mod cpu_runtime;
 mod demand;
 mod follow_ups;
@@ -20,7 +19,6 @@ use parking_lot::{Mutex, MutexGuard};
 use tokio::sync::mpsc;
 
 use self::attempts::Attempts;
-use self::counted_versions::CountedVersions;
 use self::demand::Demand;
 use self::follow_ups::FollowUpGate;
 use self::health::PoolHealth;
@@ -46,7 +44,6 @@ pub(crate) struct PoolState {
     leases: Mutex<Leases<Arc<AttemptHandle>>>,
     pub(crate) attempts: Attempts,
     pub(crate) follow_ups: FollowUpGate,
-    pub(crate) counted_versions: CountedVersions,
     pub(crate) deployed: DeployedTypes,
     pub(crate) backlogs: Backlogs,
     pub(crate) demand: Demand,
@@ -74,7 +71,6 @@ impl PoolState {
             leases: Mutex::default(),
             attempts: Attempts::default(),
             follow_ups: FollowUpGate::default(),
-            counted_versions: CountedVersions::default(),
             deployed: DeployedTypes::new(),
             backlogs: Backlogs::default(),
             demand: Demand::default(),

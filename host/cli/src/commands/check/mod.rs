@@ -14,7 +14,7 @@ use jobq_daemon::preflight::{
     HELP_WITH_PLUGIN, Unserved, may_be_served, missing_directories, unserved, unused_plugins,
 };
 use jobq_queue::{ScheduleSpec, Timestamp};
-use jobq_sandbox::plugins::{Admission, Cache, PluginTypes, Source, Version, load_file, not_pinned};
+use jobq_sandbox::plugins::{Cache, PluginTypes, Source, Version, load_file, pin_refusal};
 use jobq_sandbox::{Kind, Plugin};
 use jobq_worker::Plan;
 use serde::Serialize;
@@ -283,12 +283,9 @@ fn check_plugins(
 
 /// Reports a plugin file that doesn't match the digest that its type pins.
 fn wrong_digest(name: &str, source: &Source, version: &Version, written: &Written) -> Option<Problem> {
-    let Admission::Pinned(pinned) = source.admission else { return None };
     let found = version.digest();
-    if found == pinned {
-        return None;
-    }
-    let message = format!("plugin `{}` of type `{name}` is refused: {}", source.file, not_pinned(found, pinned));
+    let reason = pin_refusal(found, source.pin)?;
+    let message = format!("plugin `{}` of type `{name}` is refused: {reason}", source.file);
     let help = format!("set `digest = \"sha256:{}\"` to accept it, or restore the pinned version", hex::encode(found));
     Some(written.problem(&["jobs", name, "digest"], message, "another version is pinned here", &help))
 }

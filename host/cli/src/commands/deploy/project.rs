@@ -10,7 +10,7 @@ use base64::engine::general_purpose::STANDARD;
 use jobq_daemon::api::deployments::{CodeLanguage, DeploymentFields};
 use jobq_daemon::config::{CEILING_KEYS, ConfigError, Settings};
 use jobq_queue::{Digest, JobType, ScheduleSpec};
-use jobq_sandbox::plugins::{Admission, PluginTypes, extension_of, not_pinned, stem};
+use jobq_sandbox::plugins::{PluginTypes, extension_of, pin_refusal, stem};
 use serde_json::value::{RawValue, to_raw_value};
 use serde_json::{Map, Value};
 
@@ -162,13 +162,9 @@ impl SettingsFile {
     fn check_digest(&self, job_type: &JobType, code: &[u8]) -> Result<(), Failure> {
         let found = Digest::of(code).0;
         if let Some(options) = self.settings.plugins.types.get(job_type.as_str())
-            && let Admission::Pinned(pinned) = options.admission
-            && found != pinned
+            && let Some(reason) = pin_refusal(found, options.pin)
         {
-            return Err(Failure::new(
-                Code::Problems,
-                format!("`{job_type}` is refused: {}", not_pinned(found, pinned)),
-            ));
+            return Err(Failure::new(Code::Problems, format!("`{job_type}` is refused: {reason}")));
         }
         Ok(())
     }

@@ -83,7 +83,7 @@ impl Collector {
         let mut totals = self.totals.lock();
         let parents = job.after.iter().map(|dependency| (dependency.parent.clone(), Parent::Sibling)).collect();
         let facts = Facts { parents, earlier: totals.clone(), ..Facts::default() };
-        let job = authorize(&self.caller, job, &facts, &self.job_types)?;
+        authorize(&self.caller, &job, &facts, &self.job_types)?;
         totals.count(&job);
         Ok(job)
     }

@@ -91,7 +91,6 @@ fn state(row: &PluginObject, states: &TypeStates, now: Timestamp) -> String {
         ("broken" | "compiling" | "held" | "missing" | "refused", Some(_)) => {
             format!("{} (old version serving)", row.state)
         }
-        (state, Some(_)) if row.trial.is_some() => format!("{state} (on trial)"),
         (state, _) => state.to_owned(),
     };
     match states.pause_of(&row.r#type) {

@@ -14,7 +14,6 @@ mod new;
 mod outcomes;
 mod plugin_file;
 pub(super) mod project;
-mod release;
 mod run;
 mod steps_file;
 pub(super) mod target;
@@ -42,9 +41,6 @@ pub(crate) enum Command {
     /// List job types, their plugins and their state in each daemon
     #[command(after_help = list::HELP)]
     List,
-    /// Release a plugin version from quarantine
-    #[command(after_help = release::HELP)]
-    Release(release::Args),
 }
 
 pub(crate) fn run(command: &Command, context: &Context) -> anyhow::Result<Code> {
@@ -55,6 +51,5 @@ pub(crate) fn run(command: &Command, context: &Context) -> anyhow::Result<Code> 
         Command::Run(args) => run::run(args, context),
         Command::Inspect(args) => inspect::run(args, context),
         Command::List => list::run(context),
-        Command::Release(args) => release::run(args, context),
     }
 }

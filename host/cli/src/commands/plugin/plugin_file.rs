@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use anyhow::Context as _;
 use jobq_daemon::config::{Settings, suggest};
-use jobq_queue::{JobType, VersionState};
+use jobq_queue::JobType;
 use jobq_sandbox::plugins::{Cache, LoadFileError, PluginTypes, Version, load_file, stem};
 use jobq_sandbox::{EngineError, Metering, Sandbox};
 use jobq_worker::JobTypeOptions;
@@ -162,16 +162,14 @@ fn code_of(job_type: &JobType, settings: &Settings, context: &Context) -> anyhow
 
     let store = context.open_to_read(settings)?;
     let versions = context.block_on(async { Ok(store.deployments(job_type.clone()).await?) })?;
-    let Some(serving) = versions.iter().find(|deployment| deployment.version.state != VersionState::Quarantined) else {
+    let Some(serving) = versions.first() else {
         return Ok((file, None));
     };
     let code = context.block_on(async { Ok(store.deployed_code(job_type.clone(), serving.spec.digest).await?) })?;
     let code = code.with_context(|| format!("`{job_type}` has just been deleted"))?;
-    if !serving.version.is_pushed {
-        print_stderr(format!(
-            "note: the code of `{job_type}` is deployed; it runs here without its deployed settings and secrets"
-        ));
-    }
+    print_stderr(format!(
+        "note: the code of `{job_type}` is deployed; it runs here without its deployed settings and secrets"
+    ));
 
     let dir = tempfile::tempdir().context("cannot create a temporary directory")?;
     let copy = dir.path().join(format!("{job_type}.{}", serving.spec.extension));

@@ -174,7 +174,7 @@ pub enum Service {
     Compiling,
     /// Daemons have the type's plugin, but none can load it.
     Broken,
-    /// Daemons have the type's plugin, but its version is refused, and there is no earlier version to serve instead.
+    /// Daemons have the type's plugin, but it isn't the pinned version.
     Refused,
     /// Daemons keep the type out of service until its saved settings are in effect.
     Held,
@@ -222,8 +222,7 @@ impl Service {
                 "no running daemon can load the plugin of `{job_type}`: `jobq plugin list` shows the error"
             )),
             Self::Refused => Some(format!(
-                "the plugin of `{job_type}` is refused, and there is no earlier version: `jobq plugin list` shows \
-                 why, and `jobq plugin release {job_type}` tries it again"
+                "the plugin of `{job_type}` is not the pinned version: `jobq plugin list` shows both digests"
             )),
             Self::Held => Some(format!(
                 "`{job_type}` is out of service until its saved settings are in effect: `jobq status` shows why they aren't"

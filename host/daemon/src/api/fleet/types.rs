@@ -11,7 +11,6 @@ use super::daemons;
 use super::daemons::DaemonObject;
 use super::external::is_external;
 use super::known_types::unserved;
-use crate::api::format::enums::PluginVersionState;
 use crate::api::format::instant::Instant;
 use crate::api::status::count;
 use crate::config::Settings;
@@ -49,8 +48,6 @@ pub struct TypeObject {
     pub oldest_due: Option<Instant>,
     /// The SHA-256 of the newest version of its plugin.
     pub digest: Option<String>,
-    /// The state of that version.
-    pub version: Option<PluginVersionState>,
     /// When the type was paused; `null` if it isn't paused.
     paused_at: Option<Instant>,
     /// Whether external workers run its jobs.
@@ -120,7 +117,6 @@ impl TypeObject {
             dead: count(Status::Dead),
             oldest_due: overview.oldest_due.map(Instant),
             digest: newest.map(|version| version.digest.to_string()),
-            version: newest.map(|version| PluginVersionState(version.state)),
             paused_at: facts.states.pause_of(&name).map(|pause| Instant(pause.since)),
             external: is_external(&name, settings),
             deployed: facts.deployed.contains(&name),

@@ -2,7 +2,7 @@
 
 use std::borrow::Cow;
 
-use jobq_queue::{DependencyState, LogSource, Outcome, Status, VersionState, Waiting};
+use jobq_queue::{DependencyState, LogSource, Outcome, Status, Waiting};
 use schemars::{JsonSchema, Schema, SchemaGenerator, json_schema};
 use serde::{Serialize, Serializer};
 
@@ -56,11 +56,6 @@ words! {
 words! {
     /// The state of a job's dependency on a parent.
     Dependency(DependencyState) = DependencyState::ALL
-}
-
-words! {
-    /// The state of a plugin version.
-    PluginVersionState(VersionState) = VersionState::ALL
 }
 
 words! {

@@ -18,21 +18,19 @@ pub enum AuthorizeError {
     Store(#[from] StoreError),
 }
 
-/// Returns `jobs` as they are to be stored, if `caller` may create all of them. A job may name an earlier one as its
-/// parent.
+/// Checks that `caller` may create all of `jobs`. A job may name an earlier one as its parent.
 ///
 /// # Errors
 ///
 /// Fails at the first job that is denied, or if the store fails.
 pub async fn authorize_all(
     caller: &Caller,
-    jobs: Vec<NewJob>,
+    jobs: &[NewJob],
     store: &dyn Inspector,
     settings: &Settings,
-) -> Result<Vec<NewJob>, AuthorizeError> {
+) -> Result<(), AuthorizeError> {
     let mut facts = Facts::default();
-    let mut authorized = Vec::with_capacity(jobs.len());
-    for (index, job) in jobs.into_iter().enumerate() {
+    for (index, job) in jobs.iter().enumerate() {
         for dependency in &job.after {
             let id = &dependency.parent;
             if facts.parents.contains_key(id) {
@@ -42,13 +40,12 @@ pub async fn authorize_all(
             let Some(parent) = store.find(id).await? else { break };
             facts.parents.insert(id.clone(), parent.into());
         }
-        let job = authorize(caller, job, &facts, &settings.worker.job_types)
+        authorize(caller, job, &facts, &settings.worker.job_types)
             .map_err(|denial| AuthorizeError::Denied(index, denial))?;
-        facts.earlier.count(&job);
+        facts.earlier.count(job);
         facts.parents.insert(job.id.clone(), Parent::Sibling);
-        authorized.push(job);
     }
-    Ok(authorized)
+    Ok(())
 }
 
 impl From<Denial> for Failure {

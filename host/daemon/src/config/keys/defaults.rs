@@ -1,11 +1,10 @@
-//! The keys that `[defaults]` and `[jobs.NAME]` share: the resource limits of an attempt, and the rules for retries and
-//! trials.
+//! The keys that `[defaults]` and `[jobs.NAME]` share: the resource limits of an attempt, and the rules for retries.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::ops::RangeInclusive;
 use std::time::Duration;
 
-use jobq_queue::{AfterTrip, Backoff, Outcome, OutcomePolicy, Priority, TrialRules};
+use jobq_queue::{Backoff, Outcome, OutcomePolicy, Priority};
 use jobq_sandbox::{DiskReserve, Limits};
 use jobq_worker::{FollowUpLimits, JobTypeOptions, StepReuse};
 use serde_json::json;
@@ -23,8 +22,6 @@ const MEMORY: RangeInclusive<u64> = 64 << 10..=4 << 30;
 const STEPS: &[(&str, StepReuse)] = &[("any_version", StepReuse::AnyVersion), ("same_version", StepReuse::SameVersion)];
 const MAX_BYTES: u64 = 512 << 20;
 const MAX_TRANSFER: u64 = 1 << 40;
-const THEN: &[(&str, AfterTrip)] =
-    &[("rollback", AfterTrip::Rollback), ("pause", AfterTrip::Pause), ("report", AfterTrip::Report)];
 
 /// Reads the options of one table. An absent key keeps its value from `base`.
 pub(crate) fn read(section: &mut Section<'_, '_>, base: &JobTypeOptions) -> JobTypeOptions {
@@ -58,7 +55,6 @@ pub(crate) fn read(section: &mut Section<'_, '_>, base: &JobTypeOptions) -> JobT
     section.key("hold_group_on_retry_after", kind::boolean(), &mut options.hold_group_on_retry_after);
     section.key("steps", kind::word(STEPS), &mut options.step_reuse);
     section.key("keep_steps", kind::boolean(), &mut options.keep_steps);
-    section.key("trial", trial(), &mut options.trial);
     options
 }
 
@@ -156,58 +152,5 @@ fn backoff<'k>() -> Kind<'k, Backoff> {
         let jitter = fraction().doc("The fraction by which each delay is randomly shortened or lengthened.");
         section.key("jitter", jitter, &mut backoff.jitter);
         section.in_order(("base", backoff.base), ("max", backoff.max));
-    })
-}
-
-/// The `trial` table as it is written: the rules for new plugin versions, and the key `off`, which disables them.
-#[derive(Default)]
-struct Trial {
-    rules: TrialRules,
-    is_off: bool,
-}
-
-/// The value of `trial`, which is read as `None` if it has `off = true`. If a job type sets `trial`, its value replaces
-/// the whole `trial` table of `[defaults]`, so an omitted key gets the built-in default.
-fn trial<'k>() -> Kind<'k, Option<TrialRules>> {
-    let table = section::table(|section, Trial { rules, is_off }: &mut Trial| {
-        section.removed("attempts", "a version now passes its trial with its first completed job");
-        let trip = count(3, "a number of attempts").help(
-            "the bad attempts must come from at least 3 jobs, so that one bad payload can't quarantine a version",
-        );
-        section.key(
-            "trip",
-            trip.doc("The number of bad attempts after which a version that has completed no job is quarantined."),
-            &mut rules.trip,
-        );
-        section.key("on", bad_outcomes().doc("The outcomes that count as a bad attempt."), &mut rules.on);
-        section.key("then", kind::word(THEN).doc("What to do when a version fails its trial."), &mut rules.then);
-        section.key("off", kind::boolean().doc("Whether to skip the trial for new versions."), is_off);
-    });
-    table.map(|trial| if trial.is_off { None } else { Some(trial.rules) })
-}
-
-fn count<'k>(min: i64, expected: &'static str) -> Kind<'k, u32> {
-    integer(min..=1_000_000, expected).map(|number| u32::try_from(number).unwrap_or(u32::MAX))
-}
-
-/// The value of `trial.on`: a non-empty list of the outcomes that count against a new plugin version. `failed` and
-/// `lost` aren't allowed, because they often have causes outside the plugin.
-fn bad_outcomes<'k>() -> Kind<'k, BTreeSet<Outcome>> {
-    let is_bad = |outcome: Outcome| outcome.is_failure() && !matches!(outcome, Outcome::Failed | Outcome::Lost);
-    let outcomes =
-        list("a list of outcomes, such as [\"trapped\"]", outcome(is_bad, "does not indicate a faulty version"));
-    let mut schema = outcomes.schema().clone();
-    schema["minItems"] = json!(1);
-    Kind::with_findings(schema, move |setting, findings| {
-        let problems_before = findings.problems.len();
-        let outcomes = outcomes.read(setting, findings)?;
-        // Invalid items are reported and then skipped, which can also leave the list empty. Report an empty list only
-        // if it was written that way.
-        if outcomes.is_empty() && findings.problems.len() == problems_before {
-            let problem =
-                setting.problem("is empty, so no version could fail its trial", "expected a list of outcomes");
-            findings.problems.push(problem.with_help("to disable the trial, set `off = true`"));
-        }
-        Some(outcomes.into_iter().collect())
     })
 }

@@ -8,7 +8,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use jobq_queue::{JobType, TypeLimits, TypePattern};
-use jobq_sandbox::plugins::{Admission, TypeOptions, extensions, stem};
+use jobq_sandbox::plugins::{TypeOptions, extensions, stem};
 use jobq_sandbox::{UnknownImports, Variables};
 use jobq_worker::{Ceiling, JobTypeOptions};
 use serde_json::json;
@@ -45,7 +45,6 @@ const FOR_PLUGINS: &[&str] = &[
     "max_table_elements",
     "follow_ups",
     "steps",
-    "trial",
     "env",
     "dirs",
     "secrets",
@@ -104,7 +103,7 @@ impl Jobs {
         let start_within = section.optional("start_within", start_within());
         let queue_limits = limits::read(&mut section, TypeLimits::default());
         let bounds = ceiling::read(&mut section);
-        let pinned = section.optional("digest", digest());
+        let pin = section.optional("digest", digest());
         let unknown_imports = section.optional("unknown_imports", unknown_imports()).unwrap_or_default();
         let (grants, headers) = grants::read(&mut section, &pattern, base);
         let read_results = section.optional("read_results", grants::job_types()).unwrap_or_default();
@@ -139,11 +138,7 @@ impl Jobs {
 
         self.secrets.extend(secrets);
         self.secrets.extend(headers);
-        let admission = match pinned {
-            Some(digest) => Admission::Pinned(digest),
-            None => admission(&options),
-        };
-        let source = TypeOptions { file, metering: options.limits.metering(), unknown_imports, admission, variables };
+        let source = TypeOptions { file, metering: options.limits.metering(), unknown_imports, pin, variables };
         let options = Arc::new(options);
         if let Ok(job_type) = JobType::parse(pattern.as_str()) {
             if !is_external {
@@ -167,13 +162,6 @@ pub(super) fn start_within<'k>() -> Kind<'k, Duration> {
 
 pub(super) fn unknown_imports() -> Kind<'static, UnknownImports> {
     kind::word(UNKNOWN_IMPORTS)
-}
-
-/// Returns which plugin versions may serve a type that has no `digest` setting. If trials are enabled for the type, a
-/// version may serve only after the worker has passed it to `Registry::admit`. Otherwise, any version that loads may
-/// serve.
-pub(crate) fn admission(options: &JobTypeOptions) -> Admission {
-    if options.trial.is_some() { Admission::Named } else { Admission::Every }
 }
 
 /// Returns the name of a type. An invalid name is made safe to print.

@@ -149,11 +149,8 @@ pub(crate) fn plugins(section: &mut Section<'_, '_>, base: &Path, user_dirs: &Us
     let mut max_loaded = 128 << 20;
     section.key("max_loaded", size(0..=1 << 40), &mut max_loaded);
 
-    let in_project = base.join(".jobq/cache");
-    let default_dir = user_dirs.cache.clone().unwrap_or_else(|| in_project.clone());
-    // jobq 0.1.0 kept the cache in the project, including the versions that a type may have been rolled back to.
-    let mut cache =
-        CacheOptions { former_dir: Some(in_project), ..CacheOptions::new(default_dir, user_dirs.key_file.clone()) };
+    let default_dir = user_dirs.cache.clone().unwrap_or_else(|| base.join(".jobq/cache"));
+    let mut cache = CacheOptions::new(default_dir, user_dirs.key_file.clone());
     section.key("cache_dir", kind::path("the path of a directory, such as \".jobq/cache\"", base), &mut cache.dir);
     section.key("cache_size", size(1 << 20..=1 << 40).map(|bytes| bytes as u64), &mut cache.max_bytes);
 

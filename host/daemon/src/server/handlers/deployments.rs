@@ -231,9 +231,6 @@ impl From<DeployError> for Problem {
             | DeployError::NeedsRestart { .. }
             | DeployError::FromFile(_)
             | DeployError::Contended(_) => Self::new(StatusCode::CONFLICT, "wrong_state", detail),
-            DeployError::Quarantined(job_type) => Self::new(StatusCode::CONFLICT, "wrong_state", detail).hint(format!(
-                "fix it, deploy an earlier version, or give it a new trial with `POST /v1/plugins/{job_type}/release`"
-            )),
             DeployError::NoSecretKey | DeployError::WrongSecretKey => {
                 Self::new(StatusCode::CONFLICT, "no_secret_key", detail)
                     .hint("the operator has to give every daemon the same JOBQ_SECRET_KEY")

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use axum::Json;
 use axum::extract::State;
-use jobq_queue::{Activities, Activity, Histogram, Timestamp, VersionRecord, VersionState};
+use jobq_queue::{Activities, Activity, Histogram, Timestamp, VersionRecord};
 use schemars::JsonSchema;
 use serde::Serialize;
 
@@ -16,7 +16,7 @@ use crate::server::problem::Problem;
 use crate::server::request::access::Client;
 use crate::server::request::parameters::Parameters;
 
-/// How many of the latest deployments and rollbacks are listed.
+/// How many of the latest deployments are listed.
 const MAX_DEPLOYMENTS: usize = 100;
 
 /// The value of the `range` parameter: how far back the time series goes.
@@ -63,29 +63,19 @@ pub(crate) struct History {
     step_ms: u64,
     /// One bucket per `step_ms`, oldest first. The last one is still in progress.
     buckets: Vec<Bucket>,
-    /// The latest 100 deployments and rollbacks in this range, oldest first.
+    /// The latest 100 deployments in this range, oldest first.
     deployments: Vec<Deployment>,
 }
 
-/// A deployment or rollback of a plugin version.
+/// A version of a type's handler that went into service.
 #[derive(Clone, Debug, PartialEq, Serialize, JsonSchema)]
 struct Deployment {
     /// When it happened.
     time: Instant,
     /// The job type.
     r#type: String,
-    /// The SHA-256 of the version that was deployed or quarantined.
+    /// The digest of the version.
     digest: String,
-    /// Whether the version was deployed or rolled back.
-    kind: DeploymentKind,
-}
-
-/// Whether a version was deployed or rolled back.
-#[derive(Clone, Copy, Debug, PartialEq, Serialize, JsonSchema)]
-#[serde(rename_all = "snake_case")]
-enum DeploymentKind {
-    Deployed,
-    RolledBack,
 }
 
 /// Queue activity during one interval.
@@ -139,15 +129,10 @@ fn deployments(versions: &[VersionRecord], from: Instant) -> Vec<Deployment> {
     for version in versions {
         let r#type = version.job_type.clone();
         let digest = version.digest.to_string();
-        let deployed =
-            Deployment { time: Instant(version.activated_at), r#type, digest, kind: DeploymentKind::Deployed };
-        if version.state == VersionState::Quarantined {
-            all.push(Deployment { time: Instant(version.since), kind: DeploymentKind::RolledBack, ..deployed.clone() });
-        }
-        all.push(deployed);
+        all.push(Deployment { time: Instant(version.activated_at), r#type, digest });
     }
     all.retain(|deployment| deployment.time >= from);
-    all.sort_by_key(|deployment| (deployment.time, deployment.kind == DeploymentKind::RolledBack));
+    all.sort_by_key(|deployment| deployment.time);
     all.split_off(all.len().saturating_sub(MAX_DEPLOYMENTS))
 }
 

@@ -12,8 +12,8 @@ use axum::extract::State;
 use axum::http::header::CONTENT_TYPE;
 use axum::http::{HeaderName, StatusCode};
 use jobq_queue::{
-    Activities, Activity, Daemon, DeployedVersion, Histogram, Outcome, Overview, Status, Storage, StoreError,
-    TypeOverview, TypePattern, TypeStates, VersionRecord, VersionState, WriteTimes,
+    Activities, Activity, Daemon, Histogram, Outcome, Overview, Status, Storage, StoreError, TypeOverview, TypePattern,
+    TypeStates, WriteTimes,
 };
 use jobq_sandbox::plugins::LoadResult;
 use prometheus::proto::{Bucket, Counter, Gauge, Histogram as Buckets, LabelPair, Metric, MetricFamily, MetricType};
@@ -36,7 +36,8 @@ struct Facts {
     overview: Overview,
     states: TypeStates,
     daemons: Vec<Daemon>,
-    versions: Vec<VersionRecord>,
+    /// The names of the deployed types.
+    deployed: Vec<String>,
     loads: BTreeMap<(String, LoadResult), u64>,
     storage: Storage,
     is_failing: bool,
@@ -46,25 +47,26 @@ struct Facts {
 impl Facts {
     async fn read(app: &App) -> Result<Self, StoreError> {
         let reads = &app.reads;
+        let deployed = reads.deployed_types(TypePattern::any()).await?;
         let mut facts = Self {
             activities: reads.activity(Duration::MAX).await?,
             overview: app.overview().await?,
             states: reads.types().await?,
             daemons: daemons::running(&**reads).await?,
-            versions: reads.versions().await?,
+            deployed: deployed.iter().map(|version| version.job_type.to_string()).collect(),
             loads: app.plugins.loads(),
             // Use the store that writes, because only it has write statistics.
             storage: app.store.storage().await?,
             is_failing: app.health.failure().is_some(),
             store_errors: app.health.errors(),
         };
-        facts.limit_labels(&reads.deployed_types(TypePattern::any()).await?);
+        facts.limit_labels();
         Ok(facts)
     }
 
-    /// Bounds the labels that `deployed` types add, of which there may be thousands. One that has no activity counters
+    /// Bounds the labels that deployed types add, of which there may be thousands. One that has no activity counters
     /// of its own is summed with the other types, and its pause and limits are left out.
-    fn limit_labels(&mut self, deployed: &[DeployedVersion]) {
+    fn limit_labels(&mut self) {
         let periods = &mut self.activities.periods;
         // On PostgreSQL, new rows keep their type until they are merged. The types with totals are the ones that stay.
         periods.sort_by_key(|period| period.start != Activities::BEGINNING);
@@ -75,13 +77,11 @@ impl Facts {
             }
         }
 
-        let names = deployed.iter().map(|version| version.job_type.as_str());
-        let unnamed: BTreeSet<&str> = names.filter(|name| !named.contains(*name)).collect();
+        let unnamed: BTreeSet<String> = self.deployed.iter().filter(|name| !named.contains(*name)).cloned().collect();
         let of_periods = periods.iter_mut().map(|period| &mut period.job_type);
-        let of_versions = self.versions.iter_mut().map(|version| &mut version.job_type);
         let of_plugins =
             self.daemons.iter_mut().flat_map(|daemon| &mut daemon.plugins).map(|plugin| &mut plugin.job_type);
-        for label in of_periods.chain(of_versions).chain(of_plugins) {
+        for label in of_periods.chain(&mut self.deployed).chain(of_plugins) {
             if unnamed.contains(label.as_str()) {
                 Activity::OTHER_TYPES.clone_into(label);
             }
@@ -104,7 +104,7 @@ impl Facts {
 
     fn types_with_plugins(&self) -> impl Iterator<Item = &str> {
         let served = self.daemons.iter().flat_map(|daemon| &daemon.plugins).map(|plugin| plugin.job_type.as_str());
-        served.filter(|name| !name.ends_with('*')).chain(self.versions.iter().map(|version| version.job_type.as_str()))
+        served.filter(|name| !name.ends_with('*')).chain(self.deployed.iter().map(String::as_str))
     }
 
     fn of_jobs(&self) -> [MetricFamily; 3] {
@@ -174,34 +174,19 @@ impl Facts {
         let each = |((job_type, result), count): (&(String, LoadResult), &u64)| {
             counter(&[("type", job_type), ("result", result.as_str())], *count)
         };
-        let help =
-            "Number of plugin loads in this daemon, by result: loaded, reloaded, failed, rolled_back or refused.";
+        let help = "Number of plugin loads in this daemon, by result: loaded, reloaded, failed or refused.";
         family(MetricType::COUNTER, "jobq_plugin_loads_total", help, self.loads.iter().map(each))
     }
 
-    fn of_daemons(&self) -> [MetricFamily; 6] {
+    fn of_daemons(&self) -> [MetricFamily; 5] {
         let sum = |number: fn(&Daemon) -> u32| self.daemons.iter().map(|daemon| f64::from(number(daemon))).sum();
         let mut plugins: BTreeMap<(&str, &str), f64> = BTreeMap::new();
         for plugin in self.daemons.iter().flat_map(|daemon| &daemon.plugins) {
             *plugins.entry((&plugin.job_type, &plugin.state)).or_default() += 1.0;
         }
 
-        let mut versions: BTreeMap<(&str, &str), f64> = BTreeMap::new();
-        for job_type in self.types_with_plugins() {
-            for state in VersionState::ALL {
-                versions.insert((job_type, state.as_str()), 0.0);
-            }
-        }
-        for version in &self.versions {
-            *versions.entry((&version.job_type, version.state.as_str())).or_default() += 1.0;
-        }
-
-        let by_state = |counts: BTreeMap<(&str, &str), f64>| {
-            let each = |((job_type, state), count): (&(&str, &str), &f64)| {
-                gauge(&[("type", job_type), ("state", state)], *count)
-            };
-            counts.iter().map(each).collect::<Vec<_>>()
-        };
+        let plugins =
+            plugins.iter().map(|((job_type, state), count)| gauge(&[("type", job_type), ("state", state)], *count));
         let version = [("version", env!("CARGO_PKG_VERSION"))];
         [
             family(
@@ -227,13 +212,7 @@ impl Facts {
                 "jobq_plugins",
                 "Number of daemons with a type's plugin in each state, such as compiling, serving, refused, broken or \
                  missing.",
-                by_state(plugins),
-            ),
-            family(
-                MetricType::GAUGE,
-                "jobq_plugin_versions",
-                "Number of versions of a type's plugin in each state: trial, good or quarantined.",
-                by_state(versions),
+                plugins,
             ),
             family(
                 MetricType::GAUGE,

@@ -4,19 +4,17 @@ use std::num::NonZeroU32;
 use std::sync::Arc;
 
 use axum::Json;
-use axum::extract::{Path, State};
-use jobq_queue::{JobType, VersionRecord};
+use axum::extract::State;
+use jobq_queue::VersionRecord;
 use schemars::JsonSchema;
 use serde::Serialize;
 
-use crate::api::fleet::plugins::{self, PluginFacts, PluginObject, Released};
-use crate::api::format::enums::PluginVersionState;
+use crate::api::fleet::plugins::{PluginFacts, PluginObject};
 use crate::api::format::instant::{Instant, millis};
 use crate::config::Settings;
 use crate::server::app::App;
 use crate::server::problem::Problem;
 use crate::server::request::access::Client;
-use crate::server::request::author::Author;
 
 /// The plugins of all daemons.
 #[derive(Debug, Serialize, JsonSchema)]
@@ -78,36 +76,23 @@ struct Limits {
 struct Version {
     /// The SHA-256 of the plugin file.
     digest: String,
-    /// The state of the version.
-    state: PluginVersionState,
-    /// When it entered that state.
+    /// When it last went into service.
     since: Instant,
 }
 
 /// Lists the plugins of every running daemon, for the job types that the client's token covers.
 pub(crate) async fn plugins(State(app): State<Arc<App>>, client: Client) -> Result<Json<Plugins>, Problem> {
     let facts = PluginFacts::read(&*app.reads).await?;
+    let records = app.reads.versions().await?;
     let settings = app.settings();
     let plugin = |object: PluginObject| Plugin {
         grants: grants(&object.r#type, &settings),
         limits: limits(&object.r#type, &settings),
-        versions: versions(&object.r#type, &facts.versions),
+        versions: versions(&object.r#type, &records),
         object,
     };
     let visible = PluginObject::all(&facts).into_iter().filter(|object| client.covers(&object.r#type));
     Ok(Json(Plugins { plugins: visible.map(plugin).collect() }))
-}
-
-/// Puts a quarantined version on trial again.
-pub(crate) async fn release(
-    State(app): State<Arc<App>>,
-    client: Client,
-    Path(job_type): Path<String>,
-    author: Author,
-) -> Result<Json<Released>, Problem> {
-    client.check_type(&job_type)?;
-    let job_type = JobType::parse(&job_type).map_err(|error| Problem::bad_request(error.to_string()))?;
-    Ok(Json(author.scope(plugins::release(&*app.store, &job_type)).await?))
 }
 
 fn grants(job_type: &str, settings: &Settings) -> Grants {
@@ -139,10 +124,7 @@ fn limits(job_type: &str, settings: &Settings) -> Limits {
 fn versions(job_type: &str, records: &[VersionRecord]) -> Vec<Version> {
     let mut versions: Vec<&VersionRecord> = records.iter().filter(|record| record.job_type == job_type).collect();
     versions.sort_by_key(|record| std::cmp::Reverse(record.activated_at));
-    let version = |record: &VersionRecord| Version {
-        digest: record.digest.to_string(),
-        state: PluginVersionState(record.state),
-        since: Instant(record.since),
-    };
+    let version =
+        |record: &VersionRecord| Version { digest: record.digest.to_string(), since: Instant(record.activated_at) };
     versions.into_iter().map(version).collect()
 }

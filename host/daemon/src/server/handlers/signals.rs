@@ -5,7 +5,6 @@ use std::sync::Arc;
 use axum::Json;
 use axum::extract::State;
 use jobq_queue::{InvalidSignal, JobType, Key, Recipient, Signal};
-use jobq_worker::authorization::Caller;
 use schemars::JsonSchema;
 use serde::Deserialize;
 use serde_json::value::RawValue;
@@ -46,11 +45,10 @@ pub(crate) async fn send(
     author: Author,
     JsonBody(NewSignal { id, r#type, key, name, value }): JsonBody<NewSignal>,
 ) -> Result<Json<SentSignal>, Problem> {
-    let mut signal = Signal::new(name, json_text(value)).map_err(|error| match error {
+    let signal = Signal::new(name, json_text(value)).map_err(|error| match error {
         InvalidSignal::TooLarge(_) => Problem::too_large(error.to_string()),
         _ => Problem::bad_request(error.to_string()),
     })?;
-    signal.is_untrusted = Caller::Client(client.token()).rights().is_untrusted;
     let recipient = match (id, r#type, key) {
         (Some(id), None, None) => Recipient::Id(View::new(&app, &client).resolve(&id).await?),
         (None, Some(job_type), Some(key)) => {

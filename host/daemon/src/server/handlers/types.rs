@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use axum::Json;
 use axum::extract::{Path, State};
-use jobq_queue::{JobType, PauseScope, VersionState};
+use jobq_queue::{JobType, PauseScope};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
@@ -65,7 +65,7 @@ pub(crate) async fn types(
         let pause = facts.states.pause_of(job_type).map(|pause| PauseObject::new(Some(job_type), pause));
         let recent = recent.remove(job_type);
         let is_paused_by_name = facts.states.by_type.get(job_type).is_some_and(|state| state.pause.is_some());
-        if object.deployed && recent.is_none() && !is_paused_by_name && !needs_attention(&object) {
+        if object.deployed && recent.is_none() && !is_paused_by_name && !has_jobs(&object) {
             idle += 1;
             if idle > MAX_IDLE {
                 continue;
@@ -76,9 +76,8 @@ pub(crate) async fn types(
     Ok(Json(Types { types, omitted: idle.saturating_sub(MAX_IDLE) }))
 }
 
-fn needs_attention(object: &TypeObject) -> bool {
-    let has_jobs = object.pending + object.running + object.failed + object.dead > 0;
-    has_jobs || object.version.is_some_and(|state| state.0 == VersionState::Quarantined)
+fn has_jobs(object: &TypeObject) -> bool {
+    object.pending + object.running + object.failed + object.dead > 0
 }
 
 /// Options for pausing a job type.

@@ -89,11 +89,7 @@ impl Client {
 
     /// Describes the client for the rules about new jobs. Without configured tokens, a client is like an operator's.
     pub(crate) fn token(&self) -> Token {
-        Token {
-            name: self.name().unwrap_or_default().to_owned(),
-            types: self.types().cloned(),
-            may_operate: self.check(Role::Operate).is_ok(),
-        }
+        Token { name: self.name().unwrap_or_default().to_owned(), types: self.types().cloned() }
     }
 
     pub(crate) fn is_limited(&self) -> bool {

@@ -32,7 +32,7 @@ pub(crate) struct Rooms<'a> {
 /// Authorises `jobs`, and reserves room for them in the queue.
 pub(crate) async fn admit<'a>(app: &'a App, caller: &Caller, jobs: Vec<NewJob>) -> Result<Admitted<'a>, Problem> {
     let settings = app.settings();
-    let jobs = authorize_all(caller, jobs, &*app.reads, &settings).await?;
+    authorize_all(caller, &jobs, &*app.reads, &settings).await?;
     let mut room = None;
     if caller.rights().is_bound_by_max_pending
         && let Some(limit) = settings.server.max_pending

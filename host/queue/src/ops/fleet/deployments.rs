@@ -9,34 +9,22 @@ use crate::{
     Deployed, DeployedVersion, Deployment, DeploymentSpec, Digest, JobType, NewDeployment, TypeLimits, TypePattern,
 };
 
-/// Selects what `read_version` reads, and then `$more`. A pushed plugin that has never served has no trial.
-macro_rules! select {
-    ($more:literal, $rest:literal) => {
-        concat!(
-            r#"SELECT type, number, digest, settings IS NULL AS is_pushed, coalesce((
-                   SELECT state FROM "jobs__versions" AS version
-                   WHERE version.type = deployment.type AND version.digest = deployment.digest), 'good') AS state "#,
-            $more,
-            r#" FROM "jobs__deployments" AS deployment "#,
-            $rest
-        )
-    };
-}
+const VERSIONS: Sql = sql!(r#"SELECT number, digest FROM "jobs__deployments" WHERE type = $1 ORDER BY number DESC"#);
 
-const VERSIONS: Sql = sql!(select!("", "WHERE type = $1 ORDER BY number DESC"));
+const OF_TYPE: Sql = sql!(
+    r#"
+    SELECT number, digest, extension, code_digest, settings, secret_names, sealed_secrets, length(code) AS code_len,
+        deployed_at, deployed_by
+    FROM "jobs__deployments" WHERE type = $1 ORDER BY number DESC"#
+);
 
-const OF_TYPE: Sql = sql!(select!(
-    ", extension, code_digest, settings, secret_names, sealed_secrets, length(code) AS code_len,
-       deployed_at, deployed_by",
-    "WHERE type = $1 ORDER BY number DESC"
-));
-
-const NEWEST: Sql = sql!(select!(
-    "",
-    r#"WHERE type >= $1 AND type < $2
-         AND number = (SELECT max(number) FROM "jobs__deployments" AS later WHERE later.type = deployment.type)
-       ORDER BY type"#
-));
+const NEWEST: Sql = sql!(
+    r#"
+    SELECT type, number, digest FROM "jobs__deployments" AS deployment
+    WHERE type >= $1 AND type < $2
+      AND number = (SELECT max(number) FROM "jobs__deployments" AS later WHERE later.type = deployment.type)
+    ORDER BY type"#
+);
 
 const COUNT_TYPES: Sql = sql!(
     r#"SELECT count(*) AS count
@@ -83,7 +71,6 @@ pub(crate) async fn deploy(tx: &dyn Tx, deployment: &NewDeployment) -> Result<De
     tx.execute(DELETE, &[job_type, &number.saturating_sub(Deployment::KEPT)]).await?;
 
     versions::activate(tx, &[(job_type.clone(), spec.digest)]).await?;
-    versions::release_digest(tx, job_type, spec.digest).await?;
     changes::add_to_queue(tx, "deployed", &[format!("type {job_type}, version {number}")]).await?;
     Ok(Deployed::Stored)
 }
@@ -143,11 +130,5 @@ async fn count_types(tx: &dyn Tx, pattern: &TypePattern) -> Result<u64> {
 }
 
 fn read_version(row: &dyn Row, job_type: JobType) -> Result<DeployedVersion> {
-    Ok(DeployedVersion {
-        job_type,
-        number: row.get("number")?,
-        digest: row.get("digest")?,
-        state: row.get("state")?,
-        is_pushed: row.get("is_pushed")?,
-    })
+    Ok(DeployedVersion { job_type, number: row.get("number")?, digest: row.get("digest")? })
 }

@@ -1,29 +1,21 @@
-//! Stores incidents, which are dead jobs and quarantined plugin versions, for hooks to report.
+//! Stores incidents, which are the deaths of jobs, for hooks to report.
 //!
 //! Each hook has a watermark: the last incident that it has reported or skipped. A hook's message is enqueued in the
 //! transaction that advances the watermark.
 
 use crate::ops::lifecycle::enqueue;
 use crate::ops::locks;
-use crate::sql::{AnyText, Params, Result, Row, Sql, Tx, sql};
-use crate::{HookAdvance, HookState, Incident, JobRef, PendingHookEvents, TrialAttempt};
+use crate::sql::{Result, Row, Sql, Tx, sql};
+use crate::{HookAdvance, HookState, Incident, JobRef, PendingHookEvents};
 
 /// Records that the job `$1` has died, with the first `$2` characters of its error, if any hooks exist. Jobs that
 /// deliver a hook's message are left out, so that a failing hook doesn't trigger itself.
 const JOB_DIED: Sql = sql!(
     r#"
-    INSERT INTO "jobs__incidents" (kind, at, type, subject, error)
-    SELECT 'died', $now, type, id, substr(error, 1, $2) FROM "jobs"
+    INSERT INTO "jobs__incidents" (at, type, subject, error)
+    SELECT $now, type, id, substr(error, 1, $2) FROM "jobs"
     WHERE seq = $1 AND EXISTS (SELECT 1 FROM "jobs__hooks")
       AND tags ->> {sqlite: '$."jobq.hook"'} {postgres: 'jobq.hook'} IS NULL"#
-);
-
-/// Records that a plugin version was quarantined, if any hooks exist. `$1` is the job type, `$2` is the version's
-/// digest, and `$3` is the error, which is cut to `$4` characters.
-const VERSION_QUARANTINED: Sql = sql!(
-    r#"
-    INSERT INTO "jobs__incidents" (kind, at, type, subject, error)
-    SELECT 'quarantined', $now, $1, $2, substr($3::text, 1, $4) WHERE EXISTS (SELECT 1 FROM "jobs__hooks")"#
 );
 
 /// Deletes the incidents whose number is `$1` or more behind the newest.
@@ -35,7 +27,7 @@ const STATE: Sql = sql!(r#"SELECT told, last_at, late_types FROM "jobs__hooks" W
 const NEWEST: Sql = sql!(r#"SELECT coalesce(max(number), 0) AS number FROM "jobs__incidents""#);
 
 const SINCE: Sql =
-    sql!(r#"SELECT number, kind, at, type, subject, error FROM "jobs__incidents" WHERE number > $1 ORDER BY number"#);
+    sql!(r#"SELECT number, at, type, subject, error FROM "jobs__incidents" WHERE number > $1 ORDER BY number"#);
 
 const ADD_HOOK: Sql = sql!(
     r#"
@@ -54,17 +46,8 @@ const ADVANCE: Sql = sql!(
 );
 
 pub(crate) async fn job_died(tx: &dyn Tx, job: JobRef) -> Result<()> {
-    record(tx, JOB_DIED, &[&job, &Incident::MAX_ERROR]).await
-}
-
-pub(super) async fn version_quarantined(tx: &dyn Tx, attempt: &TrialAttempt, error: &str) -> Result<()> {
-    let digest = attempt.digest.to_string();
-    record(tx, VERSION_QUARANTINED, &[&attempt.job_type, &digest, &AnyText(error), &Incident::MAX_ERROR]).await
-}
-
-async fn record(tx: &dyn Tx, sql: Sql, params: Params<'_>) -> Result<()> {
     tx.execute(locks::INCIDENTS, &[]).await?;
-    if tx.execute(sql, params).await? > 0 {
+    if tx.execute(JOB_DIED, &[&job, &Incident::MAX_ERROR]).await? > 0 {
         tx.execute(PRUNE, &[&Incident::KEPT]).await?;
     }
     Ok(())
@@ -84,10 +67,9 @@ pub(crate) async fn pending_events(tx: &dyn Tx, hook: &str) -> Result<PendingHoo
 fn read(row: &dyn Row) -> Result<Incident> {
     Ok(Incident {
         number: row.get("number")?,
-        kind: row.get("kind")?,
         at: row.get("at")?,
         job_type: row.get("type")?,
-        subject: row.get("subject")?,
+        job_id: row.get("subject")?,
         error: row.any_text("error")?,
     })
 }

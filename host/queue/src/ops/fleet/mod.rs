@@ -3,6 +3,5 @@
 pub(crate) mod daemons;
 pub(crate) mod deployments;
 pub(crate) mod incidents;
-pub(crate) mod refunds;
 pub(crate) mod schedules;
 pub(crate) mod versions;

@@ -9,9 +9,6 @@ use std::collections::HashSet;
 use crate::sql::{Result, Row, Sql, Tx, sql};
 use crate::{Id, JobRef};
 
-/// The maximum number of jobs that [`includes_dependents`] examines, so that its transaction stays short.
-const MAX_CANCELLED: usize = 10_000;
-
 const MARK: Sql = sql!(r#"UPDATE "jobs" SET acted_on = true WHERE id = ANY ($1) AND status IN ('dead', 'cancelled')"#);
 
 const MARKED: Sql = sql!(r#"SELECT seq FROM "jobs" WHERE seq = ANY ($1) AND acted_on"#);
@@ -24,17 +21,6 @@ const RELEASED: Sql = sql!(
     FROM "jobs__after" AS after CROSS JOIN "jobs" AS child
     WHERE after.parent = ANY ($1) AND after.state IN ('met', 'waived') AND NOT awaited AND child.seq = after.seq
     {postgres: FOR NO KEY UPDATE OF child}"#
-);
-
-/// Lists the job `$1` and the jobs that were cancelled because of it, directly or indirectly, up to `$2` in all.
-const WITH_CANCELLED: Sql = sql!(
-    r#"
-    WITH RECURSIVE cancelled (seq) AS (
-        SELECT $1::bigint
-        UNION
-        SELECT after.seq FROM cancelled JOIN "jobs__after" AS after ON after.parent = cancelled.seq
-          AND after.state = 'broken' AND (SELECT cancelled_by FROM "jobs" WHERE seq = after.seq) = 'parent')
-    SELECT seq FROM cancelled LIMIT $2"#
 );
 
 /// Records that a handler is about to learn the status of those of the jobs `ids` that are dead or cancelled.
@@ -56,11 +42,4 @@ pub(super) async fn among(tx: &dyn Tx, jobs: &[JobRef]) -> Result<HashSet<JobRef
         }
     }
     Ok(found)
-}
-
-/// Returns whether another job has acted on the end of `job`, or of a dependent that was cancelled because of it. A
-/// clean-up job usually follows only the last job of a chain. If there are too many dependents to tell, returns `true`.
-pub(crate) async fn includes_dependents(tx: &dyn Tx, job: JobRef) -> Result<bool> {
-    let jobs: Vec<JobRef> = tx.all(WITH_CANCELLED, &[&job, &(MAX_CANCELLED + 1)], |row| row.get("seq")).await?;
-    Ok(jobs.len() > MAX_CANCELLED || !among(tx, &jobs).await?.is_empty())
 }

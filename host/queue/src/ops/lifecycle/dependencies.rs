@@ -174,7 +174,7 @@ pub(super) async fn parents_reopened(tx: &dyn Tx, jobs: &[JobRef]) -> Result<()>
 }
 
 /// Prepares a finished job for running again: updates its own dependencies, and blocks its children.
-pub(crate) async fn rejoin(tx: &dyn Tx, job: JobRef) -> Result<()> {
+pub(super) async fn rejoin(tx: &dyn Tx, job: JobRef) -> Result<()> {
     let read = |row: &dyn Row| {
         let state: DependencyState = row.get("state")?;
         Ok((row.get::<JobRef>("parent")?, state, state.after_retry(row.get("status")?, row.get("any_end")?)))

@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use super::{attempts, dependencies, enqueue, fence, steps, waits};
 use crate::ops::dispatch::groups;
-use crate::ops::fleet::{incidents, versions};
+use crate::ops::fleet::incidents;
 use crate::policy::crash::Verdict;
 use crate::sql::{AnyText, Params, Result, Sql, Tx, column, sql};
 use crate::{AttemptFailure, AttemptWrite, JobRef, Lease, NewJob, Next, Outcome, Receipt, Timestamp, snooze_delay};
@@ -166,7 +166,7 @@ pub(crate) async fn unclaim(tx: &dyn Tx, Lease { job, token, worker }: &Lease) -
     fence::update(tx, UNCLAIM, &[job, token, worker]).await.map(drop)
 }
 
-/// Records an attempt that has ended, and counts it towards its plugin version's trial.
+/// Records an attempt that has ended.
 ///
 /// `is_held` says whether the attempt still had its lease. If it didn't, nothing is recorded, with one exception: if
 /// the job was cancelled, the resource usage and log lines are added to the existing record of the attempt.
@@ -182,9 +182,6 @@ async fn record(
         return Ok(AttemptWrite::LeaseLost);
     }
     attempts::add_receipt(tx, receipt, outcome, error).await?;
-    if let Some(attempt) = &receipt.trial {
-        versions::count(tx, &receipt.lease, attempt, outcome, error).await?;
-    }
     Ok(AttemptWrite::Done)
 }
 

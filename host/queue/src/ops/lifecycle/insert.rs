@@ -9,12 +9,12 @@ macro_rules! insert {
     () => {
         r#"
         INSERT INTO "jobs" (id, type, payload, priority, max_attempts, timeout_ms, scheduled_at, unique_key, group_key,
-            tags, start_by, unique_until, traceparent, exclusive_schedule, enqueued_by, untrusted, created_at
+            tags, start_by, unique_until, traceparent, exclusive_schedule, enqueued_by, created_at
             {sqlite: , deferred})
-        {sqlite: VALUES {rows: ($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, $12, $13, $14, $15, $16, $now, $7 > $now)}}
+        {sqlite: VALUES {rows: ($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, $12, $13, $14, $15, $now, $7 > $now)}}
         {postgres: SELECT *, $now FROM unnest($1::text[], $2::text[], $3::json[], $4::bigint[], $5::bigint[],
             $6::bigint[], $7::timestamptz[], $8::text[], $9::text[], $10::jsonb[], $11::timestamptz[],
-            $12::timestamptz[], $13::text[], $14::text[], $15::text[], $16::boolean[])}"#
+            $12::timestamptz[], $13::text[], $14::text[], $15::text[])}"#
     };
 }
 
@@ -67,7 +67,6 @@ async fn run(tx: &dyn Tx, sql: Sql, jobs: &[&NewJob], on_row: Option<OnRow<'_>>)
             &column(jobs, |job| &job.trace_parent),
             &column(jobs, |job| &job.exclusive_schedule),
             &column(jobs, |job| &job.enqueued_by),
-            &column(jobs, |job| job.is_untrusted),
         ],
         on_row.map(|on_row| on_row as OnRow<'_>),
     )

@@ -30,6 +30,5 @@ pub(crate) mod signals;
 pub(crate) mod steps;
 mod successors;
 mod target;
-pub(crate) mod untrusted;
 pub(crate) mod wait_state;
 pub(crate) mod waits;

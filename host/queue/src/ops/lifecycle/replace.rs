@@ -5,14 +5,14 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::assignment::Assignment;
 use super::dependencies::{self, NewDependency};
 use super::holders::{ByKey, TypedKey, for_each_key};
-use super::{awaited, signals, successors, untrusted};
+use super::{awaited, signals, successors};
 use crate::policy::replace::{self, Replacement};
 use crate::sql::{Params, Result, Row, Sql, Tx, column, sql};
 use crate::{Id, JobRef, NewJob, OnDuplicate, Timestamp};
 
 macro_rules! holder_columns {
     () => {
-        "seq, id, status, started_at IS NOT NULL AS has_started, has_steps, created_at, enqueued_by, untrusted"
+        "seq, id, status, started_at IS NOT NULL AS has_started, has_steps, created_at, enqueued_by"
     };
 }
 
@@ -116,7 +116,6 @@ pub(super) struct Holder {
     pub(super) how: Replacement,
     created_at: Timestamp,
     enqueued_by: Option<Id>,
-    is_untrusted: bool,
 }
 
 impl Holder {
@@ -127,7 +126,6 @@ impl Holder {
             how: Replacement::of(row.get("status")?, row.get("has_started")?, row.get("has_steps")?),
             created_at: row.get("created_at")?,
             enqueued_by: row.get("enqueued_by")?,
-            is_untrusted: row.get("untrusted")?,
         })
     }
 
@@ -169,15 +167,11 @@ pub(super) async fn overwrite(tx: &dyn Tx, overwrites: &[(&Holder, &NewJob)]) ->
     let now = tx.now();
     let mut last = BTreeMap::new();
     let mut former_creators = BTreeMap::new();
-    let mut now_untrusted = Vec::new();
     for &(holder, new) in overwrites {
         let OnDuplicate::Replace { max_wait } = new.on_duplicate else { continue };
         last.insert(holder.job, (new, replace::due(new, holder.created_at, max_wait, now)));
         if let Some(creator) = replace::former_creator(holder.enqueued_by.as_ref(), new) {
             former_creators.insert(holder.job, creator);
-        }
-        if new.is_untrusted {
-            now_untrusted.push(holder.job);
         }
     }
 
@@ -196,8 +190,7 @@ pub(super) async fn overwrite(tx: &dyn Tx, overwrites: &[(&Holder, &NewJob)]) ->
         &column(&values, |(_, due)| due),
     ];
     OVERWRITE.apply(tx, jobs.len(), rows).await?;
-    awaited::disown(tx, &former_creators).await?;
-    untrusted::mark(tx, &now_untrusted).await
+    awaited::disown(tx, &former_creators).await
 }
 
 /// Cancels those holders that the job next to them supersedes, so that it can be inserted with their key. Call
@@ -220,9 +213,6 @@ pub(super) async fn hand_over(tx: &dyn Tx, inserted: &[Inserted<'_>]) -> Result<
     tx.execute(INHERIT_CHILDREN, &[&old, &new]).await?;
     tx.execute(INHERIT_PARENTS, &[&old, &new]).await?;
     signals::inherit(tx, &old, &new).await?;
-    let now_untrusted: Vec<JobRef> =
-        heirs.iter().filter(|heir| heir.holder.is_untrusted).map(|heir| heir.job).collect();
-    untrusted::mark(tx, &now_untrusted).await?;
     dependencies::parents_changed(tx, &new).await?;
 
     let keys: Vec<_> = waiting.iter().filter_map(|next| Some((next.job, next.new.key.as_ref()?))).collect();

@@ -10,10 +10,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::model::value::timestamp::millis;
 use crate::sql::{Result, Row};
-use crate::{
-    AfterTrip, AttemptRules, Backoff, Claim, ExternalRules, Outcome, OutcomePolicy, RetryPolicy, TrialRules,
-    TypePattern, TypeRules,
-};
+use crate::{AttemptRules, Backoff, Claim, ExternalRules, Outcome, OutcomePolicy, RetryPolicy, TypePattern, TypeRules};
 
 /// A backoff's base and maximum in milliseconds, and its jitter.
 type StoredBackoff = (i64, i64, f64);
@@ -34,19 +31,7 @@ struct Stored {
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     by_outcome: BTreeMap<String, StoredOutcomePolicy>,
     #[serde(skip_serializing_if = "Option::is_none")]
-    trial: Option<StoredTrial>,
-    #[serde(skip_serializing_if = "Option::is_none")]
     external: Option<StoredExternal>,
-}
-
-/// What happens when a trial fails, with the number of bad attempts that fail it and the outcomes that are bad.
-#[derive(Deserialize, Serialize)]
-#[serde(rename_all = "snake_case")]
-enum StoredTrial {
-    Off,
-    Rollback(u32, Vec<String>),
-    Pause(u32, Vec<String>),
-    Report(u32, Vec<String>),
 }
 
 #[derive(Deserialize, Serialize)]
@@ -96,7 +81,6 @@ pub(crate) fn encode(lease: Duration, rules: &TypeRules) -> String {
         backoff: changed(retry.backoff, default.of_type.retry.backoff).map(encode_backoff),
         dead_on: encode_outcomes(&retry.dead_on),
         by_outcome,
-        trial: changed(rules.trial.as_ref(), default.of_type.trial.as_ref()).map(encode_trial),
         external: rules.external.as_ref().map(encode_external),
     };
     // Serialising can't fail, because every key is a string.
@@ -118,8 +102,7 @@ fn decode(text: &str) -> AttemptRules {
         dead_on: decode_outcomes(&stored.dead_on),
         by_outcome,
     };
-    let trial = stored.trial.map_or(default.of_type.trial, decode_trial);
-    let of_type = TypeRules { retry, trial, external: stored.external.map(decode_external) };
+    let of_type = TypeRules { retry, external: stored.external.map(decode_external) };
     AttemptRules { lease: stored.lease.map_or(default.lease, duration), of_type }
 }
 
@@ -146,26 +129,6 @@ fn encode_outcomes(outcomes: &BTreeSet<Outcome>) -> Vec<String> {
 
 fn decode_outcomes(names: &[String]) -> BTreeSet<Outcome> {
     names.iter().filter_map(|name| Outcome::parse(name)).collect()
-}
-
-fn encode_trial(rules: Option<&TrialRules>) -> StoredTrial {
-    let Some(rules) = rules else { return StoredTrial::Off };
-    let on = encode_outcomes(&rules.on);
-    match rules.then {
-        AfterTrip::Rollback => StoredTrial::Rollback(rules.trip, on),
-        AfterTrip::Pause => StoredTrial::Pause(rules.trip, on),
-        AfterTrip::Report => StoredTrial::Report(rules.trip, on),
-    }
-}
-
-fn decode_trial(stored: StoredTrial) -> Option<TrialRules> {
-    let (then, trip, on) = match stored {
-        StoredTrial::Off => return None,
-        StoredTrial::Rollback(trip, on) => (AfterTrip::Rollback, trip, on),
-        StoredTrial::Pause(trip, on) => (AfterTrip::Pause, trip, on),
-        StoredTrial::Report(trip, on) => (AfterTrip::Report, trip, on),
-    };
-    Some(TrialRules { trip, on: decode_outcomes(&on), then })
 }
 
 fn encode_external(rules: &ExternalRules) -> StoredExternal {
@@ -203,11 +166,16 @@ mod tests {
     #[test]
     fn the_defaults_that_the_format_leaves_out_have_not_changed() {
         let spelled_out = r#"{"lease":15000,"max_attempts":3,"backoff":[5000,3600000,0.1],
-            "trial":{"rollback":[5,["trapped","out_of_memory","out_of_fuel"]]},
             "external":{"timeout":30000,"max_timeout":3600000,"max_retry_after":86400000,"hold_group":false,
                 "keep_steps":true,"max_result":1048576,"max_log":262144}}"#;
         let rules = decode(spelled_out);
         assert_eq!(encode(rules.lease, &rules.of_type), r#"{"external":{}}"#);
+    }
+
+    #[test]
+    fn a_key_that_an_earlier_release_stored_is_ignored() {
+        let rules = decode(r#"{"max_attempts":7,"trial":{"pause":[5,["trapped"]]},"provisional":true}"#);
+        assert_eq!(rules.of_type.retry.max_attempts, 7);
     }
 
     #[test]

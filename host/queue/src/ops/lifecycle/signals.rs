@@ -6,7 +6,7 @@
 use std::collections::HashMap;
 
 use super::target::Target;
-use super::{holders, successors, untrusted};
+use super::{holders, successors};
 use crate::policy::key::is_signal_ambiguous;
 use crate::policy::wait::Inbox;
 use crate::sql::{AnyText, Result, Row, Sql, Tx, sql};
@@ -83,9 +83,6 @@ pub(crate) async fn send(tx: &dyn Tx, recipient: &Recipient, signal: &Signal) ->
     let delivery = inbox.accept();
     if delivery == Delivery::Delivered {
         tx.execute_on(1, INSERT, &[&job, &name, &signal.value(), &tx.author()]).await?;
-        if signal.is_untrusted {
-            untrusted::mark(tx, &[job]).await?;
-        }
     }
     Ok(Some((id, delivery)))
 }

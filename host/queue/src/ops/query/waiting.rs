@@ -68,13 +68,6 @@ const FIRST_JOBS: [Sql; 3] = [
 
 const HAS_CHANGED_PARENTS: Sql = sql!(r#"SELECT 1 FROM "jobs__changed_parents" LIMIT 1"#);
 
-const REFUNDS: Sql = sql!(
-    r#"
-    SELECT type, digest FROM (SELECT DISTINCT type, digest FROM "jobs__spent") AS spent
-    WHERE (SELECT state FROM "jobs__versions" AS version
-           WHERE version.type = spent.type AND version.digest = spent.digest) = 'quarantined'"#
-);
-
 /// Counts up to `$3` jobs of `$index` whose type is in `$1..$2`.
 macro_rules! count_in {
     ($index:ident) => {
@@ -107,18 +100,13 @@ const NAMES: [Sql; 4] = [names_in!(claim), names_in!(grouped), names_in!(deferre
 pub(crate) async fn types(tx: &dyn Tx) -> Result<WaitingTypes> {
     let read_type = |row: &dyn Row| row.get::<String>("type").map(|name| JobType::parse(&name).ok());
     let has_changed_parents = tx.exists(HAS_CHANGED_PARENTS, &[]).await?;
-    let mut waiting = WaitingTypes { now: tx.now(), due_at: BTreeMap::new(), has_changed_parents, refunds: Vec::new() };
+    let mut waiting = WaitingTypes { now: tx.now(), due_at: BTreeMap::new(), has_changed_parents };
 
     for sql in FIRST_JOBS {
         for (job_type, due_at) in tx.all(sql, &[&TOLERATED], |row| Ok((read_type(row)?, row.get("due_at")?))).await? {
             if let Some(job_type) = job_type {
                 waiting.add(job_type, due_at);
             }
-        }
-    }
-    for (job_type, digest) in tx.all(REFUNDS, &[], |row| Ok((read_type(row)?, row.get("digest")?))).await? {
-        if let Some(job_type) = job_type {
-            waiting.refunds.push((job_type, digest));
         }
     }
     Ok(waiting)

@@ -32,7 +32,7 @@ const COMPLETE_MANY: Sql = sql!(
 );
 
 /// Completes a job for each receipt and result in `calls`, and returns whether each lease was still held. An attempt
-/// that has follow-up jobs or counts towards a trial must be passed to [`end_attempt::complete`] instead.
+/// that has follow-up jobs must be passed to [`end_attempt::complete`] instead.
 pub(crate) async fn many(tx: &dyn Tx, calls: &[(Receipt, String)]) -> Result<Vec<AttemptWrite>> {
     // Sorting by job makes all daemons lock the rows in the same order, which prevents deadlocks.
     let mut sorted: Vec<(usize, &Receipt, &str)> =

@@ -50,7 +50,7 @@ impl Section {
             by_outcome: BTreeMap::new(),
         };
         let external = self.timeout.map(|timeout| ExternalRules { timeout, ..ExternalRules::default() });
-        TypeRules { retry, external, ..TypeRules::default() }
+        TypeRules { retry, external }
     }
 }
 

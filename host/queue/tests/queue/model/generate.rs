@@ -31,7 +31,7 @@ pub(super) fn history(seed: u64) -> Vec<Operation> {
     operations.extend(swarm.some([(3, vec(spec.clone(), 1..4).prop_map(Operation::Insert).boxed())]));
     operations.extend(swarm.most(manual_changes()));
     operations.extend(swarm.most(maintenance()));
-    for feature in [pauses(types), limits(types), trials(types), schedules()] {
+    for feature in [pauses(types), limits(types), versions(types), schedules()] {
         operations.extend(swarm.some([feature]));
     }
     let single = operations.into_iter().map(|(weight, one)| (weight, one.prop_map(|one| vec![one]).boxed()));
@@ -202,13 +202,9 @@ fn limits(types: usize) -> Weighted<Operation> {
     (2, (0..types, limit(), limit()).prop_map(set).boxed())
 }
 
-fn trials(types: usize) -> Weighted<Operation> {
-    let operation = prop_oneof![
-        2 => (0..types, 0..3_u8).prop_map(|(job_type, version)| Operation::Activate { job_type, version }),
-        2 => (0..types).prop_map(|job_type| Operation::Refund { job_type }),
-        1 => (0..types).prop_map(|job_type| Operation::Release { job_type }),
-    ];
-    (3, operation.boxed())
+fn versions(types: usize) -> Weighted<Operation> {
+    let activate = |(job_type, version)| Operation::Activate { job_type, version };
+    (1, (0..types, 0..3_u8).prop_map(activate).boxed())
 }
 
 fn schedules() -> Weighted<Operation> {

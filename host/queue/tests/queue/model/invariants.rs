@@ -31,7 +31,6 @@ pub(super) enum Fact {
     Pruned(Retention),
     Expired(BTreeSet<Id>),
     Rescued(Vec<Id>),
-    Refunded,
     Paused(PauseScope, Option<Pause>),
     Limited(JobType, TypeLimits),
 }
@@ -246,7 +245,7 @@ impl Oracle {
                 let other = before.iter().find(|old| old.id != *id && self.job(&old.id) != Some(old));
                 ensure!(other.is_none(), "I25: a signal to {id} changed {other:?}");
             }
-            Fact::Deleted(_) | Fact::Pruned(_) | Fact::Refunded => {}
+            Fact::Deleted(_) | Fact::Pruned(_) => {}
         }
         Ok(())
     }
@@ -544,8 +543,7 @@ fn check_change(fact: &Fact, old: &Job, new: &Job) -> Checked {
     let id = &old.id;
     let is_retried = matches!(fact, Fact::Retried { ids, .. } if ids.contains(id));
     ensure!(old.status != Status::Completed || new.status == old.status, "I5: {id} was completed");
-    let may_revive = is_retried || matches!(fact, Fact::Refunded);
-    ensure!(old.status != Status::Dead || new.status == old.status || may_revive, "I5: {id} was dead");
+    ensure!(old.status != Status::Dead || new.status == old.status || is_retried, "I5: {id} was dead");
     ensure!(new.lease >= old.lease, "I3: the token of {id} went down");
     let is_edited = is_retried || matches!(fact, Fact::Edited(edited) if edited == id);
     ensure!(new.payload == old.payload || old.started_at.is_none() || is_edited, "I11: {id} ran with another payload");

@@ -34,7 +34,7 @@ pub(super) fn replacements() -> BoxedStrategy<Vec<Operation>> {
         .boxed()
 }
 
-/// Lets a job die on a new plugin version, lets other jobs take its key or act on its end, and then brings it back.
+/// Lets a job die, lets other jobs take its key or act on its end, and then brings it back.
 pub(super) fn revivals() -> BoxedStrategy<Vec<Operation>> {
     let after = |any_end| Operation::Enqueue(vec![Spec { key: None, after: vec![(NEWEST, any_end)], ..keyed(false) }]);
     let held = vec![Operation::Enqueue(vec![keyed(true)]), CLAIM, complete()];
@@ -47,14 +47,12 @@ pub(super) fn revivals() -> BoxedStrategy<Vec<Operation>> {
         vec![after(true), CLAIM, complete(), prune],
         vec![after(false), after(true), CLAIM],
     ]);
-    let back = select(vec![Operation::Refund { job_type: 0 }, retry(NEWEST), retry(Pick::Recent(1))]);
-    (3..u8::MAX, meanwhile, back)
-        .prop_map(|(version, meanwhile, back)| {
-            let activate = |version| Operation::Activate { job_type: 0, version };
+    let back = select(vec![retry(NEWEST), retry(Pick::Recent(1))]);
+    (meanwhile, back)
+        .prop_map(|(meanwhile, back)| {
             let crash = work(Work::Fail { outcome: Outcome::Trapped, next: Next::Dead, holds_group: false });
-            // A job that completed on the new version would end its trial, so another version serves meanwhile.
-            let death = vec![activate(version), Operation::Enqueue(vec![keyed(false)]), CLAIM, crash, activate(0)];
-            [death, meanwhile, vec![activate(version), back, CLAIM, activate(0)]].concat()
+            let death = vec![Operation::Enqueue(vec![keyed(false)]), CLAIM, crash];
+            [death, meanwhile, vec![back, CLAIM]].concat()
         })
         .boxed()
 }

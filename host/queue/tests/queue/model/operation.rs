@@ -105,12 +105,6 @@ pub(super) enum Operation {
         job_type: usize,
         version: u8,
     },
-    Refund {
-        job_type: usize,
-    },
-    Release {
-        job_type: usize,
-    },
     /// Sets the intervals of two schedules in minutes, where `None` omits the schedule. The flag says whether another
     /// daemon declares the first schedule, which must then be kept.
     SetSchedules([Option<u32>; 2], bool),

@@ -11,7 +11,7 @@ use jobq_queue::{
     Filter, Group, HookAdvance, HookState, Id, Job, JobRef, JobType, Key, KeyedResponse, ManualClock, NamedWait,
     NewJob, OnDuplicate, PauseScope, Payload, Progress, Receipt, Recipient, RequestKey, Retention, Retried,
     ScheduleSpec, Signal, Status, StepBegin, StepFail, StepFinish, StepWait, StepWrite, Store, StoreError, Tags, Tick,
-    Ticked, Timestamp, TrialAttempt, TrialRules, TypeLimits, WaitCondition, WaitReply, Want,
+    Ticked, Timestamp, TypeLimits, WaitCondition, WaitReply, Want,
 };
 
 use super::backend::{self, Application};
@@ -181,12 +181,6 @@ impl Run {
                 self.versions.insert(named(job_type), Digest([version; 32]));
                 store.activate_versions(vec![(named(job_type), Digest([version; 32]))]).await?;
             }
-            Operation::Refund { job_type } => {
-                let Some(&digest) = self.versions.get(&named(job_type)) else { return Ok(Fact::Nothing) };
-                self.note(&store.refund_attempts(named(job_type), digest).await?);
-                return Ok(Fact::Refunded);
-            }
-            Operation::Release { job_type } => self.note(&store.release_version(named(job_type)).await?),
             Operation::SetSchedules(minutes, keeps_first) => {
                 let specs = SCHEDULES.into_iter().zip(minutes).filter_map(|(name, every)| Some(schedule(name, every?)));
                 let keep = keeps_first.then(|| SCHEDULES[0].to_owned()).into_iter().collect();
@@ -376,12 +370,7 @@ impl Run {
 
     fn receipt(&self, job: &Claimed) -> Receipt {
         let digest = self.versions.get(&job.job_type).copied();
-        let rules = TrialRules { trip: 1, ..TrialRules::default() };
-        let job_type = job.job_type.clone();
-        let scheduled_at = job.scheduled_at;
-        let dead_on = BTreeSet::new();
-        let trial = digest.map(|digest| Box::new(TrialAttempt { job_type, digest, scheduled_at, rules, dead_on }));
-        Receipt { digest, trial, ..receipt(job) }
+        Receipt { digest, ..receipt(job) }
     }
 
     async fn begin_step(&mut self, job: &Claimed, name: u8) -> Checked<StepWrite> {

@@ -152,7 +152,6 @@ async fn deploy_and_schedule_a_type(store: &PostgresStore) {
     store.deployments(deployed.clone()).await.unwrap();
     store.deployed_types(pattern("acme.*")).await.unwrap();
     store.deployed_code(deployed.clone(), digest).await.unwrap();
-    store.versions_of(vec![deployed.clone()]).await.unwrap();
     assert!(store.undeploy(deployed, digest).await.unwrap());
 
     let schedule = NewSchedule { quota: Some(quota("acme.*", 9)), ..new_schedule("acme.nightly", "acme.mail") };

@@ -33,7 +33,7 @@ impl Counted {
 const UPKEEP: usize = 40;
 
 fn replacing(key: &str) -> NewJob {
-    NewJob { on_duplicate: OnDuplicate::Replace { max_wait: None }, is_untrusted: true, ..keyed(key) }
+    NewJob { on_duplicate: OnDuplicate::Replace { max_wait: None }, ..keyed(key) }
 }
 
 /// Stores holders of keys in every state, and returns `count` jobs of each kind that enqueueing treats differently.

@@ -3,11 +3,10 @@
 use std::time::Duration;
 
 use jobq_queue::{
-    Claim, Crash, Crashes, Digest, DropSteps, Id, NewJob, Next, Outcome, Status, Suspect, TypeRules, VersionState,
-    WorkerName,
+    Claim, Crash, Crashes, Digest, DropSteps, Id, NewJob, Next, Outcome, Status, Suspect, TypeRules, WorkerName,
 };
 
-use super::{DAY, EXPIRED, Queue, claim_under, failure, job, job_type, policies, receipt};
+use super::{DAY, EXPIRED, Queue, claim_under, failure, job, policies, receipt};
 
 const VERSION: Digest = Digest([3; 32]);
 
@@ -123,30 +122,4 @@ async fn dead_on_lost_still_forbids_a_second_run() {
     rules.retry.dead_on.insert(Outcome::Lost);
     die_under(&queue, Death::Crash, rules).await;
     assert_eq!((queue.job(&id).await.status, queue.outcomes(&id).await), (Status::Dead, vec![Outcome::Lost]));
-}
-
-#[test]
-async fn only_guilty_jobs_count_against_the_trial() {
-    let queue = Queue::fresh();
-    queue.store.activate_versions(vec![(job_type("work"), VERSION)]).await.unwrap();
-    queue.store.enqueue((0..7).map(|_| job("work")).collect()).await.unwrap();
-    die(&queue, &[Death::Crash; 2]).await;
-    for guilty in 0..5 {
-        let version = queue.store.versions().await.unwrap().remove(0);
-        assert_eq!((version.state, version.trial.bad_attempts), (VersionState::Trial, guilty));
-        die(&queue, &[Death::CrashAlone]).await;
-    }
-    assert_eq!(queue.store.versions().await.unwrap()[0].state, VersionState::Quarantined);
-    assert_eq!(queue.store.refund_attempts(job_type("work"), VERSION).await.unwrap().revived, 5);
-}
-
-#[test]
-async fn guilty_jobs_that_are_untrusted_quarantine_nothing() {
-    let queue = Queue::fresh();
-    queue.store.activate_versions(vec![(job_type("work"), VERSION)]).await.unwrap();
-    queue.store.enqueue((0..7).map(|_| NewJob { is_untrusted: true, ..job("work") }).collect()).await.unwrap();
-    die(&queue, &[Death::Crash; 2]).await;
-    die(&queue, &[Death::CrashAlone; 6]).await;
-    let version = queue.store.versions().await.unwrap().remove(0);
-    assert_eq!((version.state, version.trial.bad_untrusted), (VersionState::Trial, 6));
 }

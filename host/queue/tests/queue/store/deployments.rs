@@ -3,14 +3,13 @@
 use std::sync::Arc;
 
 use jobq_queue::{
-    Deployed, DeployedVersion, Deployment, DeploymentSpec, Digest, NewDeployment, Next, PauseScope, Quota, Store,
-    TypeLimits, VersionState, acting_for,
+    Deployed, DeployedVersion, Deployment, DeploymentSpec, Digest, NewDeployment, PauseScope, Quota, Store, TypeLimits,
+    acting_for,
 };
 use tokio::task::JoinSet;
 
 use super::limits::max_running;
 use super::type_patterns::{pattern, quota};
-use super::versions::{BAD, counted, rules};
 use super::{Queue, job, job_type};
 
 /// Returns the first deployment of a type. Its digest is filled with `byte`, and its code contains it.
@@ -20,7 +19,7 @@ pub(crate) fn deployment(name: &str, byte: u8) -> NewDeployment {
         digest: Digest([byte; 32]),
         extension: "wasm".into(),
         code_digest: Digest::of(&code),
-        settings: Some("{}".into()),
+        settings: "{}".into(),
         secret_names: Vec::new(),
         sealed_secrets: Vec::new(),
     };
@@ -30,7 +29,7 @@ pub(crate) fn deployment(name: &str, byte: u8) -> NewDeployment {
 /// Like [`deployment`], with secrets and with settings that a database could be tempted to normalize.
 pub(crate) fn with_secrets(name: &str, byte: u8) -> NewDeployment {
     let mut deployment = deployment(name, byte);
-    deployment.spec.settings = Some("{\"b\":  1.0,\n\t\"a\": \"\\u0000 é \u{fdd0}\"}".into());
+    deployment.spec.settings = "{\"b\":  1.0,\n\t\"a\": \"\\u0000 é \u{fdd0}\"}".into();
     deployment.spec.secret_names = vec!["API_KEY".into(), "TOKEN".into()];
     deployment.spec.sealed_secrets = (0..=255).collect();
     deployment
@@ -56,10 +55,6 @@ impl Queue {
         self.deployed(name).await.iter().map(|version| version.number).collect()
     }
 
-    async fn states(&self, name: &str) -> Vec<VersionState> {
-        self.deployed(name).await.iter().map(|version| version.state).collect()
-    }
-
     async fn code(&self, name: &str, byte: u8) -> Option<Vec<u8>> {
         self.store.deployed_code(job_type(name), Digest([byte; 32])).await.unwrap()
     }
@@ -74,13 +69,7 @@ async fn a_deployment_is_kept_byte_for_byte() {
         let deployed = acting_for("ana".into(), queue.store.deploy(new.clone())).await.unwrap();
         assert_eq!(deployed, Deployed::Stored);
 
-        let version = DeployedVersion {
-            job_type: new.job_type.clone(),
-            number: 1,
-            digest: new.spec.digest,
-            state: VersionState::Trial,
-            is_pushed: false,
-        };
+        let version = DeployedVersion { job_type: new.job_type.clone(), number: 1, digest: new.spec.digest };
         let expected = Deployment {
             version: version.clone(),
             spec: new.spec,
@@ -104,13 +93,13 @@ async fn a_deployment_replaces_only_the_version_that_it_expects() {
     assert_eq!(queue.store.deploy(replacing("work", 1, 9)).await.unwrap(), Deployed::Outdated);
     queue.deploy("work", 1).await;
     queue.deploy("work", 2).await;
-    let trials = queue.store.versions().await.unwrap();
+    let versions = queue.store.versions().await.unwrap();
 
     for outdated in [deployment("work", 9), replacing("work", 1, 9), replacing("work", 9, 9)] {
         assert_eq!(queue.store.deploy(outdated).await.unwrap(), Deployed::Outdated);
     }
     assert_eq!(queue.numbers("work").await, [2, 1]);
-    assert_eq!(queue.store.versions().await.unwrap(), trials);
+    assert_eq!(queue.store.versions().await.unwrap(), versions);
 }
 
 #[test]
@@ -191,33 +180,6 @@ async fn the_latest_ten_versions_of_a_type_are_kept() {
 }
 
 #[test]
-async fn a_version_that_has_passed_its_trial_is_restored_without_another() {
-    let queue = Queue::fresh();
-    queue.deploy("work", BAD.0[0]).await;
-    queue.deploy("other", BAD.0[0]).await;
-    let claimed = queue.running().await;
-    queue.store.complete(counted(&claimed, rules()), "done".into(), vec![]).await.unwrap();
-
-    queue.deploy("work", 1).await;
-    queue.deploy("work", BAD.0[0]).await;
-    assert_eq!(queue.states("work").await, [VersionState::Good, VersionState::Trial, VersionState::Good]);
-    assert_eq!(queue.states("other").await, [VersionState::Trial]);
-}
-
-#[test]
-async fn a_quarantined_version_gets_another_trial_when_it_is_deployed_again() {
-    let queue = Queue::fresh();
-    queue.deploy("work", BAD.0[0]).await;
-    queue.quarantined(Next::Dead).await;
-    queue.deploy("work", 1).await;
-    assert_eq!(queue.states("work").await, [VersionState::Trial, VersionState::Quarantined]);
-
-    queue.deploy("work", BAD.0[0]).await;
-    assert_eq!(queue.states("work").await, [VersionState::Trial; 3]);
-    assert_eq!(queue.version().await.trial.bad_attempts, 0);
-}
-
-#[test]
 async fn undeploying_needs_the_digest_of_the_newest_version() {
     let queue = Queue::fresh();
     let undeploy = async |byte| queue.store.undeploy(job_type("work"), Digest([byte; 32])).await.unwrap();
@@ -234,23 +196,22 @@ async fn undeploying_needs_the_digest_of_the_newest_version() {
 }
 
 #[test]
-async fn undeploying_deletes_trials_and_limits_but_keeps_jobs_and_pauses() {
+async fn undeploying_deletes_versions_and_limits_but_keeps_jobs_and_pauses() {
     let queue = Queue::fresh();
     let limits = TypeLimits { total: max_running(9), per_group: Quota::default() };
     for name in ["other", "work"] {
-        queue.deploy(name, BAD.0[0]).await;
+        queue.deploy(name, 7).await;
         queue.store.set_limits(vec![(job_type(name), limits)]).await.unwrap();
     }
-    queue.quarantined(Next::Dead).await;
     queue.add(job("work")).await;
     queue.store.pause(PauseScope::Type(job_type("work")), None, None).await.unwrap();
     let jobs = queue.all().await;
 
-    assert!(queue.store.undeploy(job_type("work"), BAD).await.unwrap());
+    assert!(queue.store.undeploy(job_type("work"), Digest([7; 32])).await.unwrap());
     assert_eq!(queue.all().await, jobs);
     assert_eq!(queue.store.deployed_types(pattern("*")).await.unwrap(), queue.deployed("other").await);
-    assert_eq!(queue.store.versions_of(vec![job_type("work")]).await.unwrap(), []);
-    assert_eq!(queue.store.versions_of(vec![job_type("other")]).await.unwrap().len(), 1);
+    let [version] = queue.store.versions().await.unwrap().try_into().unwrap();
+    assert_eq!(version.job_type, "other");
     let states = queue.store.types().await.unwrap().by_type;
     assert_eq!(states["work"].limits, TypeLimits::default());
     assert!(states["work"].pause.is_some());

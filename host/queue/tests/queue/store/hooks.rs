@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use jobq_queue::{HookAdvance, HookState, IncidentKind, NewJob, Next, PendingHookEvents, Status, Tags};
+use jobq_queue::{HookAdvance, HookState, NewJob, Next, PendingHookEvents, Status, Tags};
 
 use super::{Queue, failure, job, receipt};
 
@@ -43,7 +43,7 @@ async fn deaths_are_noted_once_there_is_a_hook() {
     queue.end("webhook", Next::Dead).await;
     let pending = queue.pending_events().await;
     let [incident] = &pending.incidents[..] else { panic!("{pending:?}") };
-    assert_eq!((incident.kind, incident.job_type.as_str()), (IncidentKind::Died, "work"));
+    assert_eq!(incident.job_type, "work");
     assert_eq!((pending.state, pending.newest), (Some(start), incident.number));
     assert!(incident.error.is_some());
 }

@@ -2,6 +2,7 @@
 //!
 //! Start with [`Queue::fresh`]. Tests that concern only one backend are in `sqlite/` and `postgres/`.
 
+mod acted_on;
 mod activity;
 mod awaited;
 mod cancel;
@@ -307,7 +308,6 @@ pub(crate) fn receipt(claimed: &Claimed) -> Receipt {
         digest: Some(Digest([7; 32])),
         lines: vec![line("goodbye")],
         drops_steps: false,
-        trial: None,
         group_hold: None,
         trace_parent: None,
     }

@@ -5,8 +5,8 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use jobq_queue::{
-    AfterTrip, AttemptRules, Backoff, Claim, ExternalRules, Group, LeaseState, NewJob, Outcome, OutcomePolicy,
-    RetryPolicy, Status, Store, TrialRules, TypeRules,
+    AttemptRules, Backoff, Claim, ExternalRules, Group, LeaseState, NewJob, Outcome, OutcomePolicy, RetryPolicy,
+    Status, Store, TypeRules,
 };
 
 use super::{DAY, EXPIRED, HOUR, Queue, claim, claim_under, job, job_type, want};
@@ -33,8 +33,7 @@ fn unusual() -> TypeRules {
         max_log: 6,
         read_results: [job_type("mail")].into_iter().collect(),
     };
-    let trial = TrialRules { trip: 9, on: BTreeSet::from([Outcome::Failed]), then: AfterTrip::Pause };
-    TypeRules { retry, trial: Some(trial), external: Some(external) }
+    TypeRules { retry, external: Some(external) }
 }
 
 /// Checks what becomes of the running job of a queue that jobq 0.1.0 saved, once its lease has expired. `has_type` says
@@ -60,8 +59,9 @@ async fn a_claim_stores_the_rules_of_each_type() {
     let queue = Queue::fresh();
     let grouped = NewJob { group: Some(Group::parse("acme").unwrap()), ..job("work") };
     queue.store.enqueue(vec![job("work"), grouped, job("mail"), job("plain")]).await.unwrap();
-    let without_trials = TypeRules { trial: None, ..TypeRules::default() };
-    let rules = BTreeMap::from([(job_type("work"), unusual()), (job_type("mail"), without_trials)]);
+    let mut one_attempt = TypeRules::default();
+    one_attempt.retry.max_attempts = 1;
+    let rules = BTreeMap::from([(job_type("work"), unusual()), (job_type("mail"), one_attempt)]);
     let wants = vec![want("work", 2), want("mail", 1), want("plain", 1)];
     let request = Claim { wants, lease: DAY, rules: Arc::new(rules.clone()), ..claim("work", 4) };
     let jobs = queue.store.claim(request).await.unwrap().jobs;

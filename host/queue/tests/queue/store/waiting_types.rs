@@ -6,8 +6,7 @@ use std::time::Duration;
 use jobq_queue::{Claim, Dependency, Due, Group, Id, NewJob, Next, Priority, Status, Timestamp};
 
 use super::type_patterns::pattern;
-use super::versions::BAD;
-use super::{DAY, HOUR, Queue, claim, failure, job, job_type, receipt};
+use super::{DAY, HOUR, Queue, claim, failure, job, receipt};
 
 const NOW: Duration = Duration::ZERO;
 
@@ -126,15 +125,6 @@ async fn a_blocked_job_appears_after_its_parent_has_finished_and_any_claim_has_r
     queue.store.claim(Claim { wants: Vec::new(), ..claim("work", 0) }).await.unwrap();
     assert_eq!(queue.delays().await, delays([("child", NOW)]));
     assert!(!has_changed_parents().await);
-}
-
-#[test]
-async fn a_quarantined_version_is_listed_until_its_attempts_are_refunded() {
-    let queue = Queue::fresh();
-    queue.quarantined(Next::Dead).await;
-    assert_eq!(queue.store.waiting_types().await.unwrap().refunds, [(job_type("work"), BAD)]);
-    queue.store.refund_attempts(job_type("work"), BAD).await.unwrap();
-    assert_eq!(queue.store.waiting_types().await.unwrap().refunds, []);
 }
 
 #[test]

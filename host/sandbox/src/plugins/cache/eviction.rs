@@ -203,7 +203,7 @@ mod tests {
     fn entries_unused_for_long_are_deleted_and_nothing_else() {
         let dir = tempfile::tempdir().unwrap();
         let dir = dir.path();
-        for name in ["gone.cwasm", "gone.sha256", "gone.wasm-copy", "notes.txt"] {
+        for name in ["gone.cwasm", "gone.sha256", "notes.txt"] {
             write(dir, name, KEPT);
         }
         let serving = write(dir, "serving.cwasm", KEPT);
@@ -225,7 +225,7 @@ mod tests {
         let used = write(dir, "used.cwasm", 4 * MINUTE);
         used.lock_shared().unwrap();
         write(dir, "oldest.functions", 3 * MINUTE);
-        write(dir, "older.wasm-copy", 2 * MINUTE);
+        write(dir, "older.functions", 2 * MINUTE);
         write(dir, "newest.cwasm", MINUTE);
         write(dir, "notes.txt", KEPT);
 

@@ -17,10 +17,6 @@ pub(super) const CODE: &str = "cwasm";
 /// The file extension of a segment, which holds the functions that one compilation stored.
 pub(super) const FUNCTIONS: &str = "functions";
 
-/// The file extension of the cache's copies of plugin files. It isn't `wasm`, because eviction chooses files by their
-/// extension, and would then also delete real plugins that a user keeps in the cache's directory.
-pub(super) const COPY: &str = "wasm-copy";
-
 /// The file extension of an entry that is being written.
 pub(super) const TEMPORARY: &str = "tmp";
 
@@ -29,7 +25,7 @@ const CHECKSUM: &str = "sha256";
 
 /// Returns whether `path` has one of the file extensions that the cache uses.
 pub(super) fn is_cache_file(path: &Path) -> bool {
-    let extensions = [CODE, FUNCTIONS, COPY, TEMPORARY, CHECKSUM];
+    let extensions = [CODE, FUNCTIONS, TEMPORARY, CHECKSUM];
     path.extension().is_some_and(|found| extensions.iter().any(|ours| found == *ours))
 }
 

@@ -8,7 +8,6 @@
 //! loaded.
 
 pub(crate) mod code;
-mod copies;
 mod eviction;
 mod files;
 pub(crate) mod function_store;
@@ -42,8 +41,7 @@ pub struct Cache {
     options: CacheOptions,
     /// The real path of the directory, or `None` if it is unusable.
     dir: Option<PathBuf>,
-    /// The key, or `None` if it is unusable. Copies of plugin files are then still kept, because their names
-    /// authenticate them.
+    /// The key, or `None` if it is unusable.
     key: Option<CacheKey>,
     /// Why the cache is unusable or degraded, if it is.
     problem: Option<String>,

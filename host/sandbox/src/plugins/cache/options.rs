@@ -12,9 +12,6 @@ pub struct CacheOptions {
     /// The file with the key that authenticates compiled code. It is created if it doesn't exist, and shouldn't be in a
     /// directory that is shared or committed. With `None`, no compiled code is cached.
     pub key_file: Option<PathBuf>,
-    /// A directory that was the cache before, in which the copies of earlier plugin versions are still looked for.
-    /// Default: none.
-    pub former_dir: Option<PathBuf>,
     /// The maximum total size of the cache's files, in bytes. Default 2 GiB. The Python engine takes about
     /// 100 MiB.
     pub max_bytes: u64,
@@ -28,12 +25,6 @@ impl CacheOptions {
 
     /// Returns options with the default limits.
     pub fn new(dir: impl Into<PathBuf>, key_file: Option<PathBuf>) -> Self {
-        Self {
-            dir: dir.into(),
-            key_file,
-            former_dir: None,
-            max_bytes: Self::DEFAULT_MAX_BYTES,
-            disk_reserve: DiskReserve::Auto,
-        }
+        Self { dir: dir.into(), key_file, max_bytes: Self::DEFAULT_MAX_BYTES, disk_reserve: DiskReserve::Auto }
     }
 }

@@ -13,12 +13,12 @@ use std::time::Duration;
 use parking_lot::{Condvar, Mutex};
 
 use self::queue::{Lane, Queue, Task};
-pub(super) use self::request::{LoadFrom, LoadRequest, Ticket};
-use super::admission::Digest;
+pub(super) use self::request::{LoadRequest, Ticket};
 use super::cache::Cache;
 use super::compiler::{CompileError, Compiler};
 use super::file::{LoadFileError, PluginFile, read};
-use super::names::{FileName, extension_of, stem};
+use super::names::FileName;
+use super::pin::Digest;
 use super::script::ScriptLoader;
 use super::version::Version;
 use crate::{Language, LoadOptions, Sandbox};
@@ -73,9 +73,9 @@ impl Loader {
         Ok(Self { shared: start_threads(Box::new(move |task| runner.run(task)), done)?, cache })
     }
 
-    /// Queues a request to load a version of `file`.
-    pub(super) fn request(&self, file: FileName, from: LoadFrom, options: LoadOptions) -> Ticket {
-        let (request, ticket) = LoadRequest::new(file, from, options);
+    /// Queues a request to load `file`.
+    pub(super) fn request(&self, file: FileName, options: LoadOptions) -> Ticket {
+        let (request, ticket) = LoadRequest::new(file, options);
         self.shared.change(|queue| queue.push(Task::new(request)));
         ticket
     }
@@ -103,24 +103,12 @@ struct Runner {
 impl Runner {
     /// Runs `task` in its lane. Each lane reads the file again, so that waiting tasks hold no memory.
     fn run(&self, task: &Task) -> Result<Progress, LoadFileError> {
-        let request = &task.request;
-        let (name, bytes) = self.read(request)?;
-        let mut progress = match Language::of(&name) {
-            Some(language) => self.load_script(task, language, &name, &bytes)?,
-            None => self.load_wasm(task, &bytes)?,
-        };
-
-        let keeps_copy = match request.from {
-            LoadFrom::File { keeps_copy } => keeps_copy,
-            LoadFrom::Copy(_) => true,
-        };
-        if keeps_copy
-            && let Progress::Loaded(version) = &mut progress
-            && let Some(copy) = self.cache.keep_copy(version.digest(), extension_of(&name), &bytes)
-        {
-            version.hold(copy);
+        let name = &task.request.file;
+        let bytes = read(&self.dir.join(name))?;
+        match Language::of(name) {
+            Some(language) => self.load_script(task, language, name, &bytes),
+            None => self.load_wasm(task, &bytes),
         }
-        Ok(progress)
     }
 
     fn load_wasm(&self, task: &Task, bytes: &[u8]) -> Result<Progress, LoadFileError> {
@@ -162,19 +150,6 @@ impl Runner {
             compiler: &self.compiler,
         };
         Ok(Progress::Loaded(loader.load(name, source, *made_at, Arc::clone(stop))?))
-    }
-
-    /// Returns the name and the content of the requested version. An earlier version keeps its own extension, because
-    /// it may be in another language than the current file.
-    fn read(&self, request: &LoadRequest) -> Result<(FileName, Vec<u8>), LoadFileError> {
-        match request.from {
-            LoadFrom::File { .. } => Ok((request.file.clone(), read(&self.dir.join(&request.file))?)),
-            LoadFrom::Copy(digest) => {
-                let copy = self.cache.read_copy(digest);
-                let (extension, bytes) = copy.map_err(|source| LoadFileError::NoCopy { digest, source })?;
-                Ok((format!("{}.{extension}", stem(&request.file).unwrap_or_default()), bytes))
-            }
-        }
     }
 }
 
@@ -272,7 +247,7 @@ mod tests {
     }
 
     fn request(loader: &Loader, file: &str) -> Ticket {
-        loader.request(file.to_owned(), LoadFrom::File { keeps_copy: false }, Metering::Time.into())
+        loader.request(file.to_owned(), Metering::Time.into())
     }
 
     #[test]

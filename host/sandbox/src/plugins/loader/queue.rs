@@ -4,8 +4,8 @@
 //! a compiler, and a plugin that compiles quickly doesn't wait for one that takes minutes.
 
 use super::request::LoadRequest;
-use crate::plugins::admission::Digest;
 use crate::plugins::names::FileName;
+use crate::plugins::pin::Digest;
 
 /// The size in bytes up to which a file is expected to compile quickly, in a second or two on a free core.
 const SMALL: u64 = 1 << 20;
@@ -97,13 +97,12 @@ impl Queue {
 
 #[cfg(test)]
 mod tests {
-    use super::super::request::{LoadFrom, Ticket};
+    use super::super::request::Ticket;
     use super::*;
     use crate::Metering;
 
     fn task(file: &str) -> (Task, Ticket) {
-        let from = LoadFrom::File { keeps_copy: false };
-        let (request, ticket) = LoadRequest::new(file.to_owned(), from, Metering::Time.into());
+        let (request, ticket) = LoadRequest::new(file.to_owned(), Metering::Time.into());
         (Task::new(request), ticket)
     }
 

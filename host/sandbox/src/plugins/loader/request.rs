@@ -1,34 +1,20 @@
-//! A request to load one version of a plugin, and the ticket that cancels it.
+//! A request to load a plugin file, and the ticket that cancels it.
 
 use std::sync::Arc;
 use std::time::Instant;
 
 use crate::LoadOptions;
-use crate::plugins::admission::Digest;
 use crate::plugins::compiler::stop::Stop;
 use crate::plugins::names::FileName;
 
-/// A request to load a plugin version.
+/// A request to load a plugin file.
 #[derive(Debug)]
 pub(crate) struct LoadRequest {
-    /// The file in the plugin directory that the version belongs to.
+    /// A file in the plugin directory.
     pub(crate) file: FileName,
-    pub(crate) from: LoadFrom,
     pub(crate) options: LoadOptions,
     pub(super) made_at: Instant,
     pub(super) stop: Arc<Stop>,
-}
-
-/// Where a version is loaded from.
-#[derive(Clone, Copy, Debug)]
-pub(crate) enum LoadFrom {
-    /// The file in the plugin directory.
-    File {
-        /// Whether to keep a copy in the cache, so that this version can still be loaded after the file is replaced.
-        keeps_copy: bool,
-    },
-    /// The cache's copy of the earlier version with this SHA-256.
-    Copy(Digest),
 }
 
 /// Keeps a request alive. Dropping the ticket removes the request from the queue, or kills its compiler process.
@@ -37,10 +23,10 @@ pub(crate) enum LoadFrom {
 pub(crate) struct Ticket(Arc<Stop>);
 
 impl LoadRequest {
-    pub(super) fn new(file: FileName, from: LoadFrom, options: LoadOptions) -> (Self, Ticket) {
+    pub(super) fn new(file: FileName, options: LoadOptions) -> (Self, Ticket) {
         let stop = Arc::new(Stop::default());
         let ticket = Ticket(Arc::clone(&stop));
-        (Self { file, from, options, made_at: Instant::now(), stop }, ticket)
+        (Self { file, options, made_at: Instant::now(), stop }, ticket)
     }
 
     /// Whether the request's ticket has been dropped, so that its result isn't wanted.

@@ -6,9 +6,8 @@ use std::time::{Duration, Instant};
 
 use super::state::{Load, RegistryThread, TypeSource, Unit, unit_of};
 use crate::Language;
-use crate::plugins::admission::{Admission, Admitted};
 use crate::plugins::file::LoadFileError;
-use crate::plugins::loader::{LoadFrom, Loaded};
+use crate::plugins::loader::Loaded;
 use crate::plugins::names::{FileName, stem};
 use crate::plugins::options::Source;
 use crate::plugins::scan::{Fingerprint, scan};
@@ -84,19 +83,14 @@ impl RegistryThread {
             let is_gone = known.contains_key(&source.file) && !self.files.contains_key(&source.file);
             let before = self.types.remove(&name);
             let serving = self.table.load().get(&name).and_then(|entry| entry.version.clone());
-            let admitted = before.as_ref().and_then(|wanted| wanted.admitted.clone());
             let approval = before.as_ref().and_then(|wanted| wanted.approval.clone());
             let previous = match before {
                 _ if is_gone => None,
                 Some(wanted) if unit_of(&wanted.source) == unit_of(&source) => wanted.previous,
-                Some(_) => serving.clone(),
+                Some(_) => serving,
                 None => None,
             };
-            // Reloading the settings can switch a type to `Admission::Named`, under which a version serves only once
-            // `Registry::admit` has approved it. Treat the active version as approved until `admit` is first called, so
-            // that the version keeps serving.
-            let admitted = admitted.or_else(|| serving.map(|version| Admitted::only(version.digest())));
-            types.insert(name, TypeSource { source, previous, admitted, approval });
+            types.insert(name, TypeSource { source, previous, approval });
         }
 
         let ended = std::mem::replace(&mut self.types, types).into_values().map(|wanted| wanted.source.file);
@@ -120,7 +114,6 @@ impl RegistryThread {
     /// scan. Returns false while the file is being written.
     fn check_file(&mut self, unit: Unit, known: &BTreeMap<FileName, Result<Fingerprint, String>>) -> bool {
         let has_previous = self.has_previous(&unit);
-        let keeps_copy = self.types_of(&unit).any(|wanted| wanted.source.admission != Admission::Every);
 
         let state = self.units.entry(unit.clone()).or_default();
         let (name, options) = unit;
@@ -153,7 +146,7 @@ impl RegistryThread {
                 }
                 state.fingerprint = Some(fingerprint.clone());
                 state.set(State::Compiling);
-                let ticket = self.loader.request(name, LoadFrom::File { keeps_copy }, options);
+                let ticket = self.loader.request(name, options);
                 state.load = Some(Load { _ticket: ticket, started: Instant::now(), next_report: LONG_COMPILATION });
             }
             Some(Ok(_)) => {}
@@ -167,16 +160,7 @@ impl RegistryThread {
         if request.is_stopped() {
             return true;
         }
-        match request.from {
-            LoadFrom::File { .. } => self.file_loaded((request.file, request.options), result),
-            LoadFrom::Copy(digest) => {
-                if let Err(error) = &result {
-                    tracing::warn!("an earlier plugin version cannot serve again: {}", reason(error));
-                }
-                self.earlier.loaded(digest, request.options, result.ok());
-                true
-            }
-        }
+        self.file_loaded((request.file, request.options), result)
     }
 
     /// Records the result of loading a file. Returns false if the file was still being written.
@@ -200,9 +184,7 @@ impl RegistryThread {
                 if let Some(note) = version.plugin().note() {
                     tracing::info!("plugin `{name}`: {}", note.text);
                 }
-                if let Some(replaced) = unit.version.replace(Arc::new(version)) {
-                    self.earlier.add(replaced);
-                }
+                unit.version = Some(Arc::new(version));
                 unit.set(State::Serving);
             }
             Err(LoadFileError::Unsettled(_)) => {

@@ -17,11 +17,9 @@ use tokio::sync::{oneshot, watch};
 
 use self::state::RegistryThread;
 use self::thread::Message;
-use super::admission::Admitted;
 use super::approval::{Approval, Approvals, Upgrade};
 use super::cache::Cache;
 use super::compiler::Compiler;
-use super::earlier::EarlierVersions;
 use super::entry::{Entry, Table};
 use super::loader::Loader;
 use super::loads::{LoadCounts, LoadResult};
@@ -99,7 +97,6 @@ impl Registry {
             ignored: BTreeSet::new(),
             units: BTreeMap::new(),
             types: BTreeMap::new(),
-            earlier: EarlierVersions::default(),
             table: table.clone(),
             changes: changes.clone(),
             loads: loads.clone(),
@@ -155,11 +152,6 @@ impl Registry {
     /// Applies new settings: the types and the file for each. The directories don't change.
     pub fn reconfigure(&self, options: PluginOptions) {
         _ = self.messages.send(Message::Reconfigure(Box::new(options)));
-    }
-
-    /// Sets which versions may serve a type with [`Admission::Named`](super::Admission::Named), until the next call.
-    pub fn admit(&self, job_type: &str, admitted: Admitted) {
-        _ = self.messages.send(Message::Admit(job_type.to_owned(), admitted));
     }
 
     /// Answers the [candidates](Entry::candidate) of job types, and waits until the approved ones serve. An answer to an

@@ -1,30 +1,25 @@
 //! Decides which of its loaded versions serves each job type, and publishes the result.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::SystemTime;
 
 use super::state::{RegistryThread, TypeSource, unit_of};
-use crate::plugins::admission::{Admission, Digest, Newest};
-use crate::plugins::approval::{Approvals, Switch, Upgrade, switch};
+use crate::plugins::approval::{Approvals, Upgrade};
 use crate::plugins::entry::{Entry, Table, differs, log_change};
-use crate::plugins::loader::LoadFrom;
+use crate::plugins::pin::pin_refusal;
 use crate::plugins::state::State;
 use crate::plugins::version::Version;
 
-/// The number of versions kept loaded per type: the active one, and one to roll back to.
-const VERSIONS: usize = 2;
-
 impl RegistryThread {
-    /// Publishes which version serves each type, and starts loading the earlier versions that a rollback would need.
+    /// Publishes which version serves each type.
     pub(super) fn publish(&mut self) {
         for wanted in self.types.values_mut() {
             let is_loaded = self.units.get(&unit_of(&wanted.source)).is_some_and(|unit| unit.version.is_some());
-            if is_loaded && let Some(previous) = wanted.previous.take() {
-                self.earlier.add(previous);
+            if is_loaded {
+                wanted.previous = None;
             }
         }
-        self.load_earlier();
 
         let old = self.table.load_full();
         let mut table = Table::new();
@@ -58,55 +53,33 @@ impl RegistryThread {
         let (state, since) = unit.state.clone().unwrap_or((State::Compiling, SystemTime::now()));
         let file = source.file.clone();
         let Some(newest) = self.newest_of(wanted) else {
-            return Some(Entry { file, state, since, version: None, newest: None, candidate: None });
+            return Some(Entry { file, state, since, version: None, candidate: None });
         };
 
-        let choice = source.admission.choose(newest.digest(), wanted.admitted.as_ref());
-        let find = |digest: &Digest| {
-            if *digest == newest.digest() { Some(newest) } else { self.earlier.get(*digest, &source.options) }
+        let obstacle = self.obstacle(wanted, newest, serving);
+        let (version, candidate) = match obstacle {
+            None => (Some(newest), None),
+            Some(State::Refused(_)) => (serving.filter(|version| source.pin == Some(version.digest())), None),
+            Some(_) => (serving, Some(newest.digest())),
         };
-        let chosen = choice.versions.iter().find_map(find);
-        let switch = match chosen {
-            Some(chosen) if self.approvals == Approvals::Required => {
-                let serving = serving.map(|version| version.digest());
-                switch(serving, chosen.digest(), &choice.newest, wanted.approval.as_ref())
-            }
-            _ => Switch::Now,
-        };
-        let version = if switch == Switch::Now { chosen.cloned() } else { serving.cloned() };
-        let candidate = match switch {
-            Switch::AfterApproval | Switch::Held(_) => chosen.map(|version| version.digest()),
-            Switch::Now | Switch::AfterAdmission => None,
-        };
-        let state = match (state, choice.newest, switch) {
-            (State::Serving, Newest::Undecided, _) | (State::Serving, _, Switch::AfterApproval) => State::Compiling,
-            (State::Serving, Newest::Refused(reason), _) => State::Refused(reason),
-            (State::Serving, _, Switch::Held(reason)) => State::Held(reason),
-            (state, ..) => state,
-        };
-        let newest = match &unit.version {
-            Some(version) if source.admission == Admission::Named => Some(version.digest()),
-            _ => None,
-        };
-        Some(Entry { file, state, since, version, newest, candidate })
+        // A file that is loading, broken or missing says so, whatever keeps an earlier version of it from serving.
+        let state = if state == State::Serving { obstacle.unwrap_or(state) } else { state };
+        Some(Entry { file, state, since, version: version.cloned(), candidate })
     }
 
-    /// Loads the earlier versions that a type may have to roll back to, and drops those that no type needs.
-    fn load_earlier(&mut self) {
-        let mut needed = BTreeSet::new();
-        for wanted in self.types.values() {
-            let Some(newest) = self.newest_of(wanted).map(|version| version.digest()) else { continue };
-            let mut versions = wanted.source.admission.choose(newest, wanted.admitted.as_ref()).versions;
-            let count = if versions.contains(&newest) { VERSIONS - 1 } else { VERSIONS };
-            versions.retain(|digest| *digest != newest);
-
-            let options = &wanted.source.options;
-            let load =
-                |digest| self.loader.request(wanted.source.file.clone(), LoadFrom::Copy(digest), options.clone());
-            self.earlier.prepare(&versions, options, count, load);
-            needed.extend(versions);
+    /// Returns the state that keeps the loaded version `newest` out of service, or `None` if it may serve.
+    fn obstacle(&self, wanted: &TypeSource, newest: &Version, serving: Option<&Arc<Version>>) -> Option<State> {
+        let digest = newest.digest();
+        if let Some(reason) = pin_refusal(digest, wanted.source.pin) {
+            return Some(State::Refused(reason));
         }
-        self.earlier.retain(&needed);
+        if self.approvals == Approvals::Automatic || serving.is_some_and(|serving| serving.digest() == digest) {
+            return None;
+        }
+        match &wanted.approval {
+            Some(approval) if approval.candidate == digest => approval.objection.clone().map(State::Held),
+            _ => Some(State::Compiling),
+        }
     }
 
     /// Returns the newest loaded version of a type. If the settings have switched the type to a file that isn't loaded
@@ -135,6 +108,9 @@ impl RegistryThread {
             if loaded != Some(fingerprint) || entry.state == State::Compiling {
                 upgrades.insert(name.clone(), Upgrade::Loading);
             } else if matches!(entry.state, State::Broken(_) | State::Held(_)) {
+                upgrades.insert(name.clone(), Upgrade::Stalled);
+            } else if *version.options() != wanted.source.options {
+                // The file is refused, so the pinned version can't be loaded again with its new settings.
                 upgrades.insert(name.clone(), Upgrade::Stalled);
             }
         }

@@ -8,14 +8,13 @@ use arc_swap::ArcSwap;
 use tokio::sync::watch;
 
 use crate::LoadOptions;
-use crate::plugins::admission::{Admitted, Digest};
 use crate::plugins::approval::{Approval, Approvals};
-use crate::plugins::earlier::EarlierVersions;
 use crate::plugins::entry::Table;
 use crate::plugins::loader::{Loader, Ticket};
 use crate::plugins::loads::LoadCounts;
 use crate::plugins::names::{FileName, Ignored};
 use crate::plugins::options::{PluginOptions, Source};
+use crate::plugins::pin::Digest;
 use crate::plugins::removals::Removals;
 use crate::plugins::scan::Fingerprint;
 use crate::plugins::state::State;
@@ -36,7 +35,6 @@ pub(super) struct RegistryThread {
     pub(super) ignored: BTreeSet<Ignored>,
     pub(super) units: BTreeMap<Unit, UnitState>,
     pub(super) types: BTreeMap<String, TypeSource>,
-    pub(super) earlier: EarlierVersions,
     pub(super) table: Arc<ArcSwap<Table>>,
     pub(super) changes: Arc<watch::Sender<u64>>,
     pub(super) loads: Arc<LoadCounts>,
@@ -76,15 +74,12 @@ impl UnitState {
 }
 
 /// The plugin file that the registry should use for a job type, together with the state that decides which version is
-/// active: the version to use until that file has loaded, and the versions that are approved.
+/// active: the version to use until that file has loaded, and the approval of the next one.
 pub(super) struct TypeSource {
     pub(super) source: Source,
     /// The version that was serving when the settings switched the type to `source`. It keeps serving until `source` is
     /// loaded or its file is removed.
     pub(super) previous: Option<Arc<Version>>,
-    /// The versions that may serve the type, as last set by `Registry::admit`. Before the first call, it is the
-    /// version that was already serving, if any.
-    pub(super) admitted: Option<Admitted>,
     /// The answer to the current candidate, if there has been one.
     pub(super) approval: Option<Approval>,
 }

@@ -9,7 +9,6 @@ use tokio::sync::oneshot;
 
 use super::loading::DEBOUNCE;
 use super::state::RegistryThread;
-use crate::plugins::admission::Admitted;
 use crate::plugins::approval::{Approval, Upgrade};
 use crate::plugins::loader::Loaded;
 use crate::plugins::options::PluginOptions;
@@ -26,7 +25,6 @@ pub(super) enum Message {
     Scan,
     Loaded(Box<Loaded>),
     Reconfigure(Box<PluginOptions>),
-    Admit(String, Admitted),
     Approve(Vec<(String, Approval)>, oneshot::Sender<()>),
     ListUpgrades(oneshot::Sender<BTreeMap<String, Upgrade>>),
     Stop,
@@ -58,11 +56,6 @@ impl RegistryThread {
                     Message::Loaded(loaded) => {
                         if !self.loaded(*loaded) {
                             next_scan = next_scan.min(Instant::now() + DEBOUNCE);
-                        }
-                    }
-                    Message::Admit(job_type, admitted) => {
-                        if let Some(wanted) = self.types.get_mut(&job_type) {
-                            wanted.admitted = Some(admitted);
                         }
                     }
                     Message::Approve(approvals, reply) => {
@@ -106,9 +99,8 @@ impl RegistryThread {
         }
     }
 
-    /// Whether every version has finished loading, and none is waiting for `Registry::admit` to say whether it may
-    /// serve.
+    /// Whether every version has finished loading, and none is waiting for its approval.
     fn is_loaded(&self) -> bool {
-        !self.earlier.is_loading() && !self.table.load().values().any(|entry| entry.state == State::Compiling)
+        !self.table.load().values().any(|entry| entry.state == State::Compiling)
     }
 }
