@@ -48,7 +48,8 @@ fn children_of_this_run_an_earlier_run_and_a_stored_job_can_be_awaited() {
     let project = project();
     let id = project.enqueue("steps", CHILDREN, &[]);
     project.assert_exit(&["run", "--drain"], 0, "drained");
-    assert_eq!(run(&project, CHILDREN, &["--steps", "steps.json", "--crash-after-finish", "s"]).code, 75);
+    let crashed = run(&project, CHILDREN, &["--steps", "steps.json", "--crash-after-finish", "s"]);
+    assert!(crashed.code == 75 && crashed.stderr.contains("would enqueue mail"), "{crashed:?}");
     let waiting = run(&project, CHILDREN, &["--steps", "steps.json"]);
     assert!(waiting.code == 75 && waiting.stderr.contains("`--awaited all=JSON`"), "{waiting:?}");
     for output in [

@@ -17,7 +17,6 @@ use tokio::signal::unix::{SignalKind, signal};
 use super::follow_ups::{Collector, Fate};
 use super::local_job::LocalJob;
 use super::outcomes::Outcomes;
-use super::steps_file::StepsFile;
 use crate::exit::{Code, Failure};
 use crate::print::output::{cell, print_stderr};
 use crate::print::render;
@@ -115,9 +114,8 @@ impl Setup<'_> {
     ///
     /// # Errors
     /// Fails if the host lacks the resources to run the guest.
-    pub(super) async fn attempt(&self, job: &LocalJob, on_line: impl Fn(&Line)) -> anyhow::Result<Attempt> {
+    pub(super) async fn attempt(&self, job: LocalJob, on_line: impl Fn(&Line)) -> anyhow::Result<Attempt> {
         let number = job.attempt;
-        let steps = job.steps_file.as_ref();
         let max_attempts = self.max_attempts().max(number);
         let call = Call {
             id: job.id.clone(),
@@ -134,8 +132,9 @@ impl Setup<'_> {
         let handle = Arc::new(AttemptHandle::default());
         let job_type = self.job_type.clone();
         let job_types = Arc::clone(&self.job_types);
-        let collector =
-            Arc::new(Collector::new(job_type, job_types, job, self.skips_sleeps, self.outcomes.with(&job.outcomes)));
+        let outcomes = self.outcomes.with(&job.outcomes);
+        let collector = Collector::new(job_type, job_types, job, Arc::clone(&handle), self.skips_sleeps, outcomes);
+        let collector = Arc::new(collector);
         let plugin = self.version.plugin();
         let grants = &self.grants;
         let services = Services { follow_ups: collector.clone(), steps: collector.clone() };
@@ -160,7 +159,6 @@ impl Setup<'_> {
                 report = &mut run => break report,
                 _ = polls.tick() => collect(),
                 _ = ctrl_c.recv() => handle.stop(),
-                () = crashed(steps) => handle.stop(),
             }
         };
         collect();
@@ -171,8 +169,8 @@ impl Setup<'_> {
         let follow_ups = collector.take().into_iter().map(RequestedJob::from).collect();
         let log = lines.into_iter().map(LogLine::from).collect();
         let attempt = self.finished(number, max_attempts, report, log, progress, follow_ups);
-        Ok(match steps.and_then(|steps| steps.crash_message()) {
-            Some(message) => self.lost(attempt, message),
+        Ok(match collector.crashed() {
+            Some(crash) => self.lost(attempt, crash.message()),
             None => Attempt { suspended_by: collector.suspended_by(), ..attempt },
         })
     }
@@ -248,15 +246,6 @@ fn describe_wait(name: &str, condition: &WaitFor) -> String {
 /// that could have recorded them.
 const fn tries(attempt: u32, max_attempts: u32) -> Tries<'static> {
     Tries { attempt, max_attempts: Some(max_attempts), earlier: &[] }
-}
-
-/// Resolves when the crash that `--crash-after` or `--crash-after-finish` simulates has occurred. Never resolves if
-/// neither flag was given.
-async fn crashed(steps: Option<&Arc<StepsFile>>) {
-    match steps {
-        Some(steps) => steps.wait_for_crash().await,
-        None => std::future::pending().await,
-    }
 }
 
 fn as_word<S: serde::Serializer>(outcome: &Outcome, serializer: S) -> Result<S::Ok, S::Error> {

@@ -1,23 +1,23 @@
 //! The follow-up jobs of an attempt without a queue, and the waits for them. The jobs are checked by the daemon's
 //! rules, and listed instead of enqueued.
 
-use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
 use async_trait::async_trait;
 use jobq_queue::{Id, JobType, NewJob, OnDuplicate, WaitOutcome, snooze_delay};
 use jobq_sandbox::{
-    FollowUp, FollowUpError, FollowUps, Owner, StartedStep, StepError, StepFailure, StepOrder, Steps, Wait, WaitFor,
-    WaitMode, Waited,
+    AttemptHandle, FollowUp, FollowUpError, FollowUps, Owner, StartedStep, StepError, StepFailure, StepOrder, Steps,
+    Wait, WaitFor, WaitMode, Waited,
 };
 use jobq_worker::authorization::{Caller, Facts, Guest, Parent, Totals, authorize};
 use jobq_worker::{JobTypes, Uncommitted};
 use parking_lot::Mutex;
 
+use super::crash::Crash;
 use super::local_job::LocalJob;
 use super::outcomes::Outcomes;
-use super::steps_file::StepsFile;
+use super::steps_file;
 
 /// What the daemon would do with a follow-up job.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -31,18 +31,18 @@ pub(super) enum Fate {
 }
 
 /// Collects an attempt's follow-up jobs. A job that is enqueued inside a step is committed when that step finishes, so
-/// the guest's step calls also pass through here.
+/// the guest's step calls also pass through here. They are saved to the steps file, and may end in a simulated crash.
 pub(super) struct Collector {
     parent: JobType,
     caller: Caller,
     totals: Mutex<Totals>,
     job_types: Arc<JobTypes>,
-    steps: Arc<dyn Steps>,
-    steps_file: Option<Arc<StepsFile>>,
+    job: LocalJob,
+    handle: Arc<AttemptHandle>,
     skips_sleeps: bool,
     outcomes: Outcomes,
-    /// The ids of the follow-up jobs that finished steps have enqueued, in this attempt or an earlier one.
-    children: Mutex<BTreeSet<Id>>,
+    /// The simulated crash, once it has happened.
+    crashed: Mutex<Option<Crash>>,
     /// The name and the condition of the wait that suspended the job, if there was one.
     suspended_by: Mutex<Option<(String, WaitFor)>>,
     uncommitted: Mutex<Uncommitted>,
@@ -53,7 +53,8 @@ impl Collector {
     pub(super) fn new(
         parent: JobType,
         job_types: Arc<JobTypes>,
-        job: &LocalJob,
+        job: LocalJob,
+        handle: Arc<AttemptHandle>,
         skips_sleeps: bool,
         outcomes: Outcomes,
     ) -> Self {
@@ -62,11 +63,11 @@ impl Collector {
             totals: Mutex::default(),
             parent,
             job_types,
-            steps: Arc::clone(&job.steps),
-            steps_file: job.steps_file.clone(),
+            job,
+            handle,
             skips_sleeps,
             outcomes,
-            children: Mutex::new(job.children.clone()),
+            crashed: Mutex::default(),
             suspended_by: Mutex::default(),
             uncommitted: Mutex::default(),
             committed: Mutex::default(),
@@ -76,6 +77,24 @@ impl Collector {
     /// Returns the name and the condition of the wait that suspended the job, if there was one.
     pub(super) fn suspended_by(&self) -> Option<(String, WaitFor)> {
         self.suspended_by.lock().clone()
+    }
+
+    /// Returns the simulated crash, if it has happened.
+    pub(super) fn crashed(&self) -> Option<Crash> {
+        self.crashed.lock().clone()
+    }
+
+    /// If the job is to crash at `point`, stops the guest and never returns, so that the guest gets no further.
+    async fn crash_at(&self, point: Crash) {
+        if self.job.crash.as_ref() == Some(&point) {
+            *self.crashed.lock() = Some(point);
+            self.handle.stop();
+            std::future::pending::<()>().await;
+        }
+    }
+
+    fn save(&self) -> Result<(), StepError> {
+        steps_file::save(&self.job).map_err(StepError::Invalid)
     }
 
     /// Authorises a follow-up. There is no queue to look up its parents in, so they are assumed to be allowed.
@@ -96,7 +115,7 @@ impl Collector {
                 let ids: Vec<Id> = ids.iter().map(|id| Id::stored(id)).collect();
                 self.uncommitted.lock().check_committed(&ids)?;
                 let readable = &self.job_types.of(self.parent.as_str()).read_results;
-                self.outcomes.of_jobs(name, &ids, &self.children.lock(), readable)
+                self.outcomes.of_jobs(name, &ids, &self.job.children.lock(), readable)
             }
         }
     }
@@ -142,8 +161,9 @@ impl FollowUps for Collector {
 #[async_trait]
 impl Steps for Collector {
     async fn begin(&self, name: &str) -> Result<StartedStep, StepError> {
-        let started = self.steps.begin(name).await?;
+        let started = self.job.steps.begin(name).await?;
         if started.value.is_none() && started.failure.is_none() {
+            self.save()?;
             self.uncommitted.lock().begun(name);
         }
         Ok(started)
@@ -151,49 +171,50 @@ impl Steps for Collector {
 
     async fn finish(&self, name: &str, value: Vec<u8>, order: StepOrder) -> Result<(), StepError> {
         let jobs = self.uncommitted.lock().of_step(name)?;
-        let ids = || jobs.iter().map(|job| job.id.clone());
-        // `finish` saves the steps file, and never returns if it simulates a crash. The ids of the follow-up jobs are
-        // therefore added first, so that they are saved together with the step's result.
-        if let Some(file) = &self.steps_file {
-            file.add_children(ids());
-        }
-        self.steps.finish(name, value, order).await?;
+        self.crash_at(Crash::AfterEffect(name.to_owned())).await;
 
-        self.children.lock().extend(ids());
+        self.job.steps.finish(name, value, order).await?;
+        self.job.children.lock().extend(jobs.iter().map(|job| job.id.clone()));
+        self.save()?;
         self.uncommitted.lock().finished(name, &jobs);
         self.committed.lock().extend(jobs);
+
+        self.crash_at(Crash::AfterFinish(name.to_owned())).await;
         Ok(())
     }
 
     async fn fail(&self, name: &str, failure: StepFailure, order: StepOrder) -> Result<(), StepError> {
-        self.steps.fail(name, failure, order).await?;
+        self.crash_at(Crash::AfterEffect(name.to_owned())).await;
+        self.job.steps.fail(name, failure, order).await?;
+        self.save()?;
         self.uncommitted.lock().forgotten(name);
+        self.crash_at(Crash::AfterFinish(name.to_owned())).await;
         Ok(())
     }
 
     async fn retry(&self, name: &str) -> Result<(), StepError> {
-        self.steps.retry(name).await
+        self.job.steps.retry(name).await?;
+        self.save()
     }
 
     async fn history(&self) -> Result<Vec<String>, StepError> {
-        self.steps.history().await
+        self.job.steps.history().await
     }
 
     async fn forget(&self, name: &str) -> Result<(), StepError> {
-        self.steps.forget(name).await?;
+        self.job.steps.forget(name).await?;
         self.uncommitted.lock().forgotten(name);
-        Ok(())
+        self.save()
     }
 
     async fn wait(&self, waits: &[Wait], mode: WaitMode) -> Result<Waited, StepError> {
-        let sleep = match self.steps.wait(waits, mode).await? {
-            Waited::Done(first) => return Ok(Waited::Done(first)),
-            Waited::Suspend(delay) => delay,
-        };
+        let waited = self.job.steps.wait(waits, mode).await?;
+        self.save()?;
+        let Waited::Suspend(sleep) = waited else { return Ok(waited) };
         for (index, Wait { name, condition }) in waits.iter().enumerate() {
             if let Some(outcome) = self.outcome(name, condition)? {
                 let value = outcome.to_value();
-                self.steps.finish(name, value.clone(), StepOrder::Ordered).await?;
+                self.finish(name, value.clone(), StepOrder::Ordered).await?;
                 return Ok(Waited::Done((index, value)));
             }
         }

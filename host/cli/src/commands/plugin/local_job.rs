@@ -1,15 +1,16 @@
 //! The job that `plugin run` attempts: a new one, or a copy of one in the queue.
 
 use std::collections::BTreeSet;
-use std::sync::Arc;
+use std::path::PathBuf;
 use std::time::SystemTime;
 
 use jobq_daemon::api::jobs::lookup::{job_id, no_such_job};
 use jobq_queue::{Filter, Id, Inspector, Job, Payload, Status, StoreError, StoredStep};
-use jobq_sandbox::{MemoryStep, MemorySteps, StepFailure, Steps};
+use jobq_sandbox::{MemoryStep, MemorySteps, StepFailure};
+use parking_lot::Mutex;
 
+use super::crash::Crash;
 use super::outcomes::Outcomes;
-use super::steps_file::StepsFile;
 use crate::context::Context;
 
 /// The page size for reading a job's follow-up jobs from the queue.
@@ -23,12 +24,12 @@ pub(super) struct LocalJob {
     pub(super) attempt: u32,
     pub(super) enqueued_at: SystemTime,
     pub(super) scheduled_at: SystemTime,
-    pub(super) steps: Arc<dyn Steps>,
-    /// The file that stores the job's steps and simulates crashes, if `--steps` was given. The `steps` field then
-    /// points to the same object.
-    pub(super) steps_file: Option<Arc<StepsFile>>,
-    /// The jobs that the steps of earlier attempts have created.
-    pub(super) children: BTreeSet<Id>,
+    pub(super) steps: MemorySteps,
+    /// The follow-up jobs that finished steps have enqueued, in this attempt or an earlier one.
+    pub(super) children: Mutex<BTreeSet<Id>>,
+    /// The file that stores the job's steps, if `--steps` was given.
+    pub(super) steps_file: Option<PathBuf>,
+    pub(super) crash: Option<Crash>,
     /// How the handler's waits for signals or other jobs end, as given by the job's test case.
     pub(super) outcomes: Outcomes,
 }
@@ -42,16 +43,12 @@ impl LocalJob {
             attempt,
             enqueued_at: SystemTime::now(),
             scheduled_at: SystemTime::now(),
-            steps: Arc::new(MemorySteps::default()),
+            steps: MemorySteps::default(),
+            children: Mutex::default(),
             steps_file: None,
-            children: BTreeSet::new(),
+            crash: None,
             outcomes: Outcomes::default(),
         }
-    }
-
-    /// Continues the job whose steps are in `file`.
-    pub(super) fn with_steps_file(self, file: Arc<StepsFile>) -> Self {
-        Self { id: file.job(), children: file.children(), steps: file.clone(), steps_file: Some(file), ..self }
     }
 }
 
@@ -81,16 +78,16 @@ impl StoredJob {
     pub(super) fn into_local(self, attempt: Option<u32>) -> LocalJob {
         let Self { job, steps, children } = self;
         let is_waiting = !job.status.is_terminal() && job.status != Status::Running;
-        let copy = MemorySteps::new(steps.into_iter().map(memory_step).collect());
         LocalJob {
             id: job.id.to_string(),
             payload: job.payload,
             attempt: attempt.unwrap_or(job.attempts.saturating_add(is_waiting.into()).max(1)),
             enqueued_at: job.created_at.into(),
             scheduled_at: job.scheduled_at.into(),
-            steps: Arc::new(copy),
+            steps: MemorySteps::new(steps.into_iter().map(memory_step).collect()),
+            children: Mutex::new(children),
             steps_file: None,
-            children,
+            crash: None,
             outcomes: Outcomes::default(),
         }
     }

@@ -5,6 +5,7 @@ pub(super) mod application;
 mod attempt;
 pub(super) mod build;
 mod cases;
+mod crash;
 mod follow_ups;
 mod inspect;
 mod list;

@@ -4,17 +4,17 @@ use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
 
-use jobq_queue::{Id, Payload, Status};
+use jobq_queue::{Id, Outcome, Payload, Status};
 use jobq_sandbox::{Grants, Limits};
 use serde::Serialize;
 
 use super::attempt::{Attempt, Setup};
 use super::cases::Case;
+use super::crash::Crash;
 use super::local_job::{LocalJob, StoredJob};
 use super::outcomes::OutcomeArgs;
 use super::plugin_file::{FileArgs, PluginFile};
-use super::steps_file::{Crash, StepsFile};
-use super::{attempt, cases};
+use super::{attempt, cases, steps_file};
 use crate::args::input::{read_file, read_payload};
 use crate::args::parse;
 use crate::context::Context;
@@ -161,17 +161,17 @@ pub(super) fn run(args: &Args, context: &Context) -> anyhow::Result<Code> {
     let first = args.attempt.unwrap_or(1);
     let format = context.format();
     match (work, &args.steps) {
-        (Work::One(payload), None) => context.block_on(run_job(&setup, &LocalJob::new(&payload, first), format)),
+        (Work::One(payload), None) => context.block_on(run_job(&setup, LocalJob::new(&payload, first), format)),
         (Work::One(payload), Some(path)) => {
-            let steps = Arc::new(StepsFile::open(path, args.crash())?);
-            let number = args.attempt.unwrap_or(steps.next_attempt());
-            steps.start(number)?;
-            context.block_on(run_job(&setup, &LocalJob::new(&payload, number).with_steps_file(steps), format))
+            let job = steps_file::resume(path, LocalJob::new(&payload, first))?;
+            let job = LocalJob { attempt: args.attempt.unwrap_or(job.attempt), crash: args.crash(), ..job };
+            steps_file::save(&job).map_err(Failure::usage)?;
+            context.block_on(run_job(&setup, job, format))
         }
         (Work::Stored(stored), _) => {
             let are_grants_withheld = setup.grants != file.type_options.grants;
             introduce(&stored, are_grants_withheld);
-            let code = context.block_on(run_job(&setup, &stored.into_local(args.attempt), format))?;
+            let code = context.block_on(run_job(&setup, stored.into_local(args.attempt), format))?;
             if are_grants_withheld && code != Code::Ok {
                 print_stderr("hint: a denial above may be due to the missing `--live`, rather than to jobq.toml");
             }
@@ -235,7 +235,8 @@ fn read(argument: &str, max_payload: usize) -> Result<Work, Failure> {
     Payload::parse(text, max_payload).map(Work::One).map_err(|error| Failure::usage(error.to_string()))
 }
 
-async fn run_job(setup: &Setup<'_>, job: &LocalJob, format: Format) -> anyhow::Result<Code> {
+async fn run_job(setup: &Setup<'_>, job: LocalJob, format: Format) -> anyhow::Result<Code> {
+    let crash = job.crash.clone();
     let attempt = setup.attempt(job, |line| print_stderr(attempt::line(line))).await?;
     if format != Format::Table {
         output::one(format, &attempt, String::new)?;
@@ -247,8 +248,10 @@ async fn run_job(setup: &Setup<'_>, job: &LocalJob, format: Format) -> anyhow::R
         report_error(error, None);
     }
     attempt.print_follow_ups();
-    if let Some(step) = job.steps_file.as_ref().and_then(|steps| steps.missed_crash()) {
-        print_stderr(format!("nothing crashed: this attempt did not finish a step `{}`", cell(step, SHOWN)));
+    if let Some(crash) = crash
+        && attempt.outcome != Outcome::Lost
+    {
+        print_stderr(format!("nothing crashed: this attempt did not finish a step `{}`", cell(crash.step(), SHOWN)));
     }
     let next = attempt.next().map_or(String::new(), |next| format!("; {next}"));
     print_stderr(format!("{}{next}", attempt.summary()));
@@ -270,7 +273,7 @@ async fn run_cases(setup: &Setup<'_>, cases: &[Case], number: u32, format: Forma
     let mut results = Vec::new();
     for case in cases {
         let job = LocalJob::new(&case.payload, case.attempt.unwrap_or(number));
-        let run = setup.attempt(&LocalJob { outcomes: case.outcomes.clone(), ..job }, |_| {}).await?;
+        let run = setup.attempt(LocalJob { outcomes: case.outcomes.clone(), ..job }, |_| {}).await?;
         if run.was_stopped() {
             print_stderr(format!("stopped by Ctrl-C at line {}", case.line));
             return Ok(Code::Interrupted);

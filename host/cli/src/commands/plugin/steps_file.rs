@@ -1,40 +1,16 @@
-//! `plugin run --steps FILE`: the steps of one job in a JSON file, and simulated crashes.
+//! `plugin run --steps FILE`: the steps of one job in a JSON file.
 
-use std::collections::BTreeSet;
-use std::path::{Path, PathBuf};
+use std::path::Path;
 use std::{fs, io};
 
-use async_trait::async_trait;
 use jobq_queue::Id;
-use jobq_sandbox::{
-    MemoryStep, MemorySteps, StartedStep, StepError, StepFailure, StepOrder, Steps, Wait, WaitMode, Waited,
-};
+use jobq_sandbox::{MemoryStep, MemorySteps, StepFailure};
 use parking_lot::Mutex;
 use serde::{Deserialize, Deserializer, Serialize};
 use serde_json::value::RawValue;
-use tokio::sync::Notify;
 
+use super::local_job::LocalJob;
 use crate::exit::Failure;
-
-/// A file of steps, read and written like the steps table of a queue.
-pub(super) struct StepsFile {
-    path: PathBuf,
-    document: Mutex<Document>,
-    /// The steps, which are copied to the document whenever it is saved.
-    steps: MemorySteps,
-    crash: Option<Crash>,
-    crashed: Notify,
-    has_crashed: Mutex<bool>,
-}
-
-/// The point at which to end the attempt, as if its process had been killed.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub(super) enum Crash {
-    /// After the code of this step has run, but before its result is stored.
-    AfterEffect(String),
-    /// After the result of this step is stored.
-    AfterFinish(String),
-}
 
 /// The content of the file.
 #[derive(Debug, Serialize, Deserialize)]
@@ -147,163 +123,58 @@ impl Step {
     }
 }
 
-impl StepsFile {
-    /// Reads the file. If it doesn't exist, starts a new job, which is saved on the first write.
-    ///
-    /// # Errors
-    /// Fails if the file can't be read, or isn't a steps file.
-    pub(super) fn open(path: &Path, crash: Option<Crash>) -> Result<Self, Failure> {
-        let shown = path.display();
-        let document: Document = match fs::read_to_string(path) {
-            Ok(text) => serde_json::from_str(&text).map_err(|error| {
-                Failure::usage(format!("`{shown}` is not a valid steps file: {error}"))
-                    .hint("delete it to start over; `jobq plugin run --steps` creates it")
-            })?,
-            Err(error) if error.kind() == io::ErrorKind::NotFound => {
-                Document { job: Id::generate().to_string(), attempts: 0, steps: Vec::new(), children: Vec::new() }
-            }
-            Err(error) => return Err(Failure::usage(format!("cannot read `{shown}`: {error}"))),
-        };
-        let steps = MemorySteps::new(document.steps.iter().map(MemoryStep::from).collect());
-        let document = Mutex::new(document);
-        let crashed = Notify::new();
-        let has_crashed = Mutex::new(false);
-        Ok(Self { path: path.to_owned(), document, steps, crash, crashed, has_crashed })
-    }
-
-    pub(super) fn job(&self) -> String {
-        self.document.lock().job.clone()
-    }
-
-    /// The jobs that the steps of earlier attempts have enqueued.
-    pub(super) fn children(&self) -> BTreeSet<Id> {
-        self.document.lock().children.iter().map(|id| Id::stored(id)).collect()
-    }
-
-    /// Adds the follow-up jobs of a step that is about to finish. This doesn't save the file: their ids are saved
-    /// together with the step's result.
-    pub(super) fn add_children(&self, ids: impl Iterator<Item = Id>) {
-        self.document.lock().children.extend(ids.map(|id| id.to_string()));
-    }
-
-    pub(super) fn next_attempt(&self) -> u32 {
-        self.document.lock().attempts.saturating_add(1)
-    }
-
-    /// Records in the file that attempt `number` has started.
-    ///
-    /// # Errors
-    /// Fails if the file can't be written.
-    pub(super) fn start(&self, number: u32) -> Result<(), Failure> {
-        let mut document = self.document.lock();
-        document.attempts = number;
-        self.write(&document).map_err(Failure::usage)
-    }
-
-    pub(super) async fn wait_for_crash(&self) {
-        self.crashed.notified().await;
-    }
-
-    /// Describes the simulated crash, if it happened.
-    pub(super) fn crash_message(&self) -> Option<String> {
-        if !*self.has_crashed.lock() {
-            return None;
-        }
-        Some(match self.crash.as_ref()? {
-            Crash::AfterEffect(step) => {
-                format!("crashed after the effect of step `{step}`, before its result was stored")
-            }
-            Crash::AfterFinish(step) => format!("crashed after the result of step `{step}` was stored"),
-        })
-    }
-
-    /// Returns the name of the step at which a crash was requested, if that crash hasn't happened.
-    pub(super) fn missed_crash(&self) -> Option<&str> {
-        let (Crash::AfterEffect(step) | Crash::AfterFinish(step)) = self.crash.as_ref()?;
-        if *self.has_crashed.lock() { None } else { Some(step) }
-    }
-
-    /// Signals the simulated crash and never returns, so that the guest gets no further before it is stopped.
-    async fn crash(&self) {
-        *self.has_crashed.lock() = true;
-        self.crashed.notify_one();
-        std::future::pending().await
-    }
-
-    /// Replaces the file atomically.
-    fn write(&self, document: &Document) -> Result<(), String> {
-        let directory = self.path.parent().filter(|parent| !parent.as_os_str().is_empty()).unwrap_or(Path::new("."));
-        let write = || {
-            let mut file = tempfile::NamedTempFile::new_in(directory)?;
-            serde_json::to_writer_pretty(&mut file, document)?;
-            io::Write::write_all(&mut file, b"\n")?;
-            file.persist(&self.path).map_err(|error| error.error)?;
-            Ok::<(), io::Error>(())
-        };
-        write().map_err(|error| format!("cannot write `{}`: {error}", self.path.display()))
-    }
-
-    fn save(&self) -> Result<(), StepError> {
-        let mut document = self.document.lock();
-        document.steps = self.steps.steps().into_iter().map(Step::from).collect();
-        self.write(&document).map_err(StepError::Invalid)
-    }
-
-    /// Saves the file after `end` has stored the outcome of the step `name`, and crashes where that was requested.
-    async fn end_step(&self, name: &str, end: impl Future<Output = Result<(), StepError>>) -> Result<(), StepError> {
-        if self.crash == Some(Crash::AfterEffect(name.to_owned())) {
-            self.crash().await;
-        }
-        end.await?;
-        self.save()?;
-        if self.crash == Some(Crash::AfterFinish(name.to_owned())) {
-            self.crash().await;
-        }
-        Ok(())
-    }
+/// Turns `new` into the next attempt of the job in the file. If there is no file yet, `new` will be stored in it.
+///
+/// # Errors
+/// Fails if the file can't be read, or isn't a steps file.
+pub(super) fn resume(path: &Path, new: LocalJob) -> Result<LocalJob, Failure> {
+    let job = LocalJob { steps_file: Some(path.to_owned()), ..new };
+    let shown = path.display();
+    let text = match fs::read_to_string(path) {
+        Ok(text) => text,
+        Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(job),
+        Err(error) => return Err(Failure::usage(format!("cannot read `{shown}`: {error}"))),
+    };
+    let document: Document = serde_json::from_str(&text).map_err(|error| {
+        Failure::usage(format!("`{shown}` is not a valid steps file: {error}"))
+            .hint("delete it to start over; `jobq plugin run --steps` creates it")
+    })?;
+    Ok(LocalJob {
+        id: document.job,
+        attempt: document.attempts.saturating_add(1),
+        steps: MemorySteps::new(document.steps.iter().map(MemoryStep::from).collect()),
+        children: Mutex::new(document.children.iter().map(|id| Id::stored(id)).collect()),
+        ..job
+    })
 }
 
-#[async_trait]
-impl Steps for StepsFile {
-    async fn begin(&self, name: &str) -> Result<StartedStep, StepError> {
-        let started = self.steps.begin(name).await?;
-        if started.value.is_none() && started.failure.is_none() {
-            self.save()?;
-        }
-        Ok(started)
-    }
+/// Writes `job` to its steps file, if it has one.
+pub(super) fn save(job: &LocalJob) -> Result<(), String> {
+    let Some(path) = &job.steps_file else { return Ok(()) };
+    let document = Document {
+        job: job.id.clone(),
+        attempts: job.attempt,
+        steps: job.steps.steps().into_iter().map(Step::from).collect(),
+        children: job.children.lock().iter().map(ToString::to_string).collect(),
+    };
+    write(path, &document).map_err(|error| format!("cannot write `{}`: {error}", path.display()))
+}
 
-    async fn finish(&self, name: &str, value: Vec<u8>, order: StepOrder) -> Result<(), StepError> {
-        self.end_step(name, self.steps.finish(name, value, order)).await
-    }
-
-    async fn fail(&self, name: &str, failure: StepFailure, order: StepOrder) -> Result<(), StepError> {
-        self.end_step(name, self.steps.fail(name, failure, order)).await
-    }
-
-    async fn retry(&self, name: &str) -> Result<(), StepError> {
-        self.steps.retry(name).await?;
-        self.save()
-    }
-
-    async fn history(&self) -> Result<Vec<String>, StepError> {
-        self.steps.history().await
-    }
-
-    async fn forget(&self, name: &str) -> Result<(), StepError> {
-        self.steps.forget(name).await?;
-        self.save()
-    }
-
-    async fn wait(&self, waits: &[Wait], mode: WaitMode) -> Result<Waited, StepError> {
-        let waited = self.steps.wait(waits, mode).await?;
-        self.save()?;
-        Ok(waited)
-    }
+/// Replaces the file atomically.
+fn write(path: &Path, document: &Document) -> io::Result<()> {
+    let directory = path.parent().filter(|parent| !parent.as_os_str().is_empty()).unwrap_or(Path::new("."));
+    let mut file = tempfile::NamedTempFile::new_in(directory)?;
+    serde_json::to_writer_pretty(&mut file, document)?;
+    io::Write::write_all(&mut file, b"\n")?;
+    file.persist(path).map_err(|error| error.error)?;
+    Ok(())
 }
 
 #[cfg(test)]
 mod tests {
+    use jobq_queue::Payload;
+    use jobq_sandbox::{StartedStep, StepOrder, Steps};
+
     use super::*;
 
     #[tokio::test]
@@ -312,15 +183,17 @@ mod tests {
         let path = directory.path().join("steps.json");
         let values: [&[u8]; 9] =
             [b"null", b"{\"a\": 1.0}", b" 1 ", b"", b"plain", b"\"\xc3\xa9\"", b"\xff\0", b"1e400", b"[1,\n 2]"];
-        let file = StepsFile::open(&path, None).unwrap();
+        let payload = Payload::parse("{}".to_owned(), 2).unwrap();
+        let job = resume(&path, LocalJob::new(&payload, 1)).unwrap();
         for (number, value) in values.iter().enumerate() {
-            file.begin(&number.to_string()).await.unwrap();
-            file.finish(&number.to_string(), value.to_vec(), StepOrder::Unordered).await.unwrap();
+            job.steps.begin(&number.to_string()).await.unwrap();
+            job.steps.finish(&number.to_string(), value.to_vec(), StepOrder::Unordered).await.unwrap();
         }
-        let again = StepsFile::open(&path, None).unwrap();
-        assert_eq!(again.job(), file.job());
+        save(&job).unwrap();
+        let again = resume(&path, LocalJob::new(&payload, 1)).unwrap();
+        assert_eq!(again.id, job.id);
         for (number, value) in values.iter().enumerate() {
-            let started = again.begin(&number.to_string()).await.unwrap();
+            let started = again.steps.begin(&number.to_string()).await.unwrap();
             assert_eq!(started, StartedStep { value: Some(value.to_vec()), ..StartedStep::default() });
         }
     }
