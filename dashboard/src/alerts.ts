@@ -1,10 +1,10 @@
 /** Builds the overview's alerts. Each job type gets at most one alert. */
 
 import type { DeadGroup, Pause, Plugin, ScheduleRow, SettingsProblem, Status, TypeRow } from './api/schema';
+import { errorSeverity } from './error_rate';
 import { age, duration, percent, plural, shortDigest } from './format';
 import { jobsHref, schedulesHref, typeHref } from './links';
 import { healthOf } from './schedule_health';
-import { errorSeverity, versionsOf } from './versions';
 
 interface Symptom {
   /** `bad` needs attention now, `warn` soon, and `info` is good to know. */
@@ -113,7 +113,7 @@ function ofSettings(problems: SettingsProblem[]): Symptom[] {
 /** Causes come before their effects, because the first of equally severe symptoms becomes the alert. */
 function ofType(row: TypeRow, observed: Observed): Symptom[] {
   const { status, now } = observed;
-  const checks = [unserved, version, died, failing, delayed];
+  const checks = [unserved, mixedVersions, died, failing, delayed];
   const symptoms = [...paused(row.type, row, status, now), ...checks.flatMap((check) => check(row, observed))];
   return symptoms.map((symptom) => ({ href: typeHref(row.type), ...symptom }));
 }
@@ -128,8 +128,6 @@ function paused(type: string | null, counts: Status | TypeRow, status: Status, n
 
 /** The plugin's file can't be used, or nothing serves the type. */
 function unserved(row: TypeRow, { plugins }: Observed): Symptom[] {
-  // A quarantined version is refused too, which `version` reports.
-  if (row.version === 'quarantined' && !row.external) return [];
   const plugin = plugins.find(({ type, state }) => type === row.type && ['broken', 'held', 'refused', 'missing'].includes(state));
   if (!plugin) return row.unserved ? [{ severity: 'bad', text: `No handler is serving this type${backlog(row)}`, detail: row.unserved }] : [];
   const { state, digest, reason: detail } = plugin;
@@ -138,23 +136,13 @@ function unserved(row: TypeRow, { plugins }: Observed): Symptom[] {
   return [{ severity, text: `The plugin is ${state}${backlog(row)}`, detail }];
 }
 
-function version(row: TypeRow, { plugins, now }: Observed): Symptom[] {
+function mixedVersions(row: TypeRow, { plugins, now }: Observed): Symptom[] {
   if (row.external) return [];
-  const { serving, isIdle, quarantined, isRolledBack } = versionsOf(row, plugins, now);
-  if (quarantined) {
-    const crashed = `${shortDigest(quarantined)} crashed`;
-    if (isIdle) return [{ severity: 'info', text: `Version ${crashed} and is quarantined` }];
-    if (isRolledBack) return [{ severity: 'info', text: `Rolled back to ${serving.map(shortDigest).join(', ')} after ${crashed}` }];
-    const outcome = serving.length > 0 ? 'is still serving' : `is out of service${backlog(row)}`;
-    return [{ severity: 'bad', text: `Version ${crashed} and ${outcome}` }];
-  }
   const own = plugins.filter(({ type }) => type === row.type);
   const settled = own.filter(({ digest, since }) => digest && since && now - Date.parse(since) >= SWAP_MS);
   const mixed = new Map(settled.map(({ digest, worker }) => [digest, `${shortDigest(digest ?? '')} on ${worker}`]));
   if (mixed.size > 1) return [{ severity: 'warn', text: `Daemons are serving ${mixed.size} different versions`, detail: [...mixed.values()].join('; ') }];
-  // A plugin's first version doesn't need an alert.
-  const trial = own.find(({ trial, versions }) => trial && versions.length > 1)?.trial;
-  return trial ? [{ severity: 'info', text: 'A new version is on trial until it completes a job' }] : [];
+  return [];
 }
 
 function died({ type }: TypeRow, { dead, now }: Observed): Symptom[] {
@@ -173,8 +161,8 @@ function died({ type }: TypeRow, { dead, now }: Observed): Symptom[] {
   }];
 }
 
-function failing(row: TypeRow, { plugins, now }: Observed): Symptom[] {
-  const severity = errorSeverity(row, versionsOf(row, plugins, now));
+function failing(row: TypeRow): Symptom[] {
+  const severity = errorSeverity(row);
   const text = `${percent(row.error_rate ?? 0)} of attempts failed in the last hour`;
   return severity ? [{ severity, text, href: jobsHref({ type: row.type, status: ['failed', 'dead'] }) }] : [];
 }

@@ -362,8 +362,6 @@ export interface components {
             settings: {
                 [key: string]: unknown;
             } | null;
-            /** @description The state of the version's trial. While it is `quarantined`, an earlier version runs. */
-            state: components["schemas"]["PluginVersionState"];
             /** @description The job type. */
             type: string;
             /**
@@ -400,8 +398,6 @@ export interface components {
             } | null;
             /** @description The script; `null` if the code isn't text, or is larger than 1 MiB. */
             source: string | null;
-            /** @description The state of the version's trial. While it is `quarantined`, an earlier version runs. */
-            state: components["schemas"]["PluginVersionState"];
             /** @description The job type. */
             type: string;
             /**
@@ -417,8 +413,6 @@ export interface components {
              *     version's attempts.
              */
             digest: string;
-            /** @description The state of the version's trial. While it is `quarantined`, an earlier version runs. */
-            state: components["schemas"]["PluginVersionState"];
             /** @description The job type. */
             type: string;
             /**
@@ -458,8 +452,6 @@ export interface components {
             settings: {
                 [key: string]: unknown;
             } | null;
-            /** @description The state of the version's trial. While it is `quarantined`, an earlier version runs. */
-            state: components["schemas"]["PluginVersionState"];
             /** @description The job type. */
             type: string;
             /**
@@ -477,18 +469,11 @@ export interface components {
         Deployment: {
             /** @description The SHA-256 of the version that was deployed or quarantined. */
             digest: string;
-            /** @description Whether the version was deployed or rolled back. */
-            kind: components["schemas"]["DeploymentKind"];
             /** @description When it happened. */
             time: components["schemas"]["Instant"];
             /** @description The job type. */
             type: string;
         };
-        /**
-         * @description Whether a version was deployed or rolled back.
-         * @enum {string}
-         */
-        DeploymentKind: "deployed" | "rolled_back";
         /** @description The jobs that a change would apply to. */
         DryRun: {
             /** @description Always `true`. */
@@ -1235,19 +1220,6 @@ export interface components {
              */
             value: unknown;
         };
-        /** @description The progress of a plugin version's trial. */
-        OnTrial: {
-            /**
-             * Format: uint32
-             * @description The number of attempts with an outcome listed in `trial.on` that count against the version.
-             */
-            bad_attempts: number;
-            /**
-             * Format: uint32
-             * @description The number of such attempts that don't count, because their jobs are untrusted.
-             */
-            bad_untrusted: number;
-        };
         /** @description A pause of one job type or of all types. */
         Pause: {
             /** @description When the pause began. */
@@ -1305,8 +1277,6 @@ export interface components {
              *     `present`, `missing` or `external`.
              */
             state: string;
-            /** @description The progress of the active version's trial; `null` if it isn't on trial. */
-            trial: components["schemas"]["OnTrial"] | null;
             /** @description The job type that the plugin serves, or a pattern that stands for its idle deployed types. */
             type: string;
             /** @description Its latest versions, newest first. */
@@ -1314,8 +1284,6 @@ export interface components {
             /** @description The name of the daemon. */
             worker: string | null;
         };
-        /** @enum {string} */
-        PluginVersionState: "trial" | "good" | "quarantined";
         /** @description The plugins of all daemons. */
         Plugins: {
             /** @description One entry per job type and daemon. */
@@ -1377,13 +1345,6 @@ export interface components {
             id: string;
             /** @description The related job's current status. */
             status: components["schemas"]["JobStatus"];
-        };
-        /** @description A plugin version that was released from quarantine for a new trial. */
-        Released: {
-            /** @description The SHA-256 of the plugin file. */
-            digest: string;
-            /** @description The job type. */
-            type: string;
         };
         /** @description A request to renew leases. */
         Renewal: {
@@ -1835,8 +1796,6 @@ export interface components {
             type: string;
             /** @description Why its due jobs aren't being run; `null` if they are, or if none is due. */
             unserved: string | null;
-            /** @description The state of that version. */
-            version: components["schemas"]["PluginVersionState"] | null;
         };
         /** @description The job types, sorted by name. */
         Types: {
@@ -1861,8 +1820,6 @@ export interface components {
             digest: string;
             /** @description When it entered that state. */
             since: components["schemas"]["Instant"];
-            /** @description The state of the version. */
-            state: components["schemas"]["PluginVersionState"];
         };
         /** @description A sleep, a signal or other jobs that a handler is waiting for. */
         Wait: {
@@ -2195,7 +2152,6 @@ export type DeployedTypes = components['schemas']['DeployedTypes'];
 export type DeployedVersion = components['schemas']['DeployedVersion'];
 export type DeployedVersions = components['schemas']['DeployedVersions'];
 export type Deployment = components['schemas']['Deployment'];
-export type DeploymentKind = components['schemas']['DeploymentKind'];
 export type DryRun = components['schemas']['DryRun'];
 export type Durations = components['schemas']['Durations'];
 export type Edit = components['schemas']['Edit'];
@@ -2229,17 +2185,14 @@ export type NewDeployment = components['schemas']['NewDeployment'];
 export type NewJob = components['schemas']['NewJob'];
 export type NewSchedule = components['schemas']['NewSchedule'];
 export type NewSignal = components['schemas']['NewSignal'];
-export type OnTrial = components['schemas']['OnTrial'];
 export type Pause = components['schemas']['Pause'];
 export type PauseOptions = components['schemas']['PauseOptions'];
 export type Plugin = components['schemas']['Plugin'];
-export type PluginVersionState = components['schemas']['PluginVersionState'];
 export type Plugins = components['schemas']['Plugins'];
 export type Problem = components['schemas']['Problem'];
 export type Progress = components['schemas']['Progress'];
 export type Rates = components['schemas']['Rates'];
 export type Relative = components['schemas']['Relative'];
-export type Released = components['schemas']['Released'];
 export type Renewal = components['schemas']['Renewal'];
 export type Renewed = components['schemas']['Renewed'];
 export type ReplayedFailure = components['schemas']['ReplayedFailure'];

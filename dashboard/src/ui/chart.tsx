@@ -18,18 +18,12 @@ export interface Series {
   drawn?: (number | null)[];
 }
 
-/** A vertical line. */
-export interface Marker {
-  /** Seconds since 1970. */
-  time: number;
-  isRollback: boolean;
-}
-
 export interface Axis {
   /** The start of each bucket, in seconds since 1970. */
   times: number[];
   step_s: number;
-  markers: Marker[];
+  /** The times at which to draw a vertical line, in seconds since 1970. */
+  markers: number[];
 }
 
 interface Props {
@@ -138,16 +132,15 @@ function spoken(title: string, series: Series[], format: Props['format']): strin
   return `${title}. ${parts.join('. ')}`;
 }
 
-/** Deployments are dotted and rollbacks dashed, in the colours that the stylesheet gives the plot's outline and caret. */
-function drawMarkers(plot: uPlot, markers: Marker[]): void {
+/** Draws dotted lines in the colour that the stylesheet gives the plot's outline. */
+function drawMarkers(plot: uPlot, markers: number[]): void {
   const { ctx, bbox } = plot;
-  const style = getComputedStyle(plot.root);
   ctx.save();
   ctx.lineWidth = 1.5 * devicePixelRatio;
-  for (const { time, isRollback } of markers) {
+  ctx.strokeStyle = getComputedStyle(plot.root).outlineColor;
+  ctx.setLineDash([2 * devicePixelRatio, 3 * devicePixelRatio]);
+  for (const time of markers) {
     const x = plot.valToPos(time, 'x', true);
-    ctx.strokeStyle = isRollback ? style.caretColor : style.outlineColor;
-    ctx.setLineDash((isRollback ? [6, 3] : [2, 3]).map((length) => length * devicePixelRatio));
     ctx.stroke(new Path2D(`M${x} ${bbox.top}v${bbox.height}`));
   }
   ctx.restore();

@@ -4,7 +4,6 @@ const PATHS = {
   pending: 'M8 2.5a5.5 5.5 0 1 0 0 11a5.5 5.5 0 0 0 0-11',
   scheduled: 'M2.5 4h11v9.5h-11zM2.5 7h11M5.5 2.5v2M10.5 2.5v2',
   blocked: 'M3.5 7.5h9v6h-9zM5.5 7.5V5a2.5 2.5 0 0 1 5 0v2.5',
-  rollback: 'M6 3L3 6l3 3M3 6h6.5a3.5 3.5 0 0 1 0 7H6',
   running: 'M8 2.5a5.5 5.5 0 1 0 5.5 5.5M8 5v3l2 1.5',
   completed: 'M3 8.5l3.2 3.2L13 4.8',
   failed: 'M13 8a5 5 0 1 1-1.6-3.7M13 2.5v3h-3',

@@ -41,7 +41,7 @@ test('a backlog appears in the chart of queue depth', async ({ page, start }) =>
   await expect(page.getByRole('img', { name: /^Queue depth.*peak 37/ })).toBeVisible({ timeout: 120_000 });
 });
 
-test('a rollback is a notice with the version that serves, is marked in the charts, and can be undone', async ({ page, start }) => {
+test('deployments are marked in the charts, and a type shows its versions', async ({ page, start }) => {
   test.slow();
   const daemon = await start();
   const serving = async () => (await daemon.get<Plugins>('/v1/plugins')).plugins.find(({ type }) => type === 'flaky')?.digest?.slice(0, 12);
@@ -51,32 +51,18 @@ test('a rollback is a notice with the version that serves, is marked in the char
     await expect.poll(async () => ((await serving()) ?? before) !== before, { timeout: 120_000 }).toBe(true);
     return (await serving())!;
   };
-  const good = await deploy('tests/guests/noop.wasm');
+  const first = await deploy('tests/guests/noop.wasm');
   await daemon.run({});
-  const bad = await deploy('plugins/flaky.wasm');
-  await daemon.enqueueMany(6, { type: 'flaky', payload: { then: 'panic' } });
-  await expect.poll(() => daemon.count('status=completed')).toBe(7);
+  const second = await deploy('plugins/flaky.wasm');
 
   await page.goto(daemon.url);
-  await expect(page.getByRole('list', { name: 'Alerts' }).getByRole('listitem')).toHaveText([
-    'Nothing needs attention',
-    `flaky Rolled back to ${good} after ${bad} crashed`,
-  ]);
-  await expect(page.getByRole('list', { name: 'Deployments' }).getByRole('listitem')).toContainText([
-    `rolled back from ${bad}`,
-    `deployed ${bad}`,
-    `deployed ${good}`,
-  ]);
+  await expect(page.getByRole('list', { name: 'Deployments' }).getByRole('listitem')).toContainText([`deployed ${second}`, `deployed ${first}`]);
   await page.getByRole('navigation').getByRole('link', { name: 'Types' }).click();
   const row = page.getByRole('row', { name: /flaky/ });
-  await expect(row).toContainText(good);
-  await expect(row.locator('.bad')).toHaveCount(0);
+  await expect(row).toContainText(second);
 
   await row.getByRole('link').click();
-  await page.getByRole('button', { name: 'Release…' }).click();
-  await confirm(page, 'Release');
-  await expect.poll(serving).toBe(bad);
-  await expect(page.getByRole('button', { name: 'Release…' })).toBeHidden();
+  await expect(page.locator('.versions li')).toContainText([second, first]);
 });
 
 for (const [direction, skew_ms] of Object.entries({ ahead: 7_200_000, behind: -7_200_000 })) {

@@ -10,7 +10,7 @@ const MINUTE = 60_000;
 const daemon = { worker: 'web-1', pid: 1, started_at: ago(1e8), seen_at: ago(500), slots: 8, busy: 2, paused_at: null, settings_problems: [] };
 const status = { pending: 0, failed: 0, paused: [], daemons: [daemon] } as unknown as Status;
 const type = (rest: Partial<TypeRow> = {}) =>
-  ({ type: 'webhook', pending: 3, failed: 0, dead: 1, running: 0, max_running: null, error_rate: 0, version: 'good', digest: 'aa', ...rest }) as TypeRow;
+  ({ type: 'webhook', pending: 3, failed: 0, dead: 1, running: 0, max_running: null, error_rate: 0, digest: 'aa', ...rest }) as TypeRow;
 const plugin = (rest: Partial<Plugin>) => ({ type: 'webhook', state: 'serving', digest: 'aa', versions: [], ...rest }) as Plugin;
 const group = (ms: number) => ({ type: 'webhook', error: 'refused', count: 14, last_at: ago(ms) }) as DeadGroup;
 const schedule = (statuses: string[], rest: Partial<ScheduleRow> = {}) =>
@@ -61,22 +61,10 @@ test('a broken plugin is an outage, unless its previous version still serves', (
   expect(lines({ plugins: [plugin({ state: 'refused' })] })).toEqual(['warn: The plugin file is refused; version aa is still serving']);
 });
 
-test('a quarantine is an outage only if no other version takes over', () => {
-  const crashed = (serving: string | null, ms = MINUTE) => ({
-    types: [type({ version: 'quarantined', digest: 'bb', error_rate: 0.6 })],
-    plugins: [plugin({ state: 'refused', digest: serving, versions: [{ digest: 'bb', state: 'quarantined', since: ago(ms) }] })],
-  });
-  expect(lines(crashed('aa'))).toEqual(['info: Rolled back to aa after bb crashed']);
-  expect(lines(crashed('aa', 61 * MINUTE))).toEqual(['bad: 60% of attempts failed in the last hour']);
-  expect(lines(crashed(null))).toEqual(['bad: Version bb crashed and is out of service, 3 jobs waiting']);
-  expect(lines(crashed('bb'))).toEqual(['bad: Version bb crashed and is still serving']);
-});
-
-test('an idle deployed type is no outage, even if its newest version is quarantined', () => {
+test('an idle deployed type is no outage', () => {
   const plugins = [plugin({ type: 'acme.*', digest: null })];
   const idle = type({ type: 'acme.sync', deployed: true, pending: 0 });
   expect(lines({ plugins, types: [idle] })).toEqual([]);
-  expect(lines({ plugins, types: [{ ...idle, version: 'quarantined' }] })).toEqual(['info: Version aa crashed and is quarantined']);
 });
 
 test("a schedule's alert links to the schedules of its type, even if the type isn't listed", () => {

@@ -3,10 +3,10 @@ import { expect, test } from '@playwright/test';
 import type { Plugin, TypeRow } from '../../src/api/schema';
 import { pluginsOf, versionsOf } from '../../src/versions';
 
-const row = { type: 'acme.eu.a', deployed: true, digest: 'aa', version: 'good' } as TypeRow;
+const row = { type: 'acme.eu.a', deployed: true, digest: 'aa' } as TypeRow;
 const plugin = (type: string, rest: Partial<Plugin> = {}) =>
   ({ type, worker: 'web-1', state: 'serving', digest: null, versions: [], ...rest }) as Plugin;
-const isIdle = (plugins: Plugin[]) => versionsOf(row, plugins, 0).isIdle;
+const isIdle = (plugins: Plugin[]) => versionsOf(row, plugins).isIdle;
 
 test("each daemon's own report on a deployed type comes before its longest matching pattern", () => {
   const longest = plugin('acme.eu.*');

@@ -61,7 +61,7 @@ function Drawn({ history }: { history: History }) {
   const axis = {
     times: buckets.map((bucket) => Date.parse(bucket.time) / 1_000),
     step_s: step_ms / 1_000,
-    markers: deployments.slice(-MARKED_DEPLOYMENTS).map(({ time, kind }) => ({ time: Date.parse(time) / 1_000, isRollback: kind === 'rolled_back' })),
+    markers: deployments.slice(-MARKED_DEPLOYMENTS).map(({ time }) => Date.parse(time) / 1_000),
   };
   return (
     <div class="charts">
@@ -124,10 +124,10 @@ function Deployments({ history: { deployments } }: { history: History }) {
   if (deployments.length === 0) return null;
   return (
     <ul class="deployments" aria-label="Deployments">
-      {deployments.slice(-LISTED_DEPLOYMENTS).reverse().map(({ time, type, digest, kind }) => (
-        <li key={`${time} ${type} ${kind}`} class={kind}>
+      {deployments.slice(-LISTED_DEPLOYMENTS).reverse().map(({ time, type, digest }) => (
+        <li key={`${time} ${type}`}>
           <time title={localTime(time)}>{localTime(time).slice(5, 16)}</time> <a href={typeHref(type)}>{type}</a>{' '}
-          {kind === 'rolled_back' ? 'rolled back from' : 'deployed'} <code>{shortDigest(digest)}</code>
+          deployed <code>{shortDigest(digest)}</code>
         </li>
       ))}
       {deployments.length > LISTED_DEPLOYMENTS && <li>and earlier ones</li>}

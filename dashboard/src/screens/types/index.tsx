@@ -1,7 +1,7 @@
 /** Job types and their plugins: the list, those that match a pattern (`?type=acme.*`), or one of them (`?type=mail`). */
 
 import type { Plugin, Plugins, TypeRow, Types as TypeList } from '../../api/schema';
-import { now } from '../../clock';
+import { errorSeverity } from '../../error_rate';
 import { WAITING_STATUSES } from '../../filters';
 import { count, duration, percent, plural } from '../../format';
 import { jobsHref, typeHref } from '../../links';
@@ -14,12 +14,12 @@ import { Loaded } from '../../ui/loaded';
 import { None } from '../../ui/status';
 import { Age } from '../../ui/time';
 import { TypeFilter } from '../../ui/type_filter';
-import { type Versions, errorSeverity, pluginsOf, versionsOf } from '../../versions';
+import { pluginsOf, versionsOf } from '../../versions';
 import { Enqueue } from '../enqueue';
 import { Charts } from '../overview/charts';
 import { ExternalWorkers } from '../workers';
 import { PauseButton } from './pause';
-import { PluginDetails, Quarantine } from './plugin';
+import { PluginDetails } from './plugin';
 import { TypeState, TypeTable } from './table';
 
 export function Types() {
@@ -59,13 +59,12 @@ function ManyTypes({ pattern, list: { types, omitted }, plugins }: { pattern: st
 
 function OneType({ row, plugins }: { row: TypeRow; plugins: Plugin[] }) {
   const { type } = row;
-  const versions = versionsOf(row, plugins, now());
   return (
     <article>
       <header class="head">
         <div>
           <h1>{type}</h1>
-          <TypeState row={row} versions={versions} />
+          <TypeState row={row} versions={versionsOf(row, plugins)} />
           {row.deployed && <span class="label">deployed</span>}
         </div>
         <div class="actions">
@@ -76,18 +75,17 @@ function OneType({ row, plugins }: { row: TypeRow; plugins: Plugin[] }) {
           </a>
         </div>
       </header>
-      <Quarantine row={row} versions={versions} plugins={plugins} />
-      <Numbers row={row} versions={versions} />
+      <Numbers row={row} />
       {row.deployed && row.error_rate === null && (
         <p class="muted">Statistics are kept for a limited number of types, so this one may have run jobs that the charts don't show.</p>
       )}
       <Charts type={type} />
-      {row.external ? <ExternalWorkers type={type} /> : <PluginDetails row={row} plugins={plugins} versions={versions} />}
+      {row.external ? <ExternalWorkers type={type} /> : <PluginDetails row={row} plugins={plugins} />}
     </article>
   );
 }
 
-function Numbers({ row, versions }: { row: TypeRow; versions: Versions }) {
+function Numbers({ row }: { row: TypeRow }) {
   const { type } = row;
   return (
     <Figures>
@@ -101,7 +99,7 @@ function Numbers({ row, versions }: { row: TypeRow; versions: Versions }) {
       <Figure name="Dead" href={jobsHref({ type, status: ['dead'] })} tone={row.dead > 0 ? 'bad' : ''}>
         {count(row.dead)}
       </Figure>
-      <Figure name="Error rate" unit="last hour" tone={errorSeverity(row, versions) ?? ''}>
+      <Figure name="Error rate" unit="last hour" tone={errorSeverity(row) ?? ''}>
         {row.error_rate === null ? <None /> : percent(row.error_rate)}
       </Figure>
       <Figure name="Run time (p99)">{row.durations ? duration(row.durations.p99_ms) : <None />}</Figure>

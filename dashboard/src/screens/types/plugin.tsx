@@ -1,16 +1,11 @@
 /** A type's plugin: its state in each daemon, its grants and its version history. */
 
-import { ApiError, get, post } from '../../api/client';
-import type { Plugin, PluginVersionState, Released, TypeRow, Types } from '../../api/schema';
+import type { Plugin, TypeRow } from '../../api/schema';
 import { bytes, count, duration, shortCount, shortDigest } from '../../format';
-import { withType } from '../../patterns';
-import { Action } from '../../ui/action';
-import { ask } from '../../ui/dialog';
 import { Empty } from '../../ui/empty';
-import { Prose } from '../../ui/problem';
 import { type Look, State, UNKNOWN } from '../../ui/status';
 import { When } from '../../ui/time';
-import { type Versions, isIdle } from '../../versions';
+import { isIdle } from '../../versions';
 
 const STATES: Record<string, Look> = {
   serving: { icon: 'completed', tone: 'ok' },
@@ -22,65 +17,13 @@ const STATES: Record<string, Look> = {
   missing: { icon: 'dead', tone: 'bad' },
 };
 
-const VERSIONS: Record<PluginVersionState, Look> = {
-  trial: { icon: 'info', tone: 'run' },
-  good: { icon: 'completed', tone: 'ok' },
-  quarantined: { icon: 'warning', tone: 'warn' },
-};
-
 interface Props {
   row: TypeRow;
   /** The type's plugin in each daemon. */
   plugins: Plugin[];
-  versions: Versions;
 }
 
-/** Explains a quarantine, and offers to release the version. */
-export function Quarantine({ row: { type }, plugins, versions }: Props) {
-  if (!versions.quarantined) return null;
-  const crashed = shortDigest(versions.quarantined);
-  const since = plugins[0]?.versions.find(({ digest }) => digest === versions.quarantined)?.since;
-  const reason = plugins.find((plugin) => plugin.reason)?.reason;
-  return (
-    <div class={`notice ${versions.isRolledBack || versions.isIdle ? '' : 'outage'}`}>
-      <div>
-        <p>
-          Version <code>{crashed}</code> crashed and was quarantined{since && <> <When at={since} /></>}. <Consequence versions={versions} />
-        </p>
-        {reason && (
-          <details class="muted">
-            <summary>Reason</summary>
-            <Prose text={reason} />
-          </details>
-        )}
-      </div>
-      <Action needs="operate" run={() => askRelease(type, crashed)}>Release…</Action>
-    </div>
-  );
-}
-
-function Consequence({ versions: { serving, isIdle } }: { versions: Versions }) {
-  if (isIdle) return <>Jobs will run on an earlier version, if there is a usable one.</>;
-  if (serving.length === 0) return <>Jobs will wait until another version is deployed.</>;
-  return <>Jobs now run on <code>{serving.map(shortDigest).join(', ')}</code>.</>;
-}
-
-function askRelease(type: string, version: string): void {
-  ask({
-    title: `Release version ${version}?`,
-    body: <p>This version will start a new trial and serve {type} again. Release it if something else caused the crashes. If they continue, it will be quarantined again.</p>,
-    action: 'Release',
-    run: async () => {
-      // The daemon releases whichever version is the newest.
-      const newest = (await get<Types>(withType('v1/types', type))).types.find((row) => row.type === type)?.digest;
-      if (!newest?.startsWith(version)) throw ApiError.invalid('another version has been deployed in the meantime');
-      const { digest } = await post<Released>(`v1/plugins/${encodeURIComponent(type)}/release`);
-      return `Released version ${shortDigest(digest)}`;
-    },
-  });
-}
-
-export function PluginDetails({ row, plugins, versions }: Props) {
+export function PluginDetails({ row, plugins }: Props) {
   const { type, deployed } = row;
   const [plugin] = plugins;
   if (!plugin && deployed) {
@@ -124,7 +67,7 @@ export function PluginDetails({ row, plugins, versions }: Props) {
             </tbody>
           </table>
         </div>
-        {!versions.quarantined && [...reasons].map((reason) => reason && <pre class="error">{reason}</pre>)}
+        {[...reasons].map((reason) => reason && <pre class="error">{reason}</pre>)}
       </section>
       <div class="columns three">
         {deployed && plugin.versions.length === 0 ? <NewestVersion row={row} /> : <VersionList plugin={plugin} />}
@@ -151,34 +94,21 @@ function VersionList({ plugin }: { plugin: Plugin }) {
       <ul class="versions">
         {plugin.versions.map((version) => (
           <li key={version.digest}>
-            <State {...VERSIONS[version.state]} text={version.state} />
             <code title={version.digest}>{shortDigest(version.digest)}</code>
             <When at={version.since} />
           </li>
         ))}
       </ul>
-      {plugin.trial && (
-        <p class="muted">
-          On trial until it completes a job. Crashes: {plugin.trial.bad_attempts} that count, {plugin.trial.bad_untrusted} on untrusted jobs.
-        </p>
-      )}
     </section>
   );
 }
 
 /** Daemons report only the versions of the types that they have loaded. */
-function NewestVersion({ row: { type, digest, version } }: { row: TypeRow }) {
+function NewestVersion({ row: { type, digest } }: { row: TypeRow }) {
   return (
     <section>
       <h2>Newest version</h2>
-      {digest && version && (
-        <ul class="versions">
-          <li>
-            <State {...VERSIONS[version]} text={version} />
-            <code title={digest}>{shortDigest(digest)}</code>
-          </li>
-        </ul>
-      )}
+      {digest && <code title={digest}>{shortDigest(digest)}</code>}
       <p class="muted">
         <code>jobq deployment list {type}</code> lists its versions.
       </p>

@@ -1,14 +1,14 @@
 /** The job types, failing ones first. */
 
 import type { Plugin, TypeRow } from '../../api/schema';
-import { now } from '../../clock';
+import { errorSeverity } from '../../error_rate';
 import { count, duration, percent, shortDigest } from '../../format';
 import { typeHref } from '../../links';
 import { Empty } from '../../ui/empty';
 import { Paged } from '../../ui/paged';
 import { None, State } from '../../ui/status';
 import { Age } from '../../ui/time';
-import { type Versions, errorSeverity, versionsOf } from '../../versions';
+import { type Versions, versionsOf } from '../../versions';
 
 const BRIEF_ROWS = 15;
 
@@ -50,7 +50,7 @@ function Table({ rows, plugins, brief }: { rows: TypeRow[]; plugins: Plugin[]; b
         </thead>
         <tbody>
           {rows.map((row) => (
-            <Row key={row.type} row={row} versions={versionsOf(row, plugins, now())} brief={brief} />
+            <Row key={row.type} row={row} versions={versionsOf(row, plugins)} brief={brief} />
           ))}
         </tbody>
       </table>
@@ -81,7 +81,7 @@ function Row({ row, versions, brief }: { row: TypeRow; versions: Versions; brief
       <td class="number">
         <Zero value={row.dead} tone="bad" />
       </td>
-      <td class={`number ${errorSeverity(row, versions) ?? 'muted'}`} title="Percentage of attempts that failed in the last hour">
+      <td class={`number ${errorSeverity(row) ?? 'muted'}`} title="Percentage of attempts that failed in the last hour">
         {row.error_rate === null ? <None /> : percent(row.error_rate)}
       </td>
       {!brief && (
@@ -100,23 +100,16 @@ function Row({ row, versions, brief }: { row: TypeRow; versions: Versions; brief
 }
 
 /** The versions that are serving, or the one that an idle type will load. */
-function CurrentVersion({ row, versions: { serving, isIdle, quarantined } }: { row: TypeRow; versions: Versions }) {
-  const digests = isIdle && row.digest && !quarantined ? [row.digest] : serving;
+function CurrentVersion({ row, versions: { serving, isIdle } }: { row: TypeRow; versions: Versions }) {
+  const digests = isIdle && row.digest ? [row.digest] : serving;
   if (digests.length === 0) return <None />;
-  return (
-    <>
-      <code>{digests.map(shortDigest).join(', ')}</code>
-      {row.version === 'trial' && digests.some((digest) => digest === row.digest) && <small> on trial</small>}
-    </>
-  );
+  return <code>{digests.map(shortDigest).join(', ')}</code>;
 }
 
 export function TypeState({ row, versions }: { row: TypeRow; versions: Versions }) {
   if (row.pause) return <State icon="paused" tone="warn" text="paused" />;
   if (row.unserved) return <State icon="dead" tone="bad" text="not served" />;
   if (row.external) return <State icon="info" tone="quiet" text="external" />;
-  if (versions.isRolledBack) return <State icon="rollback" tone="quiet" text="rolled back" />;
-  if (versions.quarantined) return <State icon="dead" tone={versions.isIdle ? 'warn' : 'bad'} text="quarantined" />;
   if (versions.isIdle) return <State icon="pending" tone="quiet" text="idle" />;
   if (versions.serving.length === 0) return <State icon="warning" tone="warn" text="not served" />;
   return <State icon="completed" tone="quiet" text="serving" />;
