@@ -16,8 +16,6 @@ class DeployedType:
     """Counted from 1."""
     digest: str
     """Identifies the code, the settings and the secrets together. Pass it as `if_match`."""
-    state: Literal["trial", "good", "quarantined"]
-    """The state of the version's trial. While it is `quarantined`, an earlier version runs."""
 
 
 @dataclass(frozen=True)
@@ -27,8 +25,8 @@ class DeployedVersion(DeployedType):
     language: Language
     code_sha256: str
     code_bytes: int
-    settings: dict[str, Any] | None
-    """As they were deployed. `None` for a plugin that jobq 0.1.0 has pushed."""
+    settings: dict[str, Any]
+    """As they were deployed."""
     secrets: list[str]
     """The names of the secrets. Their values can't be read."""
     deployed_at: datetime

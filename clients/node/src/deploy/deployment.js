@@ -8,7 +8,6 @@
  * @property {string} type
  * @property {number} version counted from 1
  * @property {string} digest identifies the code, the settings and the secrets together; pass it as `ifMatch`
- * @property {'trial' | 'good' | 'quarantined'} state while a version is `quarantined`, an earlier one runs
  */
 
 /**
@@ -16,7 +15,7 @@
  * @property {Language} language
  * @property {string} codeSha256
  * @property {number} codeBytes
- * @property {Record<string, any> | null} settings as they were deployed; `null` for a plugin that jobq 0.1.0 has pushed
+ * @property {Record<string, any>} settings as they were deployed
  * @property {string[]} secrets the names of the secrets; their values can't be read
  * @property {Date} deployedAt
  * @property {string} deployedBy the token and the address that deployed it; empty after a dry run
@@ -47,7 +46,6 @@ export function versionOf(raw) {
     type: raw.type,
     version: raw.version,
     digest: raw.digest,
-    state: raw.state,
     language: raw.language,
     codeSha256: raw.code_sha256,
     codeBytes: raw.code_bytes,
