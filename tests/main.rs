@@ -47,7 +47,7 @@ const SLOW_ON_POSTGRES: &[&str] = &[
     "daemon::step_follow_ups",
     "daemon::steps",
     "daemon::suspects",
-    "daemon::trial",
+    "daemon::versions",
     "deployments::ceiling",
     "deployments::fleet",
     "deployments::idle",

@@ -12,6 +12,7 @@ use jobq::plugins::CacheOptions;
 use jobq_harness::{Backend, TIMEOUT, eventually, guest, postgres, skip};
 use rusqlite::Connection;
 use serde_json::Value;
+use sha2::{Digest, Sha256};
 use tempfile::TempDir;
 
 /// The path of the binary under test.
@@ -29,6 +30,11 @@ pub(crate) fn shared_cache() -> CacheOptions {
 /// Returns a `[plugins]` table that selects the [`shared_cache`].
 pub(crate) fn plugins_table() -> String {
     format!("\n[plugins]\ncache_dir = {:?}\n", shared_cache().dir.display().to_string())
+}
+
+/// Returns the SHA-256 of a test guest, in hexadecimal.
+pub(crate) fn guest_digest(guest_name: &str) -> String {
+    hex::encode(Sha256::digest(fs::read(guest(guest_name)).unwrap()))
 }
 
 /// A directory with `jobq.toml` and `plugins/`.
@@ -329,6 +335,12 @@ impl TestProject {
             let rows = captured.stdout.lines().map(|line| serde_json::from_str::<Value>(line).unwrap());
             rows.into_iter().find(|row| row["type"] == job_type && row["state"] == state)
         })
+    }
+
+    /// Waits until a daemon serves `job_type` with this test guest.
+    pub(crate) fn await_version(&self, job_type: &str, guest_name: &str) {
+        let wanted = guest_digest(guest_name);
+        eventually("the new version", || (self.await_plugin(job_type, "serving")["digest"] == wanted).then_some(()));
     }
 }
 

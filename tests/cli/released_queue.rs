@@ -2,8 +2,7 @@
 
 use std::fs;
 
-use jobq_harness::{Backend, guest, postgres, repository};
-use sha2::{Digest, Sha256};
+use jobq_harness::{Backend, postgres, repository};
 
 use crate::project::{Server, TestProject};
 use crate::scripts::compile_engine;
@@ -99,28 +98,4 @@ fn finish_jobs(project: &TestProject) {
     let effects = fs::read_to_string(project.path("effects/all")).unwrap();
     assert!(effects.lines().count() == 1 && effects.contains(":slow"), "only the interrupted step reruns: {effects}");
     assert_eq!(["future", "dead"].map(|case| job(case)["status"].clone()), ["pending", "dead"]);
-}
-
-#[test]
-fn a_plugin_that_0_1_0_has_pushed_runs_as_a_deployment_and_its_copy_is_removed() {
-    let project = restore("0.1.0", "pushed");
-    let code = fs::read(guest("version_two")).unwrap();
-    let digest = hex::encode(Sha256::digest(&code));
-    let blob = |digits: &str| if project.server.is_some() { format!("'\\x{digits}'") } else { format!("x'{digits}'") };
-    let mut sql = String::new();
-    for name in ["greet", "edited"] {
-        let values = [blob(&digest), project.instant(0), "'ada'".to_owned(), blob(&hex::encode(&code))].join(", ");
-        sql += &format!("INSERT INTO jobs__plugin_files VALUES ('{name}', {values});");
-    }
-    match &project.server {
-        Some(Server { url, schema }) => run_script(&project, url, &format!("SET search_path TO {schema}; {sql}")),
-        None => project.execute(&sql),
-    }
-    fs::write(project.path("plugins/.fetched"), format!("greet {digest} 0\nedited {digest} 0\n")).unwrap();
-    project.plugin("greet", "version_two").plugin("edited", "version_one");
-
-    let _daemon = project.daemon();
-    assert_eq!(run(&project, &["enqueue", "greet", "--wait=3m"]), "version two");
-    assert_eq!(run(&project, &["enqueue", "edited", "--wait=3m"]), "version one");
-    assert!(!project.path("plugins/greet.wasm").exists() && !project.path("plugins/.fetched").exists());
 }

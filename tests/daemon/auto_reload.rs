@@ -4,11 +4,10 @@ use std::fs::{self, File};
 use std::io::Write;
 use std::os::unix::fs::symlink;
 
-use jobq_harness::{eventually, guest};
+use jobq_harness::eventually;
 use serde_json::Value;
-use sha2::{Digest, Sha256};
 
-use crate::project::{TestProject, plugins_table};
+use crate::project::{TestProject, guest_digest, plugins_table};
 
 /// Settings that give the type `a` the variable `COLOUR`.
 fn colour(value: &str) -> String {
@@ -20,15 +19,6 @@ fn run(project: &TestProject) -> String {
     let output = project.jobq(&["enqueue", "a", "{}", "--wait=5m"]);
     assert_eq!(output.code, 0, "{output:?}");
     output.stdout
-}
-
-fn digest(guest_name: &str) -> String {
-    hex::encode(Sha256::digest(fs::read(guest(guest_name)).unwrap()))
-}
-
-fn await_version(project: &TestProject, job_type: &str, guest_name: &str) {
-    let wanted = digest(guest_name);
-    eventually("the new version", || (project.await_plugin(job_type, "serving")["digest"] == wanted).then_some(()));
 }
 
 fn token(rest: &str) -> String {
@@ -104,18 +94,18 @@ fn a_plugin_whose_settings_are_rejected_waits_and_no_other_does() {
 
         project.configure(&mistake);
         project.plugin("a", "env").plugin("b", "version_two");
-        assert_eq!(project.await_plugin("a", "held")["digest"], digest("version_one"), "{mistake}");
+        assert_eq!(project.await_plugin("a", "held")["digest"], guest_digest("version_one"), "{mistake}");
         assert_eq!(project.await_settings_problem("")["remedy"], remedy, "{mistake}");
         if holds_all {
             project.await_plugin("b", "held");
         } else {
             assert_eq!(run(&project), old);
-            await_version(&project, "b", "version_two");
+            project.await_version("b", "version_two");
         }
 
         project.configure(&colour("red"));
-        await_version(&project, "a", "env");
-        await_version(&project, "b", "version_two");
+        project.await_version("a", "env");
+        project.await_version("b", "version_two");
         assert!(run(&project).contains("red"));
         daemon.stop();
     }
@@ -123,7 +113,7 @@ fn a_plugin_whose_settings_are_rejected_waits_and_no_other_does() {
 
 #[test]
 fn a_change_that_a_truncated_file_could_make_needs_a_request() {
-    let pinned = format!("[jobs.p]\ndigest = 'sha256:{}'\n", digest("noop"));
+    let pinned = format!("[jobs.p]\ndigest = 'sha256:{}'\n", guest_digest("noop"));
     let scoped = token("types = ['a']");
     for (before, after, reason) in [
         (scoped.as_str(), String::new(), "turns authentication off"),
@@ -235,11 +225,11 @@ fn without_automatic_reloads_a_changed_type_and_its_plugin_wait_for_a_request() 
     project.plugin("a", "env").plugin("b", "version_two");
     project.await_settings_problem("`worker.auto_reload` is off");
     project.await_plugin("a", "held");
-    await_version(&project, "b", "version_two");
+    project.await_version("b", "version_two");
     assert_eq!(run(&project), old);
 
     daemon.signal("HUP");
-    await_version(&project, "a", "env");
+    project.await_version("a", "env");
     assert!(run(&project).contains("red"));
     daemon.stop();
 }

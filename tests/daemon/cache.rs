@@ -5,7 +5,7 @@ use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
-use jobq_harness::{eventually, guest, skip};
+use jobq_harness::{guest, skip};
 use serde_json::Value;
 
 use crate::project::{CommandOutput, JOBQ, TestProject};
@@ -123,25 +123,6 @@ fn without_a_place_for_the_key_jobs_run_uncached_and_jobq_says_so() {
     assert!(run(&project, &[], &["check"]).stdout.contains("XDG_STATE_HOME"));
     assert!(run(&project, &[], &["plugin", "run", "plugins/e.wasm", "1"]).stderr.contains("XDG_STATE_HOME"));
     assert_eq!(code_files(&project.path(".jobq/cache")), [] as [PathBuf; 0]);
-}
-
-#[test]
-fn a_type_that_was_rolled_back_finds_its_version_in_the_former_cache() {
-    let project = project_with("[plugins]\ncache_dir = '.jobq/cache'\n[defaults]\nmax_attempts = 1\n");
-    project.plugin("e", "echo");
-    let daemon = project.daemon();
-    assert_eq!(project.jobq(&["enqueue", "e", "[1]", "--wait=5m"]).code, 0);
-    project.plugin_bytes("e", &wat::parse_str(r#"(module (func (export "_start") unreachable))"#).unwrap());
-    eventually("a rollback", || {
-        project.jobq(&["enqueue", "e", "[2]", "--wait=5m"]);
-        daemon.log().contains("is refused").then_some(())
-    });
-    daemon.stop();
-
-    fs::write(project.path("jobq.toml"), "").unwrap();
-    let daemon = project.daemon();
-    assert_eq!(project.jobq(&["enqueue", "e", "[3]", "--wait=1m"]).stdout, "[3]\n", "{}", daemon.log());
-    daemon.stop();
 }
 
 #[test]

@@ -68,8 +68,6 @@ fn many_deaths_are_reported_once_in_few_messages_and_a_late_queue_too() {
         (project.count("SELECT count(*) FROM jobs WHERE type = 'webhook' AND status = 'dead'") == 1).then_some(())
     });
     assert_eq!(reported(), 500);
-    let trusted = "SELECT count(*) FROM jobs WHERE type = 'webhook' AND NOT untrusted";
-    assert_eq!(project.count(trusted), 0, "a message quotes the errors of other jobs");
     let messages = messages.lock().unwrap();
     assert_eq!(messages.iter().filter(|message| is_late(message)).count(), 1, "{messages:#?}");
     // On a slow machine, the late job is reported before the first death.

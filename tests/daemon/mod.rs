@@ -36,6 +36,6 @@ mod step_follow_ups;
 mod steps;
 mod suspects;
 mod systemd;
-mod trial;
 mod unknown_imports;
+mod versions;
 mod webhook;

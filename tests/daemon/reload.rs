@@ -113,13 +113,11 @@ fn daemons_share_a_cache() {
         }
     }
     daemons.into_iter().for_each(crate::project::Daemon::stop);
-    let mut endings: Vec<_> = fs::read_dir(&cache)
+    let endings: Vec<_> = fs::read_dir(&cache)
         .unwrap()
         .map(|entry| entry.unwrap().path().extension().unwrap().to_string_lossy().into_owned())
         .collect();
-    endings.sort();
-    let each_once = ["cwasm", "cwasm", "wasm-copy", "wasm-copy"];
-    assert_eq!(endings, each_once, "nothing half-written is left");
+    assert_eq!(endings, ["cwasm", "cwasm"], "nothing half-written is left");
 }
 
 #[test]

@@ -155,20 +155,6 @@ fn a_long_suspect_neither_stalls_other_jobs_nor_takes_the_blame_for_them() {
 }
 
 #[test]
-fn a_version_whose_backlog_crashes_the_daemon_is_rolled_back() {
-    let mut it = Supervisor::new();
-    for guest in ["version_one", "http"] {
-        let old = it.project.await_plugin("a", "serving")["digest"].clone();
-        it.project.plugin("a", guest);
-        eventually("the new version", || (it.project.await_plugin("a", "serving")["digest"] != old).then_some(()));
-    }
-    it.enqueue_many("poison", 300, 1);
-    it.serve_until("all jobs to complete", |it| it.jobs("status = 'completed' AND attempts = 1") == 300);
-    let reason = it.project.await_plugin("a", "refused")["reason"].to_string();
-    assert!(reason.contains("crashed the daemon"), "{reason}");
-}
-
-#[test]
 fn crashes_of_different_daemons_add_up() {
     let mut it = Supervisor::new();
     let id = it.enqueue("a", "slow");
@@ -186,7 +172,7 @@ fn crashes_of_different_daemons_add_up() {
 }
 
 #[test]
-fn kills_and_traps_make_no_suspects_and_quarantine_nothing() {
+fn kills_and_traps_make_no_suspects() {
     let mut it = Supervisor::new();
     it.project.plugin("trap", "panic");
     it.enqueue_many("slow", 30, 99);
@@ -199,8 +185,6 @@ fn kills_and_traps_make_no_suspects_and_quarantine_nothing() {
     }
     it.await_slow(6);
     assert_eq!(it.jobs("crashes > 0"), 0);
-    let untouched = "SELECT count(*) FROM jobs__versions WHERE type = 'a' AND state = 'trial' AND bad_jobs = ''";
-    assert_eq!(it.project.count(untouched), 1);
     it.finish();
     assert_eq!(it.jobs("status = 'completed'"), 30);
 }

@@ -2,7 +2,7 @@
 
 use crate::project::TestProject;
 
-const SETTINGS: &str = "[defaults]\nmax_attempts = 1\ntrial = { off = true }
+const SETTINGS: &str = "[defaults]\nmax_attempts = 1
     [jobs.strict]\nplugin = 'p.wasm'
     [jobs.lenient]\nplugin = 'p.wasm'\nunknown_imports = 'trap'";
 

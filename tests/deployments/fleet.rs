@@ -11,7 +11,7 @@ use super::versions::marked;
 use crate::project::TestProject;
 use crate::server::client::Served;
 
-const CEILING: &str = "max_attempts = 100\nbackoff = { base = '0s', max = '0s' }\ntrial = { off = true }";
+const CEILING: &str = "max_attempts = 100\nbackoff = { base = '0s', max = '0s' }";
 
 /// Starts a daemon with a directory of its own, on the queue of `first`.
 fn join(first: &TestProject, more_settings: &str) -> Served {

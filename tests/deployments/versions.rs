@@ -1,4 +1,4 @@
-//! Deploying, restoring and deleting versions, and their trials.
+//! Deploying, restoring and deleting versions.
 
 use std::thread;
 
@@ -114,27 +114,22 @@ fn restoring_brings_back_the_code_the_settings_and_the_secrets() {
 }
 
 #[test]
-fn a_failed_trial_rolls_back_the_code_the_settings_and_the_secrets() {
+fn a_version_that_traps_serves_until_a_restore_and_its_dead_jobs_can_be_retried() {
     let served = start("");
     served.deploy("acme.a", &marked(1));
-    assert_eq!(served.result("acme.a"), "1 1 1 1");
-    let crashing =
-        with(with(wasm("panic"), "settings", marked(2)["settings"].take()), "secrets", marked(2)["secrets"].take());
-    served.deploy("acme.a", &crashing);
+    let trapping = served.deploy("acme.a", &wasm("panic"));
+    let project = &served.project;
+    project.enqueue_copies("acme.a", r#"{"message": "no"}"#, 20);
+    let dead = "SELECT count(*) FROM jobs WHERE status = 'dead'";
+    eventually("every job to die", || (project.count(dead) == 20).then_some(()));
+    assert_eq!(project.count("SELECT count(*) FROM jobs__attempts WHERE outcome = 'trapped'"), 20);
 
-    served.project.enqueue_copies("acme.a", r#"{"message": "no"}"#, 20);
-    let rolled_back =
-        "SELECT count(*) FROM jobs WHERE status = 'completed' AND result = '\"1 1 1 1\"' AND attempts = 1";
-    eventually("every job to run on the first version", || (served.project.count(rolled_back) == 21).then_some(()));
-    assert_eq!(served.read("acme", "/v1/types/acme.a")["state"], "quarantined");
-    served.try_deploy("acme.a", &crashing).refusal(409, "wrong_state", &["quarantined"]);
-    let restored = served.acme("POST", "/v1/types/acme.a/restore", &json!({ "version": 2 }));
-    restored.refusal(409, "wrong_state", &["quarantined"]);
-
-    let served = served.restart(KEY);
+    assert_eq!(served.acme("POST", "/v1/types/acme.a/restore", &json!({ "version": 1 })).json()["version"], 3);
     assert_eq!(served.result("acme.a"), "1 1 1 1");
-    served.deploy("acme.a", &marked(3));
-    assert_eq!(served.result("acme.a"), "3 3 3 3");
+    assert_eq!(project.count(dead), 20, "only a retry revives a dead job");
+    project.assert_exit(&["retry", "--digest", trapping["digest"].as_str().unwrap()], 0, "");
+    let completed = "SELECT count(*) FROM jobs WHERE status = 'completed' AND result = '\"1 1 1 1\"'";
+    eventually("every job to complete", || (project.count(completed) == 21).then_some(()));
 }
 
 #[test]

@@ -23,7 +23,6 @@ timeout = "1h"
 memory = "16MiB"
 max_write = "1MiB"
 max_attempts = 1
-trial = { off = true }
 [jobs.hostile]
 dirs = [{ host = "data", guest = "/data", write = true }]
 enqueue = ["unserved"]

@@ -1,4 +1,4 @@
-//! A daemon reloads scripts, tries them and rolls them back, as it does with any other plugin.
+//! A daemon reloads scripts, as it does any other plugin.
 
 use std::fs;
 use std::io::Write;
@@ -118,27 +118,4 @@ fn new_variables_apply_at_once_even_if_the_script_no_longer_loads() {
     eventually("an attempt with the new variable", || {
         project.jobq(&["enqueue", "a", "{}", "--wait=1m"]).stderr.contains("wrong NODE_ENV").then_some(())
     });
-}
-
-#[test]
-fn a_script_that_fails_its_trial_is_rolled_back_even_after_a_restart() {
-    let project = project("trial = { trip = 3, on = [\"timed_out\"] }\n");
-    project.script("a.ts", "export const handle = (): string => 'good'");
-    let daemon = project.daemon();
-    assert_eq!(project.job_result("a"), "good");
-    let good = project.await_plugin("a", "serving")["digest"].clone();
-
-    // The earlier version has to be parsed as TypeScript, although the file is now JavaScript.
-    project.script("a.js", "export function handle() { for (;;) {} }");
-    eventually("the new version", || (project.await_plugin("a", "serving")["digest"] != good).then_some(()));
-    fs::remove_file(project.path("plugins/a.ts")).unwrap();
-    let ids: Vec<String> = (0..3).map(|_| project.enqueue("a", "{}", &["--timeout", "1s"])).collect();
-    for id in ids {
-        project.await_status(&id, "completed");
-    }
-    assert_eq!(project.await_plugin("a", "refused")["digest"], good);
-
-    daemon.stop();
-    let _daemon = project.daemon();
-    assert_eq!(project.job_result("a"), "good");
 }

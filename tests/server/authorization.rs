@@ -5,13 +5,13 @@ use std::cell::Cell;
 use jobq_harness::eventually;
 use serde_json::{Value, json};
 
-use self::Expected::{Refused, Trusted, Untrusted};
+use self::Expected::{Allowed, Refused};
 use super::client::{Response, Served, token};
 
 /// The restricted callers may all use `target`, and none of them may use `hidden`. No worker serves either type.
 fn settings(server: &str) -> String {
-    let operator = token("operator", "'enqueue', 'operate', 'signal'");
-    let app = token("app", "'enqueue', 'signal'");
+    let operator = token("operator", "'enqueue', 'operate'");
+    let app = token("app", "'enqueue'");
     let worker = token("worker", "'enqueue', 'work', 'operate'");
     format!(
         "[queue]\nmax_payload = 2000\n[server]\n{server}\n\
@@ -47,13 +47,10 @@ const CALLERS: [(Caller, usize); 8] = [
 
 #[derive(Clone, Copy, Debug)]
 enum Expected {
-    Trusted,
-    Untrusted,
+    Allowed,
     /// Nothing is stored, and the error contains this text.
     Refused(&'static str),
 }
-
-const ALLOWED: [Expected; 5] = [Trusted, Trusted, Untrusted, Untrusted, Untrusted];
 
 struct Rule {
     name: &'static str,
@@ -67,22 +64,22 @@ const NO_JOB: Expected = Refused("no job");
 const NO_TYPE: Expected = Refused("may not use the job type `hidden`");
 
 const RULES: &[Rule] = &[
-    Rule { name: "a plain job", fields: |_| json!({}), expected: ALLOWED },
+    Rule { name: "a plain job", fields: |_| json!({}), expected: [Allowed; 5] },
     Rule {
         name: "another type",
         fields: |_| json!({ "type": "hidden" }),
-        expected: [Trusted, Trusted, NO_TYPE, NO_TYPE, Refused(r#"needs `enqueue = ["target", "hidden"]`"#)],
+        expected: [Allowed, Allowed, NO_TYPE, NO_TYPE, Refused(r#"needs `enqueue = ["target", "hidden"]`"#)],
     },
-    Rule { name: "a parent", fields: |queue| json!({ "after": [queue.add("target")] }), expected: ALLOWED },
+    Rule { name: "a parent", fields: |queue| json!({ "after": [queue.add("target")] }), expected: [Allowed; 5] },
     Rule {
         name: "a parent of another type",
         fields: |queue| json!({ "after": [queue.add("hidden")] }),
-        expected: [Trusted, Trusted, NO_JOB, NO_JOB, NO_JOB],
+        expected: [Allowed, Allowed, NO_JOB, NO_JOB, NO_JOB],
     },
     Rule {
         name: "a settled parent of another type",
         fields: |queue| json!({ "after_settled": [queue.add_cancelled("hidden")] }),
-        expected: [Trusted, Trusted, NO_JOB, NO_JOB, NO_JOB],
+        expected: [Allowed, Allowed, NO_JOB, NO_JOB, NO_JOB],
     },
     Rule { name: "a missing parent", fields: |_| json!({ "after": ["missing"] }), expected: [NO_JOB; 5] },
     Rule {
@@ -96,13 +93,13 @@ const RULES: &[Rule] = &[
         expected: [Refused("won't complete"), Refused("won't complete"), NO_JOB, NO_JOB, NO_JOB],
     },
     Rule {
-        name: "replacing a trusted job",
+        name: "replacing a job",
         fields: |queue| {
             let key = queue.unique_name();
             queue.served.project.enqueue("target", "{}", &["--key", &key]);
             json!({ "key": key, "replace": true })
         },
-        expected: ALLOWED,
+        expected: [Allowed; 5],
     },
     Rule {
         name: "a large payload",
@@ -113,19 +110,19 @@ const RULES: &[Rule] = &[
     Rule {
         name: "a high priority",
         fields: |_| json!({ "priority": 101 }),
-        expected: [Trusted, Trusted, Untrusted, Untrusted, Refused("`follow_ups.max_priority`")],
+        expected: [Allowed, Allowed, Allowed, Allowed, Refused("`follow_ups.max_priority`")],
     },
     Rule {
         name: "many attempts",
         fields: |_| json!({ "max_attempts": 26 }),
-        expected: [Trusted, Trusted, Untrusted, Untrusted, Refused("`follow_ups.max_attempts`")],
+        expected: [Allowed, Allowed, Allowed, Allowed, Refused("`follow_ups.max_attempts`")],
     },
 ];
 
 const NO_ROOM: Expected = Refused("`max_pending` in [server]");
 
 const FULL_QUEUE: Rule =
-    Rule { name: "a full queue", fields: |_| json!({}), expected: [Trusted, NO_ROOM, NO_ROOM, NO_ROOM, Untrusted] };
+    Rule { name: "a full queue", fields: |_| json!({}), expected: [Allowed, NO_ROOM, NO_ROOM, NO_ROOM, Allowed] };
 
 struct Queue {
     served: Served,
@@ -234,19 +231,15 @@ impl Queue {
 
             let is_this_job = format!("type <> 'follow' AND CAST(payload AS text) LIKE '%{marker}%'");
             let stored = self.count(&is_this_job);
-            let untrusted = self.count(&format!("{is_this_job} AND untrusted"));
             let expected = rule.expected[column];
             let is_as_expected = match (expected, &created) {
-                (Trusted, Ok(())) => stored == 1 && untrusted == 0,
-                (Untrusted, Ok(())) => stored == 1 && untrusted == 1,
+                (Allowed, Ok(())) => stored == 1,
                 (Refused(text), Err(error)) => stored == 0 && error.contains(text),
                 _ => false,
             };
             if !is_as_expected {
                 let name = rule.name;
-                violations.push(format!(
-                    "{name}, {caller:?}: expected {expected:?}, got {created:?}, {stored} stored, {untrusted} untrusted"
-                ));
+                violations.push(format!("{name}, {caller:?}: expected {expected:?}, got {created:?}, {stored} stored"));
             }
         }
         violations
@@ -309,22 +302,11 @@ fn a_guest_may_depend_on_its_own_job_but_not_on_another_of_its_type() {
 }
 
 #[test]
-fn a_schedule_is_trusted_and_needs_no_room() {
+fn a_schedule_needs_no_room() {
     let queue = Queue::start("max_pending = 1\n[schedules.tick]\ntype = 'target'\nevery = '1s'\noverlap = 'allow'");
     queue.add("target");
     assert_eq!(queue.post("operator", "/v1/schedules/tick/run", &json!({})).status / 100, 2);
     eventually("an occurrence", || (queue.count("type = 'target'") >= 3).then_some(()));
-    assert_eq!(queue.count("untrusted"), 0);
-}
-
-#[test]
-fn a_signal_is_as_trusted_as_its_sender() {
-    let queue = Queue::start("");
-    for (token, untrusted) in [("operator", 0), ("app", 1)] {
-        let id = queue.add("target");
-        assert_eq!(queue.post(token, "/v1/signals", &json!({ "id": id, "name": "go" })).status, 200);
-        assert_eq!(queue.count(&format!("id = '{id}' AND untrusted")), untrusted, "{token}");
-    }
 }
 
 #[test]

@@ -54,10 +54,9 @@ fn the_metrics_have_what_the_dashboard_and_the_alerts_ask_for() {
         r#"jobq_attempts_total{type="answers",outcome="failed"} 1"#,
         r#"jobq_wait_seconds_bucket{type="echo",le="+Inf"} 1"#,
         r#"jobq_jobs{type="answers",status="dead"} 1"#,
-        // These series must start at 0, so that alerts see the first dead job or quarantined version as an increase.
+        // These series must start at 0, so that alerts see the first dead job as an increase.
         r#"jobq_jobs{type="echo",status="dead"} 0"#,
         r#"jobq_jobs{type="idle",status="dead"} 0"#,
-        r#"jobq_plugin_versions{type="idle",state="quarantined"} 0"#,
         r#"jobq_ended_jobs{status="completed"} 1"#,
         r#"jobq_plugins{type="echo",state="serving"} 1"#,
         r#"jobq_plugin_loads_total{type="echo",result="loaded"} 1"#,

@@ -33,7 +33,6 @@ const OPERATIONS: &[&str] = &[
     "get /v1/jobs/{id}/steps",
     "get /v1/jobs/{id}/why",
     "get /v1/plugins",
-    "post /v1/plugins/{type}/release",
     "get /v1/schedules",
     "delete /v1/schedules/{name}",
     "put /v1/schedules/{name}",

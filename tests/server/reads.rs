@@ -1,9 +1,9 @@
 //! `GET`: every endpoint on a queue whose jobs are in known states.
 
-use serde_json::json;
+use serde_json::{Value, json};
 
 use super::client::Served;
-use crate::project::TestProject;
+use crate::project::{TestProject, guest_digest};
 
 #[test]
 fn lists_are_filtered_and_come_in_pages() {
@@ -138,36 +138,24 @@ fn bad_requests_name_what_is_wrong() {
 }
 
 #[test]
-fn the_history_marks_deployments_and_rollbacks_until_the_version_is_released() {
+fn the_history_marks_the_deployments_in_its_range() {
     let served = Served::with("", &[]);
-    let now = jobq::queue::Timestamp::now().as_millis();
-    let [old, deployed, rolled_back] = [7_200_000, 2_000, 1_000].map(|age| served.project.instant(now - age));
-    let digest = |byte: &str| match served.project.server {
-        Some(_) => format!("'\\x{}'", byte.repeat(32)),
-        None => format!("x'{}'", byte.repeat(32)),
-    };
-    served.project.execute(&format!(
-        "INSERT INTO jobs__versions (type, digest, activated_at, state, since)
-         VALUES ('v', {}, {old}, 'good', {old}), ('v', {}, {deployed}, 'quarantined', {rolled_back})",
-        digest("aa"),
-        digest("bb")
-    ));
-    let marks = |path| {
+    let project = &served.project;
+    let marks = |path| -> Vec<Value> {
         let history = served.get(path);
-        json!(
-            history["deployments"]
-                .as_array()
-                .unwrap()
-                .iter()
-                .map(|it| [&it["kind"], &it["digest"]])
-                .collect::<Vec<_>>()
-        )
+        history["deployments"].as_array().unwrap().iter().map(|mark| mark["digest"].clone()).collect()
     };
-    let bad = "bb".repeat(32);
-    assert_eq!(marks("/v1/history"), json!([["deployed", bad], ["rolled_back", bad]]));
-    assert_eq!(marks("/v1/history?type=other"), json!([]));
-    assert_eq!(served.post("/v1/plugins/v/release", "").json(), json!({ "type": "v", "digest": bad }));
-    served.post("/v1/plugins/v/release", "").problem(409, "wrong_state");
+    let mut digests = Vec::new();
+    for guest_name in ["version_one", "version_two"] {
+        project.plugin("v", guest_name);
+        digests.push(guest_digest(guest_name));
+        jobq_harness::eventually("the marker", || (marks("/v1/history") == digests).then_some(()));
+    }
+    assert!(marks("/v1/history?type=other").is_empty());
+
+    let two_hours_ago = project.instant(jobq::queue::Timestamp::now().as_millis() - 7_200_000);
+    project.execute(&format!("UPDATE jobs__versions SET activated_at = {two_hours_ago}"));
+    assert!(marks("/v1/history").is_empty());
 }
 
 #[test]

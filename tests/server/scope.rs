@@ -83,7 +83,6 @@ const ATTEMPTS: &[(&str, &str, u16)] = &[
     ("POST /v1/dead/{fingerprint}/retry", "", 404),
     ("POST /v1/types/{type}/pause", "", 403),
     ("POST /v1/types/*/pause", "", 403),
-    ("POST /v1/plugins/{type}/release", "", 403),
     ("POST /v1/types/{type}/resume", "", 403),
     ("GET /v1/types?type=hidden", "", 403),
     ("GET /v1/types?type=*", "", 200),

@@ -15,7 +15,7 @@ from pathlib import Path
 from harness.processes import Failure, background, log
 from harness.services import daemon
 
-# More than a plugin needs to pass its trial, during which each attempt costs extra.
+# These jobs aren't counted, because the first ones also pay for the daemon's start-up.
 WARM_UP_JOBS = 200
 JOBS = 2000
 

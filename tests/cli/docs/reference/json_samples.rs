@@ -33,11 +33,7 @@ fn example(usages: Usages, output: Value, note: &'static str) -> Example {
 
 pub(super) fn shared() -> Vec<Shared> {
     let (project, jobs) = fixture::project();
-    project.execute(
-        "INSERT INTO jobs__schedules (name, type, cron) VALUES ('nightly', 'report', '30 2 * * *');
-         INSERT INTO jobs__versions (type, digest, activated_at, state, since)
-         VALUES ('report', zeroblob(32), 1700000000000, 'quarantined', 1700000000000)",
-    );
+    project.execute("INSERT INTO jobs__schedules (name, type, cron) VALUES ('nightly', 'report', '30 2 * * *')");
     let sample = |usages: Usages, schema, args: &[&str]| Shared { usages, schema, output: first(&project, args) };
     vec![
         sample(&["enqueue", "schedule run"], "EnqueuedJob", &["enqueue", "report"]),
@@ -64,7 +60,6 @@ pub(super) fn shared() -> Vec<Shared> {
             &["schedule", "list"],
         ),
         sample(&["plugin list"], "Plugin", &["plugin", "list"]),
-        sample(&["plugin release"], "Released", &["plugin", "release", "report"]),
     ]
 }
 
