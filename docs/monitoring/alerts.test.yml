@@ -63,14 +63,12 @@ tests:
               summary: Jobs of type mail have died
               description: Dead jobs aren't retried automatically. `jobq list --status dead` shows their errors.
 
-  - name: the first job of a type that is known dies, and a first version is quarantined
+  - name: the first job of a type that is known dies
     interval: 1m
     input_series:
       - { series: 'jobq_jobs{job="jobq", instance="a", type="mail", status="dead"}', values: "0x30 1x90" }
-      - { series: 'jobq_plugin_versions{job="jobq", instance="a", type="mail", state="quarantined"}', values: "0x30 1x90" }
     alert_rule_test:
       - { eval_time: 30m, alertname: JobqJobsDie }
-      - { eval_time: 30m, alertname: JobqVersionQuarantined }
       - eval_time: 32m
         alertname: JobqJobsDie
         exp_alerts: [&died {
@@ -78,22 +76,14 @@ tests:
           exp_annotations: {
             summary: Jobs of type mail have died,
             description: "Dead jobs aren't retried automatically. `jobq list --status dead` shows their errors." } }]
-      - eval_time: 32m
-        alertname: JobqVersionQuarantined
-        exp_alerts: [&quarantined {
-          exp_labels: { severity: warning, job: jobq, type: mail },
-          exp_annotations: { summary: A new version of the plugin for mail crashed and was rolled back } }]
 
-  - name: a type appears with a dead job and a quarantined version
+  - name: a type appears with a dead job
     interval: 1m
     input_series:
       - { series: 'jobq_jobs{job="jobq", instance="a", type="mail", status="dead"}', values: "_x30 1x90" }
-      - { series: 'jobq_plugin_versions{job="jobq", instance="a", type="mail", state="quarantined"}', values: "_x30 1x90" }
     alert_rule_test:
       - { eval_time: 32m, alertname: JobqJobsDie, exp_alerts: [*died] }
-      - { eval_time: 32m, alertname: JobqVersionQuarantined, exp_alerts: [*quarantined] }
       - { eval_time: 50m, alertname: JobqJobsDie }
-      - { eval_time: 110m, alertname: JobqVersionQuarantined }
 
   - name: the daemon was away for an hour, while nothing died
     interval: 1m

@@ -57,15 +57,6 @@ groups:
           summary: The plugin for type {{ $labels.type }} is {{ $labels.state }}
           description: "`jobq plugin list` shows the reason. An earlier version may still be serving."
 
-      - alert: JobqVersionQuarantined
-        expr: |
-          max by (job, type) (delta(jobq_plugin_versions{state="quarantined"}[1h])) > 0
-          or (max by (job, type) (jobq_plugin_versions{state="quarantined"}) > 0
-            unless max by (job, type) (last_over_time(jobq_plugin_versions{state="quarantined"}[1d] offset 1h)))
-        labels: { severity: warning }
-        annotations:
-          summary: A new version of the plugin for {{ $labels.type }} crashed and was rolled back
-
       - alert: JobqDiskFull
         expr: min by (job, instance) (jobq_disk_free_bytes) < 200e6
         for: 1m
