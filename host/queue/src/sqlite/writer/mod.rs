@@ -2,11 +2,10 @@
 //!
 //! There is one write connection, because SQLite allows one writer anyway and its lock is unfair. Commands share a
 //! commit, because a durable commit costs as much as a hundred of them. The next batch gathers while one
-//! commits, and only completions may linger to fill it.
+//! commits.
 
 pub(crate) mod batch;
 pub(crate) mod checkpoint;
-pub(crate) mod linger;
 pub(crate) mod maintenance;
 pub(crate) mod pacer;
 pub(crate) mod quiet;
@@ -28,7 +27,6 @@ use self::batch::{
     each_on_a_savepoint, orders,
 };
 use self::checkpoint::Checkpointer;
-use self::linger::Linger;
 use self::maintenance::Maintenance;
 use self::pacer::Pacer;
 use self::quiet::Candidate;
@@ -84,15 +82,6 @@ struct WriteFailures {
 enum Message {
     Do(Box<dyn AnyCommand>),
     Close,
-}
-
-impl Message {
-    fn order(&self) -> Option<BatchOrder> {
-        match self {
-            Self::Do(command) => Some(command.order()),
-            Self::Close => None,
-        }
-    }
 }
 
 impl WriterThread {
@@ -228,7 +217,6 @@ struct WriterLoop<'c> {
     checkpointer: &'c Checkpointer,
     alarm: &'c Alarm,
     maintenance: Maintenance<'c>,
-    linger: Cell<Linger>,
     pacer: RefCell<Pacer>,
     /// The last value of `PRAGMA data_version`.
     data_version: Cell<Option<i64>>,
@@ -255,7 +243,6 @@ impl<'c> WriterLoop<'c> {
             checkpointer,
             maintenance: Maintenance::new(files, &options.table, checkpointer),
             alarm,
-            linger: Cell::default(),
             pacer: RefCell::default(),
             data_version: Cell::new(None),
             is_closing: Cell::new(false),
@@ -263,20 +250,15 @@ impl<'c> WriterLoop<'c> {
     }
 
     fn run(&self) {
-        let mut waiting = None;
         while !self.is_closing.get()
-            && let Some(message) = waiting.take().or_else(|| self.inbox.recv().ok())
+            && let Ok(message) = self.inbox.recv()
         {
             let mut batch = Batch::new();
             self.gather(&mut batch, Some(message));
             let mut batch = self.precheck(batch);
             if !batch.is_empty() {
-                self.linger(&mut batch);
                 self.yield_to_other_writers(&mut batch);
                 let committed = self.write(&mut batch);
-                // Look before replying, because a reply can cause the next command.
-                waiting = self.inbox.try_recv().ok();
-                self.linger.update(|linger| linger.after(orders(&batch), waiting.as_ref().and_then(Message::order)));
                 Replies { batch, committed }.send(self.shared.runtime.get());
             }
             // Skip maintenance when closing. `maintenance::close` then decides whether to checkpoint, and doesn't if
@@ -285,15 +267,6 @@ impl<'c> WriterLoop<'c> {
                 self.maintenance.run(&self.session);
             }
         }
-    }
-
-    /// Waits for one more command, if the batch should.
-    fn linger(&self, batch: &mut Batch) {
-        if self.is_closing.get() || batch.len() >= MAX_BATCH {
-            return;
-        }
-        let Some(time) = self.linger.get().time(orders(batch)) else { return };
-        self.gather(batch, self.inbox.recv_timeout(time).ok());
     }
 
     /// Leaves the lock free for as long as the pacer says, and adds the commands that arrive meanwhile to the batch.
@@ -560,44 +533,5 @@ mod tests {
         WriterLoop::new(&connection, &options, inbox_end, Arc::default(), &files, &checkpointer, &alarm).run();
         let rows: i64 = connection.query_row("SELECT count(*) FROM jobs", [], |row| row.get(0)).unwrap();
         assert_eq!(rows, 0);
-    }
-
-    /// Returns a command that runs `write`, and the receiver that keeps it from being abandoned.
-    fn command<R: Send + 'static>(order: BatchOrder, request: R, write: Write<R, ()>) -> (Message, impl Send + use<R>) {
-        let (reply, received) = oneshot::channel();
-        (Message::Do(Box::new(Command::new(order, request, None, Operation::Single(write), reply))), received)
-    }
-
-    #[test]
-    fn a_completion_takes_the_next_enqueue_along_only_after_one_has_held_up_an_enqueue() {
-        let directory = tempfile::tempdir().unwrap();
-        let (connection, files) = fresh(&directory);
-        let (inbox, inbox_end) = mpsc::channel();
-        let checkpointer = Checkpointer::start(files.clone(), crate::TableName::default()).unwrap();
-        let options = QueueOptions::new(files.database());
-        let alarm = Alarm::new(&files).unwrap();
-        let writer = WriterLoop::new(&connection, &options, inbox_end, Arc::default(), &files, &checkpointer, &alarm);
-        let orders_after_lingering = || {
-            let (complete, _completed) = command(BatchOrder::Complete, (), |_, ()| Ok(()));
-            let (enqueue, _enqueued) = command(BatchOrder::Enqueue, (), |_, ()| Ok(()));
-            let mut batch = Batch::new();
-            writer.gather(&mut batch, Some(complete));
-            inbox.send(enqueue).unwrap();
-            writer.linger(&mut batch);
-            writer.inbox.try_iter().for_each(drop);
-            orders(&batch).collect::<Vec<_>>()
-        };
-        assert_eq!(orders_after_lingering(), [BatchOrder::Complete]);
-
-        // An enqueue arrives while a completion is being written.
-        let (complete, _completed) = command(BatchOrder::Complete, inbox.clone(), |_, inbox| {
-            inbox.send(command(BatchOrder::Enqueue, (), |_, ()| Ok(())).0).unwrap();
-            inbox.send(Message::Close).unwrap();
-            Ok(())
-        });
-        inbox.send(complete).unwrap();
-        writer.run();
-        writer.is_closing.set(false);
-        assert_eq!(orders_after_lingering(), [BatchOrder::Enqueue, BatchOrder::Complete]);
     }
 }
