@@ -42,14 +42,6 @@ impl BatchOrder {
     }
 }
 
-/// Which writes a caller of [`Engine::watch`] must hear of at once.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Interest {
-    AnyChange,
-    /// Only those that may have left a job to claim.
-    Work,
-}
-
 /// A closure that runs in a transaction. It is called again if the transaction is rolled back and retried.
 pub(crate) trait Operation<T>: AsyncFn(&dyn Tx) -> sql::Result<T> + Send + 'static {}
 
@@ -122,15 +114,8 @@ pub(crate) trait Engine: Send + Sync + 'static {
 
     async fn set_tag_indexes(&self, tags: Vec<String>) -> Result<(), StoreError>;
 
-    /// Implements [`Inspector::wait_for_change`](crate::Inspector::wait_for_change) and
-    /// [`wait_for_work`](crate::Inspector::wait_for_work).
-    async fn watch(
-        &self,
-        interest: Interest,
-        since: ChangeCursor,
-        poll: Duration,
-        max_poll: Duration,
-    ) -> Result<ChangeCursor, StoreError>;
+    /// Implements [`Inspector::wait_for_change`](crate::Inspector::wait_for_change).
+    async fn watch(&self, since: ChangeCursor, poll: Duration, max_poll: Duration) -> Result<ChangeCursor, StoreError>;
 
     /// Counts jobs by type and status. A job has the status `running` from the moment that it is leased. If `by_start`
     /// is set, such a job counts as pending instead when its worker's lock file shows that the attempt hasn't started.

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use async_trait::async_trait;
 
-use super::backend::{Engine, Interest};
+use super::backend::Engine;
 use crate::liveness::started::StartNotes;
 use crate::ops::dispatch::obstacle;
 use crate::ops::lifecycle::{attempts, changes, dependencies, logs, steps, wait_state};
@@ -128,15 +128,6 @@ impl<E: Engine> Inspector for E {
         poll: Duration,
         max_poll: Duration,
     ) -> Result<ChangeCursor, StoreError> {
-        self.watch(Interest::AnyChange, since, poll, max_poll).await
-    }
-
-    async fn wait_for_work(
-        &self,
-        since: ChangeCursor,
-        poll: Duration,
-        max_poll: Duration,
-    ) -> Result<ChangeCursor, StoreError> {
-        self.watch(Interest::Work, since, poll, max_poll).await
+        self.watch(since, poll, max_poll).await
     }
 }

@@ -16,7 +16,7 @@ use super::runtime::writer::Writer;
 use super::server_clock::ServerClock;
 use super::stats::{activity, completed, health, upkeep};
 use super::{OpenError, PostgresOptions, prune};
-use crate::engine::backend::{BatchOrder, Engine, Interest, JobOf, ListOperation, Operation};
+use crate::engine::backend::{BatchOrder, Engine, JobOf, ListOperation, Operation};
 use crate::liveness::started::StartNotes;
 use crate::liveness::workers::Workers;
 use crate::model::retention::PruneCursor;
@@ -180,13 +180,7 @@ impl Engine for PostgresStore {
         Ok(())
     }
 
-    async fn watch(
-        &self,
-        _: Interest,
-        since: ChangeCursor,
-        _: Duration,
-        max_poll: Duration,
-    ) -> Result<ChangeCursor, StoreError> {
+    async fn watch(&self, since: ChangeCursor, _: Duration, max_poll: Duration) -> Result<ChangeCursor, StoreError> {
         self.watch.wait_for_change(since, max_poll).await
     }
 

@@ -21,7 +21,7 @@ use super::watch::ChangeWatcher;
 use super::watch::poll_timer::PollIntervals;
 use super::writer::WriterThread;
 use super::{OpenError, OpenMode, QueueOptions};
-use crate::engine::backend::{BatchOrder, Engine, Interest, JobOf, ListOperation, Operation};
+use crate::engine::backend::{BatchOrder, Engine, JobOf, ListOperation, Operation};
 use crate::liveness::started::StartNotes;
 use crate::liveness::workers::Workers;
 use crate::ops::lifecycle::{end_attempt, enqueue, rescue};
@@ -54,12 +54,11 @@ impl SqliteStore {
         let connection = open::writer(&options, mode)?;
         let files = Arc::new(DbFiles::of(&options.database)?);
         let workers = Arc::new(Workers::of(files.database(), &options.table)?);
-        let watch = ChangeWatcher::start(files.clone())?;
-        let writer = WriterThread::start(connection, options.clone(), files.clone(), watch.alarm())?;
+        let writer = WriterThread::start(connection, options.clone(), files.clone())?;
         Ok(Self {
             readers: Readers::start(files.clone(), writer.checkpointer(), &options)?,
             writer,
-            watch,
+            watch: ChangeWatcher::start(files.clone())?,
             files,
             workers,
             cleaner: CleanerState::default(),
@@ -230,14 +229,8 @@ impl Engine for SqliteStore {
         self.writer.precheck_then_write(BatchOrder::First, tags, precheck, |db, tags| tag_indexes::set(db, tags)).await
     }
 
-    async fn watch(
-        &self,
-        interest: Interest,
-        since: ChangeCursor,
-        poll: Duration,
-        max_poll: Duration,
-    ) -> Result<ChangeCursor, StoreError> {
-        self.watch.wait_for_change(interest, since, PollIntervals { polled: poll, watched: max_poll }).await
+    async fn watch(&self, since: ChangeCursor, poll: Duration, max_poll: Duration) -> Result<ChangeCursor, StoreError> {
+        self.watch.wait_for_change(since, PollIntervals { polled: poll, watched: max_poll }).await
     }
 
     async fn count_jobs(&self, by_start: bool) -> Result<Overview, StoreError> {

@@ -108,19 +108,4 @@ pub trait Inspector: Send + Sync + 'static {
         poll: Duration,
         max_poll: Duration,
     ) -> Result<ChangeCursor, StoreError>;
-
-    /// Like [`wait_for_change`](Self::wait_for_change), for a worker that looks for jobs. This store's own claims and
-    /// completions may be reported up to 100 ms late if they leave no job to claim.
-    ///
-    /// # Errors
-    ///
-    /// Returns only [fatal errors](StoreError::is_fatal).
-    async fn wait_for_work(
-        &self,
-        since: ChangeCursor,
-        poll: Duration,
-        max_poll: Duration,
-    ) -> Result<ChangeCursor, StoreError> {
-        self.wait_for_change(since, poll, max_poll).await
-    }
 }

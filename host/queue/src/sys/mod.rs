@@ -11,4 +11,4 @@ mod portable;
 use self::linux as system;
 #[cfg(any(not(target_os = "linux"), feature = "portable"))]
 use self::portable as system;
-pub(crate) use self::system::{FileEvents, boot_id};
+pub(crate) use self::system::{REPORTS_WRITES_TO_OPEN_FILES, boot_id};

@@ -261,7 +261,7 @@ async fn watch_for_changes(state: Arc<PoolState>, mut options: watch::Receiver<A
         let poll = settings.poll_interval;
         let max_poll = settings.max_poll_interval;
         let change = tokio::select! {
-            change = state.store.wait_for_work(seen, poll, max_poll) => change,
+            change = state.store.wait_for_change(seen, poll, max_poll) => change,
             Ok(()) = options.changed() => Ok(seen),
             () = tokio::time::sleep(MAX_SILENCE) => Ok(seen),
         };

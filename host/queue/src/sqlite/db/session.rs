@@ -40,8 +40,6 @@ pub(crate) struct Session<'c> {
     next_upkeep: Cell<Timestamp>,
     /// Whether this transaction repeats a failed one with savepoints, to find the rows that caused the failure.
     pub(crate) is_isolating: Cell<bool>,
-    /// Whether a claim in this transaction has found changed parents, and so may have released their children.
-    pub(crate) has_released_children: Cell<bool>,
     /// The error message of each write in this batch that hit a `RAISE(ROLLBACK)`, keyed by the write's jobs.
     /// That aborts the whole transaction despite savepoints, so the next run of the batch skips these writes.
     pub(crate) rollbacks: RefCell<BTreeMap<Vec<JobRef>, String>>,
@@ -72,7 +70,6 @@ impl<'c> Session<'c> {
             tally: RefCell::default(),
             next_upkeep: Cell::new(now.after(Self::UPKEEP_INTERVAL)),
             is_isolating: Cell::new(false),
-            has_released_children: Cell::new(false),
             rollbacks: RefCell::default(),
         }
     }
@@ -86,7 +83,6 @@ impl<'c> Session<'c> {
     pub(crate) fn tick(&self) {
         self.now.set(read_clock(self.clock.as_ref()));
         self.is_isolating.set(false);
-        self.has_released_children.set(false);
         self.take_tally();
     }
 

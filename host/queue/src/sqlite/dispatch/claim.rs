@@ -136,9 +136,6 @@ impl ClaimBackend for SqliteClaim<'_, '_> {
         };
         let (survey, has_groups) = self.db.first(SURVEY, [self.db.now().as_millis()], read)?.unwrap_or_default();
         self.has_groups = has_groups;
-        if survey.has_changed_parents {
-            self.db.has_released_children.set(true);
-        }
         Ok(survey)
     }
 

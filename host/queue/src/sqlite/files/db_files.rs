@@ -81,11 +81,6 @@ impl DbFiles {
         &self.log.path
     }
 
-    /// The log's index in shared memory.
-    pub(crate) fn index(&self) -> &Path {
-        &self.index.path
-    }
-
     /// Checks that every file is still the one that was opened. This costs three `stat` calls, or about 3 µs.
     ///
     /// # Errors

@@ -3,12 +3,12 @@
 //! SQLite's `data_version` changes when another connection commits. The watcher's connection never writes, so it sees
 //! every commit, including this process's. Its thread sleeps until the write-ahead log changes or the next poll is due.
 
-pub(crate) mod alarm;
+pub(crate) mod log_watch;
 pub(crate) mod poll_timer;
 
 use std::io;
 use std::sync::Arc;
-use std::sync::mpsc::{self, Receiver, Sender, TryRecvError};
+use std::sync::mpsc::{self, Receiver, RecvTimeoutError, Sender};
 use std::thread::{self, JoinHandle};
 use std::time::{Duration, Instant};
 
@@ -16,18 +16,14 @@ use parking_lot::Mutex;
 use rusqlite::Connection;
 use tokio::sync::oneshot;
 
-use self::alarm::Alarm;
-use self::poll_timer::{PollIntervals, PollTimer, WriteEvents};
+use self::log_watch::{LogWatch, WriteEvent};
+use self::poll_timer::{PollIntervals, PollTimer};
 use super::db::open;
 use super::files::db_files::DbFiles;
-use crate::engine::backend::Interest;
 use crate::{ChangeCursor, StoreError};
 
 /// Changes whenever another connection commits. Read from shared memory in about 3 µs.
 const DATA_VERSION: &str = "PRAGMA data_version";
-
-/// The longest time between a quiet commit and the poll that reports it.
-const MAX_QUIET_DELAY: Duration = Duration::from_millis(100);
 
 /// The pause after a failed poll. It doubles each time that the same error recurs.
 const INITIAL_BACKOFF: Duration = Duration::from_millis(50);
@@ -35,15 +31,18 @@ const MAX_BACKOFF: Duration = Duration::from_secs(5);
 
 /// Sends requests to the watcher thread.
 pub(super) struct ChangeWatcher {
-    /// `None` after [`close`](Self::close).
-    requests: Mutex<Option<Sender<WaitRequest>>>,
-    alarm: Arc<Alarm>,
+    inbox: Sender<Message>,
     thread: Mutex<Option<JoinHandle<()>>>,
+}
+
+enum Message {
+    Wait(WaitRequest),
+    Written(WriteEvent),
+    Close,
 }
 
 /// A request for the first change after `since`.
 struct WaitRequest {
-    interest: Interest,
     since: ChangeCursor,
     intervals: PollIntervals,
     reply: oneshot::Sender<Result<ChangeCursor, StoreError>>,
@@ -51,24 +50,22 @@ struct WaitRequest {
 
 impl ChangeWatcher {
     pub(super) fn start(files: Arc<DbFiles>) -> io::Result<Self> {
-        let (requests, inbox) = mpsc::channel();
-        let alarm = Arc::new(Alarm::new(&files)?);
+        let (inbox, inbox_end) = mpsc::channel();
+        let events = inbox.clone();
+        let log_watch = LogWatch::start(files.log(), move |event| _ = events.send(Message::Written(event)));
         let watcher = WatchLoop {
-            timer: PollTimer::new(alarm.has_file_events()),
+            timer: PollTimer::default(),
             files,
-            inbox,
-            alarm: alarm.clone(),
+            inbox: inbox_end,
+            _log_watch: log_watch,
+            event: None,
             connection: None,
             waiting: Vec::new(),
             newest: ChangeCursor::default(),
             last_error: None,
         };
         let thread = thread::Builder::new().name("jobq-watch".to_owned()).spawn(move || watcher.run())?;
-        Ok(Self { requests: Mutex::new(Some(requests)), alarm, thread: Mutex::new(Some(thread)) })
-    }
-
-    pub(super) fn alarm(&self) -> Arc<Alarm> {
-        self.alarm.clone()
+        Ok(Self { inbox, thread: Mutex::new(Some(thread)) })
     }
 
     /// Waits until the watcher has noticed a commit after `since`. The watcher's first poll always reports a commit,
@@ -79,25 +76,19 @@ impl ChangeWatcher {
     /// Returns only fatal errors. The watcher retries after all others.
     pub(super) async fn wait_for_change(
         &self,
-        interest: Interest,
         since: ChangeCursor,
         intervals: PollIntervals,
     ) -> Result<ChangeCursor, StoreError> {
         let (reply, received) = oneshot::channel();
-        match &*self.requests.lock() {
-            Some(requests) => {
-                requests.send(WaitRequest { interest, since, intervals, reply }).map_err(|_| StoreError::Closed)?;
-                self.alarm.wake();
-            }
-            None => return Err(StoreError::Closed),
-        }
+        let request = WaitRequest { since, intervals, reply };
+        self.inbox.send(Message::Wait(request)).map_err(|_| StoreError::Closed)?;
         received.await.unwrap_or(Err(StoreError::Closed))
     }
 
     /// Ends the thread and its connection.
     pub(super) async fn close(&self) {
-        self.requests.lock().take();
-        self.alarm.wake();
+        // Fails if the thread has already ended.
+        let _ = self.inbox.send(Message::Close);
         let Some(thread) = self.thread.lock().take() else { return };
         if !matches!(tokio::task::spawn_blocking(|| thread.join()).await, Ok(Ok(()))) {
             tracing::error!("the change watcher panicked");
@@ -107,8 +98,8 @@ impl ChangeWatcher {
 
 impl Drop for ChangeWatcher {
     fn drop(&mut self) {
-        self.requests.lock().take();
-        self.alarm.wake();
+        // The log watch also holds a sender, so the thread wouldn't notice that this one is gone.
+        let _ = self.inbox.send(Message::Close);
     }
 }
 
@@ -116,8 +107,10 @@ impl Drop for ChangeWatcher {
 struct WatchLoop {
     timer: PollTimer,
     files: Arc<DbFiles>,
-    inbox: Receiver<WaitRequest>,
-    alarm: Arc<Alarm>,
+    inbox: Receiver<Message>,
+    _log_watch: Option<LogWatch>,
+    /// The write event that has arrived since the last poll. Keeping it until the next poll holds back further events.
+    event: Option<WriteEvent>,
     /// The watcher's connection, and the `data_version` that it last reported. A failed query drops the connection, and
     /// the next poll opens a new one.
     connection: Option<(Connection, Option<i64>)>,
@@ -148,41 +141,35 @@ impl PersistentError {
 impl WatchLoop {
     /// Polls on schedule, until the `ChangeWatcher` is closed. Sleeps while there are no requests.
     fn run(mut self) {
-        while self.take_requests() {
-            let Some(intervals) = self.intervals() else {
-                self.alarm.sleep(None, false);
-                continue;
-            };
-            let now = Instant::now();
-            let mut due = self.timer.due(intervals, now);
-            if let Some(committed) = self.alarm.first_unreported_commit() {
-                due = due.min(committed + quiet_delay(self.waiting.iter().map(|request| request.interest)));
-            }
-            let left = due.saturating_duration_since(now);
-            if left.is_zero() {
-                self.poll();
-            } else if self.alarm.sleep(Some(left), self.timer.waits_for_writes()) {
-                self.timer.written(Instant::now());
+        loop {
+            self.waiting.retain(|request| !request.reply.is_closed());
+            match self.inbox.recv_timeout(self.time_until_poll()) {
+                Ok(Message::Wait(request)) => self.accept(request),
+                Ok(Message::Written(event)) => {
+                    self.event = Some(event);
+                    self.timer.written(Instant::now());
+                }
+                Err(RecvTimeoutError::Timeout) => self.poll(),
+                Ok(Message::Close) | Err(RecvTimeoutError::Disconnected) => return,
             }
         }
     }
 
-    /// Accepts new requests, and answers those whose change has already been seen. Returns `false` once the
-    /// `ChangeWatcher` is closed.
-    fn take_requests(&mut self) -> bool {
-        loop {
-            match self.inbox.try_recv() {
-                Ok(request) if request.since < self.newest => _ = request.reply.send(Ok(self.newest)),
-                Ok(request) => {
-                    self.waiting.push(request);
-                    self.timer.requested(Instant::now());
-                }
-                Err(TryRecvError::Empty) => break,
-                Err(TryRecvError::Disconnected) => return false,
-            }
+    fn time_until_poll(&self) -> Duration {
+        let Some(intervals) = self.intervals() else { return Duration::MAX };
+        let now = Instant::now();
+        self.timer.due(intervals, now).saturating_duration_since(now)
+    }
+
+    /// Answers the request if its change has already been seen, and otherwise lets it wait.
+    fn accept(&mut self, request: WaitRequest) {
+        if request.since < self.newest {
+            // Sending fails only if the caller has stopped waiting.
+            let _ = request.reply.send(Ok(self.newest));
+        } else {
+            self.waiting.push(request);
+            self.timer.requested(Instant::now());
         }
-        self.waiting.retain(|request| !request.reply.is_closed());
-        true
     }
 
     /// Returns the shortest poll intervals that any waiting request asks for, or `None` if no request is waiting.
@@ -195,26 +182,13 @@ impl WatchLoop {
     }
 
     fn poll(&mut self) {
-        let alarm = self.alarm.clone();
-        let written = alarm.take_file_events();
-        let (changed, has_quiet_commit) = alarm.report_quiet_commits(|| self.changed());
-        match changed {
+        drop(self.event.take());
+        match self.changed() {
             Ok(changed) => {
                 if self.last_error.take().is_some() {
                     tracing::info!("watching the queue for changes again");
                 }
-                // The timer would take a quiet commit for a lost event, and would look for more commits after it.
-                let is_quiet = has_quiet_commit && !written;
-                let events = self.timer.polled(Instant::now(), written, changed && !is_quiet);
-                if has_quiet_commit && written {
-                    self.timer.expect_commit();
-                }
-                if events == WriteEvents::Unreliable {
-                    tracing::warn!(
-                        "the system does not report all writes to the database files, so jobq polls for them from now \
-                         on"
-                    );
-                }
+                self.timer.polled(Instant::now(), changed);
                 if changed {
                     self.newest = self.newest.next();
                     self.reply(&Ok(self.newest));
@@ -247,7 +221,7 @@ impl WatchLoop {
         if is_new {
             tracing::warn!("cannot check whether the queue has changed, retrying: {}", last_error.text);
         }
-        self.timer.failed(Instant::now(), last_error.pause);
+        self.timer.back_off(Instant::now(), last_error.pause);
         self.last_error = Some(last_error);
     }
 
@@ -259,21 +233,9 @@ impl WatchLoop {
     }
 }
 
-/// Returns how long requests with these `interests` let a quiet commit go unreported.
-fn quiet_delay(interests: impl IntoIterator<Item = Interest>) -> Duration {
-    let only_work = interests.into_iter().all(|interest| interest == Interest::Work);
-    if only_work { MAX_QUIET_DELAY } else { Duration::ZERO }
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
-
-    #[test]
-    fn a_quiet_commit_is_reported_late_only_to_workers() {
-        assert_eq!(quiet_delay([Interest::Work, Interest::Work]), MAX_QUIET_DELAY);
-        assert_eq!(quiet_delay([Interest::Work, Interest::AnyChange]), Duration::ZERO);
-    }
 
     #[test]
     fn an_error_that_lasts_is_logged_once_and_costs_less_and_less() {

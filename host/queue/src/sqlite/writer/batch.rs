@@ -157,11 +157,6 @@ impl<R: Send + 'static, T: Send + 'static> AnyCommand for Command<R, T> {
 
 pub(crate) type Batch = Vec<Box<dyn AnyCommand>>;
 
-/// Returns the position of each command.
-pub(crate) fn orders(batch: &Batch) -> impl Iterator<Item = BatchOrder> {
-    batch.iter().map(|command| command.order())
-}
-
 /// The replies of a finished batch. Dropping it sends them.
 pub(crate) struct Replies {
     pub(crate) batch: Batch,

@@ -8,7 +8,6 @@ pub(crate) mod batch;
 pub(crate) mod checkpoint;
 pub(crate) mod maintenance;
 pub(crate) mod pacer;
-pub(crate) mod quiet;
 
 use std::cell::{Cell, RefCell};
 use std::sync::mpsc::{self, Receiver, Sender};
@@ -24,19 +23,17 @@ use tokio::sync::oneshot;
 
 use self::batch::{
     AnyCommand, Batch, BatchError, Command, Operation, Precheck, Replies, Run, Runner, Write, WriteJoined, all_or_none,
-    each_on_a_savepoint, orders,
+    each_on_a_savepoint,
 };
 use self::checkpoint::Checkpointer;
 use self::maintenance::Maintenance;
 use self::pacer::Pacer;
-use self::quiet::Candidate;
 use super::db::lock_wait::{LockWait, LockWaitError};
 use super::db::session::Session;
 use super::dispatch::claim;
 use super::files::db_files::DbFiles;
 use super::options::QueueOptions;
 use super::stats::{activity, upkeep};
-use super::watch::alarm::Alarm;
 use crate::engine::backend::BatchOrder;
 use crate::sql::{Sql, sql};
 use crate::{LongPoll, StoreError, WriteTimes};
@@ -85,19 +82,14 @@ enum Message {
 }
 
 impl WriterThread {
-    pub(super) fn start(
-        connection: Connection,
-        options: QueueOptions,
-        files: Arc<DbFiles>,
-        alarm: Arc<Alarm>,
-    ) -> io::Result<Self> {
+    pub(super) fn start(connection: Connection, options: QueueOptions, files: Arc<DbFiles>) -> io::Result<Self> {
         let (inbox, inbox_end) = mpsc::channel();
         let shared = Arc::<Shared>::default();
         let of_thread = shared.clone();
         let checkpointer = Arc::new(Checkpointer::start(files.clone(), options.table.clone())?);
         let checkpoints = checkpointer.clone();
         let run = move || {
-            WriterLoop::new(&connection, &options, inbox_end, of_thread, &files, &checkpoints, &alarm).run();
+            WriterLoop::new(&connection, &options, inbox_end, of_thread, &files, &checkpoints).run();
             checkpoints.close();
             maintenance::close(connection, &files);
         };
@@ -215,7 +207,6 @@ struct WriterLoop<'c> {
     shared: Arc<Shared>,
     files: &'c DbFiles,
     checkpointer: &'c Checkpointer,
-    alarm: &'c Alarm,
     maintenance: Maintenance<'c>,
     pacer: RefCell<Pacer>,
     /// The last value of `PRAGMA data_version`.
@@ -232,7 +223,6 @@ impl<'c> WriterLoop<'c> {
         shared: Arc<Shared>,
         files: &'c DbFiles,
         checkpointer: &'c Checkpointer,
-        alarm: &'c Alarm,
     ) -> Self {
         Self {
             session: Session::with_clock(connection, &options.table, options.clock.clone()),
@@ -242,7 +232,6 @@ impl<'c> WriterLoop<'c> {
             files,
             checkpointer,
             maintenance: Maintenance::new(files, &options.table, checkpointer),
-            alarm,
             pacer: RefCell::default(),
             data_version: Cell::new(None),
             is_closing: Cell::new(false),
@@ -393,27 +382,14 @@ impl<'c> WriterLoop<'c> {
     fn run_and_commit(&self, batch: &mut Batch, run: Runner) -> Result<Run, BatchError> {
         self.files.check()?;
         self.detect_external_commits()?;
-        let candidate = Candidate::of(&self.session, orders(batch))?;
         if run(&self.session, batch)? == Run::RolledBack {
             return Ok(Run::RolledBack);
         }
         activity::write(&self.session)?;
         upkeep::run_if_due(&self.session)?;
-        self.commit(candidate)?;
+        self.session.execute(sql!("COMMIT"), [])?;
         self.files.check()?;
         Ok(Run::Finished)
-    }
-
-    fn commit(&self, candidate: Option<Candidate>) -> Result<()> {
-        let commit = || self.session.execute(sql!("COMMIT"), []).map(drop);
-        // File events resume a moment after the lock is released, and another process could write in between.
-        let has_other_writers = self.pacer.borrow().has_other_writers(Instant::now());
-        match candidate {
-            Some(candidate) if !has_other_writers && candidate.is_quiet(&self.session)? => {
-                self.alarm.commit_quietly(commit)
-            }
-            _ => commit(),
-        }
     }
 
     fn detect_external_commits(&self) -> Result<()> {
@@ -488,8 +464,7 @@ mod tests {
         let directory = tempfile::tempdir().unwrap();
         let (connection, files) = fresh(&directory);
         connection.pragma_update(None, "max_page_count", 100).unwrap();
-        let alarm = Arc::new(Alarm::new(&files).unwrap());
-        let writer = WriterThread::start(connection, QueueOptions::new(files.database()), files, alarm).unwrap();
+        let writer = WriterThread::start(connection, QueueOptions::new(files.database()), files).unwrap();
 
         let mut stored = 0;
         let refused = loop {
@@ -529,8 +504,7 @@ mod tests {
         drop(call);
         drop(writer);
         let options = QueueOptions::new(files.database());
-        let alarm = Alarm::new(&files).unwrap();
-        WriterLoop::new(&connection, &options, inbox_end, Arc::default(), &files, &checkpointer, &alarm).run();
+        WriterLoop::new(&connection, &options, inbox_end, Arc::default(), &files, &checkpointer).run();
         let rows: i64 = connection.query_row("SELECT count(*) FROM jobs", [], |row| row.get(0)).unwrap();
         assert_eq!(rows, 0);
     }

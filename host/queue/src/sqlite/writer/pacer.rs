@@ -41,7 +41,7 @@ impl Pacer {
     }
 
     /// Whether another process has committed recently.
-    pub(crate) fn has_other_writers(&self, now: Instant) -> bool {
+    fn has_other_writers(&self, now: Instant) -> bool {
         self.last_external_commit.is_some_and(|commit| now.saturating_duration_since(commit) < MEMORY)
     }
 

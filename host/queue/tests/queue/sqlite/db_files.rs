@@ -76,13 +76,13 @@ async fn a_changed_link_is_another_database() {
 }
 
 #[test]
-#[cfg(all(target_os = "linux", not(feature = "portable")))]
 async fn waiting_for_a_change_ends_when_a_file_is_lost() {
+    const POLL: Duration = Duration::from_millis(10);
     for suffix in ["", "-wal", "-shm"] {
         let file = File::new();
         let store = file.store();
         let seen = store.wait_for_change(ChangeCursor::default(), NEVER, NEVER).await.unwrap();
-        let change = store.wait_for_change(seen, NEVER, NEVER);
+        let change = store.wait_for_change(seen, POLL, POLL);
         tokio::pin!(change);
         assert!(timeout(Duration::from_millis(20), &mut change).await.is_err());
         fs::remove_file(file.path().with_extension(format!("db{suffix}"))).unwrap();

@@ -42,25 +42,6 @@ async fn an_external_write_is_noticed_once() {
 }
 
 #[test]
-#[cfg(all(target_os = "linux", not(feature = "portable")))]
-async fn the_commits_of_a_lone_job_are_reported_without_regular_polls() {
-    const NEVER: Duration = Duration::from_secs(86_400);
-    let file = File::new();
-    let store = file.store();
-    let change_after =
-        async |seen| timeout(Duration::from_secs(600), store.wait_for_work(seen, NEVER, NEVER)).await.unwrap().unwrap();
-
-    let mut seen = change_after(ChangeCursor::default()).await;
-    for _ in 0..4 {
-        let (long_poll, claims) = jobq_queue::LongPoll::new(claim("work", 1));
-        store.start_long_poll(long_poll);
-        seen = tokio::join!(change_after(seen), store.enqueue(vec![job("work")])).0;
-        let claimed = claims.await.unwrap().unwrap().jobs.remove(0);
-        seen = tokio::join!(change_after(seen), store.complete(receipt(&claimed), "done".into(), vec![])).0;
-    }
-}
-
-#[test]
 async fn two_stores_claim_every_job_once() {
     let file = File::new();
     let stores = [file.store(), file.store()];
@@ -154,7 +135,7 @@ async fn external_commits_are_noticed_without_polling() {
     external.execute_batch("PRAGMA synchronous = NORMAL; PRAGMA wal_autocheckpoint = 0").unwrap();
     let mut seen = ChangeCursor::default();
     for size in (0..40).map(|round| round * 50) {
-        // Wait until the watcher is idle. Otherwise a poll that follows an earlier change might find the commit.
+        // Wait until all earlier commits have been reported.
         let change = loop {
             let mut change = Box::pin(store.wait_for_change(seen, NEVER, NEVER));
             match timeout(Duration::from_millis(150), &mut change).await {
