@@ -189,12 +189,12 @@ fn the_retry_of_a_group_of_dead_jobs_cannot_exceed_the_max_pending_of_an_inner_c
         assert_eq!(served.finish("acme.free.a", &json!({}))["status"], "dead");
     }
     let groups = served.read("acme", "/v1/dead");
-    let retry = format!("/v1/dead/{}/retry", groups["groups"][0]["fingerprint"].as_str().unwrap());
+    let retry = json!({ "filter": { "dead_group": groups["groups"][0]["fingerprint"] } });
 
     served.reload(&settings("[jobs.'acme.free.*']\nmax_pending = 1"));
-    served.acme("POST", &retry, &json!({})).refusal(429, "too_many_requests", &["acme.free.*"]);
+    served.acme("POST", "/v1/jobs/retry", &retry).refusal(429, "too_many_requests", &["acme.free.*"]);
     served.reload(&settings("[jobs.'acme.free.*']"));
-    assert_eq!(served.acme("POST", &retry, &json!({})).status, 200);
+    assert_eq!(served.acme("POST", "/v1/jobs/retry", &retry).status, 200);
 }
 
 #[test]

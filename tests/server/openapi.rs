@@ -13,7 +13,6 @@ const OPERATIONS: &[&str] = &[
     "post /v1/daemons/{worker}/pause",
     "post /v1/daemons/{worker}/resume",
     "get /v1/dead",
-    "post /v1/dead/{fingerprint}/retry",
     "get /v1/deployments",
     "get /v1/events",
     "get /v1/history",
@@ -64,10 +63,7 @@ const OPERATIONS: &[&str] = &[
     "post /v1/work/step/finish",
     "post /v1/work/step/history",
     "post /v1/work/step/retry",
-    "post /v1/work/step/sleep",
     "post /v1/work/step/wait-for-first",
-    "post /v1/work/step/wait-for-jobs",
-    "post /v1/work/step/wait-for-signal",
     "get /v1/workers",
 ];
 

@@ -80,7 +80,7 @@ const ATTEMPTS: &[(&str, &str, u16)] = &[
     ("POST /v1/signals", r#"{"id": "{id}", "name": "a"}"#, 404),
     ("POST /v1/signals", r#"{"type": "hidden", "key": "k", "name": "a"}"#, 403),
     ("POST /v1/signals", r#"{"type": "mine", "key": "k", "name": "a"}"#, 404),
-    ("POST /v1/dead/{fingerprint}/retry", "", 404),
+    ("POST /v1/jobs/retry", r#"{"filter": {"dead_group": "{fingerprint}"}}"#, 200),
     ("POST /v1/types/{type}/pause", "", 403),
     ("POST /v1/types/*/pause", "", 403),
     ("POST /v1/types/{type}/resume", "", 403),
@@ -114,10 +114,7 @@ const ATTEMPTS: &[(&str, &str, u16)] = &[
     ("POST /v1/work/step/retry", r#"{"lease": "{lease}", "name": "a"}"#, 403),
     ("POST /v1/work/step/history", r#"{"lease": "{lease}"}"#, 403),
     ("POST /v1/work/step/wait-for-first", r#"{"lease": "{lease}", "waits": [{"name": "a"}]}"#, 403),
-    ("POST /v1/work/step/sleep", r#"{"lease": "{lease}", "name": "a", "for_ms": 1}"#, 403),
-    ("POST /v1/work/step/wait-for-signal", r#"{"lease": "{lease}", "name": "a"}"#, 403),
-    ("POST /v1/work/step/wait-for-jobs", r#"{"lease": "{lease}", "name": "a", "ids": []}"#, 403),
-    ("POST /v1/work/step/wait-for-jobs", r#"{"lease": "{own}", "name": "a", "ids": ["{id}"]}"#, 400),
+    ("POST /v1/work/step/wait-for-first", r#"{"lease": "{own}", "waits": [{"name": "a", "ids": ["{id}"]}]}"#, 400),
     ("POST /v1/work/fail", r#"{"lease": "{lease}", "error": ""}"#, 403),
     ("POST /v1/work/snooze", r#"{"lease": "{lease}", "for_ms": 1}"#, 403),
     ("POST /v1/work/complete", r#"{"lease": "{lease}"}"#, 403),
@@ -257,6 +254,6 @@ fn newer_dead_jobs_of_other_types_do_not_hide_a_tokens_own() {
     served.project.execute(bury);
     let dead = get(&served, "limited", "/v1/dead");
     assert_eq!((&dead["counted"], &dead["more"]), (&json!(1), &json!(false)));
-    let retry = format!("/v1/dead/{}/retry", text(&dead["groups"][0]["fingerprint"]));
-    assert_eq!(served.send_as("limited", "POST", &retry, "").status, 200);
+    let retry = json!({ "filter": { "dead_group": dead["groups"][0]["fingerprint"] } });
+    assert_eq!(served.send_as("limited", "POST", "/v1/jobs/retry", &retry.to_string()).json()["retried"], 1);
 }

@@ -2,7 +2,7 @@
 
 use serde_json::{Value, json};
 
-use super::client::Served;
+use super::client::{Response, Served};
 
 const CHILDREN: [&str; 2] = ["0193a5c2-7f3b-7c1e-9d0a-000000000001", "0193a5c2-7f3b-7c1e-9d0a-000000000002"];
 
@@ -11,11 +11,25 @@ fn start() -> Served {
     Served::external("[worker]\nlease = '5m'\n[defaults]\ntimeout = '5m'")
 }
 
-/// Sends a step's request twice, as after a lost response, and returns the response that both get.
-fn step(served: &Served, operation: &str, lease: &Value, fields: &Value) -> Value {
-    let [first, second] = [(); 2].map(|()| served.report(&format!("step/{operation}"), lease, fields));
+fn request_wait(served: &Served, lease: &Value, wait: &Value) -> Response {
+    served.report("step/wait-for-first", lease, &json!({ "waits": [wait] }))
+}
+
+/// Requests a wait twice, as after a lost response, and returns the response that both get.
+fn wait_for(served: &Served, lease: &Value, wait: &Value) -> Value {
+    let [first, second] = [(); 2].map(|()| request_wait(served, lease, wait));
     assert_eq!((first.status, &first.body), (200, &second.body), "{first:?} {second:?}");
     first.json()
+}
+
+/// The response to a wait that isn't over.
+fn suspended() -> Value {
+    json!({ "suspended": true, "index": null, "value": null, "jobs": [], "poll_in_ms": null })
+}
+
+/// The response to a wait that is over, with its signal's value and its jobs.
+fn over(value: Option<&str>, jobs: &[Value]) -> Value {
+    json!({ "suspended": false, "index": 0, "value": value, "jobs": jobs, "poll_in_ms": null })
 }
 
 fn enqueue(served: &Served, lease: &Value, name: &str, jobs: &Value) {
@@ -32,8 +46,8 @@ fn a_sleep_suspends_the_job_until_its_time() {
     let nap = json!({ "name": "nap", "for_ms": 0 });
     let night = json!({ "name": "night", "for_ms": 3_600_000 });
     let lease = served.lease();
-    assert_eq!(step(&served, "sleep", &lease, &nap), json!({ "suspended": false }));
-    assert_eq!(step(&served, "sleep", &lease, &night), json!({ "suspended": true }));
+    assert_eq!(wait_for(&served, &lease, &nap), over(None, &[]));
+    assert_eq!(wait_for(&served, &lease, &night), suspended());
     served.report("complete", &lease, &json!({})).problem(409, "lease_lost");
     assert_eq!((served.outcomes(&id), &served.job(&id)["waiting"]), (vec![json!("snoozed")], &json!("scheduled")));
 }
@@ -43,12 +57,12 @@ fn a_signal_resumes_the_job_and_one_during_an_attempt_is_kept() {
     let served = start();
     let id = served.add(&json!({ "max_attempts": 1 }));
     let send = |name: &str| served.post("/v1/signals", &json!({ "id": id, "name": name }).to_string()).status;
-    let wait = |lease: &Value, fields: Value| step(&served, "wait-for-signal", lease, &fields);
-    let received = json!({ "suspended": false, "value": "null" });
+    let wait = |lease: &Value, fields: Value| wait_for(&served, lease, &fields);
+    let received = over(Some("null"), &[]);
     let first = served.lease();
     assert_eq!(send("early"), 200);
     assert_eq!(wait(&first, json!({ "name": "early" })), received);
-    assert_eq!(wait(&first, json!({ "name": "go" })), json!({ "suspended": true, "value": null }));
+    assert_eq!(wait(&first, json!({ "name": "go" })), suspended());
     assert_eq!(send("go"), 200);
 
     let second = served.lease();
@@ -57,7 +71,7 @@ fn a_signal_resumes_the_job_and_one_during_an_attempt_is_kept() {
         [received.clone(), received]
     );
     let timed_out = wait(&second, json!({ "name": "never", "timeout_ms": 0 }));
-    assert_eq!(timed_out, json!({ "suspended": false, "value": null }));
+    assert_eq!(timed_out, over(None, &[]));
     served.done("complete", &second, &json!({}));
     assert_eq!(served.outcomes(&id), ["snoozed", "completed"]);
 }
@@ -69,17 +83,17 @@ fn a_worker_chooses_the_ids_of_its_children_and_gets_their_outcomes() {
     let lease = served.lease();
     enqueue(&served, &lease, "spawn", &json!(CHILDREN.map(|id| json!({ "type": "invoice", "id": id }))));
     let wait = json!({ "name": "all", "ids": [CHILDREN[1], CHILDREN[0]] });
-    assert_eq!(step(&served, "wait-for-jobs", &lease, &wait), json!({ "suspended": true, "jobs": [] }));
+    assert_eq!(wait_for(&served, &lease, &wait), suspended());
     served.done("complete", &served.lease(), &json!({ "result": { "n": 1 } }));
     served.done("fail", &served.lease(), &json!({ "error": "no", "retry": false }));
 
     let lease = served.lease();
-    let jobs = json!([
-        { "id": CHILDREN[1], "status": "dead", "result": null, "error": "no" },
-        { "id": CHILDREN[0], "status": "completed", "result": r#"{"n":1}"#, "error": null },
-    ]);
-    assert_eq!(step(&served, "wait-for-jobs", &lease, &wait), json!({ "suspended": false, "jobs": jobs }));
-    served.report("step/wait-for-jobs", &lease, &json!({ "name": "all", "ids": CHILDREN })).problem(400, "bad_request");
+    let jobs = [
+        json!({ "id": CHILDREN[1], "status": "dead", "result": null, "error": "no" }),
+        json!({ "id": CHILDREN[0], "status": "completed", "result": r#"{"n":1}"#, "error": null }),
+    ];
+    assert_eq!(wait_for(&served, &lease, &wait), over(None, &jobs));
+    request_wait(&served, &lease, &json!({ "name": "all", "ids": CHILDREN })).problem(400, "bad_request");
 }
 
 #[test]
@@ -90,15 +104,15 @@ fn an_external_type_can_be_granted_the_results_of_its_parents() {
     served.done("complete", &served.lease(), &json!({ "result": 7 }));
     let lease = served.lease();
     let wait = json!({ "name": "parent", "ids": [parent] });
-    served.report("step/wait-for-jobs", &lease, &wait).problem(400, "bad_request");
+    request_wait(&served, &lease, &wait).problem(400, "bad_request");
     served.reload(
         "[worker]\nlease = '5m'\n[jobs.invoice]\nhandler = 'external'\ntimeout = '5m'\nread_results = ['invoice']",
     );
 
     // The running attempt keeps the rules of its claim.
-    served.report("step/wait-for-jobs", &lease, &wait).problem(400, "bad_request");
+    request_wait(&served, &lease, &wait).problem(400, "bad_request");
     served.done("snooze", &lease, &json!({ "for_ms": 0 }));
-    assert_eq!(step(&served, "wait-for-jobs", &served.lease(), &wait)["jobs"][0]["result"], "7");
+    assert_eq!(wait_for(&served, &served.lease(), &wait)["jobs"][0]["result"], "7");
 }
 
 #[test]
@@ -123,21 +137,22 @@ fn a_refused_request_leaves_the_attempt_running() {
     served.report("step/begin", &lease, &json!({ "name": "open" }));
     let with_ids = |ids: &[&str]| ids.iter().map(|id| json!({ "type": "invoice", "id": id })).collect::<Vec<_>>();
     let unused = "0193a5c2-7f3b-7c1e-9d0a-000000000003";
-    for (operation, fields) in [
-        ("step/wait-for-jobs", json!({ "name": "foreign", "ids": [other] })),
-        ("step/wait-for-jobs", json!({ "name": "held", "ids": [CHILDREN[0]] })),
-        ("step/wait-for-jobs", json!({ "name": "cycle", "ids": [CHILDREN[1]] })),
-        ("step/wait-for-jobs", json!({ "name": "itself", "ids": [id] })),
-        ("step/wait-for-jobs", json!({ "name": "many", "ids": vec![CHILDREN[1]; 10_001] })),
-        ("step/wait-for-signal", json!({ "name": "" })),
-        ("step/wait-for-signal", json!({ "name": "spawn" })),
-        ("step/sleep", json!({ "name": "spawn", "for_ms": 1 })),
-        ("step/finish", json!({ "name": "open", "enqueue": with_ids(&["order-1"]) })),
-        ("step/finish", json!({ "name": "open", "enqueue": with_ids(&[&other]) })),
-        ("step/finish", json!({ "name": "open", "enqueue": with_ids(&[unused, unused]) })),
+    for wait in [
+        json!({ "name": "foreign", "ids": [other] }),
+        json!({ "name": "held", "ids": [CHILDREN[0]] }),
+        json!({ "name": "cycle", "ids": [CHILDREN[1]] }),
+        json!({ "name": "itself", "ids": [id] }),
+        json!({ "name": "many", "ids": vec![CHILDREN[1]; 10_001] }),
+        json!({ "name": "" }),
+        json!({ "name": "spawn" }),
+        json!({ "name": "spawn", "for_ms": 1 }),
     ] {
-        let response = served.report(operation, &lease, &fields);
-        assert_eq!(response.status, 400, "{operation} {}: {response:?}", fields["name"]);
+        let response = request_wait(&served, &lease, &wait);
+        assert_eq!(response.status, 400, "{}: {response:?}", wait["name"]);
+    }
+    for jobs in [with_ids(&["order-1"]), with_ids(&[&other]), with_ids(&[unused, unused])] {
+        let response = served.report("step/finish", &lease, &json!({ "name": "open", "enqueue": jobs }));
+        assert_eq!(response.status, 400, "{jobs:?}: {response:?}");
     }
     served.post("/v1/jobs", &with_ids(&[unused])[0].to_string()).problem(400, "bad_request");
     served.post("/v1/jobs/bulk", &json!(with_ids(&[unused])).to_string()).problem(400, "bad_request");
@@ -145,5 +160,5 @@ fn a_refused_request_leaves_the_attempt_running() {
     assert_eq!((&job["status"], job["steps"].as_array().unwrap().len()), (&json!("running"), 2));
 
     served.post(&format!("/v1/jobs/{id}/cancel"), "");
-    served.report("step/wait-for-signal", &lease, &json!({ "name": "go" })).problem(409, "lease_lost");
+    request_wait(&served, &lease, &json!({ "name": "go" })).problem(409, "lease_lost");
 }

@@ -154,9 +154,12 @@ fn the_jobs_of_a_filter_are_changed_together() {
     assert_eq!(retried, json!({ "retried": 1, "key_taken": 0, "no_step": 0, "changed_meanwhile": 0 }));
     let dead = || served.get("/v1/dead")["groups"].as_array().unwrap().first().cloned();
     let group = eventually("three dead jobs", || dead().filter(|group| group["count"] == 3));
-    let path = format!("/v1/dead/{}/retry", group["fingerprint"].as_str().unwrap());
-    assert_eq!(served.send("POST", &path, &[], "").json()["retried"], 3);
-    served.send("POST", "/v1/dead/0000/retry", &[], "").problem(404, "not_found");
+    let retry_group = |fingerprint: &Value| {
+        let selection = json!({ "filter": { "dead_group": fingerprint } });
+        served.post("/v1/jobs/retry", &selection.to_string()).json()["retried"].clone()
+    };
+    assert_eq!(retry_group(&json!("0000")), 0);
+    assert_eq!(retry_group(&group["fingerprint"]), 3);
     eventually("three dead jobs again", || dead().filter(|group| group["count"] == 3));
     let deleted = served.post("/v1/jobs/delete", r#"{"filter": {"type": "answers"}, "limit": 2}"#).json();
     assert_eq!(deleted, json!({ "deleted": 2, "changed_meanwhile": 0, "kept": 0 }));
@@ -207,13 +210,14 @@ fn a_confirmed_bulk_change_touches_only_the_jobs_that_were_counted() {
     let fingerprint = served.get("/v1/dead")["groups"][0]["fingerprint"].as_str().unwrap().to_owned();
     let count = |fingerprint: &str| served.get(&format!("/v1/jobs/count?dead_group={fingerprint}"))["count"].clone();
     assert_eq!([count(&fingerprint), count("other")], [3, 0]);
-    let group = format!("/v1/dead/{fingerprint}/retry");
-    let of_group = served.post(&group, r#"{"dry_run": true}"#).json();
+    let group = json!({ "dead_group": fingerprint });
+    let of_group = served.post("/v1/jobs/retry", &json!({ "filter": group, "dry_run": true }).to_string()).json();
     let of_filter = served.post("/v1/jobs/delete", r#"{"all": true, "dry_run": true}"#).json();
     assert_eq!((&of_group["matched"], &of_filter["matched"]), (&json!(3), &json!(3)));
     bury(5);
     served.post("/v1/jobs/delete", r#"{"all": true, "only": null}"#).problem(400, "bad_request");
-    assert_eq!(served.post(&group, &json!({ "only": of_group["selection"] }).to_string()).json()["retried"], 3);
+    let retry = json!({ "filter": group, "only": of_group["selection"] }).to_string();
+    assert_eq!(served.post("/v1/jobs/retry", &retry).json()["retried"], 3);
     let delete = json!({ "all": true, "limit": 3, "only": of_filter["selection"] }).to_string();
     assert_eq!(served.post("/v1/jobs/delete", &delete).json()["deleted"], 0, "they no longer match");
     served.post("/v1/jobs/cancel", r#"{"all": true}"#);

@@ -58,7 +58,8 @@ fn a_sleep_wakes_up_by_the_clock_of_the_database() {
         let served = serve(offset);
         let project = &served.project;
         served.add(&json!({}));
-        let response = served.report("step/sleep", &served.lease(), &json!({ "name": "nap", "for_ms": 86_400_000 }));
+        let sleep = json!({ "waits": [{ "name": "nap", "for_ms": 86_400_000 }] });
+        let response = served.report("step/wait-for-first", &served.lease(), &sleep);
         assert_eq!(response.json()["suspended"], true);
         project.enqueue("steps", r#"[{"op": "wait", "name": "nap", "ms": 86400000}]"#, &[]);
         eventually("both sleeps to be stored", || {

@@ -53,7 +53,7 @@ export function confirmSelected(verb: Verb, jobs: Seen[], onDone: () => void): v
 
 export function RetryGroup({ group }: { group: DeadGroup }) {
   const run = async () => {
-    const counted = await countJobs('retry', `v1/dead/${encodeURIComponent(group.fingerprint)}/retry`, {});
+    const counted = await countJobs('retry', 'v1/jobs/retry', { filter: { dead_group: group.fingerprint } });
     confirm('retry', counted, <>This applies to dead {group.type} jobs with the error <code>{group.pattern}</code></>);
   };
   return (

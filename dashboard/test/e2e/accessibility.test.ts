@@ -19,7 +19,7 @@ async function screens(daemon: Daemon): Promise<string[]> {
   await daemon.post('/v1/work/step/begin', { lease, name: 'start' });
   await daemon.post('/v1/work/step/finish', { lease, name: 'start', enqueue: [{ id: child, type: 'flaky', payload: { then: 'fatal' } }] });
   await daemon.get(`/v1/jobs/${child}?wait=60s`);
-  await daemon.post('/v1/work/step/wait-for-jobs', { lease, name: 'sent', ids: [child] });
+  await daemon.post('/v1/work/step/wait-for-first', { lease, waits: [{ name: 'sent', ids: [child] }] });
   await daemon.post('/v1/work/complete', { lease, enqueue: [{ type: 'flaky' }] });
   const jobs = [dead, done, running, stepped].map((id) => `/jobs/${id}`);
   return ['/', '/jobs?search=ana', '/dead', '/types', '/types?type=flaky', '/schedules', '/daemons', ...jobs];

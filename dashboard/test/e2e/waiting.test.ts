@@ -6,7 +6,7 @@ import { confirm, expect, test } from './fixtures';
 /** Adds a job that waits for the signal `approved`, and returns its id. */
 async function awaitingApproval(daemon: Daemon, timeout_ms?: number): Promise<string> {
   const id = await daemon.enqueue({}, { type: 'mail' });
-  await daemon.post('/v1/work/step/wait-for-signal', { lease: (await daemon.claim()).lease, name: 'approved', timeout_ms });
+  await daemon.post('/v1/work/step/wait-for-first', { lease: (await daemon.claim()).lease, waits: [{ name: 'approved', timeout_ms }] });
   return id;
 }
 
@@ -29,7 +29,7 @@ test('a job says which signal it waits for, and is sent it', async ({ page, star
   await expect(page.getByRole('list', { name: 'Signals' })).toContainText(json);
 
   const { lease } = await daemon.claim();
-  expect(await daemon.post('/v1/work/step/wait-for-signal', { lease, name: 'approved' })).toEqual({ suspended: false, value: json });
+  expect(await daemon.post('/v1/work/step/wait-for-first', { lease, waits: [{ name: 'approved' }] })).toMatchObject({ suspended: false, value: json });
   await expect(page.locator('.step code')).toContainText(json);
 });
 
@@ -55,7 +55,7 @@ test('a job links the children that it waits for, and is cancelled with them', a
   const ids = [randomUUID(), randomUUID()];
   await daemon.post('/v1/work/step/begin', { lease, name: 'spawn' });
   await daemon.post('/v1/work/step/finish', { lease, name: 'spawn', enqueue: ids.map((id) => ({ id, type: 'mail' })) });
-  await daemon.post('/v1/work/step/wait-for-jobs', { lease, name: 'sent', ids });
+  await daemon.post('/v1/work/step/wait-for-first', { lease, waits: [{ name: 'sent', ids }] });
   await daemon.post(`/v1/jobs/${ids[0]}/cancel`, {});
 
   await page.goto(`${daemon.url}/#/jobs/${id}`);

@@ -71,14 +71,14 @@ test('a snooze by the handler is shown as a snooze', async ({ page, start }) => 
 test('one dead child among 120 marks its wait, and is listed first', async ({ page, start }) => {
   const daemon = await start();
   const { id, lease, ids } = await withChildren(daemon, 120);
-  await daemon.post('/v1/work/step/wait-for-jobs', { lease, name: 'sent', ids });
+  await daemon.post('/v1/work/step/wait-for-first', { lease, waits: [{ name: 'sent', ids }] });
   for (const _ of ids) {
     const child = await daemon.claim();
     if (child.id === ids[7]) await daemon.post('/v1/work/fail', { lease: child.lease, error: 'no mailbox', retry: false });
     else await daemon.post('/v1/work/complete', { lease: child.lease });
   }
   const resumed = await daemon.claim();
-  await daemon.post('/v1/work/step/wait-for-jobs', { lease: resumed.lease, name: 'sent', ids });
+  await daemon.post('/v1/work/step/wait-for-first', { lease: resumed.lease, waits: [{ name: 'sent', ids }] });
   await daemon.post('/v1/work/fail', { lease: resumed.lease, error: 'a mail bounced', retry: false });
 
   await page.goto(`${daemon.url}/#/jobs/${id}`);
@@ -98,7 +98,7 @@ for (const [isChecked, status] of [[false, 'pending'], [true, 'cancelled']] as c
   test(`a child that isn't awaited is ${status} if the option to cancel it is ${isChecked ? 'on' : 'off'}`, async ({ page, start }) => {
     const daemon = await start();
     const { id, lease, ids } = await withChildren(daemon, 1);
-    await daemon.post('/v1/work/step/sleep', { lease, name: 'nap', for_ms: 3_600_000 });
+    await daemon.post('/v1/work/step/wait-for-first', { lease, waits: [{ name: 'nap', for_ms: 3_600_000 }] });
     await page.goto(`${daemon.url}/#/jobs/${id}`);
     await page.getByRole('button', { name: 'Cancel…' }).click();
     await page.getByLabel('Also cancel all unfinished jobs').setChecked(isChecked);

@@ -268,7 +268,6 @@ fn changing(routes: Routes) -> Routes {
             |it| it.details(details::CHANGE_MANY).scoped(),
             changes::delete_many,
         )
-        .post("/v1/dead/{fingerprint}/retry", "Retry a group of dead jobs", |it| it.scoped(), dead::retry)
         .post("/v1/types/{type}/pause", "Pause a job type, or all types with `*`", |it| it.scoped(), types::pause)
         .post(
             "/v1/types/{type}/resume",
@@ -402,27 +401,9 @@ fn working(routes: Routes) -> Routes {
         )
         .post(
             "/v1/work/step/wait-for-first",
-            "Get the first of several waits that is over, or suspend the job until one is",
+            "Sleep, or wait for signals or jobs; suspends the job until the first wait is over",
             |it| it.details(details::SUSPEND).scoped().for_role(Role::Work).repeatable().lock_timeout(),
             work_waits::first,
-        )
-        .post(
-            "/v1/work/step/sleep",
-            "Suspend the job until its wake-up time",
-            |it| it.details(details::SUSPEND).scoped().for_role(Role::Work).lock_timeout(),
-            work_waits::sleep,
-        )
-        .post(
-            "/v1/work/step/wait-for-signal",
-            "Get a signal, or suspend the job until it arrives or the wait times out",
-            |it| it.details(details::SUSPEND).scoped().for_role(Role::Work).lock_timeout(),
-            work_waits::signal,
-        )
-        .post(
-            "/v1/work/step/wait-for-jobs",
-            "Get the outcomes of other jobs, or suspend the job until they have finished",
-            |it| it.details(details::SUSPEND).scoped().for_role(Role::Work).repeatable().lock_timeout(),
-            work_waits::jobs,
         )
         .post(
             "/v1/work/complete",

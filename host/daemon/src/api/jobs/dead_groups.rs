@@ -40,7 +40,7 @@ pub struct DeadGroup {
     pub error: String,
     /// The error with each variable part, such as an id, an address or a path, replaced by `…`.
     pattern: String,
-    /// Identifies the group.
+    /// Identifies the group. To list or retry its jobs over HTTP, pass this as the filter `dead_group`.
     fingerprint: String,
     /// The number of dead jobs in the group.
     pub count: usize,
@@ -65,9 +65,10 @@ impl DeadGroups {
         Filter { states: vec![Status::Dead], order: Order::Ended, limit: GROUPED, ..Filter::default() }
     }
 
-    /// Returns the jobs of the group with this fingerprint, or `None` if there is no such group.
-    pub(crate) fn jobs_of(self, fingerprint: &str) -> Option<Vec<JobRef>> {
-        self.groups.into_iter().find(|group| group.fingerprint == fingerprint).map(|group| group.jobs)
+    /// Returns the jobs of the group with this fingerprint, or no jobs if there is no such group.
+    pub(crate) fn jobs_of(self, fingerprint: &str) -> Vec<JobRef> {
+        let group = self.groups.into_iter().find(|group| group.fingerprint == fingerprint);
+        group.map(|group| group.jobs).unwrap_or_default()
     }
 }
 

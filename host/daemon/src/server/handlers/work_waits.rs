@@ -18,94 +18,6 @@ use crate::server::problem::Problem;
 use crate::server::request::access::Client;
 use crate::server::request::body::JsonBody;
 
-/// A durable sleep.
-#[derive(Debug, Deserialize, JsonSchema)]
-#[serde(deny_unknown_fields)]
-pub(crate) struct WorkSleep {
-    /// The `lease` of the claimed job.
-    lease: WorkLease,
-    /// The name of the step, 1 to 128 bytes.
-    name: String,
-    /// How long to sleep, counted from the first request with this name.
-    for_ms: u64,
-}
-
-/// The outcome of a sleep.
-#[derive(Debug, Serialize, JsonSchema)]
-pub(crate) struct WorkSleepOutcome {
-    /// Whether the job was suspended, which ends the attempt as snoozed. If so, stop working on the job and don't
-    /// report a result.
-    suspended: bool,
-}
-
-/// Suspends the job until `for_ms` after its first request for the sleep `name`. If that time has already passed, the
-/// attempt continues instead.
-pub(crate) async fn sleep(
-    State(app): State<Arc<App>>,
-    client: Client,
-    JsonBody(WorkSleep { lease, name, for_ms }): JsonBody<WorkSleep>,
-) -> Result<Json<WorkSleepOutcome>, Problem> {
-    let outcome = one(&app, &client, lease, name, WaitFor::Sleep(Duration::from_millis(for_ms))).await?;
-    Ok(Json(WorkSleepOutcome { suspended: outcome.is_none() }))
-}
-
-/// A wait for a signal.
-#[derive(Debug, Deserialize, JsonSchema)]
-#[serde(deny_unknown_fields)]
-pub(crate) struct WorkSignalWait {
-    /// The `lease` of the claimed job.
-    lease: WorkLease,
-    /// The name of the signal and of the step, 1 to 128 bytes.
-    name: String,
-    /// The timeout, counted from the first request with this name. By default, the job waits indefinitely.
-    timeout_ms: Option<u64>,
-}
-
-/// The outcome of a wait for a signal.
-#[derive(Debug, Serialize, JsonSchema)]
-pub(crate) struct WorkSignalOutcome {
-    /// Whether the job was suspended, which ends the attempt as snoozed. If so, stop working on the job and don't
-    /// report a result.
-    suspended: bool,
-    /// The signal's value as JSON text; `null` if the job is suspended or the wait has timed out.
-    value: Option<String>,
-}
-
-/// Responds with the signal if it has arrived, or without a value if the wait has timed out. Otherwise, suspends the
-/// job.
-pub(crate) async fn signal(
-    State(app): State<Arc<App>>,
-    client: Client,
-    JsonBody(WorkSignalWait { lease, name, timeout_ms }): JsonBody<WorkSignalWait>,
-) -> Result<Json<WorkSignalOutcome>, Problem> {
-    let timeout = timeout_ms.map(Duration::from_millis);
-    let outcome = one(&app, &client, lease, name, WaitFor::Signal { timeout }).await?;
-    Ok(Json(WorkSignalOutcome { suspended: outcome.is_none(), value: outcome.and_then(signal_value) }))
-}
-
-/// A wait for other jobs.
-#[derive(Debug, Deserialize, JsonSchema)]
-#[serde(deny_unknown_fields)]
-pub(crate) struct WorkJobsWait {
-    /// The `lease` of the claimed job.
-    lease: WorkLease,
-    /// The name of the step, 1 to 128 bytes.
-    name: String,
-    /// The ids of up to 10,000 jobs. Each must have been enqueued by a finished step of this job, or be a parent whose
-    /// type is in `read_results`.
-    ids: Vec<String>,
-}
-
-/// The outcome of a wait for other jobs.
-#[derive(Debug, Serialize, JsonSchema)]
-pub(crate) struct WorkJobsOutcome {
-    /// Whether the job was suspended, which ends the attempt as snoozed. If so, stop working on the job and don't
-    /// report a result.
-    suspended: bool,
-    /// The jobs in the order of `ids`; empty if the job is suspended.
-    jobs: Vec<FinishedJob>,
-}
-
 /// How an awaited job ended.
 #[derive(Debug, Serialize, JsonSchema)]
 struct FinishedJob {
@@ -130,17 +42,7 @@ impl From<AwaitedJob> for FinishedJob {
     }
 }
 
-/// Responds with the outcomes of the awaited jobs if all have finished. Otherwise, suspends the waiting job.
-pub(crate) async fn jobs(
-    State(app): State<Arc<App>>,
-    client: Client,
-    JsonBody(WorkJobsWait { lease, name, ids }): JsonBody<WorkJobsWait>,
-) -> Result<Json<WorkJobsOutcome>, Problem> {
-    let outcome = one(&app, &client, lease, name, WaitFor::Jobs(ids)).await?;
-    Ok(Json(WorkJobsOutcome { suspended: outcome.is_none(), jobs: outcome.map(finished_jobs).unwrap_or_default() }))
-}
-
-/// Several waits, of which the handler needs the first that is over.
+/// One or more waits, of which the handler needs the first that is over.
 #[derive(Debug, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub(crate) struct WorkWaits {
@@ -157,11 +59,12 @@ pub(crate) struct WorkWaits {
 #[derive(Debug, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 struct WorkWait {
-    /// The name of the step, 1 to 128 bytes.
+    /// The name of the step, and of its signal if it waits for one, 1 to 128 bytes.
     name: String,
     /// How long to sleep, counted from the first request with this name.
     for_ms: Option<u64>,
-    /// The jobs to wait for.
+    /// The jobs to wait for. Each must have been enqueued by a finished step of this job, or be a parent whose type is
+    /// in `read_results`.
     ids: Option<Vec<String>>,
     /// How long to wait for the signal, counted from the first request with this name. By default, indefinitely.
     timeout_ms: Option<u64>,
@@ -220,25 +123,6 @@ pub(crate) async fn first(
         Waited::Suspend(_) => response.suspended = true,
     }
     Ok(Json(response))
-}
-
-/// Returns the outcome of one wait, or `None` if the job was suspended.
-async fn one(
-    app: &App,
-    client: &Client,
-    lease: WorkLease,
-    name: String,
-    condition: WaitFor,
-) -> Result<Option<WaitOutcome>, Problem> {
-    let lease = lease.authorize(app, client).await?;
-    match app.external.wait(&lease, &[Wait { name, condition }], WaitMode::Suspend).await? {
-        Waited::Done(first) => Ok(Some(first.outcome)),
-        Waited::Suspend(_) => Ok(None),
-    }
-}
-
-fn signal_value(outcome: WaitOutcome) -> Option<String> {
-    if let WaitOutcome::Signal(value) = outcome { Some(value) } else { None }
 }
 
 fn finished_jobs(outcome: WaitOutcome) -> Vec<FinishedJob> {

@@ -60,7 +60,7 @@ impl<'a> View<'a> {
     pub(crate) async fn filter(&self, which: &JobFilter, by: JobTime) -> Result<Filter, Problem> {
         let mut filter = which.filter(by)?;
         if let Some(fingerprint) = &which.dead_group {
-            filter.among = Some(self.dead_groups().await?.jobs_of(fingerprint).unwrap_or_default());
+            filter.among = Some(self.dead_groups().await?.jobs_of(fingerprint));
         }
         Ok(filter)
     }
