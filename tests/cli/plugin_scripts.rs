@@ -45,24 +45,3 @@ fn another_package_named_jobq_is_reported_and_kept() {
     assert!(new_script(&project, "first").contains("is not a link to .jobq/sdk"));
     assert_eq!(fs::read_dir(project.path("node_modules/jobq")).unwrap().count(), 0);
 }
-
-#[test]
-fn a_project_of_the_first_release_says_how_to_migrate() {
-    let project = TestProject::new("");
-    fs::create_dir_all(project.path("old/jobq")).unwrap();
-    for file in ["old/handler.ts", "old/package.json", "old/jobq/index.js"] {
-        fs::write(project.path(file), "").unwrap();
-    }
-    project.assert_exit(&["plugin", "build", "old"], 5, "Move handler.ts to plugins/NAME.ts");
-    project.assert_exit(&["dev", "old"], 5, "Move handler.ts to plugins/NAME.ts");
-}
-
-#[test]
-fn an_old_python_project_is_refused_with_the_way_to_migrate() {
-    let project = TestProject::new("");
-    fs::create_dir_all(project.path("old/jobq")).unwrap();
-    for file in ["old/handler.py", "old/jobq/__init__.py", "old/pyproject.toml"] {
-        fs::write(project.path(file), "").unwrap();
-    }
-    project.assert_exit(&["plugin", "build", "old"], 5, "Move handler.py to plugins/NAME.py");
-}

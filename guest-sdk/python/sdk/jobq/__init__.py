@@ -30,9 +30,3 @@ __all__ = [
     "StatusError",
     "waits",
 ]
-
-
-def __getattr__(name: str) -> object:
-    if name == "FollowUp":
-        raise ImportError("jobq.FollowUp was removed; call ctx.enqueue(type, payload, **options) instead")
-    raise AttributeError(f"module 'jobq' has no attribute {name!r}")

@@ -25,7 +25,6 @@ impl Target {
             return Err(Failure::new(Code::NotFound, format!("there is no directory `{}`", dir.display())).into());
         }
         let dir = dir.canonicalize().with_context(|| format!("cannot read `{}`", dir.display()))?;
-        refuse_old_project(&dir)?;
         if let Some(project) = Project::detect(&dir) {
             return Ok(Some(Self::Project(project)));
         }
@@ -45,7 +44,6 @@ impl Target {
 
     fn in_current_dir() -> anyhow::Result<Option<Self>> {
         let dir = std::env::current_dir().context("cannot read the current directory")?;
-        refuse_old_project(&dir)?;
         let applications = applications_at(&dir);
         if applications.is_empty() {
             return Ok(Project::detect(&dir).map(Self::Project));
@@ -67,32 +65,4 @@ fn with_handlers(mut applications: Vec<Application>) -> Vec<Application> {
         applications.retain(has_handlers);
     }
     applications
-}
-
-/// Fails for a project that jobq 0.1 created with `--lang js`, `--lang ts` or `--lang python`.
-fn refuse_old_project(dir: &Path) -> Result<(), Failure> {
-    let has = |file: &str| dir.join(file).is_file();
-    let refusal = |language: &str, steps: &str| {
-        let message = format!("`{}` is a {language} project of jobq 0.1, which can no longer be built", dir.display());
-        Failure::new(Code::Problems, message).hint(format!("its .wasm file keeps working. To migrate:\n  {steps}"))
-    };
-
-    if has("handler.py") && has("jobq/__init__.py") {
-        let steps = "1. Move handler.py to plugins/NAME.py. If it has dependencies or uses other files,\n     \
-                     move it to jobs/NAME.py next to your pyproject.toml instead.\n  \
-                     2. For jobs/, run `jobq plugin build`. Then delete this project and the deployed NAME.wasm.";
-        return Err(refusal("Python", steps));
-    }
-    if let Some(extension) = ["ts", "js"].into_iter().find(|extension| has(&format!("handler.{extension}")))
-        && has("jobq/index.js")
-    {
-        let steps = format!(
-            "1. Move handler.{extension} to plugins/NAME.{extension}. If it imports packages or other files,\n     \
-             move it to jobs/NAME.{extension} next to your package.json instead.\n  \
-             2. Import from 'jobq' instead of './jobq', and use node:fs instead of ctx.readFile, writeFile and readDir.\n  \
-             3. For jobs/, run `jobq plugin build`. Then delete this project and the deployed NAME.wasm."
-        );
-        return Err(refusal("JavaScript", &steps));
-    }
-    Ok(())
 }

@@ -12,7 +12,6 @@ use super::language::Language;
 use super::template::{self, TemplateFile};
 use super::{STATE_DIR, is_generated};
 use crate::exit::{Code, Failure};
-use crate::print::output::print_stderr;
 
 /// The file whose presence shows that a project has a copy of the SDK. The SDKs of all languages include it.
 const MARKER: &str = "wit/handler.wit";
@@ -27,14 +26,6 @@ const SHARED: [&str; 2] = ["wit", "gen"];
 /// The old files may contain the user's changes, so they are moved to a new directory. Returns that directory, relative
 /// to the project, if there were any.
 pub(crate) fn refresh_sdk(project: &Project) -> anyhow::Result<Option<PathBuf>> {
-    if uses_old_zig_sdk(project) {
-        print_stderr(
-            "warning: this project uses the Zig SDK of jobq 0.1, which still works but is no longer updated; \
-             to switch to the C SDK, port the handler to a new project from `jobq plugin new NAME --lang zig`",
-        );
-        return Ok(None);
-    }
-
     let files = sdk_files(project);
     let (current, mut outdated): (Vec<_>, Vec<_>) = files.iter().partition(|file| file.is_current_below(&project.dir));
     let mut old = installed(project, &files)?;
@@ -54,13 +45,6 @@ pub(crate) fn refresh_sdk(project: &Project) -> anyhow::Result<Option<PathBuf>> 
         file.write_below(&project.dir).with_context(|| format!("cannot write `{}`", file.path))?;
     }
     Ok(backup)
-}
-
-/// Whether the project builds with the Zig SDK of jobq 0.1. Its handler can't use the C SDK that a refresh would
-/// install.
-fn uses_old_zig_sdk(project: &Project) -> bool {
-    project.language == Language::Zig
-        && fs::read_to_string(project.dir.join("Makefile")).is_ok_and(|text| text.contains("jobq/component_type.o"))
 }
 
 /// Returns the SDK files that this project should have. Leaves out those whose top-level file or directory is a
@@ -177,16 +161,6 @@ mod tests {
         std::os::unix::fs::symlink(shared.path(), dir.path().join("jobq")).unwrap();
         assert_eq!(refresh_sdk(&project).unwrap(), None);
         assert_eq!(fs::read_dir(shared.path()).unwrap().count(), 0);
-    }
-
-    #[test]
-    fn the_zig_sdk_of_an_old_project_is_kept() {
-        let dir = tempfile::tempdir().unwrap();
-        let project = project(dir.path(), Language::Zig);
-        fs::write(dir.path().join("Makefile"), "zig build-exe main.zig jobq/component_type.o").unwrap();
-        fs::write(dir.path().join("jobq/jobq.zig"), "").unwrap();
-        assert_eq!(refresh_sdk(&project).unwrap(), None);
-        assert!(dir.path().join("jobq/jobq.zig").exists());
     }
 
     #[test]
