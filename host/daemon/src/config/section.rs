@@ -18,8 +18,6 @@ pub(super) struct Section<'a, 'f> {
     path: String,
     table: Option<&'a Table>,
     declared: Vec<DeclaredKey>,
-    /// The keys that only earlier releases accept.
-    removed: Vec<&'static str>,
     findings: &'f mut Findings,
 }
 
@@ -38,7 +36,7 @@ impl<'a, 'f> Section<'a, 'f> {
             let expected = format!("a [{path}] table");
             findings.take(Setting { path: path.clone(), value }.table(&expected))
         });
-        Self { path, table, declared: Vec::new(), removed: Vec::new(), findings }
+        Self { path, table, declared: Vec::new(), findings }
     }
 
     /// Declares a key and reads it into `slot`. `slot` is left unchanged if the key is absent or invalid.
@@ -97,12 +95,6 @@ impl<'a, 'f> Section<'a, 'f> {
         }
     }
 
-    /// Reports the key `name`, which an earlier release accepted, if it is set. `why` says what has replaced it.
-    pub(super) fn removed(&mut self, name: &'static str, why: &str) {
-        self.removed.push(name);
-        self.refuse(name, |setting| setting.problem("is no longer a setting", why).with_help("delete this key"));
-    }
-
     /// Adds a warning at the value of the key `name`, if that key is set.
     pub(super) fn note(&mut self, name: &str, note: &str) {
         if let Some(setting) = self.setting(name) {
@@ -124,8 +116,7 @@ impl<'a, 'f> Section<'a, 'f> {
     pub(super) fn close(self) -> Vec<DeclaredKey> {
         for entry in self.table.into_iter().flat_map(|table| &table.entries) {
             let is_declared = self.declared.iter().any(|key| key.name == entry.key);
-            let is_removed = self.removed.iter().any(|name| *name == entry.key);
-            if !is_declared && !is_removed {
+            if !is_declared {
                 self.unknown(entry).report(self.findings);
             }
         }

@@ -145,7 +145,6 @@ pub(crate) struct Plugins {
 pub(crate) fn plugins(section: &mut Section<'_, '_>, base: &Path, user_dirs: &UserDirs) -> Plugins {
     let mut dir = base.join("plugins");
     section.key("dir", kind::path("the path of a directory, such as \"plugins\"", base), &mut dir);
-    section.removed("source", "every daemon runs what `jobq deploy` has stored, and what was pushed before");
     let mut max_loaded = 128 << 20;
     section.key("max_loaded", size(0..=1 << 40), &mut max_loaded);
 
