@@ -203,7 +203,7 @@ mod tests {
     fn entries_unused_for_long_are_deleted_and_nothing_else() {
         let dir = tempfile::tempdir().unwrap();
         let dir = dir.path();
-        for name in ["gone.cwasm", "gone.sha256", "notes.txt"] {
+        for name in ["gone.cwasm", "gone.functions", "notes.txt"] {
             write(dir, name, KEPT);
         }
         let serving = write(dir, "serving.cwasm", KEPT);

@@ -20,12 +20,9 @@ pub(super) const FUNCTIONS: &str = "functions";
 /// The file extension of an entry that is being written.
 pub(super) const TEMPORARY: &str = "tmp";
 
-/// The file extension of the checksums that jobq 0.1.0 kept beside compiled code.
-const CHECKSUM: &str = "sha256";
-
 /// Returns whether `path` has one of the file extensions that the cache uses.
 pub(super) fn is_cache_file(path: &Path) -> bool {
-    let extensions = [CODE, FUNCTIONS, TEMPORARY, CHECKSUM];
+    let extensions = [CODE, FUNCTIONS, TEMPORARY];
     path.extension().is_some_and(|found| extensions.iter().any(|ours| found == *ours))
 }
 
