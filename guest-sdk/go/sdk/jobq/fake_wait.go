@@ -71,16 +71,6 @@ func (host *fakeHost) SleepStep(name string, duration time.Duration) {
 	}
 }
 
-func (host *fakeHost) SignalStep(name string, timeout time.Duration) (json.RawMessage, *StepError) {
-	outcome, failure := host.FirstStep([]Wait{Signal(name, timeout)})
-	return outcome.Signal, failure
-}
-
-func (host *fakeHost) JobsStep(name string, ids []string) ([]FinishedJob[json.RawMessage], *StepError) {
-	outcome, failure := host.FirstStep([]Wait{Jobs(name, ids)})
-	return outcome.Jobs, failure
-}
-
 func (host *fakeHost) FirstStep(waits []Wait) (WaitOutcome, *StepError) {
 	defer host.lock()()
 	if failure := host.checkWaits(waits); failure != nil {

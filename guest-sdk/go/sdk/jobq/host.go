@@ -55,13 +55,8 @@ type Host interface {
 	ForgetStep(name string) *StepError
 	// SleepStep returns once the sleep is over, and ends the attempt before that. Handlers call Context.Sleep.
 	SleepStep(name string, duration time.Duration)
-	// SignalStep returns the value of a signal, or nil if the wait timed out. Until there is an outcome, it ends the
-	// attempt. Handlers call WaitForSignal.
-	SignalStep(name string, timeout time.Duration) (json.RawMessage, *StepError)
-	// JobsStep returns the jobs once all have finished, and ends the attempt before that. Handlers call WaitForJobs.
-	JobsStep(name string, ids []string) ([]FinishedJob[json.RawMessage], *StepError)
-	// FirstStep returns the first wait that is over, and ends the attempt if none is. Handlers call
-	// Context.WaitForFirst.
+	// FirstStep returns the first wait that is over, and ends the attempt if none is. Handlers call WaitForSignal,
+	// WaitForJobs or Context.WaitForFirst.
 	FirstStep(waits []Wait) (WaitOutcome, *StepError)
 }
 

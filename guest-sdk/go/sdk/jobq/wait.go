@@ -19,19 +19,12 @@ var ErrSignalTimeout = Fatal("timed out waiting for signal")
 //
 // It returns ErrSignalTimeout, a StepError if the host refuses the name, or a fatal error if the value isn't a T.
 func WaitForSignal[T any](ctx *Context, name string, timeout time.Duration) (T, error) {
-	var none T
-	var text json.RawMessage
-	err := ctx.wait([]string{name}, func() (failure *StepError) {
-		text, failure = ctx.SignalStep(name, timeout)
-		return failure
-	})
+	first, err := ctx.WaitForFirst(Signal(name, timeout))
 	if err != nil {
+		var none T
 		return none, err
 	}
-	if text == nil {
-		return none, signalTimeout(name)
-	}
-	return parseSignal[T](name, text)
+	return SignalOf[T](first)
 }
 
 // wait makes the call to the host that waits for the first of names, and returns in the turn of its outcome.
@@ -106,15 +99,11 @@ type FinishedJob[T any] struct {
 // It returns a StepError if the host refuses the name or an id, if there are more than 10,000 ids, or if an earlier
 // attempt passed different ids. It returns a fatal error if a result isn't a T.
 func WaitForJobs[T any](ctx *Context, name string, ids []string) ([]FinishedJob[T], error) {
-	var finished []FinishedJob[json.RawMessage]
-	err := ctx.wait([]string{name}, func() (failure *StepError) {
-		finished, failure = ctx.JobsStep(name, ids)
-		return failure
-	})
+	first, err := ctx.WaitForFirst(Jobs(name, ids))
 	if err != nil {
 		return nil, err
 	}
-	return parseResults[T](finished)
+	return JobsOf[T](first)
 }
 
 func parseResults[T any](finished []FinishedJob[json.RawMessage]) ([]FinishedJob[T], error) {

@@ -111,7 +111,7 @@ impl FirstWait {
     /// Returns a fatal error if this isn't a wait for a signal, or if the value isn't a `T`.
     pub fn signal<T: FromJson>(&self) -> Result<T> {
         match &self.outcome {
-            Outcome::Signal(json) => parse_signal(&self.name, json),
+            Outcome::Signal(json) => parse(json, format_args!("the value of signal `{}`", self.name)),
             _ => Err(Error::Fatal(format!("`{}` isn't a wait for a signal", self.name))),
         }
     }
@@ -133,14 +133,12 @@ pub(crate) fn signal<T: FromJson>(
     name: &str,
     timeout: Option<Duration>,
 ) -> std::result::Result<T, SignalError> {
-    let json = host.wait_for_signal(name, timeout).map_err(|error| SignalError::Failed(error.into_answer(name)))?;
-    let json = json.ok_or_else(|| SignalError::Timeout(name.into()))?;
-    parse_signal(name, &json).map_err(SignalError::Failed)
+    first(host, &[Wait::signal(name, timeout)])?.signal().map_err(SignalError::Failed)
 }
 
 pub(crate) fn jobs<T: FromJson>(host: &Host, name: &str, ids: &[String]) -> Result<Vec<FinishedJob<T>>> {
-    let jobs = host.wait_for_jobs(name, ids).map_err(|error| error.into_answer(name))?;
-    jobs.into_iter().map(parse_result).collect()
+    let (index, outcome) = host.wait_for_first(&[Wait::jobs(name, ids)]).map_err(|error| error.into_answer(name))?;
+    FirstWait { index, name: name.into(), outcome }.jobs()
 }
 
 pub(crate) fn first(host: &Host, waits: &[Wait]) -> std::result::Result<FirstWait, SignalError> {
@@ -154,10 +152,6 @@ pub(crate) fn first(host: &Host, waits: &[Wait]) -> std::result::Result<FirstWai
         return Err(SignalError::Timeout(name));
     }
     Ok(FirstWait { index, name, outcome })
-}
-
-fn parse_signal<T: FromJson>(name: &str, json: &str) -> Result<T> {
-    parse(json, format_args!("the value of signal `{name}`"))
 }
 
 fn parse_result<T: FromJson>(FinishedJob { id, status, result, error }: FinishedJob<String>) -> Result<FinishedJob<T>> {

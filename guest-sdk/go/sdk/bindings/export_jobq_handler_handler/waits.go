@@ -16,27 +16,6 @@ var finalStatuses = [...]jobq.FinalStatus{
 	jobq_handler_steps.FinalStatus_Cancelled: jobq.StatusCancelled,
 }
 
-func (attempt) SignalStep(name string, timeout time.Duration) (json.RawMessage, *jobq.StepError) {
-	answer := hostcall.Receive(func() Result[Option[string], jobq_handler_steps.StepError] {
-		return jobq_handler_steps.WaitForSignal(name, timeoutMs(timeout))
-	})
-	if answer.IsErr() {
-		return nil, stepError(answer.Err())
-	}
-	return rawJSON(answer.Ok()), nil
-}
-
-func (attempt) JobsStep(name string, ids []string) ([]jobq.FinishedJob[json.RawMessage], *jobq.StepError) {
-	valid := texts(ids)
-	answer := hostcall.Receive(func() Result[[]jobq_handler_steps.FinishedJob, jobq_handler_steps.StepError] {
-		return jobq_handler_steps.WaitForJobs(name, valid)
-	})
-	if answer.IsErr() {
-		return nil, stepError(answer.Err())
-	}
-	return finishedJobs(answer.Ok()), nil
-}
-
 func (attempt) FirstStep(waits []jobq.Wait) (jobq.WaitOutcome, *jobq.StepError) {
 	list := make([]jobq_handler_steps.Wait, len(waits))
 	for i, wait := range waits {

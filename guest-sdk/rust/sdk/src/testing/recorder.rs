@@ -15,7 +15,7 @@ use crate::follow_up::{EnqueueError, FollowUp};
 use crate::host::milliseconds;
 use crate::http::{ErrorKind, Outgoing, Response, Upload};
 use crate::step::{Started, StepError};
-use crate::wait::{Condition, FinishedJob, Outcome, Wait};
+use crate::wait::{Condition, Outcome, Wait};
 
 /// The snooze of a wait without a timeout, which is the longest that the host allows.
 const MAX_SNOOZE: Duration = Duration::from_secs(366 * 86_400);
@@ -115,20 +115,6 @@ impl Recorder {
     pub(crate) fn sleep(&self, name: &str, time: Duration) {
         if let Err(error) = self.wait_for_first(&[Wait::sleep(name, time)]) {
             self.end_attempt(error.into_answer(name));
-        }
-    }
-
-    pub(crate) fn wait_for_signal(&self, name: &str, timeout: Option<Duration>) -> Result<Option<String>, StepError> {
-        match self.wait_for_first(&[Wait::signal(name, timeout)])? {
-            (_, Outcome::Signal(json)) => Ok(Some(json)),
-            _ => Ok(None),
-        }
-    }
-
-    pub(crate) fn wait_for_jobs(&self, name: &str, ids: &[String]) -> Result<Vec<FinishedJob<String>>, StepError> {
-        match self.wait_for_first(&[Wait::jobs(name, ids)])? {
-            (_, Outcome::Jobs(jobs)) => Ok(jobs),
-            _ => Ok(Vec::new()),
         }
     }
 

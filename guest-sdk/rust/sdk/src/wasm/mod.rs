@@ -158,24 +158,6 @@ impl Imports {
         steps::sleep(name, milliseconds(time));
     }
 
-    pub(crate) fn wait_for_signal(
-        &self,
-        name: &str,
-        timeout: Option<Duration>,
-    ) -> std::result::Result<Option<String>, StepError> {
-        flush_stdout();
-        Ok(steps::wait_for_signal(name, timeout.map(milliseconds))?)
-    }
-
-    pub(crate) fn wait_for_jobs(
-        &self,
-        name: &str,
-        ids: &[String],
-    ) -> std::result::Result<Vec<FinishedJob<String>>, StepError> {
-        flush_stdout();
-        Ok(steps::wait_for_jobs(name, ids)?.into_iter().map(FinishedJob::from).collect())
-    }
-
     pub(crate) fn wait_for_first(&self, waits: &[Wait]) -> std::result::Result<(usize, Outcome), StepError> {
         flush_stdout();
         let waits: Vec<steps::Wait> = waits.iter().map(steps::Wait::from).collect();
