@@ -46,10 +46,8 @@ fn the_jobs_of_0_1_0_finish() {
 }
 
 #[test]
-fn the_jobs_of_0_2_0_finish_with_the_guest_of_that_release() {
-    let project = restore("0.2.0", "jobs");
-    project.plugin_bytes("steps", &fs::read(repository().join("tests/upgrade/0.2.0/steps.wasm")).unwrap());
-    finish_jobs(&project);
+fn the_jobs_of_0_2_0_finish_with_a_rebuilt_guest() {
+    finish_jobs(&restore("0.2.0", "jobs"));
 }
 
 #[test]

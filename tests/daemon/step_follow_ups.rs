@@ -96,7 +96,8 @@ fn only_finished_steps_commit_their_jobs() {
 fn it_can_wait_for_a_job_of_an_earlier_step_but_not_for_one_that_does_not_exist_yet() {
     let project = project("");
     let _daemon = project.daemon();
-    let child = json!({ "op": "enqueue", "type": "mail", "payload": "child", "after": true });
+    let child =
+        json!({ "op": "enqueue", "type": "mail", "payload": "child", "owner": { "step": "child" }, "after": true });
     let job =
         run(&project, &[mail("early"), step("child", std::slice::from_ref(&child))], &["--max-attempts", "1"], "dead");
     assert!(job["error"].as_str().unwrap().contains("which was enqueued outside the step"), "{job}");

@@ -84,7 +84,7 @@ fn enqueue(job: &FollowUp) -> Fate {
         unique_key: job.unique_key.clone(),
     };
     let enqueued = match &job.options {
-        Some(options) => queue::enqueue_with(&new, options),
+        Some(options) => queue::enqueue_in(None, &new, options),
         None => queue::enqueue(&new),
     };
     match enqueued {

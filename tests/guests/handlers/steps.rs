@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use guests::http::{self, Request};
 use guests::queue::{self, NewJob};
-use guests::steps::{self, FinalStatus, FinishedJob, StepError};
+use guests::steps::{self, Condition, FinalStatus, FinishedJob, StepError, StepOutcome, StepState, Wait, WaitOutcome};
 use guests::{Job, JobError, log};
 use serde_json::{Value, json};
 
@@ -65,7 +65,7 @@ enum Operation {
         name: String,
         ops: Vec<Operation>,
     },
-    /// Enqueues a job and gives its id. `after` names the job that the previous operation gave.
+    /// Enqueues a job and gives its id. `after` names the job that the previous operation gave, and needs an `owner`.
     Enqueue {
         r#type: String,
         payload: Value,
@@ -94,7 +94,7 @@ enum Operation {
     Log,
 }
 
-/// What `enqueue-in` is told: `{"step": "name"}` or `{"step": null}`. Without it, `enqueue-with` is called.
+/// What `enqueue-in` is told: `{"step": "name"}` or `{"step": null}`. Without it, `enqueue` is called.
 #[derive(serde::Deserialize)]
 struct Owner {
     step: Option<String>,
@@ -135,7 +135,7 @@ fn perform(job: &Job, operation: &Operation, previous: &str) -> Result<String, J
     let ok = |done: Result<(), StepError>| done.map_or_else(text, |()| "ok".to_owned());
     Ok(match operation {
         Operation::Begin { name } => begin(&name.get()),
-        Operation::Finish { name, value } => ok(steps::finish(&name.get(), value.get().as_bytes())),
+        Operation::Finish { name, value } => ok(finish(&name.get(), &value.get())),
         Operation::Forget { name } => ok(steps::forget(&name.get())),
         Operation::Many { count } => many(*count),
         Operation::Run { name, to, ms } => run(job, name, to, *ms)?,
@@ -152,9 +152,9 @@ fn perform(job: &Job, operation: &Operation, previous: &str) -> Result<String, J
         }
         Operation::Trap { attempt } if *attempt == job.attempt => panic!("as it was asked to"),
         Operation::Fail { .. } | Operation::Trap { .. } => "not this attempt".to_owned(),
-        Operation::Snooze { name } => match steps::begin(name) {
-            Ok(started) if started.value.is_none() => {
-                steps::finish(name, b"").map_err(retry)?;
+        Operation::Snooze { name } => match steps::start(name) {
+            Ok(StepState::Open(_)) => {
+                finish(name, "").map_err(retry)?;
                 return Err(JobError::Snooze(100));
             }
             _ => "awake".to_owned(),
@@ -170,12 +170,11 @@ fn perform(job: &Job, operation: &Operation, previous: &str) -> Result<String, J
                 if *after == Some(true) { format!(r#"{{"after": ["{previous}"]}}"#) } else { "{}".to_owned() };
             let enqueued = match owner {
                 Some(Owner { step }) => queue::enqueue_in(step.as_deref(), &new, &options),
-                None => queue::enqueue_with(&new, &options),
+                None => queue::enqueue(&new),
             };
             enqueued.unwrap_or_else(|error| format!("{error:?}"))
         }
-        Operation::Signal { name, timeout_ms } => steps::wait_for_signal(&name.get(), *timeout_ms)
-            .map_or_else(text, |value| value.unwrap_or_else(|| "timed out".to_owned())),
+        Operation::Signal { name, timeout_ms } => wait(name, Condition::Signal(*timeout_ms)),
         Operation::Spawn { name, r#type, payloads, count } => step(name, || {
             let payloads = payloads.iter().flat_map(|payload| repeat_n(payload, count.unwrap_or(1)));
             let ids: Result<Vec<_>, _> = payloads.map(|payload| queue::enqueue(&new_job(r#type, payload))).collect();
@@ -183,8 +182,7 @@ fn perform(job: &Job, operation: &Operation, previous: &str) -> Result<String, J
         })?,
         Operation::Join { name, ids } => {
             let ids = ids.clone().unwrap_or_else(|| previous.split_whitespace().map(str::to_owned).collect());
-            steps::wait_for_jobs(&name.get(), &ids)
-                .map_or_else(text, |jobs| jobs.iter().map(describe).collect::<Value>().to_string())
+            wait(name, Condition::Jobs(ids))
         }
         Operation::Log => {
             log::write(log::Level::Info, previous);
@@ -199,6 +197,16 @@ fn new_job(job_type: &str, payload: &Value) -> NewJob {
     NewJob { job_type, payload, priority: None, delay_ms: None, max_attempts: None, unique_key: None }
 }
 
+fn wait(name: &Text, condition: Condition) -> String {
+    match steps::wait_for_first(&[Wait { name: name.get(), condition }]).map(|first| first.outcome) {
+        Ok(WaitOutcome::Elapsed) => "awake".to_owned(),
+        Ok(WaitOutcome::Signal(value)) => value,
+        Ok(WaitOutcome::TimedOut) => "timed out".to_owned(),
+        Ok(WaitOutcome::Jobs(jobs)) => jobs.iter().map(describe).collect::<Value>().to_string(),
+        Err(error) => text(error),
+    }
+}
+
 fn describe(job: &FinishedJob) -> Value {
     let status = match job.status {
         FinalStatus::Completed => "completed",
@@ -209,28 +217,32 @@ fn describe(job: &FinishedJob) -> Value {
 }
 
 fn step(name: &str, work: impl FnOnce() -> Result<String, JobError>) -> Result<String, JobError> {
-    if let Some(value) = steps::begin(name).map_err(retry)?.value {
+    if let StepState::Finished(value) = steps::start(name).map_err(retry)? {
         return Ok(String::from_utf8_lossy(&value).into_owned());
     }
     let value = work()?;
-    steps::finish(name, value.as_bytes()).map_err(retry)?;
+    finish(name, &value).map_err(retry)?;
     Ok(value)
 }
 
 fn begin(name: &str) -> String {
-    match steps::begin(name) {
-        Ok(started) => match (started.value, started.interrupted) {
-            (Some(value), _) => String::from_utf8_lossy(&value).into_owned(),
-            (None, 0) => "new".to_owned(),
-            (None, interrupted) => format!("interrupted {interrupted}"),
-        },
+    match steps::start(name) {
+        Ok(StepState::Open(0)) => "new".to_owned(),
+        Ok(StepState::Open(interrupted)) => format!("interrupted {interrupted}"),
+        Ok(StepState::Finished(value)) => String::from_utf8_lossy(&value).into_owned(),
+        Ok(StepState::Failed(caught)) => format!("failed: {}", caught.failure.message),
         Err(error) => text(error),
     }
 }
 
+fn finish(name: &str, value: &str) -> Result<(), StepError> {
+    let is_ordered = false;
+    steps::end(name, &StepOutcome::Finished(value.into()), is_ordered)
+}
+
 fn many(count: u32) -> String {
     for number in 1..=count {
-        if let Err(error) = steps::begin(&number.to_string()) {
+        if let Err(error) = steps::start(&number.to_string()) {
             return format!("{number}: {}", text(error));
         }
     }
@@ -238,16 +250,17 @@ fn many(count: u32) -> String {
 }
 
 fn run(job: &Job, name: &str, to: &str, ms: u64) -> Result<String, JobError> {
-    let started = steps::begin(name).map_err(retry)?;
-    if let Some(value) = started.value {
-        return Ok(String::from_utf8_lossy(&value).into_owned());
-    }
+    let interrupted = match steps::start(name).map_err(retry)? {
+        StepState::Open(interrupted) => interrupted,
+        StepState::Finished(value) => return Ok(String::from_utf8_lossy(&value).into_owned()),
+        StepState::Failed(caught) => return Err(JobError::Fatal(caught.failure.message)),
+    };
     let key = format!("{}:{name}", job.id);
-    let line = format!("{key} {} {}\n", job.attempt, started.interrupted);
+    let line = format!("{key} {} {interrupted}\n", job.attempt);
     let done = if to.starts_with("http://") { post(to, key, line) } else { append(to, &line) };
     done.map_err(JobError::Retry)?;
     sleep(Duration::from_millis(ms));
-    steps::finish(name, name.as_bytes()).map_err(retry)?;
+    finish(name, name).map_err(retry)?;
     sleep(Duration::from_millis(ms));
     Ok(name.to_owned())
 }

@@ -7,6 +7,7 @@ use wasmtime::component::Component;
 use super::error::LoadError;
 use super::missing_imports::{MissingImports, UnknownImport};
 use super::options::UnknownImports;
+use super::removed_imports::RemovedCall;
 use super::unknown_imports::of_component;
 
 /// The prefix of every interface name in the handler contract.
@@ -38,7 +39,8 @@ pub(super) fn check(component: &Component, unknown_imports: UnknownImports) -> R
     }
 
     let unknown = of_component(component)?;
-    match MissingImports::of_component(&unknown) {
+    let never_provided: Vec<_> = unknown.iter().filter(|import| RemovedCall::of(import).is_none()).collect();
+    match MissingImports::of_component(&never_provided) {
         Some(missing) if missing.prevents_loading(unknown_imports) => Err(LoadError::MissingImports(missing)),
         _ => Ok(unknown),
     }

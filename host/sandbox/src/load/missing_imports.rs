@@ -118,7 +118,7 @@ impl MissingImports {
     }
 
     /// Describes the unknown imports of a component. Returns `None` if there are none.
-    pub(super) fn of_component(unknown: &[UnknownImport]) -> Option<Self> {
+    pub(super) fn of_component(unknown: &[&UnknownImport]) -> Option<Self> {
         if unknown.is_empty() {
             return None;
         }

@@ -13,5 +13,6 @@ pub(crate) mod missing_imports;
 pub(crate) mod options;
 mod overhead;
 pub(crate) mod plugin;
+mod removed_imports;
 mod sections;
 mod unknown_imports;

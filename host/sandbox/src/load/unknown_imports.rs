@@ -10,6 +10,7 @@ use wasmtime::{ImportType, Linker};
 
 use super::error::LoadError;
 use super::missing_imports::{ItemKind, UnknownImport, patch, shown};
+use super::removed_imports::RemovedCall;
 use crate::attempt::state::Host;
 use crate::bindings::CONTRACT;
 use crate::imports::bounds::{self, WASI_VERSION};
@@ -122,6 +123,8 @@ pub(super) fn trap_in_component(
         };
         if import.kind == ItemKind::Resource {
             instance.resource(&import.name, ResourceType::host::<UnknownResource>(), |_, _| Ok(()))?;
+        } else if let Some(trap) = RemovedCall::of(import) {
+            instance.func_new(&import.name, move |_, _, _, _| Err(trap.into()))?;
         } else {
             let trap = UnknownCall::new(import.interface.as_deref(), &import.name);
             instance.func_new(&import.name, move |_, _, _, _| Err(trap.clone().into()))?;

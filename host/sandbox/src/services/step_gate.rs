@@ -45,16 +45,6 @@ impl StepGate {
         Ok(started)
     }
 
-    /// Like [`begin`](Self::begin), for a guest that can't replay a failure, and runs the step again instead.
-    pub(crate) async fn begin_despite_failure(&mut self, name: String) -> Result<StartedStep, StepError> {
-        let started = self.begin(name.clone()).await?;
-        if started.failure.is_none() {
-            return Ok(started);
-        }
-        self.steps.retry(&name).await?;
-        self.steps.begin(&name).await
-    }
-
     /// Stores `value` as the result of the step `name`.
     ///
     /// # Errors

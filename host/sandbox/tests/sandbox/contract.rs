@@ -4,7 +4,7 @@ use std::io::{BufRead, BufReader, Read, Write};
 use std::net::TcpListener;
 use std::time::Duration;
 
-use jobq_sandbox::{FollowUp, GuestOutcome, HttpGrant, Metering, StepLimits, StepOrder, Steps};
+use jobq_sandbox::{FollowUp, GuestOutcome, HttpGrant, Metering};
 
 use super::support::{Run, load};
 
@@ -127,35 +127,28 @@ async fn a_request_of_0_1_1_that_is_not_granted_is_still_denied() {
 }
 
 #[test]
-async fn the_steps_of_0_1_1_still_work() {
-    let attempt = |kept: &str, interrupted| {
-        let reported = [
-            kept,
-            "begin kept: duplicate",
-            &format!("begin open: None interrupted {interrupted}"),
-            // The attempt ends after beginning this step and before finishing it.
-            &format!("begin forgotten: None interrupted {interrupted}"),
-            "finish forgotten: ok",
-            "forget: ok",
-            "begin forgotten: None interrupted 0",
-            "finish never begun: invalid",
-            "begin : invalid",
-            "finish open: too large 16777216",
-        ];
-        GuestOutcome::Completed(reported.join("\n"))
-    };
-    for form in FORMS {
-        let run = guest("0.1.1", form, "\"steps\"");
-        // This leaves no room for the guest's large value.
-        for number in 0..32 {
-            let name = format!("filler {number}");
-            run.steps.begin(&name).await.unwrap();
-            run.steps.finish(&name, vec![0; StepLimits::VALUE - 100], StepOrder::Unordered).await.unwrap();
-        }
-        let first = "begin kept: None interrupted 0\nfinish kept: ok";
-        assert_eq!(run.alone().await.outcome, attempt(first, 0), "{form}");
-        let second = "begin kept: Some(\"a value\") interrupted 0\nfinish kept: ok";
-        assert_eq!(run.alone().await.outcome, attempt(second, 1), "{form}");
+async fn a_guest_that_imports_removed_functions_can_still_call_enqueue_in() {
+    let operations = r#"[{"op": "enqueue", "type": "next", "payload": 1, "owner": {"step": null}}]"#;
+    let run = guest("0.1.1", "steps.wasm", operations);
+    assert_eq!(run.alone().await.outcome, GuestOutcome::Completed(r#"["follow-up 1"]"#.into()));
+}
+
+#[test]
+async fn calling_a_removed_function_traps_with_its_replacement() {
+    let plugin = guest("0.1.1", "steps.wasm", "").plugin;
+    for (operation, cause) in [
+        (
+            r#"{"op": "enqueue", "type": "next", "payload": 1}"#,
+            "`enqueue-with` of `jobq:handler/queue`, which `enqueue-in`",
+        ),
+        (r#"{"op": "begin", "name": "a"}"#, "`begin` of `jobq:handler/steps`, which `start`"),
+        (r#"{"op": "finish", "name": "a", "value": ""}"#, "`finish` of `jobq:handler/steps`, which `end`"),
+        (r#"{"op": "signal", "name": "a"}"#, "`wait-for-signal` of `jobq:handler/steps`, which `wait-for-first`"),
+        (r#"{"op": "join", "name": "a"}"#, "`wait-for-jobs` of `jobq:handler/steps`, which `wait-for-first`"),
+    ] {
+        let outcome = Run::of(plugin.clone(), &format!("[{operation}]")).alone().await.outcome;
+        let GuestOutcome::Trapped(message) = outcome else { panic!("{operation}: {outcome:?}") };
+        assert!(message.contains(&format!("it called {cause} has replaced; rebuild it")), "{message}");
     }
 }
 

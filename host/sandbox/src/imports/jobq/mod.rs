@@ -75,11 +75,7 @@ fn millis(duration: Duration) -> u64 {
 
 impl Queue for Host {
     async fn enqueue(&mut self, job: NewJob) -> wasmtime::Result<Result<String, EnqueueError>> {
-        self.enqueue_with(job, "{}".to_owned()).await
-    }
-
-    async fn enqueue_with(&mut self, job: NewJob, options: String) -> wasmtime::Result<Result<String, EnqueueError>> {
-        self.follow_up(job, options, Owner::Innermost).await
+        self.follow_up(job, "{}".to_owned(), Owner::Innermost).await
     }
 
     async fn enqueue_in(

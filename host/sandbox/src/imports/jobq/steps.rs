@@ -6,7 +6,7 @@ use crate::attempt::outcome::EarlyReturn;
 use crate::attempt::state::Host;
 use crate::bindings::jobq::handler::steps as wit;
 use crate::bindings::jobq::handler::steps::{
-    FinalStatus as WitStatus, FinishedJob, Host as StepsHost, Started, StepError as WitError,
+    FinalStatus as WitStatus, FinishedJob, Host as StepsHost, StepError as WitError,
 };
 use crate::bindings::jobq::handler::types::JobError;
 use crate::services::steps::{
@@ -15,15 +15,6 @@ use crate::services::steps::{
 use crate::services::waits::{AwaitedJob, FinalStatus, FirstWait, WaitOutcome};
 
 impl StepsHost for Host {
-    async fn begin(&mut self, name: String) -> wasmtime::Result<Result<Started, WitError>> {
-        let started = self.steps.begin_despite_failure(name).await;
-        Ok(started.map(|StartedStep { value, interrupted, .. }| Started { value, interrupted }).map_err(WitError::from))
-    }
-
-    async fn finish(&mut self, name: String, value: Vec<u8>) -> wasmtime::Result<Result<(), WitError>> {
-        Ok(self.steps.finish(&name, value, StepOrder::Unordered).await.map_err(WitError::from))
-    }
-
     async fn forget(&mut self, name: String) -> wasmtime::Result<Result<(), WitError>> {
         Ok(self.steps.forget(&name).await.map_err(WitError::from))
     }
@@ -35,33 +26,6 @@ impl StepsHost for Host {
         let message = format!("sleep `{name}` failed: {error}");
         let error = if error == StepError::LeaseLost { JobError::Retry(message) } else { JobError::Fatal(message) };
         Err(EarlyReturn(error).into())
-    }
-
-    async fn wait_for_signal(
-        &mut self,
-        name: String,
-        timeout_ms: Option<u64>,
-    ) -> wasmtime::Result<Result<Option<String>, WitError>> {
-        let condition = WaitFor::Signal { timeout: timeout_ms.map(Duration::from_millis) };
-        Ok(match self.first_or_suspend(&[Wait { name, condition }]).await? {
-            Ok(FirstWait { outcome: WaitOutcome::Signal(value), .. }) => Ok(Some(value)),
-            Ok(_) => Ok(None),
-            Err(error) => Err(error.into()),
-        })
-    }
-
-    async fn wait_for_jobs(
-        &mut self,
-        name: String,
-        ids: Vec<String>,
-    ) -> wasmtime::Result<Result<Vec<FinishedJob>, WitError>> {
-        Ok(match self.first_or_suspend(&[Wait { name, condition: WaitFor::Jobs(ids) }]).await? {
-            Ok(FirstWait { outcome: WaitOutcome::Jobs(jobs), .. }) => {
-                Ok(jobs.into_iter().map(FinishedJob::from).collect())
-            }
-            Ok(_) => Ok(Vec::new()),
-            Err(error) => Err(error.into()),
-        })
     }
 
     async fn start(&mut self, name: String) -> wasmtime::Result<Result<wit::StepState, WitError>> {
