@@ -53,9 +53,3 @@ test('each recorded exchange answers one matching request', async (t) => {
     /no response is left for POST/,
   )
 })
-
-test('ctx.http names its replacement', async () => {
-  const { tag, val } = await attempt((_, ctx) => ctx.http.get(url), {}, fake())
-  assert.equal(tag, 'fatal')
-  assert.match(val, /use `await fetch/)
-})

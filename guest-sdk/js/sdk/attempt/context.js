@@ -1,16 +1,7 @@
 // The running attempt, as a handler sees it.
 
 import { format } from 'node:util'
-import { fatal } from './answers.js'
 import { enqueue } from './enqueue.js'
-
-/** What earlier versions had, and what to use instead. */
-const REMOVED = {
-  http: 'use `await fetch(url, options)`, and `ensureOk(response)` instead of `orThrow()`',
-  readDir: 'use `readdirSync` from `node:fs`',
-  readFile: 'use `readFileSync` from `node:fs`',
-  writeFile: 'use `writeFileSync` from `node:fs`',
-}
 
 /** The functions of a log. `write` is that of wit/handler.wit. */
 function logger(write) {
@@ -49,13 +40,6 @@ export function createContext(host, steps) {
     fuelLimit: () => Number(host.fuelLimit()) || undefined,
   })) {
     Object.defineProperty(context, name, { get, enumerable: true })
-  }
-  for (const [name, remedy] of Object.entries(REMOVED)) {
-    Object.defineProperty(context, name, {
-      get() {
-        throw fatal(`\`ctx.${name}\` was removed: ${remedy}`)
-      },
-    })
   }
   return context
 }
