@@ -19,7 +19,7 @@ impl Table {
         let Some(row) = self.held(&request.lease) else { return WaitReply::LeaseLost };
         let row = row.clone();
         let stored: HashMap<_, _> = row.steps.iter().map(|step| (step.record.name.clone(), step.as_wait())).collect();
-        if let Some(reply) = wait::replay(request, &stored, now) {
+        if let Some(reply) = wait::replay(request, &stored) {
             return reply;
         }
 

@@ -21,8 +21,8 @@ use crate::ops::retention::old;
 use crate::ops::set_aside;
 use crate::sql::Tx;
 use crate::{
-    Expired, HookAdvance, JobType, Maintenance, PendingHookEvents, Pruned, Rescued, Retention, RulesByType,
-    RunningAttempt, Selected, StoreError, Timestamp, TypeLimits, TypeOverview,
+    Expired, HookAdvance, JobType, Maintenance, PendingHookEvents, Pruned, Rescued, Retention, RunningAttempt,
+    Selected, StoreError, Timestamp, TypeLimits, TypeOverview,
 };
 
 #[async_trait]
@@ -52,14 +52,6 @@ impl<E: Engine> Maintenance for E {
 
     async fn running_attempts(&self) -> Result<Vec<RunningAttempt>, StoreError> {
         self.read(running::all).await
-    }
-
-    async fn adopt_attempts(&self, lease: Duration, rules: RulesByType) -> Result<(), StoreError> {
-        let adoptions = self.read(async move |tx| running::to_adopt(tx, lease, &rules).await).await?;
-        if adoptions.is_empty() {
-            return Ok(());
-        }
-        self.write(BatchOrder::First, async move |tx| running::adopt(tx, &adoptions).await).await
     }
 
     async fn expire(

@@ -207,11 +207,6 @@ impl Outcome {
 
     /// Parses the name that is stored in the database.
     pub fn parse(word: &str) -> Option<Self> {
-        // jobq 0.1.0 stored `requeued` as `given_back`. The migration renames existing rows, but a 0.1.0 daemon that is
-        // still running can write more.
-        if word == "given_back" {
-            return Some(Self::Requeued);
-        }
         Self::ALL.into_iter().find(|outcome| outcome.as_str() == word)
     }
 

@@ -70,27 +70,13 @@ pub struct StoredWait {
     pub turn: Option<u32>,
 }
 
-impl StoredWait {
-    /// Returns the wake-up time of a sleep that began under jobq 0.1.0 and isn't over. That version stored the time as
-    /// the value of an ordinary step when the sleep began.
-    fn old_sleep(&self, condition: &WaitCondition, now: Timestamp) -> Option<Timestamp> {
-        if condition.kind() != WaitKind::Sleep || self.kind.is_some() {
-            return None;
-        }
-        let millis: u64 = serde_json::from_slice(self.value.as_ref()?).ok()?;
-        let wake_up = Timestamp::from_millis(i64::try_from(millis).unwrap_or(i64::MAX));
-        if wake_up > now { Some(wake_up.min(Timestamp::LATEST_DUE)) } else { None }
-    }
-}
-
 /// Returns the reply to `request` if any of its waits has a stored outcome. Of several, the earliest is chosen, so that
 /// every attempt gets the same one.
-pub fn replay(request: &StepWait, stored: &HashMap<String, StoredWait>, now: Timestamp) -> Option<WaitReply> {
+pub fn replay(request: &StepWait, stored: &HashMap<String, StoredWait>) -> Option<WaitReply> {
     let mut outcomes = Vec::new();
     for (index, wait) in request.waits.iter().enumerate() {
         if let Some(step) = stored.get(&wait.name)
             && let Some(value) = &step.value
-            && step.old_sleep(&wait.condition, now).is_none()
         {
             outcomes.push((step.turn, index, value));
         }
@@ -101,13 +87,10 @@ pub fn replay(request: &StepWait, stored: &HashMap<String, StoredWait>, now: Tim
 
 /// Returns when a sleep ends or a wait for a signal times out. It counts from the first attempt that reached the wait.
 pub fn deadline(condition: &WaitCondition, stored: Option<&StoredWait>, now: Timestamp) -> Option<Timestamp> {
-    if let Some(stored) = stored {
-        if stored.kind == Some(condition.kind()) {
-            return stored.deadline;
-        }
-        if let Some(wake_up) = stored.old_sleep(condition, now) {
-            return Some(wake_up);
-        }
+    if let Some(stored) = stored
+        && stored.kind == Some(condition.kind())
+    {
+        return stored.deadline;
     }
     let duration = match condition {
         WaitCondition::Sleep(duration) => *duration,

@@ -6,8 +6,8 @@ use std::time::Duration;
 use async_trait::async_trait;
 
 use crate::{
-    Expired, HookAdvance, JobType, PendingHookEvents, Pruned, Rescued, Retention, RulesByType, RunningAttempt,
-    Selected, StoreError, Timestamp, TypeLimits, TypeOverview,
+    Expired, HookAdvance, JobType, PendingHookEvents, Pruned, Rescued, Retention, RunningAttempt, Selected, StoreError,
+    Timestamp, TypeLimits, TypeOverview,
 };
 
 /// Keeps the queue healthy. Any number of daemons may call these methods concurrently.
@@ -27,15 +27,6 @@ pub trait Maintenance: Send + Sync + 'static {
 
     /// Returns the attempts that are running on any worker, in the order in which their jobs were enqueued.
     async fn running_attempts(&self) -> Result<Vec<RunningAttempt>, StoreError>;
-
-    /// Gives `lease` and `rules` to the attempts that began before the queue was upgraded to store them.
-    ///
-    /// An attempt whose type isn't in `rules` keeps the cautious rules that the upgrade gave it: its lease lasts an
-    /// hour, it has no deadline, and its job is dead if it fails or is lost.
-    async fn adopt_attempts(&self, lease: Duration, rules: RulesByType) -> Result<(), StoreError> {
-        _ = (lease, rules);
-        Ok(())
-    }
 
     /// Cancels up to `limit` pending jobs that missed their start deadline, with the error `expired`.
     ///

@@ -1,10 +1,8 @@
 //! Ends the attempts of daemons that died or stopped renewing their leases, and cancels jobs that missed their start
 //! deadline.
 
-use jobq_queue::{JobType, StoreError, Timestamp};
+use jobq_queue::{StoreError, Timestamp};
 
-use crate::WorkerOptions;
-use crate::retry::retry_transient;
 use crate::state::PoolState;
 
 /// The maximum number of jobs changed in one transaction.
@@ -29,16 +27,6 @@ pub(crate) async fn expire(pool: &PoolState) -> Result<(), StoreError> {
             return Ok(());
         }
     }
-}
-
-/// Gives this daemon's settings to the attempts of its types that began before an upgrade, and so have no rules of
-/// their own. Transient errors are retried, because a rescue would otherwise make those jobs dead.
-pub(crate) async fn adopt(pool: &PoolState, options: &WorkerOptions) {
-    let mut types: Vec<JobType> = options.job_types.by_type.keys().cloned().collect();
-    types.extend(pool.handlers.report().iter().filter_map(|plugin| JobType::parse(&plugin.job_type).ok()));
-    let adopt = || pool.store.adopt_attempts(options.lease, options.job_types.rules(&types));
-    let report = |error: &StoreError| pool.health.store_failed("check for attempts from before an upgrade", error);
-    _ = retry_transient(adopt, report).await;
 }
 
 /// Ends every attempt whose daemon is known to be dead, and wakes the pool if a job can run again.

@@ -1,12 +1,9 @@
-//! Reads the attempts that are running on any worker, and gives rules to those that began before an upgrade.
-
-use std::time::Duration;
+//! Reads the attempts that are running on any worker.
 
 use super::rules_column;
 use crate::ops::indexes::from_index;
-use crate::ops::set_aside;
 use crate::sql::{Result, Row, Sql, Tx, sql};
-use crate::{ExternalAttempt, ExternalName, JobRef, Lease, RulesByType, RunningAttempt, Timestamp, WorkerName};
+use crate::{ExternalAttempt, ExternalName, Lease, RunningAttempt, Timestamp, WorkerName};
 
 const ALL: Sql = sql!(
     "SELECT seq, lease, worker, started_at, timeout_ms, lease_until, rules",
@@ -20,12 +17,6 @@ const OF_WORKERS: Sql = sql!(
     from_index!(running),
     "AND substr(worker, 1, length($1::text)) = $1::text"
 );
-
-/// Finds the attempts that still have the provisional rules from the migration that added the column.
-const PROVISIONAL: Sql = sql!("SELECT seq, type", from_index!(running), "AND rules LIKE '%provisional\":true%'");
-
-/// Replaces the rules of the job `$1` with `$2`, unless another daemon or a new claim has replaced them already.
-const ADOPT: Sql = sql!(r#"UPDATE "jobs" SET rules = $2 WHERE seq = $1 AND rules LIKE '%provisional":true%'"#);
 
 pub(crate) async fn all(tx: &dyn Tx) -> Result<Vec<RunningAttempt>> {
     let mut attempts = tx.all(ALL, &[], |row| read(row, tx.now())).await?;
@@ -59,29 +50,4 @@ pub(crate) async fn of_same_worker(tx: &dyn Tx, claim: &WorkerName) -> Result<Ve
     let mut attempts: Vec<ExternalAttempt> = found.into_iter().flatten().collect();
     attempts.sort_by_key(|attempt| attempt.job);
     Ok(attempts)
-}
-
-/// An attempt with provisional rules, and the text of the rules that it is to get.
-pub(crate) struct Adoption {
-    job: JobRef,
-    rules: String,
-}
-
-/// Finds the attempts with provisional rules whose type is in `rules`.
-pub(crate) async fn to_adopt(tx: &dyn Tx, lease: Duration, rules: &RulesByType) -> Result<Vec<Adoption>> {
-    let found = tx.all(PROVISIONAL, &[], |row| Ok((row.get("seq")?, row.get::<String>("type")?))).await?;
-    let mut adoptions = Vec::new();
-    for (job, job_type) in found {
-        if let Some(of_type) = rules.get(job_type.as_str()) {
-            adoptions.push(Adoption { job, rules: rules_column::encode(lease, of_type) });
-        }
-    }
-    Ok(adoptions)
-}
-
-pub(crate) async fn adopt(tx: &dyn Tx, adoptions: &[Adoption]) -> Result<()> {
-    for Adoption { job, rules } in adoptions {
-        set_aside::one(tx, "store its rules", *job, tx.execute(ADOPT, &[job, rules])).await?;
-    }
-    Ok(())
 }

@@ -68,7 +68,7 @@ const MOVE_SLEEP: Sql = sql!(
 pub(crate) async fn wait(tx: &dyn Tx, request: &StepWait) -> Result<WaitReply> {
     let Some(has_steps) = steps::lock(tx, &request.lease).await? else { return Ok(WaitReply::LeaseLost) };
     let stored = if has_steps { read_stored(tx, request).await? } else { HashMap::new() };
-    if let Some(reply) = wait::replay(request, &stored, tx.now()) {
+    if let Some(reply) = wait::replay(request, &stored) {
         return Ok(reply);
     }
 

@@ -44,7 +44,7 @@ mod requeue;
 mod rescue;
 mod retry;
 mod retry_many;
-pub(crate) mod rules;
+mod rules;
 pub(crate) mod schedules;
 mod select;
 pub(crate) mod signals;

@@ -177,14 +177,3 @@ async fn a_new_due_time_passes_over_a_sleep_that_began_before_another() {
     assert_eq!(winner(&queue, &woken(&queue).await, &waits).await, "cool-off");
 }
 
-#[test]
-async fn a_sleep_that_version_0_1_0_stored_keeps_its_time() {
-    let (queue, _clock) = Queue::with_clock();
-    let job = queue.running().await;
-    for (name, wake_up) in [("past", queue.store.now().before(HOUR)), ("future", queue.store.now().after(HOUR))] {
-        begin(&queue, &job, name, 0).await;
-        finish(&queue, &job, name, wake_up.as_millis().to_string().as_bytes()).await;
-    }
-    assert_eq!(winner(&queue, &job, &vec![sleep("past", DAY)]).await, "past");
-    assert_eq!(delay(&queue, &job, &vec![sleep("future", DAY)]).await, HOUR);
-}

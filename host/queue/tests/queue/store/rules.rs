@@ -6,10 +6,10 @@ use std::time::Duration;
 
 use jobq_queue::{
     AttemptRules, Backoff, Claim, ExternalRules, Group, LeaseState, NewJob, Outcome, OutcomePolicy, RetryPolicy,
-    Status, Store, TypeRules,
+    TypeRules,
 };
 
-use super::{DAY, EXPIRED, HOUR, Queue, claim, claim_under, job, job_type, want};
+use super::{DAY, HOUR, Queue, claim, claim_under, job, job_type, want};
 
 /// Returns rules in which nothing has its default.
 fn unusual() -> TypeRules {
@@ -34,24 +34,6 @@ fn unusual() -> TypeRules {
         read_results: [job_type("mail")].into_iter().collect(),
     };
     TypeRules { retry, external: Some(external) }
-}
-
-/// Checks what becomes of the running job of a queue that jobq 0.1.0 saved, once its lease has expired. `has_type` says
-/// whether the first daemon after the upgrade has settings for the job's type.
-pub(crate) async fn check_attempt_from_before_the_upgrade(store: &dyn Store, has_type: bool) {
-    let lease = store.running_attempts().await.unwrap().remove(0).lease;
-    let held = async || match store.lease_states(vec![lease.clone()]).await.unwrap().remove(0) {
-        LeaseState::Held(held) => held,
-        state => panic!("{state:?}"),
-    };
-    let known = if has_type { held().await.job_type } else { job_type("other") };
-    let rules = BTreeMap::from([(known, TypeRules::default())]);
-    store.adopt_attempts(DAY, rules.clone()).await.unwrap();
-    store.adopt_attempts(2 * DAY, rules).await.unwrap();
-    assert_eq!(held().await.rules.lease, if has_type { DAY } else { HOUR });
-
-    let rescued = store.rescue(EXPIRED, 9).await.unwrap();
-    assert_eq!(rescued[0].status, if has_type { Status::Failed } else { Status::Dead });
 }
 
 #[test]
