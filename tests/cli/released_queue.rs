@@ -40,11 +40,6 @@ fn run(project: &TestProject, args: &[&str]) -> String {
     output.stdout.trim_end().to_owned()
 }
 
-#[slow_test]
-fn the_jobs_of_0_1_0_finish() {
-    finish_jobs(&restore("0.1.0", "jobs"));
-}
-
 #[test]
 fn the_jobs_of_0_2_0_finish_with_a_rebuilt_guest() {
     finish_jobs(&restore("0.2.0", "jobs"));

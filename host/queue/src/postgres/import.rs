@@ -23,7 +23,7 @@ use crate::sqlite::files::export::Export;
 use crate::{OpenMode, sqlite};
 
 /// The tables to move. The status of daemons isn't moved, nor are the counts that can be recomputed from the jobs.
-const TABLES: [&str; 21] = [
+const TABLES: [&str; 20] = [
     "jobs",
     "jobs__attempts",
     "jobs__logs",
@@ -36,7 +36,6 @@ const TABLES: [&str; 21] = [
     "jobs__holds",
     "jobs__schedules",
     "jobs__versions",
-    "jobs__spent",
     "jobs__incidents",
     "jobs__hooks",
     "jobs__activity",

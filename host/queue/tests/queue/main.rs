@@ -6,9 +6,9 @@
 extern crate jobq_harness;
 
 mod idle_groups;
+mod migration;
 mod model;
 mod postgres;
-mod schema_outline;
 mod set_aside;
 mod sql_keys;
 mod sql_signals;
@@ -23,6 +23,7 @@ fn main() -> std::process::ExitCode {
     let exit_code = jobq_harness::run(
         &[
             ("store", &[Sqlite, Postgres, Memory]),
+            ("migration", &[Sqlite, Postgres]),
             ("set_aside", &[Sqlite, Postgres]),
             ("sql_keys", &[Sqlite, Postgres]),
             ("sql_signals", &[Sqlite, Postgres]),

@@ -8,13 +8,13 @@ use super::error::{Error, Result};
 
 /// Each sequence, as the table and the column that own it, with a query for the highest of its numbers that is in use.
 ///
-/// A job's number stays in some tables for a while after the job is deleted, and a hook remembers the number of an
-/// incident. A huge `seq` can only have been set by hand, and following it could exhaust the sequence.
+/// A job's number stays in `jobs__set_aside` for a while after the job is deleted, and a hook remembers the number
+/// of an incident. A huge `seq` can only have been set by hand, and following it could exhaust the sequence.
 const SEQUENCES: [(&str, &str, &str); 6] = [
     (
         "jobs",
         "seq",
-        r#"greatest((SELECT max(seq) FROM "jobs" WHERE seq < 1::bigint << 62), (SELECT max(seq) FROM "jobs__spent"),
+        r#"greatest((SELECT max(seq) FROM "jobs" WHERE seq < 1::bigint << 62),
             (SELECT max(seq) FROM "jobs__set_aside"))"#,
     ),
     (

@@ -5,28 +5,21 @@ use super::open_error::OpenError;
 use super::options::PostgresOptions;
 use crate::OpenMode;
 
-/// The scripts that build the schema, each named after the version that it results in. A new queue runs them all.
-/// Only append to this list.
-const MIGRATIONS: &[&str] = &[
-    include_str!("0011_baseline.sql"),
-    concat!(include_str!("refuse_older_daemons.sql"), include_str!("0012_requeued.sql")),
-    concat!(include_str!("refuse_older_daemons.sql"), include_str!("0013_untrusted.sql")),
-    include_str!("0014_reloads.sql"),
-    concat!(include_str!("refuse_older_daemons.sql"), include_str!("0015_rules.sql")),
-    concat!(include_str!("refuse_older_daemons.sql"), include_str!("0016_keys.sql")),
-    concat!(include_str!("refuse_older_daemons.sql"), include_str!("0017_workflows.sql")),
-    concat!(include_str!("refuse_older_daemons.sql"), include_str!("0018_deployments.sql")),
-];
+/// Creates a queue with the schema version `LATEST`.
+const SCHEMA: &str = include_str!("schema.sql");
 
-/// The schema version of jobq 0.1.0, which the first script creates. Older queues are refused.
-const BASELINE: i64 = 11;
+/// Upgrades a queue from the schema version `PREVIOUS` to `LATEST`.
+const MIGRATION: &str = include_str!("from_0_2_0.sql");
 
-const LATEST: i64 = BASELINE + MIGRATIONS.len() as i64 - 1;
+/// The schema version of jobq 0.2.0. Older queues are refused.
+const PREVIOUS: i64 = 18;
+
+const LATEST: i64 = PREVIOUS + 1;
 
 /// The lowest schema version that a release of jobq must know in order to use the fully migrated tables. As long as
 /// this number stays the same, old daemons can keep running during an upgrade. A migration that breaks the previous
-/// release must raise this number, and must begin with `refuse_older_daemons.sql`.
-const COMPATIBLE_WITH: i64 = 18;
+/// release must raise this number, and must refuse to run while older daemons do.
+const COMPATIBLE_WITH: i64 = 19;
 
 /// Creates the PostgreSQL schema and its table `jobq_queues`, which lists the queues in it with their versions.
 ///
@@ -51,7 +44,7 @@ WHERE relname IN ('jobq_queues', '{jobs}') AND relnamespace = (SELECT oid FROM p
 
 /// Reads the queue's schema version, and the lowest version that a jobq must know in order to use the queue.
 ///
-/// A `jobq_queues` table from before 0.1.0 may lack the column `compatible_with`. Reading it through `to_jsonb`
+/// A `jobq_queues` table of a very old queue may lack the column `compatible_with`. Reading it through `to_jsonb`
 /// tolerates that, so that such a queue is reported as too old instead of causing an SQL error.
 const VERSIONS: &str = r#"
 SELECT version, coalesce((to_jsonb(queue) ->> 'compatible_with')::bigint, version) FROM "{schema}".jobq_queues AS queue
@@ -62,21 +55,24 @@ const REGISTER: &str = r#"
 INSERT INTO "{schema}".jobq_queues (table_name, version, compatible_with) VALUES ('{jobs}', $1, $2)
 ON CONFLICT (table_name) DO UPDATE SET version = excluded.version, compatible_with = excluded.compatible_with"#;
 
-/// Runs the SQL in `{migration}`, unless the queue's schema version is already `{version}` or higher.
-const MIGRATE_ONCE: &str = r#"
-DO $migration$ BEGIN
-IF NOT EXISTS (SELECT 1 FROM "{schema}".jobq_queues WHERE table_name = '{jobs}' AND version >= {version}) THEN
-{migration}
-END IF; END $migration$;
-"#;
-
-/// Aborts the script from [`schema`] if the queue's schema version is below `{version}`, and so too old to upgrade.
-const REFUSE_TOO_OLD: &str = r#"
-DO $too_old$ BEGIN
-IF EXISTS (SELECT 1 FROM "{schema}".jobq_queues WHERE table_name = '{jobs}' AND version < {version}) THEN
-  RAISE EXCEPTION 'queue `{jobs}` is older than jobq 0.1.0 and cannot be upgraded directly'
-    USING HINT = 'first run the SQL that `jobq schema` of jobq 0.1.0 prints';
-END IF; END $too_old$;
+/// The body of the script from [`schema`]. It makes the same choice as [`missing`].
+const CREATE_OR_MIGRATE: &str = r#"
+DO $script$
+DECLARE
+  stored_version bigint := (SELECT version FROM "{schema}".jobq_queues WHERE table_name = '{jobs}');
+BEGIN
+IF stored_version IS NULL THEN
+{create}
+ELSIF stored_version < {previous} THEN
+  RAISE EXCEPTION 'queue `{jobs}` is older than jobq 0.2.0 and cannot be upgraded directly'
+    USING HINT = 'first run the SQL that `jobq schema` of jobq 0.2.0 prints';
+ELSIF stored_version = {previous} THEN
+{migrate}
+ELSE
+  RETURN;
+END IF;
+{register};
+END $script$;
 "#;
 
 /// Begins the script that `schema` returns. The script runs with the privileges of the tables' owner, so it restricts
@@ -93,23 +89,24 @@ const LOSSY_ENCODING: &str = "SELECT getdatabaseencoding() WHERE getdatabaseenco
 /// is a hash of the schema's name: all queues in a schema share the table `jobq_queues`, so they share the lock too.
 const LOCK: &str = "SELECT pg_advisory_xact_lock(1785684593, hashtext('{schema}'))";
 
-/// Returns the SQL that creates a queue, or brings an older one up to date.
-pub fn schema(options: &PostgresOptions) -> String {
-    let mut script = format!("{BEGIN_SCRIPT}{PREPARE}");
-    script.push_str(&REFUSE_TOO_OLD.replace("{version}", &BASELINE.to_string()));
-    for (version, migration) in (BASELINE..).zip(MIGRATIONS) {
-        script.push_str(&migrate_once(version, migration));
-    }
-    let register = REGISTER.replace("$1", &LATEST.to_string()).replace("$2", &COMPATIBLE_WITH.to_string());
-    script.push_str(&migrate_once(LATEST, &format!("{register};")));
-    script.push_str("COMMIT;\n");
-
-    let names = Names { schema: options.schema.clone(), table: options.table.clone() };
-    names.put_into(&script)
+/// What a queue needs before this version of jobq can use it.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Missing {
+    Tables,
+    Migration,
 }
 
-fn migrate_once(version: i64, sql: &str) -> String {
-    MIGRATE_ONCE.replace("{version}", &version.to_string()).replace("{migration}", sql.trim_end())
+/// Returns the SQL that creates a queue, or brings an older one up to date.
+pub fn schema(options: &PostgresOptions) -> String {
+    let register = REGISTER.replace("$1", &LATEST.to_string()).replace("$2", &COMPATIBLE_WITH.to_string());
+    let body = CREATE_OR_MIGRATE
+        .replace("{previous}", &PREVIOUS.to_string())
+        .replace("{register}", &register)
+        .replace("{create}", SCHEMA)
+        .replace("{migrate}", MIGRATION);
+
+    let names = Names { schema: options.schema.clone(), table: options.table.clone() };
+    names.put_into(&format!("{BEGIN_SCRIPT}{PREPARE}{body}COMMIT;\n"))
 }
 
 /// Creates or migrates the queue's tables. Takes a lock only if there is something to do.
@@ -124,38 +121,37 @@ pub(super) async fn migrate(db: &Connection, mode: OpenMode) -> Result<(), OpenE
 }
 
 async fn run_missing(db: &Connection, mode: OpenMode) -> Result<(), OpenError> {
-    if missing(db, mode).await?.is_empty() {
+    if missing(db, mode).await?.is_none() {
         return Ok(());
     }
     if mode == OpenMode::ReadOnly {
         return Err(OpenError::Older { table: db.names().table.clone() });
     }
     db.batch(LOCK).await?;
-    let missing = missing(db, mode).await?;
+    // Another process may have migrated the queue while this one waited for the lock. That process may be a newer jobq,
+    // so don't overwrite the version that it has registered.
+    let Some(missing) = missing(db, mode).await? else { return Ok(()) };
     match apply(db, missing).await {
-        Err(OpenError::NotAllowed(_)) if missing.len() < MIGRATIONS.len() => {
+        Err(OpenError::NotAllowed(_)) if missing == Missing::Migration => {
             Err(OpenError::Older { table: db.names().table.clone() })
         }
         applied => applied,
     }
 }
 
-async fn apply(db: &Connection, migrations: &[&'static str]) -> Result<(), OpenError> {
-    // The list is empty if another process migrated the queue while this one waited for the lock. That process may be a
-    // newer jobq, so don't overwrite the version that it has registered.
-    if migrations.is_empty() {
-        return Ok(());
-    }
+async fn apply(db: &Connection, missing: Missing) -> Result<(), OpenError> {
+    let script = match missing {
+        Missing::Tables => SCHEMA,
+        Missing::Migration => MIGRATION,
+    };
     db.batch(PREPARE).await?;
-    for migration in migrations {
-        db.batch_without_timeout(migration).await?;
-    }
+    db.batch_without_timeout(script).await?;
     db.query(REGISTER, &[&LATEST, &COMPATIBLE_WITH]).await?;
     Ok(())
 }
 
-/// Returns the migrations that this queue still needs.
-async fn missing(db: &Connection, mode: OpenMode) -> Result<&'static [&'static str], OpenError> {
+/// Returns what the queue still needs, or `None` if it is ready for use.
+async fn missing(db: &Connection, mode: OpenMode) -> Result<Option<Missing>, OpenError> {
     let table = db.names().table.clone();
     let objects = db.query(OBJECTS, &[]).await?;
     let exists = |column: usize| objects.first().is_some_and(|row| row.get::<_, Option<bool>>(column) == Some(true));
@@ -167,19 +163,16 @@ async fn missing(db: &Connection, mode: OpenMode) -> Result<&'static [&'static s
         Some(row) if has_table => row,
         Some(_) => return Err(OpenError::DroppedTable { table }),
         None if has_table => return Err(OpenError::UnrelatedTable { table }),
-        None if mode == OpenMode::Create => return Ok(MIGRATIONS),
+        None if mode == OpenMode::Create => return Ok(Some(Missing::Tables)),
         None => return Err(OpenError::NoTable { table }),
     };
 
     let version: i64 = row.get(0);
     let compatible_with: i64 = row.get(1);
     match version {
-        ..BASELINE => Err(OpenError::TooOld { table, version }),
-        BASELINE..=LATEST => {
-            let applied = (version - BASELINE + 1) as usize;
-            Ok(&MIGRATIONS[applied..])
-        }
-        _ if compatible_with <= LATEST => Ok(&[]),
+        ..PREVIOUS => Err(OpenError::TooOld { table, version }),
+        PREVIOUS => Ok(Some(Missing::Migration)),
+        _ if compatible_with <= LATEST => Ok(None),
         _ => Err(OpenError::Newer { table, version, compatible_with, known: LATEST }),
     }
 }

@@ -12,23 +12,16 @@ use crate::liveness::workers::Workers;
 use crate::model::value::table_name::TableName;
 use crate::{Daemon, OpenMode, Timestamp};
 
-/// The scripts that build the schema, each named after the version that it results in. A new queue runs them all.
-/// Only append to this list.
-const MIGRATIONS: &[&str] = &[
-    include_str!("0023_baseline.sql"),
-    include_str!("0024_requeued.sql"),
-    include_str!("0025_untrusted.sql"),
-    include_str!("0026_reloads.sql"),
-    include_str!("0027_rules.sql"),
-    include_str!("0028_keys.sql"),
-    include_str!("0029_workflows.sql"),
-    include_str!("0030_deployments.sql"),
-];
+/// Creates a queue with the schema version `LATEST`.
+const SCHEMA: &str = include_str!("schema.sql");
 
-/// The schema version of jobq 0.1.0, which the first script creates. Older queues are refused.
-const BASELINE: i64 = 23;
+/// Upgrades a queue from the schema version `PREVIOUS` to `LATEST`.
+const MIGRATION: &str = include_str!("from_0_2_0.sql");
 
-const LATEST: i64 = BASELINE + MIGRATIONS.len() as i64 - 1;
+/// The schema version of jobq 0.2.0. Older queues are refused.
+const PREVIOUS: i64 = 30;
+
+const LATEST: i64 = PREVIOUS + 1;
 
 const DAEMONS: &str = r#"SELECT worker, seen_at FROM "jobs__daemons" ORDER BY worker"#;
 
@@ -61,7 +54,7 @@ enum TableState {
 /// Returns the SQL that creates a queue.
 pub fn schema(table: &TableName) -> String {
     let register = format!("INSERT INTO jobq_queues (table_name, version) VALUES ('{table}', {LATEST})");
-    let tables = table.put_into(&MIGRATIONS.join("\n"));
+    let tables = table.put_into(SCHEMA);
     format!("BEGIN IMMEDIATE;{REGISTRY};\n{tables}\n{register};\nCOMMIT;\n")
 }
 
@@ -84,10 +77,9 @@ pub(super) fn migrate(connection: &Connection, options: &QueueOptions, mode: Ope
     match version(&transaction, table, mode)? {
         None => create(&transaction, table)?,
         Some(LATEST) => return Ok(()),
-        Some(version) => {
+        Some(_) => {
             refuse_older_daemons(&transaction, options)?;
-            let applied = (version - BASELINE + 1) as usize;
-            apply(&transaction, table, &MIGRATIONS[applied..])?;
+            apply(&transaction, table, MIGRATION)?;
         }
     }
     transaction.commit()?;
@@ -97,13 +89,11 @@ pub(super) fn migrate(connection: &Connection, options: &QueueOptions, mode: Ope
 /// Creates the queue's tables in the caller's transaction.
 pub(super) fn create(connection: &Connection, table: &TableName) -> Result<()> {
     connection.execute_batch(REGISTRY)?;
-    apply(connection, table, MIGRATIONS)
+    apply(connection, table, SCHEMA)
 }
 
-fn apply(connection: &Connection, table: &TableName, migrations: &[&str]) -> Result<()> {
-    for migration in migrations {
-        connection.execute_batch(&table.put_into(migration))?;
-    }
+fn apply(connection: &Connection, table: &TableName, script: &str) -> Result<()> {
+    connection.execute_batch(&table.put_into(script))?;
     connection.execute(REGISTER, (table.as_str(), LATEST))?;
     Ok(())
 }
@@ -117,8 +107,8 @@ fn version(connection: &Connection, table: &TableName, mode: OpenMode) -> Result
         TableState::Unrelated if is_importable(connection, &table)? => Err(OpenError::ImportableTable { table }),
         TableState::Unrelated => Err(OpenError::UnrelatedTable { table }),
         TableState::Dropped => Err(OpenError::DroppedTable { table }),
-        TableState::Queue(version @ ..BASELINE) => Err(OpenError::TooOld { table, version }),
-        TableState::Queue(version @ BASELINE..=LATEST) => Ok(Some(version)),
+        TableState::Queue(version @ ..PREVIOUS) => Err(OpenError::TooOld { table, version }),
+        TableState::Queue(version @ PREVIOUS..=LATEST) => Ok(Some(version)),
         TableState::Queue(version) => Err(OpenError::Newer { table, version, known: LATEST }),
     }
 }

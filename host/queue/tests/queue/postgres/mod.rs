@@ -15,7 +15,7 @@ mod sequences;
 mod sharing;
 mod silence;
 mod tls;
-mod upgrade;
+pub(crate) mod upgrade;
 mod workers;
 
 use std::sync::atomic::{AtomicU64, Ordering};

@@ -40,7 +40,7 @@ INSERT INTO queue.jobs (type, status, completed_at) SELECT 'work', 'completed', 
 INSERT INTO queue.jobs (type, status, completed_at) SELECT 'work', 'dead', now() - n * interval '1 s' FROM generate_series(1, ROWS / 2) n;
 INSERT INTO queue.jobs (type, status, completed_at) SELECT 'work', 'cancelled', now() - n * interval '1 s' FROM generate_series(1, ROWS / 2) n;
 INSERT INTO queue.jobs__deployments SELECT 'idle.' || n, 1, sha256(''), now(), '', 'js', sha256(''), '{}', '', '', '' FROM generate_series(1, ROWS) n;
-INSERT INTO queue.jobs__versions (type, digest, activated_at, state, since) SELECT type, digest, now(), 'good', now() FROM queue.jobs__deployments;
+INSERT INTO queue.jobs__versions (type, digest, activated_at) SELECT type, digest, now() FROM queue.jobs__deployments;
 INSERT INTO queue.jobs__usage SELECT date_trunc('day', now(), 'UTC'), type, 1, 1, 1 FROM queue.jobs__deployments";
 
 /// The number of pages that a statement may read. A scan of the table reads thousands.

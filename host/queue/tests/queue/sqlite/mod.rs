@@ -13,7 +13,7 @@ mod schedules;
 mod schema;
 mod search;
 mod sharing;
-mod upgrade;
+pub(crate) mod upgrade;
 mod workers;
 
 use std::path::PathBuf;

@@ -397,7 +397,6 @@ fn every_table_is_strict() {
             "jobs__schedules",
             "jobs__set_aside",
             "jobs__signals",
-            "jobs__spent",
             "jobs__steps",
             "jobs__types",
             "jobs__usage",

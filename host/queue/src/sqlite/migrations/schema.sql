@@ -1,4 +1,4 @@
--- The schema of jobq 0.1.0. Later changes are in the migrations beside this file, and current.txt lists the result.
+-- The tables of a new queue. from_0_2_0.sql must give an upgraded queue the same ones, with columns in the same order.
 --
 -- The SQL is written for a queue named `jobs`. jobq replaces that prefix in every quoted name with the queue's name.
 --
@@ -78,12 +78,21 @@ CREATE TABLE "jobs" (
   -- The id of the job whose handler added this one. That job may have been deleted since.
   enqueued_by TEXT,
   -- 128 spaces that shrink as the first attempt fills other columns. The row keeps its size, so SQLite updates it in place.
-  padding TEXT DEFAULT
+  -- A claim replaces the first spaces with the rules of the attempt, as JSON, so that a daemon with other settings can
+  -- end it. They are valid only while the job runs.
+  rules TEXT DEFAULT
     '                                                                                                                                ',
-  -- The payload comes last, so that the pages of a large one hold nothing that changes. The check finds a NUL with
-  -- printf, which stops at one and is faster than instr.
+  -- The payload is the last value in the row, so that the pages of a large one hold nothing that changes. The columns
+  -- after it normally hold NULL, 0 or 1, which SQLite stores in the row's header. The check finds a NUL with printf,
+  -- which stops at one and is faster than instr.
   payload TEXT NOT NULL DEFAULT '{}' CONSTRAINT "payload must be JSON text without NUL"
-    CHECK (json_valid(payload) AND printf('%s', payload) = payload)
+    CHECK (json_valid(payload) AND printf('%s', payload) = payload),
+  -- The key that the job takes over when the key's holder finishes. While this is set, unique_key is NULL and the job
+  -- depends on the holder.
+  next_key TEXT,
+  -- Whether another job has acted on this job's being dead or cancelled, and left no dependency that shows it. A manual
+  -- retry clears it.
+  acted_on INTEGER NOT NULL DEFAULT 0
 ) STRICT;
 
 -- A waiting job is in exactly one of the next four indexes. Each includes status, so that counts and lists don't have
@@ -119,11 +128,15 @@ CREATE INDEX "jobs__group_running" ON "jobs" (type, group_key) WHERE status = 'r
 CREATE INDEX "jobs__done" ON "jobs" (status, completed_at)
   WHERE status = 'completed' OR status = 'dead' OR status = 'cancelled';
 
-CREATE INDEX "jobs__dead" ON "jobs" (type, status) WHERE status = 'dead';
+-- Counts dead jobs by type, and finds the one that a signal names by its key.
+CREATE INDEX "jobs__dead" ON "jobs" (type, status, unique_key) WHERE status = 'dead';
 
 -- The key comes first so that a search by key alone can use the index. ON CONFLICT accepts the columns in either order.
 CREATE UNIQUE INDEX "jobs__key" ON "jobs" (unique_key, type)
   WHERE unique_key IS NOT NULL AND status IN ('pending', 'running', 'failed');
+
+-- At most one job waits to take over each key.
+CREATE UNIQUE INDEX "jobs__next_key" ON "jobs" (next_key, type) WHERE next_key IS NOT NULL;
 
 -- Keys that are held although their job has completed.
 CREATE INDEX "jobs__unique_until" ON "jobs" (unique_key, unique_until) WHERE unique_until IS NOT NULL AND status = 'completed';
@@ -162,12 +175,16 @@ CREATE TABLE "jobs__logs" (
   attempt INTEGER NOT NULL,
   time    INTEGER NOT NULL,
   source  TEXT NOT NULL,                              -- log, stdout, stderr
-  level   TEXT,                                       -- debug, info, warn, error
+  level   TEXT,                                       -- debug, info, warn, error, denial
   message TEXT NOT NULL,
   PRIMARY KEY (seq, line)
 ) STRICT, WITHOUT ROWID;
 
--- Results that a handler stores so that a later attempt doesn't repeat the work.
+-- Finds the attempts in which the sandbox denied something, without reading their whole logs.
+CREATE INDEX "jobs__denials" ON "jobs__logs" (seq, lease) WHERE level = 'denial';
+
+-- Results that a handler stores so that a later attempt doesn't repeat the work, and the handler's waits. Until a wait
+-- has finished, its lease is that of the latest attempt that it suspended, or 0.
 CREATE TABLE "jobs__steps" (
   seq         INTEGER NOT NULL,
   name        TEXT NOT NULL,
@@ -179,10 +196,27 @@ CREATE TABLE "jobs__steps" (
   finished_at INTEGER,                                -- NULL: not finished
   digest      BLOB,                                   -- SHA-256 of the .wasm that began it
   value       BLOB,                                   -- NULL until it is finished; may be long
-  waits_for   TEXT,                                   -- signal or jobs, if the step is a wait
-  deadline    INTEGER,                                -- when a wait for a signal times out; NULL: never
+  waits_for   TEXT,                                   -- signal, jobs or sleep, if the step is a wait
+  deadline    INTEGER,                                -- when a sleep ends or a wait for a signal times out; NULL: never
+  -- The place of the step's outcome in the order in which the handler received outcomes. NULL: it has no such place.
+  turn        INTEGER,
+  -- Why the step failed. finished_at is then set, and value is NULL. The SDK rebuilds the error from the details.
+  error       TEXT,
+  details     TEXT,
+  -- The step or wait with which the handler went on after the failure. While this is set, the failure is replayed.
+  caught_by   TEXT,
+  -- How many attempts the step failed in. For a wait: how many of its jobs it found dead or cancelled.
+  failures    INTEGER NOT NULL DEFAULT 0,
+  -- A JSON array with the ids of the jobs that the step waits for.
+  awaited     TEXT,
+  -- A JSON object. For each job that the step enqueued but whose unique key was taken, it has the id of the key's holder.
+  aliases     TEXT,
   PRIMARY KEY (seq, name)
 ) STRICT, WITHOUT ROWID;
+
+CREATE INDEX "jobs__turns" ON "jobs__steps" (seq, turn) WHERE turn IS NOT NULL;
+
+CREATE INDEX "jobs__uncaught" ON "jobs__steps" (seq, lease) WHERE error IS NOT NULL AND caught_by IS NULL;
 
 -- Manual changes, numbered within each job. A change that outlives its job, or concerns no single job, has seq 0.
 CREATE TABLE "jobs__changes" (
@@ -205,12 +239,15 @@ CREATE TABLE "jobs__after" (
   any_end INTEGER NOT NULL DEFAULT 0 CHECK (any_end IN (0, 1)), -- 1: the parent may also be dead or cancelled
   state   TEXT NOT NULL DEFAULT 'waiting' CHECK (state IN ('waiting', 'met', 'broken', 'waived')),
   awaited INTEGER NOT NULL DEFAULT 0,                 -- 1: added by the child's handler, for the duration of a wait
+  -- Set if the child waits for other things too. Such a dependency doesn't block the child. The child wakes when all of
+  -- its dependencies with one number are met.
+  race    INTEGER,
   PRIMARY KEY (seq, parent)
 ) STRICT, WITHOUT ROWID;
 
 CREATE INDEX "jobs__children" ON "jobs__after" (parent, state, seq);
 
-CREATE INDEX "jobs__parents" ON "jobs__after" (seq, state);
+CREATE INDEX "jobs__parents" ON "jobs__after" (seq, state, race);
 
 -- Every cycle contains a dependency on a job that isn't older than the child. Such dependencies are rare, so the search
 -- for cycles starts from them.
@@ -234,10 +271,11 @@ CREATE TABLE "jobs__signals" (
 ) STRICT;
 
 -- Checks a new signal. One whose name the job has already received passes, and is then refused by the primary key.
+-- A dead job accepts signals, because it may be retried.
 CREATE TRIGGER "jobs__check_signal" BEFORE INSERT ON "jobs__signals" BEGIN
   SELECT CASE
     WHEN NOT EXISTS (SELECT 1 FROM "jobs" WHERE seq = new.seq) THEN RAISE(ABORT, 'there is no such job')
-    WHEN EXISTS (SELECT 1 FROM "jobs" WHERE seq = new.seq AND completed_at IS NOT NULL)
+    WHEN EXISTS (SELECT 1 FROM "jobs" WHERE seq = new.seq AND status IN ('completed', 'cancelled'))
       THEN RAISE(ABORT, 'the job has finished')
     WHEN EXISTS (SELECT 1 FROM "jobs__signals" WHERE seq = new.seq AND name = new.name) THEN NULL
     WHEN EXISTS (SELECT 1 FROM "jobs__steps" WHERE seq = new.seq AND name = new.name AND waits_for = 'signal'
@@ -364,10 +402,12 @@ CREATE TABLE "jobs__daemons" (
   seen_at    INTEGER NOT NULL,
   slots      INTEGER NOT NULL,
   busy       INTEGER NOT NULL,
-  drained_at INTEGER,                                 -- when an operator paused the daemon
+  paused_at  INTEGER,                                 -- when an operator paused the daemon
   failure    TEXT,                                    -- why its claims or writes are failing
   schedules  TEXT NOT NULL DEFAULT '',                -- the names of the schedules in its settings
-  external_workers TEXT NOT NULL DEFAULT '[]'         -- JSON: the external workers that recently asked it for jobs
+  external_workers TEXT NOT NULL DEFAULT '[]',        -- JSON: the external workers that recently asked it for jobs
+  requested_reloads INTEGER NOT NULL DEFAULT 0,       -- how many reloads have been requested from it
+  settings   TEXT NOT NULL DEFAULT '{}'               -- JSON: the outcome of its latest reload
 ) STRICT, WITHOUT ROWID;
 
 CREATE TABLE "jobs__plugins" (
@@ -382,51 +422,36 @@ CREATE TABLE "jobs__plugins" (
   PRIMARY KEY (worker, type)
 ) STRICT, WITHOUT ROWID;
 
--- Plugins that were pushed, for daemons to fetch.
-CREATE TABLE "jobs__plugin_files" (
-  name      TEXT PRIMARY KEY,                         -- of the file, without .wasm
-  digest    BLOB NOT NULL,                            -- SHA-256 of the content
-  pushed_at INTEGER NOT NULL,
-  pushed_by TEXT NOT NULL,
-  content   BLOB NOT NULL
+-- The latest ten versions of each deployed job type.
+CREATE TABLE "jobs__deployments" (
+  type           TEXT NOT NULL,
+  number         INTEGER NOT NULL,                    -- counts the type's versions, from 1
+  digest         BLOB NOT NULL,                       -- of the code, settings and secrets, as they were deployed
+  deployed_at    INTEGER NOT NULL,
+  deployed_by    TEXT NOT NULL,
+  extension      TEXT NOT NULL,                       -- js, ts, py, pyz or wasm
+  code_digest    BLOB NOT NULL,                       -- SHA-256 of the code
+  settings       TEXT NOT NULL,                       -- a JSON object
+  secret_names   TEXT NOT NULL,                       -- separated by spaces
+  sealed_secrets BLOB NOT NULL,                       -- encrypted with a key that only the daemons have
+  code           BLOB NOT NULL,                       -- last, so that the other columns can be read without it
+  PRIMARY KEY (type, number)
 ) STRICT;
 
--- Plugin versions and the counts of their trials.
+-- The latest versions of each type's handler, for the dashboard's deployment markers.
 CREATE TABLE "jobs__versions" (
-  type          TEXT NOT NULL,
-  digest        BLOB NOT NULL,                        -- SHA-256 of the .wasm
-  activated_at  INTEGER NOT NULL,                     -- when a daemon last found it as the new version of the type
-  state         TEXT NOT NULL,                        -- trial, good, quarantined
-  since         INTEGER NOT NULL,                     -- when it entered that state
-  good          INTEGER NOT NULL DEFAULT 0,           -- attempts that completed during the trial
-  bad_in_a_row  INTEGER NOT NULL DEFAULT 0,           -- bad attempts since a handler last returned
-  bad_jobs      TEXT NOT NULL DEFAULT '',             -- the seqs of the first few jobs in that series
-  first_bad_at  INTEGER,                              -- when the first attempt of that series ended
-  first_outcome TEXT,
-  first_error   TEXT,
-  returned      INTEGER NOT NULL DEFAULT 0,           -- attempts in which the handler returned
-  all_bad_jobs  TEXT NOT NULL DEFAULT '',             -- seq of the jobs with a bad attempt
+  type         TEXT NOT NULL,
+  digest       BLOB NOT NULL,                         -- of the file or the deployment
+  activated_at INTEGER NOT NULL,                      -- when it last became the new version of the type
   PRIMARY KEY (type, digest)
 ) STRICT, WITHOUT ROWID;
 
--- The bad attempts of each job on a version on trial. They are refunded if the version is quarantined.
-CREATE TABLE "jobs__spent" (
-  type         TEXT NOT NULL,
-  digest       BLOB NOT NULL,
-  seq          INTEGER NOT NULL,                      -- the job
-  lease        INTEGER NOT NULL,                      -- fencing token of the latest of its bad attempts
-  attempts     INTEGER NOT NULL,                      -- the number of its bad attempts
-  scheduled_at INTEGER NOT NULL,                      -- when the job was due before its first bad attempt
-  PRIMARY KEY (type, digest, seq)
-) STRICT, WITHOUT ROWID;
-
--- The last 10,000 dead jobs and quarantined versions, recorded only while there are hooks to report them.
+-- The last 10,000 dead jobs, recorded only while there are hooks to report them.
 CREATE TABLE "jobs__incidents" (
   number  INTEGER PRIMARY KEY,
-  kind    TEXT NOT NULL,                              -- 'died' or 'quarantined'
   at      INTEGER NOT NULL,
   type    TEXT NOT NULL,
-  subject TEXT NOT NULL,                              -- the id of the job, or the digest of the version
+  subject TEXT NOT NULL,                              -- the id of the job
   error   TEXT
 ) STRICT;
 
@@ -445,6 +470,16 @@ CREATE TABLE "jobs__activity" (
   type   TEXT NOT NULL,
   counts BLOB NOT NULL,
   PRIMARY KEY (length, start, type)
+) STRICT, WITHOUT ROWID;
+
+-- What the attempts of each type have consumed, for 400 days. The last 16 minutes may still be in the activity table.
+CREATE TABLE "jobs__usage" (
+  day        INTEGER NOT NULL,                        -- its start, in UTC
+  type       TEXT NOT NULL,
+  attempts   INTEGER NOT NULL,
+  run_micros INTEGER NOT NULL,
+  fuel       INTEGER NOT NULL,
+  PRIMARY KEY (day, type)
 ) STRICT, WITHOUT ROWID;
 
 -- One row of watermarks, which keeps counts fast with millions of jobs.
@@ -475,10 +510,16 @@ CREATE TRIGGER "jobs__forget_changes" AFTER DELETE ON "jobs" BEGIN
   DELETE FROM "jobs__changes" WHERE seq = old.seq;
 END;
 
+-- A deleted job also passes its key on, and marks the parents whose end it has acted on.
 CREATE TRIGGER "jobs__forget_dependencies" AFTER DELETE ON "jobs"
 WHEN EXISTS (SELECT 1 FROM "jobs__after" WHERE seq = old.seq)
   OR EXISTS (SELECT 1 FROM "jobs__after" WHERE parent = old.seq)
 BEGIN
+  UPDATE "jobs" SET unique_key = next_key, next_key = NULL
+  WHERE old.completed_at IS NULL AND next_key = old.unique_key AND type = old.type;
+  UPDATE "jobs" SET acted_on = 1
+  WHERE old.started_at IS NOT NULL AND +status IN ('dead', 'cancelled')
+    AND seq IN (SELECT parent FROM "jobs__after" WHERE seq = old.seq AND state IN ('met', 'waived') AND NOT awaited);
   DELETE FROM "jobs__after" WHERE seq = old.seq;
   INSERT OR IGNORE INTO "jobs__changed_parents" (parent) VALUES (old.seq);
 END;

@@ -1,4 +1,4 @@
--- The schema of jobq 0.1.0. Later changes are in the migrations beside this file, and current.txt lists the result.
+-- The tables of a new queue. from_0_2_0.sql must give an upgraded queue the same ones, with columns in the same order.
 --
 -- The SQL is written for a queue named `jobs`. jobq replaces that prefix in every quoted name with the queue's schema
 -- and name. Index and trigger names can't have a schema, so they use a placeholder in braces, which stands for the name
@@ -16,8 +16,10 @@ CREATE TABLE "jobs" (
       substring(int8send((extract(epoch FROM clock_timestamp()) * 1000)::bigint) FROM 3)
       FROM 1 FOR 6), 52, 1), 53, 1), 'hex')::uuid::text)
     CONSTRAINT "id must have 1 to 255 bytes" CHECK (octet_length(id) BETWEEN 1 AND 255),
-  -- The constraint on the type follows the table.
-  type text COLLATE "C" NOT NULL,
+  -- This pattern is eight times as fast as one with {1,64}, and every update of a row checks it.
+  type text COLLATE "C" NOT NULL
+    CONSTRAINT "type must have 1 to 64 of the characters A-Z a-z 0-9 _ . -"
+    CHECK (octet_length(type) BETWEEN 1 AND 64 AND type !~ '[^A-Za-z0-9_.-]'),
   -- json keeps the text byte for byte, which jsonb would not.
   payload json NOT NULL DEFAULT '{}',
   status text COLLATE "C" NOT NULL DEFAULT 'pending'
@@ -78,14 +80,17 @@ CREATE TABLE "jobs" (
   -- The id of the job whose handler enqueued this job. That job may have been deleted since.
   enqueued_by text,
   -- Whether the job wasn't due yet when jobq last looked. This hint lets claims skip groups that have nothing due.
-  deferred boolean NOT NULL DEFAULT false
+  deferred boolean NOT NULL DEFAULT false,
+  -- The rules of the attempt, as JSON, so that a daemon with other settings can end it. Valid only while the job runs.
+  rules text,
+  -- The key that the job takes over when the key's holder finishes. While this is set, unique_key is NULL and the job
+  -- depends on the holder.
+  next_key text COLLATE "C",
+  -- Whether another job has acted on this job's being dead or cancelled, and left no dependency that shows it. A manual
+  -- retry clears it.
+  acted_on boolean NOT NULL DEFAULT false
 ) WITH (fillfactor = 80, autovacuum_vacuum_scale_factor = 0.02, autovacuum_vacuum_threshold = 2000,
         autovacuum_vacuum_cost_delay = 0, autovacuum_analyze_scale_factor = 0.02, autovacuum_analyze_threshold = 2000);
-
--- This pattern is eight times as fast as one with {1,64}, and every update of a row checks it. NOT VALID only skips
--- existing rows, of which there are none; it makes the constraint identical to that of 0.1.0.
-ALTER TABLE "jobs" ADD CONSTRAINT "type must have 1 to 64 of the characters A-Z a-z 0-9 _ . -"
-  CHECK (octet_length(type) BETWEEN 1 AND 64 AND type !~ '[^A-Za-z0-9_.-]') NOT VALID;
 
 CREATE UNIQUE INDEX "{jobs}__id" ON "jobs" (id);
 
@@ -119,13 +124,16 @@ CREATE INDEX "{jobs}__running" ON "jobs" (type, group_key, seq) WHERE status = '
 CREATE INDEX "{jobs}__done" ON "jobs" (status, completed_at, seq) INCLUDE (type)
   WHERE status IN ('completed', 'dead', 'cancelled') AND lease >= 0;
 
--- Counts dead jobs by type.
-CREATE INDEX "{jobs}__dead" ON "jobs" (type) WHERE status = 'dead';
+-- Counts dead jobs by type, and finds the one that a signal names by its key.
+CREATE INDEX "{jobs}__dead" ON "jobs" (type, unique_key) WHERE status = 'dead';
 
 -- At most one unfinished job of a type holds a unique key. The key comes first so that a search by key alone can use
 -- the index. ON CONFLICT accepts the columns in either order.
 CREATE UNIQUE INDEX "{jobs}__key" ON "jobs" (unique_key, type)
   WHERE unique_key IS NOT NULL AND status IN ('pending', 'running', 'failed');
+
+-- At most one job waits to take over each key.
+CREATE UNIQUE INDEX "{jobs}__next_key" ON "jobs" (next_key, type) WHERE next_key IS NOT NULL;
 
 -- Keys that are held although their job has completed.
 CREATE INDEX "{jobs}__unique_until" ON "jobs" (unique_key, unique_until)
@@ -172,12 +180,16 @@ CREATE TABLE "jobs__logs" (
   attempt bigint NOT NULL,
   time    timestamptz(3) NOT NULL,
   source  text COLLATE "C" NOT NULL,                  -- log, stdout, stderr
-  level   text COLLATE "C",                           -- debug, info, warn, error
+  level   text COLLATE "C",                           -- debug, info, warn, error, denial
   message text NOT NULL,
   PRIMARY KEY (seq, line)
 );
 
--- Results that a handler stores so that a later attempt doesn't repeat the work.
+-- Finds the attempts in which the sandbox denied something, without reading their whole logs.
+CREATE INDEX "{jobs}__denials" ON "jobs__logs" (seq, lease) WHERE level = 'denial';
+
+-- Results that a handler stores so that a later attempt doesn't repeat the work, and the handler's waits. Until a wait
+-- has finished, its lease is that of the latest attempt that it suspended, or 0.
 CREATE TABLE "jobs__steps" (
   seq         bigint NOT NULL,
   name        text COLLATE "C" NOT NULL,
@@ -189,10 +201,27 @@ CREATE TABLE "jobs__steps" (
   finished_at timestamptz(3),                         -- NULL: not finished
   digest      bytea,                                  -- SHA-256 of the .wasm that began it
   value       bytea,                                  -- NULL until it is finished
-  waits_for   text COLLATE "C",                       -- signal or jobs, if the step is a wait
-  deadline    timestamptz(3),                         -- when a wait for a signal times out; NULL: never
+  waits_for   text COLLATE "C",                       -- signal, jobs or sleep, if the step is a wait
+  deadline    timestamptz(3),                         -- when a sleep ends or a wait for a signal times out; NULL: never
+  -- The place of the step's outcome in the order in which the handler received outcomes. NULL: it has no such place.
+  turn        bigint,
+  -- Why the step failed. finished_at is then set, and value is NULL. The SDK rebuilds the error from the details.
+  error       text,
+  details     text,
+  -- The step or wait with which the handler went on after the failure. While this is set, the failure is replayed.
+  caught_by   text,
+  -- How many attempts the step failed in. For a wait: how many of its jobs it found dead or cancelled.
+  failures    bigint NOT NULL DEFAULT 0,
+  -- A JSON array with the ids of the jobs that the step waits for.
+  awaited     text,
+  -- A JSON object. For each job that the step enqueued but whose unique key was taken, it has the id of the key's holder.
+  aliases     text,
   PRIMARY KEY (seq, name)
 );
+
+CREATE INDEX "{jobs}__turns" ON "jobs__steps" (seq, turn) WHERE turn IS NOT NULL;
+
+CREATE INDEX "{jobs}__uncaught" ON "jobs__steps" (seq, lease) WHERE error IS NOT NULL AND caught_by IS NULL;
 
 -- Manual changes to jobs. A change that outlives its job, or concerns no single job, has seq 0.
 CREATE TABLE "jobs__changes" (
@@ -213,12 +242,15 @@ CREATE TABLE "jobs__after" (
   state   text COLLATE "C" NOT NULL DEFAULT 'waiting'
           CONSTRAINT "{jobs}__after_word_check" CHECK (state IN ('waiting', 'met', 'broken', 'waived')),
   awaited boolean NOT NULL DEFAULT false,             -- whether the child's handler added the row, for one wait
+  -- Set if the child waits for other things too. Such a dependency doesn't block the child. The child wakes when all of
+  -- its dependencies with one number are met.
+  race    bigint,
   PRIMARY KEY (seq, parent)
 );
 
 CREATE INDEX "{jobs}__children" ON "jobs__after" (parent, state, seq);
 
-CREATE INDEX "{jobs}__parents" ON "jobs__after" (seq, state);
+CREATE INDEX "{jobs}__parents" ON "jobs__after" (seq, state, race);
 
 -- Every cycle contains a dependency on a job that isn't older than the child. Such dependencies are rare, so the search
 -- for cycles starts from them.
@@ -260,7 +292,7 @@ CREATE TABLE "jobs__signals" (
 );
 
 -- Checks a signal and wakes its job. Locking the job keeps the signal from racing with the start of the wait, its
--- timeout or the end of the attempt.
+-- timeout or the end of the attempt. A dead job accepts signals, because it may be retried.
 CREATE FUNCTION "jobs__signal"() RETURNS trigger LANGUAGE plpgsql
 SECURITY DEFINER SET search_path = pg_catalog, pg_temp AS $$
 DECLARE
@@ -268,9 +300,9 @@ DECLARE
   step record;
 BEGIN
   IF tg_relid <> '"jobs__signals"'::regclass THEN RAISE insufficient_privilege; END IF;
-  SELECT completed_at, lease INTO job FROM "jobs" WHERE seq = new.seq FOR NO KEY UPDATE;
+  SELECT status, lease INTO job FROM "jobs" WHERE seq = new.seq FOR NO KEY UPDATE;
   IF NOT found THEN RAISE check_violation USING MESSAGE = 'there is no such job'; END IF;
-  IF job.completed_at IS NOT NULL THEN RAISE check_violation USING MESSAGE = 'the job has finished'; END IF;
+  IF job.status IN ('completed', 'cancelled') THEN RAISE check_violation USING MESSAGE = 'the job has finished'; END IF;
   -- A signal whose name the job has already received is refused by the primary key.
   IF EXISTS (SELECT 1 FROM "jobs__signals" WHERE seq = new.seq AND name = new.name) THEN RETURN new; END IF;
   SELECT lease, deadline, finished_at INTO step FROM "jobs__steps" WHERE seq = new.seq AND name = new.name AND waits_for = 'signal';
@@ -394,11 +426,13 @@ CREATE TABLE "jobs__daemons" (
   seen_at          timestamptz(3) NOT NULL,
   slots            bigint NOT NULL,
   busy             bigint NOT NULL,
-  drained_at       timestamptz(3),                    -- when an operator paused the daemon
+  paused_at        timestamptz(3),                    -- when an operator paused the daemon
   session_key      bigint,                            -- the advisory lock that its session holds; NULL behind a pooler
   failure          text,                              -- why its claims or writes are failing
   schedules        text NOT NULL DEFAULT '',          -- the names of the schedules in its settings
-  external_workers text NOT NULL DEFAULT '[]'         -- JSON: the external workers that recently asked it for jobs
+  external_workers text NOT NULL DEFAULT '[]',        -- JSON: the external workers that recently asked it for jobs
+  requested_reloads bigint NOT NULL DEFAULT 0,        -- how many reloads have been requested from it
+  settings         text NOT NULL DEFAULT '{}'         -- JSON: the outcome of its latest reload
 );
 
 CREATE TABLE "jobs__plugins" (
@@ -413,51 +447,36 @@ CREATE TABLE "jobs__plugins" (
   PRIMARY KEY (worker, type)
 );
 
--- Plugins that were pushed, for daemons to fetch.
-CREATE TABLE "jobs__plugin_files" (
-  name      text COLLATE "C" PRIMARY KEY,             -- of the file, without .wasm
-  digest    bytea NOT NULL,                           -- SHA-256 of the content
-  pushed_at timestamptz(3) NOT NULL,
-  pushed_by text NOT NULL,
-  content   bytea NOT NULL
+-- The latest ten versions of each deployed job type.
+CREATE TABLE "jobs__deployments" (
+  type           text COLLATE "C" NOT NULL,
+  number         bigint NOT NULL,                     -- counts the type's versions, from 1
+  digest         bytea NOT NULL,                      -- of the code, settings and secrets, as they were deployed
+  deployed_at    timestamptz(3) NOT NULL,
+  deployed_by    text NOT NULL,
+  extension      text NOT NULL,                       -- js, ts, py, pyz or wasm
+  code_digest    bytea NOT NULL,                      -- SHA-256 of the code
+  settings       text NOT NULL,                       -- a JSON object
+  secret_names   text NOT NULL,                       -- separated by spaces
+  sealed_secrets bytea NOT NULL,                      -- encrypted with a key that only the daemons have
+  code           bytea NOT NULL,
+  PRIMARY KEY (type, number)
 );
 
--- Plugin versions and the counts of their trials.
+-- The latest versions of each type's handler, for the dashboard's deployment markers.
 CREATE TABLE "jobs__versions" (
-  type          text COLLATE "C" NOT NULL,
-  digest        bytea NOT NULL,                       -- SHA-256 of the .wasm
-  activated_at  timestamptz(3) NOT NULL,              -- when a daemon last found it as the new version of the type
-  state         text NOT NULL,                        -- trial, good, quarantined
-  since         timestamptz(3) NOT NULL,              -- when it entered that state
-  good          bigint NOT NULL DEFAULT 0,            -- attempts that completed during the trial
-  bad_in_a_row  bigint NOT NULL DEFAULT 0,            -- bad attempts since a handler last returned
-  bad_jobs      text NOT NULL DEFAULT '',             -- the seqs of the first few jobs in that series
-  first_bad_at  timestamptz(3),                       -- when the first attempt of that series ended
-  first_outcome text,
-  first_error   text,
-  returned      bigint NOT NULL DEFAULT 0,            -- attempts in which the handler returned
-  all_bad_jobs  text NOT NULL DEFAULT '',             -- seq of the jobs with a bad attempt
+  type         text COLLATE "C" NOT NULL,
+  digest       bytea NOT NULL,                        -- of the file or the deployment
+  activated_at timestamptz(3) NOT NULL,               -- when it last became the new version of the type
   PRIMARY KEY (type, digest)
 );
 
--- The bad attempts of each job on a version on trial. They are refunded if the version is quarantined.
-CREATE TABLE "jobs__spent" (
-  type         text COLLATE "C" NOT NULL,
-  digest       bytea NOT NULL,
-  seq          bigint NOT NULL,                       -- the job
-  lease        bigint NOT NULL,                       -- fencing token of the latest of its bad attempts
-  attempts     bigint NOT NULL,                       -- the number of its bad attempts
-  scheduled_at timestamptz(3) NOT NULL,               -- when the job was due before its first bad attempt
-  PRIMARY KEY (type, digest, seq)
-);
-
--- The last 10,000 dead jobs and quarantined versions, recorded only while there are hooks to report them.
+-- The last 10,000 dead jobs, recorded only while there are hooks to report them.
 CREATE TABLE "jobs__incidents" (
   number  bigint GENERATED ALWAYS AS IDENTITY PRIMARY KEY,
-  kind    text NOT NULL,                              -- died or quarantined
   at      timestamptz(3) NOT NULL,
   type    text NOT NULL,
-  subject text NOT NULL,                              -- the id of the job, or the digest of the version
+  subject text NOT NULL,                              -- the id of the job
   error   text
 );
 
@@ -493,6 +512,16 @@ END $$;
 CREATE TRIGGER "{jobs}__count" AFTER INSERT ON "jobs" REFERENCING NEW TABLE AS added
   FOR EACH STATEMENT EXECUTE FUNCTION "jobs__count"();
 
+-- What the attempts of each type have consumed, for 400 days. The last 16 minutes may still be in the activity table.
+CREATE TABLE "jobs__usage" (
+  day        timestamptz(3) NOT NULL,                 -- its start, in UTC
+  type       text COLLATE "C" NOT NULL,
+  attempts   bigint NOT NULL,
+  run_micros bigint NOT NULL,
+  fuel       bigint NOT NULL,
+  PRIMARY KEY (day, type)
+);
+
 -- The number of completed jobs. One row counts the jobs up to a watermark, which is a position in the index of finished
 -- jobs. The other rows subtract jobs that were deleted.
 CREATE TABLE "jobs__counted" (
@@ -509,10 +538,27 @@ INSERT INTO "jobs__counted" (completed, completed_at, seq, recounted_at) VALUES 
 CREATE TABLE "jobs__commits" (mark bigint PRIMARY KEY);
 
 -- Deleting a job deletes everything that belongs to it, whichever program does so.
+--
+-- In the two loops, a deleted job passes its key on, and marks the parents whose end it has acted on. They rarely find
+-- a row, and updating one row at a time keeps the planner from scanning the table.
 CREATE FUNCTION "jobs__forget"() RETURNS trigger LANGUAGE plpgsql
 SECURITY DEFINER SET search_path = pg_catalog, pg_temp AS $$
+DECLARE
+  holder record;
+  parent_seq bigint;
 BEGIN
   IF tg_relid <> '"jobs"'::regclass THEN RAISE insufficient_privilege; END IF;
+  FOR holder IN SELECT type, unique_key FROM gone WHERE completed_at IS NULL AND unique_key IS NOT NULL LOOP
+    UPDATE "jobs" SET unique_key = next_key, next_key = NULL WHERE next_key = holder.unique_key AND type = holder.type;
+  END LOOP;
+  FOR parent_seq IN
+    SELECT DISTINCT after.parent FROM "jobs__after" AS after
+    WHERE after.seq IN (SELECT seq FROM gone WHERE started_at IS NOT NULL)
+      AND after.state IN ('met', 'waived') AND NOT after.awaited
+      AND (SELECT status FROM "jobs" WHERE seq = after.parent) IN ('dead', 'cancelled')
+  LOOP
+    UPDATE "jobs" SET acted_on = true WHERE seq = parent_seq AND completed_at IS NOT NULL;
+  END LOOP;
   DELETE FROM "jobs__attempts" WHERE seq IN (SELECT seq FROM gone);
   DELETE FROM "jobs__logs" WHERE seq IN (SELECT seq FROM gone);
   DELETE FROM "jobs__steps" WHERE seq IN (SELECT seq FROM gone WHERE has_steps);

@@ -1,0 +1,83 @@
+-- Gives a queue of jobq 0.2.0 the tables in schema.sql. It alters them in place, because rebuilding a table would drop
+-- the application's triggers and indexes.
+
+-- 0.2.0 didn't run a quarantined deployment, but now the newest version always serves. This lists the types whose
+-- newest version is quarantined, with the number of the version that served instead, or NULL if none did.
+CREATE TEMP TABLE jobq_quarantined AS
+WITH deployment AS (
+  SELECT type, number, settings, state IS 'quarantined' AS is_quarantined
+  FROM "jobs__deployments" LEFT JOIN "jobs__versions" USING (type, digest))
+SELECT type, number AS newest,
+       (SELECT max(number) FROM deployment AS older
+        WHERE older.type = latest.type AND NOT older.is_quarantined
+          AND latest.settings ->> '$.trial.then' IS NOT 'pause') AS serving,
+       CAST(round(unixepoch('subsec') * 1000) AS INTEGER) AS now
+FROM deployment AS latest
+WHERE is_quarantined AND number = (SELECT max(number) FROM "jobs__deployments" WHERE type = latest.type);
+
+-- Restores the version that was serving. A type keeps ten versions.
+INSERT INTO "jobs__deployments"
+SELECT type, newest + 1, digest, now, 'upgrade', extension, code_digest, settings, secret_names, sealed_secrets, code
+FROM jobq_quarantined JOIN "jobs__deployments" USING (type) WHERE number = serving;
+
+DELETE FROM "jobs__deployments" AS deployment
+WHERE number <= (SELECT newest + 1 - 10 FROM jobq_quarantined WHERE type = deployment.type AND serving IS NOT NULL);
+
+INSERT INTO "jobs__versions" (type, digest, activated_at, state, since)
+SELECT type, digest, now, 'good', now FROM jobq_quarantined JOIN "jobs__deployments" USING (type) WHERE number = newest + 1
+ON CONFLICT (type, digest) DO UPDATE SET activated_at = excluded.activated_at;
+
+-- If no version was serving, the type's jobs must keep waiting, so this also replaces a pause that ends by itself.
+INSERT INTO "jobs__types" (type, paused_at, reason)
+SELECT type, now, format('version %d was quarantined before the upgrade; deploy or restore another, and then resume', newest)
+FROM jobq_quarantined WHERE serving IS NULL
+ON CONFLICT (type) DO UPDATE SET paused_at = excluded.paused_at, resume_at = NULL, reason = excluded.reason
+WHERE paused_at IS NULL OR resume_at IS NOT NULL;
+
+DROP TABLE jobq_quarantined;
+
+-- A deployment with an unknown setting doesn't load. Its digest only identifies it, and stays the same.
+UPDATE "jobs__deployments" SET settings = json_remove(settings, '$.trial') WHERE settings -> '$.trial' IS NOT NULL;
+UPDATE "jobs__deployments" SET settings = '{}' WHERE settings IS NULL;
+
+-- SQLite reuses the numbers after the last remaining incident, and a hook that is past them would skip new incidents.
+DELETE FROM "jobs__incidents" WHERE kind = 'quarantined';
+UPDATE "jobs__hooks" SET told = min(told, (SELECT coalesce(max(number), 0) FROM "jobs__incidents"));
+
+DROP TABLE "jobs__spent";
+
+-- Renaming or dropping a column makes SQLite check every view and trigger in the file. An application's view may use an
+-- extension that jobq hasn't loaded, and writable_schema makes SQLite skip such a view instead of failing.
+PRAGMA writable_schema = ON;
+
+-- SQLite would now also drop a column that the application uses. Renaming the column first rewrites the indexes, triggers
+-- and views that use it, and so reveals them. Only a trigger can raise an error.
+ALTER TABLE "jobs" RENAME COLUMN untrusted TO jobq_removed;
+CREATE TEMP TABLE jobq_dependents (object TEXT);
+CREATE TEMP TRIGGER jobq_refuse BEFORE INSERT ON jobq_dependents BEGIN
+  SELECT RAISE(ABORT, 'the upgrade removes the column `untrusted`, which is used by ' || new.object || char(10)
+    || 'hint: drop that, and create it again without the column after the upgrade');
+END;
+INSERT INTO jobq_dependents
+SELECT type || ' ' || name FROM sqlite_schema WHERE type <> 'table' AND instr(sql, 'jobq_removed');
+DROP TABLE jobq_dependents;
+ALTER TABLE "jobs" DROP COLUMN jobq_removed;
+
+ALTER TABLE "jobs__incidents" DROP COLUMN kind;
+
+ALTER TABLE "jobs__versions" DROP COLUMN state;
+ALTER TABLE "jobs__versions" DROP COLUMN since;
+ALTER TABLE "jobs__versions" DROP COLUMN bad_attempts;
+ALTER TABLE "jobs__versions" DROP COLUMN bad_jobs;
+ALTER TABLE "jobs__versions" DROP COLUMN first_bad_at;
+ALTER TABLE "jobs__versions" DROP COLUMN first_outcome;
+ALTER TABLE "jobs__versions" DROP COLUMN first_error;
+ALTER TABLE "jobs__versions" DROP COLUMN bad_untrusted;
+
+-- ALTER TABLE can't add NOT NULL in every supported version of SQLite. Editing the definition is safe, because the
+-- constraint doesn't change how rows are stored. The name is in double quotes so that jobq puts the queue's name into it.
+UPDATE sqlite_schema SET sql = replace(sql, 'settings       TEXT,', 'settings       TEXT NOT NULL,')
+WHERE name = trim('"jobs__deployments"', '"') COLLATE NOCASE;
+
+-- This turns writable_schema off and reloads the schema. If that is invalid, the next statement fails before the commit.
+PRAGMA writable_schema = RESET;
