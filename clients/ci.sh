@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Checks the clients for Python and Node: types, all tests against the daemon $JOBQ, and the examples that use them.
+# Checks the clients for Python and Node: types, all tests against the daemon $JOBQ, the packages and the examples.
 # With --unit, runs only the quick tests of the clients' own logic, as the merge gate does.
 set -euo pipefail
 cd "$(dirname "$0")"
@@ -43,6 +43,22 @@ fi
   cd node
   npm run check
   npm test
+)
+# Both clients have symbolic links into guest-sdk/, so check that their packages work outside the checkout.
+(
+  clients=$PWD
+  dir=$(mktemp -d)
+  trap 'rm -rf "$dir"' EXIT
+  cd "$dir"
+
+  # This builds the sdist, and then the wheel from it.
+  "$tools/bin/python" -m build --outdir . "$clients/python" >/dev/null
+  "$tools/bin/pip" install --quiet --disable-pip-version-check --no-deps --target . ./*.whl
+  "$tools/bin/python" -c 'from jobq_client import Worker'
+
+  npm pack --silent "$clients/node" >/dev/null
+  npm install --prefix . --prefer-offline --no-audit --no-fund ./*.tgz
+  node --input-type=module --eval "import { Worker } from 'jobq-client'"
 )
 # The scenarios spend most of their time waiting, so their files run in parallel.
 printf '%s\n' scenarios/test_*.py | PYTHONPATH=$PWD/python xargs -n 1 -P 3 "$tools/bin/python" -m unittest

@@ -1,7 +1,6 @@
 //! Rules about the sources that the compiler does not enforce.
 
 mod clocks;
-mod copies;
 mod cycles;
 mod layers;
 mod style;

@@ -3,7 +3,9 @@ import { once } from 'node:events'
 import { createServer } from 'node:http'
 import { after, before, test } from 'node:test'
 
-import { BadRequest, Client, ConnectionFailed, JobFailed, NotFound, WaitTimeout, Worker, WrongState } from 'jobq-client'
+import {
+  BadRequest, Client, ConnectionFailed, JobFailed, NotFound, WaitTimeout, Worker, WrongState,
+} from '../src/index.js'
 
 import { Daemon, reservePort, WAIT_TIMEOUT } from './daemon.js'
 

@@ -5,13 +5,13 @@ import { after, before, describe, test } from 'node:test'
 import Database from 'better-sqlite3'
 import {
   BadRequest, Client, Fatal, JobFailed, JobFinished, NotFound, SignalTooLate, TooManySignals, Worker, WrongState,
-} from 'jobq-client'
+} from '../src/index.js'
 import pg from 'pg'
 
 import { Daemon, reservePort, WAIT_TIMEOUT, waitUntil } from './daemon.js'
 import { startPostgres } from './postgres.js'
 
-/** @import { JobOptions } from 'jobq-client' */
+/** @import { JobOptions } from '../src/index.js' */
 
 /** It can't reach any daemon. */
 const offline = new Client(`http://127.0.0.1:${await reservePort()}`, { timeout: 0 })
@@ -35,7 +35,7 @@ function commonTests(fixture) {
       await execute(end)
     }
   }
-  /** @type {(type: string, options?: JobOptions) => Promise<import('jobq-client').Enqueued>} */
+  /** @type {(type: string, options?: JobOptions) => Promise<import('../src/index.js').Enqueued>} */
   const enqueue = (type, options) => transaction((connection) => offline.enqueue(type, {}, { ...options, connection }))
 
   test('a job exists only if its transaction or savepoint commits', async () => {

@@ -12,7 +12,7 @@ import { text } from 'node:stream/consumers'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { fileURLToPath } from 'node:url'
 
-import { Client } from 'jobq-client'
+import { Client } from '../src/index.js'
 
 /** How long anything may take on a slow machine, in milliseconds. Nothing that works comes near it. */
 export const WAIT_TIMEOUT = 600_000
@@ -125,7 +125,7 @@ export class Program {
 
   /**
    * @param {Daemon} daemon
-   * @param {import('jobq-client').WorkerOptions | { hasListener: boolean }} options
+   * @param {import('../src/index.js').WorkerOptions | { hasListener: boolean }} options
    */
   constructor(daemon, options, file = 'program.js') {
     const program = fileURLToPath(new URL(file, import.meta.url))

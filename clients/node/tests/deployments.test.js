@@ -14,7 +14,7 @@ import {
   OverCeiling,
   PreconditionFailed,
   UnexpectedResponse,
-} from 'jobq-client'
+} from '../src/index.js'
 
 import { Daemon, reservePort, WAIT_TIMEOUT } from './daemon.js'
 import { startProxy } from './proxy.js'

@@ -2,9 +2,9 @@
 
 import { setImmediate as nextTurn } from 'node:timers/promises'
 
-import { Client, Worker } from 'jobq-client'
+import { Client, Worker } from '../src/index.js'
 
-/** @import { RunningJob } from 'jobq-client' */
+/** @import { RunningJob } from '../src/index.js' */
 
 const { hasListener } = JSON.parse(process.argv[2])
 if (hasListener) process.on('unhandledRejection', () => {})

@@ -8,7 +8,7 @@ import { test } from 'node:test'
 test('installing from a fresh checkout brings the dependencies and the types', (t) => {
   const root = mkdtempSync(join(tmpdir(), 'jobq-client-install-'))
   t.after(() => rmSync(root, { recursive: true }))
-  for (const name of ['package.json', 'package-lock.json', 'tsconfig.json', 'tsconfig.types.json', 'src']) {
+  for (const name of ['package.json', 'package-lock.json', 'tsconfig.json', 'tsconfig.build.json', 'src']) {
     cpSync(new URL(`../${name}`, import.meta.url), join(root, 'client', name), { recursive: true })
   }
   const cwd = join(root, 'app')
@@ -16,5 +16,5 @@ test('installing from a fresh checkout brings the dependencies and the types', (
   writeFileSync(join(cwd, 'package.json'), '{}')
   execFileSync('npm', ['install', '--no-audit', '--no-fund', '../client'], { cwd, stdio: 'pipe' })
   execFileSync(process.execPath, ['--input-type=module', '--eval', "import 'jobq-client/testing'"], { cwd })
-  assert.ok(existsSync(join(cwd, 'node_modules/jobq-client/types/index.d.ts')))
+  assert.ok(existsSync(join(cwd, 'node_modules/jobq-client/lib/index.d.ts')))
 })

@@ -15,7 +15,7 @@ import { waitUntil } from './daemon.js'
 import { client, ended, start } from './workers.js'
 
 /** @import { TestContext } from 'node:test' */
-/** @import { RunningJob } from 'jobq-client' */
+/** @import { RunningJob } from '../src/index.js' */
 
 /**
  * Returns what `decide` gives before and after a suspension.

@@ -4,7 +4,7 @@
 import { once } from 'node:events'
 import { writeSync } from 'node:fs'
 
-import { Client, Worker } from 'jobq-client'
+import { Client, Worker } from '../src/index.js'
 
 const worker = new Worker(new Client(), { concurrency: 1, ...JSON.parse(process.argv[2]) })
 worker.handle('work', async (job) => {

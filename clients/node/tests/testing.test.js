@@ -2,8 +2,8 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 
 import Database from 'better-sqlite3'
-import { BadRequest, KeyConflict } from 'jobq-client'
-import { RecordingClient } from 'jobq-client/testing'
+import { BadRequest, KeyConflict } from '../src/index.js'
+import { RecordingClient } from '../src/testing.js'
 
 test('jobs are recorded as their handler would receive them', async () => {
   const client = new RecordingClient()

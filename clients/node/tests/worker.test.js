@@ -4,12 +4,12 @@ import { EventEmitter, once } from 'node:events'
 import { appendFile } from 'node:fs/promises'
 import { test } from 'node:test'
 
-import { BadRequest, Fatal, Retry, Snooze, Worker } from 'jobq-client'
+import { BadRequest, Fatal, Retry, Snooze, Worker } from '../src/index.js'
 
 import { Program, waitUntil } from './daemon.js'
 import { client, daemon, ended, quiet, signal, start } from './workers.js'
 
-/** @import { RunningJob } from 'jobq-client' */
+/** @import { RunningJob } from '../src/index.js' */
 
 test('a handler gets its job and returns the result', async (t) => {
   /** @type {RunningJob[]} */

@@ -2,11 +2,11 @@
 
 import { after, before } from 'node:test'
 
-import { JobFailed, Worker } from 'jobq-client'
+import { JobFailed, Worker } from '../src/index.js'
 
 import { Daemon, WAIT_TIMEOUT } from './daemon.js'
 
-/** @import { Client, Job, RunningJob } from 'jobq-client' */
+/** @import { Client, Job, RunningJob } from '../src/index.js' */
 
 /** @type {Daemon} */
 export let daemon

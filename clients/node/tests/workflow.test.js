@@ -6,7 +6,7 @@ import { createServer } from 'node:http'
 import { test } from 'node:test'
 import { setImmediate, setTimeout as delay } from 'node:timers/promises'
 
-import { Fatal, Snooze, Worker } from 'jobq-client'
+import { Fatal, Snooze, Worker } from '../src/index.js'
 
 import { waitUntil } from './daemon.js'
 import { client, ended, quiet, signal, start } from './workers.js'

@@ -1,17 +1,1 @@
-// Runs the garbage collector, which shows whether a handler has kept a promise or thrown it away.
-//
-// The sandbox's SDK and the Node client have identical copies of this file.
-
-import { setFlagsFromString } from 'node:v8'
-import { runInNewContext } from 'node:vm'
-
-/** @type {(() => void) | undefined} */
-let collect
-
-export function collectGarbage() {
-  if (collect === undefined) {
-    setFlagsFromString('--expose-gc')
-    collect = /** @type {() => void} */ (runInNewContext('gc'))
-  }
-  collect()
-}
+../../../../guest-sdk/js/sdk/fake/garbage.js
