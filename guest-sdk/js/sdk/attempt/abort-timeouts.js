@@ -3,7 +3,7 @@
 // Most such signals belong to a request that ends long before they fire. A signal therefore counts as a timer only
 // while code outside steps listens to it, directly or through `AbortSignal.any`.
 //
-// The sandbox's SDK and the Node client have identical copies of this file.
+// The Node client links to this file, so it also runs in workers.
 
 import { getEventListeners } from 'node:events'
 

@@ -1,6 +1,6 @@
 // The steps that have failed in an attempt, and which of their errors ends it.
 //
-// The sandbox's SDK and the Node client have identical copies of this file.
+// The Node client links to this file, so it also runs in workers.
 
 import { NOT_STORED, NOT_STORED_TEXT, readable, rebuild } from './rebuild.js'
 import { snapshotJson } from './snapshot.js'

@@ -4,7 +4,7 @@
 // replay, the work outside steps is slower than it was, so the timer is held. It can't be held forever, because it may
 // be the timeout of a request that hangs. If it has to fire, and the handler then misses a stored step, the attempt fails.
 //
-// The sandbox's SDK and the Node client have identical copies of this file.
+// The Node client links to this file, so it also runs in workers.
 
 import { isTimerName } from './timer-names.js'
 import { MAX_TIMERS } from './timers.js'

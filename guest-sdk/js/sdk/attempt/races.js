@@ -2,7 +2,7 @@
 //
 // A wait can lose to any promise, so only the call that starts the race shows the difference.
 //
-// The sandbox's SDK and the Node client have identical copies of this file.
+// The Node client links to this file, so it also runs in workers.
 
 /** The callbacks of the waits and timers that the running synchronous code has created. @type {Set<(promises: unknown) => void>} */
 const callbacks = new Set()

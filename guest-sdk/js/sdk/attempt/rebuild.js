@@ -1,7 +1,7 @@
 // Turns a snapshot back into an error. Reading a value that wasn't stored throws, because no stand-in could intercept
 // `===`, `typeof` or a test for truth.
 //
-// The sandbox's SDK and the Node client have identical copies of this file.
+// The Node client links to this file, so it also runs in workers.
 
 import { classesOf, NotStoredError } from './snapshot.js'
 

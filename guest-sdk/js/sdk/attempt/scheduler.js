@@ -3,7 +3,7 @@
 // Outcomes are stored and handed over one at a time, and the handler reacts to each before it gets the next. A later
 // attempt gets the stored outcomes in the same order, and starts nothing new until it has caught up.
 //
-// The sandbox's SDK and the Node client have identical copies of this file.
+// The Node client links to this file, so it also runs in workers.
 
 import { LateTimers, missedStep, nextStep } from './late-timers.js'
 import { onRace, watchRaces } from './races.js'

@@ -1,6 +1,6 @@
 // Turns an error, with the values in its fields, into JSON of a limited size. `rebuild.js` turns it back.
 //
-// The sandbox's SDK and the Node client have identical copies of this file.
+// The Node client links to this file, so it also runs in workers.
 
 /**
  * A string, a finite number, a boolean or null stands for itself. An object without a `kind` stands for a value that

@@ -10,7 +10,7 @@
 // Heartbeats and backoffs sleep a different number of times in each attempt. The timers of races are therefore numbered
 // separately, so that a stored sleep isn't taken for a timeout.
 //
-// The sandbox's SDK and the Node client have identical copies of this file.
+// The Node client links to this file, so it also runs in workers.
 
 /** The number of characters of a step's name that go into the name of a timer. */
 const MAX_STEP_NAME = 24

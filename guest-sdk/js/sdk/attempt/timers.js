@@ -1,6 +1,6 @@
 // The timers that the handler has set outside its steps, and that haven't fired.
 //
-// The sandbox's SDK and the Node client have identical copies of this file.
+// The Node client links to this file, so it also runs in workers.
 
 import { onRace } from './races.js'
 import { TimerNames } from './timer-names.js'

@@ -1,6 +1,6 @@
 // Runs the garbage collector, which shows whether a handler has kept a promise or thrown it away.
 //
-// The sandbox's SDK and the Node client have identical copies of this file.
+// The Node client links to this file, so it also runs in workers.
 
 import { setFlagsFromString } from 'node:v8'
 import { runInNewContext } from 'node:vm'

@@ -2,7 +2,7 @@
 
 asyncio doesn't say which tasks and timers belong to a handler, so `watch_loop` wraps the methods that create them.
 
-The sandbox's SDK and the Python client have identical copies of this file.
+The Python client links to this file, so it also runs in workers.
 """
 
 import asyncio

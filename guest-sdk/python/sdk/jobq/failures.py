@@ -1,6 +1,6 @@
 """The steps that have failed in an attempt, and which of their errors ends it.
 
-The sandbox's SDK and the Python client have identical copies of this file.
+The Python client links to this file, so it also runs in workers.
 """
 
 import json

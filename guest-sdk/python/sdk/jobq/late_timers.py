@@ -4,7 +4,7 @@ A timer is stored if it fires while there is work that it could beat. If such a 
 replay, the work outside steps is slower than it was, so the timer is held. It can't be held forever, because it may be
 the timeout of a request that hangs. If it has to fire, and the handler then misses a stored step, the attempt fails.
 
-The sandbox's SDK and the Python client have identical copies of this file.
+The Python client links to this file, so it also runs in workers.
 """
 
 from collections.abc import Iterable

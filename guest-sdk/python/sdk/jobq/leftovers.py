@@ -1,6 +1,6 @@
 """Work that a step has started and not awaited. If it fails or is cut off, a replay would skip the step and complete.
 
-The sandbox's SDK and the Python client have identical copies of this file.
+The Python client links to this file, so it also runs in workers.
 """
 
 import asyncio

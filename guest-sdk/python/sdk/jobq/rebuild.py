@@ -1,6 +1,6 @@
 """Turns a snapshot back into an exception. A value that wasn't stored raises when it is used, instead of being None.
 
-The sandbox's SDK and the Python client have identical copies of this file.
+The Python client links to this file, so it also runs in workers.
 """
 
 import json

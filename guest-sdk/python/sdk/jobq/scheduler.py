@@ -3,7 +3,7 @@
 Outcomes are stored and handed over one at a time, and the handler reacts to each before it gets the next. A later
 attempt gets the stored outcomes in the same order, and starts nothing new until it has caught up.
 
-The sandbox's SDK and the Python client have identical copies of this file.
+The Python client links to this file, so it also runs in workers.
 """
 
 import asyncio

@@ -3,7 +3,7 @@
 A string, a finite number, a boolean or None stands for itself. Anything else is a dict with a `kind`, and with `text`
 or with `items` and their `keys`. An empty dict stands for a value that wasn't stored.
 
-The sandbox's SDK and the Python client have identical copies of this file.
+The Python client links to this file, so it also runs in workers.
 """
 
 import json

@@ -2,7 +2,7 @@
 
 By itself it goes by their addresses, which differ between attempts.
 
-The sandbox's SDK and the Python client have identical copies of this file.
+The Python client links to this file, so it also runs in workers.
 """
 
 import asyncio

@@ -10,7 +10,7 @@ case something comes between the timer and the step in another attempt.
 Heartbeats and backoffs sleep a different number of times in each attempt. Timeouts are therefore numbered separately,
 so that a stored sleep is never taken for one.
 
-The sandbox's SDK and the Python client have identical copies of this file.
+The Python client links to this file, so it also runs in workers.
 """
 
 import asyncio

@@ -1,6 +1,6 @@
 """The timers that the handler has set outside its steps, and that haven't fired.
 
-The sandbox's SDK and the Python client have identical copies of this file.
+The Python client links to this file, so it also runs in workers.
 """
 
 import contextvars
