@@ -42,9 +42,6 @@ extern void __wasm_import_jobq_handler_context_fuel_limit(uint8_t *);
 __attribute__((__import_module__("jobq:handler/queue@0.1.1"), __import_name__("enqueue")))
 extern void __wasm_import_jobq_handler_queue_enqueue(uint8_t *, size_t, uint8_t *, size_t, int32_t, int32_t, int32_t, int64_t, int32_t, int32_t, int32_t, uint8_t *, size_t, uint8_t *);
 
-__attribute__((__import_module__("jobq:handler/queue@0.1.1"), __import_name__("enqueue-with")))
-extern void __wasm_import_jobq_handler_queue_enqueue_with(uint8_t *, size_t, uint8_t *, size_t, int32_t, int32_t, int32_t, int64_t, int32_t, int32_t, int32_t, uint8_t *, size_t, uint8_t *, size_t, uint8_t *);
-
 __attribute__((__import_module__("jobq:handler/queue@0.1.1"), __import_name__("enqueue-in")))
 extern void __wasm_import_jobq_handler_queue_enqueue_in(uint8_t *, uint8_t *);
 
@@ -60,29 +57,14 @@ extern void __wasm_import_jobq_handler_tls_start(int32_t, uint8_t *, size_t, int
 
 // Imported Functions from `jobq:handler/steps@0.1.1`
 
-__attribute__((__import_module__("jobq:handler/steps@0.1.1"), __import_name__("begin")))
-extern void __wasm_import_jobq_handler_steps_begin(uint8_t *, size_t, uint8_t *);
-
-__attribute__((__import_module__("jobq:handler/steps@0.1.1"), __import_name__("finish")))
-extern void __wasm_import_jobq_handler_steps_finish(uint8_t *, size_t, uint8_t *, size_t, uint8_t *);
-
-__attribute__((__import_module__("jobq:handler/steps@0.1.1"), __import_name__("forget")))
-extern void __wasm_import_jobq_handler_steps_forget(uint8_t *, size_t, uint8_t *);
-
-__attribute__((__import_module__("jobq:handler/steps@0.1.1"), __import_name__("sleep")))
-extern void __wasm_import_jobq_handler_steps_sleep(uint8_t *, size_t, int64_t);
-
-__attribute__((__import_module__("jobq:handler/steps@0.1.1"), __import_name__("wait-for-signal")))
-extern void __wasm_import_jobq_handler_steps_wait_for_signal(uint8_t *, size_t, int32_t, int64_t, uint8_t *);
-
-__attribute__((__import_module__("jobq:handler/steps@0.1.1"), __import_name__("wait-for-jobs")))
-extern void __wasm_import_jobq_handler_steps_wait_for_jobs(uint8_t *, size_t, uint8_t *, size_t, uint8_t *);
-
 __attribute__((__import_module__("jobq:handler/steps@0.1.1"), __import_name__("start")))
 extern void __wasm_import_jobq_handler_steps_start(uint8_t *, size_t, uint8_t *);
 
 __attribute__((__import_module__("jobq:handler/steps@0.1.1"), __import_name__("end")))
 extern void __wasm_import_jobq_handler_steps_end(uint8_t *, size_t, int32_t, uint8_t *, size_t, uint8_t *, size_t, int32_t, uint8_t *);
+
+__attribute__((__import_module__("jobq:handler/steps@0.1.1"), __import_name__("forget")))
+extern void __wasm_import_jobq_handler_steps_forget(uint8_t *, size_t, uint8_t *);
 
 __attribute__((__import_module__("jobq:handler/steps@0.1.1"), __import_name__("retry")))
 extern void __wasm_import_jobq_handler_steps_retry(uint8_t *, size_t, uint8_t *);
@@ -95,6 +77,9 @@ extern void __wasm_import_jobq_handler_steps_wait_for_first(uint8_t *, size_t, u
 
 __attribute__((__import_module__("jobq:handler/steps@0.1.1"), __import_name__("poll-waits")))
 extern void __wasm_import_jobq_handler_steps_poll_waits(uint8_t *, size_t, uint8_t *);
+
+__attribute__((__import_module__("jobq:handler/steps@0.1.1"), __import_name__("sleep")))
+extern void __wasm_import_jobq_handler_steps_sleep(uint8_t *, size_t, int64_t);
 
 // Exported Functions from `jobq:handler/handler@0.1.1`
 
@@ -334,16 +319,6 @@ void jobq_handler_steps_step_error_free(jobq_handler_steps_step_error_t *ptr) {
   }
 }
 
-void jobq_handler_steps_started_free(jobq_handler_steps_started_t *ptr) {
-  job_handler_option_list_u8_free(&ptr->value);
-}
-
-void jobq_handler_steps_finished_job_free(jobq_handler_steps_finished_job_t *ptr) {
-  job_handler_string_free(&ptr->id);
-  job_handler_option_string_free(&ptr->result);
-  job_handler_option_string_free(&ptr->error);
-}
-
 void jobq_handler_steps_failure_free(jobq_handler_steps_failure_t *ptr) {
   job_handler_string_free(&ptr->message);
   job_handler_string_free(&ptr->details);
@@ -415,6 +390,12 @@ void jobq_handler_steps_wait_free(jobq_handler_steps_wait_t *ptr) {
   jobq_handler_steps_condition_free(&ptr->condition);
 }
 
+void jobq_handler_steps_finished_job_free(jobq_handler_steps_finished_job_t *ptr) {
+  job_handler_string_free(&ptr->id);
+  job_handler_option_string_free(&ptr->result);
+  job_handler_option_string_free(&ptr->error);
+}
+
 void jobq_handler_steps_list_finished_job_free(jobq_handler_steps_list_finished_job_t *ptr) {
   size_t list_len = ptr->len;
   if (list_len > 0) {
@@ -455,9 +436,9 @@ void jobq_handler_steps_polled_free(jobq_handler_steps_polled_t *ptr) {
   }
 }
 
-void jobq_handler_steps_result_started_step_error_free(jobq_handler_steps_result_started_step_error_t *ptr) {
+void jobq_handler_steps_result_step_state_step_error_free(jobq_handler_steps_result_step_state_step_error_t *ptr) {
   if (!ptr->is_err) {
-    jobq_handler_steps_started_free(&ptr->val.ok);
+    jobq_handler_steps_step_state_free(&ptr->val.ok);
   } else {
     jobq_handler_steps_step_error_free(&ptr->val.err);
   }
@@ -465,30 +446,6 @@ void jobq_handler_steps_result_started_step_error_free(jobq_handler_steps_result
 
 void jobq_handler_steps_result_void_step_error_free(jobq_handler_steps_result_void_step_error_t *ptr) {
   if (!ptr->is_err) {
-  } else {
-    jobq_handler_steps_step_error_free(&ptr->val.err);
-  }
-}
-
-void jobq_handler_steps_result_option_string_step_error_free(jobq_handler_steps_result_option_string_step_error_t *ptr) {
-  if (!ptr->is_err) {
-    job_handler_option_string_free(&ptr->val.ok);
-  } else {
-    jobq_handler_steps_step_error_free(&ptr->val.err);
-  }
-}
-
-void jobq_handler_steps_result_list_finished_job_step_error_free(jobq_handler_steps_result_list_finished_job_step_error_t *ptr) {
-  if (!ptr->is_err) {
-    jobq_handler_steps_list_finished_job_free(&ptr->val.ok);
-  } else {
-    jobq_handler_steps_step_error_free(&ptr->val.err);
-  }
-}
-
-void jobq_handler_steps_result_step_state_step_error_free(jobq_handler_steps_result_step_state_step_error_t *ptr) {
-  if (!ptr->is_err) {
-    jobq_handler_steps_step_state_free(&ptr->val.ok);
   } else {
     jobq_handler_steps_step_error_free(&ptr->val.err);
   }
@@ -714,89 +671,6 @@ bool jobq_handler_queue_enqueue(jobq_handler_queue_new_job_t *job, job_handler_s
   }
   uint8_t *ptr = (uint8_t *) &ret_area;
   __wasm_import_jobq_handler_queue_enqueue((uint8_t *) ((*job).job_type).ptr, ((*job).job_type).len, (uint8_t *) ((*job).payload).ptr, ((*job).payload).len, option, option1, option4, option5, option8, option9, option12, option13, option14, ptr);
-  jobq_handler_queue_result_string_enqueue_error_t result;
-  switch ((int32_t) *((uint8_t*) (ptr + 0))) {
-    case 0: {
-      result.is_err = false;
-      result.val.ok = (job_handler_string_t) { (uint8_t*)(*((uint8_t **) (ptr + sizeof(void*)))), (*((size_t*) (ptr + (2*sizeof(void*))))) };
-      break;
-    }
-    case 1: {
-      result.is_err = true;
-      jobq_handler_queue_enqueue_error_t variant;
-      variant.tag = (int32_t) *((uint8_t*) (ptr + sizeof(void*)));
-      switch ((int32_t) variant.tag) {
-        case 0: {
-          variant.val.invalid = (job_handler_string_t) { (uint8_t*)(*((uint8_t **) (ptr + (2*sizeof(void*))))), (*((size_t*) (ptr + (3*sizeof(void*))))) };
-          break;
-        }
-        case 1: {
-          variant.val.denied = (job_handler_string_t) { (uint8_t*)(*((uint8_t **) (ptr + (2*sizeof(void*))))), (*((size_t*) (ptr + (3*sizeof(void*))))) };
-          break;
-        }
-      }
-
-      result.val.err = variant;
-      break;
-    }
-  }
-  if (!result.is_err) {
-    *ret = result.val.ok;
-    return 1;
-  } else {
-    *err = result.val.err;
-    return 0;
-  }
-}
-
-bool jobq_handler_queue_enqueue_with(jobq_handler_queue_new_job_t *job, job_handler_string_t *options, job_handler_string_t *ret, jobq_handler_queue_enqueue_error_t *err) {
-  __attribute__((__aligned__(sizeof(void*))))
-  uint8_t ret_area[(4*sizeof(void*))];
-  int32_t option;
-  int32_t option1;
-  if (((*job).priority).is_some) {
-    const int32_t *payload0 = &((*job).priority).val;
-    option = 1;
-    option1 = *payload0;
-  } else {
-    option = 0;
-    option1 = 0;
-  }
-  int32_t option4;
-  int64_t option5;
-  if (((*job).delay_ms).is_some) {
-    const uint64_t *payload3 = &((*job).delay_ms).val;
-    option4 = 1;
-    option5 = (int64_t) (*payload3);
-  } else {
-    option4 = 0;
-    option5 = 0;
-  }
-  int32_t option8;
-  int32_t option9;
-  if (((*job).max_attempts).is_some) {
-    const uint32_t *payload7 = &((*job).max_attempts).val;
-    option8 = 1;
-    option9 = (int32_t) (*payload7);
-  } else {
-    option8 = 0;
-    option9 = 0;
-  }
-  int32_t option12;
-  uint8_t * option13;
-  size_t option14;
-  if (((*job).unique_key).is_some) {
-    const job_handler_string_t *payload11 = &((*job).unique_key).val;
-    option12 = 1;
-    option13 = (uint8_t *) (*payload11).ptr;
-    option14 = (*payload11).len;
-  } else {
-    option12 = 0;
-    option13 = 0;
-    option14 = 0;
-  }
-  uint8_t *ptr = (uint8_t *) &ret_area;
-  __wasm_import_jobq_handler_queue_enqueue_with((uint8_t *) ((*job).job_type).ptr, ((*job).job_type).len, (uint8_t *) ((*job).payload).ptr, ((*job).payload).len, option, option1, option4, option5, option8, option9, option12, option13, option14, (uint8_t *) (*options).ptr, (*options).len, ptr);
   jobq_handler_queue_result_string_enqueue_error_t result;
   switch ((int32_t) *((uint8_t*) (ptr + 0))) {
     case 0: {
@@ -1085,299 +959,6 @@ bool jobq_handler_tls_start(jobq_handler_tls_connection_t *connection, jobq_hand
   }
 }
 
-bool jobq_handler_steps_begin(job_handler_string_t *name, jobq_handler_steps_started_t *ret, jobq_handler_steps_step_error_t *err) {
-  __attribute__((__aligned__(8)))
-  uint8_t ret_area[(8+4*sizeof(void*))];
-  uint8_t *ptr = (uint8_t *) &ret_area;
-  __wasm_import_jobq_handler_steps_begin((uint8_t *) (*name).ptr, (*name).len, ptr);
-  jobq_handler_steps_result_started_step_error_t result;
-  switch ((int32_t) *((uint8_t*) (ptr + 0))) {
-    case 0: {
-      result.is_err = false;
-      job_handler_option_list_u8_t option;
-      switch ((int32_t) *((uint8_t*) (ptr + 8))) {
-        case 0: {
-          option.is_some = false;
-          break;
-        }
-        case 1: {
-          option.is_some = true;
-          option.val = (job_handler_list_u8_t) { (uint8_t*)(*((uint8_t **) (ptr + (8+1*sizeof(void*))))), (*((size_t*) (ptr + (8+2*sizeof(void*))))) };
-          break;
-        }
-      }
-
-      result.val.ok = (jobq_handler_steps_started_t) {
-        (job_handler_option_list_u8_t) option,
-        (uint32_t) (uint32_t) (*((int32_t*) (ptr + (8+3*sizeof(void*))))),
-      };
-      break;
-    }
-    case 1: {
-      result.is_err = true;
-      jobq_handler_steps_step_error_t variant;
-      variant.tag = (int32_t) *((uint8_t*) (ptr + 8));
-      switch ((int32_t) variant.tag) {
-        case 0: {
-          variant.val.too_large = (uint64_t) (*((int64_t*) (ptr + 16)));
-          break;
-        }
-        case 1: {
-          variant.val.too_many = (uint32_t) (*((int32_t*) (ptr + 16)));
-          break;
-        }
-        case 2: {
-          break;
-        }
-        case 3: {
-          break;
-        }
-        case 4: {
-          variant.val.invalid = (job_handler_string_t) { (uint8_t*)(*((uint8_t **) (ptr + 16))), (*((size_t*) (ptr + (16+1*sizeof(void*))))) };
-          break;
-        }
-      }
-
-      result.val.err = variant;
-      break;
-    }
-  }
-  if (!result.is_err) {
-    *ret = result.val.ok;
-    return 1;
-  } else {
-    *err = result.val.err;
-    return 0;
-  }
-}
-
-bool jobq_handler_steps_finish(job_handler_string_t *name, job_handler_list_u8_t *value, jobq_handler_steps_step_error_t *err) {
-  __attribute__((__aligned__(8)))
-  uint8_t ret_area[(16+2*sizeof(void*))];
-  uint8_t *ptr = (uint8_t *) &ret_area;
-  __wasm_import_jobq_handler_steps_finish((uint8_t *) (*name).ptr, (*name).len, (uint8_t *) (*value).ptr, (*value).len, ptr);
-  jobq_handler_steps_result_void_step_error_t result;
-  switch ((int32_t) *((uint8_t*) (ptr + 0))) {
-    case 0: {
-      result.is_err = false;
-      break;
-    }
-    case 1: {
-      result.is_err = true;
-      jobq_handler_steps_step_error_t variant;
-      variant.tag = (int32_t) *((uint8_t*) (ptr + 8));
-      switch ((int32_t) variant.tag) {
-        case 0: {
-          variant.val.too_large = (uint64_t) (*((int64_t*) (ptr + 16)));
-          break;
-        }
-        case 1: {
-          variant.val.too_many = (uint32_t) (*((int32_t*) (ptr + 16)));
-          break;
-        }
-        case 2: {
-          break;
-        }
-        case 3: {
-          break;
-        }
-        case 4: {
-          variant.val.invalid = (job_handler_string_t) { (uint8_t*)(*((uint8_t **) (ptr + 16))), (*((size_t*) (ptr + (16+1*sizeof(void*))))) };
-          break;
-        }
-      }
-
-      result.val.err = variant;
-      break;
-    }
-  }
-  if (!result.is_err) {
-    return 1;
-  } else {
-    *err = result.val.err;
-    return 0;
-  }
-}
-
-bool jobq_handler_steps_forget(job_handler_string_t *name, jobq_handler_steps_step_error_t *err) {
-  __attribute__((__aligned__(8)))
-  uint8_t ret_area[(16+2*sizeof(void*))];
-  uint8_t *ptr = (uint8_t *) &ret_area;
-  __wasm_import_jobq_handler_steps_forget((uint8_t *) (*name).ptr, (*name).len, ptr);
-  jobq_handler_steps_result_void_step_error_t result;
-  switch ((int32_t) *((uint8_t*) (ptr + 0))) {
-    case 0: {
-      result.is_err = false;
-      break;
-    }
-    case 1: {
-      result.is_err = true;
-      jobq_handler_steps_step_error_t variant;
-      variant.tag = (int32_t) *((uint8_t*) (ptr + 8));
-      switch ((int32_t) variant.tag) {
-        case 0: {
-          variant.val.too_large = (uint64_t) (*((int64_t*) (ptr + 16)));
-          break;
-        }
-        case 1: {
-          variant.val.too_many = (uint32_t) (*((int32_t*) (ptr + 16)));
-          break;
-        }
-        case 2: {
-          break;
-        }
-        case 3: {
-          break;
-        }
-        case 4: {
-          variant.val.invalid = (job_handler_string_t) { (uint8_t*)(*((uint8_t **) (ptr + 16))), (*((size_t*) (ptr + (16+1*sizeof(void*))))) };
-          break;
-        }
-      }
-
-      result.val.err = variant;
-      break;
-    }
-  }
-  if (!result.is_err) {
-    return 1;
-  } else {
-    *err = result.val.err;
-    return 0;
-  }
-}
-
-void jobq_handler_steps_sleep(job_handler_string_t *name, uint64_t duration_ms) {
-  __wasm_import_jobq_handler_steps_sleep((uint8_t *) (*name).ptr, (*name).len, (int64_t) (duration_ms));
-}
-
-bool jobq_handler_steps_wait_for_signal(job_handler_string_t *name, uint64_t *maybe_timeout_ms, job_handler_option_string_t *ret, jobq_handler_steps_step_error_t *err) {
-  __attribute__((__aligned__(8)))
-  uint8_t ret_area[(16+2*sizeof(void*))];
-  job_handler_option_u64_t timeout_ms;
-  timeout_ms.is_some = maybe_timeout_ms != NULL;if (maybe_timeout_ms) {
-    timeout_ms.val = *maybe_timeout_ms;
-  }
-  int32_t option;
-  int64_t option1;
-  if ((timeout_ms).is_some) {
-    const uint64_t *payload0 = &(timeout_ms).val;
-    option = 1;
-    option1 = (int64_t) (*payload0);
-  } else {
-    option = 0;
-    option1 = 0;
-  }
-  uint8_t *ptr = (uint8_t *) &ret_area;
-  __wasm_import_jobq_handler_steps_wait_for_signal((uint8_t *) (*name).ptr, (*name).len, option, option1, ptr);
-  jobq_handler_steps_result_option_string_step_error_t result;
-  switch ((int32_t) *((uint8_t*) (ptr + 0))) {
-    case 0: {
-      result.is_err = false;
-      job_handler_option_string_t option2;
-      switch ((int32_t) *((uint8_t*) (ptr + 8))) {
-        case 0: {
-          option2.is_some = false;
-          break;
-        }
-        case 1: {
-          option2.is_some = true;
-          option2.val = (job_handler_string_t) { (uint8_t*)(*((uint8_t **) (ptr + (8+1*sizeof(void*))))), (*((size_t*) (ptr + (8+2*sizeof(void*))))) };
-          break;
-        }
-      }
-
-      result.val.ok = option2;
-      break;
-    }
-    case 1: {
-      result.is_err = true;
-      jobq_handler_steps_step_error_t variant;
-      variant.tag = (int32_t) *((uint8_t*) (ptr + 8));
-      switch ((int32_t) variant.tag) {
-        case 0: {
-          variant.val.too_large = (uint64_t) (*((int64_t*) (ptr + 16)));
-          break;
-        }
-        case 1: {
-          variant.val.too_many = (uint32_t) (*((int32_t*) (ptr + 16)));
-          break;
-        }
-        case 2: {
-          break;
-        }
-        case 3: {
-          break;
-        }
-        case 4: {
-          variant.val.invalid = (job_handler_string_t) { (uint8_t*)(*((uint8_t **) (ptr + 16))), (*((size_t*) (ptr + (16+1*sizeof(void*))))) };
-          break;
-        }
-      }
-
-      result.val.err = variant;
-      break;
-    }
-  }
-  if (!result.is_err) {
-    *ret = result.val.ok;
-    return 1;
-  } else {
-    *err = result.val.err;
-    return 0;
-  }
-}
-
-bool jobq_handler_steps_wait_for_jobs(job_handler_string_t *name, job_handler_list_string_t *ids, jobq_handler_steps_list_finished_job_t *ret, jobq_handler_steps_step_error_t *err) {
-  __attribute__((__aligned__(8)))
-  uint8_t ret_area[(16+2*sizeof(void*))];
-  uint8_t *ptr = (uint8_t *) &ret_area;
-  __wasm_import_jobq_handler_steps_wait_for_jobs((uint8_t *) (*name).ptr, (*name).len, (uint8_t *) (*ids).ptr, (*ids).len, ptr);
-  jobq_handler_steps_result_list_finished_job_step_error_t result;
-  switch ((int32_t) *((uint8_t*) (ptr + 0))) {
-    case 0: {
-      result.is_err = false;
-      result.val.ok = (jobq_handler_steps_list_finished_job_t) { (jobq_handler_steps_finished_job_t*)(*((uint8_t **) (ptr + 8))), (*((size_t*) (ptr + (8+1*sizeof(void*))))) };
-      break;
-    }
-    case 1: {
-      result.is_err = true;
-      jobq_handler_steps_step_error_t variant;
-      variant.tag = (int32_t) *((uint8_t*) (ptr + 8));
-      switch ((int32_t) variant.tag) {
-        case 0: {
-          variant.val.too_large = (uint64_t) (*((int64_t*) (ptr + 16)));
-          break;
-        }
-        case 1: {
-          variant.val.too_many = (uint32_t) (*((int32_t*) (ptr + 16)));
-          break;
-        }
-        case 2: {
-          break;
-        }
-        case 3: {
-          break;
-        }
-        case 4: {
-          variant.val.invalid = (job_handler_string_t) { (uint8_t*)(*((uint8_t **) (ptr + 16))), (*((size_t*) (ptr + (16+1*sizeof(void*))))) };
-          break;
-        }
-      }
-
-      result.val.err = variant;
-      break;
-    }
-  }
-  if (!result.is_err) {
-    *ret = result.val.ok;
-    return 1;
-  } else {
-    *err = result.val.err;
-    return 0;
-  }
-}
-
 bool jobq_handler_steps_start(job_handler_string_t *name, jobq_handler_steps_step_state_t *ret, jobq_handler_steps_step_error_t *err) {
   __attribute__((__aligned__(8)))
   uint8_t ret_area[(16+6*sizeof(void*))];
@@ -1513,6 +1094,54 @@ bool jobq_handler_steps_end(job_handler_string_t *name, jobq_handler_steps_step_
       }
 
       result.val.err = variant5;
+      break;
+    }
+  }
+  if (!result.is_err) {
+    return 1;
+  } else {
+    *err = result.val.err;
+    return 0;
+  }
+}
+
+bool jobq_handler_steps_forget(job_handler_string_t *name, jobq_handler_steps_step_error_t *err) {
+  __attribute__((__aligned__(8)))
+  uint8_t ret_area[(16+2*sizeof(void*))];
+  uint8_t *ptr = (uint8_t *) &ret_area;
+  __wasm_import_jobq_handler_steps_forget((uint8_t *) (*name).ptr, (*name).len, ptr);
+  jobq_handler_steps_result_void_step_error_t result;
+  switch ((int32_t) *((uint8_t*) (ptr + 0))) {
+    case 0: {
+      result.is_err = false;
+      break;
+    }
+    case 1: {
+      result.is_err = true;
+      jobq_handler_steps_step_error_t variant;
+      variant.tag = (int32_t) *((uint8_t*) (ptr + 8));
+      switch ((int32_t) variant.tag) {
+        case 0: {
+          variant.val.too_large = (uint64_t) (*((int64_t*) (ptr + 16)));
+          break;
+        }
+        case 1: {
+          variant.val.too_many = (uint32_t) (*((int32_t*) (ptr + 16)));
+          break;
+        }
+        case 2: {
+          break;
+        }
+        case 3: {
+          break;
+        }
+        case 4: {
+          variant.val.invalid = (job_handler_string_t) { (uint8_t*)(*((uint8_t **) (ptr + 16))), (*((size_t*) (ptr + (16+1*sizeof(void*))))) };
+          break;
+        }
+      }
+
+      result.val.err = variant;
       break;
     }
   }
@@ -1776,6 +1405,10 @@ bool jobq_handler_steps_poll_waits(jobq_handler_steps_list_wait_t *waits, jobq_h
     *err = result.val.err;
     return 0;
   }
+}
+
+void jobq_handler_steps_sleep(job_handler_string_t *name, uint64_t duration_ms) {
+  __wasm_import_jobq_handler_steps_sleep((uint8_t *) (*name).ptr, (*name).len, (int64_t) (duration_ms));
 }
 
 __attribute__((__export_name__("jobq:handler/handler@0.1.1#handle")))

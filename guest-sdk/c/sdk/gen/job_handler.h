@@ -217,31 +217,6 @@ typedef struct jobq_handler_steps_step_error_t {
 // can't be committed, or a job can't be awaited.
 #define JOBQ_HANDLER_STEPS_STEP_ERROR_INVALID 4
 
-typedef struct jobq_handler_steps_started_t {
-  // The value that `finish` stored in an earlier attempt. If it is present, don't run the step.
-  job_handler_option_list_u8_t   value;
-  // The number of earlier attempts that began this step without finishing it. If it isn't 0, the step's effects
-  // may have happened.
-  uint32_t   interrupted;
-} jobq_handler_steps_started_t;
-
-typedef uint8_t jobq_handler_steps_final_status_t;
-
-#define JOBQ_HANDLER_STEPS_FINAL_STATUS_COMPLETED 0
-#define JOBQ_HANDLER_STEPS_FINAL_STATUS_DEAD 1
-#define JOBQ_HANDLER_STEPS_FINAL_STATUS_CANCELLED 2
-
-// How an awaited job ended.
-typedef struct jobq_handler_steps_finished_job_t {
-  job_handler_string_t   id;
-  jobq_handler_steps_final_status_t   status;
-  // JSON text, or none if the job didn't complete or its result is empty. A result that isn't JSON is encoded
-  // as a JSON string.
-  job_handler_option_string_t   result;
-  // Why the job is dead or cancelled, if that is known.
-  job_handler_option_string_t   error;
-} jobq_handler_steps_finished_job_t;
-
 // Why a step failed. Secrets are redacted.
 typedef struct jobq_handler_steps_failure_t {
   // For operators. It is cut to 1 KiB.
@@ -266,7 +241,8 @@ typedef struct jobq_handler_steps_step_state_t {
   } val;
 } jobq_handler_steps_step_state_t;
 
-// Run the step. The number is `started.interrupted`, and includes attempts in which the step failed.
+// Run the step. This many earlier attempts began it without finishing it, including those in which it failed.
+// If the number isn't 0, the step's effects may have happened.
 #define JOBQ_HANDLER_STEPS_STEP_STATE_OPEN 0
 // An earlier attempt stored this value.
 #define JOBQ_HANDLER_STEPS_STEP_STATE_FINISHED 1
@@ -300,15 +276,36 @@ typedef struct jobq_handler_steps_condition_t {
 } jobq_handler_steps_condition_t;
 
 #define JOBQ_HANDLER_STEPS_CONDITION_SLEEP 0
-// The signal that has the wait's name, with an optional timeout.
+// The signal that has the wait's name, with an optional timeout. Without one, the job waits indefinitely.
 #define JOBQ_HANDLER_STEPS_CONDITION_SIGNAL 1
-// The ids of jobs, as for `wait-for-jobs`.
+// The end of all the jobs with these ids.
+// 
+// Each job must have been created by a finished step of this job, or be a dependency of this job whose type is
+// listed in `read_results`. Any other id is `invalid`, and so is a job that waits for this one. At most 10,000
+// ids are allowed. The results count towards the size limit for all steps of the job.
 #define JOBQ_HANDLER_STEPS_CONDITION_JOBS 2
 
 typedef struct jobq_handler_steps_wait_t {
   job_handler_string_t   name;
   jobq_handler_steps_condition_t   condition;
 } jobq_handler_steps_wait_t;
+
+typedef uint8_t jobq_handler_steps_final_status_t;
+
+#define JOBQ_HANDLER_STEPS_FINAL_STATUS_COMPLETED 0
+#define JOBQ_HANDLER_STEPS_FINAL_STATUS_DEAD 1
+#define JOBQ_HANDLER_STEPS_FINAL_STATUS_CANCELLED 2
+
+// How an awaited job ended.
+typedef struct jobq_handler_steps_finished_job_t {
+  job_handler_string_t   id;
+  jobq_handler_steps_final_status_t   status;
+  // JSON text, or none if the job didn't complete or its result is empty. A result that isn't JSON is encoded
+  // as a JSON string.
+  job_handler_option_string_t   result;
+  // Why the job is dead or cancelled, if that is known.
+  job_handler_option_string_t   error;
+} jobq_handler_steps_finished_job_t;
 
 typedef struct {
   jobq_handler_steps_finished_job_t *ptr;
@@ -327,6 +324,7 @@ typedef struct jobq_handler_steps_wait_outcome_t {
 // The value as JSON text.
 #define JOBQ_HANDLER_STEPS_WAIT_OUTCOME_SIGNAL 1
 #define JOBQ_HANDLER_STEPS_WAIT_OUTCOME_TIMED_OUT 2
+// In the order of the ids.
 #define JOBQ_HANDLER_STEPS_WAIT_OUTCOME_JOBS 3
 
 // The wait that was over first.
@@ -351,10 +349,10 @@ typedef struct jobq_handler_steps_polled_t {
 typedef struct {
   bool is_err;
   union {
-    jobq_handler_steps_started_t ok;
+    jobq_handler_steps_step_state_t ok;
     jobq_handler_steps_step_error_t err;
   } val;
-} jobq_handler_steps_result_started_step_error_t;
+} jobq_handler_steps_result_step_state_step_error_t;
 
 typedef struct {
   bool is_err;
@@ -362,30 +360,6 @@ typedef struct {
     jobq_handler_steps_step_error_t err;
   } val;
 } jobq_handler_steps_result_void_step_error_t;
-
-typedef struct {
-  bool is_err;
-  union {
-    job_handler_option_string_t ok;
-    jobq_handler_steps_step_error_t err;
-  } val;
-} jobq_handler_steps_result_option_string_step_error_t;
-
-typedef struct {
-  bool is_err;
-  union {
-    jobq_handler_steps_list_finished_job_t ok;
-    jobq_handler_steps_step_error_t err;
-  } val;
-} jobq_handler_steps_result_list_finished_job_step_error_t;
-
-typedef struct {
-  bool is_err;
-  union {
-    jobq_handler_steps_step_state_t ok;
-    jobq_handler_steps_step_error_t err;
-  } val;
-} jobq_handler_steps_result_step_state_step_error_t;
 
 typedef struct {
   bool is_err;
@@ -481,7 +455,7 @@ extern uint64_t jobq_handler_context_remaining_ms(void);
 extern bool jobq_handler_context_is_cancelled(void);
 // Reports the progress: a percentage (values above 100 count as 100) and a short message.
 extern void jobq_handler_context_progress(uint8_t percent, job_handler_string_t *message);
-// When the job was enqueued, in milliseconds since the Unix epoch. Since 0.1.1, like the functions below.
+// When the job was enqueued, in milliseconds since the Unix epoch.
 extern uint64_t jobq_handler_context_enqueued_at_ms(void);
 // When this attempt was due. For the first attempt, that is the job's scheduled time.
 extern uint64_t jobq_handler_context_scheduled_at_ms(void);
@@ -498,13 +472,12 @@ extern bool jobq_handler_context_fuel_limit(uint64_t *ret);
 // Enqueues a job and returns its id. The job is committed as soon as any of the currently open steps finishes,
 // which is normally the innermost one. If none does, it is committed when the attempt completes, or not at all.
 extern bool jobq_handler_queue_enqueue(jobq_handler_queue_new_job_t *job, job_handler_string_t *ret, jobq_handler_queue_enqueue_error_t *err);
-// Like `enqueue`, with options that `new-job` has no field for: a JSON object such as `{"timeout": "10m"}`. It
-// takes the same names and values as a line of `jobq enqueue --bulk`. An option that the host doesn't know is
-// `invalid`. Since 0.1.1.
-extern bool jobq_handler_queue_enqueue_with(jobq_handler_queue_new_job_t *job, job_handler_string_t *options, job_handler_string_t *ret, jobq_handler_queue_enqueue_error_t *err);
-// Like `enqueue-with`, but names the step that owns the job, because steps can overlap or fail. The job exists if
-// and only if that step finishes; without a step, if and only if the attempt completes. It is `invalid` to name a
-// step that isn't open. Since 0.1.1.
+// Like `enqueue`, but names the step that owns the job, because steps can overlap or fail. The job exists if and
+// only if that step finishes; without a step, if and only if the attempt completes. It is `invalid` to name a step
+// that isn't open.
+// 
+// `options` holds what `new-job` has no field for: a JSON object such as `{"timeout": "10m"}`. It takes the same
+// names and values as a line of `jobq enqueue --bulk`. An option that the host doesn't know is `invalid`.
 extern bool jobq_handler_queue_enqueue_in(job_handler_string_t *maybe_step, jobq_handler_queue_new_job_t *job, job_handler_string_t *options, job_handler_string_t *ret, jobq_handler_queue_enqueue_error_t *err);
 
 // Imported Functions from `jobq:handler/http@0.1.1`
@@ -523,41 +496,17 @@ extern bool jobq_handler_http_send(jobq_handler_http_request_t *request, jobq_ha
 extern bool jobq_handler_tls_start(jobq_handler_tls_connection_t *connection, jobq_handler_tls_options_t *options, jobq_handler_tls_tls_error_t *err);
 
 // Imported Functions from `jobq:handler/steps@0.1.1`
-// Begins a step. Names are unique within an attempt and are 1 to 128 bytes long. Prefer `start`, because this
-// function can't replay a failure.
-extern bool jobq_handler_steps_begin(job_handler_string_t *name, jobq_handler_steps_started_t *ret, jobq_handler_steps_step_error_t *err);
-// Stores the value of a step that was begun, and commits the jobs that were enqueued in it. Both are durable when
-// this returns.
-extern bool jobq_handler_steps_finish(job_handler_string_t *name, job_handler_list_u8_t *value, jobq_handler_steps_step_error_t *err);
-// Deletes a step, so that it can begin again, in this attempt or a later one. Jobs that it has committed are kept.
-extern bool jobq_handler_steps_forget(job_handler_string_t *name, jobq_handler_steps_step_error_t *err);
-// Waits durably. The first call stores the wake-up time in the step `name`. Returns once that time has passed.
-// 
-// Until then, the call doesn't return: the host ends the attempt as snoozed, so a handler can't ignore the sleep.
-// Nothing is unwound or flushed, and other open steps are interrupted. If the sleep can't be stored, the attempt
-// ends too: with a retry if the lease was lost, and otherwise with a fatal error.
-extern void jobq_handler_steps_sleep(job_handler_string_t *name, uint64_t duration_ms);
-// Waits for the signal `name` and returns its value as JSON text, or none if the wait timed out. The timeout
-// counts from the first call. Without one, the job waits indefinitely.
-// 
-// The wait is a step with the same name, so later attempts get the same outcome. Until there is one, the call
-// doesn't return: the host ends the attempt, as it does for `sleep`.
-extern bool jobq_handler_steps_wait_for_signal(job_handler_string_t *name, uint64_t *maybe_timeout_ms, job_handler_option_string_t *ret, jobq_handler_steps_step_error_t *err);
-// Waits until all of these jobs have finished, and returns them in the order of `ids`. Like `wait-for-signal`,
-// this is a step, and the call doesn't return while the job has to wait.
-// 
-// Each job must have been created by a finished step of this job, or be a dependency of this job whose type is
-// listed in `read_results`. Any other id is `invalid`, and so is a job that waits for this one. At most 10,000
-// ids are allowed. The results count towards the size limit for all steps of the job.
-extern bool jobq_handler_steps_wait_for_jobs(job_handler_string_t *name, job_handler_list_string_t *ids, jobq_handler_steps_list_finished_job_t *ret, jobq_handler_steps_step_error_t *err);
-// Like `begin`, but also replays failures. End an open step with `end`.
+// Begins a step, or returns how it ended in an earlier attempt. Names are unique within an attempt and are 1 to 128
+// bytes long. End an open step with `end`.
 extern bool jobq_handler_steps_start(job_handler_string_t *name, jobq_handler_steps_step_state_t *ret, jobq_handler_steps_step_error_t *err);
-// Stores how a step ended. A value is stored as `finish` stores it. If `ordered` is true, the outcome becomes part
-// of the `history`.
+// Stores how a step ended. A value also commits the jobs that were enqueued in the step, and both are durable when
+// this returns. If `ordered` is true, the outcome becomes part of the `history`.
 // 
 // A failure discards the step's jobs. It is replayed once this attempt has begun another step or wait, or has been
 // suspended. Until then, the next attempt runs the step again.
 extern bool jobq_handler_steps_end(job_handler_string_t *name, jobq_handler_steps_step_outcome_t *outcome, bool ordered, jobq_handler_steps_step_error_t *err);
+// Deletes a step, so that it can begin again, in this attempt or a later one. Jobs that it has committed are kept.
+extern bool jobq_handler_steps_forget(job_handler_string_t *name, jobq_handler_steps_step_error_t *err);
 // Lets the next attempt run a failed step again. Call this if the attempt is about to end with that step's failure.
 extern bool jobq_handler_steps_retry(job_handler_string_t *name, jobq_handler_steps_step_error_t *err);
 // Returns the names of the waits and the ordered steps that earlier attempts have ended, in the order in which they
@@ -565,11 +514,16 @@ extern bool jobq_handler_steps_retry(job_handler_string_t *name, jobq_handler_st
 // that every race has the same winner again.
 extern bool jobq_handler_steps_history(job_handler_list_string_t *ret, jobq_handler_steps_step_error_t *err);
 // Waits until the first of several waits is over. Each is a step, and later attempts get the same winner. The others
-// keep running, and may be passed to a later call. Until one is over, the call doesn't return: the host ends the
-// attempt, as it does for `sleep`.
+// keep running, and may be passed to a later call.
+// 
+// Until one is over, the call doesn't return: the host ends the attempt as snoozed, so a handler can't ignore the
+// wait. Nothing is unwound or flushed, and other open steps are interrupted.
 extern bool jobq_handler_steps_wait_for_first(jobq_handler_steps_list_wait_t *waits, jobq_handler_steps_first_wait_t *ret, jobq_handler_steps_step_error_t *err);
 // Like `wait-for-first`, but always returns. For a handler that has other work to do meanwhile.
 extern bool jobq_handler_steps_poll_waits(jobq_handler_steps_list_wait_t *waits, jobq_handler_steps_polled_t *ret, jobq_handler_steps_step_error_t *err);
+// Like `wait-for-first` with a single sleep, for a caller that can't return an error. If the sleep can't be stored,
+// the host ends the attempt: with a retry if the lease was lost, and otherwise with a fatal error.
+extern void jobq_handler_steps_sleep(job_handler_string_t *name, uint64_t duration_ms);
 
 // Exported Functions from `jobq:handler/handler@0.1.1`
 bool exports_jobq_handler_handler_handle(exports_jobq_handler_handler_job_t *job, job_handler_string_t *ret, exports_jobq_handler_handler_job_error_t *err);
@@ -616,10 +570,6 @@ void jobq_handler_tls_result_void_tls_error_free(jobq_handler_tls_result_void_tl
 
 void jobq_handler_steps_step_error_free(jobq_handler_steps_step_error_t *ptr);
 
-void jobq_handler_steps_started_free(jobq_handler_steps_started_t *ptr);
-
-void jobq_handler_steps_finished_job_free(jobq_handler_steps_finished_job_t *ptr);
-
 void jobq_handler_steps_failure_free(jobq_handler_steps_failure_t *ptr);
 
 void jobq_handler_steps_caught_failure_free(jobq_handler_steps_caught_failure_t *ptr);
@@ -634,6 +584,8 @@ void jobq_handler_steps_condition_free(jobq_handler_steps_condition_t *ptr);
 
 void jobq_handler_steps_wait_free(jobq_handler_steps_wait_t *ptr);
 
+void jobq_handler_steps_finished_job_free(jobq_handler_steps_finished_job_t *ptr);
+
 void jobq_handler_steps_list_finished_job_free(jobq_handler_steps_list_finished_job_t *ptr);
 
 void jobq_handler_steps_wait_outcome_free(jobq_handler_steps_wait_outcome_t *ptr);
@@ -642,15 +594,9 @@ void jobq_handler_steps_first_wait_free(jobq_handler_steps_first_wait_t *ptr);
 
 void jobq_handler_steps_polled_free(jobq_handler_steps_polled_t *ptr);
 
-void jobq_handler_steps_result_started_step_error_free(jobq_handler_steps_result_started_step_error_t *ptr);
+void jobq_handler_steps_result_step_state_step_error_free(jobq_handler_steps_result_step_state_step_error_t *ptr);
 
 void jobq_handler_steps_result_void_step_error_free(jobq_handler_steps_result_void_step_error_t *ptr);
-
-void jobq_handler_steps_result_option_string_step_error_free(jobq_handler_steps_result_option_string_step_error_t *ptr);
-
-void jobq_handler_steps_result_list_finished_job_step_error_free(jobq_handler_steps_result_list_finished_job_step_error_t *ptr);
-
-void jobq_handler_steps_result_step_state_step_error_free(jobq_handler_steps_result_step_state_step_error_t *ptr);
 
 void jobq_handler_steps_result_list_string_step_error_free(jobq_handler_steps_result_list_string_step_error_t *ptr);
 

@@ -80,32 +80,6 @@ func MakeStepErrorInvalid(value string) StepError {
 
 
 
-type Started struct {
-        // The value that `finish` stored in an earlier attempt. If it is present, don't run the step.
-Value witTypes.Option[[]uint8]
-// The number of earlier attempts that began this step without finishing it. If it isn't 0, the step's effects
-// may have happened.
-Interrupted uint32
-}
-
-const (
-        FinalStatus_Completed uint8 = 0
-FinalStatus_Dead uint8 = 1
-FinalStatus_Cancelled uint8 = 2
-)
-type FinalStatus = uint8
-
-// How an awaited job ended.
-type FinishedJob struct {
-        Id string
-Status FinalStatus
-// JSON text, or none if the job didn't complete or its result is empty. A result that isn't JSON is encoded
-// as a JSON string.
-Result witTypes.Option[string]
-// Why the job is dead or cancelled, if that is known.
-Error witTypes.Option[string]
-}
-
 // Why a step failed. Secrets are redacted.
 type Failure struct {
         // For operators. It is cut to 1 KiB.
@@ -122,7 +96,8 @@ CaughtBy string
 }
 
 const (
-// Run the step. The number is `started.interrupted`, and includes attempts in which the step failed.
+// Run the step. This many earlier attempts began it without finishing it, including those in which it failed.
+// If the number isn't 0, the step's effects may have happened.
 StepState_Open uint8 = 0
 // An earlier attempt stored this value.
 StepState_Finished uint8 = 1
@@ -213,9 +188,13 @@ func MakeStepOutcomeFailed(value Failure) StepOutcome {
 
 const (
 Condition_Sleep uint8 = 0
-// The signal that has the wait's name, with an optional timeout.
+// The signal that has the wait's name, with an optional timeout. Without one, the job waits indefinitely.
 Condition_Signal uint8 = 1
-// The ids of jobs, as for `wait-for-jobs`.
+// The end of all the jobs with these ids.
+// 
+// Each job must have been created by a finished step of this job, or be a dependency of this job whose type is
+// listed in `read_results`. Any other id is `invalid`, and so is a job that waits for this one. At most 10,000
+// ids are allowed. The results count towards the size limit for all steps of the job.
 Condition_Jobs uint8 = 2
 )
 
@@ -269,10 +248,29 @@ Condition Condition
 }
 
 const (
+        FinalStatus_Completed uint8 = 0
+FinalStatus_Dead uint8 = 1
+FinalStatus_Cancelled uint8 = 2
+)
+type FinalStatus = uint8
+
+// How an awaited job ended.
+type FinishedJob struct {
+        Id string
+Status FinalStatus
+// JSON text, or none if the job didn't complete or its result is empty. A result that isn't JSON is encoded
+// as a JSON string.
+Result witTypes.Option[string]
+// Why the job is dead or cancelled, if that is known.
+Error witTypes.Option[string]
+}
+
+const (
 WaitOutcome_Elapsed uint8 = 0
 // The value as JSON text.
 WaitOutcome_Signal uint8 = 1
 WaitOutcome_TimedOut uint8 = 2
+// In the order of the ids.
 WaitOutcome_Jobs uint8 = 3
 )
 
@@ -360,376 +358,6 @@ func MakePolledPending(value uint64) Polled {
 }
 
 
-
-//go:wasmimport jobq:handler/steps@0.1.1 begin
-func wasm_import_begin(arg0 uintptr, arg1 uint32, arg2 uintptr) 
-
-
-func Begin(name string) witTypes.Result[Started, StepError] {
-        pinner := &runtime.Pinner{}
-defer pinner.Unpin()
-
-        returnArea := uintptr(witRuntime.Allocate(pinner, (8+4*4), 8))
-        utf8 := unsafe.Pointer(unsafe.StringData(name))
-pinner.Pin(utf8)
-wasm_import_begin(uintptr(utf8), uint32(len(name)), returnArea)
-var result witTypes.Result[Started, StepError]
-switch uint8(*(*uint32)(unsafe.Add(unsafe.Pointer(returnArea), 0))) {
-case 0:
-        var option witTypes.Option[[]uint8]
-switch uint8(*(*uint32)(unsafe.Add(unsafe.Pointer(returnArea), 8))) {
-case 0:
-        
-        option = witTypes.None[[]uint8]()
-case 1:
-        value := unsafe.Slice((*uint8)(unsafe.Pointer(uintptr(*(*uint32)(unsafe.Add(unsafe.Pointer(returnArea), (8+1*4)))))), *(*uint32)(unsafe.Add(unsafe.Pointer(returnArea), (8+2*4))))
-
-        option = witTypes.Some[[]uint8](value)
-default:
-        panic("unreachable")
-}
-
-        result = witTypes.Ok[Started, StepError](Started{Value: option, Interrupted: uint32(*(*int32)(unsafe.Add(unsafe.Pointer(returnArea), (8+3*4))))})
-case 1:
-        var variant StepError
-switch uint8(*(*uint32)(unsafe.Add(unsafe.Pointer(returnArea), 8))) {
-case 0:
-        
-        variant = MakeStepErrorTooLarge(uint64(*(*int64)(unsafe.Add(unsafe.Pointer(returnArea), 16))))
-
-case 1:
-        
-        variant = MakeStepErrorTooMany(uint32(*(*int32)(unsafe.Add(unsafe.Pointer(returnArea), 16))))
-
-case 2:
-        
-        variant = MakeStepErrorDuplicate()
-
-case 3:
-        
-        variant = MakeStepErrorLeaseLost()
-
-case 4:
-        value0 := unsafe.String((*uint8)(unsafe.Pointer(uintptr(*(*uint32)(unsafe.Add(unsafe.Pointer(returnArea), 16))))), *(*uint32)(unsafe.Add(unsafe.Pointer(returnArea), (16+1*4))))
-
-        variant = MakeStepErrorInvalid(value0)
-
-default:
-        panic("unreachable")
-}
-
-        result = witTypes.Err[Started, StepError](variant)
-default:
-        panic("unreachable")
-}
-result1 := result;
-return result1
-
-}
-
-//go:wasmimport jobq:handler/steps@0.1.1 finish
-func wasm_import_finish(arg0 uintptr, arg1 uint32, arg2 uintptr, arg3 uint32, arg4 uintptr) 
-
-
-func Finish(name string, value []uint8) witTypes.Result[witTypes.Unit, StepError] {
-        pinner := &runtime.Pinner{}
-defer pinner.Unpin()
-
-        returnArea := uintptr(witRuntime.Allocate(pinner, (16+2*4), 8))
-        utf8 := unsafe.Pointer(unsafe.StringData(name))
-pinner.Pin(utf8)
-data := unsafe.Pointer(unsafe.SliceData(value))
-pinner.Pin(data)
-wasm_import_finish(uintptr(utf8), uint32(len(name)), uintptr(data), uint32(len(value)), returnArea)
-var result witTypes.Result[witTypes.Unit, StepError]
-switch uint8(*(*uint32)(unsafe.Add(unsafe.Pointer(returnArea), 0))) {
-case 0:
-        
-        result = witTypes.Ok[witTypes.Unit, StepError](witTypes.Unit{})
-case 1:
-        var variant StepError
-switch uint8(*(*uint32)(unsafe.Add(unsafe.Pointer(returnArea), 8))) {
-case 0:
-        
-        variant = MakeStepErrorTooLarge(uint64(*(*int64)(unsafe.Add(unsafe.Pointer(returnArea), 16))))
-
-case 1:
-        
-        variant = MakeStepErrorTooMany(uint32(*(*int32)(unsafe.Add(unsafe.Pointer(returnArea), 16))))
-
-case 2:
-        
-        variant = MakeStepErrorDuplicate()
-
-case 3:
-        
-        variant = MakeStepErrorLeaseLost()
-
-case 4:
-        value0 := unsafe.String((*uint8)(unsafe.Pointer(uintptr(*(*uint32)(unsafe.Add(unsafe.Pointer(returnArea), 16))))), *(*uint32)(unsafe.Add(unsafe.Pointer(returnArea), (16+1*4))))
-
-        variant = MakeStepErrorInvalid(value0)
-
-default:
-        panic("unreachable")
-}
-
-        result = witTypes.Err[witTypes.Unit, StepError](variant)
-default:
-        panic("unreachable")
-}
-result1 := result;
-return result1
-
-}
-
-//go:wasmimport jobq:handler/steps@0.1.1 forget
-func wasm_import_forget(arg0 uintptr, arg1 uint32, arg2 uintptr) 
-
-
-func Forget(name string) witTypes.Result[witTypes.Unit, StepError] {
-        pinner := &runtime.Pinner{}
-defer pinner.Unpin()
-
-        returnArea := uintptr(witRuntime.Allocate(pinner, (16+2*4), 8))
-        utf8 := unsafe.Pointer(unsafe.StringData(name))
-pinner.Pin(utf8)
-wasm_import_forget(uintptr(utf8), uint32(len(name)), returnArea)
-var result witTypes.Result[witTypes.Unit, StepError]
-switch uint8(*(*uint32)(unsafe.Add(unsafe.Pointer(returnArea), 0))) {
-case 0:
-        
-        result = witTypes.Ok[witTypes.Unit, StepError](witTypes.Unit{})
-case 1:
-        var variant StepError
-switch uint8(*(*uint32)(unsafe.Add(unsafe.Pointer(returnArea), 8))) {
-case 0:
-        
-        variant = MakeStepErrorTooLarge(uint64(*(*int64)(unsafe.Add(unsafe.Pointer(returnArea), 16))))
-
-case 1:
-        
-        variant = MakeStepErrorTooMany(uint32(*(*int32)(unsafe.Add(unsafe.Pointer(returnArea), 16))))
-
-case 2:
-        
-        variant = MakeStepErrorDuplicate()
-
-case 3:
-        
-        variant = MakeStepErrorLeaseLost()
-
-case 4:
-        value := unsafe.String((*uint8)(unsafe.Pointer(uintptr(*(*uint32)(unsafe.Add(unsafe.Pointer(returnArea), 16))))), *(*uint32)(unsafe.Add(unsafe.Pointer(returnArea), (16+1*4))))
-
-        variant = MakeStepErrorInvalid(value)
-
-default:
-        panic("unreachable")
-}
-
-        result = witTypes.Err[witTypes.Unit, StepError](variant)
-default:
-        panic("unreachable")
-}
-result0 := result;
-return result0
-
-}
-
-//go:wasmimport jobq:handler/steps@0.1.1 sleep
-func wasm_import_sleep(arg0 uintptr, arg1 uint32, arg2 int64) 
-
-
-func Sleep(name string, durationMs uint64)  {
-        pinner := &runtime.Pinner{}
-defer pinner.Unpin()
-
-        
-        utf8 := unsafe.Pointer(unsafe.StringData(name))
-pinner.Pin(utf8)
-wasm_import_sleep(uintptr(utf8), uint32(len(name)), int64(durationMs))
-
-}
-
-//go:wasmimport jobq:handler/steps@0.1.1 wait-for-signal
-func wasm_import_wait_for_signal(arg0 uintptr, arg1 uint32, arg2 int32, arg3 int64, arg4 uintptr) 
-
-
-func WaitForSignal(name string, timeoutMs witTypes.Option[uint64]) witTypes.Result[witTypes.Option[string], StepError] {
-        pinner := &runtime.Pinner{}
-defer pinner.Unpin()
-
-        returnArea := uintptr(witRuntime.Allocate(pinner, (16+2*4), 8))
-        utf8 := unsafe.Pointer(unsafe.StringData(name))
-pinner.Pin(utf8)
-var option int32
-var option0 int64
-switch timeoutMs.Tag() {
-case witTypes.OptionNone:
-        
-        option = int32(0)
-option0 = 0
-case witTypes.OptionSome:
-        payload := timeoutMs.Some()
-        
-        option = int32(1)
-option0 = int64(payload)
-default:
-        panic("unreachable")
-}
-wasm_import_wait_for_signal(uintptr(utf8), uint32(len(name)), option, option0, returnArea)
-var result witTypes.Result[witTypes.Option[string], StepError]
-switch uint8(*(*uint32)(unsafe.Add(unsafe.Pointer(returnArea), 0))) {
-case 0:
-        var option1 witTypes.Option[string]
-switch uint8(*(*uint32)(unsafe.Add(unsafe.Pointer(returnArea), 8))) {
-case 0:
-        
-        option1 = witTypes.None[string]()
-case 1:
-        value := unsafe.String((*uint8)(unsafe.Pointer(uintptr(*(*uint32)(unsafe.Add(unsafe.Pointer(returnArea), (8+1*4)))))), *(*uint32)(unsafe.Add(unsafe.Pointer(returnArea), (8+2*4))))
-
-        option1 = witTypes.Some[string](value)
-default:
-        panic("unreachable")
-}
-
-        result = witTypes.Ok[witTypes.Option[string], StepError](option1)
-case 1:
-        var variant StepError
-switch uint8(*(*uint32)(unsafe.Add(unsafe.Pointer(returnArea), 8))) {
-case 0:
-        
-        variant = MakeStepErrorTooLarge(uint64(*(*int64)(unsafe.Add(unsafe.Pointer(returnArea), 16))))
-
-case 1:
-        
-        variant = MakeStepErrorTooMany(uint32(*(*int32)(unsafe.Add(unsafe.Pointer(returnArea), 16))))
-
-case 2:
-        
-        variant = MakeStepErrorDuplicate()
-
-case 3:
-        
-        variant = MakeStepErrorLeaseLost()
-
-case 4:
-        value2 := unsafe.String((*uint8)(unsafe.Pointer(uintptr(*(*uint32)(unsafe.Add(unsafe.Pointer(returnArea), 16))))), *(*uint32)(unsafe.Add(unsafe.Pointer(returnArea), (16+1*4))))
-
-        variant = MakeStepErrorInvalid(value2)
-
-default:
-        panic("unreachable")
-}
-
-        result = witTypes.Err[witTypes.Option[string], StepError](variant)
-default:
-        panic("unreachable")
-}
-result3 := result;
-return result3
-
-}
-
-//go:wasmimport jobq:handler/steps@0.1.1 wait-for-jobs
-func wasm_import_wait_for_jobs(arg0 uintptr, arg1 uint32, arg2 uintptr, arg3 uint32, arg4 uintptr) 
-
-
-func WaitForJobs(name string, ids []string) witTypes.Result[[]FinishedJob, StepError] {
-        pinner := &runtime.Pinner{}
-defer pinner.Unpin()
-
-        returnArea := uintptr(witRuntime.Allocate(pinner, (16+2*4), 8))
-        utf8 := unsafe.Pointer(unsafe.StringData(name))
-pinner.Pin(utf8)
-slice := ids
-length := uint32(len(slice))
-result := witRuntime.Allocate(pinner, uintptr(length * (2*4)), 4)
-for index, element := range slice {
-        base := unsafe.Add(result, index * (2*4))
-        utf80 := unsafe.Pointer(unsafe.StringData(element))
-pinner.Pin(utf80)
-*(*uint32)(unsafe.Add(unsafe.Pointer(base), 4)) = uint32(uint32(len(element)))
-*(*uint32)(unsafe.Add(unsafe.Pointer(base), 0)) = uint32(uintptr(uintptr(utf80)))
-
-}
-
-wasm_import_wait_for_jobs(uintptr(utf8), uint32(len(name)), uintptr(result), length, returnArea)
-var result6 witTypes.Result[[]FinishedJob, StepError]
-switch uint8(*(*uint32)(unsafe.Add(unsafe.Pointer(returnArea), 0))) {
-case 0:
-        result4 := make([]FinishedJob, 0, *(*uint32)(unsafe.Add(unsafe.Pointer(returnArea), (8+1*4))))
-for index := 0; index < int(*(*uint32)(unsafe.Add(unsafe.Pointer(returnArea), (8+1*4)))); index++ {
-        base := unsafe.Add(unsafe.Pointer(uintptr(*(*uint32)(unsafe.Add(unsafe.Pointer(returnArea), 8)))), index * (9*4))
-        value := unsafe.String((*uint8)(unsafe.Pointer(uintptr(*(*uint32)(unsafe.Add(unsafe.Pointer(base), 0))))), *(*uint32)(unsafe.Add(unsafe.Pointer(base), 4)))
-var option witTypes.Option[string]
-switch uint8(*(*uint32)(unsafe.Add(unsafe.Pointer(base), (3*4)))) {
-case 0:
-        
-        option = witTypes.None[string]()
-case 1:
-        value1 := unsafe.String((*uint8)(unsafe.Pointer(uintptr(*(*uint32)(unsafe.Add(unsafe.Pointer(base), (4*4)))))), *(*uint32)(unsafe.Add(unsafe.Pointer(base), (5*4))))
-
-        option = witTypes.Some[string](value1)
-default:
-        panic("unreachable")
-}
-var option3 witTypes.Option[string]
-switch uint8(*(*uint32)(unsafe.Add(unsafe.Pointer(base), (6*4)))) {
-case 0:
-        
-        option3 = witTypes.None[string]()
-case 1:
-        value2 := unsafe.String((*uint8)(unsafe.Pointer(uintptr(*(*uint32)(unsafe.Add(unsafe.Pointer(base), (7*4)))))), *(*uint32)(unsafe.Add(unsafe.Pointer(base), (8*4))))
-
-        option3 = witTypes.Some[string](value2)
-default:
-        panic("unreachable")
-}
-
-        result4 = append(result4, FinishedJob{Id: value, Status: uint8(uint8(*(*uint32)(unsafe.Add(unsafe.Pointer(base), (2*4))))), Result: option, Error: option3})
-}
-
-
-        result6 = witTypes.Ok[[]FinishedJob, StepError](result4)
-case 1:
-        var variant StepError
-switch uint8(*(*uint32)(unsafe.Add(unsafe.Pointer(returnArea), 8))) {
-case 0:
-        
-        variant = MakeStepErrorTooLarge(uint64(*(*int64)(unsafe.Add(unsafe.Pointer(returnArea), 16))))
-
-case 1:
-        
-        variant = MakeStepErrorTooMany(uint32(*(*int32)(unsafe.Add(unsafe.Pointer(returnArea), 16))))
-
-case 2:
-        
-        variant = MakeStepErrorDuplicate()
-
-case 3:
-        
-        variant = MakeStepErrorLeaseLost()
-
-case 4:
-        value5 := unsafe.String((*uint8)(unsafe.Pointer(uintptr(*(*uint32)(unsafe.Add(unsafe.Pointer(returnArea), 16))))), *(*uint32)(unsafe.Add(unsafe.Pointer(returnArea), (16+1*4))))
-
-        variant = MakeStepErrorInvalid(value5)
-
-default:
-        panic("unreachable")
-}
-
-        result6 = witTypes.Err[[]FinishedJob, StepError](variant)
-default:
-        panic("unreachable")
-}
-result7 := result6;
-return result7
-
-}
 
 //go:wasmimport jobq:handler/steps@0.1.1 start
 func wasm_import_start(arg0 uintptr, arg1 uint32, arg2 uintptr) 
@@ -896,6 +524,60 @@ default:
 }
 result8 := result7;
 return result8
+
+}
+
+//go:wasmimport jobq:handler/steps@0.1.1 forget
+func wasm_import_forget(arg0 uintptr, arg1 uint32, arg2 uintptr) 
+
+
+func Forget(name string) witTypes.Result[witTypes.Unit, StepError] {
+        pinner := &runtime.Pinner{}
+defer pinner.Unpin()
+
+        returnArea := uintptr(witRuntime.Allocate(pinner, (16+2*4), 8))
+        utf8 := unsafe.Pointer(unsafe.StringData(name))
+pinner.Pin(utf8)
+wasm_import_forget(uintptr(utf8), uint32(len(name)), returnArea)
+var result witTypes.Result[witTypes.Unit, StepError]
+switch uint8(*(*uint32)(unsafe.Add(unsafe.Pointer(returnArea), 0))) {
+case 0:
+        
+        result = witTypes.Ok[witTypes.Unit, StepError](witTypes.Unit{})
+case 1:
+        var variant StepError
+switch uint8(*(*uint32)(unsafe.Add(unsafe.Pointer(returnArea), 8))) {
+case 0:
+        
+        variant = MakeStepErrorTooLarge(uint64(*(*int64)(unsafe.Add(unsafe.Pointer(returnArea), 16))))
+
+case 1:
+        
+        variant = MakeStepErrorTooMany(uint32(*(*int32)(unsafe.Add(unsafe.Pointer(returnArea), 16))))
+
+case 2:
+        
+        variant = MakeStepErrorDuplicate()
+
+case 3:
+        
+        variant = MakeStepErrorLeaseLost()
+
+case 4:
+        value := unsafe.String((*uint8)(unsafe.Pointer(uintptr(*(*uint32)(unsafe.Add(unsafe.Pointer(returnArea), 16))))), *(*uint32)(unsafe.Add(unsafe.Pointer(returnArea), (16+1*4))))
+
+        variant = MakeStepErrorInvalid(value)
+
+default:
+        panic("unreachable")
+}
+
+        result = witTypes.Err[witTypes.Unit, StepError](variant)
+default:
+        panic("unreachable")
+}
+result0 := result;
+return result0
 
 }
 
@@ -1365,5 +1047,20 @@ default:
 }
 result13 := result12;
 return result13
+
+}
+
+//go:wasmimport jobq:handler/steps@0.1.1 sleep
+func wasm_import_sleep(arg0 uintptr, arg1 uint32, arg2 int64) 
+
+
+func Sleep(name string, durationMs uint64)  {
+        pinner := &runtime.Pinner{}
+defer pinner.Unpin()
+
+        
+        utf8 := unsafe.Pointer(unsafe.StringData(name))
+pinner.Pin(utf8)
+wasm_import_sleep(uintptr(utf8), uint32(len(name)), int64(durationMs))
 
 }
