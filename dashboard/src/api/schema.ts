@@ -288,7 +288,7 @@ export interface components {
             error: string;
             /** @description The id of the job that died last. */
             example: string;
-            /** @description Identifies the group. */
+            /** @description Identifies the group. To list or retry its jobs over HTTP, pass this as the filter `dead_group`. */
             fingerprint: string;
             /** @description When the earliest job died. */
             first_at: components["schemas"]["Instant"];
@@ -358,10 +358,10 @@ export interface components {
             language: components["schemas"]["CodeLanguage"];
             /** @description The names of the secrets. Their values can't be read. */
             secrets: string[];
-            /** @description The settings as they were deployed; `null` for a plugin that jobq 0.1.0 has pushed. */
+            /** @description The settings as they were deployed. */
             settings: {
                 [key: string]: unknown;
-            } | null;
+            };
             /** @description The job type. */
             type: string;
             /**
@@ -392,10 +392,10 @@ export interface components {
             language: components["schemas"]["CodeLanguage"];
             /** @description The names of the secrets. Their values can't be read. */
             secrets: string[];
-            /** @description The settings as they were deployed; `null` for a plugin that jobq 0.1.0 has pushed. */
+            /** @description The settings as they were deployed. */
             settings: {
                 [key: string]: unknown;
-            } | null;
+            };
             /** @description The script; `null` if the code isn't text, or is larger than 1 MiB. */
             source: string | null;
             /** @description The job type. */
@@ -448,10 +448,10 @@ export interface components {
             language: components["schemas"]["CodeLanguage"];
             /** @description The names of the secrets. Their values can't be read. */
             secrets: string[];
-            /** @description The settings as they were deployed; `null` for a plugin that jobq 0.1.0 has pushed. */
+            /** @description The settings as they were deployed. */
             settings: {
                 [key: string]: unknown;
-            } | null;
+            };
             /** @description The job type. */
             type: string;
             /**
@@ -465,9 +465,9 @@ export interface components {
             /** @description The latest ten, newest first. */
             versions: components["schemas"]["DeployedVersion"][];
         };
-        /** @description A deployment or rollback of a plugin version. */
+        /** @description A version of a type's handler that went into service. */
         Deployment: {
-            /** @description The SHA-256 of the version that was deployed or quarantined. */
+            /** @description The digest of the version. */
             digest: string;
             /** @description When it happened. */
             time: components["schemas"]["Instant"];
@@ -649,21 +649,11 @@ export interface components {
             /** @description The hosts and ports that it may open TCP connections to. */
             tcp: string[];
         };
-        /** @description Options for retrying a group of dead jobs. */
-        GroupRetry: {
-            /**
-             * @description Count the jobs in the group without retrying them.
-             * @default false
-             */
-            dry_run: boolean;
-            /** @description The `selection` returned by a dry run. Only those jobs are retried. */
-            only?: components["schemas"]["JobSet"];
-        };
         /** @description Queue activity over a time range. */
         History: {
             /** @description One bucket per `step_ms`, oldest first. The last one is still in progress. */
             buckets: components["schemas"]["Bucket"][];
-            /** @description The latest 100 deployments and rollbacks in this range, oldest first. */
+            /** @description The latest 100 deployments in this range, oldest first. */
             deployments: components["schemas"]["Deployment"][];
             /** @description The start of the first bucket. */
             from: components["schemas"]["Instant"];
@@ -1818,7 +1808,7 @@ export interface components {
         Version: {
             /** @description The SHA-256 of the plugin file. */
             digest: string;
-            /** @description When it entered that state. */
+            /** @description When it last went into service. */
             since: components["schemas"]["Instant"];
         };
         /** @description A sleep, a signal or other jobs that a handler is waiting for. */
@@ -1940,28 +1930,6 @@ export interface components {
             /** @description The jobs to run now; empty if none could be claimed. */
             jobs: components["schemas"]["WorkJob"][];
         };
-        /** @description The outcome of a wait for other jobs. */
-        WorkJobsOutcome: {
-            /** @description The jobs in the order of `ids`; empty if the job is suspended. */
-            jobs: components["schemas"]["FinishedJob"][];
-            /**
-             * @description Whether the job was suspended, which ends the attempt as snoozed. If so, stop working on the job and don't
-             *     report a result.
-             */
-            suspended: boolean;
-        };
-        /** @description A wait for other jobs. */
-        WorkJobsWait: {
-            /**
-             * @description The ids of up to 10,000 jobs. Each must have been enqueued by a finished step of this job, or be a parent whose
-             *     type is in `read_results`.
-             */
-            ids: string[];
-            /** @description The `lease` of the claimed job. */
-            lease: components["schemas"]["WorkLease"];
-            /** @description The name of the step, 1 to 128 bytes. */
-            name: string;
-        };
         /** @description An opaque string that identifies a job, an attempt and its worker. */
         WorkLease: string;
         /** @description A log line from an external worker. */
@@ -2007,48 +1975,6 @@ export interface components {
             /** @description The completions, at most 1,000. */
             completions: components["schemas"]["Completion"][];
         };
-        /** @description The outcome of a wait for a signal. */
-        WorkSignalOutcome: {
-            /**
-             * @description Whether the job was suspended, which ends the attempt as snoozed. If so, stop working on the job and don't
-             *     report a result.
-             */
-            suspended: boolean;
-            /** @description The signal's value as JSON text; `null` if the job is suspended or the wait has timed out. */
-            value: string | null;
-        };
-        /** @description A wait for a signal. */
-        WorkSignalWait: {
-            /** @description The `lease` of the claimed job. */
-            lease: components["schemas"]["WorkLease"];
-            /** @description The name of the signal and of the step, 1 to 128 bytes. */
-            name: string;
-            /**
-             * Format: uint64
-             * @description The timeout, counted from the first request with this name. By default, the job waits indefinitely.
-             */
-            timeout_ms?: number | null;
-        };
-        /** @description A durable sleep. */
-        WorkSleep: {
-            /**
-             * Format: uint64
-             * @description How long to sleep, counted from the first request with this name.
-             */
-            for_ms: number;
-            /** @description The `lease` of the claimed job. */
-            lease: components["schemas"]["WorkLease"];
-            /** @description The name of the step, 1 to 128 bytes. */
-            name: string;
-        };
-        /** @description The outcome of a sleep. */
-        WorkSleepOutcome: {
-            /**
-             * @description Whether the job was suspended, which ends the attempt as snoozed. If so, stop working on the job and don't
-             *     report a result.
-             */
-            suspended: boolean;
-        };
         /** @description A request to run a job again later. */
         WorkSnooze: {
             /**
@@ -2073,9 +1999,12 @@ export interface components {
              * @description How long to sleep, counted from the first request with this name.
              */
             for_ms?: number | null;
-            /** @description The jobs to wait for. */
+            /**
+             * @description The jobs to wait for. Each must have been enqueued by a finished step of this job, or be a parent whose type is
+             *     in `read_results`.
+             */
             ids?: string[] | null;
-            /** @description The name of the step, 1 to 128 bytes. */
+            /** @description The name of the step, and of its signal if it waits for one, 1 to 128 bytes. */
             name: string;
             /**
              * Format: uint64
@@ -2083,7 +2012,7 @@ export interface components {
              */
             timeout_ms?: number | null;
         };
-        /** @description Several waits, of which the handler needs the first that is over. */
+        /** @description One or more waits, of which the handler needs the first that is over. */
         WorkWaits: {
             /** @description The `lease` of the claimed job. */
             lease: components["schemas"]["WorkLease"];
@@ -2164,7 +2093,6 @@ export type FinishedJob = components['schemas']['FinishedJob'];
 export type FinishedWorkStep = components['schemas']['FinishedWorkStep'];
 export type FirstWorkWait = components['schemas']['FirstWorkWait'];
 export type Grants = components['schemas']['Grants'];
-export type GroupRetry = components['schemas']['GroupRetry'];
 export type History = components['schemas']['History'];
 export type Instant = components['schemas']['Instant'];
 export type ItemProblem = components['schemas']['ItemProblem'];
@@ -2225,18 +2153,12 @@ export type WorkHistory = components['schemas']['WorkHistory'];
 export type WorkHistoryRequest = components['schemas']['WorkHistoryRequest'];
 export type WorkJob = components['schemas']['WorkJob'];
 export type WorkJobs = components['schemas']['WorkJobs'];
-export type WorkJobsOutcome = components['schemas']['WorkJobsOutcome'];
-export type WorkJobsWait = components['schemas']['WorkJobsWait'];
 export type WorkLease = components['schemas']['WorkLease'];
 export type WorkLine = components['schemas']['WorkLine'];
 export type WorkLog = components['schemas']['WorkLog'];
 export type WorkProgress = components['schemas']['WorkProgress'];
 export type WorkResult = components['schemas']['WorkResult'];
 export type WorkResults = components['schemas']['WorkResults'];
-export type WorkSignalOutcome = components['schemas']['WorkSignalOutcome'];
-export type WorkSignalWait = components['schemas']['WorkSignalWait'];
-export type WorkSleep = components['schemas']['WorkSleep'];
-export type WorkSleepOutcome = components['schemas']['WorkSleepOutcome'];
 export type WorkSnooze = components['schemas']['WorkSnooze'];
 export type WorkStep = components['schemas']['WorkStep'];
 export type WorkWait = components['schemas']['WorkWait'];
