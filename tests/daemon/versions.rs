@@ -1,4 +1,4 @@
-//! Which version of a plugin file serves: any that loads, whatever its jobs do, unless the settings pin another.
+//! Any version of a plugin file that loads goes into service, even if its jobs fail, unless the settings pin another.
 
 use jobq_harness::eventually;
 

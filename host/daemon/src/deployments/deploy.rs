@@ -341,7 +341,8 @@ fn changes(old: Option<&DeploymentSpec>, new: &DeploymentSpec, has_same_secret: 
         changes.push(format!("secrets.{name}"));
     }
 
-    // The secrets have got a new key, or a migration has removed a key from the stored settings.
+    // The digest can differ even if no value does: the secrets were encrypted with a new key, or the migration removed
+    // `trial` from the stored settings.
     if changes.is_empty()
         && let Some(old) = old
         && old.digest != new.digest

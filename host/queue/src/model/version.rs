@@ -9,7 +9,7 @@ pub struct VersionRecord {
     pub job_type: String,
     /// The digest of the plugin file or the deployment.
     pub digest: Digest,
-    /// When the version last took the place of another one, or became the type's first.
+    /// When the version last went into service.
     pub activated_at: Timestamp,
 }
 

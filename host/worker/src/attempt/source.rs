@@ -51,7 +51,7 @@ impl Source {
     }
 }
 
-/// Returns whether an attempt may start on a deployed version. If not, has its type loaded again.
+/// Returns whether an attempt may start on a deployed version. If not, requests a reload of its type.
 async fn confirm(serving: &Arc<Serving>, pool: &PoolState) -> bool {
     let is_newest = serving.is_newest(&*pool.store, pool.deployed.last_claim()).await.unwrap_or_else(|error| {
         pool.health.store_failed("check which version of a deployment to run", &error);

@@ -259,7 +259,7 @@ impl Activation {
         if before.is_none() {
             self.machine.loaded(job_type, Instant::now());
         }
-        // A type that isn't deployed may have a file on another host.
+        // Warn only about a broken deployment. A type that isn't deployed may have a file on another host.
         let is_known = matches!(before, Some(Active::Unusable(before)) if before.reason == obstacle.reason);
         if obstacle.state == "broken" && !is_known {
             tracing::warn!(

@@ -1,4 +1,4 @@
-//! Has the newest version of a deployed type loaded.
+//! Loads the newest version of a deployed type.
 
 use std::sync::Arc;
 use std::time::{Duration, Instant};

@@ -1,8 +1,8 @@
 //! Runs the job types that are deployed to the queue.
 //!
 //! The queue is the only record of what is deployed, and a pool knows nothing about a type until it has due jobs. Then
-//! [`activation`] has it loaded, and adds it to the [`active`] types, which claims name. Before an attempt starts,
-//! [`serving`] checks that the loaded version is still the one to run.
+//! [`activation`] loads it, and adds it to the [`active`] types, which claims name. Before an attempt starts,
+//! [`serving`] checks that the loaded version is still the newest.
 
 pub(crate) mod activation;
 pub(crate) mod active;

@@ -1,4 +1,4 @@
-//! A loaded version of a deployed type, and the check that it is still the one to run.
+//! A loaded version of a deployed type, and the check that it is still the newest.
 
 use std::sync::Arc;
 use std::sync::atomic::AtomicU64;
@@ -23,7 +23,7 @@ pub(crate) struct Serving {
     last_check: Mutex<Check>,
 }
 
-/// What the choice of a version and of its options depends on.
+/// The inputs from which a type was loaded. If either changes, the type must be loaded again.
 #[derive(Clone)]
 pub(crate) struct Basis {
     /// The digest of the type's newest version, or `None` if it isn't deployed.

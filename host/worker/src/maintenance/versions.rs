@@ -9,8 +9,9 @@ use super::repeated_error::RepeatedError;
 use crate::retry::retry_transient;
 use crate::state::PoolState;
 
-/// Records each version once, when it begins to serve, until the task is cancelled. Recording it again would let daemons
-/// with different files keep overruling each other.
+/// Records each version when it goes into service. Runs until the task is cancelled.
+///
+/// A version is recorded only once, or daemons with different files would keep replacing each other's newest version.
 pub(crate) async fn record(pool: Arc<PoolState>) {
     let mut changes = pool.handlers.changes();
     let mut recorded = BTreeSet::new();

@@ -31,7 +31,7 @@ pub(super) enum Fate {
 }
 
 /// Collects an attempt's follow-up jobs. A job that is enqueued inside a step is committed when that step finishes, so
-/// the guest's step calls also pass through here. They are saved to the steps file, and may end in a simulated crash.
+/// the guest's step calls also pass through the collector, which saves the steps and simulates any requested crash.
 pub(super) struct Collector {
     parent: JobType,
     caller: Caller,

@@ -64,8 +64,8 @@ impl Facts {
         Ok(facts)
     }
 
-    /// Bounds the labels that deployed types add, of which there may be thousands. One that has no activity counters
-    /// of its own is summed with the other types, and its pause and limits are left out.
+    /// Limits the number of labels, because there may be thousands of deployed types. A deployed type without its own
+    /// activity counters is summed with the other types, and its pause and limits are left out.
     fn limit_labels(&mut self) {
         let periods = &mut self.activities.periods;
         // On PostgreSQL, new rows keep their type until they are merged. The types with totals are the ones that stay.

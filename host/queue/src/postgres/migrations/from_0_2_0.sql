@@ -1,9 +1,9 @@
--- Gives a queue of jobq 0.2.0 the tables in schema.sql. It alters them in place, because rebuilding a table would drop
--- the application's triggers and indexes.
+-- Upgrades a queue from jobq 0.2.0 to the schema in schema.sql. Tables are altered in place, because rebuilding one
+-- would drop the application's triggers and indexes.
 
--- Daemons of 0.2.0 can't work on the result. A daemon counts as running while its session holds its lock. It also counts
--- for 90 seconds after its last report, because it has no such lock behind a pooler or while it reconnects. A daemon
--- that stops normally deletes its row.
+-- Daemons of 0.2.0 can't use the new schema, so refuse to upgrade while one is running. A daemon counts as running
+-- while its session holds its lock. It also counts for 90 seconds after its last report, because it has no such lock
+-- behind a pooler or while it reconnects. A daemon that stops normally deletes its row.
 DO $$
 DECLARE
   running text := (
@@ -36,8 +36,8 @@ BEGIN
   END IF;
 END $$;
 
--- 0.2.0 didn't run a quarantined deployment, but now the newest version always serves. So each type whose newest version
--- is quarantined gets back the version that served instead, or is paused if none did.
+-- 0.2.0 didn't run a quarantined deployment, but now the newest version always serves. If a type's newest version
+-- is quarantined, restore the version that served instead, or pause the type if none did.
 --
 -- Settings are matched as text, because PostgreSQL's JSON operators refuse a string with a NUL. jobq wrote them without
 -- spaces, and `trial` contains no other object.
@@ -74,8 +74,8 @@ BEGIN
   END LOOP;
 END $$;
 
--- A deployment with an unknown setting doesn't load. Its digest only identifies it, and stays the same. One comma goes
--- with the key: the one before it, or else the one after it.
+-- Remove `trial`, because a deployment with an unknown setting doesn't load. The digest is only an identifier, so it
+-- can stay the same. The pattern also removes the comma before the key or, if there is none, the comma after its value.
 UPDATE "jobs__deployments" SET settings = regexp_replace(settings, ',"trial":[{][^}]*[}]|"trial":[{][^}]*[}],?', '')
 WHERE settings ~ '"trial":[{]';
 UPDATE "jobs__deployments" SET settings = '{}' WHERE settings IS NULL;

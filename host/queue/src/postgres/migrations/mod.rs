@@ -55,7 +55,7 @@ const REGISTER: &str = r#"
 INSERT INTO "{schema}".jobq_queues (table_name, version, compatible_with) VALUES ('{jobs}', $1, $2)
 ON CONFLICT (table_name) DO UPDATE SET version = excluded.version, compatible_with = excluded.compatible_with"#;
 
-/// The body of the script from [`schema`]. It makes the same choice as [`missing`].
+/// The body of the script from [`schema`]. Like [`missing`], it chooses between creating and migrating.
 const CREATE_OR_MIGRATE: &str = r#"
 DO $script$
 DECLARE

@@ -1,5 +1,5 @@
--- Gives a queue of jobq 0.2.0 the tables in schema.sql. It alters them in place, because rebuilding a table would drop
--- the application's triggers and indexes.
+-- Upgrades a queue from jobq 0.2.0 to the schema in schema.sql. Tables are altered in place, because rebuilding one
+-- would drop the application's triggers and indexes.
 
 -- 0.2.0 didn't run a quarantined deployment, but now the newest version always serves. This lists the types whose
 -- newest version is quarantined, with the number of the version that served instead, or NULL if none did.
@@ -36,7 +36,8 @@ WHERE paused_at IS NULL OR resume_at IS NOT NULL;
 
 DROP TABLE jobq_quarantined;
 
--- A deployment with an unknown setting doesn't load. Its digest only identifies it, and stays the same.
+-- Remove `trial`, because a deployment with an unknown setting doesn't load. The digest is only an identifier, so it
+-- can stay the same.
 UPDATE "jobs__deployments" SET settings = json_remove(settings, '$.trial') WHERE settings -> '$.trial' IS NOT NULL;
 UPDATE "jobs__deployments" SET settings = '{}' WHERE settings IS NULL;
 
@@ -50,8 +51,9 @@ DROP TABLE "jobs__spent";
 -- extension that jobq hasn't loaded, and writable_schema makes SQLite skip such a view instead of failing.
 PRAGMA writable_schema = ON;
 
--- SQLite would now also drop a column that the application uses. Renaming the column first rewrites the indexes, triggers
--- and views that use it, and so reveals them. Only a trigger can raise an error.
+-- With writable_schema on, SQLite drops a column even if the application uses it. To find such uses, rename the column
+-- first, which rewrites the indexes, triggers and views that name it. The temporary trigger reports them, because RAISE
+-- works only in a trigger.
 ALTER TABLE "jobs" RENAME COLUMN untrusted TO jobq_removed;
 CREATE TEMP TABLE jobq_dependents (object TEXT);
 CREATE TEMP TRIGGER jobq_refuse BEFORE INSERT ON jobq_dependents BEGIN
@@ -75,9 +77,11 @@ ALTER TABLE "jobs__versions" DROP COLUMN first_error;
 ALTER TABLE "jobs__versions" DROP COLUMN bad_untrusted;
 
 -- ALTER TABLE can't add NOT NULL in every supported version of SQLite. Editing the definition is safe, because the
--- constraint doesn't change how rows are stored. The name is in double quotes so that jobq puts the queue's name into it.
+-- constraint doesn't change how rows are stored. The table's name is in double quotes so that jobq substitutes the
+-- queue's name.
 UPDATE sqlite_schema SET sql = replace(sql, 'settings       TEXT,', 'settings       TEXT NOT NULL,')
 WHERE name = trim('"jobs__deployments"', '"') COLLATE NOCASE;
 
--- This turns writable_schema off and reloads the schema. If that is invalid, the next statement fails before the commit.
+-- RESET turns writable_schema off and reloads the schema. If the edited schema is invalid, the next statement fails
+-- before the commit.
 PRAGMA writable_schema = RESET;

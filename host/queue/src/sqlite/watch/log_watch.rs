@@ -1,4 +1,4 @@
-//! Reports writes to the write-ahead log, by any process.
+//! Reports when any process writes to the write-ahead log.
 //!
 //! A commit makes two writes for each page, and `notify` would wake its thread for each of them. That thread therefore
 //! waits while an event is being handled. Meanwhile, the kernel merges all further writes into one event.
@@ -74,7 +74,7 @@ mod tests {
         drop(first);
         let second = events.recv_timeout(TIMEOUT).unwrap();
 
-        // The watch reports all that is pending before it ends.
+        // A dropped watch still reports its pending events, so the count below would include one for this read.
         std::fs::read(log.path()).unwrap();
         drop(second);
         drop(watch);

@@ -98,7 +98,7 @@ impl ChangeWatcher {
 
 impl Drop for ChangeWatcher {
     fn drop(&mut self) {
-        // The log watch also holds a sender, so the thread wouldn't notice that this one is gone.
+        // The log watch also holds a sender, so dropping this sender wouldn't end the thread.
         let _ = self.inbox.send(Message::Close);
     }
 }
@@ -161,7 +161,7 @@ impl WatchLoop {
         self.timer.due(intervals, now).saturating_duration_since(now)
     }
 
-    /// Answers the request if its change has already been seen, and otherwise lets it wait.
+    /// Answers `request` at once if there has been a change since its cursor. Otherwise, keeps it for the next change.
     fn accept(&mut self, request: WaitRequest) {
         if request.since < self.newest {
             // Sending fails only if the caller has stopped waiting.

@@ -29,7 +29,7 @@ const MAX_BACKOFF: Duration = Duration::from_millis(10);
 /// The time between regular polls.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct PollIntervals {
-    /// The interval until a write event arrives. On some systems, none ever does.
+    /// The interval before the first write event. Some systems never report one.
     pub(crate) polled: Duration,
     /// The interval once write events are known to work, so that polling is only a safety net.
     pub(crate) watched: Duration,

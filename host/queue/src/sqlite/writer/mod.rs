@@ -1,8 +1,8 @@
 //! The writer thread: runs all waiting commands in one transaction and replies after the commit (group commit).
 //!
 //! There is one write connection, because SQLite allows one writer anyway and its lock is unfair. Commands share a
-//! commit, because a durable commit costs as much as a hundred of them. The next batch gathers while one
-//! commits.
+//! commit, because a durable commit costs as much as a hundred of them. Commands that arrive during a commit form
+//! the next batch.
 
 pub(crate) mod batch;
 pub(crate) mod checkpoint;

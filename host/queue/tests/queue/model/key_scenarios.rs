@@ -34,7 +34,7 @@ pub(super) fn replacements() -> BoxedStrategy<Vec<Operation>> {
         .boxed()
 }
 
-/// Lets a job die, lets other jobs take its key or act on its end, and then brings it back.
+/// Generates scenarios in which a job dies, other jobs take its key or act on its death, and the job is then revived.
 pub(super) fn revivals() -> BoxedStrategy<Vec<Operation>> {
     let after = |any_end| Operation::Enqueue(vec![Spec { key: None, after: vec![(NEWEST, any_end)], ..keyed(false) }]);
     let held = vec![Operation::Enqueue(vec![keyed(true)]), CLAIM, complete()];

@@ -1,4 +1,4 @@
-//! A job whose end another job has acted on runs again only if it is retried manually (I5).
+//! Once another job has acted on a job's outcome, only a manual retry runs that job again (I5).
 
 use jobq_queue::{CancelledBy, Dependency, DropSteps, Id, NewJob, Status};
 

@@ -176,4 +176,3 @@ async fn a_new_due_time_passes_over_a_sleep_that_began_before_another() {
     queue.store.edit(&first.id, Edit { due: Some(Due::In(Duration::ZERO)), ..Edit::default() }).await.unwrap();
     assert_eq!(winner(&queue, &woken(&queue).await, &waits).await, "cool-off");
 }
-

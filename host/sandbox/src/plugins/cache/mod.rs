@@ -41,7 +41,7 @@ pub struct Cache {
     options: CacheOptions,
     /// The real path of the directory, or `None` if it is unusable.
     dir: Option<PathBuf>,
-    /// The key, or `None` if it is unusable.
+    /// The key that authenticates cached code, or `None` if it is unusable.
     key: Option<CacheKey>,
     /// Why the cache is unusable or degraded, if it is.
     problem: Option<String>,

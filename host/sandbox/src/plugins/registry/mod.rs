@@ -165,7 +165,7 @@ impl Registry {
         _ = response.await;
     }
 
-    /// Scans the directory, and returns the types that an earlier version serves while their file can't yet.
+    /// Scans the directory, and returns the types that an earlier version serves because their file can't serve yet.
     pub async fn upgrades(&self) -> BTreeMap<String, Upgrade> {
         let (reply, response) = oneshot::channel();
         _ = self.messages.send(Message::ListUpgrades(reply));

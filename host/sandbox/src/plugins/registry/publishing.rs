@@ -62,7 +62,7 @@ impl RegistryThread {
             Some(State::Refused(_)) => (serving.filter(|version| source.pin == Some(version.digest())), None),
             Some(_) => (serving, Some(newest.digest())),
         };
-        // A file that is loading, broken or missing says so, whatever keeps an earlier version of it from serving.
+        // If the file is loading, broken or missing, report that instead of the obstacle to its last loaded version.
         let state = if state == State::Serving { obstacle.unwrap_or(state) } else { state };
         Some(Entry { file, state, since, version: version.cloned(), candidate })
     }
@@ -89,7 +89,7 @@ impl RegistryThread {
         unit.and_then(|unit| unit.version.as_ref()).or(wanted.previous.as_ref())
     }
 
-    /// Returns the types that an earlier version serves while their file can't yet.
+    /// Returns the types that an earlier version still serves, because their current file can't serve yet.
     pub(super) fn upgrades(&self) -> BTreeMap<String, Upgrade> {
         let table = self.table.load();
         let mut upgrades = BTreeMap::new();

@@ -80,7 +80,7 @@ pub(super) struct TypeSource {
     /// The version that was serving when the settings switched the type to `source`. It keeps serving until `source` is
     /// loaded or its file is removed.
     pub(super) previous: Option<Arc<Version>>,
-    /// The answer to the current candidate, if there has been one.
+    /// The decision on the version that is waiting for approval, if one has been made.
     pub(super) approval: Option<Approval>,
 }
 
