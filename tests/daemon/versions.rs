@@ -82,3 +82,21 @@ fn a_pinned_type_is_served_by_no_other_version() {
 
     assert_jobs_wait_after_a_restart(&project, "refused");
 }
+
+#[test]
+fn a_pinned_version_whose_file_is_gone_does_not_serve_without_a_new_fuel_limit() {
+    let digest = guest_digest("version_one");
+    let settings = |fuel: &str| format!("[jobs.v]\ndigest = 'sha256:{digest}'\nmax_attempts = 1\nfuel = {fuel}\n");
+    let project = TestProject::new(&settings("'unlimited'"));
+    project.plugin("v", "version_one");
+    let daemon = project.daemon();
+    assert_eq!(run(&project), "version one");
+    project.plugin("v", "version_two").await_plugin("v", "refused");
+
+    project.configure(&settings("10"));
+    eventually("no version to serve", || project.await_plugin("v", "refused")["digest"].is_null().then_some(()));
+    let id = project.enqueue("v", "{}", &[]);
+    project.plugin("v", "version_one");
+    assert_eq!(project.await_status(&id, "dead")["attempts_log"][0]["outcome"], "out_of_fuel");
+    daemon.stop();
+}

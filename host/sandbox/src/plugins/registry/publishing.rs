@@ -56,10 +56,13 @@ impl RegistryThread {
             return Some(Entry { file, state, since, version: None, candidate: None });
         };
 
+        // Once the file has changed, the pinned version can't be loaded again, for example to count fuel.
+        let is_usable_pin =
+            |version: &&Arc<Version>| source.pin == Some(version.digest()) && *version.options() == source.options;
         let obstacle = self.obstacle(wanted, newest, serving);
         let (version, candidate) = match obstacle {
             None => (Some(newest), None),
-            Some(State::Refused(_)) => (serving.filter(|version| source.pin == Some(version.digest())), None),
+            Some(State::Refused(_)) => (serving.filter(is_usable_pin), None),
             Some(_) => (serving, Some(newest.digest())),
         };
         // If the file is loading, broken or missing, report that instead of the obstacle to its last loaded version.
@@ -108,9 +111,6 @@ impl RegistryThread {
             if loaded != Some(fingerprint) || entry.state == State::Compiling {
                 upgrades.insert(name.clone(), Upgrade::Loading);
             } else if matches!(entry.state, State::Broken(_) | State::Held(_)) {
-                upgrades.insert(name.clone(), Upgrade::Stalled);
-            } else if *version.options() != wanted.source.options {
-                // The file is refused, so the pinned version can't be loaded again with its new settings.
                 upgrades.insert(name.clone(), Upgrade::Stalled);
             }
         }
