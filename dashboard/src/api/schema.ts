@@ -2004,7 +2004,7 @@ export interface components {
              *     in `read_results`.
              */
             ids?: string[] | null;
-            /** @description The name of the step, and of its signal if it waits for one, 1 to 128 bytes. */
+            /** @description The step's name, 1 to 128 bytes. A wait for a signal uses it as the signal's name. */
             name: string;
             /**
              * Format: uint64
@@ -2012,7 +2012,7 @@ export interface components {
              */
             timeout_ms?: number | null;
         };
-        /** @description One or more waits, of which the handler needs the first that is over. */
+        /** @description One or more waits. The handler continues when the first is over. */
         WorkWaits: {
             /** @description The `lease` of the claimed job. */
             lease: components["schemas"]["WorkLease"];

@@ -42,7 +42,7 @@ impl From<AwaitedJob> for FinishedJob {
     }
 }
 
-/// One or more waits, of which the handler needs the first that is over.
+/// One or more waits. The handler continues when the first is over.
 #[derive(Debug, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub(crate) struct WorkWaits {
@@ -59,7 +59,7 @@ pub(crate) struct WorkWaits {
 #[derive(Debug, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 struct WorkWait {
-    /// The name of the step, and of its signal if it waits for one, 1 to 128 bytes.
+    /// The step's name, 1 to 128 bytes. A wait for a signal uses it as the signal's name.
     name: String,
     /// How long to sleep, counted from the first request with this name.
     for_ms: Option<u64>,

@@ -32,7 +32,7 @@ BEGIN
   IF dependents IS NOT NULL THEN
     RAISE dependent_objects_still_exist USING
       MESSAGE = 'the upgrade removes the column `untrusted`, which is used by ' || dependents,
-      HINT = 'drop that, and create it again without the column after the upgrade';
+      HINT = 'drop that object, and create it again without the column after the upgrade';
   END IF;
 END $$;
 

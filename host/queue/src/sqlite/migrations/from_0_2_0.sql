@@ -58,7 +58,7 @@ ALTER TABLE "jobs" RENAME COLUMN untrusted TO jobq_removed;
 CREATE TEMP TABLE jobq_dependents (object TEXT);
 CREATE TEMP TRIGGER jobq_refuse BEFORE INSERT ON jobq_dependents BEGIN
   SELECT RAISE(ABORT, 'the upgrade removes the column `untrusted`, which is used by ' || new.object || char(10)
-    || 'hint: drop that, and create it again without the column after the upgrade');
+    || 'hint: drop that object, and create it again without the column after the upgrade');
 END;
 INSERT INTO jobq_dependents
 SELECT type || ' ' || name FROM sqlite_schema WHERE type <> 'table' AND instr(sql, 'jobq_removed');
