@@ -6,7 +6,6 @@ use jobq_queue::{Claimed, Due, Edit, Id, Key, NewJob, OnDuplicate, Status, StepW
 
 use super::awaited::{claim_children, complete, spawn};
 use super::signals::{first_of, send};
-use super::steps::{begin, finish};
 use super::{DAY, HOUR, Queue, job, receipt};
 
 type Waits = Vec<(&'static str, WaitCondition)>;
