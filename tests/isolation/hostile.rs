@@ -337,6 +337,8 @@ attacks! {
     sparse_stream: ends(MAX_WRITE, &handler("", "
         (call $descriptor.write-via-stream (call $open ['file']) [0x100000000L] [0])
         (call $output-stream.write [*4] ['x'] [0])"));
+    write_past_the_end:
+        ends(MAX_WRITE, &handler("", "(call $descriptor.write (call $open ['file']) ['x'] [0x100000000L] [0])"));
     extended_file: ends(MAX_WRITE, &handler("", "(call $descriptor.set-size (call $open ['file']) [0x100000000L] [0])"));
     empty_files: ends(MAX_WRITE, &handler("", &forever("", "(call $open (call $name))")));
     symbolic_links: ends(MAX_WRITE, &handler("", &forever(
@@ -359,6 +361,8 @@ attacks! {
         (call $fd_seek (local.tee $a (call $open ['file'])) [0x100000000L] [0] [0])
         (call $fd_write [a] (call $buffer [0]) [0])
         (call $fd_write [a] (call $buffer [1]) [0])"));
+    preview1_write_past_the_end:
+        ends(MAX_WRITE, &program("", "(call $fd_pwrite (call $open ['file']) (call $buffer [1]) [0x100000000L] [0])"));
     preview1_extended_file:
         ends(MAX_WRITE, &program("", "(call $fd_filestat_set_size (call $open ['file']) [0x100000000L])"));
     preview1_directories: ends(MAX_WRITE, &program("", &forever("", "(call $path_create_directory [3] (call $name))")));
