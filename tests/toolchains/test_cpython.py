@@ -13,7 +13,7 @@ from pathlib import Path
 
 import pytest
 
-from tools import HERE, PACKAGES, REPO, execute
+from tools import HERE, PACKAGES, REPO, execute, lock_for
 
 SUITE = HERE / "cpython"
 MODULES = [name for line in (SUITE / "modules.txt").read_text().splitlines() for name in line.partition("#")[0].split()]
@@ -35,16 +35,20 @@ def suite() -> Path:
     """A directory with the package `test`, from the sources that the engine takes its headers from."""
     source = tomllib.loads((REPO / "engines/python/sources.toml").read_text())["cpython"]
     directory = PACKAGES / f"cpython-{source['sha256'][:12]}"
-    if not directory.exists():
-        archive = urllib.request.urlopen(source["urls"][0]).read()
-        assert hashlib.sha256(archive).hexdigest() == source["sha256"]
-        PACKAGES.mkdir(parents=True, exist_ok=True)
-        with tempfile.TemporaryDirectory(dir=PACKAGES) as partial:
-            tarfile.open(fileobj=io.BytesIO(archive)).extractall(partial)
-            [tests] = Path(partial).glob("*/Lib/test")
-            shutil.move(tests, Path(partial, "suite/test"))
-            shutil.move(Path(partial, "suite"), directory)
+    with lock_for(directory):
+        if not directory.exists():
+            download_suite(source, directory)
     return directory
+
+
+def download_suite(source: dict, directory: Path) -> None:
+    archive = urllib.request.urlopen(source["urls"][0]).read()
+    assert hashlib.sha256(archive).hexdigest() == source["sha256"]
+    with tempfile.TemporaryDirectory(dir=PACKAGES) as partial:
+        tarfile.open(fileobj=io.BytesIO(archive)).extractall(partial)
+        [tests] = Path(partial).glob("*/Lib/test")
+        shutil.move(tests, Path(partial, "suite/test"))
+        shutil.move(Path(partial, "suite"), directory)
 
 
 def run_module(jobq: str, suite: Path, module: str, directory: Path) -> dict[str, tuple[str, str]]:

@@ -1,5 +1,7 @@
 """Runs commands, and keeps downloads and toolchains between runs."""
 
+import contextlib
+import fcntl
 import hashlib
 import os
 import shutil
@@ -63,14 +65,23 @@ def execute(*command, cwd=None, env=None, stdin="", check=True) -> subprocess.Co
     return done
 
 
+@contextlib.contextmanager
+def lock_for(dir: Path):
+    """Keeps parallel tests from filling a directory of the cache at the same time."""
+    dir.parent.mkdir(parents=True, exist_ok=True)
+    with open(f"{dir}.lock", "w") as file:
+        fcntl.flock(file, fcntl.LOCK_EX)
+        yield
+
+
 def package(registry: str, name: str, version: str) -> Path:
     """Returns the directory of an unpacked package, which is downloaded on first use. No install script runs."""
     dir = PACKAGES / registry / f"{name}-{version}"
-    if not dir.exists():
-        dir.parent.mkdir(parents=True, exist_ok=True)
-        with tempfile.TemporaryDirectory(dir=PACKAGES) as partial:
-            execute("sh", "-c", DOWNLOAD[registry], sys.executable, name, version, cwd=partial)
-            shutil.move(Path(partial, "package"), dir)
+    with lock_for(dir):
+        if not dir.exists():
+            with tempfile.TemporaryDirectory(dir=PACKAGES) as partial:
+                execute("sh", "-c", DOWNLOAD[registry], sys.executable, name, version, cwd=partial)
+                shutil.move(Path(partial, "package"), dir)
     return dir
 
 
@@ -78,8 +89,9 @@ def python_with(requirements: list[str]) -> Path:
     """Returns an interpreter that has these packages, which are installed on first use."""
     venv = TOOLS / f"python-{hashlib.sha256(' '.join(requirements).encode()).hexdigest()[:12]}"
     python = venv / "bin/python"
-    if not ((venv / "installed").exists() and python.exists()):
-        execute(sys.executable, "-m", "venv", "--clear", venv)
-        execute(python, "-m", "pip", "install", "--quiet", *requirements)
-        (venv / "installed").touch()
+    with lock_for(venv):
+        if not ((venv / "installed").exists() and python.exists()):
+            execute(sys.executable, "-m", "venv", "--clear", venv)
+            execute(python, "-m", "pip", "install", "--quiet", *requirements)
+            (venv / "installed").touch()
     return python
