@@ -123,6 +123,8 @@ def test_check(jobq, servers, authority, build, path, check, expected, tmp_path)
     peers = [tcp_grant(servers[name]) for name in expected.get("tcp", [])]
     (tmp_path / "data").mkdir()
     (tmp_path / "jobq.toml").write_text(f"""
+        defaults.timeout = "10m"
+
         [jobs.{plugin.stem}]
         http = {json.dumps(origins)}
         tcp = {json.dumps(peers)}
