@@ -1,4 +1,8 @@
-"""The handler API. Nothing here needs WebAssembly, so handlers can be tested natively; see `jobq.testing`."""
+"""The handler API.
+
+A handler is a module that defines `handle(payload)` or `handle(payload, ctx)`, where `ctx` is a `Context`.
+Nothing here needs WebAssembly, so handlers can be tested natively; see `jobq.testing`.
+"""
 
 import sys
 
