@@ -69,5 +69,8 @@ export function many_sleeps(_, ctx) {
 export const response_as_value = ({ servers }, ctx) => ctx.step('get', () => fetch(`${servers.probe}/download/1`))
 
 export async function failure_after_step({ servers }, ctx) {
-  await ctx.step('notify', () => [servers.refused].forEach(async (url) => await fetch(url)))
+  // A request that failed before the step was stored would be an ordinary error, and the step would run again.
+  const stored = Promise.withResolvers()
+  await ctx.step('notify', () => void stored.promise.then(() => fetch(servers.refused)))
+  stored.resolve()
 }

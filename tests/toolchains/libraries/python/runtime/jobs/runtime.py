@@ -382,12 +382,18 @@ async def forgotten_task_of_step(_, ctx):
 
 
 async def leave_task(ctx, work, start=asyncio.create_task):
-    """Stores a step that has left a task running."""
+    """Stores a step that has left a task running. The task's work begins once the step is stored."""
+    stored = asyncio.Event()
+
+    async def work_after_step():
+        await stored.wait()
+        await work
 
     async def notify():
-        start(work)
+        start(work_after_step())
 
     await ctx.step("notify", notify)
+    stored.set()
 
 
 def start_and_keep(work):
