@@ -37,6 +37,9 @@ extern int64_t __wasm_import_jobq_handler_context_memory_limit(void);
 __attribute__((__import_module__("jobq:handler/context@0.1.1"), __import_name__("fuel-limit")))
 extern void __wasm_import_jobq_handler_context_fuel_limit(uint8_t *);
 
+__attribute__((__import_module__("jobq:handler/context@0.1.1"), __import_name__("returned")))
+extern void __wasm_import_jobq_handler_context_returned(uint8_t *, size_t);
+
 // Imported Functions from `jobq:handler/queue@0.1.1`
 
 __attribute__((__import_module__("jobq:handler/queue@0.1.1"), __import_name__("enqueue")))
@@ -55,31 +58,34 @@ extern void __wasm_import_jobq_handler_http_send(uint8_t *, size_t, uint8_t *, s
 __attribute__((__import_module__("jobq:handler/tls@0.1.1"), __import_name__("start")))
 extern void __wasm_import_jobq_handler_tls_start(int32_t, uint8_t *, size_t, int32_t, int32_t, uint8_t *, size_t, int32_t, uint8_t *, size_t, uint8_t *);
 
-// Imported Functions from `jobq:handler/steps@0.1.1`
+// Imported Functions from `jobq:handler/workflow@0.1.1`
 
-__attribute__((__import_module__("jobq:handler/steps@0.1.1"), __import_name__("start")))
-extern void __wasm_import_jobq_handler_steps_start(uint8_t *, size_t, uint8_t *);
+__attribute__((__import_module__("jobq:handler/workflow@0.1.1"), __import_name__("begin")))
+extern void __wasm_import_jobq_handler_workflow_begin(uint8_t *, size_t, int32_t, uint8_t *, size_t, int32_t, uint8_t *);
 
-__attribute__((__import_module__("jobq:handler/steps@0.1.1"), __import_name__("end")))
-extern void __wasm_import_jobq_handler_steps_end(uint8_t *, size_t, int32_t, uint8_t *, size_t, uint8_t *, size_t, int32_t, uint8_t *);
+__attribute__((__import_module__("jobq:handler/workflow@0.1.1"), __import_name__("finish")))
+extern void __wasm_import_jobq_handler_workflow_finish(uint8_t *, size_t, uint8_t *, size_t);
 
-__attribute__((__import_module__("jobq:handler/steps@0.1.1"), __import_name__("forget")))
-extern void __wasm_import_jobq_handler_steps_forget(uint8_t *, size_t, uint8_t *);
+__attribute__((__import_module__("jobq:handler/workflow@0.1.1"), __import_name__("fail")))
+extern void __wasm_import_jobq_handler_workflow_fail(uint8_t *, size_t, uint8_t *, size_t, uint8_t *, size_t, int32_t, uint8_t *, size_t, int32_t, int32_t, int32_t, int64_t, int32_t, int32_t, uint8_t *);
 
-__attribute__((__import_module__("jobq:handler/steps@0.1.1"), __import_name__("retry")))
-extern void __wasm_import_jobq_handler_steps_retry(uint8_t *, size_t, uint8_t *);
+__attribute__((__import_module__("jobq:handler/workflow@0.1.1"), __import_name__("history")))
+extern void __wasm_import_jobq_handler_workflow_history(uint8_t *);
 
-__attribute__((__import_module__("jobq:handler/steps@0.1.1"), __import_name__("history")))
-extern void __wasm_import_jobq_handler_steps_history(uint8_t *);
+__attribute__((__import_module__("jobq:handler/workflow@0.1.1"), __import_name__("reach")))
+extern void __wasm_import_jobq_handler_workflow_reach(uint8_t *, size_t);
 
-__attribute__((__import_module__("jobq:handler/steps@0.1.1"), __import_name__("wait-for-first")))
-extern void __wasm_import_jobq_handler_steps_wait_for_first(uint8_t *, size_t, uint8_t *);
+__attribute__((__import_module__("jobq:handler/workflow@0.1.1"), __import_name__("patched")))
+extern int32_t __wasm_import_jobq_handler_workflow_patched(uint8_t *, size_t, int32_t, uint8_t *, size_t);
 
-__attribute__((__import_module__("jobq:handler/steps@0.1.1"), __import_name__("poll-waits")))
-extern void __wasm_import_jobq_handler_steps_poll_waits(uint8_t *, size_t, uint8_t *);
+__attribute__((__import_module__("jobq:handler/workflow@0.1.1"), __import_name__("abort")))
+extern void __wasm_import_jobq_handler_workflow_abort(uint8_t *, size_t);
 
-__attribute__((__import_module__("jobq:handler/steps@0.1.1"), __import_name__("sleep")))
-extern void __wasm_import_jobq_handler_steps_sleep(uint8_t *, size_t, int64_t);
+__attribute__((__import_module__("jobq:handler/workflow@0.1.1"), __import_name__("wait-for-first")))
+extern void __wasm_import_jobq_handler_workflow_wait_for_first(uint8_t *, size_t, uint8_t *);
+
+__attribute__((__import_module__("jobq:handler/workflow@0.1.1"), __import_name__("poll-waits")))
+extern void __wasm_import_jobq_handler_workflow_poll_waits(uint8_t *, size_t, uint8_t *);
 
 // Exported Functions from `jobq:handler/handler@0.1.1`
 
@@ -304,32 +310,19 @@ void jobq_handler_tls_result_void_tls_error_free(jobq_handler_tls_result_void_tl
   }
 }
 
-void jobq_handler_steps_step_error_free(jobq_handler_steps_step_error_t *ptr) {
-  switch ((int32_t) ptr->tag) {
-    case 0: {
-      break;
-    }
-    case 1: {
-      break;
-    }
-    case 4: {
-      job_handler_string_free(&ptr->val.invalid);
-      break;
-    }
+void job_handler_option_u16_free(job_handler_option_u16_t *ptr) {
+  if (ptr->is_some) {
   }
 }
 
-void jobq_handler_steps_failure_free(jobq_handler_steps_failure_t *ptr) {
+void jobq_handler_workflow_failure_free(jobq_handler_workflow_failure_t *ptr) {
+  job_handler_string_free(&ptr->name);
   job_handler_string_free(&ptr->message);
-  job_handler_string_free(&ptr->details);
+  job_handler_option_string_free(&ptr->code);
+  job_handler_option_u16_free(&ptr->status);
 }
 
-void jobq_handler_steps_caught_failure_free(jobq_handler_steps_caught_failure_t *ptr) {
-  jobq_handler_steps_failure_free(&ptr->failure);
-  job_handler_string_free(&ptr->caught_by);
-}
-
-void jobq_handler_steps_step_state_free(jobq_handler_steps_step_state_t *ptr) {
+void jobq_handler_workflow_step_state_free(jobq_handler_workflow_step_state_t *ptr) {
   switch ((int32_t) ptr->tag) {
     case 0: {
       break;
@@ -339,20 +332,18 @@ void jobq_handler_steps_step_state_free(jobq_handler_steps_step_state_t *ptr) {
       break;
     }
     case 2: {
-      jobq_handler_steps_caught_failure_free(&ptr->val.failed);
+      jobq_handler_workflow_failure_free(&ptr->val.failed);
       break;
     }
   }
 }
 
-void jobq_handler_steps_step_outcome_free(jobq_handler_steps_step_outcome_t *ptr) {
+void jobq_handler_workflow_retry_free(jobq_handler_workflow_retry_t *ptr) {
   switch ((int32_t) ptr->tag) {
-    case 0: {
-      job_handler_list_u8_free(&ptr->val.finished);
+    case 1: {
       break;
     }
-    case 1: {
-      jobq_handler_steps_failure_free(&ptr->val.failed);
+    case 2: {
       break;
     }
   }
@@ -369,7 +360,7 @@ void job_handler_list_string_free(job_handler_list_string_t *ptr) {
   }
 }
 
-void jobq_handler_steps_condition_free(jobq_handler_steps_condition_t *ptr) {
+void jobq_handler_workflow_condition_free(jobq_handler_workflow_condition_t *ptr) {
   switch ((int32_t) ptr->tag) {
     case 0: {
       break;
@@ -385,49 +376,49 @@ void jobq_handler_steps_condition_free(jobq_handler_steps_condition_t *ptr) {
   }
 }
 
-void jobq_handler_steps_wait_free(jobq_handler_steps_wait_t *ptr) {
+void jobq_handler_workflow_wait_free(jobq_handler_workflow_wait_t *ptr) {
   job_handler_string_free(&ptr->name);
-  jobq_handler_steps_condition_free(&ptr->condition);
+  jobq_handler_workflow_condition_free(&ptr->condition);
 }
 
-void jobq_handler_steps_finished_job_free(jobq_handler_steps_finished_job_t *ptr) {
+void jobq_handler_workflow_finished_job_free(jobq_handler_workflow_finished_job_t *ptr) {
   job_handler_string_free(&ptr->id);
   job_handler_option_string_free(&ptr->result);
   job_handler_option_string_free(&ptr->error);
 }
 
-void jobq_handler_steps_list_finished_job_free(jobq_handler_steps_list_finished_job_t *ptr) {
+void jobq_handler_workflow_list_finished_job_free(jobq_handler_workflow_list_finished_job_t *ptr) {
   size_t list_len = ptr->len;
   if (list_len > 0) {
-    jobq_handler_steps_finished_job_t *list_ptr = ptr->ptr;
+    jobq_handler_workflow_finished_job_t *list_ptr = ptr->ptr;
     for (size_t i = 0; i < list_len; i++) {
-      jobq_handler_steps_finished_job_free(&list_ptr[i]);
+      jobq_handler_workflow_finished_job_free(&list_ptr[i]);
     }
     free(list_ptr);
   }
 }
 
-void jobq_handler_steps_wait_outcome_free(jobq_handler_steps_wait_outcome_t *ptr) {
+void jobq_handler_workflow_wait_outcome_free(jobq_handler_workflow_wait_outcome_t *ptr) {
   switch ((int32_t) ptr->tag) {
     case 1: {
       job_handler_string_free(&ptr->val.signal);
       break;
     }
     case 3: {
-      jobq_handler_steps_list_finished_job_free(&ptr->val.jobs);
+      jobq_handler_workflow_list_finished_job_free(&ptr->val.jobs);
       break;
     }
   }
 }
 
-void jobq_handler_steps_first_wait_free(jobq_handler_steps_first_wait_t *ptr) {
-  jobq_handler_steps_wait_outcome_free(&ptr->outcome);
+void jobq_handler_workflow_first_wait_free(jobq_handler_workflow_first_wait_t *ptr) {
+  jobq_handler_workflow_wait_outcome_free(&ptr->outcome);
 }
 
-void jobq_handler_steps_polled_free(jobq_handler_steps_polled_t *ptr) {
+void jobq_handler_workflow_polled_free(jobq_handler_workflow_polled_t *ptr) {
   switch ((int32_t) ptr->tag) {
     case 0: {
-      jobq_handler_steps_first_wait_free(&ptr->val.over);
+      jobq_handler_workflow_first_wait_free(&ptr->val.over);
       break;
     }
     case 1: {
@@ -436,53 +427,20 @@ void jobq_handler_steps_polled_free(jobq_handler_steps_polled_t *ptr) {
   }
 }
 
-void jobq_handler_steps_result_step_state_step_error_free(jobq_handler_steps_result_step_state_step_error_t *ptr) {
-  if (!ptr->is_err) {
-    jobq_handler_steps_step_state_free(&ptr->val.ok);
-  } else {
-    jobq_handler_steps_step_error_free(&ptr->val.err);
+void jobq_handler_workflow_option_failure_free(jobq_handler_workflow_option_failure_t *ptr) {
+  if (ptr->is_some) {
+    jobq_handler_workflow_failure_free(&ptr->val);
   }
 }
 
-void jobq_handler_steps_result_void_step_error_free(jobq_handler_steps_result_void_step_error_t *ptr) {
-  if (!ptr->is_err) {
-  } else {
-    jobq_handler_steps_step_error_free(&ptr->val.err);
-  }
-}
-
-void jobq_handler_steps_result_list_string_step_error_free(jobq_handler_steps_result_list_string_step_error_t *ptr) {
-  if (!ptr->is_err) {
-    job_handler_list_string_free(&ptr->val.ok);
-  } else {
-    jobq_handler_steps_step_error_free(&ptr->val.err);
-  }
-}
-
-void jobq_handler_steps_list_wait_free(jobq_handler_steps_list_wait_t *ptr) {
+void jobq_handler_workflow_list_wait_free(jobq_handler_workflow_list_wait_t *ptr) {
   size_t list_len = ptr->len;
   if (list_len > 0) {
-    jobq_handler_steps_wait_t *list_ptr = ptr->ptr;
+    jobq_handler_workflow_wait_t *list_ptr = ptr->ptr;
     for (size_t i = 0; i < list_len; i++) {
-      jobq_handler_steps_wait_free(&list_ptr[i]);
+      jobq_handler_workflow_wait_free(&list_ptr[i]);
     }
     free(list_ptr);
-  }
-}
-
-void jobq_handler_steps_result_first_wait_step_error_free(jobq_handler_steps_result_first_wait_step_error_t *ptr) {
-  if (!ptr->is_err) {
-    jobq_handler_steps_first_wait_free(&ptr->val.ok);
-  } else {
-    jobq_handler_steps_step_error_free(&ptr->val.err);
-  }
-}
-
-void jobq_handler_steps_result_polled_step_error_free(jobq_handler_steps_result_polled_step_error_t *ptr) {
-  if (!ptr->is_err) {
-    jobq_handler_steps_polled_free(&ptr->val.ok);
-  } else {
-    jobq_handler_steps_step_error_free(&ptr->val.err);
   }
 }
 
@@ -621,6 +579,10 @@ bool jobq_handler_context_fuel_limit(uint64_t *ret) {
   }
   *ret = option.val;
   return option.is_some;
+}
+
+void jobq_handler_context_returned(job_handler_string_t *result) {
+  __wasm_import_jobq_handler_context_returned((uint8_t *) (*result).ptr, (*result).len);
 }
 
 bool jobq_handler_queue_enqueue(jobq_handler_queue_new_job_t *job, job_handler_string_t *ret, jobq_handler_queue_enqueue_error_t *err) {
@@ -959,308 +921,274 @@ bool jobq_handler_tls_start(jobq_handler_tls_connection_t *connection, jobq_hand
   }
 }
 
-bool jobq_handler_steps_start(job_handler_string_t *name, jobq_handler_steps_step_state_t *ret, jobq_handler_steps_step_error_t *err) {
-  __attribute__((__aligned__(8)))
-  uint8_t ret_area[(16+6*sizeof(void*))];
+void jobq_handler_workflow_begin(job_handler_string_t *name, job_handler_string_t *maybe_parent, bool once, jobq_handler_workflow_step_state_t *ret) {
+  __attribute__((__aligned__(sizeof(void*))))
+  uint8_t ret_area[(9*sizeof(void*))];
+  job_handler_option_string_t parent;
+  parent.is_some = maybe_parent != NULL;if (maybe_parent) {
+    parent.val = *maybe_parent;
+  }
+  int32_t option;
+  uint8_t * option1;
+  size_t option2;
+  if ((parent).is_some) {
+    const job_handler_string_t *payload0 = &(parent).val;
+    option = 1;
+    option1 = (uint8_t *) (*payload0).ptr;
+    option2 = (*payload0).len;
+  } else {
+    option = 0;
+    option1 = 0;
+    option2 = 0;
+  }
   uint8_t *ptr = (uint8_t *) &ret_area;
-  __wasm_import_jobq_handler_steps_start((uint8_t *) (*name).ptr, (*name).len, ptr);
-  jobq_handler_steps_result_step_state_step_error_t result;
-  switch ((int32_t) *((uint8_t*) (ptr + 0))) {
+  __wasm_import_jobq_handler_workflow_begin((uint8_t *) (*name).ptr, (*name).len, option, option1, option2, once, ptr);
+  jobq_handler_workflow_step_state_t variant;
+  variant.tag = (int32_t) *((uint8_t*) (ptr + 0));
+  switch ((int32_t) variant.tag) {
     case 0: {
-      result.is_err = false;
-      jobq_handler_steps_step_state_t variant;
-      variant.tag = (int32_t) *((uint8_t*) (ptr + 8));
-      switch ((int32_t) variant.tag) {
-        case 0: {
-          variant.val.open = (uint32_t) (*((int32_t*) (ptr + (8+1*sizeof(void*)))));
-          break;
-        }
-        case 1: {
-          variant.val.finished = (job_handler_list_u8_t) { (uint8_t*)(*((uint8_t **) (ptr + (8+1*sizeof(void*))))), (*((size_t*) (ptr + (8+2*sizeof(void*))))) };
-          break;
-        }
-        case 2: {
-          variant.val.failed = (jobq_handler_steps_caught_failure_t) {
-            (jobq_handler_steps_failure_t) (jobq_handler_steps_failure_t) {
-              (job_handler_string_t) (job_handler_string_t) { (uint8_t*)(*((uint8_t **) (ptr + (8+1*sizeof(void*))))), (*((size_t*) (ptr + (8+2*sizeof(void*))))) },
-              (job_handler_string_t) (job_handler_string_t) { (uint8_t*)(*((uint8_t **) (ptr + (8+3*sizeof(void*))))), (*((size_t*) (ptr + (8+4*sizeof(void*))))) },
-            },
-            (job_handler_string_t) (job_handler_string_t) { (uint8_t*)(*((uint8_t **) (ptr + (8+5*sizeof(void*))))), (*((size_t*) (ptr + (8+6*sizeof(void*))))) },
-          };
-          break;
-        }
-      }
-
-      result.val.ok = variant;
+      variant.val.open = (uint32_t) (*((int32_t*) (ptr + sizeof(void*))));
       break;
     }
     case 1: {
-      result.is_err = true;
-      jobq_handler_steps_step_error_t variant0;
-      variant0.tag = (int32_t) *((uint8_t*) (ptr + 8));
-      switch ((int32_t) variant0.tag) {
+      variant.val.finished = (job_handler_list_u8_t) { (uint8_t*)(*((uint8_t **) (ptr + sizeof(void*)))), (*((size_t*) (ptr + (2*sizeof(void*))))) };
+      break;
+    }
+    case 2: {
+      job_handler_option_string_t option3;
+      switch ((int32_t) *((uint8_t*) (ptr + (5*sizeof(void*))))) {
         case 0: {
-          variant0.val.too_large = (uint64_t) (*((int64_t*) (ptr + 16)));
+          option3.is_some = false;
           break;
         }
         case 1: {
-          variant0.val.too_many = (uint32_t) (*((int32_t*) (ptr + 16)));
-          break;
-        }
-        case 2: {
-          break;
-        }
-        case 3: {
-          break;
-        }
-        case 4: {
-          variant0.val.invalid = (job_handler_string_t) { (uint8_t*)(*((uint8_t **) (ptr + 16))), (*((size_t*) (ptr + (16+1*sizeof(void*))))) };
+          option3.is_some = true;
+          option3.val = (job_handler_string_t) { (uint8_t*)(*((uint8_t **) (ptr + (6*sizeof(void*))))), (*((size_t*) (ptr + (7*sizeof(void*))))) };
           break;
         }
       }
-
-      result.val.err = variant0;
+      job_handler_option_u16_t option4;
+      switch ((int32_t) *((uint8_t*) (ptr + (8*sizeof(void*))))) {
+        case 0: {
+          option4.is_some = false;
+          break;
+        }
+        case 1: {
+          option4.is_some = true;
+          option4.val = (uint16_t) ((int32_t) *((uint16_t*) (ptr + (2+8*sizeof(void*)))));
+          break;
+        }
+      }
+      variant.val.failed = (jobq_handler_workflow_failure_t) {
+        (job_handler_string_t) (job_handler_string_t) { (uint8_t*)(*((uint8_t **) (ptr + sizeof(void*)))), (*((size_t*) (ptr + (2*sizeof(void*))))) },
+        (job_handler_string_t) (job_handler_string_t) { (uint8_t*)(*((uint8_t **) (ptr + (3*sizeof(void*))))), (*((size_t*) (ptr + (4*sizeof(void*))))) },
+        (job_handler_option_string_t) option3,
+        (job_handler_option_u16_t) option4,
+      };
+      break;
+    }
+    case 3: {
       break;
     }
   }
-  if (!result.is_err) {
-    *ret = result.val.ok;
-    return 1;
-  } else {
-    *err = result.val.err;
-    return 0;
-  }
+  *ret = variant;
 }
 
-bool jobq_handler_steps_end(job_handler_string_t *name, jobq_handler_steps_step_outcome_t *outcome, bool ordered, jobq_handler_steps_step_error_t *err) {
-  __attribute__((__aligned__(8)))
-  uint8_t ret_area[(16+2*sizeof(void*))];
+void jobq_handler_workflow_finish(job_handler_string_t *name, job_handler_list_u8_t *value) {
+  __wasm_import_jobq_handler_workflow_finish((uint8_t *) (*name).ptr, (*name).len, (uint8_t *) (*value).ptr, (*value).len);
+}
+
+bool jobq_handler_workflow_fail(job_handler_string_t *name, jobq_handler_workflow_failure_t *failure, jobq_handler_workflow_retry_t *retry, uint32_t *maybe_tries, jobq_handler_workflow_failure_t *ret) {
+  __attribute__((__aligned__(sizeof(void*))))
+  uint8_t ret_area[(9*sizeof(void*))];
+  job_handler_option_u32_t tries;
+  tries.is_some = maybe_tries != NULL;if (maybe_tries) {
+    tries.val = *maybe_tries;
+  }
+  int32_t option;
+  uint8_t * option1;
+  size_t option2;
+  if (((*failure).code).is_some) {
+    const job_handler_string_t *payload0 = &((*failure).code).val;
+    option = 1;
+    option1 = (uint8_t *) (*payload0).ptr;
+    option2 = (*payload0).len;
+  } else {
+    option = 0;
+    option1 = 0;
+    option2 = 0;
+  }
+  int32_t option5;
+  int32_t option6;
+  if (((*failure).status).is_some) {
+    const uint16_t *payload4 = &((*failure).status).val;
+    option5 = 1;
+    option6 = (int32_t) (*payload4);
+  } else {
+    option5 = 0;
+    option6 = 0;
+  }
   int32_t variant;
-  uint8_t * variant1;
-  size_t variant2;
-  uint8_t * variant3;
-  size_t variant4;
-  switch ((int32_t) (*outcome).tag) {
+  int64_t variant11;
+  switch ((int32_t) (*retry).tag) {
     case 0: {
-      const job_handler_list_u8_t *payload = &(*outcome).val.finished;
       variant = 0;
-      variant1 = (uint8_t *) (*payload).ptr;
-      variant2 = (*payload).len;
-      variant3 = 0;
-      variant4 = 0;
+      variant11 = 0;
       break;
     }
     case 1: {
-      const jobq_handler_steps_failure_t *payload0 = &(*outcome).val.failed;
+      const uint64_t *payload8 = &(*retry).val.after;
       variant = 1;
-      variant1 = (uint8_t *) ((*payload0).message).ptr;
-      variant2 = ((*payload0).message).len;
-      variant3 = (uint8_t *) ((*payload0).details).ptr;
-      variant4 = ((*payload0).details).len;
+      variant11 = (int64_t) (*payload8);
+      break;
+    }
+    case 2: {
+      const uint64_t *payload9 = &(*retry).val.snooze;
+      variant = 2;
+      variant11 = (int64_t) (*payload9);
+      break;
+    }
+    case 3: {
+      variant = 3;
+      variant11 = 0;
       break;
     }
   }
+  int32_t option14;
+  int32_t option15;
+  if ((tries).is_some) {
+    const uint32_t *payload13 = &(tries).val;
+    option14 = 1;
+    option15 = (int32_t) (*payload13);
+  } else {
+    option14 = 0;
+    option15 = 0;
+  }
   uint8_t *ptr = (uint8_t *) &ret_area;
-  __wasm_import_jobq_handler_steps_end((uint8_t *) (*name).ptr, (*name).len, variant, variant1, variant2, variant3, variant4, ordered, ptr);
-  jobq_handler_steps_result_void_step_error_t result;
+  __wasm_import_jobq_handler_workflow_fail((uint8_t *) (*name).ptr, (*name).len, (uint8_t *) ((*failure).name).ptr, ((*failure).name).len, (uint8_t *) ((*failure).message).ptr, ((*failure).message).len, option, option1, option2, option5, option6, variant, variant11, option14, option15, ptr);
+  jobq_handler_workflow_option_failure_t option18;
   switch ((int32_t) *((uint8_t*) (ptr + 0))) {
     case 0: {
-      result.is_err = false;
+      option18.is_some = false;
       break;
     }
     case 1: {
-      result.is_err = true;
-      jobq_handler_steps_step_error_t variant5;
-      variant5.tag = (int32_t) *((uint8_t*) (ptr + 8));
-      switch ((int32_t) variant5.tag) {
+      option18.is_some = true;
+      job_handler_option_string_t option16;
+      switch ((int32_t) *((uint8_t*) (ptr + (5*sizeof(void*))))) {
         case 0: {
-          variant5.val.too_large = (uint64_t) (*((int64_t*) (ptr + 16)));
+          option16.is_some = false;
           break;
         }
         case 1: {
-          variant5.val.too_many = (uint32_t) (*((int32_t*) (ptr + 16)));
+          option16.is_some = true;
+          option16.val = (job_handler_string_t) { (uint8_t*)(*((uint8_t **) (ptr + (6*sizeof(void*))))), (*((size_t*) (ptr + (7*sizeof(void*))))) };
           break;
         }
-        case 2: {
+      }
+      job_handler_option_u16_t option17;
+      switch ((int32_t) *((uint8_t*) (ptr + (8*sizeof(void*))))) {
+        case 0: {
+          option17.is_some = false;
           break;
         }
-        case 3: {
-          break;
-        }
-        case 4: {
-          variant5.val.invalid = (job_handler_string_t) { (uint8_t*)(*((uint8_t **) (ptr + 16))), (*((size_t*) (ptr + (16+1*sizeof(void*))))) };
+        case 1: {
+          option17.is_some = true;
+          option17.val = (uint16_t) ((int32_t) *((uint16_t*) (ptr + (2+8*sizeof(void*)))));
           break;
         }
       }
 
-      result.val.err = variant5;
+      option18.val = (jobq_handler_workflow_failure_t) {
+        (job_handler_string_t) (job_handler_string_t) { (uint8_t*)(*((uint8_t **) (ptr + sizeof(void*)))), (*((size_t*) (ptr + (2*sizeof(void*))))) },
+        (job_handler_string_t) (job_handler_string_t) { (uint8_t*)(*((uint8_t **) (ptr + (3*sizeof(void*))))), (*((size_t*) (ptr + (4*sizeof(void*))))) },
+        (job_handler_option_string_t) option16,
+        (job_handler_option_u16_t) option17,
+      };
       break;
     }
   }
-  if (!result.is_err) {
-    return 1;
-  } else {
-    *err = result.val.err;
-    return 0;
-  }
+  *ret = option18.val;
+  return option18.is_some;
 }
 
-bool jobq_handler_steps_forget(job_handler_string_t *name, jobq_handler_steps_step_error_t *err) {
-  __attribute__((__aligned__(8)))
-  uint8_t ret_area[(16+2*sizeof(void*))];
+void jobq_handler_workflow_history(job_handler_list_string_t *ret) {
+  __attribute__((__aligned__(sizeof(void*))))
+  uint8_t ret_area[(2*sizeof(void*))];
   uint8_t *ptr = (uint8_t *) &ret_area;
-  __wasm_import_jobq_handler_steps_forget((uint8_t *) (*name).ptr, (*name).len, ptr);
-  jobq_handler_steps_result_void_step_error_t result;
-  switch ((int32_t) *((uint8_t*) (ptr + 0))) {
+  __wasm_import_jobq_handler_workflow_history(ptr);
+  *ret = (job_handler_list_string_t) { (job_handler_string_t*)(*((uint8_t **) (ptr + 0))), (*((size_t*) (ptr + sizeof(void*)))) };
+}
+
+void jobq_handler_workflow_reach(job_handler_list_string_t *names) {
+  __wasm_import_jobq_handler_workflow_reach((uint8_t *) (*names).ptr, (*names).len);
+}
+
+bool jobq_handler_workflow_patched(job_handler_string_t *id, job_handler_string_t *maybe_parent) {
+  job_handler_option_string_t parent;
+  parent.is_some = maybe_parent != NULL;if (maybe_parent) {
+    parent.val = *maybe_parent;
+  }
+  int32_t option;
+  uint8_t * option1;
+  size_t option2;
+  if ((parent).is_some) {
+    const job_handler_string_t *payload0 = &(parent).val;
+    option = 1;
+    option1 = (uint8_t *) (*payload0).ptr;
+    option2 = (*payload0).len;
+  } else {
+    option = 0;
+    option1 = 0;
+    option2 = 0;
+  }
+  int32_t ret = __wasm_import_jobq_handler_workflow_patched((uint8_t *) (*id).ptr, (*id).len, option, option1, option2);
+  return ret;
+}
+
+void jobq_handler_workflow_abort(job_handler_string_t *message) {
+  __wasm_import_jobq_handler_workflow_abort((uint8_t *) (*message).ptr, (*message).len);
+}
+
+void jobq_handler_workflow_wait_for_first(jobq_handler_workflow_list_wait_t *waits, jobq_handler_workflow_first_wait_t *ret) {
+  __attribute__((__aligned__(sizeof(void*))))
+  uint8_t ret_area[(4*sizeof(void*))];
+  uint8_t *ptr = (uint8_t *) &ret_area;
+  __wasm_import_jobq_handler_workflow_wait_for_first((uint8_t *) (*waits).ptr, (*waits).len, ptr);
+  jobq_handler_workflow_wait_outcome_t variant;
+  variant.tag = (int32_t) *((uint8_t*) (ptr + sizeof(void*)));
+  switch ((int32_t) variant.tag) {
     case 0: {
-      result.is_err = false;
       break;
     }
     case 1: {
-      result.is_err = true;
-      jobq_handler_steps_step_error_t variant;
-      variant.tag = (int32_t) *((uint8_t*) (ptr + 8));
-      switch ((int32_t) variant.tag) {
-        case 0: {
-          variant.val.too_large = (uint64_t) (*((int64_t*) (ptr + 16)));
-          break;
-        }
-        case 1: {
-          variant.val.too_many = (uint32_t) (*((int32_t*) (ptr + 16)));
-          break;
-        }
-        case 2: {
-          break;
-        }
-        case 3: {
-          break;
-        }
-        case 4: {
-          variant.val.invalid = (job_handler_string_t) { (uint8_t*)(*((uint8_t **) (ptr + 16))), (*((size_t*) (ptr + (16+1*sizeof(void*))))) };
-          break;
-        }
-      }
-
-      result.val.err = variant;
+      variant.val.signal = (job_handler_string_t) { (uint8_t*)(*((uint8_t **) (ptr + (2*sizeof(void*))))), (*((size_t*) (ptr + (3*sizeof(void*))))) };
+      break;
+    }
+    case 2: {
+      break;
+    }
+    case 3: {
+      variant.val.jobs = (jobq_handler_workflow_list_finished_job_t) { (jobq_handler_workflow_finished_job_t*)(*((uint8_t **) (ptr + (2*sizeof(void*))))), (*((size_t*) (ptr + (3*sizeof(void*))))) };
       break;
     }
   }
-  if (!result.is_err) {
-    return 1;
-  } else {
-    *err = result.val.err;
-    return 0;
-  }
+  *ret = (jobq_handler_workflow_first_wait_t) {
+    (uint32_t) (uint32_t) (*((int32_t*) (ptr + 0))),
+    (jobq_handler_workflow_wait_outcome_t) variant,
+  };
 }
 
-bool jobq_handler_steps_retry(job_handler_string_t *name, jobq_handler_steps_step_error_t *err) {
-  __attribute__((__aligned__(8)))
-  uint8_t ret_area[(16+2*sizeof(void*))];
-  uint8_t *ptr = (uint8_t *) &ret_area;
-  __wasm_import_jobq_handler_steps_retry((uint8_t *) (*name).ptr, (*name).len, ptr);
-  jobq_handler_steps_result_void_step_error_t result;
-  switch ((int32_t) *((uint8_t*) (ptr + 0))) {
-    case 0: {
-      result.is_err = false;
-      break;
-    }
-    case 1: {
-      result.is_err = true;
-      jobq_handler_steps_step_error_t variant;
-      variant.tag = (int32_t) *((uint8_t*) (ptr + 8));
-      switch ((int32_t) variant.tag) {
-        case 0: {
-          variant.val.too_large = (uint64_t) (*((int64_t*) (ptr + 16)));
-          break;
-        }
-        case 1: {
-          variant.val.too_many = (uint32_t) (*((int32_t*) (ptr + 16)));
-          break;
-        }
-        case 2: {
-          break;
-        }
-        case 3: {
-          break;
-        }
-        case 4: {
-          variant.val.invalid = (job_handler_string_t) { (uint8_t*)(*((uint8_t **) (ptr + 16))), (*((size_t*) (ptr + (16+1*sizeof(void*))))) };
-          break;
-        }
-      }
-
-      result.val.err = variant;
-      break;
-    }
-  }
-  if (!result.is_err) {
-    return 1;
-  } else {
-    *err = result.val.err;
-    return 0;
-  }
-}
-
-bool jobq_handler_steps_history(job_handler_list_string_t *ret, jobq_handler_steps_step_error_t *err) {
-  __attribute__((__aligned__(8)))
-  uint8_t ret_area[(16+2*sizeof(void*))];
-  uint8_t *ptr = (uint8_t *) &ret_area;
-  __wasm_import_jobq_handler_steps_history(ptr);
-  jobq_handler_steps_result_list_string_step_error_t result;
-  switch ((int32_t) *((uint8_t*) (ptr + 0))) {
-    case 0: {
-      result.is_err = false;
-      result.val.ok = (job_handler_list_string_t) { (job_handler_string_t*)(*((uint8_t **) (ptr + 8))), (*((size_t*) (ptr + (8+1*sizeof(void*))))) };
-      break;
-    }
-    case 1: {
-      result.is_err = true;
-      jobq_handler_steps_step_error_t variant;
-      variant.tag = (int32_t) *((uint8_t*) (ptr + 8));
-      switch ((int32_t) variant.tag) {
-        case 0: {
-          variant.val.too_large = (uint64_t) (*((int64_t*) (ptr + 16)));
-          break;
-        }
-        case 1: {
-          variant.val.too_many = (uint32_t) (*((int32_t*) (ptr + 16)));
-          break;
-        }
-        case 2: {
-          break;
-        }
-        case 3: {
-          break;
-        }
-        case 4: {
-          variant.val.invalid = (job_handler_string_t) { (uint8_t*)(*((uint8_t **) (ptr + 16))), (*((size_t*) (ptr + (16+1*sizeof(void*))))) };
-          break;
-        }
-      }
-
-      result.val.err = variant;
-      break;
-    }
-  }
-  if (!result.is_err) {
-    *ret = result.val.ok;
-    return 1;
-  } else {
-    *err = result.val.err;
-    return 0;
-  }
-}
-
-bool jobq_handler_steps_wait_for_first(jobq_handler_steps_list_wait_t *waits, jobq_handler_steps_first_wait_t *ret, jobq_handler_steps_step_error_t *err) {
+void jobq_handler_workflow_poll_waits(jobq_handler_workflow_list_wait_t *waits, jobq_handler_workflow_polled_t *ret) {
   __attribute__((__aligned__(8)))
   uint8_t ret_area[(8+4*sizeof(void*))];
   uint8_t *ptr = (uint8_t *) &ret_area;
-  __wasm_import_jobq_handler_steps_wait_for_first((uint8_t *) (*waits).ptr, (*waits).len, ptr);
-  jobq_handler_steps_result_first_wait_step_error_t result;
-  switch ((int32_t) *((uint8_t*) (ptr + 0))) {
+  __wasm_import_jobq_handler_workflow_poll_waits((uint8_t *) (*waits).ptr, (*waits).len, ptr);
+  jobq_handler_workflow_polled_t variant6;
+  variant6.tag = (int32_t) *((uint8_t*) (ptr + 0));
+  switch ((int32_t) variant6.tag) {
     case 0: {
-      result.is_err = false;
-      jobq_handler_steps_wait_outcome_t variant;
+      jobq_handler_workflow_wait_outcome_t variant;
       variant.tag = (int32_t) *((uint8_t*) (ptr + (8+1*sizeof(void*))));
       switch ((int32_t) variant.tag) {
         case 0: {
@@ -1274,141 +1202,22 @@ bool jobq_handler_steps_wait_for_first(jobq_handler_steps_list_wait_t *waits, jo
           break;
         }
         case 3: {
-          variant.val.jobs = (jobq_handler_steps_list_finished_job_t) { (jobq_handler_steps_finished_job_t*)(*((uint8_t **) (ptr + (8+2*sizeof(void*))))), (*((size_t*) (ptr + (8+3*sizeof(void*))))) };
+          variant.val.jobs = (jobq_handler_workflow_list_finished_job_t) { (jobq_handler_workflow_finished_job_t*)(*((uint8_t **) (ptr + (8+2*sizeof(void*))))), (*((size_t*) (ptr + (8+3*sizeof(void*))))) };
           break;
         }
       }
-
-      result.val.ok = (jobq_handler_steps_first_wait_t) {
+      variant6.val.over = (jobq_handler_workflow_first_wait_t) {
         (uint32_t) (uint32_t) (*((int32_t*) (ptr + 8))),
-        (jobq_handler_steps_wait_outcome_t) variant,
+        (jobq_handler_workflow_wait_outcome_t) variant,
       };
       break;
     }
     case 1: {
-      result.is_err = true;
-      jobq_handler_steps_step_error_t variant5;
-      variant5.tag = (int32_t) *((uint8_t*) (ptr + 8));
-      switch ((int32_t) variant5.tag) {
-        case 0: {
-          variant5.val.too_large = (uint64_t) (*((int64_t*) (ptr + 16)));
-          break;
-        }
-        case 1: {
-          variant5.val.too_many = (uint32_t) (*((int32_t*) (ptr + 16)));
-          break;
-        }
-        case 2: {
-          break;
-        }
-        case 3: {
-          break;
-        }
-        case 4: {
-          variant5.val.invalid = (job_handler_string_t) { (uint8_t*)(*((uint8_t **) (ptr + 16))), (*((size_t*) (ptr + (16+1*sizeof(void*))))) };
-          break;
-        }
-      }
-
-      result.val.err = variant5;
+      variant6.val.pending = (uint64_t) (*((int64_t*) (ptr + 8)));
       break;
     }
   }
-  if (!result.is_err) {
-    *ret = result.val.ok;
-    return 1;
-  } else {
-    *err = result.val.err;
-    return 0;
-  }
-}
-
-bool jobq_handler_steps_poll_waits(jobq_handler_steps_list_wait_t *waits, jobq_handler_steps_polled_t *ret, jobq_handler_steps_step_error_t *err) {
-  __attribute__((__aligned__(8)))
-  uint8_t ret_area[(16+4*sizeof(void*))];
-  uint8_t *ptr = (uint8_t *) &ret_area;
-  __wasm_import_jobq_handler_steps_poll_waits((uint8_t *) (*waits).ptr, (*waits).len, ptr);
-  jobq_handler_steps_result_polled_step_error_t result;
-  switch ((int32_t) *((uint8_t*) (ptr + 0))) {
-    case 0: {
-      result.is_err = false;
-      jobq_handler_steps_polled_t variant5;
-      variant5.tag = (int32_t) *((uint8_t*) (ptr + 8));
-      switch ((int32_t) variant5.tag) {
-        case 0: {
-          jobq_handler_steps_wait_outcome_t variant;
-          variant.tag = (int32_t) *((uint8_t*) (ptr + (16+1*sizeof(void*))));
-          switch ((int32_t) variant.tag) {
-            case 0: {
-              break;
-            }
-            case 1: {
-              variant.val.signal = (job_handler_string_t) { (uint8_t*)(*((uint8_t **) (ptr + (16+2*sizeof(void*))))), (*((size_t*) (ptr + (16+3*sizeof(void*))))) };
-              break;
-            }
-            case 2: {
-              break;
-            }
-            case 3: {
-              variant.val.jobs = (jobq_handler_steps_list_finished_job_t) { (jobq_handler_steps_finished_job_t*)(*((uint8_t **) (ptr + (16+2*sizeof(void*))))), (*((size_t*) (ptr + (16+3*sizeof(void*))))) };
-              break;
-            }
-          }
-          variant5.val.over = (jobq_handler_steps_first_wait_t) {
-            (uint32_t) (uint32_t) (*((int32_t*) (ptr + 16))),
-            (jobq_handler_steps_wait_outcome_t) variant,
-          };
-          break;
-        }
-        case 1: {
-          variant5.val.pending = (uint64_t) (*((int64_t*) (ptr + 16)));
-          break;
-        }
-      }
-
-      result.val.ok = variant5;
-      break;
-    }
-    case 1: {
-      result.is_err = true;
-      jobq_handler_steps_step_error_t variant6;
-      variant6.tag = (int32_t) *((uint8_t*) (ptr + 8));
-      switch ((int32_t) variant6.tag) {
-        case 0: {
-          variant6.val.too_large = (uint64_t) (*((int64_t*) (ptr + 16)));
-          break;
-        }
-        case 1: {
-          variant6.val.too_many = (uint32_t) (*((int32_t*) (ptr + 16)));
-          break;
-        }
-        case 2: {
-          break;
-        }
-        case 3: {
-          break;
-        }
-        case 4: {
-          variant6.val.invalid = (job_handler_string_t) { (uint8_t*)(*((uint8_t **) (ptr + 16))), (*((size_t*) (ptr + (16+1*sizeof(void*))))) };
-          break;
-        }
-      }
-
-      result.val.err = variant6;
-      break;
-    }
-  }
-  if (!result.is_err) {
-    *ret = result.val.ok;
-    return 1;
-  } else {
-    *err = result.val.err;
-    return 0;
-  }
-}
-
-void jobq_handler_steps_sleep(job_handler_string_t *name, uint64_t duration_ms) {
-  __wasm_import_jobq_handler_steps_sleep((uint8_t *) (*name).ptr, (*name).len, (int64_t) (duration_ms));
+  *ret = variant6;
 }
 
 __attribute__((__export_name__("jobq:handler/handler@0.1.1#handle")))

@@ -196,69 +196,60 @@ typedef struct {
   } val;
 } jobq_handler_tls_result_void_tls_error_t;
 
-typedef struct jobq_handler_steps_step_error_t {
-  uint8_t tag;
-  union {
-    uint64_t     too_large;
-    uint32_t     too_many;
-    job_handler_string_t     invalid;
-  } val;
-} jobq_handler_steps_step_error_t;
-
-// The value exceeds this limit in bytes, which is either the limit per value or the total for the job.
-#define JOBQ_HANDLER_STEPS_STEP_ERROR_TOO_LARGE 0
-// The job already has the maximum number of steps, which is given here.
-#define JOBQ_HANDLER_STEPS_STEP_ERROR_TOO_MANY 1
-// This attempt has already begun a step with this name.
-#define JOBQ_HANDLER_STEPS_STEP_ERROR_DUPLICATE 2
-// The attempt no longer owns its job; nothing was stored.
-#define JOBQ_HANDLER_STEPS_STEP_ERROR_LEASE_LOST 3
-// The name is empty or too long, the step was not begun, the value contains a secret, a job of the step
-// can't be committed, or a job can't be awaited.
-#define JOBQ_HANDLER_STEPS_STEP_ERROR_INVALID 4
+typedef struct {
+  bool is_some;
+  uint16_t val;
+} job_handler_option_u16_t;
 
 // Why a step failed. Secrets are redacted.
-typedef struct jobq_handler_steps_failure_t {
-  // For operators. It is cut to 1 KiB.
+typedef struct jobq_handler_workflow_failure_t {
+  // The class or kind of the error, such as `TypeError`. It may be empty, and is cut to 128 bytes.
+  job_handler_string_t   name;
+  // It is cut to 1 KiB.
   job_handler_string_t   message;
-  // What the SDK needs in order to rebuild the error. It is dropped if it exceeds 8 KiB.
-  job_handler_string_t   details;
-} jobq_handler_steps_failure_t;
+  // The error's code as JSON text: a string such as `"ECONNRESET"`, or a number. Anything else is dropped, and so
+  // is a code of more than 128 bytes.
+  job_handler_option_string_t   code;
+  // The status of the HTTP response that caused the error.
+  job_handler_option_u16_t   status;
+} jobq_handler_workflow_failure_t;
 
-// A failure that the handler has moved past.
-typedef struct jobq_handler_steps_caught_failure_t {
-  jobq_handler_steps_failure_t   failure;
-  // The step or wait with which the handler went on.
-  job_handler_string_t   caught_by;
-} jobq_handler_steps_caught_failure_t;
-
-typedef struct jobq_handler_steps_step_state_t {
+typedef struct jobq_handler_workflow_step_state_t {
   uint8_t tag;
   union {
     uint32_t     open;
     job_handler_list_u8_t     finished;
-    jobq_handler_steps_caught_failure_t     failed;
+    jobq_handler_workflow_failure_t     failed;
   } val;
-} jobq_handler_steps_step_state_t;
+} jobq_handler_workflow_step_state_t;
 
-// Run the step. This many earlier attempts began it without finishing it, including those in which it failed.
-// If the number isn't 0, the step's effects may have happened.
-#define JOBQ_HANDLER_STEPS_STEP_STATE_OPEN 0
-// An earlier attempt stored this value.
-#define JOBQ_HANDLER_STEPS_STEP_STATE_FINISHED 1
-// The step failed in an earlier attempt. Don't run it, but fail in the same way.
-#define JOBQ_HANDLER_STEPS_STEP_STATE_FAILED 2
+// Run the step, and then call `finish` or `fail`. This many earlier tries failed or were interrupted. If the
+// number isn't 0, the step's effects may have happened.
+#define JOBQ_HANDLER_WORKFLOW_STEP_STATE_OPEN 0
+// The step has finished with this value.
+#define JOBQ_HANDLER_WORKFLOW_STEP_STATE_FINISHED 1
+// The step has failed, and won't be tried again.
+#define JOBQ_HANDLER_WORKFLOW_STEP_STATE_FAILED 2
+// The next try isn't due yet. Wait for the step's `backoff`, and then call `begin` again.
+#define JOBQ_HANDLER_WORKFLOW_STEP_STATE_BACKOFF 3
 
-typedef struct jobq_handler_steps_step_outcome_t {
+// When a step that has failed is tried again.
+typedef struct jobq_handler_workflow_retry_t {
   uint8_t tag;
   union {
-    job_handler_list_u8_t     finished;
-    jobq_handler_steps_failure_t     failed;
+    uint64_t     after;
+    uint64_t     snooze;
   } val;
-} jobq_handler_steps_step_outcome_t;
+} jobq_handler_workflow_retry_t;
 
-#define JOBQ_HANDLER_STEPS_STEP_OUTCOME_FINISHED 0
-#define JOBQ_HANDLER_STEPS_STEP_OUTCOME_FAILED 1
+// After the backoff of the job's type, if the step has tries left.
+#define JOBQ_HANDLER_WORKFLOW_RETRY_BACKOFF 0
+// After this many milliseconds, if the step has tries left.
+#define JOBQ_HANDLER_WORKFLOW_RETRY_AFTER 1
+// After this many milliseconds. The try isn't counted.
+#define JOBQ_HANDLER_WORKFLOW_RETRY_SNOOZE 2
+// The failure is final.
+#define JOBQ_HANDLER_WORKFLOW_RETRY_NEVER 3
 
 typedef struct {
   job_handler_string_t *ptr;
@@ -266,129 +257,97 @@ typedef struct {
 } job_handler_list_string_t;
 
 // Durations are in milliseconds, and count from the first call that names the wait.
-typedef struct jobq_handler_steps_condition_t {
+typedef struct jobq_handler_workflow_condition_t {
   uint8_t tag;
   union {
     uint64_t     sleep;
     job_handler_option_u64_t     signal;
     job_handler_list_string_t     jobs;
   } val;
-} jobq_handler_steps_condition_t;
+} jobq_handler_workflow_condition_t;
 
-#define JOBQ_HANDLER_STEPS_CONDITION_SLEEP 0
+#define JOBQ_HANDLER_WORKFLOW_CONDITION_SLEEP 0
 // The signal that has the wait's name, with an optional timeout. Without one, the job waits indefinitely.
-#define JOBQ_HANDLER_STEPS_CONDITION_SIGNAL 1
-// The end of all the jobs with these ids.
+#define JOBQ_HANDLER_WORKFLOW_CONDITION_SIGNAL 1
+// That all the jobs with these ids have finished.
 // 
 // Each job must have been created by a finished step of this job, or be a dependency of this job whose type is
 // listed in `read_results`. Any other id is `invalid`, and so is a job that waits for this one. At most 10,000
 // ids are allowed. The results count towards the size limit for all steps of the job.
-#define JOBQ_HANDLER_STEPS_CONDITION_JOBS 2
+#define JOBQ_HANDLER_WORKFLOW_CONDITION_JOBS 2
+// That the next try of the step with the wait's name is due. The outcome is `elapsed`, and isn't stored.
+#define JOBQ_HANDLER_WORKFLOW_CONDITION_BACKOFF 3
 
-typedef struct jobq_handler_steps_wait_t {
+typedef struct jobq_handler_workflow_wait_t {
   job_handler_string_t   name;
-  jobq_handler_steps_condition_t   condition;
-} jobq_handler_steps_wait_t;
+  jobq_handler_workflow_condition_t   condition;
+} jobq_handler_workflow_wait_t;
 
-typedef uint8_t jobq_handler_steps_final_status_t;
+typedef uint8_t jobq_handler_workflow_final_status_t;
 
-#define JOBQ_HANDLER_STEPS_FINAL_STATUS_COMPLETED 0
-#define JOBQ_HANDLER_STEPS_FINAL_STATUS_DEAD 1
-#define JOBQ_HANDLER_STEPS_FINAL_STATUS_CANCELLED 2
+#define JOBQ_HANDLER_WORKFLOW_FINAL_STATUS_COMPLETED 0
+#define JOBQ_HANDLER_WORKFLOW_FINAL_STATUS_DEAD 1
+#define JOBQ_HANDLER_WORKFLOW_FINAL_STATUS_CANCELLED 2
 
 // How an awaited job ended.
-typedef struct jobq_handler_steps_finished_job_t {
+typedef struct jobq_handler_workflow_finished_job_t {
   job_handler_string_t   id;
-  jobq_handler_steps_final_status_t   status;
+  jobq_handler_workflow_final_status_t   status;
   // JSON text, or none if the job didn't complete or its result is empty. A result that isn't JSON is encoded
   // as a JSON string.
   job_handler_option_string_t   result;
   // Why the job is dead or cancelled, if that is known.
   job_handler_option_string_t   error;
-} jobq_handler_steps_finished_job_t;
+} jobq_handler_workflow_finished_job_t;
 
 typedef struct {
-  jobq_handler_steps_finished_job_t *ptr;
+  jobq_handler_workflow_finished_job_t *ptr;
   size_t len;
-} jobq_handler_steps_list_finished_job_t;
+} jobq_handler_workflow_list_finished_job_t;
 
-typedef struct jobq_handler_steps_wait_outcome_t {
+typedef struct jobq_handler_workflow_wait_outcome_t {
   uint8_t tag;
   union {
     job_handler_string_t     signal;
-    jobq_handler_steps_list_finished_job_t     jobs;
+    jobq_handler_workflow_list_finished_job_t     jobs;
   } val;
-} jobq_handler_steps_wait_outcome_t;
+} jobq_handler_workflow_wait_outcome_t;
 
-#define JOBQ_HANDLER_STEPS_WAIT_OUTCOME_ELAPSED 0
+#define JOBQ_HANDLER_WORKFLOW_WAIT_OUTCOME_ELAPSED 0
 // The value as JSON text.
-#define JOBQ_HANDLER_STEPS_WAIT_OUTCOME_SIGNAL 1
-#define JOBQ_HANDLER_STEPS_WAIT_OUTCOME_TIMED_OUT 2
-// In the order of the ids.
-#define JOBQ_HANDLER_STEPS_WAIT_OUTCOME_JOBS 3
+#define JOBQ_HANDLER_WORKFLOW_WAIT_OUTCOME_SIGNAL 1
+#define JOBQ_HANDLER_WORKFLOW_WAIT_OUTCOME_TIMED_OUT 2
+// The jobs, in the order of their ids in the request.
+#define JOBQ_HANDLER_WORKFLOW_WAIT_OUTCOME_JOBS 3
 
 // The wait that was over first.
-typedef struct jobq_handler_steps_first_wait_t {
+typedef struct jobq_handler_workflow_first_wait_t {
   // Its position in the list.
   uint32_t   index;
-  jobq_handler_steps_wait_outcome_t   outcome;
-} jobq_handler_steps_first_wait_t;
+  jobq_handler_workflow_wait_outcome_t   outcome;
+} jobq_handler_workflow_first_wait_t;
 
-typedef struct jobq_handler_steps_polled_t {
+typedef struct jobq_handler_workflow_polled_t {
   uint8_t tag;
   union {
-    jobq_handler_steps_first_wait_t     over;
+    jobq_handler_workflow_first_wait_t     over;
     uint64_t     pending;
   } val;
-} jobq_handler_steps_polled_t;
+} jobq_handler_workflow_polled_t;
 
-#define JOBQ_HANDLER_STEPS_POLLED_OVER 0
+#define JOBQ_HANDLER_WORKFLOW_POLLED_OVER 0
 // No wait is over. Ask again after this many milliseconds.
-#define JOBQ_HANDLER_STEPS_POLLED_PENDING 1
+#define JOBQ_HANDLER_WORKFLOW_POLLED_PENDING 1
 
 typedef struct {
-  bool is_err;
-  union {
-    jobq_handler_steps_step_state_t ok;
-    jobq_handler_steps_step_error_t err;
-  } val;
-} jobq_handler_steps_result_step_state_step_error_t;
+  bool is_some;
+  jobq_handler_workflow_failure_t val;
+} jobq_handler_workflow_option_failure_t;
 
 typedef struct {
-  bool is_err;
-  union {
-    jobq_handler_steps_step_error_t err;
-  } val;
-} jobq_handler_steps_result_void_step_error_t;
-
-typedef struct {
-  bool is_err;
-  union {
-    job_handler_list_string_t ok;
-    jobq_handler_steps_step_error_t err;
-  } val;
-} jobq_handler_steps_result_list_string_step_error_t;
-
-typedef struct {
-  jobq_handler_steps_wait_t *ptr;
+  jobq_handler_workflow_wait_t *ptr;
   size_t len;
-} jobq_handler_steps_list_wait_t;
-
-typedef struct {
-  bool is_err;
-  union {
-    jobq_handler_steps_first_wait_t ok;
-    jobq_handler_steps_step_error_t err;
-  } val;
-} jobq_handler_steps_result_first_wait_step_error_t;
-
-typedef struct {
-  bool is_err;
-  union {
-    jobq_handler_steps_polled_t ok;
-    jobq_handler_steps_step_error_t err;
-  } val;
-} jobq_handler_steps_result_polled_step_error_t;
+} jobq_handler_workflow_list_wait_t;
 
 // One attempt of a job.
 typedef struct jobq_handler_types_job_t {
@@ -467,6 +426,10 @@ extern uint64_t jobq_handler_context_timeout_ms(void);
 extern uint64_t jobq_handler_context_memory_limit(void);
 // The fuel limit of this attempt; none if fuel is not limited.
 extern bool jobq_handler_context_fuel_limit(uint64_t *ret);
+// Reports that the handler has returned this result, for a runtime that still has work to finish before `handle`
+// returns, such as unsent data. If the attempt then reaches its time limit, the job completes with this result and
+// a warning. Otherwise, what `handle` returns counts.
+extern void jobq_handler_context_returned(job_handler_string_t *result);
 
 // Imported Functions from `jobq:handler/queue@0.1.1`
 // Enqueues a job and returns its id. The job is committed as soon as any of the currently open steps finishes,
@@ -495,35 +458,46 @@ extern bool jobq_handler_http_send(jobq_handler_http_request_t *request, jobq_ha
 // was verified as `server-name`, and that its certificate is also trusted by `trusted-roots`.
 extern bool jobq_handler_tls_start(jobq_handler_tls_connection_t *connection, jobq_handler_tls_options_t *options, jobq_handler_tls_tls_error_t *err);
 
-// Imported Functions from `jobq:handler/steps@0.1.1`
-// Begins a step, or returns how it ended in an earlier attempt. Names are unique within an attempt and are 1 to 128
-// bytes long. End an open step with `end`.
-extern bool jobq_handler_steps_start(job_handler_string_t *name, jobq_handler_steps_step_state_t *ret, jobq_handler_steps_step_error_t *err);
-// Stores how a step ended. A value also commits the jobs that were enqueued in the step, and both are durable when
-// this returns. If `ordered` is true, the outcome becomes part of the `history`.
+// Imported Functions from `jobq:handler/workflow@0.1.1`
+// Begins a try of a step, or returns the step's outcome. `parent` is the running step that contains it, if any.
 // 
-// A failure discards the step's jobs. It is replayed once this attempt has begun another step or wait, or has been
-// suspended. Until then, the next attempt runs the step again.
-extern bool jobq_handler_steps_end(job_handler_string_t *name, jobq_handler_steps_step_outcome_t *outcome, bool ordered, jobq_handler_steps_step_error_t *err);
-// Deletes a step, so that it can begin again, in this attempt or a later one. Jobs that it has committed are kept.
-extern bool jobq_handler_steps_forget(job_handler_string_t *name, jobq_handler_steps_step_error_t *err);
-// Lets the next attempt run a failed step again. Call this if the attempt is about to end with that step's failure.
-extern bool jobq_handler_steps_retry(job_handler_string_t *name, jobq_handler_steps_step_error_t *err);
-// Returns the names of the waits and the ordered steps that earlier attempts have ended, in the order in which they
-// ended. An SDK that runs steps concurrently hands their outcomes to the handler in this order, one at a time, so
-// that every race has the same winner again.
-extern bool jobq_handler_steps_history(job_handler_list_string_t *ret, jobq_handler_steps_step_error_t *err);
-// Waits until the first of several waits is over. Each is a step, and later attempts get the same winner. The others
-// keep running, and may be passed to a later call.
+// If `once` is true and an earlier try was interrupted, for example by a crash, the job is dead.
+extern void jobq_handler_workflow_begin(job_handler_string_t *name, job_handler_string_t *maybe_parent, bool once, jobq_handler_workflow_step_state_t *ret);
+// Stores the value of an open step, and commits the jobs that were enqueued in it. Both are durable when this
+// returns. A value can have 512 KiB, and all values of a job 16 MiB.
+extern void jobq_handler_workflow_finish(job_handler_string_t *name, job_handler_list_u8_t *value);
+// Stores that a try of an open step has failed, and discards the jobs that were enqueued in it. `tries` is how often
+// the step may fail, by default the job's `max-attempts`.
+// 
+// If the failure is final, returns it as it was stored. Otherwise, wait for the step's `backoff`, and then call
+// `begin` again.
+extern bool jobq_handler_workflow_fail(job_handler_string_t *name, jobq_handler_workflow_failure_t *failure, jobq_handler_workflow_retry_t *retry, uint32_t *maybe_tries, jobq_handler_workflow_failure_t *ret);
+// Returns the names of the steps and waits whose outcomes earlier attempts have stored, in the order in which they
+// ended.
+// 
+// An SDK that runs steps concurrently hands over one outcome at a time, and lets the handler react to it. Of the
+// steps and waits that the handler has reached, it always replays the one that comes first in this list, and begins
+// no other while there is one. Every race then has the same winner again.
+extern void jobq_handler_workflow_history(job_handler_list_string_t *ret);
+// Reports steps and waits that the handler has reached, but that the SDK may never ask for, such as the losers of a
+// race. Naming one in `begin`, `wait-for-first` or `poll-waits` reports it too. Unknown names are ignored.
+extern void jobq_handler_workflow_reach(job_handler_list_string_t *names);
+// Returns whether the job takes the new branch of a change to its workflow. That is false if earlier attempts went
+// past this place without the call, and true otherwise. Every call with the same `id` in a job has the same answer.
+// 
+// `parent` is as in `begin`. A true answer is stored as the step `patch:ID`, which a replay needn't reach.
+extern bool jobq_handler_workflow_patched(job_handler_string_t *id, job_handler_string_t *maybe_parent);
+// Ends the attempt, and makes the job dead with this error. For a mistake that the handler must not catch, such as
+// a value that the SDK can't serialize.
+extern void jobq_handler_workflow_abort(job_handler_string_t *message);
+// Waits until the first of several waits is over. Later attempts get the same winner. The others keep running, and
+// may be passed to a later call. Only a `backoff` may be awaited inside a step.
 // 
 // Until one is over, the call doesn't return: the host ends the attempt as snoozed, so a handler can't ignore the
-// wait. Nothing is unwound or flushed, and other open steps are interrupted.
-extern bool jobq_handler_steps_wait_for_first(jobq_handler_steps_list_wait_t *waits, jobq_handler_steps_first_wait_t *ret, jobq_handler_steps_step_error_t *err);
-// Like `wait-for-first`, but always returns. For a handler that has other work to do meanwhile.
-extern bool jobq_handler_steps_poll_waits(jobq_handler_steps_list_wait_t *waits, jobq_handler_steps_polled_t *ret, jobq_handler_steps_step_error_t *err);
-// Like `wait-for-first` with a single sleep, for a caller that can't return an error. If the sleep can't be stored,
-// the host ends the attempt: with a retry if the lease was lost, and otherwise with a fatal error.
-extern void jobq_handler_steps_sleep(job_handler_string_t *name, uint64_t duration_ms);
+// wait. Nothing is unwound or flushed, and open steps are interrupted.
+extern void jobq_handler_workflow_wait_for_first(jobq_handler_workflow_list_wait_t *waits, jobq_handler_workflow_first_wait_t *ret);
+// Like `wait-for-first`, but doesn't suspend the job. For a handler that has other work to do meanwhile.
+extern void jobq_handler_workflow_poll_waits(jobq_handler_workflow_list_wait_t *waits, jobq_handler_workflow_polled_t *ret);
 
 // Exported Functions from `jobq:handler/handler@0.1.1`
 bool exports_jobq_handler_handler_handle(exports_jobq_handler_handler_job_t *job, job_handler_string_t *ret, exports_jobq_handler_handler_job_error_t *err);
@@ -568,43 +542,33 @@ void jobq_handler_tls_tls_error_free(jobq_handler_tls_tls_error_t *ptr);
 
 void jobq_handler_tls_result_void_tls_error_free(jobq_handler_tls_result_void_tls_error_t *ptr);
 
-void jobq_handler_steps_step_error_free(jobq_handler_steps_step_error_t *ptr);
+void job_handler_option_u16_free(job_handler_option_u16_t *ptr);
 
-void jobq_handler_steps_failure_free(jobq_handler_steps_failure_t *ptr);
+void jobq_handler_workflow_failure_free(jobq_handler_workflow_failure_t *ptr);
 
-void jobq_handler_steps_caught_failure_free(jobq_handler_steps_caught_failure_t *ptr);
+void jobq_handler_workflow_step_state_free(jobq_handler_workflow_step_state_t *ptr);
 
-void jobq_handler_steps_step_state_free(jobq_handler_steps_step_state_t *ptr);
-
-void jobq_handler_steps_step_outcome_free(jobq_handler_steps_step_outcome_t *ptr);
+void jobq_handler_workflow_retry_free(jobq_handler_workflow_retry_t *ptr);
 
 void job_handler_list_string_free(job_handler_list_string_t *ptr);
 
-void jobq_handler_steps_condition_free(jobq_handler_steps_condition_t *ptr);
+void jobq_handler_workflow_condition_free(jobq_handler_workflow_condition_t *ptr);
 
-void jobq_handler_steps_wait_free(jobq_handler_steps_wait_t *ptr);
+void jobq_handler_workflow_wait_free(jobq_handler_workflow_wait_t *ptr);
 
-void jobq_handler_steps_finished_job_free(jobq_handler_steps_finished_job_t *ptr);
+void jobq_handler_workflow_finished_job_free(jobq_handler_workflow_finished_job_t *ptr);
 
-void jobq_handler_steps_list_finished_job_free(jobq_handler_steps_list_finished_job_t *ptr);
+void jobq_handler_workflow_list_finished_job_free(jobq_handler_workflow_list_finished_job_t *ptr);
 
-void jobq_handler_steps_wait_outcome_free(jobq_handler_steps_wait_outcome_t *ptr);
+void jobq_handler_workflow_wait_outcome_free(jobq_handler_workflow_wait_outcome_t *ptr);
 
-void jobq_handler_steps_first_wait_free(jobq_handler_steps_first_wait_t *ptr);
+void jobq_handler_workflow_first_wait_free(jobq_handler_workflow_first_wait_t *ptr);
 
-void jobq_handler_steps_polled_free(jobq_handler_steps_polled_t *ptr);
+void jobq_handler_workflow_polled_free(jobq_handler_workflow_polled_t *ptr);
 
-void jobq_handler_steps_result_step_state_step_error_free(jobq_handler_steps_result_step_state_step_error_t *ptr);
+void jobq_handler_workflow_option_failure_free(jobq_handler_workflow_option_failure_t *ptr);
 
-void jobq_handler_steps_result_void_step_error_free(jobq_handler_steps_result_void_step_error_t *ptr);
-
-void jobq_handler_steps_result_list_string_step_error_free(jobq_handler_steps_result_list_string_step_error_t *ptr);
-
-void jobq_handler_steps_list_wait_free(jobq_handler_steps_list_wait_t *ptr);
-
-void jobq_handler_steps_result_first_wait_step_error_free(jobq_handler_steps_result_first_wait_step_error_t *ptr);
-
-void jobq_handler_steps_result_polled_step_error_free(jobq_handler_steps_result_polled_step_error_t *ptr);
+void jobq_handler_workflow_list_wait_free(jobq_handler_workflow_list_wait_t *ptr);
 
 void jobq_handler_types_job_free(jobq_handler_types_job_t *ptr);
 

@@ -141,3 +141,18 @@ result := option;
 return result
 
 }
+
+//go:wasmimport jobq:handler/context@0.1.1 returned
+func wasm_import_returned(arg0 uintptr, arg1 uint32) 
+
+
+func Returned(result string)  {
+        pinner := &runtime.Pinner{}
+defer pinner.Unpin()
+
+        
+        utf8 := unsafe.Pointer(unsafe.StringData(result))
+pinner.Pin(utf8)
+wasm_import_returned(uintptr(utf8), uint32(len(result)))
+
+}
