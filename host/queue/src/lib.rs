@@ -50,9 +50,7 @@ pub use self::model::stats::counts::{Counts, Outlook, Overview, TypeOverview, su
 pub use self::model::stats::histogram::Histogram;
 pub use self::model::stats::storage::{Storage, WriteTimes};
 pub use self::model::stats::usage::Usage;
-pub use self::model::step::{
-    CaughtFailure, DropSteps, StepBegin, StepFail, StepFinish, StepRecord, StepTotals, StepWrite, StoredStep,
-};
+pub use self::model::step::{DropSteps, NextTry, StepBegin, StepFail, StepFinish, StepRecord, StepWrite, StoredStep};
 pub use self::model::value::digest::Digest;
 pub use self::model::value::id::{Id, JobRef, ParseIdError};
 pub use self::model::value::job_type::{JobType, TypeError};

@@ -12,7 +12,7 @@ wasmtime::component::bindgen!({
         "jobq:handler/queue": async | trappable,
         "jobq:handler/http.send": async | trappable,
         "jobq:handler/tls": async | trappable,
-        "jobq:handler/steps": async | trappable,
+        "jobq:handler/workflow": async | trappable,
         default: trappable,
     },
     exports: { default: async },

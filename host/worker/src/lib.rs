@@ -25,6 +25,7 @@ mod state;
 mod telemetry;
 
 pub use self::attempt::end::{AttemptEnd, decide};
+pub use self::attempt::step_retry::FailedTry;
 pub use self::deployments::backlog::Room;
 pub use self::deployments::gate::{DeploymentGate, GateError};
 pub use self::external::attempts::{external_name, is_external, lease_owner};
@@ -35,7 +36,7 @@ pub use self::handlers::deployed::{DeploymentLoader, LoadFailure, LoadedDeployme
 pub use self::handlers::native::{JobError, NativeHandlers, NativeJob};
 pub use self::handlers::{Handler, Handlers, PluginHandlers};
 pub use self::machine::share::{default_share, reserved_slots};
-pub use self::machine::steps::StepReuse;
+pub use self::machine::steps::outcome as step_outcome;
 pub use self::machine::uncommitted::{Commits, Uncommitted};
 pub use self::options::{
     Ceiling, FollowUpLimits, HookEvent, HookOptions, JobTypeOptions, JobTypes, ServedTypes, WorkerOptions,

@@ -11,8 +11,6 @@ use jobq_queue::{
 };
 use jobq_sandbox::{Command, Grants, Limits};
 
-use crate::machine::steps::StepReuse;
-
 /// The settings of a pool.
 #[derive(Clone, Debug, PartialEq)]
 pub struct WorkerOptions {
@@ -267,8 +265,6 @@ pub struct JobTypeOptions {
     pub keep_steps: bool,
     /// The job types whose results its jobs may read, if they were enqueued to run after such a job. Default: none.
     pub read_results: TypeSet,
-    /// Which stored steps a new version of the handler may use. Default: all.
-    pub step_reuse: StepReuse,
     /// A job is cancelled if its first attempt has not started this long after it was due. Default: never.
     pub start_within: Option<Duration>,
     /// The maximum number of concurrent attempts of this type, within [`WorkerOptions::concurrency`]. With `None`, the
@@ -294,7 +290,6 @@ impl Default for JobTypeOptions {
             hold_group_on_retry_after: false,
             keep_steps: true,
             read_results: TypeSet::default(),
-            step_reuse: StepReuse::AnyVersion,
             start_within: None,
             concurrency: None,
             queue_limits: TypeLimits::default(),

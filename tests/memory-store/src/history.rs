@@ -31,10 +31,8 @@ pub(crate) struct Row {
 pub(crate) struct Step {
     pub(crate) record: StepRecord,
     pub(crate) value: Option<Vec<u8>>,
-    /// What the handler's SDK has stored in order to rebuild the step's error.
-    pub(crate) details: String,
-    /// The step or wait with which the handler went on after the failure.
-    pub(crate) caught_by: Option<String>,
+    /// The step's error in the form in which later attempts get it.
+    pub(crate) details: Option<String>,
     /// The jobs that the step waits for.
     pub(crate) awaited: Option<BTreeSet<Id>>,
     /// The holder of the key of each job that the step enqueued in vain.

@@ -66,7 +66,7 @@ impl Table {
             job.cancelled_by = None;
         });
         self.release_awaited(job);
-        self.reopen_waits(job);
+        self.reopen_steps(job, now);
         if status.is_terminal() {
             self.rejoin(job);
         }

@@ -2,10 +2,11 @@
 
 use std::collections::BTreeMap;
 
+use jobq_queue::policy::retry::MAX_DELAY;
 use jobq_queue::policy::{replace, rerun};
 use jobq_queue::{
-    CaughtFailure, DropSteps, Id, Lease, Retried, StepBegin, StepFail, StepFinish, StepRecord, StepWrite, StoreError,
-    StoredStep, Timestamp,
+    DropSteps, Id, Lease, NextTry, Retried, StepBegin, StepFail, StepFinish, StepRecord, StepWrite, StoreError,
+    StoredStep, Timestamp, WaitKind,
 };
 
 use crate::history::{Row, Step};
@@ -47,18 +48,19 @@ impl Row {
         }
     }
 
-    /// Returns the turn of the next outcome, if it is to have one.
-    pub(crate) fn next_turn(&self, is_ordered: bool) -> Option<u32> {
-        let last = self.steps.iter().filter_map(|step| step.record.turn).max();
-        if is_ordered { Some(last.unwrap_or(0) + 1) } else { None }
+    /// Returns the turn of the next outcome.
+    pub(crate) fn next_turn(&self) -> u32 {
+        self.steps.iter().filter_map(|step| step.record.turn).max().unwrap_or(0) + 1
     }
 
-    /// Makes the failures of the attempt with the fencing token `lease` permanent.
-    pub(crate) fn catch_failures(&mut self, lease: i64, caught_by: &str) {
+    /// Marks the failures inside the step `parent` as caught, if the step or wait `name` is new.
+    pub(crate) fn catch_failures(&mut self, parent: Option<&str>, name: &str) {
+        if self.step(name).is_some() {
+            return;
+        }
         for step in &mut self.steps {
-            if step.record.lease == lease && step.record.error.is_some() && !step.record.is_caught {
+            if step.record.has_failed() && step.record.parent.as_deref() == parent {
                 step.record.is_caught = true;
-                step.caught_by = Some(caught_by.to_owned());
             }
         }
     }
@@ -66,9 +68,10 @@ impl Row {
 
 impl Step {
     /// Creates a step that no attempt has begun.
-    pub(crate) fn new(StepBegin { lease, attempt, digest, name, position }: StepBegin, now: Timestamp) -> Self {
+    pub(crate) fn new(StepBegin { lease, attempt, digest, name, parent, position }: StepBegin, now: Timestamp) -> Self {
         let record = StepRecord {
             name,
+            parent,
             begun: 0,
             attempt,
             lease: lease.token,
@@ -84,25 +87,30 @@ impl Step {
             wait: None,
             deadline: None,
         };
-        Self { record, value: None, details: String::new(), caught_by: None, awaited: None, aliases: BTreeMap::new() }
+        Self { record, value: None, details: None, awaited: None, aliases: BTreeMap::new() }
     }
 
-    pub(crate) fn finish(&mut self, value: Vec<u8>, turn: Option<u32>, now: Timestamp) {
+    pub(crate) fn finish(&mut self, value: Vec<u8>, turn: u32, now: Timestamp) {
         self.record.finished_at = Some(now);
         self.record.size = Some(value.len() as u64);
-        self.record.turn = turn;
-        self.record.error = None;
-        self.record.is_caught = false;
-        self.caught_by = None;
+        self.record.turn = Some(turn);
         self.value = Some(value);
     }
 
+    /// Gives the step its failed tries back, and makes the next one due.
+    pub(crate) fn reopen(&mut self, now: Timestamp) {
+        let record = &mut self.record;
+        record.finished_at = None;
+        record.turn = None;
+        record.begun -= record.failures;
+        record.failures = 0;
+        record.lease = 0;
+        record.wait = Some(WaitKind::Backoff);
+        record.deadline = Some(now);
+    }
+
     fn stored(&self) -> StoredStep {
-        let StepRecord { name, position, begun, lease, digest, turn, error, .. } = self.record.clone();
-        let details = self.details.clone();
-        let failure =
-            error.zip(self.caught_by.clone()).map(|(error, caught_by)| CaughtFailure { error, details, caught_by });
-        StoredStep { name, position, begun, lease, digest, value: self.value.clone(), failure, turn }
+        StoredStep { record: self.record.clone(), value: self.value.clone(), details: self.details.clone() }
     }
 }
 
@@ -119,48 +127,53 @@ impl Table {
         names.iter().filter_map(named).map(Step::stored).collect()
     }
 
-    /// Begins a step of a running job. Does nothing if the step has already finished.
+    /// Begins a try of a step of a running job. Does nothing if the step is settled or isn't due.
     pub fn begin_step(&mut self, step: StepBegin, now: Timestamp) -> StepWrite {
         let Some(row) = self.held(&step.lease) else { return StepWrite::LeaseLost };
-        let name = step.name.clone();
-        let lease = step.lease.token;
+        row.catch_failures(step.parent.as_deref(), &step.name);
         let mut new = Step::new(step, now);
         new.record.begun = 1;
-        if let Some(known) = row.step(&name) {
-            new.record.begun = known.record.begun + u32::from(known.record.lease != lease);
-            new.record.failures = known.record.failures;
+        if let Some(Step { record: known, .. }) = row.step(&new.record.name) {
+            if known.is_settled() || known.is_wait() {
+                return StepWrite::Done;
+            }
+            if known.deadline > Some(now) {
+                return StepWrite::NotDue;
+            }
+            let is_repeated = known.is_open() && known.lease == new.record.lease;
+            new.record.begun = known.begun + u32::from(!is_repeated);
+            new.record.failures = known.failures;
         }
-        if row.step(&name).is_none_or(|known| known.value.is_none()) {
-            row.put_step(new);
-        }
-        row.catch_failures(lease, &name);
+        row.put_step(new);
         StepWrite::Done
     }
 
-    /// Stores the failure of a step. Does nothing if the step has already ended.
-    pub fn fail_step(&mut self, StepFail { step, error, details, is_ordered }: StepFail, now: Timestamp) -> StepWrite {
-        let Some(row) = self.held(&step.lease) else { return StepWrite::LeaseLost };
-        if !row.has_steps {
-            return StepWrite::NotBegun;
+    /// Stores that a try of a step has failed. Does nothing if the try has already ended.
+    pub fn fail_step(&mut self, failure: StepFail, now: Timestamp) -> StepWrite {
+        let StepFail { lease, name, error, details, next, group_hold } = failure;
+        let Some(row) = self.held(&lease) else { return StepWrite::LeaseLost };
+        let turn = row.next_turn();
+        let Some(step) = row.step_mut(&name) else { return StepWrite::NotBegun };
+        if !step.record.is_open() {
+            return StepWrite::Done;
         }
-        let mut failed = row.step(&step.name).cloned().unwrap_or_else(|| Step::new(step, now));
-        if failed.record.finished_at.is_none() {
-            failed.record.finished_at = Some(now);
-            failed.record.error = Some(error);
-            failed.record.failures += 1;
-            failed.record.turn = row.next_turn(is_ordered);
-            failed.details = details;
-            row.put_step(failed);
-        }
-        StepWrite::Done
-    }
 
-    /// Lets failed steps of a running job run again.
-    pub fn retry_steps(&mut self, lease: &Lease, names: &[String]) -> StepWrite {
-        let Some(row) = self.held(lease) else { return StepWrite::LeaseLost };
-        for step in row.steps.iter_mut().filter(|step| names.contains(&step.record.name)) {
-            step.record.is_caught = false;
-            step.caught_by = None;
+        step.details = Some(details);
+        let record = &mut step.record;
+        record.error = Some(error);
+        record.deadline = next.due(now);
+        match next {
+            NextTry::Snooze(_) => record.begun -= 1,
+            NextTry::After(_) | NextTry::Never => record.failures += 1,
+        }
+        if next == NextTry::Never {
+            record.finished_at = Some(now);
+            record.turn = Some(turn);
+        } else {
+            record.wait = Some(WaitKind::Backoff);
+        }
+        if let Some(length) = group_hold {
+            self.hold_group(lease.job, now.after(length.min(MAX_DELAY)), now);
         }
         StepWrite::Done
     }
@@ -171,10 +184,10 @@ impl Table {
     ///
     /// Returns [`StoreError::Refused`] if a follow-up is refused, and leaves the table unchanged.
     pub fn finish_step(&mut self, finish: StepFinish, now: Timestamp) -> Result<StepWrite, StoreError> {
-        let StepFinish { lease, name, value, mut follow_ups, is_ordered } = finish;
+        let StepFinish { lease, name, value, mut follow_ups } = finish;
         let mut aliases = BTreeMap::new();
         let Some(row) = self.held(&lease) else { return Ok(StepWrite::LeaseLost) };
-        if row.steps.iter().any(|step| step.record.name == name && step.value.is_none()) {
+        if row.steps.iter().any(|step| step.record.name == name && step.record.is_open()) {
             if row.job.unique_until <= Some(now)
                 && let Some(key) = row.job.key.clone()
             {
@@ -191,22 +204,15 @@ impl Table {
         let mut written = StepWrite::NotBegun;
         self.change_held(&lease, |row| {
             row.job.lease_until = Some(now.after(row.rules.lease));
-            let turn = row.next_turn(is_ordered);
+            let turn = row.next_turn();
             let Some(step) = row.step_mut(&name) else { return };
             written = StepWrite::Done;
-            if step.value.is_none() {
+            if step.record.is_open() {
                 step.finish(value, turn, now);
                 step.aliases = aliases;
             }
         });
         Ok(written)
-    }
-
-    /// Deletes steps of a running job.
-    pub fn forget_steps(&mut self, lease: &Lease, names: &[String]) -> StepWrite {
-        let Some(row) = self.held(lease) else { return StepWrite::LeaseLost };
-        row.steps.retain(|step| !names.contains(&step.record.name));
-        StepWrite::Done
     }
 
     /// Returns a job's steps in the order in which they first began.

@@ -14,8 +14,8 @@ use jobq_queue::{
     Outlook, Overview, Page, Pause, PauseScope, Payload, PendingHookEvents, Producer, Progress, Pruned, Receipt,
     Recipient, Relatives, RequestKey, Rescued, Resolved, Retention, Retried, RetryPolicies, RunningAttempt, Schedule,
     ScheduleChanges, ScheduleRefusal, ScheduleSpec, Scheduler, Schedules, Selected, Signal, StaleLease, Status,
-    StepBegin, StepFail, StepFinish, StepRecord, StepTotals, StepWait, StepWrite, Store, StoreError, StoredStep, Tick,
-    Ticked, Timestamp, TypeLimits, TypeOverview, TypePattern, TypeSet, TypeStates, Usage, VersionRecord, WaitReply,
+    StepBegin, StepFail, StepFinish, StepRecord, StepWait, StepWrite, Store, StoreError, StoredStep, Tick, Ticked,
+    Timestamp, TypeLimits, TypeOverview, TypePattern, TypeSet, TypeStates, Usage, VersionRecord, WaitReply,
     WaitingTypes, Waits, WorkerName,
 };
 use parking_lot::{Mutex, MutexGuard};
@@ -220,16 +220,12 @@ impl Executor for MemoryStore {
         self.write(|state, now| state.table.fail_step(step, now))
     }
 
-    async fn retry_steps(&self, lease: Lease, names: Vec<String>) -> Result<StepWrite, StoreError> {
-        self.write(|state, _| state.table.retry_steps(&lease, &names))
-    }
-
     async fn wait(&self, wait: StepWait) -> Result<WaitReply, StoreError> {
         self.write(|state, now| state.table.wait(&wait, now))
     }
 
-    async fn forget_steps(&self, lease: Lease, names: Vec<String>) -> Result<StepWrite, StoreError> {
-        self.write(|state, _| state.table.forget_steps(&lease, &names))
+    async fn abort_suspended(&self, lease: Lease, error: String) -> Result<AttemptWrite, StoreError> {
+        self.write(|state, now| state.table.abort_suspended(&lease, error, now))
     }
 
     async fn complete(
@@ -318,16 +314,6 @@ impl Inspector for MemoryStore {
 
     async fn step_values(&self, id: &Id, names: Vec<String>) -> Result<Vec<StoredStep>, StoreError> {
         self.with_state(|state, _| state.table.step_values(id, &names))
-    }
-
-    async fn step_totals(&self, id: &Id) -> Result<StepTotals, StoreError> {
-        let mut totals = StepTotals::default();
-        for step in self.steps(id).await? {
-            totals.count += 1;
-            totals.next_position = totals.next_position.max(step.position + 1);
-            totals.size += step.size.unwrap_or(0);
-        }
-        Ok(totals)
     }
 
     async fn manual_changes(&self, id: &Id) -> Result<Vec<ManualChange>, StoreError> {

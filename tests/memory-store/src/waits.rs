@@ -3,10 +3,12 @@
 use std::cmp::Reverse;
 use std::collections::{BTreeSet, HashMap};
 
+use jobq_queue::policy::rerun;
 use jobq_queue::policy::wait::{self, Candidate, OpenWait, StoredWait};
 use jobq_queue::{
-    AwaitedJobs, AwaitedLink, DependencyState, FinishedJob, Id, Job, JobLink, JobRef, NamedWait, Status, StepBegin,
-    StepRecord, StepWait, Timestamp, Wait, WaitCondition, WaitKind, WaitOutcome, WaitReply, Waits,
+    AttemptWrite, AwaitedJobs, AwaitedLink, DependencyState, FinishedJob, Id, Job, JobLink, JobRef, Lease, NamedWait,
+    Next, Outcome, Status, StepBegin, StepRecord, StepWait, Timestamp, Wait, WaitCondition, WaitKind, WaitOutcome,
+    WaitReply, Waits,
 };
 
 use crate::dependencies::Entry;
@@ -18,7 +20,8 @@ impl Table {
     pub fn wait(&mut self, request: &StepWait, now: Timestamp) -> WaitReply {
         let Some(row) = self.held(&request.lease) else { return WaitReply::LeaseLost };
         let row = row.clone();
-        let stored: HashMap<_, _> = row.steps.iter().map(|step| (step.record.name.clone(), step.as_wait())).collect();
+        let stored: HashMap<_, _> =
+            row.steps.iter().map(|step| (step.record.name.clone(), row.as_wait(step))).collect();
         if let Some(reply) = wait::replay(request, &stored) {
             return reply;
         }
@@ -29,14 +32,14 @@ impl Table {
         let mut open = Vec::new();
         for (NamedWait { name, condition, .. }, ids) in request.waits.iter().zip(&ids) {
             let happened_at = match condition {
-                WaitCondition::Sleep(_) => None,
+                WaitCondition::Sleep(_) | WaitCondition::Backoff => None,
                 WaitCondition::Signal { .. } => row.signals.get(name).map(|(record, _)| record.sent_at),
                 WaitCondition::Jobs(_) => match wait::jobs_finished_at(ids, &candidates, &request.readable, now) {
                     Ok(time) => time,
                     Err(reason) => return WaitReply::Refused(reason),
                 },
             };
-            open.push(OpenWait { deadline: wait::deadline(condition, stored.get(name), now), happened_at });
+            open.push(OpenWait { deadline: wait::deadline(request, condition, stored.get(name), now), happened_at });
         }
 
         let first = wait::first_over(&open, now);
@@ -79,7 +82,9 @@ impl Table {
 
     fn outcome(&mut self, row: &Row, wait: &NamedWait, ids: &[Id], open: OpenWait) -> WaitOutcome {
         match &wait.condition {
-            WaitCondition::Sleep(_) => WaitOutcome::Elapsed(open.deadline.map_or(0, Timestamp::as_millis)),
+            WaitCondition::Sleep(_) | WaitCondition::Backoff => {
+                WaitOutcome::Elapsed(open.deadline.map_or(0, Timestamp::as_millis))
+            }
             WaitCondition::Signal { .. } => row
                 .signals
                 .get(&wait.name)
@@ -105,7 +110,6 @@ impl Table {
                     step.record.lease = request.lease.token;
                 }
             }
-            row.catch_failures(request.lease.token, &request.waits[0].name);
         });
         let parents: Vec<(&Id, Option<i64>)> = if wait::is_blocked_by_jobs(request) {
             ids[0].iter().map(|id| (id, None)).collect()
@@ -145,19 +149,37 @@ impl Table {
         }
     }
 
-    /// Reopens the waits that found a job dead or cancelled, as far as a manual retry does.
-    pub(crate) fn reopen_waits(&mut self, job: JobRef) {
+    /// Reopens failed steps and waits, and ends backoffs, as a manual retry does.
+    pub(crate) fn reopen_steps(&mut self, job: JobRef, now: Timestamp) {
         let steps = self.rows[&job].steps.clone();
         let records: Vec<StepRecord> = steps.iter().map(|step| step.record.clone()).collect();
         for mut step in steps {
-            let is_reopened = wait::reopened(&records).any(|record| *record == step.record);
-            if is_reopened && step.awaited.iter().flatten().all(|id| self.find(id).is_some()) {
+            let is_reopened = rerun::is_reopened(&records, &step.record);
+            if !step.record.is_wait() && (is_reopened || step.record.wait.is_some()) {
+                step.reopen(now);
+            } else if is_reopened && step.awaited.iter().flatten().all(|id| self.find(id).is_some()) {
                 step.value = None;
                 step.record =
                     StepRecord { finished_at: None, size: None, turn: None, failures: 0, lease: 0, ..step.record };
-                self.change(job, |row| row.put_step(step));
             }
+            self.change(job, |row| row.put_step(step));
         }
+    }
+
+    /// Makes a job dead, if it has been pending since its attempt with this lease was snoozed.
+    pub fn abort_suspended(&mut self, lease: &Lease, error: String, now: Timestamp) -> AttemptWrite {
+        let is_suspended = self.rows.get(&lease.job).is_some_and(|Row { job, history, .. }| {
+            let is_latest = job.lease == lease.token && job.worker.as_deref() == Some(lease.worker.as_str());
+            let was_snoozed =
+                history.attempts.iter().any(|it| it.lease == lease.token && it.outcome == Outcome::Snoozed);
+            job.status == Status::Pending && is_latest && was_snoozed
+        });
+        if !is_suspended {
+            return AttemptWrite::LeaseLost;
+        }
+        self.release_awaited(lease.job);
+        self.change(lease.job, |row| row.fail(error, Next::Dead, now));
+        AttemptWrite::Done
     }
 
     /// Removes the dependencies that a wait has added.
@@ -238,21 +260,21 @@ impl Table {
     }
 }
 
-impl Step {
-    fn as_wait(&self) -> StoredWait {
-        let StepRecord { wait: kind, deadline, turn, .. } = self.record;
-        StoredWait { kind, deadline, value: self.value.clone(), turn }
-    }
-}
-
 impl Row {
+    fn as_wait(&self, step: &Step) -> StoredWait {
+        let StepRecord { ref name, wait: kind, deadline, turn, lease, .. } = step.record;
+        let has_children = self.steps.iter().any(|other| other.record.parent.as_ref() == Some(name));
+        let needs_replay = kind == Some(WaitKind::Backoff) && lease == self.job.lease && has_children;
+        StoredWait { kind, deadline, value: step.value.clone(), turn, needs_replay }
+    }
+
     /// Returns the unfinished waits that suspended the latest attempt.
     pub(crate) fn open_waits(&self) -> impl Iterator<Item = &Step> {
         let is_open = |step: &&Step| step.value.is_none() && step.record.lease == self.job.lease;
         self.steps.iter().filter(|step| step.record.wait.is_some()).filter(is_open)
     }
 
-    /// Makes the first of the sleeps that suspended the job end at `time`.
+    /// Makes the first of the sleeps and all the backoffs that suspended the job end at `time`.
     pub(crate) fn move_sleep(&mut self, time: Timestamp) {
         let sleeps = self.open_waits().map(|step| &step.record).filter(|step| step.wait == Some(WaitKind::Sleep));
         let next = sleeps.min_by_key(|step| (Reverse(step.begun_at), step.deadline, &step.name));
@@ -261,33 +283,48 @@ impl Row {
         {
             step.record.deadline = Some(time);
         }
+        for Step { record, .. } in &mut self.steps {
+            if record.wait == Some(WaitKind::Backoff) && record.lease == self.job.lease {
+                record.deadline = Some(time);
+            }
+        }
     }
 
     /// Records the waits that no earlier request has begun.
     fn begin_waits(&mut self, request: &StepWait, open: &[OpenWait], ids: &[Vec<Id>], now: Timestamp) {
         let StepWait { lease, attempt, digest, .. } = request.clone();
+        let mut is_first = true;
         for (index, NamedWait { name, position, condition }) in request.waits.iter().cloned().enumerate() {
             let known = self.step(&name).map(|step| &step.record);
-            if known.is_some_and(|step| step.wait == Some(condition.kind())) {
+            let kind = condition.kind();
+            if kind == WaitKind::Backoff || known.is_some_and(|step| step.wait == Some(kind)) {
                 continue;
             }
             let begun_at = known.map_or(now, |step| step.begun_at);
-            let begin = StepBegin { lease: lease.clone(), attempt, digest, name: name.clone(), position };
+            let parent = known.and_then(|step| step.parent.clone());
+            let begin = StepBegin { lease: lease.clone(), attempt, digest, name: name.clone(), parent, position };
             let mut step = Step::new(begin, begun_at);
             step.record.lease = 0;
             step.record.wait = Some(condition.kind());
             step.record.deadline = open[index].deadline;
             step.awaited = awaited(&condition, &ids[index]);
+            if is_first {
+                self.catch_failures(None, &name);
+                is_first = false;
+            }
             self.put_step(step);
-            self.catch_failures(lease.token, &name);
         }
     }
 
     fn finish_wait(&mut self, request: &StepWait, index: usize, outcome: &WaitOutcome, ids: &[Id], now: Timestamp) {
         let wait = &request.waits[index];
-        let turn = self.next_turn(true);
+        if wait.condition.kind() == WaitKind::Backoff {
+            return;
+        }
+        let turn = self.next_turn();
         let Some(step) = self.step_mut(&wait.name) else { return };
         step.finish(outcome.to_value(), turn, now);
+        step.record.parent = None;
         step.record.failures = outcome.failures();
         step.record.attempt = request.attempt;
         step.record.lease = request.lease.token;

@@ -7,9 +7,10 @@ use jobq_daemon::api::RequestError;
 use jobq_daemon::api::fleet::known_types::unknown_type;
 use jobq_daemon::api::jobs::change::{BATCH, Change, ChangedJob, DryRun, OperationWords, Queue, retry_together, words};
 use jobq_daemon::api::jobs::lookup::{job_id, no_such_job};
+use jobq_daemon::api::jobs::recovery::kept_failure;
 use jobq_daemon::api::jobs::selection::Selection;
 use jobq_daemon::config::Settings;
-use jobq_queue::{Filter, Id, JobRef, JobTime, OpenMode, Selected, Status, Store};
+use jobq_queue::{DropSteps, Filter, Id, JobRef, JobTime, OpenMode, Selected, Status, Store};
 use tokio::task::JoinSet;
 
 use crate::args::filter::FilterArgs;
@@ -148,6 +149,9 @@ async fn change_by_id(change: &Change, ids: &[Id], queue: &Queue, format: Format
                     if format == Format::Table {
                         print_stderr(format!("{id} was {was} and is now {new_status}"));
                     }
+                    if matches!(change, Change::Retry(DropSteps::None)) {
+                        warn_of_kept_failure(id, queue).await?;
+                    }
                     done.push(ChangedJob { was: Some(was.as_str()), status: Some(new_status), ..entry });
                 }
                 Err(error) if is_about_one_job(&error) => {
@@ -169,6 +173,16 @@ async fn change_by_id(change: &Change, ids: &[Id], queue: &Queue, format: Format
         output::many(format, &done, String::new)?;
     }
     Ok(code)
+}
+
+/// Says so if the retry of a job won't run one of its failed steps again.
+async fn warn_of_kept_failure(typed: &Id, queue: &Queue) -> anyhow::Result<()> {
+    // The job may have run and been deleted since.
+    let Ok(id) = job_id(&*queue.store, typed).await else { return Ok(()) };
+    if let Some(warning) = kept_failure(&id.to_string(), &queue.store.steps(&id).await?) {
+        print_stderr(format!("note: {warning}"));
+    }
+    Ok(())
 }
 
 /// Changes a batch of jobs, and returns the state that each job was in before.

@@ -11,7 +11,8 @@ use crate::exit::Code;
 pub(crate) const HELP: &str = "\
 Filters select dead jobs, unless you pass `--status`. A retried job keeps its
 id, and skips the steps that it has completed unless you pass `--from` or
-`--fresh`.
+`--fresh`. A failed step is tried again, unless another step or wait began
+after the handler received its failure.
 
 Examples:
   jobq retry 0193a5c2-7f3b-7c1e-9d0a-3f6b8c2d4e10

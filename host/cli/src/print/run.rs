@@ -88,7 +88,7 @@ pub(crate) fn steps(details: &JobDetails, now: Timestamp) -> String {
 
 const fn kind(step: &Step) -> &'static str {
     match step.waits_for {
-        None => "step",
+        None | Some(WaitKind::Backoff) => "step",
         Some(WaitKind::Sleep) => "sleep",
         Some(WaitKind::Signal) => "signal",
         Some(WaitKind::Jobs) => "jobs",
@@ -109,7 +109,8 @@ fn notes(step: &Step, now: Timestamp) -> Vec<String> {
     if step.state == "waiting"
         && let Some(until) = step.until
     {
-        notes.push(format!("ends {}", when::relative(until.0, now)));
+        let what = if step.waits_for == Some(WaitKind::Backoff) { "next try" } else { "ends" };
+        notes.push(format!("{what} {}", when::relative(until.0, now)));
     }
     if step.interrupted > 0 {
         notes.push(format!("interrupted {}", times(step.interrupted)));

@@ -365,8 +365,8 @@ fn working(routes: Routes) -> Routes {
         )
         .post(
             "/v1/work/step/begin",
-            "Begin a step, or get the result that an earlier attempt stored",
-            |it| it.scoped().for_role(Role::Work).lock_timeout(),
+            "Begin a step, or get the outcome that an earlier attempt stored",
+            |it| it.details(details::BEGIN_STEP).scoped().for_role(Role::Work).lock_timeout(),
             work_steps::begin,
         )
         .post(
@@ -383,15 +383,21 @@ fn working(routes: Routes) -> Routes {
         )
         .post(
             "/v1/work/step/fail",
-            "Store a step's failure",
-            |it| it.details(details::FAIL_STEP).scoped().for_role(Role::Work).lock_timeout(),
+            "Store that a try of a step has failed",
+            |it| it.scoped().for_role(Role::Work).lock_timeout(),
             work_steps::fail,
         )
         .post(
-            "/v1/work/step/retry",
-            "Let the next attempt run a failed step again",
-            |it| it.scoped().for_role(Role::Work).lock_timeout(),
-            work_steps::retry,
+            "/v1/work/step/patched",
+            "Ask whether a job takes the new branch of a change to its workflow",
+            |it| it.scoped().for_role(Role::Work).repeatable().lock_timeout(),
+            work_steps::patched,
+        )
+        .post(
+            "/v1/work/step/abort",
+            "Make a job dead, even if the attempt has just suspended it",
+            |it| it.details(details::ABORT).scoped().for_role(Role::Work),
+            work_steps::abort,
         )
         .post(
             "/v1/work/step/history",

@@ -81,19 +81,15 @@ impl<E: Engine> Executor for E {
     }
 
     async fn fail_step(&self, step: StepFail) -> Result<StepWrite, StoreError> {
-        self.write(BatchOrder::Row(step.step.lease.job), async move |tx| steps::fail(tx, &step).await).await
-    }
-
-    async fn retry_steps(&self, lease: Lease, names: Vec<String>) -> Result<StepWrite, StoreError> {
-        self.write(BatchOrder::Row(lease.job), async move |tx| steps::retry(tx, &lease, &names).await).await
+        self.write(BatchOrder::Row(step.lease.job), async move |tx| steps::fail(tx, &step).await).await
     }
 
     async fn wait(&self, wait: StepWait) -> Result<WaitReply, StoreError> {
         self.write(BatchOrder::First, async move |tx| waits::wait(tx, &wait).await).await
     }
 
-    async fn forget_steps(&self, lease: Lease, names: Vec<String>) -> Result<StepWrite, StoreError> {
-        self.write(BatchOrder::Row(lease.job), async move |tx| steps::forget(tx, &lease, &names).await).await
+    async fn abort_suspended(&self, lease: Lease, error: String) -> Result<AttemptWrite, StoreError> {
+        self.write(BatchOrder::First, async move |tx| waits::abort(tx, &lease, &error).await).await
     }
 
     async fn complete(

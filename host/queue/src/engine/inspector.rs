@@ -11,8 +11,7 @@ use crate::ops::lifecycle::{attempts, changes, dependencies, logs, steps, wait_s
 use crate::ops::query::{find, list, origins, select};
 use crate::{
     AttemptPage, ChangeCursor, Filter, Id, Inspector, Job, JobLink, JobSummary, LogCursor, LogPage, ManualChange,
-    Obstacle, Page, Relatives, Resolved, ScheduleSpec, Selected, StepRecord, StepTotals, StoreError, StoredStep,
-    Timestamp, Waits,
+    Obstacle, Page, Relatives, Resolved, ScheduleSpec, Selected, StepRecord, StoreError, StoredStep, Timestamp, Waits,
 };
 
 #[async_trait]
@@ -85,11 +84,6 @@ impl<E: Engine> Inspector for E {
     async fn step_values(&self, id: &Id, names: Vec<String>) -> Result<Vec<StoredStep>, StoreError> {
         let id = id.clone();
         self.read(async move |tx| steps::values(tx, &id, &names).await).await
-    }
-
-    async fn step_totals(&self, id: &Id) -> Result<StepTotals, StoreError> {
-        let id = id.clone();
-        self.read(async move |tx| steps::totals(tx, &id).await).await
     }
 
     async fn waits(&self, id: &Id) -> Result<Waits, StoreError> {

@@ -49,6 +49,8 @@ pub enum WaitCondition {
     },
     /// The end of the jobs with these ids, in the order in which to return them. May contain repeats.
     Jobs(Vec<Id>),
+    /// The next try of the step with the wait's name. Its end isn't stored.
+    Backoff,
 }
 
 impl WaitCondition {
@@ -58,6 +60,7 @@ impl WaitCondition {
             Self::Sleep(_) => WaitKind::Sleep,
             Self::Signal { .. } => WaitKind::Signal,
             Self::Jobs(_) => WaitKind::Jobs,
+            Self::Backoff => WaitKind::Backoff,
         }
     }
 }
@@ -71,6 +74,8 @@ pub enum WaitKind {
     Signal,
     /// A wait for other jobs.
     Jobs,
+    /// The time between two tries of a step.
+    Backoff,
 }
 
 impl WaitKind {
@@ -80,11 +85,12 @@ impl WaitKind {
             Self::Sleep => "sleep",
             Self::Signal => "signal",
             Self::Jobs => "jobs",
+            Self::Backoff => "backoff",
         }
     }
 
     pub(crate) fn parse(word: &str) -> Option<Self> {
-        [Self::Sleep, Self::Signal, Self::Jobs].into_iter().find(|kind| kind.as_str() == word)
+        [Self::Sleep, Self::Signal, Self::Jobs, Self::Backoff].into_iter().find(|kind| kind.as_str() == word)
     }
 }
 
@@ -114,7 +120,7 @@ pub enum WaitOutcome {
     TimedOut,
     /// All awaited jobs have finished.
     Jobs(Vec<FinishedJob>),
-    /// The sleep ended at this time, in milliseconds since the Unix epoch.
+    /// The sleep or the backoff ended at this time, in milliseconds since the Unix epoch.
     #[serde(untagged)]
     Elapsed(i64),
 }
@@ -184,7 +190,7 @@ pub struct Wait {
     pub kind: WaitKind,
     /// When the wait began.
     pub since: Timestamp,
-    /// When a sleep ends, or a wait for a signal times out.
+    /// When a sleep or a backoff ends, or a wait for a signal times out.
     pub deadline: Option<Timestamp>,
 }
 
@@ -206,7 +212,7 @@ impl Waits {
     fn is_over(&self, wait: &Wait, now: Timestamp) -> bool {
         let is_due = wait.deadline.is_some_and(|deadline| deadline <= now);
         match wait.kind {
-            WaitKind::Sleep => is_due,
+            WaitKind::Sleep | WaitKind::Backoff => is_due,
             WaitKind::Signal => is_due || self.signals.iter().any(|signal| signal.name == wait.name),
             WaitKind::Jobs => self.jobs_of(&wait.name).is_none_or(|jobs| jobs.unfinished() == 0),
         }

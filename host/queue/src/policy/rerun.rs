@@ -1,11 +1,20 @@
-//! Decides whether a manual retry can start at a given step.
+//! Decides which steps a manual retry runs again.
 //!
-//! A replay skips a stored step, and with it every step and wait inside it. A replayed timeout cancels the branch
-//! that it raced with. If a retry deleted only a step in such a place, the job would complete without running it again.
+//! It gives a failed step new tries, unless the handler has acted on the failure: an order that has been refunded
+//! must not be shipped after all. An operator can override that by naming a step to start from.
+//!
+//! Every `steps` here must be sorted by position.
 
 use crate::{Retried, StepRecord};
 
-/// Returns why a job can't be retried from the step `name`, or `None` if it can. `steps` must be sorted by position.
+/// Returns whether a manual retry discards the outcome of `step`, so that the next attempt tries it again.
+///
+/// For a wait that found a job dead or cancelled, this lets the handler see the jobs that were repaired since.
+pub fn is_reopened(steps: &[StepRecord], step: &StepRecord) -> bool {
+    is_uncaught_failure(step) && ancestors(steps, step).all(|outer| !outer.is_settled() || is_uncaught_failure(outer))
+}
+
+/// Returns why a job can't be retried from the step `name`, or `None` if it can.
 pub fn refusal(steps: &[StepRecord], name: &str) -> Option<Retried> {
     let Some(step) = steps.iter().find(|step| step.name == name) else {
         return Some(Retried::NoStep(steps.iter().map(|step| step.name.clone()).collect()));
@@ -15,28 +24,45 @@ pub fn refusal(steps: &[StepRecord], name: &str) -> Option<Retried> {
 }
 
 /// Returns the step to retry from, so that `step` runs again: `step` itself, or an earlier one that may hide it.
-/// [`refusal`] always accepts the result. `steps` must be sorted by position.
+/// [`refusal`] always accepts the result.
+///
+/// A replay skips a settled step, and with it every step inside it. It also ends a race before the loser runs. If a
+/// retry deleted only a step in such a place, the job would complete without running it again.
 pub fn starting_point<'a>(steps: &'a [StepRecord], step: &'a StepRecord) -> &'a StepRecord {
+    let is_replayed = |step: &&StepRecord| step.is_settled() && !is_reopened(steps, step);
     let mut start = step;
-    while let Some(hiding) = steps.iter().find(|other| other.position < start.position && may_hide(other, start)) {
-        start = hiding;
+    loop {
+        let mut earlier = steps.iter().take_while(|other| other.position < start.position).filter(is_replayed);
+        match earlier.find(|other| may_hide(steps, other, start)) {
+            Some(hiding) => start = hiding,
+            None => return start,
+        }
     }
-    start
+}
+
+const fn is_uncaught_failure(step: &StepRecord) -> bool {
+    step.has_failed() && !step.is_caught
+}
+
+/// Returns the steps around `step`, the innermost first.
+fn ancestors<'a>(steps: &'a [StepRecord], step: &'a StepRecord) -> impl Iterator<Item = &'a StepRecord> {
+    // A parent begins before its child. Requiring that also rules out a cycle.
+    let parent = |child: &&StepRecord| {
+        let name = child.parent.as_ref()?;
+        steps.iter().find(|other| other.name == *name && other.position < child.position)
+    };
+    std::iter::successors(parent(&step), parent)
 }
 
 /// Returns whether a replay of `earlier` may skip `step`.
 ///
-/// Handlers don't report nesting or races, so this can also return `true` if the two only ran concurrently.
-fn may_hide(earlier: &StepRecord, step: &StepRecord) -> bool {
-    if !earlier.is_replayed() {
-        return false;
-    }
-    // A nested step ends before its outer step, and gets no turn. Any other step is allowed, so that the operator
-    // doesn't have to repeat a concurrent one.
-    let are_both_steps = earlier.wait.is_none() && step.wait.is_none();
-    let may_be_nested = step.finished_at.is_some() && step.turn.is_none();
-    if are_both_steps && !may_be_nested {
-        return false;
+/// Handlers don't report races, so this can also return `true` if the two only ran concurrently.
+fn may_hide(steps: &[StepRecord], earlier: &StepRecord, step: &StepRecord) -> bool {
+    // Version 0.2.0 didn't store parents. Two steps that it recorded may be nested if they overlap.
+    let knows_parent = step.parent.as_deref() != Some("");
+    // Any other overlap of two steps is allowed, so that the operator doesn't have to repeat a concurrent one.
+    if knows_parent && !earlier.is_wait() && !step.is_wait() {
+        return ancestors(steps, step).any(|outer| outer.name == earlier.name);
     }
     match (earlier.turn, step.turn) {
         (Some(earlier_turn), Some(turn)) => earlier_turn > turn,

@@ -5,7 +5,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use crate::{JobType, Outcome, Status, Timestamp, TypePattern};
+use crate::{JobType, NextTry, Outcome, Status, Timestamp, TypePattern};
 
 /// Exponential backoff. The delay before the next attempt is `min(max, base * 2^(attempts - 1))`, plus or minus a
 /// random fraction of up to `jitter`.
@@ -124,6 +124,17 @@ impl Next {
         match self {
             Self::Retry(delay) => Some(now.after(delay.min(MAX_DELAY))),
             Self::Dead => None,
+        }
+    }
+}
+
+impl NextTry {
+    /// Returns when the next try is due, or `None` if there is none.
+    pub fn due(self, now: Timestamp) -> Option<Timestamp> {
+        match self {
+            Self::After(delay) => Some(now.after(delay.min(MAX_DELAY))),
+            Self::Snooze(delay) => Some(now.after(snooze_delay(delay))),
+            Self::Never => None,
         }
     }
 }

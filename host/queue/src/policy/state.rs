@@ -64,7 +64,7 @@ impl Status {
             (Self::Pending | Self::Failed, Event::Claim) => Some(Self::Running),
             (Self::Running, Event::Complete) => Some(Self::Completed),
             (Self::Running, Event::FailRetryably) => Some(Self::Failed),
-            (Self::Running, Event::FailPermanently) => Some(Self::Dead),
+            (Self::Running, Event::FailPermanently) | (Self::Pending, Event::Abort) => Some(Self::Dead),
             (Self::Running, Event::Snooze | Event::Requeue) => Some(Self::Pending),
             (Self::Pending | Self::Failed | Self::Running, Event::Cancel) => Some(Self::Cancelled),
             (Self::Failed | Self::Dead | Self::Cancelled, Event::Retry) => Some(Self::Pending),
@@ -129,6 +129,8 @@ pub enum Event {
     Snooze,
     /// A worker that is shutting down returns the job to the queue.
     Requeue,
+    /// An external worker finds a fatal mistake in a handler whose job it has just suspended.
+    Abort,
     /// The job is cancelled on request.
     Cancel,
     /// The job is retried manually.
@@ -137,13 +139,14 @@ pub enum Event {
 
 impl Event {
     /// Every event.
-    pub const ALL: [Self; 8] = [
+    pub const ALL: [Self; 9] = [
         Self::Claim,
         Self::Complete,
         Self::FailRetryably,
         Self::FailPermanently,
         Self::Snooze,
         Self::Requeue,
+        Self::Abort,
         Self::Cancel,
         Self::Retry,
     ];

@@ -1,12 +1,9 @@
-//! Pure rules for waits: when a signal is accepted, which wait is over first, which jobs a handler may read, and which
-//! waits a retry reopens.
+//! Pure rules for waits: when a signal is accepted, which wait is over first, and which jobs a handler may read.
 
 use std::collections::{BTreeMap, HashMap};
 use std::time::Duration;
 
-use crate::{
-    Delivery, Id, Signal, Status, StepRecord, StepWait, Timestamp, TypeSet, WaitCondition, WaitKind, WaitReply,
-};
+use crate::{Delivery, Id, Signal, Status, StepWait, Timestamp, TypeSet, WaitCondition, WaitKind, WaitReply};
 
 /// The maximum size of the ids in all of a job's waits for jobs, in bytes.
 pub const MAX_AWAITED_BYTES: usize = 16 << 20;
@@ -68,6 +65,8 @@ pub struct StoredWait {
     pub value: Option<Vec<u8>>,
     /// The place of the outcome in the order in which the handler received outcomes.
     pub turn: Option<u32>,
+    /// Whether it is the backoff of a step that contains steps, and that has failed in the running attempt.
+    pub needs_replay: bool,
 }
 
 /// Returns the reply to `request` if any of its waits has a stored outcome. Of several, the earliest is chosen, so that
@@ -85,17 +84,30 @@ pub fn replay(request: &StepWait, stored: &HashMap<String, StoredWait>) -> Optio
     Some(WaitReply::Done(index, value.clone()))
 }
 
-/// Returns when a sleep ends or a wait for a signal times out. It counts from the first attempt that reached the wait.
-pub fn deadline(condition: &WaitCondition, stored: Option<&StoredWait>, now: Timestamp) -> Option<Timestamp> {
+/// Returns when a sleep or a backoff ends, or a wait for a signal times out. It counts from the first attempt that
+/// reached the wait.
+///
+/// A step that contains steps is tried again only by a later attempt, because its next try has to replay them.
+pub fn deadline(
+    request: &StepWait,
+    condition: &WaitCondition,
+    stored: Option<&StoredWait>,
+    now: Timestamp,
+) -> Option<Timestamp> {
     if let Some(stored) = stored
         && stored.kind == Some(condition.kind())
     {
-        return stored.deadline;
+        return match (stored.needs_replay, request.suspends) {
+            (false, _) => stored.deadline,
+            (true, false) => None,
+            (true, true) => stored.deadline.max(Some(now.after(Duration::from_millis(1)))),
+        };
     }
     let duration = match condition {
         WaitCondition::Sleep(duration) => *duration,
         WaitCondition::Signal { timeout } => (*timeout)?,
         WaitCondition::Jobs(_) => return None,
+        WaitCondition::Backoff => Duration::ZERO,
     };
     Some(now.after(duration).min(Timestamp::LATEST_DUE))
 }
@@ -152,18 +164,6 @@ pub fn races<'a>(waits: impl Iterator<Item = &'a [Id]>, candidates: &HashMap<Id,
         }
     }
     races
-}
-
-/// Returns the waits that a manual retry reopens, so that the handler sees the jobs that were repaired since. These are
-/// the waits that found a job dead or cancelled, unless a later step has an outcome that may depend on that.
-pub fn reopened(steps: &[StepRecord]) -> impl Iterator<Item = &StepRecord> {
-    let last = steps.iter().rev().take_while(|step| step.wait == Some(WaitKind::Jobs) || !step.is_replayed());
-    last.filter(|step| has_failed_jobs(step))
-}
-
-/// Returns whether `step` is a wait that found a job dead or cancelled.
-pub fn has_failed_jobs(step: &StepRecord) -> bool {
-    step.wait == Some(WaitKind::Jobs) && step.failures > 0
 }
 
 /// An existing job that a handler asks to wait for.

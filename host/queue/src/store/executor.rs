@@ -82,19 +82,17 @@ pub trait Executor: Send + Sync + 'static {
     /// Returns a running job's steps in the order they first began, or `None` if the lease is stale.
     async fn load_steps(&self, lease: Lease) -> Result<Option<Vec<StoredStep>>, StoreError>;
 
-    /// Begins a step of a running job. Idempotent within an attempt, and a no-op for a step that has a value.
+    /// Begins a try of a step of a running job. Does nothing if the step is settled, its backoff isn't over, or this
+    /// attempt has already begun the try.
     ///
-    /// The attempt's earlier failures are [caught](crate::CaughtFailure) from then on.
+    /// If the step is new, the earlier failures beside it are [caught](crate::StepRecord::is_caught) from then on.
     async fn begin_step(&self, step: StepBegin) -> Result<StepWrite, StoreError>;
 
-    /// Stores the value of a begun step and extends the lease. An existing value is never overwritten.
+    /// Stores the value of a begun step and extends the lease. An existing outcome is never overwritten.
     async fn finish_step(&self, step: StepFinish) -> Result<StepWrite, StoreError>;
 
-    /// Stores the failure of a begun step. Does nothing if the step has already ended.
+    /// Stores that a try of a step has failed. Does nothing if the try has already ended.
     async fn fail_step(&self, step: StepFail) -> Result<StepWrite, StoreError>;
-
-    /// Lets the next attempt run these steps again, although their failures were [caught](crate::CaughtFailure).
-    async fn retry_steps(&self, lease: Lease, names: Vec<String>) -> Result<StepWrite, StoreError>;
 
     /// Waits for the first of several sleeps, signals and sets of jobs. Each is a step. Idempotent.
     ///
@@ -102,8 +100,9 @@ pub trait Executor: Send + Sync + 'static {
     /// reply tells the worker how to suspend the job.
     async fn wait(&self, wait: StepWait) -> Result<WaitReply, StoreError>;
 
-    /// Deletes the named steps of a running job, so that they run again when the handler next reaches them.
-    async fn forget_steps(&self, lease: Lease, names: Vec<String>) -> Result<StepWrite, StoreError>;
+    /// Makes a job dead whose attempt with this lease was snoozed. The lease counts as lost if the job has been claimed
+    /// or has finished since.
+    async fn abort_suspended(&self, lease: Lease, error: String) -> Result<AttemptWrite, StoreError>;
 
     /// Marks a running job as completed, and deletes its steps if `receipt` requests that.
     ///

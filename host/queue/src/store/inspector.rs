@@ -6,8 +6,7 @@ use async_trait::async_trait;
 
 use crate::{
     AttemptPage, AttemptRecord, ChangeCursor, Filter, Id, Job, JobLink, JobSummary, LogCursor, LogPage, ManualChange,
-    Obstacle, Page, Relatives, Resolved, ScheduleSpec, Selected, StepRecord, StepTotals, StoreError, StoredStep,
-    Timestamp, Waits,
+    Obstacle, Page, Relatives, Resolved, ScheduleSpec, Selected, StepRecord, StoreError, StoredStep, Timestamp, Waits,
 };
 
 /// Reads jobs and their history. Never writes.
@@ -72,9 +71,6 @@ pub trait Inspector: Send + Sync + 'static {
     /// Returns those of a job's steps that have these `names`, with their values, in the order of `names`. Use the
     /// sizes from [`steps`](Self::steps) to decide how many to request at once.
     async fn step_values(&self, id: &Id, names: Vec<String>) -> Result<Vec<StoredStep>, StoreError>;
-
-    /// Adds up a job's steps, which is much cheaper than listing them.
-    async fn step_totals(&self, id: &Id) -> Result<StepTotals, StoreError>;
 
     /// Returns what a job is waiting for or has waited for, and the signals that it has received.
     async fn waits(&self, id: &Id) -> Result<Waits, StoreError>;

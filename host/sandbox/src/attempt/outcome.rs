@@ -123,6 +123,11 @@ impl From<EarlyReturn> for GuestReturn {
     }
 }
 
+/// Raised by a step call that the host refuses, to end the attempt with this outcome. A guest can't catch it.
+#[derive(Debug, thiserror::Error)]
+#[error("the host refused a step")]
+pub(crate) struct Refused(pub(crate) GuestOutcome);
+
 impl Interrupt {
     /// Returns the outcome of an attempt that was interrupted while the host, rather than the guest, was waiting for
     /// the file system. `doing` starts the error message, as in "writing the `stdout` file".
@@ -293,6 +298,9 @@ impl EndedAttempt<'_> {
                 Interrupt::Deadline => self.timed_out(),
             };
         }
+        if let Some(Refused(outcome)) = error.downcast_ref() {
+            return outcome.clone();
+        }
         if let Some(&I32Exit(status)) = error.downcast_ref() {
             return match self.kind {
                 Kind::Program => self.program_exited(status),
@@ -431,13 +439,14 @@ impl EndedAttempt<'_> {
         }
         let limit = ByteSize::b(self.limits.max_result as u64);
         let message = format!("the return value of the handler is far larger than `max_result` allows ({limit})");
-        Some(GuestOutcome::failed(message))
+        Some(GuestOutcome::Fatal(message))
     }
 
+    /// The outcome is fatal, because every retry would repeat the job's work and then fail in the same way.
     fn result_too_large(&self, len: u64) -> GuestOutcome {
         let limit = ByteSize::b(self.limits.max_result as u64);
         let remedy = if self.kind == Kind::Program { format!("; raise it, or {USE_STDOUT}") } else { String::new() };
-        GuestOutcome::failed(format!("the result is {len} bytes, more than `max_result` allows ({limit}){remedy}"))
+        GuestOutcome::Fatal(format!("the result is {len} bytes, more than `max_result` allows ({limit}){remedy}"))
     }
 
     /// Builds the error message for a trap from three parts: the last output on stderr, the cause of the trap, and the

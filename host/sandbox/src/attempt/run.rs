@@ -51,6 +51,9 @@ const EXTRA_COPY: usize = 64 << 10;
 /// `memory.copy` can't be interrupted, and takes seconds on gigabytes.
 const LARGE_MEMORY: usize = 256 << 20;
 
+const UNFINISHED_WORK: &str = "the handler has returned, but work that it had started was still running at the time \
+                               limit, and was stopped; await whatever the job needs";
+
 impl Sandbox {
     /// Runs one attempt on a fresh instance and reports how it ended. Waits for a free slot first; the clock starts
     /// after that.
@@ -103,6 +106,13 @@ impl Sandbox {
             result = Err(interrupt.into());
         }
 
+        if result.as_ref().is_err_and(|error| matches!(error.downcast_ref(), Some(Interrupt::Deadline)))
+            && let Some(returned) = store.data_mut().returned.take()
+        {
+            output.log("warn", UNFINISHED_WORK.to_owned());
+            result = Ok(GuestReturn::Handler(Ok(returned)));
+        }
+
         let duration = start.elapsed();
         let frames = match (&result, plugin.language()) {
             (Ok(_), _) => String::new(),
@@ -110,6 +120,12 @@ impl Sandbox {
             (Err(error), None) => trace::frames(error, plugin.debug_info(), output.handle()).await,
         };
         let mut report = report(plugin, &command, duration, &store, self.max_handles(limits), result, &frames);
+
+        if matches!(report.outcome, GuestOutcome::Completed(_))
+            && let Err(outcome) = Box::pin(check_replay(&mut store.data_mut().steps, output.handle())).await
+        {
+            report.outcome = outcome;
+        }
 
         if let Some(stdout) = stdout
             && matches!(report.outcome, GuestOutcome::Completed(_))
@@ -195,6 +211,15 @@ impl Sandbox {
 
     fn max_handles(&self, limits: &Limits) -> usize {
         self.handles.min(limits.max_handles)
+    }
+}
+
+/// Checks that a handler that has returned has reached every recorded step. Those may have yet to be loaded.
+async fn check_replay(steps: &mut StepGate, handle: &AttemptHandle) -> Result<(), GuestOutcome> {
+    tokio::select! {
+        biased;
+        checked = steps.complete() => checked,
+        () = handle.wait_for_stop() => Err(GuestOutcome::Stopped),
     }
 }
 

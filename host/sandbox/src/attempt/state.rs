@@ -50,6 +50,8 @@ pub(crate) struct Host {
     pub(crate) output: Arc<Output>,
     pub(crate) follow_ups: FollowUpGate,
     pub(crate) steps: StepGate,
+    /// The handler's result, if the guest has reported it before it has finished its other work.
+    pub(crate) returned: Option<String>,
     /// The frames that the engine of a script last reported.
     pub(crate) script_frames: String,
     pub(crate) script_source: Source,
@@ -106,6 +108,7 @@ impl Host {
             output,
             follow_ups,
             steps,
+            returned: None,
             script_frames: String::new(),
             script_source: Source::default(),
             times,

@@ -124,7 +124,7 @@ pub(super) fn trap_in_component(
         if import.kind == ItemKind::Resource {
             instance.resource(&import.name, ResourceType::host::<UnknownResource>(), |_, _| Ok(()))?;
         } else if let Some(trap) = RemovedCall::of(import) {
-            instance.func_new(&import.name, move |_, _, _, _| Err(trap.into()))?;
+            instance.func_new(&import.name, move |_, _, _, _| Err(trap.clone().into()))?;
         } else {
             let trap = UnknownCall::new(import.interface.as_deref(), &import.name);
             instance.func_new(&import.name, move |_, _, _, _| Err(trap.clone().into()))?;

@@ -1,17 +1,19 @@
 //! Steps for running a handler without a queue.
 
-use std::collections::BTreeSet;
+use std::collections::BTreeMap;
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 use async_trait::async_trait;
 use parking_lot::Mutex;
 
-use super::steps::{
-    CaughtFailure, StartedStep, StepError, StepFailure, StepLimits, StepOrder, Steps, Wait, WaitFor, WaitMode, Waited,
-};
+use super::replay::RecordedStep;
+use super::steps::{StepError, StepFailure, StepLimits, StepRetry, StepState, Steps, Wait, WaitFor, WaitMode, Waited};
 
-/// A [`Steps`] store for one attempt that keeps steps in memory. Sleeps follow this host's clock. Nothing sends signals
-/// or finishes jobs, so other waits are only over if their outcome is already stored.
+/// A [`Steps`] store for one attempt that keeps steps in memory.
+///
+/// Sleeps follow this host's clock. Nothing sends signals or finishes jobs, so other waits are only over if their
+/// outcome is already stored. There is no retry policy: a failure is final unless it names a delay, and the step is then
+/// due in the next attempt.
 #[derive(Debug, Default)]
 pub struct MemorySteps(Mutex<State>);
 
@@ -20,36 +22,66 @@ pub struct MemorySteps(Mutex<State>);
 pub struct MemoryStep {
     /// The name of the step.
     pub name: String,
-    /// How many attempts have begun the step.
+    /// The step that contains it.
+    pub parent: Option<String>,
+    /// Whether it is a sleep, or a wait for a signal or for jobs.
+    pub is_wait: bool,
+    /// How many tries have begun, except those that snoozed.
     pub begun: u32,
+    /// How many of those have failed.
+    pub failures: u32,
     /// The value, once the step has finished.
     pub value: Option<Vec<u8>>,
-    /// Why the step failed.
+    /// The failure, once it is final.
     pub failure: Option<StepFailure>,
-    /// The step or wait with which the handler went on after the failure.
-    pub caught_by: Option<String>,
-    /// The place of the outcome in the job's [history](Steps::history).
+    /// The place of the outcome in the order in which the handler received outcomes.
     pub turn: Option<u32>,
     /// When a sleep ends, in milliseconds since the Unix epoch.
     pub wake_up_ms: Option<u64>,
 }
 
+impl MemoryStep {
+    /// Gives a step that has failed for good its tries back, as a manual retry does.
+    pub fn reopen(&mut self) {
+        self.begun = self.begun.saturating_sub(self.failures);
+        self.failures = 0;
+        self.failure = None;
+        self.turn = None;
+    }
+
+    fn recorded(&self) -> RecordedStep {
+        RecordedStep {
+            name: self.name.clone(),
+            parent: self.parent.clone(),
+            is_wait: self.is_wait,
+            is_settled: self.value.is_some() || self.failure.is_some(),
+            turn: self.turn,
+            was_interrupted: self.begun > self.failures,
+        }
+    }
+}
+
 #[derive(Debug, Default)]
 struct State {
     steps: Vec<MemoryStep>,
-    /// The steps that have failed in this attempt, and that the handler hasn't moved past.
-    uncaught: BTreeSet<String>,
+    /// The delay of each step that has failed in this attempt, and is to be tried again.
+    backoffs: BTreeMap<String, Duration>,
 }
 
 impl MemorySteps {
     /// Creates a store with the steps of earlier attempts.
     pub fn new(steps: Vec<MemoryStep>) -> Self {
-        Self(Mutex::new(State { steps, uncaught: BTreeSet::new() }))
+        Self(Mutex::new(State { steps, backoffs: BTreeMap::new() }))
     }
 
     /// Returns the steps in the order in which they first began.
     pub fn steps(&self) -> Vec<MemoryStep> {
         self.0.lock().steps.clone()
+    }
+
+    /// Returns how many tries of the step `name` have failed.
+    pub fn failures(&self, name: &str) -> u32 {
+        self.0.lock().find(name).map_or(0, |step| step.failures)
     }
 }
 
@@ -61,7 +93,7 @@ impl State {
     fn find_or_add(&mut self, name: &str) -> Result<&mut MemoryStep, StepError> {
         let index = self.steps.iter().position(|step| step.name == name).unwrap_or(self.steps.len());
         if index == StepLimits::STEPS {
-            return Err(StepError::TooMany(StepLimits::STEPS as u32));
+            return Err(StepError::TooMany);
         }
         if index == self.steps.len() {
             self.steps.push(MemoryStep { name: name.to_owned(), ..MemoryStep::default() });
@@ -69,32 +101,19 @@ impl State {
         Ok(&mut self.steps[index])
     }
 
-    fn next_turn(&self, order: StepOrder) -> Option<u32> {
-        match order {
-            StepOrder::Ordered => Some(self.steps.iter().filter_map(|step| step.turn).max().unwrap_or(0) + 1),
-            StepOrder::Unordered => None,
-        }
+    fn next_turn(&self) -> u32 {
+        self.steps.iter().filter_map(|step| step.turn).max().unwrap_or(0) + 1
     }
 
-    fn catch_failures(&mut self, caught_by: &str) {
-        let uncaught = std::mem::take(&mut self.uncaught);
-        for step in self.steps.iter_mut().filter(|step| uncaught.contains(&step.name)) {
-            step.caught_by = Some(caught_by.to_owned());
-        }
-    }
-
-    fn finish(&mut self, name: &str, value: Vec<u8>, order: StepOrder) -> Result<(), StepError> {
+    fn finish(&mut self, name: &str, value: Vec<u8>) -> Result<(), StepError> {
         let total: usize = self.steps.iter().filter_map(|step| step.value.as_ref()).map(Vec::len).sum();
-        let turn = self.next_turn(order);
-        let step = self.find_or_add(name)?;
-        if step.value.is_some() {
-            return Ok(());
-        }
         if total + value.len() > StepLimits::TOTAL {
-            return Err(StepError::TooLarge(StepLimits::TOTAL as u64));
+            return Err(StepError::TotalTooLarge);
         }
+        let turn = self.next_turn();
+        let step = self.find_or_add(name)?;
         step.value = Some(value);
-        step.turn = turn;
+        step.turn = Some(turn);
         Ok(())
     }
 
@@ -111,10 +130,8 @@ impl State {
     fn begin_waits(&mut self, waits: &[Wait], now_ms: u64) -> Result<Option<(u64, usize)>, StepError> {
         let mut sleeps = Vec::new();
         for (index, Wait { name, condition }) in waits.iter().enumerate() {
-            if self.find(name).is_none() {
-                self.catch_failures(name);
-            }
             let step = self.find_or_add(name)?;
+            step.is_wait = *condition != WaitFor::Backoff;
             if let WaitFor::Sleep(duration) = condition {
                 sleeps.push((*step.wake_up_ms.get_or_insert(now_ms.saturating_add(millis(*duration))), index));
             }
@@ -125,61 +142,60 @@ impl State {
 
 #[async_trait]
 impl Steps for MemorySteps {
-    async fn begin(&self, name: &str) -> Result<StartedStep, StepError> {
+    async fn recorded(&self) -> Result<Vec<RecordedStep>, StepError> {
+        Ok(self.0.lock().steps.iter().map(MemoryStep::recorded).collect())
+    }
+
+    async fn begin(&self, name: &str, parent: Option<&str>) -> Result<StepState, StepError> {
         let mut state = self.0.lock();
         let step = state.find_or_add(name)?;
-        if step.value.is_some() {
-            return Ok(StartedStep { value: step.value.clone(), ..StartedStep::default() });
+        if let Some(value) = &step.value {
+            return Ok(StepState::Finished(value.clone()));
         }
-        if let Some(failure) = step.failure.clone()
-            && let Some(caught_by) = step.caught_by.clone()
-        {
-            return Ok(StartedStep { failure: Some(CaughtFailure { failure, caught_by }), ..StartedStep::default() });
+        if let Some(failure) = &step.failure {
+            return Ok(StepState::Failed(failure.clone()));
         }
-        let interrupted = step.begun;
-        *step = MemoryStep { name: name.to_owned(), begun: interrupted.saturating_add(1), ..MemoryStep::default() };
-        state.catch_failures(name);
-        Ok(StartedStep { interrupted, ..StartedStep::default() })
+        let earlier_tries = step.begun;
+        step.begun = earlier_tries.saturating_add(1);
+        step.parent = parent.map(str::to_owned);
+        Ok(StepState::Open { earlier_tries })
     }
 
-    async fn finish(&self, name: &str, value: Vec<u8>, order: StepOrder) -> Result<(), StepError> {
-        self.0.lock().finish(name, value, order)
+    async fn finish(&self, name: &str, value: Vec<u8>) -> Result<(), StepError> {
+        self.0.lock().finish(name, value)
     }
 
-    async fn fail(&self, name: &str, failure: StepFailure, order: StepOrder) -> Result<(), StepError> {
+    async fn fail(
+        &self,
+        name: &str,
+        failure: StepFailure,
+        retry: StepRetry,
+        _tries: Option<u32>,
+    ) -> Result<bool, StepError> {
         let mut state = self.0.lock();
-        let turn = state.next_turn(order);
+        let turn = state.next_turn();
         let step = state.find_or_add(name)?;
-        if step.value.is_none() && step.failure.is_none() {
-            step.failure = Some(failure);
-            step.turn = turn;
-            state.uncaught.insert(name.to_owned());
-        }
-        Ok(())
+        let delay = match retry {
+            StepRetry::Backoff | StepRetry::Never => {
+                step.failures += 1;
+                step.failure = Some(failure);
+                step.turn = Some(turn);
+                return Ok(true);
+            }
+            StepRetry::After(delay) => {
+                step.failures += 1;
+                delay
+            }
+            StepRetry::Snooze(delay) => {
+                step.begun = step.begun.saturating_sub(1);
+                delay
+            }
+        };
+        state.backoffs.insert(name.to_owned(), delay);
+        Ok(false)
     }
 
-    async fn retry(&self, name: &str) -> Result<(), StepError> {
-        if let Some(step) = self.0.lock().steps.iter_mut().find(|step| step.name == name) {
-            step.caught_by = None;
-        }
-        Ok(())
-    }
-
-    async fn history(&self) -> Result<Vec<String>, StepError> {
-        let mut steps = self.steps();
-        steps.retain(|step| step.turn.is_some() && (step.value.is_some() || step.caught_by.is_some()));
-        steps.sort_by_key(|step| step.turn);
-        Ok(steps.into_iter().map(|step| step.name).collect())
-    }
-
-    async fn forget(&self, name: &str) -> Result<(), StepError> {
-        let mut state = self.0.lock();
-        state.steps.retain(|step| step.name != name);
-        state.uncaught.remove(name);
-        Ok(())
-    }
-
-    async fn wait(&self, waits: &[Wait], mode: WaitMode) -> Result<Waited, StepError> {
+    async fn wait(&self, waits: &[Wait], _mode: WaitMode) -> Result<Waited, StepError> {
         let mut state = self.0.lock();
         if let Some(first) = state.replay(waits) {
             return Ok(Waited::Done(first));
@@ -190,15 +206,12 @@ impl Steps for MemorySteps {
             && wake_up_ms <= now_ms
         {
             let value = wake_up_ms.to_string().into_bytes();
-            state.finish(&waits[index].name, value.clone(), StepOrder::Ordered)?;
+            state.finish(&waits[index].name, value.clone())?;
             return Ok(Waited::Done((index, value)));
         }
-        if mode == WaitMode::Suspend
-            && let Some(first) = waits.first()
-        {
-            state.catch_failures(&first.name);
-        }
-        Ok(Waited::Suspend(first_sleep.map_or(Duration::MAX, |(time, _)| Duration::from_millis(time - now_ms))))
+        let sleep = first_sleep.map_or(Duration::MAX, |(time, _)| Duration::from_millis(time - now_ms));
+        let backoffs = waits.iter().filter_map(|wait| state.backoffs.get(&wait.name).copied());
+        Ok(Waited::Suspend(backoffs.fold(sleep, Duration::min)))
     }
 }
 

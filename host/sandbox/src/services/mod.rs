@@ -2,6 +2,7 @@
 
 pub(crate) mod follow_ups;
 pub(crate) mod memory_steps;
+pub(crate) mod replay;
 pub(crate) mod step_gate;
 pub(crate) mod steps;
 pub(crate) mod waits;

@@ -6,19 +6,20 @@ use std::time::Duration;
 use async_trait::async_trait;
 use serde::{Deserialize, Serialize};
 
+use super::replay::RecordedStep;
+use crate::GuestOutcome;
+
 /// Limits of the steps of one job.
 #[derive(Clone, Copy, Debug)]
 pub struct StepLimits;
 
 impl StepLimits {
-    /// The maximum length of a name, in bytes.
+    /// The maximum length of the name of a step, and of the name and the code of a failure, in bytes.
     pub const NAME: usize = 128;
     /// The maximum size of one value, in bytes. It has room for the ids of [`AWAITED`](Self::AWAITED) jobs.
     pub const VALUE: usize = 512 << 10;
     /// The length to which the message of a failure is cut, in bytes.
     pub const MESSAGE: usize = 1 << 10;
-    /// The maximum size of the details of a failure, in bytes.
-    pub const DETAILS: usize = 8 << 10;
     /// The maximum number of steps per job, including unfinished ones.
     pub const STEPS: usize = 1_000;
     /// The maximum total size of a job's values, in bytes.
@@ -34,10 +35,8 @@ impl StepLimits {
     pub fn check_name(name: &str) -> Result<(), StepError> {
         let limit = Self::NAME;
         match name.len() {
-            0 => Err(StepError::Invalid("the name of the step is empty".to_owned())),
-            len if len > limit => {
-                Err(StepError::Invalid(format!("the name of the step has {len} bytes, more than {limit}")))
-            }
+            0 => Err(StepError::Invalid("its name is empty".to_owned())),
+            len if len > limit => Err(StepError::Invalid(format!("its name has {len} bytes, more than {limit}"))),
             _ => Ok(()),
         }
     }
@@ -77,85 +76,162 @@ impl StepLimits {
     ///
     /// Returns [`StepError::TooLarge`] if it exceeds [`VALUE`](Self::VALUE).
     pub const fn check_value(value: &[u8]) -> Result<(), StepError> {
-        if value.len() > Self::VALUE { Err(StepError::TooLarge(Self::VALUE as u64)) } else { Ok(()) }
+        if value.len() > Self::VALUE { Err(StepError::TooLarge) } else { Ok(()) }
     }
 }
 
-/// A step that an attempt has begun.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct StartedStep {
-    /// The value that an earlier attempt stored. The step must not run again.
-    pub value: Option<Vec<u8>>,
-    /// The failure that an earlier attempt has moved past. The step must not run again.
-    pub failure: Option<CaughtFailure>,
-    /// The number of earlier attempts that began the step and didn't finish it.
-    pub interrupted: u32,
+/// A handler's request to begin a step.
+#[derive(Clone, Copy, Debug)]
+pub struct Begin<'a> {
+    /// The name of the step.
+    pub name: &'a str,
+    /// The running step that contains it.
+    pub parent: Option<&'a str>,
+    /// Whether the step must not run again after it was interrupted.
+    pub is_once: bool,
+}
+
+impl<'a> Begin<'a> {
+    /// Returns the request for an ordinary step that isn't inside another.
+    pub const fn of(name: &'a str) -> Self {
+        Self { name, parent: None, is_once: false }
+    }
+}
+
+/// What a handler finds when it begins a step.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum StepState {
+    /// The step has to run.
+    Open {
+        /// How many earlier tries failed or were interrupted.
+        earlier_tries: u32,
+    },
+    /// The step has finished with this value.
+    Finished(Vec<u8>),
+    /// The step has failed, and won't be tried again.
+    Failed(StepFailure),
+    /// The next try isn't due. The handler has to [wait for it](WaitFor::Backoff).
+    Backoff,
 }
 
 /// Why a step failed.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct StepFailure {
-    /// The message, for operators.
+    /// The class or kind of the error, such as `TypeError`. May be empty.
+    pub name: String,
+    /// The error's message.
     pub message: String,
-    /// What the handler's SDK needs in order to rebuild the error. May be empty.
-    pub details: String,
+    /// The error's code as JSON text: a string or a number.
+    pub code: Option<String>,
+    /// The status of the HTTP response that caused the error.
+    pub status: Option<u16>,
 }
 
 impl StepFailure {
-    /// Cuts the message to [`StepLimits::MESSAGE`], and drops details that exceed [`StepLimits::DETAILS`].
+    /// Cuts the name and the message to their [limits](StepLimits), and drops a code that is too long or invalid.
     #[must_use]
     pub fn within_limits(mut self) -> Self {
+        use serde_json::Value;
+
+        self.name.truncate(self.name.floor_char_boundary(StepLimits::NAME));
         self.message.truncate(self.message.floor_char_boundary(StepLimits::MESSAGE));
-        if self.details.len() > StepLimits::DETAILS {
-            self.details = String::new();
-        }
+        self.code = self.code.filter(|code| {
+            code.len() <= StepLimits::NAME
+                && matches!(serde_json::from_str(code), Ok(Value::String(_) | Value::Number(_)))
+        });
         self
     }
 }
 
-/// A failure that the handler has moved past.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct CaughtFailure {
-    /// The failure.
-    pub failure: StepFailure,
-    /// The name of the step or wait with which the handler went on.
-    pub caught_by: String,
-}
-
-/// Whether the outcome of a step becomes part of the job's [history](Steps::history).
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum StepOrder {
-    /// The handler gets the outcome in turn with those of other steps and waits.
-    Ordered,
-    /// The handler gets the outcome as soon as it asks for it.
-    Unordered,
-}
-
-impl StepOrder {
-    /// Returns [`Ordered`](Self::Ordered) if `is_ordered` is true.
-    pub const fn of(is_ordered: bool) -> Self {
-        if is_ordered { Self::Ordered } else { Self::Unordered }
+impl std::fmt::Display for StepFailure {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        if self.name.is_empty() { f.write_str(&self.message) } else { write!(f, "{}: {}", self.name, self.message) }
     }
 }
 
-/// Why a call about a step failed. The guest gets this error.
+/// When a step that has failed is tried again.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum StepRetry {
+    /// After the backoff of the job's type, if the step has tries left.
+    Backoff,
+    /// After this delay, if the step has tries left.
+    After(Duration),
+    /// After this delay. The try isn't counted.
+    Snooze(Duration),
+    /// The failure is final.
+    Never,
+}
+
+/// Why a call about a step was refused. Each ends the attempt, as [`of`](Self::of) decides.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum StepError {
-    /// The value, or all values of the job together, exceed this number of bytes.
-    #[error("the value of the step is too large: it, or all values of the job together, exceed {0} bytes")]
-    TooLarge(u64),
-    /// The job has this number of steps, which is the maximum.
-    #[error("the job has {0} steps, which is the maximum")]
-    TooMany(u32),
-    /// This attempt has already begun a step with this name.
-    #[error("duplicate step: this attempt has already begun a step with this name; give each step its own name")]
+    /// The handler has gone on without reaching steps that an earlier attempt recorded.
+    #[error(
+        "the replay has left its history: the handler {action} without reaching {names}. If its code has changed, \
+         restore it, and guard the change with `patched`. If its path depends on the time, a random value or a query, \
+         get that from a step. `jobq retry ID --from {first}` discards that step and all later ones"
+    )]
+    Missed {
+        /// What the handler did instead, such as `returned`.
+        action: String,
+        /// The first few steps that it has missed, quoted.
+        names: String,
+        /// The name of the first of them.
+        first: String,
+    },
+    /// The handler has used a recorded name for something else, which is described here.
+    #[error(
+        "the replay has left its history: {0} in an earlier attempt. Restore the handler's code, and guard the change \
+         with `patched`"
+    )]
+    Diverged(String),
+    /// A step that must run only once was interrupted.
+    #[error("it was interrupted, and must not be repeated")]
+    Interrupted,
+    /// The value exceeds [`StepLimits::VALUE`].
+    #[error("its value has more than {} bytes; store the data elsewhere, and return a reference", StepLimits::VALUE)]
+    TooLarge,
+    /// The job's values together would exceed [`StepLimits::TOTAL`].
+    #[error("the values of the job's steps would have more than {} bytes; return less", StepLimits::TOTAL)]
+    TotalTooLarge,
+    /// The job already has [`StepLimits::STEPS`] steps.
+    #[error("a job can have at most {} steps; work in batches, or in child jobs", StepLimits::STEPS)]
+    TooMany,
+    /// This attempt has already begun a step or wait with this name.
+    #[error("this attempt has already used that name; give each step and wait its own")]
     Duplicate,
+    /// The step to finish or fail hasn't begun, or has already ended.
+    #[error("it isn't running")]
+    NotOpen,
+    /// The step that is said to contain this one hasn't begun, or has already ended.
+    #[error("the step around it isn't running; await everything that a step starts")]
+    ParentNotOpen,
     /// The attempt no longer owns its job. Nothing was stored.
     #[error("this attempt no longer owns its job")]
     LeaseLost,
     /// The name, the value or one of the step's follow-ups is invalid.
     #[error("{0}")]
     Invalid(String),
+}
+
+impl StepError {
+    /// Returns how the attempt ends after this error about the step, wait or patch `name`. `kind` says which it is.
+    pub fn of(self, kind: &str, name: &str) -> GuestOutcome {
+        match self {
+            Self::Missed { .. } | Self::Diverged(_) | Self::LeaseLost => self.of_job(),
+            Self::Interrupted => GuestOutcome::Fatal(format!(
+                "step `{name}` was interrupted in an earlier attempt, may have had its effects, and must not be \
+                 repeated; if it had none, `jobq retry ID --from {name}` runs it again"
+            )),
+            _ => GuestOutcome::Fatal(format!("{kind} `{name}` was refused: {self}")),
+        }
+    }
+
+    /// Returns how the attempt ends after this error about the job's history as a whole. It is retried, because a
+    /// deployment may be rolled back meanwhile.
+    pub fn of_job(self) -> GuestOutcome {
+        GuestOutcome::failed(self.to_string())
+    }
 }
 
 /// A step that waits.
@@ -165,6 +241,14 @@ pub struct Wait {
     pub name: String,
     /// What it waits for.
     pub condition: WaitFor,
+}
+
+impl Wait {
+    /// Returns the first few names of `waits`, for an error message that puts them between backticks.
+    pub fn names(waits: &[Self]) -> String {
+        let names: Vec<&str> = waits.iter().take(3).map(|wait| wait.name.as_str()).collect();
+        names.join("`, `")
+    }
 }
 
 /// What a step waits for.
@@ -179,6 +263,8 @@ pub enum WaitFor {
     },
     /// The end of the jobs with these ids.
     Jobs(Vec<String>),
+    /// The next try of the step with the wait's name.
+    Backoff,
 }
 
 /// What happens to the job if none of its waits is over.
@@ -204,56 +290,48 @@ pub enum Waited<T = (usize, Vec<u8>)> {
     Suspend(Duration),
 }
 
-/// Stores the steps of one job. The caller has already validated the names.
+/// Stores the steps of one job. The caller has already validated the names, and checked the [replay](crate::Replay).
 #[async_trait]
 pub trait Steps: Send + Sync {
-    /// Begins a step, or returns what an earlier attempt stored.
+    /// Returns what earlier attempts have recorded, in the order in which the steps first began. It is called at most
+    /// once, before any other method.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the lease is lost.
+    async fn recorded(&self) -> Result<Vec<RecordedStep>, StepError>;
+
+    /// Begins a try of a step inside the step `parent`, or returns its outcome.
     ///
     /// # Errors
     ///
     /// Fails if the job has too many steps, or the lease is lost.
-    async fn begin(&self, name: &str) -> Result<StartedStep, StepError>;
+    async fn begin(&self, name: &str, parent: Option<&str>) -> Result<StepState, StepError>;
 
-    /// Durably stores the value of a step. If another attempt has already stored one, that value is kept.
+    /// Durably stores the value of an open step.
     ///
     /// # Errors
     ///
     /// Fails if all values together are too large, or the lease is lost.
-    async fn finish(&self, name: &str, value: Vec<u8>, order: StepOrder) -> Result<(), StepError>;
+    async fn finish(&self, name: &str, value: Vec<u8>) -> Result<(), StepError>;
 
-    /// Durably stores that a step has failed. Later attempts get the failure once this attempt has begun another step
-    /// or wait, or has been suspended.
-    ///
-    /// # Errors
-    ///
-    /// Fails if the job has too many steps, or the lease is lost.
-    async fn fail(&self, name: &str, failure: StepFailure, order: StepOrder) -> Result<(), StepError>;
-
-    /// Lets a failed step run again. Does nothing to any other step.
+    /// Durably stores that a try of an open step has failed, and returns whether that is final. `tries` is how often the
+    /// step may fail, by default as often as the job.
     ///
     /// # Errors
     ///
     /// Fails if the lease is lost.
-    async fn retry(&self, name: &str) -> Result<(), StepError>;
-
-    /// Returns the names of the waits and the [ordered](StepOrder::Ordered) steps whose outcomes are replayed, in the
-    /// order in which they ended.
-    ///
-    /// # Errors
-    ///
-    /// Fails if the lease is lost.
-    async fn history(&self) -> Result<Vec<String>, StepError>;
-
-    /// Deletes a step. Does nothing if there is none.
-    ///
-    /// # Errors
-    ///
-    /// Fails if the lease is lost.
-    async fn forget(&self, name: &str) -> Result<(), StepError>;
+    async fn fail(
+        &self,
+        name: &str,
+        failure: StepFailure,
+        retry: StepRetry,
+        tries: Option<u32>,
+    ) -> Result<bool, StepError>;
 
     /// Begins `waits`, and finishes the one that was over first, if any is.
     ///
-    /// Its value is JSON: a sleep's wake-up time in milliseconds since the Unix epoch, `{"signal": VALUE}`,
+    /// Its value is JSON: the end of a sleep or a backoff in milliseconds since the Unix epoch, `{"signal": VALUE}`,
     /// `"timed_out"`, or `{"jobs": [JOB, …]}` with the fields of [`AwaitedJob`](crate::AwaitedJob).
     ///
     /// # Errors

@@ -34,7 +34,7 @@ pub enum FinalStatus {
 /// How a wait ended.
 #[derive(Clone, Debug)]
 pub enum WaitOutcome {
-    /// The sleep is over.
+    /// The sleep or the backoff is over.
     Elapsed,
     /// The signal has arrived. Contains its value as JSON text.
     Signal(String),
@@ -67,7 +67,7 @@ impl Waited {
     ///
     /// # Errors
     ///
-    /// Returns [`StepError::Invalid`] if the value belongs to another kind of step, or to a wait for other ids.
+    /// Returns [`StepError::Diverged`] if the value belongs to another kind of step, or to a wait for other ids.
     pub fn decode(self, waits: &[Wait], mode: WaitMode) -> Result<Waited<FirstWait>, StepError> {
         match (self, mode) {
             (Self::Done((index, value)), _) => {
@@ -81,17 +81,20 @@ impl Waited {
 
 fn decode(Wait { name, condition }: &Wait, value: &[u8]) -> Result<WaitOutcome, StepError> {
     let expected = match (condition, serde_json::from_slice(value)) {
-        (WaitFor::Sleep(_), _) if serde_json::from_slice::<u64>(value).is_ok() => return Ok(WaitOutcome::Elapsed),
+        (WaitFor::Sleep(_) | WaitFor::Backoff, _) if serde_json::from_slice::<u64>(value).is_ok() => {
+            return Ok(WaitOutcome::Elapsed);
+        }
         (WaitFor::Signal { .. }, Ok(Stored::Signal(value))) => return Ok(WaitOutcome::Signal(value.get().to_owned())),
         (WaitFor::Signal { .. }, Ok(Stored::TimedOut)) => return Ok(WaitOutcome::TimedOut),
         (WaitFor::Jobs(ids), Ok(Stored::Jobs(jobs))) if jobs.iter().map(|job| &job.id).eq(ids) => {
             return Ok(WaitOutcome::Jobs(jobs));
         }
         (WaitFor::Sleep(_), _) => "a sleep",
+        (WaitFor::Backoff, _) => "a backoff",
         (WaitFor::Signal { .. }, _) => "a wait for a signal",
         (WaitFor::Jobs(_), _) => "a wait for the same jobs in the same order",
     };
-    Err(StepError::Invalid(format!("an earlier attempt used this name for a step that isn't {expected}: `{name}`")))
+    Err(StepError::Diverged(format!("`{name}` wasn't {expected}")))
 }
 
 #[cfg(test)]

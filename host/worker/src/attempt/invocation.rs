@@ -33,12 +33,12 @@ impl<'a> Invocation<'a> {
         job_types: &Arc<JobTypes>,
         job: &'a Claimed,
         handler: &'a dyn Handler,
-        type_options: &'a JobTypeOptions,
+        type_options: &'a Arc<JobTypeOptions>,
     ) -> Self {
         let digest = handler.digest();
         let is_plugin = digest.is_some();
         let outbox = Arc::new(Outbox::new(pool.clone(), job_types.clone(), job, is_plugin));
-        let steps = Arc::new(JobSteps::new(pool.clone(), outbox.clone(), job, digest, type_options));
+        let steps = Arc::new(JobSteps::new(pool.clone(), outbox.clone(), job, digest, type_options.clone()));
         Self { job, handler, type_options, steps, outbox }
     }
 
@@ -75,15 +75,12 @@ impl<'a> Invocation<'a> {
     /// whatever the `outcome`, but are only enqueued if the caller goes on to complete the job.
     ///
     /// If `outcome` is `Completed`, this also updates `receipt`. It sets whether the job's steps are to be deleted, and
-    /// adds log lines about stored steps that the handler never reached and about follow-up jobs whose step never
-    /// finished.
+    /// adds a log line about follow-up jobs whose step never finished.
     pub(super) async fn finish(&self, outcome: &GuestOutcome, receipt: &mut Receipt) -> Vec<NewJob> {
         let (follow_ups, dropped) = self.outbox.jobs().take();
         if matches!(outcome, GuestOutcome::Completed(_)) {
             log::note_dropped_follow_ups(receipt, dropped.len());
             receipt.drops_steps = !self.type_options.keep_steps && self.steps.has_any().await;
-            let unreached = self.steps.unreached().await;
-            log::note_unreached_steps(receipt, &unreached);
         }
         follow_ups
     }

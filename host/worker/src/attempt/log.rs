@@ -3,9 +3,6 @@
 use jobq_queue::{LogLine, LogSource, Receipt, Timestamp};
 use jobq_sandbox::{AttemptHandle, Line, Source};
 
-/// The maximum number of step names in one log line.
-const LISTED_STEPS: usize = 10;
-
 /// Takes the lines that a guest has logged since the last heartbeat.
 pub(super) fn take_lines(handle: &AttemptHandle) -> Vec<LogLine> {
     handle.take_lines().into_iter().map(log_line).collect()
@@ -34,19 +31,6 @@ pub(super) fn note_dropped_follow_ups(receipt: &mut Receipt, count: usize) {
     if count > 0 {
         note(receipt, format!("jobs that weren't enqueued, because their step didn't finish: {count}"));
     }
-}
-
-/// Notes the steps that earlier attempts stored and the completing attempt never reached, if there are any.
-pub(super) fn note_unreached_steps(receipt: &mut Receipt, names: &[String]) {
-    if names.is_empty() {
-        return;
-    }
-    let quoted: Vec<String> = names.iter().take(LISTED_STEPS).map(|name| format!("`{name}`")).collect();
-    let mut list = quoted.join(", ");
-    if names.len() > LISTED_STEPS {
-        list += &format!(" and {} more", names.len() - LISTED_STEPS);
-    }
-    note(receipt, format!("the job completed without reaching these steps from earlier attempts: {list}"));
 }
 
 fn note(receipt: &mut Receipt, message: String) {

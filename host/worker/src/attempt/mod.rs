@@ -8,5 +8,6 @@ pub(crate) mod outbox;
 pub(crate) mod record;
 pub(crate) mod run;
 pub(crate) mod source;
+pub(crate) mod step_retry;
 pub(crate) mod steps;
 pub(crate) mod wait;

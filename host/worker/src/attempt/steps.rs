@@ -5,17 +5,19 @@ use std::time::Instant;
 
 use async_trait::async_trait;
 use jobq_queue::{
-    Claimed, Digest, Id, Lease, StepBegin, StepFail, StepFinish, StepWait, StepWrite, StoreError, TypeSet,
-    WaitCondition,
+    Claimed, Digest, Id, Lease, NextTry, StepBegin, StepFinish, StepWait, StepWrite, StoreError, WaitCondition,
 };
-use jobq_sandbox::{StartedStep, StepError, StepFailure, StepOrder, Steps, Wait, WaitMode, Waited};
-use tokio::sync::{MappedMutexGuard, Mutex, MutexGuard};
+use jobq_sandbox::{
+    RecordedStep, StepError, StepFailure, StepRetry, StepState, Steps, Wait, WaitFor, WaitMode, Waited,
+};
+use tokio::sync::Mutex;
 
 use super::outbox::Outbox;
 use super::record::with_follow_ups;
+use super::step_retry::FailedTry;
 use super::wait;
 use crate::JobTypeOptions;
-use crate::machine::steps::{Begin, StepCache, StepReuse};
+use crate::machine::steps::{Next, StepCache, recorded};
 use crate::retry::retry_transient;
 use crate::state::PoolState;
 
@@ -26,14 +28,13 @@ pub(crate) struct JobSteps {
     id: Id,
     lease: Lease,
     attempt: u32,
+    /// The job's own limit of attempts.
+    max_attempts: Option<u32>,
     digest: Option<Digest>,
-    reuse: StepReuse,
-    /// The job types whose results this job may read when it waits for other jobs, from the `read_results` setting.
-    readable: TypeSet,
+    type_options: Arc<JobTypeOptions>,
     /// Whether earlier attempts have stored steps.
     has_stored: bool,
-    /// The job's steps, or `None` until they are first needed.
-    cache: Mutex<Option<StepCache>>,
+    cache: Mutex<StepCache>,
 }
 
 impl JobSteps {
@@ -42,63 +43,25 @@ impl JobSteps {
         outbox: Arc<Outbox>,
         job: &Claimed,
         digest: Option<Digest>,
-        options: &JobTypeOptions,
+        type_options: Arc<JobTypeOptions>,
     ) -> Self {
-        let reuse = options.step_reuse;
-        let readable = options.read_results.clone();
-        let id = job.id.clone();
-        let lease = job.lease.clone();
-        let attempt = job.attempt;
-        let has_stored = job.has_steps;
-        Self { pool, outbox, id, lease, attempt, digest, reuse, readable, has_stored, cache: Mutex::default() }
+        Self {
+            pool,
+            outbox,
+            id: job.id.clone(),
+            lease: job.lease.clone(),
+            attempt: job.attempt,
+            max_attempts: job.max_attempts,
+            digest,
+            type_options,
+            has_stored: job.has_steps,
+            cache: Mutex::default(),
+        }
     }
 
     /// Returns whether this attempt or an earlier one has stored a step.
     pub(crate) async fn has_any(&self) -> bool {
-        let cache = self.cache.lock().await;
-        self.has_stored || cache.as_ref().is_some_and(|cache| !cache.is_empty())
-    }
-
-    /// Returns the names of the steps that earlier attempts have stored and this attempt hasn't begun.
-    pub(crate) async fn unreached(&self) -> Vec<String> {
-        if !self.has_stored {
-            return Vec::new();
-        }
-        let Ok(cache) = self.cache().await else { return Vec::new() };
-        cache.unreached().into_iter().map(str::to_owned).collect()
-    }
-
-    /// Locks the cache, and loads the steps if this is its first use.
-    async fn cache(&self) -> Result<MappedMutexGuard<'_, StepCache>, StepError> {
-        let mut cache = self.cache.lock().await;
-        let loaded = match cache.take() {
-            Some(loaded) => loaded,
-            None if self.has_stored => self.load().await?,
-            None => StepCache::default(),
-        };
-        Ok(MutexGuard::map(cache, |cache| cache.insert(loaded)))
-    }
-
-    async fn load(&self) -> Result<StepCache, StepError> {
-        let load = || self.pool.store.load_steps(self.lease.clone());
-        let stored = self.retried("load the steps", load).await?.ok_or(StepError::LeaseLost)?;
-        let (cache, dropped) = StepCache::load(stored, self.digest, self.reuse);
-        if !dropped.is_empty() {
-            self.forget_all(&dropped).await?;
-        }
-        Ok(cache)
-    }
-
-    fn step(&self, name: &str, position: u32) -> StepBegin {
-        let lease = self.lease.clone();
-        let attempt = self.attempt;
-        let digest = self.digest;
-        StepBegin { lease, attempt, digest, name: name.to_owned(), position }
-    }
-
-    async fn forget_all(&self, names: &[String]) -> Result<(), StepError> {
-        let forget = || self.pool.store.forget_steps(self.lease.clone(), names.to_vec());
-        written(self.retried("delete a step", forget).await?)
+        self.has_stored || !self.cache.lock().await.is_empty()
     }
 
     /// Repeats a call to the store while it fails transiently, because a locked database or a full disk must not end
@@ -123,27 +86,46 @@ impl JobSteps {
 
 #[async_trait]
 impl Steps for JobSteps {
-    async fn begin(&self, name: &str) -> Result<StartedStep, StepError> {
-        let mut cache = self.cache().await?;
-        let (position, started) = match cache.begin(name)? {
-            Begin::Replay(value) => return Ok(StartedStep { value: Some(value), ..StartedStep::default() }),
-            Begin::ReplayFailure(failure) => {
-                return Ok(StartedStep { failure: Some(failure), ..StartedStep::default() });
-            }
-            Begin::Write { position, started } => (position, started),
-        };
-
-        let begin = || self.pool.store.begin_step(self.step(name, position));
-        written(self.retried("begin a step", begin).await?)?;
-        cache.begun(name, position);
-        self.outbox.jobs().begun(name);
-        Ok(started)
+    async fn recorded(&self) -> Result<Vec<RecordedStep>, StepError> {
+        if !self.has_stored {
+            return Ok(Vec::new());
+        }
+        let load = || self.pool.store.load_steps(self.lease.clone());
+        let stored = self.retried("load the steps", load).await?.ok_or(StepError::LeaseLost)?;
+        let steps = stored.iter().map(|step| recorded(&step.record, None)).collect();
+        *self.cache.lock().await = StepCache::load(stored);
+        Ok(steps)
     }
 
-    async fn finish(&self, name: &str, value: Vec<u8>, order: StepOrder) -> Result<(), StepError> {
-        let mut cache = self.cache().await?;
-        if !cache.finish(name, value.len())? {
-            return Ok(());
+    async fn begin(&self, name: &str, parent: Option<&str>) -> Result<StepState, StepError> {
+        let mut cache = self.cache.lock().await;
+        let (position, earlier_tries) = match cache.begin(name)? {
+            Next::Replay(outcome) => return Ok(outcome),
+            Next::Write { position, earlier_tries } => (position, earlier_tries),
+        };
+
+        let request = StepBegin {
+            lease: self.lease.clone(),
+            attempt: self.attempt,
+            digest: self.digest,
+            name: name.to_owned(),
+            parent: parent.map(str::to_owned),
+            position,
+        };
+        let write = self.retried("begin a step", || self.pool.store.begin_step(request.clone())).await?;
+        if write == StepWrite::NotDue {
+            return Ok(StepState::Backoff);
+        }
+        written(write)?;
+        cache.begun(name, position);
+        self.outbox.jobs().begun(name);
+        Ok(StepState::Open { earlier_tries })
+    }
+
+    async fn finish(&self, name: &str, value: Vec<u8>) -> Result<(), StepError> {
+        let mut cache = self.cache.lock().await;
+        if value.len() > cache.room() {
+            return Err(StepError::TotalTooLarge);
         }
 
         let asked = Instant::now();
@@ -151,49 +133,35 @@ impl Steps for JobSteps {
         let finish = || {
             let lease = self.lease.clone();
             let name = name.to_owned();
-            let is_ordered = order == StepOrder::Ordered;
-            let finish = StepFinish { lease, name, value: value.clone(), follow_ups: follow_ups.clone(), is_ordered };
+            let finish = StepFinish { lease, name, value: value.clone(), follow_ups: follow_ups.clone() };
             with_follow_ups(&self.pool, &follow_ups, self.pool.store.finish_step(finish))
         };
         written(self.retried("store a step", finish).await?)?;
 
-        cache.finished(name, value.len());
+        cache.finished(value.len());
         self.outbox.jobs().finished(name, &follow_ups);
         self.pool.leases().renewed(std::slice::from_ref(&self.lease), asked);
         Ok(())
     }
 
-    async fn fail(&self, name: &str, failure: StepFailure, order: StepOrder) -> Result<(), StepError> {
-        let mut cache = self.cache().await?;
-        let position = cache.positions([name].into_iter())?[0];
-        let step = self.step(name, position);
-        let is_ordered = order == StepOrder::Ordered;
-        let request = StepFail { step, error: failure.message, details: failure.details, is_ordered };
+    async fn fail(
+        &self,
+        name: &str,
+        failure: StepFailure,
+        retry: StepRetry,
+        tries: Option<u32>,
+    ) -> Result<bool, StepError> {
+        let mut cache = self.cache.lock().await;
+        let failed = FailedTry { retry, earlier_failures: cache.failures(name), limit: tries.or(self.max_attempts) };
+        let request = failed.request(&self.lease, name, &failure, &self.type_options);
         written(self.retried("store a step", || self.pool.store.fail_step(request.clone())).await?)?;
-        cache.begun(name, position);
-        self.outbox.jobs().forgotten(name);
-        Ok(())
-    }
-
-    async fn retry(&self, name: &str) -> Result<(), StepError> {
-        let retry = || self.pool.store.retry_steps(self.lease.clone(), vec![name.to_owned()]);
-        written(self.retried("store a step", retry).await?)
-    }
-
-    async fn history(&self) -> Result<Vec<String>, StepError> {
-        Ok(self.cache().await?.history())
-    }
-
-    async fn forget(&self, name: &str) -> Result<(), StepError> {
-        let mut cache = self.cache().await?;
-        self.forget_all(&[name.to_owned()]).await?;
-        cache.forgotten(name);
-        self.outbox.jobs().forgotten(name);
-        Ok(())
+        cache.failed(name, request.next);
+        self.outbox.jobs().failed(name);
+        Ok(request.next == NextTry::Never)
     }
 
     async fn wait(&self, waits: &[Wait], mode: WaitMode) -> Result<Waited, StepError> {
-        let mut cache = self.cache().await?;
+        let mut cache = self.cache.lock().await;
         if let Some(first) = cache.replay_wait(waits) {
             return Ok(Waited::Done(first));
         }
@@ -203,7 +171,7 @@ impl Steps for JobSteps {
             attempt: self.attempt,
             digest: self.digest,
             waits: wait::named_waits(waits, &cache)?,
-            readable: self.readable.clone(),
+            readable: self.type_options.read_results.clone(),
             max_size: cache.room(),
             suspends: mode == WaitMode::Suspend,
         };
@@ -215,10 +183,12 @@ impl Steps for JobSteps {
         let reply = self.retried("store a wait", || self.pool.store.wait(request.clone())).await?;
         let waited = wait::waited(reply)?;
         for wait in &request.waits {
-            cache.begun(&wait.name, wait.position);
+            cache.waiting(&wait.name, wait.position);
         }
-        if let Waited::Done((index, value)) = &waited {
-            cache.finished(&waits[*index].name, value.len());
+        if let Waited::Done((index, value)) = &waited
+            && waits[*index].condition != WaitFor::Backoff
+        {
+            cache.finished(value.len());
         }
         Ok(waited)
     }
@@ -229,6 +199,6 @@ pub(crate) fn written(write: StepWrite) -> Result<(), StepError> {
     match write {
         StepWrite::Done => Ok(()),
         StepWrite::LeaseLost => Err(StepError::LeaseLost),
-        StepWrite::NotBegun => Err(StepError::Invalid("the step was deleted from the table".to_owned())),
+        StepWrite::NotDue | StepWrite::NotBegun => Err(StepError::NotOpen),
     }
 }

@@ -1,7 +1,7 @@
 //! Converts a handler's request to wait to the store's types, and converts the reply back.
 
 use jobq_queue::{Id, NamedWait, WaitCondition, WaitReply};
-use jobq_sandbox::{StepError, StepLimits, Wait, WaitFor, Waited};
+use jobq_sandbox::{StepError, Wait, WaitFor, Waited};
 
 use crate::machine::steps::StepCache;
 
@@ -19,6 +19,7 @@ fn condition(wait_for: &WaitFor) -> Result<WaitCondition, StepError> {
     Ok(match wait_for {
         WaitFor::Sleep(duration) => WaitCondition::Sleep(*duration),
         WaitFor::Signal { timeout } => WaitCondition::Signal { timeout: *timeout },
+        WaitFor::Backoff => WaitCondition::Backoff,
         WaitFor::Jobs(ids) => {
             let parsed: Result<_, _> = ids.iter().map(|id| Id::parse(id)).collect();
             WaitCondition::Jobs(parsed.map_err(|error| StepError::Invalid(error.to_string()))?)
@@ -31,7 +32,7 @@ pub(crate) fn waited(reply: WaitReply) -> Result<Waited, StepError> {
     match reply {
         WaitReply::Done(index, value) => Ok(Waited::Done((index, value))),
         WaitReply::Suspend(delay) => Ok(Waited::Suspend(delay)),
-        WaitReply::TooLarge => Err(StepError::TooLarge(StepLimits::TOTAL as u64)),
+        WaitReply::TooLarge => Err(StepError::TotalTooLarge),
         WaitReply::Refused(reason) => Err(StepError::Invalid(reason)),
         WaitReply::LeaseLost => Err(StepError::LeaseLost),
     }

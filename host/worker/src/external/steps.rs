@@ -1,15 +1,21 @@
 //! Steps for external workers. No state is kept in memory, so any daemon can handle a request.
 //!
-//! A request reads only the steps that it names, so that a replay takes linear time. A write also has the database add
-//! up the job's steps, in order to enforce their limits.
+//! The worker therefore says which steps its handler has reached. A replay reads only the step that it names, so that
+//! it takes linear time. Any other request reads the job's list of steps, in order to check the history and the limits.
 
-use jobq_queue::{HeldJob, Lease, LeaseState, NewJob, StepBegin, StepFail, StepFinish, StoreError, StoredStep};
-use jobq_sandbox::{StartedStep, StepError, StepFailure, StepLimits, StepOrder};
+use jobq_queue::{
+    AttemptWrite, HeldJob, Lease, LeaseState, NewJob, NextTry, Outcome, StepBegin, StepFinish, StepRecord, StepWrite,
+    StoreError, StoredStep,
+};
+use jobq_sandbox::{Begin, GuestOutcome, Patch, Replay, StepError, StepFailure, StepLimits, StepRetry, StepState};
 
-use super::workers::{ExternalWorkers, LeaseEndReason, in_trace_of};
+use super::attempts::end;
+use super::workers::{ExternalWorkers, LeaseEndReason, Report, Reported, cut, in_trace_of};
+use crate::JobTypeOptions;
 use crate::attempt::record::with_follow_ups;
+use crate::attempt::step_retry::FailedTry;
 use crate::attempt::steps::written;
-use crate::machine::steps::{StepCache, caught_failure};
+use crate::machine::steps::{StepCache, outcome, recorded};
 
 /// Why a request about a step wrote nothing.
 #[derive(Debug, thiserror::Error)]
@@ -17,124 +23,261 @@ pub enum StepRequestError {
     /// The lease is over.
     #[error("the lease is over")]
     LeaseEnded(LeaseEndReason),
-    /// The request is refused, for this reason.
-    #[error(transparent)]
-    Refused(StepError),
+    /// The request is refused, and the attempt has ended with this error.
+    #[error("{0}")]
+    Refused(String),
     /// The store has failed.
     #[error(transparent)]
     Store(#[from] StoreError),
 }
 
-impl From<StepError> for StepRequestError {
-    fn from(error: StepError) -> Self {
-        match error {
-            StepError::LeaseLost => Self::LeaseEnded(LeaseEndReason::Lost),
-            error => Self::Refused(error),
-        }
-    }
+/// The result of a request that may be refused, before the refusal has ended the attempt.
+pub(super) type Checked<T> = Result<T, Obstacle>;
+
+/// Why a request can't go on.
+#[derive(Debug, thiserror::Error)]
+pub(super) enum Obstacle {
+    #[error(transparent)]
+    Step(#[from] StepError),
+    #[error(transparent)]
+    Store(#[from] StoreError),
 }
 
 /// The calls that an external worker makes for its handler's steps. It can safely repeat any of them.
 ///
+/// `reached` has the names of the steps and waits that the handler has reached in this attempt.
+///
 /// # Errors
 ///
-/// Each fails if the lease is over, a name or value is invalid, a limit is exceeded, or the store fails.
+/// Each fails if the lease is over, or the store fails. If the handler has left its history, a name or value is invalid,
+/// or a limit is exceeded, the call also ends the attempt, so that a handler can't ignore that.
 #[expect(clippy::missing_errors_doc, reason = "the errors are documented once, above")]
 impl ExternalWorkers {
-    /// Begins a step, or returns what an earlier attempt stored.
-    pub async fn begin_step(&self, lease: &Lease, name: &str) -> Result<StartedStep, StepRequestError> {
-        StepLimits::check_name(name)?;
+    /// Begins a try of a step, or returns its outcome.
+    pub async fn begin_step(
+        &self,
+        lease: &Lease,
+        step: Begin<'_>,
+        reached: &[String],
+    ) -> Result<StepState, StepRequestError> {
         let job = self.held_job(lease).await?;
-        let stored = self.stored_steps(&job, vec![name.to_owned()]).await?.pop().unwrap_or_default();
-        let is_of_this_attempt = stored.lease == lease.token;
-        if stored.value.is_some() || stored.failure.is_some() {
-            // A worker never resends `begin` for a step that it has ended, so this is a second step with the same name.
-            if is_of_this_attempt {
-                return Err(StepError::Duplicate.into());
-            }
-            return Ok(StartedStep {
-                value: stored.value,
-                failure: stored.failure.map(caught_failure),
-                interrupted: 0,
-            });
-        }
-
-        written(self.pool.store.begin_step(self.new_step(lease, &job, name).await?).await?)?;
-        // This attempt has already begun the step if the worker is repeating a request whose response was lost.
-        let interrupted = stored.begun.saturating_sub(is_of_this_attempt.into());
-        Ok(StartedStep { interrupted, ..StartedStep::default() })
+        let begun = self.try_begin(lease, &job, step, reached).await;
+        self.end_if_refused(lease, &job, begun, "step", step.name).await
     }
 
-    /// Stores the value of a step, enqueues its jobs and extends the lease. Does nothing if the step already has a
-    /// value.
+    /// Stores the value of a step, enqueues its jobs and extends the lease. Does nothing if the try has already ended.
     pub async fn finish_step(
         &self,
         lease: &Lease,
         name: &str,
         value: String,
         follow_ups: Vec<NewJob>,
-        order: StepOrder,
     ) -> Result<(), StepRequestError> {
-        StepLimits::check_value(value.as_bytes())?;
         let job = self.held_job(lease).await?;
-        if !self.step_cache(&job, vec![name.to_owned()]).await?.finish(name, value.len())? {
-            return Ok(());
-        }
-        let follow_ups = in_trace_of(&job, follow_ups);
-        let finish = StepFinish {
-            lease: lease.clone(),
-            name: name.to_owned(),
-            value: value.into_bytes(),
-            follow_ups: follow_ups.clone(),
-            is_ordered: order == StepOrder::Ordered,
-        };
-        Ok(written(with_follow_ups(&self.pool, &follow_ups, self.pool.store.finish_step(finish)).await?)?)
+        let finished = self.try_finish(lease, &job, name, value, follow_ups).await;
+        self.end_if_refused(lease, &job, finished, "step", name).await
     }
 
-    /// Stores that a step has failed. Does nothing if the step has already ended.
+    /// Stores that a try of a step has failed. If that is final, returns the failure as it was stored. `tries` is how
+    /// often the step may fail, by default as often as the job.
     pub async fn fail_step(
         &self,
         lease: &Lease,
         name: &str,
         failure: StepFailure,
-        order: StepOrder,
-    ) -> Result<(), StepRequestError> {
-        StepLimits::check_name(name)?;
+        retry: StepRetry,
+        tries: Option<u32>,
+    ) -> Result<Option<StepFailure>, StepRequestError> {
         let job = self.held_job(lease).await?;
-        let step = self.new_step(lease, &job, name).await?;
-        let StepFailure { message, details } = failure.within_limits();
-        let request = StepFail { step, error: message, details, is_ordered: order == StepOrder::Ordered };
-        Ok(written(self.pool.store.fail_step(request).await?)?)
+        let failed = self.try_fail(lease, &job, name, failure.within_limits(), retry, tries).await;
+        self.end_if_refused(lease, &job, failed, "step", name).await
     }
 
-    /// Lets the next attempt run a failed step again.
-    pub async fn retry_step(&self, lease: &Lease, name: &str) -> Result<(), StepRequestError> {
-        StepLimits::check_name(name)?;
-        self.held_job(lease).await?;
-        Ok(written(self.pool.store.retry_steps(lease.clone(), vec![name.to_owned()]).await?)?)
-    }
-
-    /// Returns the names of the waits and the ordered steps whose outcomes are replayed, in the order in which they
-    /// ended.
+    /// Returns the names of the settled steps and waits, in the order in which they ended.
     pub async fn step_history(&self, lease: &Lease) -> Result<Vec<String>, StepRequestError> {
         let job = self.held_job(lease).await?;
-        let mut steps = if job.has_steps { self.pool.store.steps(&job.id).await? } else { Vec::new() };
-        steps.retain(|step| step.turn.is_some() && step.is_replayed());
-        steps.sort_by_key(|step| step.turn);
-        Ok(steps.into_iter().map(|step| step.name).collect())
+        Ok(replay(&self.step_records(&job).await?, lease, &[]).history())
+    }
+
+    /// Returns whether the job takes the new branch of the change `id`. `parent` is the running step that asks, if any.
+    pub async fn patched(
+        &self,
+        lease: &Lease,
+        id: &str,
+        parent: Option<&str>,
+        reached: &[String],
+    ) -> Result<bool, StepRequestError> {
+        let job = self.held_job(lease).await?;
+        let patched = self.try_patched(lease, &job, id, parent, reached).await;
+        self.end_if_refused(lease, &job, patched, "patch", id).await
+    }
+
+    /// Makes the job dead, even if this attempt has just suspended it.
+    ///
+    /// A worker may find a fatal mistake only then, because it can't see that its handler is waiting for I/O until that
+    /// I/O resumes the handler.
+    pub async fn abort(&self, lease: &Lease, error: String) -> Result<Reported, StoreError> {
+        if self.state(lease).await? != LeaseState::Ended(Outcome::Snoozed) {
+            return self.report(lease, Report::Fatal(error)).await;
+        }
+        let error = cut(error, StepLimits::MESSAGE * 4);
+        Ok(match self.pool.store.abort_suspended(lease.clone(), error).await? {
+            AttemptWrite::Done => Reported::Recorded,
+            AttemptWrite::LeaseLost => Reported::LeaseEnded(LeaseEndReason::Lost),
+        })
+    }
+
+    /// Returns whether the attempt has ended or, if `step` is given, that step has finished.
+    pub async fn has_ended(&self, lease: &Lease, step: Option<&str>) -> Result<bool, StoreError> {
+        let LeaseState::Held(job) = self.state(lease).await? else { return Ok(true) };
+        let Some(name) = step else { return Ok(false) };
+        Ok(self.stored_step(&job, name).await?.is_some_and(|step| step.value.is_some()))
     }
 }
 
 impl ExternalWorkers {
-    /// Returns whether the attempt has ended or, if `step` is given, that step has finished.
-    ///
-    /// # Errors
-    ///
-    /// Returns any error from the store.
-    pub async fn has_ended(&self, lease: &Lease, step: Option<&str>) -> Result<bool, StoreError> {
-        let LeaseState::Held(job) = self.state(lease).await? else { return Ok(true) };
-        let stored = self.stored_steps(&job, step.into_iter().map(str::to_owned).collect()).await?;
-        Ok(stored.iter().any(|step| step.value.is_some()))
+    async fn try_begin(&self, lease: &Lease, job: &HeldJob, step: Begin<'_>, reached: &[String]) -> Checked<StepState> {
+        StepLimits::check_name(step.name)?;
+        let mut earlier_tries = 0;
+        if let Some(stored) = self.stored_step(job, step.name).await?.filter(|stored| !stored.record.is_wait()) {
+            let record = &stored.record;
+            let is_of_this_attempt = record.lease == lease.token;
+            // The try has already begun if the worker is repeating a request whose response was lost.
+            earlier_tries = record.begun.saturating_sub(u32::from(is_of_this_attempt && record.is_open()));
+            if let Some(outcome) = outcome(stored) {
+                // A worker never resends `begin` for a step that it has ended, so this is a second one with that name.
+                return if is_of_this_attempt { Err(StepError::Duplicate.into()) } else { Ok(outcome) };
+            }
+        }
+
+        let records = self.step_records(job).await?;
+        check_parent(&records, lease, step.parent)?;
+        replay(&records, lease, reached).begin(step)?;
+        match self.write_begin(lease, job, &records, step.name, step.parent).await? {
+            StepWrite::NotDue => Ok(StepState::Backoff),
+            write => Ok(written(write).map(|()| StepState::Open { earlier_tries })?),
+        }
+    }
+
+    async fn try_finish(
+        &self,
+        lease: &Lease,
+        job: &HeldJob,
+        name: &str,
+        value: String,
+        follow_ups: Vec<NewJob>,
+    ) -> Checked<()> {
+        StepLimits::check_value(value.as_bytes())?;
+        let records = self.step_records(job).await?;
+        let is_repeated = records.iter().any(|step| step.name == name && step.is_settled());
+        if !is_repeated && value.len() > StepCache::without_outcomes(&records).room() {
+            return Err(StepError::TotalTooLarge.into());
+        }
+        let follow_ups = in_trace_of(job, follow_ups);
+        let value = value.into_bytes();
+        let finish = StepFinish { lease: lease.clone(), name: name.to_owned(), value, follow_ups: follow_ups.clone() };
+        Ok(written(with_follow_ups(&self.pool, &follow_ups, self.pool.store.finish_step(finish)).await?)?)
+    }
+
+    async fn try_fail(
+        &self,
+        lease: &Lease,
+        job: &HeldJob,
+        name: &str,
+        failure: StepFailure,
+        retry: StepRetry,
+        tries: Option<u32>,
+    ) -> Checked<Option<StepFailure>> {
+        let stored = self.stored_step(job, name).await?.ok_or(StepError::NotOpen)?;
+        if !stored.record.is_open() {
+            // The worker is repeating a request whose response was lost.
+            return match outcome(stored) {
+                None => Ok(None),
+                Some(StepState::Failed(failure)) => Ok(Some(failure)),
+                Some(_) => Err(StepError::NotOpen.into()),
+            };
+        }
+        let failed = FailedTry { retry, earlier_failures: stored.record.failures, limit: tries.or(job.max_attempts) };
+        let request = failed.request(lease, name, &failure, &JobTypeOptions::of_attempt(job));
+        let is_final = request.next == NextTry::Never;
+        written(self.pool.store.fail_step(request).await?)?;
+        Ok(if is_final { Some(failure) } else { None })
+    }
+
+    async fn try_patched(
+        &self,
+        lease: &Lease,
+        job: &HeldJob,
+        id: &str,
+        parent: Option<&str>,
+        reached: &[String],
+    ) -> Checked<bool> {
+        let marker = Replay::marker(id);
+        StepLimits::check_name(&marker)?;
+        let records = self.step_records(job).await?;
+        let patch = replay(&records, lease, reached).patch(id, parent);
+        if patch == Patch::New {
+            written(self.write_begin(lease, job, &records, &marker, Some(Replay::OPTIONAL)).await?)?;
+            let value = b"true".to_vec();
+            let finish = StepFinish { lease: lease.clone(), name: marker, value, follow_ups: Vec::new() };
+            written(self.pool.store.finish_step(finish).await?)?;
+        }
+        Ok(patch != Patch::Missed)
+    }
+
+    async fn write_begin(
+        &self,
+        lease: &Lease,
+        job: &HeldJob,
+        records: &[StepRecord],
+        name: &str,
+        parent: Option<&str>,
+    ) -> Checked<StepWrite> {
+        let begin = StepBegin {
+            lease: lease.clone(),
+            attempt: job.attempt,
+            digest: None,
+            name: name.to_owned(),
+            parent: parent.map(str::to_owned),
+            position: StepCache::without_outcomes(records).positions([name].into_iter())?[0],
+        };
+        Ok(self.pool.store.begin_step(begin).await?)
+    }
+
+    /// Ends the attempt if `result` is a refusal of the step, wait or patch `name`. `kind` says which it is.
+    pub(super) async fn end_if_refused<T>(
+        &self,
+        lease: &Lease,
+        job: &HeldJob,
+        result: Checked<T>,
+        kind: &str,
+        name: &str,
+    ) -> Result<T, StepRequestError> {
+        let error = match result {
+            Ok(value) => return Ok(value),
+            Err(Obstacle::Store(error)) => return Err(error.into()),
+            Err(Obstacle::Step(StepError::LeaseLost)) => {
+                return Err(StepRequestError::LeaseEnded(LeaseEndReason::Lost));
+            }
+            Err(Obstacle::Step(error)) => error,
+        };
+        let outcome = error.of(kind, &cut(name.to_owned(), StepLimits::NAME));
+        Err(StepRequestError::Refused(self.refuse(lease, job, outcome).await?))
+    }
+
+    /// Ends the attempt with the `outcome` of a refusal, and returns its error.
+    pub(super) async fn refuse(
+        &self,
+        lease: &Lease,
+        job: &HeldJob,
+        outcome: GuestOutcome,
+    ) -> Result<String, StoreError> {
+        let error = match &outcome {
+            GuestOutcome::Failed { message, .. } | GuestOutcome::Fatal(message) => message.clone(),
+            _ => String::new(),
+        };
+        end(&self.pool, lease, job, outcome, &[]).await?;
+        Ok(error)
     }
 
     pub(super) async fn held_job(&self, lease: &Lease) -> Result<HeldJob, StepRequestError> {
@@ -144,21 +287,30 @@ impl ExternalWorkers {
         }
     }
 
-    pub(super) async fn stored_steps(&self, job: &HeldJob, names: Vec<String>) -> Result<Vec<StoredStep>, StoreError> {
-        if job.has_steps { self.pool.store.step_values(&job.id, names).await } else { Ok(Vec::new()) }
-    }
-
-    /// Reads the steps with these `names`, and what the job's limits depend on.
-    pub(super) async fn step_cache(&self, job: &HeldJob, names: Vec<String>) -> Result<StepCache, StoreError> {
-        if !job.has_steps {
-            return Ok(StepCache::default());
+    pub(super) async fn stored_step(&self, job: &HeldJob, name: &str) -> Result<Option<StoredStep>, StoreError> {
+        if job.has_steps {
+            Ok(self.pool.store.step_values(&job.id, vec![name.to_owned()]).await?.pop())
+        } else {
+            Ok(None)
         }
-        let named = self.pool.store.step_values(&job.id, names).await?;
-        Ok(StepCache::partial(named, self.pool.store.step_totals(&job.id).await?))
     }
 
-    async fn new_step(&self, lease: &Lease, job: &HeldJob, name: &str) -> Result<StepBegin, StepRequestError> {
-        let position = self.step_cache(job, vec![name.to_owned()]).await?.positions([name].into_iter())?[0];
-        Ok(StepBegin { lease: lease.clone(), attempt: job.attempt, digest: None, name: name.to_owned(), position })
+    pub(super) async fn step_records(&self, job: &HeldJob) -> Result<Vec<StepRecord>, StoreError> {
+        if job.has_steps { self.pool.store.steps(&job.id).await } else { Ok(Vec::new()) }
     }
+}
+
+/// Returns how far the attempt with this `lease` has replayed `records`.
+pub(super) fn replay(records: &[StepRecord], lease: &Lease, reached: &[String]) -> Replay {
+    let mut replay = Replay::new(records.iter().map(|step| recorded(step, Some(lease.token))).collect());
+    for name in reached {
+        replay.reach(name);
+    }
+    replay
+}
+
+fn check_parent(records: &[StepRecord], lease: &Lease, parent: Option<&str>) -> Result<(), StepError> {
+    let Some(parent) = parent else { return Ok(()) };
+    let is_running = records.iter().any(|step| step.name == parent && step.is_open() && step.lease == lease.token);
+    if is_running { Ok(()) } else { Err(StepError::ParentNotOpen) }
 }

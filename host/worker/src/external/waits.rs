@@ -5,13 +5,14 @@
 
 use std::time::Duration;
 
-use jobq_queue::{Lease, LeaseState, Outcome, StepWait};
+use jobq_queue::{HeldJob, Lease, LeaseState, Outcome, StepWait};
 use jobq_sandbox::{FirstWait, StepLimits, Wait, WaitMode, Waited};
 
-use super::steps::StepRequestError;
+use super::steps::{Checked, StepRequestError, replay};
 use super::workers::{ExternalWorkers, LeaseEndReason, Report, Reported};
 use crate::JobTypeOptions;
 use crate::attempt::wait;
+use crate::machine::steps::StepCache;
 
 impl ExternalWorkers {
     /// Returns the first of `waits` that is over. If none is and `mode` says so, ends the attempt as snoozed. The call
@@ -19,22 +20,22 @@ impl ExternalWorkers {
     ///
     /// # Errors
     ///
-    /// Fails if the lease is over, a wait is refused, or the store fails.
+    /// Fails like [`begin_step`](Self::begin_step), which also explains `reached`.
     pub async fn wait(
         &self,
         lease: &Lease,
         waits: &[Wait],
         mode: WaitMode,
+        reached: &[String],
     ) -> Result<Waited<FirstWait>, StepRequestError> {
-        StepLimits::check_waits(waits)?;
-        match (self.first_over(lease, waits, mode).await, mode) {
+        match (self.first_over(lease, waits, mode, reached).await, mode) {
             (Ok(Waited::Suspend(delay)), WaitMode::Suspend) => {
                 if self.report(lease, Report::Snoozed(delay)).await? == Reported::Recorded {
                     return Ok(Waited::Suspend(delay));
                 }
             }
             (Err(StepRequestError::LeaseEnded(_)), WaitMode::Suspend) => {}
-            (waited, _) => return Ok(waited?.decode(waits, mode)?),
+            (waited, _) => return waited,
         }
         match self.state(lease).await? {
             // The worker is repeating a request whose response was lost.
@@ -43,23 +44,44 @@ impl ExternalWorkers {
         }
     }
 
-    async fn first_over(&self, lease: &Lease, waits: &[Wait], mode: WaitMode) -> Result<Waited, StepRequestError> {
+    async fn first_over(
+        &self,
+        lease: &Lease,
+        waits: &[Wait],
+        mode: WaitMode,
+        reached: &[String],
+    ) -> Result<Waited<FirstWait>, StepRequestError> {
         let job = self.held_job(lease).await?;
+        let waited = self.try_wait(lease, &job, waits, mode, reached).await;
+        let decoded = waited.and_then(|waited| Ok(waited.decode(waits, mode)?));
+        self.end_if_refused(lease, &job, decoded, "wait", &Wait::names(waits)).await
+    }
+
+    async fn try_wait(
+        &self,
+        lease: &Lease,
+        job: &HeldJob,
+        waits: &[Wait],
+        mode: WaitMode,
+        reached: &[String],
+    ) -> Checked<Waited> {
+        StepLimits::check_waits(waits)?;
         if let [only] = waits
-            && let Some(stored) = self.stored_steps(&job, vec![only.name.clone()]).await?.pop()
-            && stored.turn.is_some()
+            && let Some(stored) = self.stored_step(job, &only.name).await?
             && let Some(value) = stored.value
         {
             return Ok(Waited::Done((0, value)));
         }
 
-        let steps = self.step_cache(&job, waits.iter().map(|wait| wait.name.clone()).collect()).await?;
+        let records = self.step_records(job).await?;
+        replay(&records, lease, reached).wait(waits)?;
+        let steps = StepCache::without_outcomes(&records);
         let request = StepWait {
             lease: lease.clone(),
             attempt: job.attempt,
             digest: None,
             waits: wait::named_waits(waits, &steps)?,
-            readable: JobTypeOptions::of_attempt(&job).read_results,
+            readable: JobTypeOptions::of_attempt(job).read_results,
             max_size: steps.room(),
             suspends: mode == WaitMode::Suspend,
         };

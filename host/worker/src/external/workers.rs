@@ -16,6 +16,7 @@ use tokio::sync::watch;
 
 use super::attempts::end;
 use super::claims::{ExternalClaims, ExternalJob, Wanted};
+use super::steps::replay;
 use crate::attempt::outbox::inherit_trace;
 use crate::state::PoolState;
 use crate::{JobTypeOptions, WorkerOptions};
@@ -30,8 +31,15 @@ pub struct ExternalWorkers {
 /// How a worker ends an attempt.
 #[derive(Clone, Debug)]
 pub enum Report {
-    /// The job completed with this JSON result. The follow-up jobs are enqueued in the same transaction.
-    Completed(String, Vec<NewJob>),
+    /// The job completed.
+    Completed {
+        /// The result, as JSON text.
+        result: String,
+        /// The jobs to enqueue in the same transaction.
+        follow_ups: Vec<NewJob>,
+        /// The names of the steps and waits that the handler has reached.
+        reached: Vec<String>,
+    },
     /// The attempt failed with this error. Unless its attempts are used up, the job is retried, after the given delay
     /// if there is one.
     Failed(String, Option<Duration>),
@@ -63,12 +71,14 @@ impl From<&LeaseState> for LeaseEndReason {
 }
 
 /// The result of a [`Report`].
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Reported {
     /// The report was recorded, now or by an earlier request.
     Recorded,
     /// Nothing was recorded: the lease is over.
     LeaseEnded(LeaseEndReason),
+    /// The handler has left its history, so the attempt has failed with this error instead of completing.
+    Refused(String),
     /// Nothing was recorded, because the result is larger than the type allows. The attempt continues.
     TooLarge {
         /// The maximum size in bytes.
@@ -184,8 +194,11 @@ impl ExternalWorkers {
         let limit = JobTypeOptions::of_attempt(&job).limits.max_result;
         let mut follow_ups = Vec::new();
         let outcome = match report.clone() {
-            Report::Completed(result, _) if result.len() > limit => return Ok(Reported::TooLarge { limit }),
-            Report::Completed(result, jobs) => {
+            Report::Completed { result, .. } if result.len() > limit => return Ok(Reported::TooLarge { limit }),
+            Report::Completed { result, follow_ups: jobs, reached } => {
+                if let Err(error) = replay(&self.step_records(&job).await?, lease, &reached).complete() {
+                    return Ok(Reported::Refused(self.refuse(lease, &job, error.of_job()).await?));
+                }
                 follow_ups = in_trace_of(&job, jobs);
                 GuestOutcome::Completed(result)
             }
@@ -222,7 +235,7 @@ pub(super) fn in_trace_of(job: &HeldJob, mut follow_ups: Vec<NewJob>) -> Vec<New
 /// outcome, the report is taken for a repeat, and succeeds again.
 fn reply_for(report: &Report, state: &LeaseState) -> Reported {
     let reported = match report {
-        Report::Completed(..) => Outcome::Completed,
+        Report::Completed { .. } => Outcome::Completed,
         Report::Failed(..) | Report::Fatal(_) => Outcome::Failed,
         Report::Snoozed(_) => Outcome::Snoozed,
     };
@@ -257,7 +270,7 @@ fn fit_into_log(lines: Vec<(&'static str, String)>, max_log: usize, logged: u64,
     kept
 }
 
-fn cut(mut text: String, limit: usize) -> String {
+pub(super) fn cut(mut text: String, limit: usize) -> String {
     text.truncate(text.floor_char_boundary(limit));
     text
 }
@@ -268,7 +281,7 @@ mod tests {
 
     #[test]
     fn a_repeated_report_gets_the_same_response_as_the_first() {
-        let done = Report::Completed("1".into(), Vec::new());
+        let done = Report::Completed { result: "1".into(), follow_ups: Vec::new(), reached: Vec::new() };
         let failed = Report::Failed("no".into(), None);
         let ended = LeaseState::Ended;
         for (report, state, expected) in [

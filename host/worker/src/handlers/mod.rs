@@ -5,6 +5,7 @@
 
 pub(crate) mod deployed;
 pub(crate) mod native;
+mod native_steps;
 
 use std::sync::Arc;
 

@@ -18,8 +18,8 @@ pub struct Uncommitted {
 /// A transaction that can commit jobs.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 enum Commit {
-    /// The transaction that finishes the step with this number. Steps are numbered as they begin, so a step that is
-    /// forgotten and begun again gets a new number.
+    /// The transaction that finishes the step with this number. Steps are numbered as they begin, so each try of
+    /// a step gets a new number.
     Step(u64),
     Completion,
 }
@@ -51,7 +51,7 @@ impl Uncommitted {
     }
 
     /// Closes a step without committing its jobs.
-    pub fn forgotten(&mut self, step: &str) {
+    pub fn failed(&mut self, step: &str) {
         self.open.remove(step);
     }
 
@@ -246,7 +246,7 @@ mod tests {
     fn a_step_that_begins_again_does_not_commit_the_jobs_of_its_first_run() {
         let mut jobs = Uncommitted::default();
         for id in ["a", "b"] {
-            jobs.forgotten("mail");
+            jobs.failed("mail");
             jobs.begun("mail");
             jobs.enqueue(job(id), &step("mail"));
         }

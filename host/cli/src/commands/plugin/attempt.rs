@@ -227,7 +227,7 @@ impl Setup<'_> {
 fn describe_wait(name: &str, condition: &WaitFor) -> String {
     let signal = format!("the signal `{name}`: `--signal {name}=JSON` sends it");
     match condition {
-        WaitFor::Sleep(_) => format!("it would sleep in `{name}`"),
+        WaitFor::Sleep(_) | WaitFor::Backoff => format!("it would sleep in `{name}`"),
         WaitFor::Signal { timeout: None } => format!("it would wait for {signal}"),
         WaitFor::Signal { timeout: Some(timeout) } => {
             let timeout = jobq_duration::format(*timeout);

@@ -5,13 +5,13 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use async_trait::async_trait;
-use jobq_queue::{Id, JobType, NewJob, OnDuplicate, WaitOutcome, snooze_delay};
+use jobq_queue::{Id, JobType, NewJob, NextTry, OnDuplicate, WaitOutcome, snooze_delay};
 use jobq_sandbox::{
-    AttemptHandle, FollowUp, FollowUpError, FollowUps, Owner, StartedStep, StepError, StepFailure, StepOrder, Steps,
-    Wait, WaitFor, WaitMode, Waited,
+    AttemptHandle, FollowUp, FollowUpError, FollowUps, Owner, RecordedStep, StepError, StepFailure, StepRetry,
+    StepState, Steps, Wait, WaitFor, WaitMode, Waited,
 };
 use jobq_worker::authorization::{Caller, Facts, Guest, Parent, Totals, authorize};
-use jobq_worker::{JobTypes, Uncommitted};
+use jobq_worker::{FailedTry, JobTypes, Uncommitted};
 use parking_lot::Mutex;
 
 use super::crash::Crash;
@@ -109,7 +109,7 @@ impl Collector {
 
     fn outcome(&self, name: &str, condition: &WaitFor) -> Result<Option<WaitOutcome>, StepError> {
         match condition {
-            WaitFor::Sleep(_) => Ok(None),
+            WaitFor::Sleep(_) | WaitFor::Backoff => Ok(None),
             WaitFor::Signal { timeout } => self.outcomes.of_signal(name, *timeout),
             WaitFor::Jobs(ids) => {
                 let ids: Vec<Id> = ids.iter().map(|id| Id::stored(id)).collect();
@@ -160,20 +160,24 @@ impl FollowUps for Collector {
 
 #[async_trait]
 impl Steps for Collector {
-    async fn begin(&self, name: &str) -> Result<StartedStep, StepError> {
-        let started = self.job.steps.begin(name).await?;
-        if started.value.is_none() && started.failure.is_none() {
+    async fn recorded(&self) -> Result<Vec<RecordedStep>, StepError> {
+        self.job.steps.recorded().await
+    }
+
+    async fn begin(&self, name: &str, parent: Option<&str>) -> Result<StepState, StepError> {
+        let state = self.job.steps.begin(name, parent).await?;
+        if matches!(state, StepState::Open { .. }) {
             self.save()?;
             self.uncommitted.lock().begun(name);
         }
-        Ok(started)
+        Ok(state)
     }
 
-    async fn finish(&self, name: &str, value: Vec<u8>, order: StepOrder) -> Result<(), StepError> {
+    async fn finish(&self, name: &str, value: Vec<u8>) -> Result<(), StepError> {
         let jobs = self.uncommitted.lock().of_step(name)?;
         self.crash_at(Crash::AfterEffect(name.to_owned())).await;
 
-        self.job.steps.finish(name, value, order).await?;
+        self.job.steps.finish(name, value).await?;
         self.job.children.lock().extend(jobs.iter().map(|job| job.id.clone()));
         self.save()?;
         self.uncommitted.lock().finished(name, &jobs);
@@ -183,28 +187,27 @@ impl Steps for Collector {
         Ok(())
     }
 
-    async fn fail(&self, name: &str, failure: StepFailure, order: StepOrder) -> Result<(), StepError> {
+    async fn fail(
+        &self,
+        name: &str,
+        failure: StepFailure,
+        retry: StepRetry,
+        tries: Option<u32>,
+    ) -> Result<bool, StepError> {
         self.crash_at(Crash::AfterEffect(name.to_owned())).await;
-        self.job.steps.fail(name, failure, order).await?;
+
+        let failed = FailedTry { retry, earlier_failures: self.job.steps.failures(name), limit: tries };
+        let retry = match failed.next(self.job_types.of(self.parent.as_str()), 0.5) {
+            NextTry::After(delay) => StepRetry::After(delay),
+            NextTry::Snooze(delay) => StepRetry::Snooze(delay),
+            NextTry::Never => StepRetry::Never,
+        };
+        let is_final = self.job.steps.fail(name, failure, retry, tries).await?;
         self.save()?;
-        self.uncommitted.lock().forgotten(name);
+        self.uncommitted.lock().failed(name);
+
         self.crash_at(Crash::AfterFinish(name.to_owned())).await;
-        Ok(())
-    }
-
-    async fn retry(&self, name: &str) -> Result<(), StepError> {
-        self.job.steps.retry(name).await?;
-        self.save()
-    }
-
-    async fn history(&self) -> Result<Vec<String>, StepError> {
-        self.job.steps.history().await
-    }
-
-    async fn forget(&self, name: &str) -> Result<(), StepError> {
-        self.job.steps.forget(name).await?;
-        self.uncommitted.lock().forgotten(name);
-        self.save()
+        Ok(is_final)
     }
 
     async fn wait(&self, waits: &[Wait], mode: WaitMode) -> Result<Waited, StepError> {
@@ -214,12 +217,12 @@ impl Steps for Collector {
         for (index, Wait { name, condition }) in waits.iter().enumerate() {
             if let Some(outcome) = self.outcome(name, condition)? {
                 let value = outcome.to_value();
-                self.finish(name, value.clone(), StepOrder::Ordered).await?;
+                self.finish(name, value.clone()).await?;
                 return Ok(Waited::Done((index, value)));
             }
         }
 
-        let needs_flag = waits.iter().find(|wait| !matches!(wait.condition, WaitFor::Sleep(_)));
+        let needs_flag = waits.iter().find(|wait| !matches!(wait.condition, WaitFor::Sleep(_) | WaitFor::Backoff));
         if mode == WaitMode::Suspend {
             *self.suspended_by.lock() = needs_flag.map(|wait| (wait.name.clone(), wait.condition.clone()));
         }
@@ -231,7 +234,7 @@ impl Steps for Collector {
     }
 }
 
-/// Returns the delay with which a daemon would snooze the job. `sleep` is what is left of its first sleep.
+/// Returns the delay with which a daemon would snooze the job. `sleep` is what is left of its first sleep or backoff.
 fn snooze(waits: &[Wait], sleep: Duration, mode: WaitMode) -> Duration {
     if mode == WaitMode::Suspend && matches!(waits, [Wait { condition: WaitFor::Jobs(_), .. }]) {
         return Duration::ZERO;

@@ -5,8 +5,10 @@ use std::path::PathBuf;
 use std::time::SystemTime;
 
 use jobq_daemon::api::jobs::lookup::{job_id, no_such_job};
-use jobq_queue::{Filter, Id, Inspector, Job, Payload, Status, StoreError, StoredStep};
-use jobq_sandbox::{MemoryStep, MemorySteps, StepFailure};
+use jobq_queue::policy::rerun;
+use jobq_queue::{Filter, Id, Inspector, Job, Payload, Status, StepRecord, StoreError, StoredStep};
+use jobq_sandbox::{MemoryStep, MemorySteps, StepState};
+use jobq_worker::step_outcome;
 use parking_lot::Mutex;
 
 use super::crash::Crash;
@@ -84,7 +86,7 @@ impl StoredJob {
             attempt: attempt.unwrap_or(job.attempts.saturating_add(is_waiting.into()).max(1)),
             enqueued_at: job.created_at.into(),
             scheduled_at: job.scheduled_at.into(),
-            steps: MemorySteps::new(steps.into_iter().map(memory_step).collect()),
+            steps: MemorySteps::new(memory_steps(steps)),
             children: Mutex::new(children),
             steps_file: None,
             crash: None,
@@ -93,13 +95,29 @@ impl StoredJob {
     }
 }
 
-fn memory_step(StoredStep { name, begun, value, failure, turn, .. }: StoredStep) -> MemoryStep {
-    let mut step = MemoryStep { name, begun, value, turn, ..MemoryStep::default() };
-    if let Some(caught) = failure {
-        step.failure = Some(StepFailure { message: caught.error, details: caught.details });
-        step.caught_by = Some(caught.caught_by);
+/// Copies a job's steps as a manual retry would leave them, so that a fix for a failed step can be tried out.
+fn memory_steps(stored: Vec<StoredStep>) -> Vec<MemoryStep> {
+    let records: Vec<StepRecord> = stored.iter().map(|step| step.record.clone()).collect();
+    let mut steps = Vec::new();
+    for (record, stored) in records.iter().zip(stored) {
+        let mut step = MemoryStep {
+            name: record.name.clone(),
+            parent: record.parent.clone(),
+            is_wait: record.is_wait(),
+            begun: record.begun,
+            failures: record.failures,
+            turn: record.turn,
+            ..MemoryStep::default()
+        };
+        match step_outcome(stored) {
+            Some(StepState::Finished(value)) => step.value = Some(value),
+            Some(StepState::Failed(_)) if rerun::is_reopened(&records, record) => step.reopen(),
+            Some(StepState::Failed(failure)) => step.failure = Some(failure),
+            _ => {}
+        }
+        steps.push(step);
     }
-    step
+    steps
 }
 
 /// Returns the ids of all follow-ups of a job.

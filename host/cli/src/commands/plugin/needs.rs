@@ -85,7 +85,7 @@ pub(crate) fn missing(needs: &[Need]) -> Vec<Missing> {
     // imports the queue, steps and outgoing HTTP interfaces together is assumed to be of that kind.
     let imports = |interface: &str| needs.iter().any(|need| without_version(&need.interface) == interface);
     let imports_everything =
-        imports("jobq:handler/queue") && imports("jobq:handler/steps") && imports("wasi:http/outgoing-handler");
+        imports("jobq:handler/queue") && imports("jobq:handler/workflow") && imports("wasi:http/outgoing-handler");
 
     let mut missing: Vec<Missing> = Vec::new();
     for need in needs {

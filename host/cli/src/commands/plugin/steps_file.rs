@@ -32,8 +32,17 @@ struct Document {
 #[serde(deny_unknown_fields)]
 struct Step {
     name: String,
-    /// How many attempts have begun this step.
+    /// The step that contains it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    parent: Option<String>,
+    /// Whether it is a sleep, or a wait for a signal or for jobs.
+    #[serde(default, skip_serializing_if = "is_default")]
+    is_wait: bool,
+    /// How many tries have begun.
     begun: u32,
+    /// How many of them have failed.
+    #[serde(default, skip_serializing_if = "is_default")]
+    failures: u32,
     /// A result that is JSON, kept byte for byte.
     #[serde(default, deserialize_with = "present", skip_serializing_if = "Option::is_none")]
     value: Option<Box<RawValue>>,
@@ -43,18 +52,19 @@ struct Step {
     /// A result that isn't valid UTF-8.
     #[serde(default, skip_serializing_if = "Option::is_none", with = "hexadecimal")]
     hex: Option<Vec<u8>>,
-    /// Why the step failed.
+    /// The failure, once it is final.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     failure: Option<StepFailure>,
-    /// The step with which the handler went on after the failure.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    caught_by: Option<String>,
     /// The place of the outcome in the order in which the handler received outcomes.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     turn: Option<u32>,
     /// When a sleep ends, in milliseconds since the Unix epoch.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     wake_up_ms: Option<u64>,
+}
+
+fn is_default<T: Default + PartialEq>(value: &T) -> bool {
+    *value == T::default()
 }
 
 /// Deserialises `null` as `Some`, because a step's result can be `null`.
@@ -77,8 +87,10 @@ mod hexadecimal {
 }
 
 impl From<MemoryStep> for Step {
-    fn from(MemoryStep { name, begun, value, failure, caught_by, turn, wake_up_ms }: MemoryStep) -> Self {
-        let mut step = Self { name, begun, failure, caught_by, turn, wake_up_ms, ..Self::default() };
+    fn from(
+        MemoryStep { name, parent, is_wait, begun, failures, value, failure, turn, wake_up_ms }: MemoryStep,
+    ) -> Self {
+        let mut step = Self { name, parent, is_wait, begun, failures, failure, turn, wake_up_ms, ..Self::default() };
         if let Some(value) = value {
             step.store(value);
         }
@@ -90,10 +102,12 @@ impl From<&Step> for MemoryStep {
     fn from(step: &Step) -> Self {
         Self {
             name: step.name.clone(),
+            parent: step.parent.clone(),
+            is_wait: step.is_wait,
             begun: step.begun,
+            failures: step.failures,
             value: step.stored(),
             failure: step.failure.clone(),
-            caught_by: step.caught_by.clone(),
             turn: step.turn,
             wake_up_ms: step.wake_up_ms,
         }
@@ -139,13 +153,26 @@ pub(super) fn resume(path: &Path, new: LocalJob) -> Result<LocalJob, Failure> {
         Failure::usage(format!("`{shown}` is not a valid steps file: {error}"))
             .hint("delete it to start over; `jobq plugin run --steps` creates it")
     })?;
+    let mut steps: Vec<MemoryStep> = document.steps.iter().map(MemoryStep::from).collect();
+    reopen_last_failure(&mut steps);
     Ok(LocalJob {
         id: document.job,
         attempt: document.attempts.saturating_add(1),
-        steps: MemorySteps::new(document.steps.iter().map(MemoryStep::from).collect()),
+        steps: MemorySteps::new(steps),
         children: Mutex::new(document.children.iter().map(|id| Id::stored(id)).collect()),
         ..job
     })
+}
+
+/// If the step that began last has failed for good, reopens it and the steps around it, as a manual retry would.
+fn reopen_last_failure(steps: &mut [MemoryStep]) {
+    let mut next = steps.last().map(|step| step.name.clone());
+    for step in steps.iter_mut().rev() {
+        if next.as_ref() == Some(&step.name) && step.failure.is_some() {
+            step.reopen();
+            next = step.parent.clone();
+        }
+    }
 }
 
 /// Writes `job` to its steps file, if it has one.
@@ -173,7 +200,7 @@ fn write(path: &Path, document: &Document) -> io::Result<()> {
 #[cfg(test)]
 mod tests {
     use jobq_queue::Payload;
-    use jobq_sandbox::{StartedStep, StepOrder, Steps};
+    use jobq_sandbox::{StepState, Steps};
 
     use super::*;
 
@@ -186,15 +213,15 @@ mod tests {
         let payload = Payload::parse("{}".to_owned(), 2).unwrap();
         let job = resume(&path, LocalJob::new(&payload, 1)).unwrap();
         for (number, value) in values.iter().enumerate() {
-            job.steps.begin(&number.to_string()).await.unwrap();
-            job.steps.finish(&number.to_string(), value.to_vec(), StepOrder::Unordered).await.unwrap();
+            job.steps.begin(&number.to_string(), None).await.unwrap();
+            job.steps.finish(&number.to_string(), value.to_vec()).await.unwrap();
         }
         save(&job).unwrap();
         let again = resume(&path, LocalJob::new(&payload, 1)).unwrap();
         assert_eq!(again.id, job.id);
         for (number, value) in values.iter().enumerate() {
-            let started = again.steps.begin(&number.to_string()).await.unwrap();
-            assert_eq!(started, StartedStep { value: Some(value.to_vec()), ..StartedStep::default() });
+            let started = again.steps.begin(&number.to_string(), None).await.unwrap();
+            assert_eq!(started, StepState::Finished(value.to_vec()));
         }
     }
 }

@@ -10,6 +10,7 @@ pub mod job;
 pub mod link;
 pub mod lookup;
 pub mod new_job;
+pub mod recovery;
 pub mod selection;
 pub mod signal;
 pub mod step;

@@ -14,30 +14,30 @@ use crate::api::format::instant::Instant;
 pub struct Step {
     /// The name that the handler gave the step, unique within the job.
     pub name: String,
-    /// What it waits for; `null` if it runs the handler's code.
+    /// What it waits for. For a step that runs the handler's code, `backoff` between two tries, and otherwise `null`.
     pub waits_for: Option<WaitKind>,
     /// `running` or `waiting` until it ends, and then `finished`, `failed` or `timed_out`. A step whose attempt ended
     /// first is `interrupted`, and a wait that the handler no longer needs is `abandoned`.
     pub state: &'static str,
-    /// Why it failed; `null` unless its state is `failed`.
+    /// Why its latest try failed; `null` unless it has failed or is in a backoff.
     pub error: Option<String>,
-    /// Whether the handler has moved past the failure, so that later attempts get it without running the step.
+    /// Whether another step or wait began after its failure, so that a plain retry doesn't run it again.
     pub caught: bool,
     /// The number of the latest attempt that began it.
     pub attempt: u32,
     /// The fencing token of that attempt.
     lease: i64,
-    /// The number of attempts that began it.
+    /// The number of its tries.
     attempts: u32,
-    /// The number of those attempts in which it failed. For a wait, the number of jobs that it found dead or cancelled.
+    /// The number of those tries that failed. For a wait, the number of jobs that it found dead or cancelled.
     pub failures: u32,
-    /// The number of those attempts that ended while it was running.
+    /// The number of those tries whose attempt ended while they were running.
     pub interrupted: u32,
     /// When the step began.
     pub begun_at: Instant,
     /// When the step finished, failed or timed out; `null` if it hasn't.
     finished_at: Option<Instant>,
-    /// When a sleep ends, or a wait for a signal times out.
+    /// When a sleep or a backoff ends, or a wait for a signal times out.
     pub until: Option<Instant>,
     /// The jobs that it waits for or has waited for; `null` unless it is a wait for jobs.
     pub jobs: Option<AwaitedJobs>,

@@ -16,7 +16,7 @@ use crate::api::format::when;
 /// The maximum number of waits that a message names.
 const NAMED: usize = 3;
 
-/// A sleep, a signal or other jobs that a handler is waiting for.
+/// A sleep, a signal, other jobs or the next try of a step that a handler is waiting for.
 #[derive(Clone, Debug, Serialize, JsonSchema)]
 pub struct Wait {
     /// What it is waiting for.
@@ -25,7 +25,7 @@ pub struct Wait {
     pub(crate) name: String,
     /// When the wait began.
     since: Instant,
-    /// When the sleep ends or the wait for a signal times out; `null` if it has no timeout, or is a wait for jobs.
+    /// When the sleep or backoff ends, or the wait for a signal times out; `null` if there is no such time.
     pub until: Option<Instant>,
     /// How many jobs are awaited; `null` unless it is a wait for jobs.
     total: Option<usize>,
@@ -44,6 +44,7 @@ pub enum WaitKind {
     Sleep,
     Signal,
     Jobs,
+    Backoff,
 }
 
 impl From<jobq_queue::WaitKind> for WaitKind {
@@ -52,6 +53,7 @@ impl From<jobq_queue::WaitKind> for WaitKind {
             jobq_queue::WaitKind::Sleep => Self::Sleep,
             jobq_queue::WaitKind::Signal => Self::Signal,
             jobq_queue::WaitKind::Jobs => Self::Jobs,
+            jobq_queue::WaitKind::Backoff => Self::Backoff,
         }
     }
 }
@@ -75,6 +77,7 @@ impl Wait {
         let name = cell(&self.name, StepLimits::NAME);
         match (self.kind, self.unfinished.zip(self.total)) {
             (WaitKind::Sleep, _) => format!("the end of the sleep `{name}`"),
+            (WaitKind::Backoff, _) => format!("the next try of the step `{name}`"),
             (_, None) => format!("the signal `{name}`"),
             (_, Some((_, 1))) => format!("1 job in the step `{name}`"),
             (_, Some((unfinished, total))) => format!("{unfinished} of {total} jobs in the step `{name}`"),
@@ -85,7 +88,9 @@ impl Wait {
         match (self.kind, self.until) {
             (WaitKind::Jobs, _) => self.subject(),
             (_, None) => format!("{}, without a timeout", self.subject()),
-            (WaitKind::Sleep, Some(until)) => format!("{} at {}", self.subject(), when::both(until.0, now)),
+            (WaitKind::Sleep | WaitKind::Backoff, Some(until)) => {
+                format!("{} at {}", self.subject(), when::both(until.0, now))
+            }
             (WaitKind::Signal, Some(until)) => format!("{} until {}", self.subject(), when::both(until.0, now)),
         }
     }
@@ -126,7 +131,7 @@ impl Suspension {
     }
 
     pub(crate) fn includes_sleep(&self) -> bool {
-        self.all().any(|wait| wait.kind == WaitKind::Sleep)
+        self.all().any(|wait| matches!(wait.kind, WaitKind::Sleep | WaitKind::Backoff))
     }
 
     /// Returns what is awaited, such as "the signal `approved` or the end of the sleep `deadline`".

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use jobq_queue::{Backoff, Outcome, OutcomePolicy, Priority};
 use jobq_sandbox::{DiskReserve, Limits};
-use jobq_worker::{FollowUpLimits, JobTypeOptions, StepReuse};
+use jobq_worker::{FollowUpLimits, JobTypeOptions};
 use serde_json::json;
 
 use crate::config::kind::{Kind, duration, fraction, integer, list, size};
@@ -19,7 +19,7 @@ const TIMEOUT: RangeInclusive<Duration> = Duration::from_millis(1)..=Duration::f
 const DELAY: RangeInclusive<Duration> = Duration::ZERO..=Duration::from_secs(366 * 86_400);
 /// The memory limit ranges from one WebAssembly page to a whole 32-bit address space.
 const MEMORY: RangeInclusive<u64> = 64 << 10..=4 << 30;
-const STEPS: &[(&str, StepReuse)] = &[("any_version", StepReuse::AnyVersion), ("same_version", StepReuse::SameVersion)];
+
 const MAX_BYTES: u64 = 512 << 20;
 const MAX_TRANSFER: u64 = 1 << 40;
 
@@ -53,7 +53,6 @@ pub(crate) fn read(section: &mut Section<'_, '_>, base: &JobTypeOptions) -> JobT
     section.key("retry", by_outcome(), &mut policy.by_outcome);
     section.key("max_retry_after", duration(TIMEOUT, options.max_retry_after), &mut options.max_retry_after);
     section.key("hold_group_on_retry_after", kind::boolean(), &mut options.hold_group_on_retry_after);
-    section.key("steps", kind::word(STEPS), &mut options.step_reuse);
     section.key("keep_steps", kind::boolean(), &mut options.keep_steps);
     options
 }

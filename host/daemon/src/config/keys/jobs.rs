@@ -44,7 +44,6 @@ const FOR_PLUGINS: &[&str] = &[
     "max_handles",
     "max_table_elements",
     "follow_ups",
-    "steps",
     "env",
     "dirs",
     "secrets",

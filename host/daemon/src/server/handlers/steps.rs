@@ -36,7 +36,8 @@ struct StepValue {
 }
 
 impl From<StoredStep> for StepValue {
-    fn from(StoredStep { name, value, .. }: StoredStep) -> Self {
+    fn from(StoredStep { record, value, .. }: StoredStep) -> Self {
+        let name = record.name;
         let Some(bytes) = value else { return Self { name, value: None, truncated: false } };
         let text = String::from_utf8_lossy(&bytes);
         let shown = &text[..text.floor_char_boundary(MAX_VALUE)];

@@ -418,6 +418,10 @@ pub(crate) struct CompleteBody {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(with = "Vec<JobFields>")]
     enqueue: Option<Box<RawValue>>,
+    /// The names of all steps and waits that the handler has reached in this attempt. If one that is recorded is
+    /// missing, the attempt fails instead.
+    #[serde(default)]
+    reached: Vec<String>,
 }
 
 /// Returns the maximum size in bytes of a request that completes an attempt. This is the highest `max_result` of any
@@ -437,12 +441,12 @@ pub(super) fn max_follow_ups(settings: &Settings) -> usize {
 pub(crate) async fn complete(
     State(app): State<Arc<App>>,
     client: Client,
-    JsonBody(CompleteBody { lease, result, enqueue }): JsonBody<CompleteBody>,
+    JsonBody(CompleteBody { lease, result, enqueue, reached }): JsonBody<CompleteBody>,
 ) -> Result<NoContent, Problem> {
     let lease = lease.authorize(&app, &client).await?;
     let result = json_text(result);
     let Admitted { jobs, room: _room } = follow_ups(enqueue.as_deref(), &lease, None, &app, &client).await?;
-    to_response(app.external.report(&lease, Report::Completed(result, jobs)).await?)
+    to_response(app.external.report(&lease, Report::Completed { result, follow_ups: jobs, reached }).await?)
 }
 
 /// Returns the JSON text of `value` exactly as the client sent it, or `null` if the field was missing.
@@ -544,8 +548,14 @@ pub(super) fn to_response(reported: Reported) -> Result<NoContent, Problem> {
             let problem = Problem::too_large(detail);
             Err(problem.hint("the attempt is still running: complete it with a smaller result, or fail it"))
         }
+        Reported::Refused(error) => Err(step_refused(error)),
         Reported::LeaseEnded(reason) => Err(lease_lost(reason)),
     }
+}
+
+/// The response to a request that has broken a rule for steps, and has thereby ended its attempt with `error`.
+pub(super) fn step_refused(error: String) -> Problem {
+    Problem::new(StatusCode::CONFLICT, "step_refused", error).hint("the attempt has ended: stop working on this job")
 }
 
 /// The response to any request about a lease that has ended.

@@ -37,6 +37,9 @@ struct Completion {
     #[serde(default, deserialize_with = "deserialize_some")]
     #[schemars(with = "serde_json::Value")]
     result: Option<Box<RawValue>>,
+    /// The names of all steps and waits that the handler has reached in this attempt.
+    #[serde(default)]
+    reached: Vec<String>,
 }
 
 /// The outcome of each completion.
@@ -57,15 +60,17 @@ pub(crate) async fn complete(
         let detail = format!("`completions` has {} entries: expected at most {MAX_COMPLETIONS}", completions.len());
         return Err(Problem::bad_request(detail));
     }
-    let (leases, results): (Vec<_>, Vec<_>) = completions.into_iter().map(|it| (it.lease, it.result)).unzip();
+    let (leases, results): (Vec<_>, Vec<_>) =
+        completions.into_iter().map(|it| (it.lease, (it.result, it.reached))).unzip();
     let leases = WorkLease::authorize_each(leases, &app, &client).await?;
 
     let mut errors = Vec::with_capacity(leases.len());
     let mut reports = Vec::with_capacity(leases.len());
-    for (lease, result) in leases.into_iter().zip(results) {
+    for (lease, (result, reached)) in leases.into_iter().zip(results) {
         match lease {
             Ok(lease) => {
-                reports.push((lease, Report::Completed(json_text(result), Vec::new())));
+                let result = json_text(result);
+                reports.push((lease, Report::Completed { result, follow_ups: Vec::new(), reached }));
                 errors.push(None);
             }
             Err(_) => errors.push(Some(WorkLease::not_allowed())),

@@ -1,18 +1,18 @@
 //! `/v1/work/step`: results that external workers store, so that a later attempt doesn't repeat the work.
 
 use std::sync::Arc;
+use std::time::Duration;
 
 use axum::Json;
 use axum::extract::State;
-use axum::http::StatusCode;
 use axum::response::NoContent;
-use jobq_sandbox::{CaughtFailure, StepError, StepFailure, StepLimits, StepOrder};
+use jobq_sandbox::{Begin, StepFailure, StepLimits, StepRetry, StepState};
 use jobq_worker::StepRequestError;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::value::RawValue;
 
-use super::work::{follow_ups, json_text, lease_lost, max_follow_ups};
+use super::work::{follow_ups, json_text, lease_lost, max_follow_ups, step_refused, to_response};
 use super::work_lease::WorkLease;
 use crate::api::jobs::new_job::{JobFields, deserialize_some};
 use crate::config::Settings;
@@ -22,7 +22,7 @@ use crate::server::request::access::Client;
 use crate::server::request::body::JsonBody;
 use crate::server::request::new_jobs::Admitted;
 
-/// Names a step of a running job.
+/// A step of a running job.
 #[derive(Debug, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 #[schemars(rename = "WorkStep")]
@@ -31,50 +31,82 @@ pub(crate) struct BeginBody {
     lease: WorkLease,
     /// The name of the step, 1 to 128 bytes and unique within the job.
     name: String,
+    /// The running step that contains it, if any.
+    parent: Option<String>,
+    /// If `true` and an earlier try was interrupted, the job is dead. Defaults to `false`.
+    #[serde(default)]
+    once: bool,
+    /// The names of all steps and waits that the handler has reached in this attempt.
+    #[serde(default)]
+    reached: Vec<String>,
 }
 
-/// What earlier attempts recorded for a step.
+/// The state of a step that the handler has reached.
 #[derive(Debug, Serialize, JsonSchema)]
 #[schemars(rename = "BegunWorkStep")]
 pub(crate) struct Begun {
-    /// The value that an earlier attempt stored, as JSON text, or `null` if there is none. If there is a value, the
-    /// step must not run again.
+    /// `open`: run the step. `finished` or `failed`: use its outcome. `backoff`: wait for that, and then begin again.
+    state: &'static str,
+    /// The stored value as JSON text; `null` unless the step is `finished`.
     value: Option<String>,
-    /// The failure that an earlier attempt has moved past, or `null` if there is none. If there is one, the step must
-    /// not run again, but fail in the same way.
-    failure: Option<ReplayedFailure>,
-    /// The number of attempts that began the step without finishing it. Their side effects may have happened.
-    interrupted: u32,
+    /// The stored failure; `null` unless the step has `failed`.
+    failure: Option<Failure>,
+    /// If the step is `open`, how many earlier tries failed or were interrupted. Their side effects may have happened.
+    earlier_tries: u32,
 }
 
-/// A failure of a step that the handler has moved past.
-#[derive(Debug, Serialize, JsonSchema)]
-struct ReplayedFailure {
-    /// The `error` that was stored.
-    error: String,
-    /// The `details` that were stored; empty if there were none, or they were too large.
-    details: String,
-    /// The step or wait with which the handler went on.
-    caught_by: String,
-}
-
-impl From<CaughtFailure> for ReplayedFailure {
-    fn from(CaughtFailure { failure, caught_by }: CaughtFailure) -> Self {
-        Self { error: failure.message, details: failure.details, caught_by }
+impl From<StepState> for Begun {
+    fn from(state: StepState) -> Self {
+        let open = Self { state: "open", value: None, failure: None, earlier_tries: 0 };
+        match state {
+            StepState::Open { earlier_tries } => Self { earlier_tries, ..open },
+            StepState::Finished(value) => {
+                Self { state: "finished", value: Some(String::from_utf8_lossy(&value).into_owned()), ..open }
+            }
+            StepState::Failed(failure) => Self { state: "failed", failure: Some(failure.into()), ..open },
+            StepState::Backoff => Self { state: "backoff", ..open },
+        }
     }
 }
 
-/// Begins a step, or responds with the outcome that an earlier attempt has stored.
+/// Why a step failed.
+#[derive(Debug, Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+#[schemars(rename = "WorkStepFailure")]
+struct Failure {
+    /// The class or kind of the error, such as `TypeError`. It is cut to 128 bytes. Defaults to an empty string.
+    #[serde(default)]
+    name: String,
+    /// The error's message. It is cut to 1 KiB.
+    message: String,
+    /// The error's code: a string or a number. Anything else is dropped, and so is a code of more than 128 bytes.
+    #[schemars(with = "Option<serde_json::Value>")]
+    code: Option<Box<RawValue>>,
+    /// The status of the HTTP response that caused the error.
+    status: Option<u16>,
+}
+
+impl From<StepFailure> for Failure {
+    fn from(StepFailure { name, message, code, status }: StepFailure) -> Self {
+        Self { name, message, code: code.and_then(|code| RawValue::from_string(code).ok()), status }
+    }
+}
+
+impl From<Failure> for StepFailure {
+    fn from(Failure { name, message, code, status }: Failure) -> Self {
+        Self { name, message, code: code.map(|code| code.get().to_owned()), status }
+    }
+}
+
+/// Begins a try of a step, or responds with its outcome.
 pub(crate) async fn begin(
     State(app): State<Arc<App>>,
     client: Client,
-    JsonBody(BeginBody { lease, name }): JsonBody<BeginBody>,
+    JsonBody(BeginBody { lease, name, parent, once, reached }): JsonBody<BeginBody>,
 ) -> Result<Json<Begun>, Problem> {
     let lease = lease.authorize(&app, &client).await?;
-    let started = app.external.begin_step(&lease, &name).await?;
-    let value = started.value.map(|value| String::from_utf8_lossy(&value).into_owned());
-    let failure = started.failure.map(ReplayedFailure::from);
-    Ok(Json(Begun { value, failure, interrupted: started.interrupted }))
+    let step = Begin { name: &name, parent: parent.as_deref(), is_once: once };
+    Ok(Json(app.external.begin_step(&lease, step, &reached).await?.into()))
 }
 
 /// The result of a finished step.
@@ -94,9 +126,6 @@ pub(crate) struct FinishBody {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(with = "Vec<JobFields>")]
     enqueue: Option<Box<RawValue>>,
-    /// Whether the outcome becomes part of the job's step history. Defaults to `false`.
-    #[serde(default)]
-    ordered: bool,
 }
 
 /// Returns the maximum size in bytes of a request that finishes a step. This is the size limit for the step's value,
@@ -109,16 +138,16 @@ pub(crate) fn max_finish(settings: &Settings) -> usize {
 pub(crate) async fn finish(
     State(app): State<Arc<App>>,
     client: Client,
-    JsonBody(FinishBody { lease, name, value, enqueue, ordered }): JsonBody<FinishBody>,
+    JsonBody(FinishBody { lease, name, value, enqueue }): JsonBody<FinishBody>,
 ) -> Result<NoContent, Problem> {
     let lease = lease.authorize(&app, &client).await?;
     let value = json_text(value);
     let Admitted { jobs, room: _room } = follow_ups(enqueue.as_deref(), &lease, Some(&name), &app, &client).await?;
-    app.external.finish_step(&lease, &name, value, jobs, StepOrder::of(ordered)).await?;
+    app.external.finish_step(&lease, &name, value, jobs).await?;
     Ok(NoContent)
 }
 
-/// The failure of a step.
+/// A try of a step that has failed. It can have at most one of `fatal`, `retry_in_ms` and `snooze_ms`.
 #[derive(Debug, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 #[schemars(rename = "FailedWorkStep")]
@@ -127,36 +156,98 @@ pub(crate) struct FailBody {
     lease: WorkLease,
     /// The name of a step that this attempt has begun.
     name: String,
-    /// The message, for operators. It is cut to 1 KiB.
-    error: String,
-    /// Any text that the worker needs in order to rebuild the error. It is dropped if it exceeds 8 KiB.
+    /// The error.
+    failure: Failure,
+    /// How often the step may fail. Defaults to the job's `max_attempts`.
+    tries: Option<u32>,
+    /// Whether the failure is final even if the step has tries left. Defaults to `false`.
     #[serde(default)]
-    details: String,
-    /// Whether the outcome becomes part of the job's step history. Defaults to `false`.
-    #[serde(default)]
-    ordered: bool,
+    fatal: bool,
+    /// The delay before the next try. Defaults to the type's backoff.
+    retry_in_ms: Option<u64>,
+    /// Like `retry_in_ms`, but this try isn't counted.
+    snooze_ms: Option<u64>,
 }
 
-/// Stores the failure of a step.
+/// What follows a try that has failed.
+#[derive(Debug, Serialize, JsonSchema)]
+#[schemars(rename = "WorkStepVerdict")]
+pub(crate) struct Verdict {
+    /// The failure as it was stored, if it is final. If it is `null`, wait for the step's backoff, and begin it again.
+    failure: Option<Failure>,
+}
+
+/// Stores that a try of a step has failed.
 pub(crate) async fn fail(
     State(app): State<Arc<App>>,
     client: Client,
-    JsonBody(FailBody { lease, name, error, details, ordered }): JsonBody<FailBody>,
-) -> Result<NoContent, Problem> {
-    let lease = lease.authorize(&app, &client).await?;
-    app.external.fail_step(&lease, &name, StepFailure { message: error, details }, StepOrder::of(ordered)).await?;
-    Ok(NoContent)
+    JsonBody(body): JsonBody<FailBody>,
+) -> Result<Json<Verdict>, Problem> {
+    let retry = match (body.fatal, body.retry_in_ms, body.snooze_ms) {
+        (false, None, None) => StepRetry::Backoff,
+        (true, None, None) => StepRetry::Never,
+        (false, Some(delay), None) => StepRetry::After(Duration::from_millis(delay)),
+        (false, None, Some(delay)) => StepRetry::Snooze(Duration::from_millis(delay)),
+        _ => return Err(Problem::bad_request("a failure can have only one of `fatal`, `retry_in_ms` and `snooze_ms`")),
+    };
+    let lease = body.lease.authorize(&app, &client).await?;
+    let stored = app.external.fail_step(&lease, &body.name, body.failure.into(), retry, body.tries).await?;
+    Ok(Json(Verdict { failure: stored.map(Failure::from) }))
 }
 
-/// Lets the next attempt run a failed step again.
-pub(crate) async fn retry(
+/// A change to a workflow.
+#[derive(Debug, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+#[schemars(rename = "WorkPatch")]
+pub(crate) struct PatchBody {
+    /// The `lease` of the claimed job.
+    lease: WorkLease,
+    /// Identifies the change, in at most 122 bytes.
+    id: String,
+    /// The running step that asks, if any.
+    parent: Option<String>,
+    /// The names of all steps and waits that the handler has reached in this attempt.
+    #[serde(default)]
+    reached: Vec<String>,
+}
+
+/// Which branch of a change a job takes.
+#[derive(Debug, Serialize, JsonSchema)]
+#[schemars(rename = "PatchedWork")]
+pub(crate) struct Patched {
+    /// `false` if an earlier attempt went past this place without asking. Remember it for the rest of the attempt.
+    patched: bool,
+}
+
+/// Responds with whether the job takes the new branch of a change.
+pub(crate) async fn patched(
     State(app): State<Arc<App>>,
     client: Client,
-    JsonBody(BeginBody { lease, name }): JsonBody<BeginBody>,
+    JsonBody(PatchBody { lease, id, parent, reached }): JsonBody<PatchBody>,
+) -> Result<Json<Patched>, Problem> {
+    let lease = lease.authorize(&app, &client).await?;
+    Ok(Json(Patched { patched: app.external.patched(&lease, &id, parent.as_deref(), &reached).await? }))
+}
+
+/// A mistake that no retry can fix.
+#[derive(Debug, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+#[schemars(rename = "WorkAbort")]
+pub(crate) struct AbortBody {
+    /// The `lease` of the claimed job.
+    lease: WorkLease,
+    /// The error message.
+    error: String,
+}
+
+/// Makes a job dead, even if this attempt has just suspended it.
+pub(crate) async fn abort(
+    State(app): State<Arc<App>>,
+    client: Client,
+    JsonBody(AbortBody { lease, error }): JsonBody<AbortBody>,
 ) -> Result<NoContent, Problem> {
     let lease = lease.authorize(&app, &client).await?;
-    app.external.retry_step(&lease, &name).await?;
-    Ok(NoContent)
+    to_response(app.external.abort(&lease, error).await?)
 }
 
 /// Names a running job.
@@ -171,7 +262,7 @@ pub(crate) struct HistoryBody {
 /// The order in which a job's steps have ended.
 #[derive(Debug, Serialize, JsonSchema)]
 pub(crate) struct WorkHistory {
-    /// The names of the waits and the `ordered` steps whose outcomes are replayed, the earliest first.
+    /// The names of the steps and waits that have an outcome, the earliest first.
     names: Vec<String>,
 }
 
@@ -189,10 +280,7 @@ impl From<StepRequestError> for Problem {
     fn from(error: StepRequestError) -> Self {
         match error {
             StepRequestError::LeaseEnded(reason) => lease_lost(reason),
-            StepRequestError::Refused(error @ StepError::Duplicate) => {
-                Self::new(StatusCode::BAD_REQUEST, "duplicate_step", error.to_string())
-            }
-            StepRequestError::Refused(error) => Self::bad_request(error.to_string()),
+            StepRequestError::Refused(error) => step_refused(error),
             StepRequestError::Store(error) => error.into(),
         }
     }

@@ -53,9 +53,13 @@ pub(crate) struct WorkWaits {
     /// If `true`, the job is never suspended, because the handler has other work to do. Defaults to `false`.
     #[serde(default)]
     poll: bool,
+    /// The names of all steps and waits that the handler has reached in this attempt.
+    #[serde(default)]
+    reached: Vec<String>,
 }
 
-/// A sleep if it has `for_ms`, a wait for jobs if it has `ids`, and otherwise a wait for the signal `name`.
+/// A sleep if it has `for_ms`, a wait for jobs if it has `ids`, a step's backoff if it has `backoff`, and otherwise a
+/// wait for the signal `name`.
 #[derive(Debug, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 struct WorkWait {
@@ -68,17 +72,24 @@ struct WorkWait {
     ids: Option<Vec<String>>,
     /// How long to wait for the signal, counted from the first request with this name. By default, indefinitely.
     timeout_ms: Option<u64>,
+    /// Whether to wait for the next try of the step `name`. Defaults to `false`.
+    #[serde(default)]
+    backoff: bool,
 }
 
 impl TryFrom<WorkWait> for Wait {
     type Error = Problem;
 
-    fn try_from(WorkWait { name, for_ms, ids, timeout_ms }: WorkWait) -> Result<Self, Problem> {
-        let condition = match (for_ms, ids, timeout_ms) {
-            (Some(duration), None, None) => WaitFor::Sleep(Duration::from_millis(duration)),
-            (None, Some(ids), None) => WaitFor::Jobs(ids),
-            (None, None, timeout) => WaitFor::Signal { timeout: timeout.map(Duration::from_millis) },
-            _ => return Err(Problem::bad_request("a wait can have only one of `for_ms`, `ids` and `timeout_ms`")),
+    fn try_from(WorkWait { name, for_ms, ids, timeout_ms, backoff }: WorkWait) -> Result<Self, Problem> {
+        let condition = match (for_ms, ids, timeout_ms, backoff) {
+            (Some(duration), None, None, false) => WaitFor::Sleep(Duration::from_millis(duration)),
+            (None, Some(ids), None, false) => WaitFor::Jobs(ids),
+            (None, None, timeout, false) => WaitFor::Signal { timeout: timeout.map(Duration::from_millis) },
+            (None, None, None, true) => WaitFor::Backoff,
+            _ => {
+                let detail = "a wait can have only one of `for_ms`, `ids`, `timeout_ms` and `backoff`";
+                return Err(Problem::bad_request(detail));
+            }
         };
         Ok(Self { name, condition })
     }
@@ -104,13 +115,13 @@ pub(crate) struct FirstWorkWait {
 pub(crate) async fn first(
     State(app): State<Arc<App>>,
     client: Client,
-    JsonBody(WorkWaits { lease, waits, poll }): JsonBody<WorkWaits>,
+    JsonBody(WorkWaits { lease, waits, poll, reached }): JsonBody<WorkWaits>,
 ) -> Result<Json<FirstWorkWait>, Problem> {
     let lease = lease.authorize(&app, &client).await?;
     let waits: Vec<Wait> = waits.into_iter().map(Wait::try_from).collect::<Result<_, _>>()?;
     let mode = if poll { WaitMode::Poll } else { WaitMode::Suspend };
     let mut response = FirstWorkWait::default();
-    match app.external.wait(&lease, &waits, mode).await? {
+    match app.external.wait(&lease, &waits, mode, &reached).await? {
         Waited::Done(FirstWait { index, outcome: WaitOutcome::Signal(value) }) => {
             response.index = Some(index);
             response.value = Some(value);

@@ -139,13 +139,18 @@ If any follow-up job is invalid, nothing is stored and the attempt continues. To
 each an `id` and include the ids in `value`, so that later attempts have them too. If another job holds a follow-up's \
 unique key, no job gets its `id`, and a wait for that id is a wait for the holder.";
 
-pub(in crate::server) const FAIL_STEP: &str = "\
-Later attempts get the failure from `step/begin` once this attempt has begun another step or wait, or has been \
-suspended. If the attempt is about to end with this failure after all, call `step/retry` before you report it.";
+pub(in crate::server) const BEGIN_STEP: &str = "\
+A request that does more than replay an outcome must list every recorded step and wait in `reached`, except those inside \
+other steps. If it doesn't, the handler has left its history, and the attempt fails. An invalid or repeated name, or an \
+exceeded limit, makes the job dead. In both cases the error is 409 `step_refused`, here as for the other step requests.";
+
+pub(in crate::server) const ABORT: &str = "\
+This is for a worker that finds out only after a suspension that its handler was waiting for something else too. Once \
+the job has been claimed again, the error is 409 `lease_lost`.";
 
 pub(in crate::server) const STEP_HISTORY: &str = "\
-A worker that runs steps concurrently hands their stored outcomes to the handler in this order, one at a time, so that \
-every race has the same winner again.";
+A worker that runs steps concurrently hands their stored outcomes to the handler in this order, one at a time, and begins \
+nothing else while the handler waits for one of them. Every race then has the same winner again.";
 
 pub(in crate::server) const SUSPEND: &str = "\
 If the response has `\"suspended\": true`, drop the job without a report. When the job is claimed again, rerun the \

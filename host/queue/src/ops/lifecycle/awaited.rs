@@ -129,7 +129,7 @@ impl Candidates {
         let job = request.lease.job;
         let ids = request.waits.iter().map(|wait| match &wait.condition {
             WaitCondition::Jobs(ids) => Some(ids.clone()),
-            WaitCondition::Sleep(_) | WaitCondition::Signal { .. } => None,
+            WaitCondition::Sleep(_) | WaitCondition::Signal { .. } | WaitCondition::Backoff => None,
         });
         let mut found = Self { ids: ids.collect(), jobs: HashMap::new() };
         found.read_jobs(tx, job).await?;

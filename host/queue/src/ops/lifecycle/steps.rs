@@ -1,11 +1,11 @@
 //! Steps: results that outlive their attempt. The `has_steps` column saves the lookup for jobs without any.
 
 use super::{aliases, enqueue, heartbeat};
+use crate::ops::dispatch::groups;
 use crate::policy::replace;
-use crate::sql::{AnyText, Blob, Result, Row, Sql, Tx, column, sql};
+use crate::sql::{AnyText, Blob, Params, Result, Row, Sql, Tx, column, sql};
 use crate::{
-    CaughtFailure, DropSteps, Id, JobRef, Lease, StepBegin, StepFail, StepFinish, StepRecord, StepTotals, StepWrite,
-    StoredStep,
+    DropSteps, Id, JobRef, Lease, NextTry, StepBegin, StepFail, StepFinish, StepRecord, StepWrite, StoredStep,
 };
 
 /// Returns a row if the lease with the job `$1`, the fencing token `$2` and the worker `$3` is still held.
@@ -21,18 +21,17 @@ const LOCKED_FENCE: Sql = sql!(
 
 const MARK: Sql = sql!(r#"UPDATE "jobs" SET has_steps = $2 WHERE seq = $1 AND has_steps <> $2"#);
 
-/// Records that the job `$1` has begun the step named `$2`, unless that step has finished. `begun` counts the attempts
-/// that have begun the step. A second call with the same fencing token (`$5`) isn't counted, because a worker repeats
-/// the call if it doesn't know whether the first one committed.
+/// Records that the job `$1` has begun a try of the step named `$2`, unless that step is settled or isn't due. A second
+/// call for the same try isn't counted, because a worker repeats the call if it doesn't know whether the first one
+/// committed.
 const BEGIN: Sql = sql!(
     r#"
-    INSERT INTO "jobs__steps" AS step (seq, name, position, begun, attempt, lease, begun_at, digest)
-    VALUES ($1, $2, $3, 1, $4, $5, $now, $6)
+    INSERT INTO "jobs__steps" AS step (seq, name, position, begun, attempt, lease, begun_at, digest, parent_step)
+    VALUES ($1, $2, $3, 1, $4, $5, $now, $6, $7)
     ON CONFLICT (seq, name) DO UPDATE
-    SET begun = step.begun + CAST(step.lease <> $5 AS integer), attempt = $4, lease = $5, begun_at = $now, digest = $6,
-        waits_for = NULL, deadline = NULL, awaited = NULL, finished_at = NULL, turn = NULL, error = NULL, details = NULL,
-        caught_by = NULL
-    WHERE step.value IS NULL"#
+    SET begun = step.begun + CAST(step.lease <> $5 OR step.waits_for IS NOT NULL AS integer), attempt = $4, lease = $5,
+        begun_at = $now, digest = $6, parent_step = $7, waits_for = NULL, deadline = NULL, error = NULL, details = NULL
+    WHERE step.finished_at IS NULL AND (step.waits_for IS NULL OR step.waits_for = 'backoff' AND step.deadline <= $now)"#
 );
 
 /// An expression for the turn of the next outcome of the job `$1`.
@@ -44,37 +43,39 @@ macro_rules! next_turn {
 }
 pub(super) use next_turn;
 
-/// Stores a step's value, unless the step already has one. If `$4` is true, the value gets the next turn.
+/// Stores the value of an open step.
 const FINISH: Sql = sql!(
-    r#"
-    UPDATE "jobs__steps" SET value = $3, finished_at = $now, error = NULL, details = NULL, caught_by = NULL,
-        turn = CASE WHEN $4::boolean THEN "#,
+    r#"UPDATE "jobs__steps" SET value = $3, finished_at = $now, turn = "#,
     next_turn!(),
-    "END WHERE seq = $1 AND name = $2 AND value IS NULL"
+    "WHERE seq = $1 AND name = $2 AND finished_at IS NULL AND waits_for IS NULL"
 );
 
-/// Stores a step's failure, unless the step has already ended. If the handler has deleted the step in order to say that
-/// it had no effects, it is created as one that no attempt has begun.
+/// Stores the final failure of an open step.
 const FAIL: Sql = sql!(
-    r#"
-    INSERT INTO "jobs__steps" AS step
-        (seq, name, position, begun, attempt, lease, begun_at, digest, finished_at, error, details, failures, turn)
-    VALUES ($1, $2, $3, 0, $4, $5, $now, $6, $now, $7, $8, 1, CASE WHEN $9::boolean THEN "#,
+    r#"UPDATE "jobs__steps" SET error = $3, details = $4, failures = failures + 1, finished_at = $now, turn = "#,
     next_turn!(),
-    r#" END)
-    ON CONFLICT (seq, name) DO UPDATE
-    SET finished_at = $now, error = $7, details = $8, failures = step.failures + 1, turn = excluded.turn
-    WHERE step.finished_at IS NULL"#
+    "WHERE seq = $1 AND name = $2 AND finished_at IS NULL AND waits_for IS NULL"
 );
 
-/// Records that the attempt with the fencing token `$2` has moved past its failures, to the step or wait `$3`.
+/// Makes an open step wait until `$5` for its next try. `$6` is 1 if the try counts as a failure, and 0 if it doesn't
+/// count at all.
+const BACK_OFF: Sql = sql!(
+    r#"
+    UPDATE "jobs__steps" SET error = $3, details = $4, waits_for = 'backoff', deadline = $5, failures = failures + $6,
+        begun = begun - 1 + $6
+    WHERE seq = $1 AND name = $2 AND finished_at IS NULL AND waits_for IS NULL"#
+);
+
+/// Records that the handler has moved past the failures inside the step `$2`, if the step or wait `$3` is new.
 const CATCH: Sql = sql!(
     r#"
     UPDATE "jobs__steps" {sqlite: INDEXED BY "jobs__uncaught"} SET caught_by = $3
-    WHERE seq = $1 AND lease = $2 AND error IS NOT NULL AND caught_by IS NULL"#
+    WHERE seq = $1 AND caught_by IS NULL AND finished_at IS NOT NULL AND failures > 0
+      AND (error IS NOT NULL OR waits_for IS NOT NULL) AND parent_step IS NOT DISTINCT FROM $2
+      AND NOT EXISTS (SELECT 1 FROM "jobs__steps" WHERE seq = $1 AND name = $3)"#
 );
 
-const RETRY: Sql = sql!(r#"UPDATE "jobs__steps" SET caught_by = NULL WHERE seq = $1 AND name = ANY ($2)"#);
+const IN_BACKOFF: Sql = sql!(r#"SELECT 1 FROM "jobs__steps" WHERE seq = $1 AND name = $2 AND waits_for = 'backoff'"#);
 
 const EXISTS: Sql = sql!(r#"SELECT 1 FROM "jobs__steps" WHERE seq = $1 AND name = $2"#);
 
@@ -86,8 +87,6 @@ const OWN_KEY: Sql = sql!(
       AND NOT EXISTS (SELECT 1 FROM "jobs" WHERE next_key = job.unique_key AND type = job.type)"#
 );
 
-const FORGET: Sql = sql!(r#"DELETE FROM "jobs__steps" WHERE seq = $1 AND name = ANY ($2)"#);
-
 const DELETE: Sql = sql!(r#"DELETE FROM "jobs__steps" WHERE seq = $1"#);
 
 /// Deletes the step `$2`, and every step that was first begun after it.
@@ -96,73 +95,72 @@ const DELETE_FROM: Sql = sql!(
     DELETE FROM "jobs__steps" WHERE seq = $1 AND position >= (SELECT position FROM "jobs__steps" WHERE seq = $1 AND name = $2)"#
 );
 
-macro_rules! select_stored {
+macro_rules! select_record {
     () => {
-        r#"SELECT position, name, begun, lease, digest, value, turn, error, details, caught_by FROM "jobs__steps" "#
+        "SELECT position, name, parent_step, begun, attempt, lease, begun_at, finished_at, digest, length(value) AS size,
+            waits_for, deadline, turn, error, caught_by IS NOT NULL AS is_caught, failures"
     };
 }
 
-const LOAD: Sql = sql!(select_stored!(), "WHERE seq = $1");
+const LOAD: Sql = sql!(select_record!(), r#", value, details FROM "jobs__steps" WHERE seq = $1"#);
 
-const LOAD_NAMED: Sql = sql!(select_stored!(), "WHERE seq = $1 AND name = ANY ($2)");
+const LOAD_NAMED: Sql =
+    sql!(select_record!(), r#", value, details FROM "jobs__steps" WHERE seq = $1 AND name = ANY ($2)"#);
 
 /// Finds the job with the id `$1`, but only if its `has_steps` column is set (`$2` is always true). Without that flag,
 /// any steps that are stored under the job's `seq` belong to an earlier job, whose row another program has overwritten.
 const WITH_STEPS: Sql = sql!(r#"SELECT seq FROM "jobs" WHERE id = $1 AND has_steps = $2"#);
 
-const OF_JOB: Sql = sql!(
-    r#"
-    SELECT position, name, begun, attempt, lease, begun_at, finished_at, digest, length(value) AS size,
-        waits_for, deadline, turn, error, caught_by IS NOT NULL AS is_caught, failures
-    FROM "jobs__steps" WHERE seq = (SELECT seq FROM "jobs" WHERE id = $1)"#
-);
-
-const TOTALS: Sql = sql!(
-    r#"
-    SELECT count(*) AS count, coalesce(max(position) + 1, 0) AS next_position, coalesce(sum(length(value)), 0) AS size
-    FROM "jobs__steps" WHERE seq = (SELECT seq FROM "jobs" WHERE id = $1)"#
-);
+const OF_JOB: Sql = sql!(select_record!(), r#" FROM "jobs__steps" WHERE seq = (SELECT seq FROM "jobs" WHERE id = $1)"#);
 
 pub(crate) async fn begin(tx: &dyn Tx, step: &StepBegin) -> Result<StepWrite> {
     let Lease { job, token, .. } = &step.lease;
-    let Some(has_steps) = lock(tx, &step.lease).await? else { return Ok(StepWrite::LeaseLost) };
-    if !has_steps {
-        mark(tx, *job).await?;
-    }
-    tx.execute(BEGIN, &[job, &AnyText(&step.name), &step.position, &step.attempt, token, &step.digest]).await?;
-    if has_steps {
-        catch_failures(tx, &step.lease, &step.name).await?;
-    }
-    Ok(StepWrite::Done)
-}
-
-/// Makes the failures of an attempt permanent, because its handler has gone on to the step or wait `name`.
-pub(super) async fn catch_failures(tx: &dyn Tx, lease: &Lease, name: &str) -> Result<()> {
-    tx.execute(CATCH, &[&lease.job, &lease.token, &AnyText(name)]).await.map(drop)
-}
-
-pub(crate) async fn fail(tx: &dyn Tx, StepFail { step, error, details, is_ordered }: &StepFail) -> Result<StepWrite> {
-    let StepBegin { lease, attempt, digest, name, position } = step;
-    match lock(tx, lease).await? {
+    match lock(tx, &step.lease).await? {
         None => return Ok(StepWrite::LeaseLost),
-        Some(false) => return Ok(StepWrite::NotBegun),
-        Some(true) => {}
+        Some(false) => mark(tx, *job).await?,
+        Some(true) => catch_failures(tx, *job, step.parent.as_deref(), &step.name).await?,
     }
-    let name = AnyText(name);
-    let error = AnyText(error);
-    let details = AnyText(details);
-    tx.execute(FAIL, &[&lease.job, &name, position, attempt, &lease.token, digest, &error, &details, is_ordered])
-        .await?;
+    let name = AnyText(&step.name);
+    let parent = step.parent.as_deref().map(AnyText);
+    let row: Params<'_> = &[job, &name, &step.position, &step.attempt, token, &step.digest, &parent];
+    if tx.execute(BEGIN, row).await? == 0 && tx.exists(IN_BACKOFF, &[job, &name]).await? {
+        return Ok(StepWrite::NotDue);
+    }
     Ok(StepWrite::Done)
 }
 
-/// Lets failed steps of a running job run again.
-pub(crate) async fn retry(tx: &dyn Tx, lease: &Lease, names: &[String]) -> Result<StepWrite> {
-    if lock(tx, lease).await?.is_none() {
+/// Marks the failures inside the step `parent` as caught, if the step or wait `name` is about to begin for the first time.
+pub(super) async fn catch_failures(tx: &dyn Tx, job: JobRef, parent: Option<&str>, name: &str) -> Result<()> {
+    tx.execute(CATCH, &[&job, &parent.map(AnyText), &AnyText(name)]).await.map(drop)
+}
+
+pub(crate) async fn fail(tx: &dyn Tx, step: &StepFail) -> Result<StepWrite> {
+    if lock(tx, &step.lease).await?.is_none() {
         return Ok(StepWrite::LeaseLost);
     }
-    tx.execute(RETRY, &[&lease.job, &column(names, |name| AnyText(name))]).await?;
+    let job = step.lease.job;
+    let name = AnyText(&step.name);
+    let error = AnyText(&step.error);
+    let details = AnyText(&step.details);
+    let written = match step.next.due(tx.now()) {
+        None => tx.execute(FAIL, &[&job, &name, &error, &details]).await?,
+        Some(due) => {
+            let counted = u32::from(matches!(step.next, NextTry::After(_)));
+            tx.execute(BACK_OFF, &[&job, &name, &error, &details, &due, &counted]).await?
+        }
+    };
+    if written == 0 {
+        return already_ended(tx, job, &step.name).await;
+    }
+    if let Some(length) = step.group_hold {
+        groups::hold(tx, job, length).await?;
+    }
     Ok(StepWrite::Done)
+}
+
+/// Returns the reply to a request that ends a step that isn't open.
+async fn already_ended(tx: &dyn Tx, job: JobRef, name: &str) -> Result<StepWrite> {
+    Ok(if tx.exists(EXISTS, &[&job, &AnyText(name)]).await? { StepWrite::Done } else { StepWrite::NotBegun })
 }
 
 /// Locks a running job and returns whether it has steps, or `None` if the lease is stale.
@@ -186,8 +184,8 @@ pub(crate) async fn finish(tx: &dyn Tx, step: &StepFinish) -> Result<StepWrite> 
 
     let job = step.lease.job;
     let name = AnyText(&step.name);
-    if tx.execute(FINISH, &[&job, &name, &Blob(&step.value), &step.is_ordered]).await? == 0 {
-        return Ok(if tx.exists(EXISTS, &[&job, &name]).await? { StepWrite::Done } else { StepWrite::NotBegun });
+    if tx.execute(FINISH, &[&job, &name, &Blob(&step.value)]).await? == 0 {
+        return already_ended(tx, job, &step.name).await;
     }
 
     if !step.follow_ups.is_empty() {
@@ -199,15 +197,6 @@ pub(crate) async fn finish(tx: &dyn Tx, step: &StepFinish) -> Result<StepWrite> 
         let enqueued = enqueue::follow_ups(tx, job, jobs).await?;
         aliases::store(tx, job, &step.name, &step.follow_ups, &enqueued).await?;
     }
-    Ok(StepWrite::Done)
-}
-
-/// Deletes steps of a running job.
-pub(crate) async fn forget(tx: &dyn Tx, lease: &Lease, names: &[String]) -> Result<StepWrite> {
-    if lock(tx, lease).await?.is_none() {
-        return Ok(StepWrite::LeaseLost);
-    }
-    tx.execute(FORGET, &[&lease.job, &column(names, |name| AnyText(name))]).await?;
     Ok(StepWrite::Done)
 }
 
@@ -239,58 +228,37 @@ pub(crate) async fn values(tx: &dyn Tx, id: &Id, names: &[String]) -> Result<Vec
     let job: Option<JobRef> = tx.first(WITH_STEPS, &[id, &true], |row| row.get("seq")).await?;
     let Some(job) = job else { return Ok(Vec::new()) };
     let mut steps = tx.all(LOAD_NAMED, &[&job, &column(names, |name| AnyText(name))], read_stored).await?;
-    steps.sort_by_cached_key(|step| names.iter().position(|name| *name == step.name));
+    steps.sort_by_cached_key(|step| names.iter().position(|name| *name == step.record.name));
     Ok(steps)
 }
 
-fn read_stored(row: &dyn Row) -> Result<StoredStep> {
-    let mut failure = None;
-    if let Some(caught_by) = row.any_text("caught_by")? {
-        let error = row.any_text("error")?.unwrap_or_default();
-        let details = row.any_text("details")?.unwrap_or_default();
-        failure = Some(CaughtFailure { error, details, caught_by });
-    }
-    Ok(StoredStep {
-        name: name(row)?,
-        position: row.get("position")?,
-        begun: row.get("begun")?,
-        digest: row.get("digest")?,
-        value: row.get("value")?,
-        lease: row.get("lease")?,
-        turn: row.get("turn")?,
-        failure,
-    })
-}
-
 pub(crate) async fn of_job(tx: &dyn Tx, id: &Id) -> Result<Vec<StepRecord>> {
-    let read = |row: &dyn Row| {
-        let record = StepRecord {
-            name: name(row)?,
-            begun: row.get("begun")?,
-            attempt: row.get("attempt")?,
-            lease: row.get("lease")?,
-            begun_at: row.get("begun_at")?,
-            finished_at: row.get("finished_at")?,
-            digest: row.get("digest")?,
-            size: row.get("size")?,
-            position: row.get("position")?,
-            turn: row.get("turn")?,
-            error: row.any_text("error")?,
-            is_caught: row.get("is_caught")?,
-            failures: row.get("failures")?,
-            wait: row.get("waits_for")?,
-            deadline: row.get("deadline")?,
-        };
-        Ok((row.get("position")?, record))
-    };
-    Ok(in_order(tx.all(OF_JOB, &[id], read).await?))
+    Ok(in_order(tx.all(OF_JOB, &[id], |row| Ok((row.get("position")?, read_record(row)?))).await?))
 }
 
-pub(crate) async fn totals(tx: &dyn Tx, id: &Id) -> Result<StepTotals> {
-    let read = |row: &dyn Row| {
-        Ok(StepTotals { count: row.get("count")?, next_position: row.get("next_position")?, size: row.get("size")? })
-    };
-    Ok(tx.first(TOTALS, &[id], read).await?.unwrap_or_default())
+fn read_stored(row: &dyn Row) -> Result<StoredStep> {
+    Ok(StoredStep { record: read_record(row)?, value: row.get("value")?, details: row.any_text("details")? })
+}
+
+fn read_record(row: &dyn Row) -> Result<StepRecord> {
+    Ok(StepRecord {
+        name: name(row)?,
+        parent: row.any_text("parent_step")?,
+        begun: row.get("begun")?,
+        attempt: row.get("attempt")?,
+        lease: row.get("lease")?,
+        begun_at: row.get("begun_at")?,
+        finished_at: row.get("finished_at")?,
+        digest: row.get("digest")?,
+        size: row.get("size")?,
+        position: row.get("position")?,
+        turn: row.get("turn")?,
+        error: row.any_text("error")?,
+        is_caught: row.get("is_caught")?,
+        failures: row.get("failures")?,
+        wait: row.get("waits_for")?,
+        deadline: row.get("deadline")?,
+    })
 }
 
 /// Sorts steps by position. The queries don't use `ORDER BY`, because the database would copy the steps' values to sort

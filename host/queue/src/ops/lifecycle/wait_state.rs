@@ -1,12 +1,12 @@
-//! Reads a job's waits for operators, and reopens waits when they retry the job.
+//! Reads a job's waits for operators, and reopens failed steps and waits when they retry the job.
 
 use std::collections::BTreeMap;
 
 use super::{signals, steps};
 use crate::ops::query::origins;
-use crate::policy::wait;
+use crate::policy::rerun;
 use crate::sql::{AnyText, Result, Row, Sql, Tx, sql};
-use crate::{AwaitedJobs, AwaitedLink, Id, JobRef, Wait, Waits};
+use crate::{AwaitedJobs, AwaitedLink, Id, JobRef, Wait, WaitKind, Waits};
 
 /// Lists the unfinished waits that suspended the job's latest attempt.
 const UNFINISHED: Sql = sql!(
@@ -27,7 +27,15 @@ const JOBS: Sql = sql!(
     r#"SELECT id, type, status, substr(error, 1, CAST($2::bigint AS integer)) AS error FROM "jobs" WHERE id = ANY ($1)"#
 );
 
-const REOPEN: Sql = sql!(
+/// Gives a step its failed tries back, and makes the next one due.
+const REOPEN_STEP: Sql = sql!(
+    r#"
+    UPDATE "jobs__steps" SET finished_at = NULL, turn = NULL, begun = begun - failures, failures = 0, lease = 0,
+        waits_for = 'backoff', deadline = $now
+    WHERE seq = $1 AND name = $2"#
+);
+
+const REOPEN_WAIT: Sql = sql!(
     r#"
     UPDATE "jobs__steps" SET value = NULL, finished_at = NULL, turn = NULL, failures = 0, lease = 0
     WHERE seq = $1 AND name = $2"#
@@ -52,17 +60,26 @@ pub(crate) async fn of_job(tx: &dyn Tx, id: &Id) -> Result<Waits> {
     Ok(Waits::new(unfinished, awaited, signals::of_job(tx, id).await?, tx.now()))
 }
 
-/// Reopens the waits that [`wait::reopened`] selects. The caller must have locked `job`, whose id is `id`.
+/// Reopens the steps and waits that [`rerun::is_reopened`] selects, and ends all backoffs. The caller must have locked
+/// `job`, whose id is `id`.
 pub(super) async fn reopen(tx: &dyn Tx, job: JobRef, id: &Id) -> Result<()> {
     let steps = steps::of_job(tx, id).await?;
-    let names: Vec<&String> = wait::reopened(&steps).map(|step| &step.name).collect();
+    let mut names = Vec::new();
+    for step in &steps {
+        let is_reopened = rerun::is_reopened(&steps, step);
+        if is_reopened && step.is_wait() {
+            names.push(&step.name);
+        } else if is_reopened || step.wait == Some(WaitKind::Backoff) {
+            tx.execute(REOPEN_STEP, &[&job, &AnyText(&step.name)]).await?;
+        }
+    }
     if names.is_empty() {
         return Ok(());
     }
     for (name, ids) in awaited_ids(tx, id).await? {
         // A wait for a deleted job would be refused, so its stored outcome is the only one that it can have.
         if names.contains(&&name) && links(tx, &ids).await?.len() == ids.len() {
-            tx.execute(REOPEN, &[&job, &AnyText(&name)]).await?;
+            tx.execute(REOPEN_WAIT, &[&job, &AnyText(&name)]).await?;
         }
     }
     Ok(())

@@ -5,14 +5,23 @@ use std::collections::HashMap;
 use std::time::Duration;
 
 use super::awaited::{self, Candidates};
-use super::signals;
 use super::steps::{self, next_turn};
+use super::{dependencies, signals};
+use crate::ops::fleet::incidents;
 use crate::policy::wait::{self, MAX_AWAITED_BYTES, OpenWait, StoredWait};
 use crate::sql::{AnyText, Blob, LocalFuture, Params, Result, Row, Sql, Tx, column, sql};
-use crate::{JobRef, Lease, NamedWait, StepWait, Timestamp, WaitCondition, WaitOutcome, WaitReply};
+use crate::{
+    AttemptWrite, JobRef, Lease, NamedWait, StepWait, Timestamp, WaitCondition, WaitKind, WaitOutcome, WaitReply,
+};
 
-const STORED: Sql =
-    sql!(r#"SELECT name, waits_for, deadline, value, turn FROM "jobs__steps" WHERE seq = $1 AND name = ANY ($2)"#);
+/// Reads the steps `$2` of the job `$1`, for its attempt with the fencing token `$3`.
+const STORED: Sql = sql!(
+    r#"
+    SELECT name, waits_for, deadline, value, turn,
+        CASE WHEN waits_for = 'backoff' AND lease = $3
+             THEN EXISTS (SELECT 1 FROM "jobs__steps" WHERE seq = $1 AND parent_step = step.name) ELSE false END AS needs_replay
+    FROM "jobs__steps" AS step WHERE seq = $1 AND name = ANY ($2)"#
+);
 
 /// Begins a wait. Its `begun` count is 0, because a wait has no side effects and so never counts as interrupted.
 const BEGIN: Sql = sql!(
@@ -30,7 +39,7 @@ const AWAITED_BYTES: Sql =
 const FINISH: Sql = sql!(
     r#"
     UPDATE "jobs__steps" SET value = $3, finished_at = $now, failures = $4, attempt = $5, lease = $6, digest = $7,
-        awaited = $8, turn = "#,
+        awaited = $8, parent_step = NULL, turn = "#,
     next_turn!(),
     "WHERE seq = $1 AND name = $2"
 );
@@ -62,6 +71,21 @@ const MOVE_SLEEP: Sql = sql!(
     latest AS NOT MATERIALIZED (SELECT name, deadline FROM sleep WHERE begun_at = (SELECT max(begun_at) FROM sleep))
     UPDATE "jobs__steps" SET deadline = $2
     WHERE seq = $1 AND name = (SELECT min(name) FROM latest WHERE deadline = (SELECT min(deadline) FROM latest))"#
+);
+
+/// Moves the end of every backoff that suspended the job `$1` to `$2`.
+const MOVE_BACKOFFS: Sql = sql!(
+    r#"
+    UPDATE "jobs__steps" SET deadline = $2
+    WHERE seq = $1 AND lease = (SELECT lease FROM "jobs" WHERE seq = $1) AND waits_for = 'backoff'"#
+);
+
+/// Makes a job dead, if it has been pending since its attempt with the lease `$1` to `$3` was snoozed.
+const ABORT: Sql = sql!(
+    r#"
+    UPDATE "jobs" SET status = 'dead', completed_at = $now, error = $4
+    WHERE seq = $1 AND lease = $2 AND worker = $3 AND status = 'pending' AND EXISTS (
+        SELECT 1 FROM "jobs__attempts" WHERE seq = $1 AND lease = $2 AND outcome = 'snoozed')"#
 );
 
 /// Finishes the first of several waits that is over, and records the others. Repeating the call is harmless.
@@ -119,11 +143,12 @@ async fn read_stored(tx: &dyn Tx, request: &StepWait) -> Result<HashMap<String, 
             deadline: row.get("deadline")?,
             value: row.get("value")?,
             turn: row.get("turn")?,
+            needs_replay: row.get("needs_replay")?,
         };
         Ok((steps::name(row)?, stored))
     };
     let names = column(&request.waits, |wait| AnyText(&wait.name));
-    Ok(tx.all(STORED, &[&request.lease.job, &names], read).await?.into_iter().collect())
+    Ok(tx.all(STORED, &[&request.lease.job, &names, &request.lease.token], read).await?.into_iter().collect())
 }
 
 /// Returns the state of each wait, or the reason why one of them is refused.
@@ -137,14 +162,15 @@ async fn examine(
     let mut open = Vec::new();
     for (index, NamedWait { name, condition, .. }) in request.waits.iter().enumerate() {
         let happened_at = match condition {
-            WaitCondition::Sleep(_) => None,
+            WaitCondition::Sleep(_) | WaitCondition::Backoff => None,
             WaitCondition::Signal { .. } => signals.get(name).copied(),
             WaitCondition::Jobs(_) => match candidates.finished_at(index, &request.readable, tx.now()) {
                 Ok(time) => time,
                 Err(reason) => return Ok(Err(reason)),
             },
         };
-        open.push(OpenWait { deadline: wait::deadline(condition, stored.get(name), tx.now()), happened_at });
+        let deadline = wait::deadline(request, condition, stored.get(name), tx.now());
+        open.push(OpenWait { deadline, happened_at });
     }
     Ok(Ok(open))
 }
@@ -165,7 +191,8 @@ fn new_waits<'a>(
 ) -> Vec<NewWait<'a>> {
     let mut new = Vec::new();
     for (index, wait) in request.waits.iter().enumerate() {
-        if stored.get(&wait.name).is_none_or(|stored| stored.kind != Some(wait.condition.kind())) {
+        let kind = wait.condition.kind();
+        if kind != WaitKind::Backoff && stored.get(&wait.name).is_none_or(|stored| stored.kind != Some(kind)) {
             new.push(NewWait { wait, deadline: open[index].deadline, ids: candidates.ids_as_json(index) });
         }
     }
@@ -191,7 +218,9 @@ async fn outcome(
 ) -> Result<Option<WaitOutcome>> {
     let NamedWait { name, condition, .. } = &request.waits[index];
     Ok(match condition {
-        WaitCondition::Sleep(_) => open.deadline.map(|deadline| WaitOutcome::Elapsed(deadline.as_millis())),
+        WaitCondition::Sleep(_) | WaitCondition::Backoff => {
+            open.deadline.map(|deadline| WaitOutcome::Elapsed(deadline.as_millis()))
+        }
         WaitCondition::Signal { .. } => {
             let value = signals::value(tx, request.lease.job, name).await?;
             Some(value.map_or(WaitOutcome::TimedOut, WaitOutcome::Signal))
@@ -209,8 +238,8 @@ async fn begin(tx: &dyn Tx, request: &StepWait, new: &[NewWait<'_>]) -> Result<(
             &[&lease.job, &AnyText(&wait.name), &wait.position, attempt, digest, &kind, deadline, ids];
         tx.execute(BEGIN, row).await.map(drop)
     };
-    tx.pipeline(new.iter().map(|new| Box::pin(insert(new)) as LocalFuture<'_, _>).collect()).await?;
-    steps::catch_failures(tx, lease, &first.wait.name).await
+    steps::catch_failures(tx, lease.job, None, &first.wait.name).await?;
+    tx.pipeline(new.iter().map(|new| Box::pin(insert(new)) as LocalFuture<'_, _>).collect()).await.map(drop)
 }
 
 /// The outcome of the wait at `index`.
@@ -223,6 +252,9 @@ struct Ending {
 async fn finish(tx: &dyn Tx, request: &StepWait, ending: Ending, candidates: &Candidates) -> Result<WaitReply> {
     let StepWait { lease, attempt, digest, waits, .. } = request;
     let Ending { index, value, failures } = ending;
+    if waits[index].condition.kind() == WaitKind::Backoff {
+        return Ok(WaitReply::Done(index, value));
+    }
     let name = AnyText(&waits[index].name);
     let ids = candidates.ids_as_json(index);
     tx.execute(FINISH, &[&lease.job, &name, &Blob(&value), &failures, attempt, &lease.token, digest, &ids]).await?;
@@ -231,9 +263,7 @@ async fn finish(tx: &dyn Tx, request: &StepWait, ending: Ending, candidates: &Ca
 
 async fn suspend(tx: &dyn Tx, request: &StepWait, candidates: &Candidates) -> Result<()> {
     let StepWait { lease, attempt, waits, .. } = request;
-    let Some(first) = waits.first() else { return Ok(()) };
     tx.execute(SUSPEND, &[&lease.job, &column(waits, |wait| AnyText(&wait.name)), attempt, &lease.token]).await?;
-    steps::catch_failures(tx, lease, &first.name).await?;
     if wait::is_blocked_by_jobs(request) {
         awaited::block(tx, lease.job, candidates.ids(0)).await
     } else {
@@ -247,7 +277,19 @@ pub(super) async fn snoozed(tx: &dyn Tx, lease: &Lease) -> Result<()> {
     tx.execute(SKIP_SNOOZE, &[&lease.job, &lease.token]).await.map(drop)
 }
 
-/// If `job` is asleep, makes its next sleep end at `time`. The caller must have locked `job`.
+/// If `job` is asleep, makes its next sleep and all its backoffs end at `time`. The caller must have locked `job`.
 pub(super) async fn move_sleep(tx: &dyn Tx, job: JobRef, time: Timestamp) -> Result<()> {
-    tx.execute(MOVE_SLEEP, &[&job, &time]).await.map(drop)
+    tx.execute(MOVE_SLEEP, &[&job, &time]).await?;
+    tx.execute(MOVE_BACKOFFS, &[&job, &time]).await.map(drop)
+}
+
+/// pending → dead, for a job that the attempt with this lease has suspended.
+pub(crate) async fn abort(tx: &dyn Tx, Lease { job, token, worker }: &Lease, error: &str) -> Result<AttemptWrite> {
+    if tx.execute(ABORT, &[job, token, worker, &AnyText(error)]).await? == 0 {
+        return Ok(AttemptWrite::LeaseLost);
+    }
+    awaited::release(tx, *job).await?;
+    incidents::job_died(tx, *job).await?;
+    dependencies::parents_changed(tx, &[*job]).await?;
+    Ok(AttemptWrite::Done)
 }

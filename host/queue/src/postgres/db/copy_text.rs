@@ -20,7 +20,7 @@ pub(crate) enum ColumnKind {
 
 /// The names of the text columns, in any table, that may contain NUL. PostgreSQL refuses NUL, so their values are
 /// stored escaped.
-const ANY_TEXT: [&str; 10] = [
+const ANY_TEXT: [&str; 11] = [
     "caught_by",
     "detail",
     "details",
@@ -28,6 +28,7 @@ const ANY_TEXT: [&str; 10] = [
     "first_error",
     "message",
     "name",
+    "parent_step",
     "progress_message",
     "reason",
     "result",

@@ -74,10 +74,14 @@ BEGIN
   END LOOP;
 END $$;
 
--- Remove `trial`, because a deployment with an unknown setting doesn't load. The digest is only an identifier, so it
--- can stay the same. The pattern also removes the comma before the key or, if there is none, the comma after its value.
+-- Remove `trial` and `steps`, because a deployment with an unknown setting doesn't load. The digest is only an
+-- identifier, so it can stay the same. The patterns also remove the comma before the key or, if there is none, the comma
+-- after its value.
 UPDATE "jobs__deployments" SET settings = regexp_replace(settings, ',"trial":[{][^}]*[}]|"trial":[{][^}]*[}],?', '')
 WHERE settings ~ '"trial":[{]';
+UPDATE "jobs__deployments"
+SET settings = regexp_replace(settings, ',"steps":"(any|same)_version"|"steps":"(any|same)_version",?', '')
+WHERE settings ~ '"steps":"(any|same)_version"';
 UPDATE "jobs__deployments" SET settings = '{}' WHERE settings IS NULL;
 ALTER TABLE "jobs__deployments" ALTER COLUMN settings SET NOT NULL;
 
@@ -86,6 +90,31 @@ DELETE FROM "jobs__incidents" WHERE kind = 'quarantined';
 ALTER TABLE "jobs__incidents" DROP COLUMN kind;
 
 DROP TABLE "jobs__spent";
+
+ALTER TABLE "jobs__steps" ADD COLUMN parent_step text COLLATE "C";
+DROP INDEX "jobs__uncaught";
+CREATE INDEX "{jobs}__uncaught" ON "jobs__steps" (seq) WHERE caught_by IS NULL AND finished_at IS NOT NULL AND failures > 0;
+
+-- A replay must now reach every step, but 0.2.0 also stored the language's timers, and didn't record which steps were
+-- inside others. A nested step had no turn, and began before its outer step ended.
+UPDATE "jobs__steps" AS step SET parent_step = ''
+WHERE waits_for = 'sleep' AND substr(name, 1, 6) = 'timer:'
+   OR (turn IS NULL OR waits_for IS NOT NULL) AND EXISTS (
+      SELECT 1 FROM "jobs__steps" AS earlier
+      WHERE earlier.seq = step.seq AND earlier.position < step.position AND earlier.waits_for IS NULL
+        AND (earlier.finished_at IS NULL OR earlier.finished_at >= step.begun_at));
+
+-- A failure now stays if any step or wait began after it, even if the handler has rethrown it.
+UPDATE "jobs__steps" AS step SET caught_by = (
+    SELECT name FROM "jobs__steps" AS later
+    WHERE later.seq = step.seq AND later.position > step.position AND later.begun_at >= step.finished_at
+    ORDER BY later.position LIMIT 1)
+WHERE caught_by IS NULL AND failures > 0 AND (error IS NOT NULL OR waits_for IS NOT NULL);
+
+-- Any other failed step is due for its next try. Its earlier tries count as interrupted, as they did in 0.2.0, so that
+-- a step that must run only once doesn't run again.
+UPDATE "jobs__steps" SET waits_for = 'backoff', deadline = finished_at, finished_at = NULL, turn = NULL, failures = 0, lease = 0
+WHERE error IS NOT NULL AND caught_by IS NULL;
 
 ALTER TABLE "jobs__versions" DROP COLUMN state, DROP COLUMN since, DROP COLUMN bad_attempts, DROP COLUMN bad_jobs,
   DROP COLUMN first_bad_at, DROP COLUMN first_outcome, DROP COLUMN first_error, DROP COLUMN bad_untrusted;

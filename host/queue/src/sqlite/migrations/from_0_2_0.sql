@@ -36,9 +36,10 @@ WHERE paused_at IS NULL OR resume_at IS NOT NULL;
 
 DROP TABLE jobq_quarantined;
 
--- Remove `trial`, because a deployment with an unknown setting doesn't load. The digest is only an identifier, so it
--- can stay the same.
-UPDATE "jobs__deployments" SET settings = json_remove(settings, '$.trial') WHERE settings -> '$.trial' IS NOT NULL;
+-- Remove `trial` and `steps`, because a deployment with an unknown setting doesn't load. The digest is only an
+-- identifier, so it can stay the same.
+UPDATE "jobs__deployments" SET settings = json_remove(settings, '$.trial', '$.steps')
+WHERE settings -> '$.trial' IS NOT NULL OR settings -> '$.steps' IS NOT NULL;
 UPDATE "jobs__deployments" SET settings = '{}' WHERE settings IS NULL;
 
 -- SQLite reuses the numbers after the last remaining incident, and a hook that is past them would skip new incidents.
@@ -46,6 +47,31 @@ DELETE FROM "jobs__incidents" WHERE kind = 'quarantined';
 UPDATE "jobs__hooks" SET told = min(told, (SELECT coalesce(max(number), 0) FROM "jobs__incidents"));
 
 DROP TABLE "jobs__spent";
+
+ALTER TABLE "jobs__steps" ADD COLUMN parent_step TEXT;
+DROP INDEX "jobs__uncaught";
+CREATE INDEX "jobs__uncaught" ON "jobs__steps" (seq) WHERE caught_by IS NULL AND finished_at IS NOT NULL AND failures > 0;
+
+-- A replay must now reach every step, but 0.2.0 also stored the language's timers, and didn't record which steps were
+-- inside others. A nested step had no turn, and began before its outer step ended.
+UPDATE "jobs__steps" AS step SET parent_step = ''
+WHERE waits_for = 'sleep' AND substr(name, 1, 6) = 'timer:'
+   OR (turn IS NULL OR waits_for IS NOT NULL) AND EXISTS (
+      SELECT 1 FROM "jobs__steps" AS earlier
+      WHERE earlier.seq = step.seq AND earlier.position < step.position AND earlier.waits_for IS NULL
+        AND (earlier.finished_at IS NULL OR earlier.finished_at >= step.begun_at));
+
+-- A failure now stays if any step or wait began after it, even if the handler has rethrown it.
+UPDATE "jobs__steps" AS step SET caught_by = (
+    SELECT name FROM "jobs__steps" AS later
+    WHERE later.seq = step.seq AND later.position > step.position AND later.begun_at >= step.finished_at
+    ORDER BY later.position LIMIT 1)
+WHERE caught_by IS NULL AND failures > 0 AND (error IS NOT NULL OR waits_for IS NOT NULL);
+
+-- Any other failed step is due for its next try. Its earlier tries count as interrupted, as they did in 0.2.0, so that
+-- a step that must run only once doesn't run again.
+UPDATE "jobs__steps" SET waits_for = 'backoff', deadline = finished_at, finished_at = NULL, turn = NULL, failures = 0, lease = 0
+WHERE error IS NOT NULL AND caught_by IS NULL;
 
 -- Renaming or dropping a column makes SQLite check every view and trigger in the file. An application's view may use an
 -- extension that jobq hasn't loaded, and writable_schema makes SQLite skip such a view instead of failing.

@@ -189,34 +189,36 @@ CREATE TABLE "jobs__steps" (
   seq         INTEGER NOT NULL,
   name        TEXT NOT NULL,
   position    INTEGER NOT NULL,                       -- in the order in which the steps of the job were first begun
-  begun       INTEGER NOT NULL,                       -- how many attempts began the step
+  begun       INTEGER NOT NULL,                       -- how many tries have begun, except those that snoozed
   attempt     INTEGER NOT NULL,                       -- the latest attempt that began it
   lease       INTEGER NOT NULL,                       -- that attempt's fencing token
   begun_at    INTEGER NOT NULL,
   finished_at INTEGER,                                -- NULL: not finished
   digest      BLOB,                                   -- SHA-256 of the .wasm that began it
   value       BLOB,                                   -- NULL until it is finished; may be long
-  waits_for   TEXT,                                   -- signal, jobs or sleep, if the step is a wait
-  deadline    INTEGER,                                -- when a sleep ends or a wait for a signal times out; NULL: never
-  -- The place of the step's outcome in the order in which the handler received outcomes. NULL: it has no such place.
+  waits_for   TEXT,                                   -- signal, jobs or sleep for a wait; backoff between two tries
+  deadline    INTEGER,                                -- when a sleep or backoff ends or a signal times out; NULL: never
+  -- The place of the step's outcome in the order in which the handler received outcomes. 0.2.0 left some NULL.
   turn        INTEGER,
-  -- Why the step failed. finished_at is then set, and value is NULL. The SDK rebuilds the error from the details.
+  -- Why the latest try failed, as text and as JSON. The failure is final if finished_at is set.
   error       TEXT,
   details     TEXT,
-  -- The step or wait with which the handler went on after the failure. While this is set, the failure is replayed.
+  -- The first step or wait that began after the failure. If this is set, a manual retry keeps the failure.
   caught_by   TEXT,
-  -- How many attempts the step failed in. For a wait: how many of its jobs it found dead or cancelled.
+  -- How many tries have failed. For a wait: how many of its jobs it found dead or cancelled.
   failures    INTEGER NOT NULL DEFAULT 0,
   -- A JSON array with the ids of the jobs that the step waits for.
   awaited     TEXT,
   -- A JSON object. For each job that the step enqueued but whose unique key was taken, it has the id of the key's holder.
   aliases     TEXT,
+  -- The step that contains this one. Empty: a replay needn't reach it.
+  parent_step TEXT,
   PRIMARY KEY (seq, name)
 ) STRICT, WITHOUT ROWID;
 
 CREATE INDEX "jobs__turns" ON "jobs__steps" (seq, turn) WHERE turn IS NOT NULL;
 
-CREATE INDEX "jobs__uncaught" ON "jobs__steps" (seq, lease) WHERE error IS NOT NULL AND caught_by IS NULL;
+CREATE INDEX "jobs__uncaught" ON "jobs__steps" (seq) WHERE caught_by IS NULL AND finished_at IS NOT NULL AND failures > 0;
 
 -- Manual changes, numbered within each job. A change that outlives its job, or concerns no single job, has seq 0.
 CREATE TABLE "jobs__changes" (

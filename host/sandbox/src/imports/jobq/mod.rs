@@ -1,7 +1,7 @@
 //! Host implementations of jobq's own interfaces, which are defined in `wit/`.
 
 mod http;
-mod steps;
+mod workflow;
 
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
@@ -62,6 +62,11 @@ impl Context for Host {
 
     fn fuel_limit(&mut self) -> wasmtime::Result<Option<u64>> {
         Ok(self.limits.fuel)
+    }
+
+    fn returned(&mut self, result: String) -> wasmtime::Result<()> {
+        self.returned = Some(result);
+        Ok(())
     }
 }
 

@@ -5,10 +5,10 @@
 //! may have happened.
 
 use jobq_queue::{StepBegin, StepFinish, StepWrite, StoredStep};
+use jobq_sandbox::StepState;
 
 use super::*;
-use crate::StepReuse;
-use crate::machine::steps::{Begin, StepCache};
+use crate::machine::steps::{Next, StepCache};
 
 /// A guest's call to the store about its current step.
 pub(super) struct StepCall {
@@ -56,16 +56,16 @@ impl World<'_> {
             }
             let cache = guest.steps.cache.get_or_insert_default();
             match cache.begin(&name(step)).map_err(|error| format!("steps: {error:?}"))? {
-                Begin::Replay(value) => {
+                Next::Replay(StepState::Finished(value)) => {
                     guest.steps.at += 1;
                     let recorded = self.truth(key, step).recorded;
                     if recorded.map(bytes) != Some(value) {
                         return Err(format!("steps: step {step} of {key:?} replays another value than {recorded:?}"));
                     }
                 }
-                Begin::ReplayFailure(failure) => return Err(format!("steps: no step has failed with {failure:?}")),
-                Begin::Write { position, started } => {
-                    guest.steps.interrupted = started.interrupted;
+                Next::Replay(state) => return Err(format!("steps: no step is {state:?}")),
+                Next::Write { position, earlier_tries } => {
+                    guest.steps.interrupted = earlier_tries;
                     self.call_step(daemon, key, StepOperation::Begin { position });
                     return Ok(());
                 }
@@ -92,13 +92,12 @@ impl World<'_> {
                 let lease = lease.clone();
                 let attempt = *attempt;
                 let position = *position;
-                let begin = StepBegin { lease, attempt, digest: None, name, position };
+                let begin = StepBegin { lease, attempt, digest: None, name, parent: None, position };
                 StepReply::Written(self.table.begin_step(begin, now))
             }
             StepOperation::Finish => {
                 let value = bytes(lease.token);
-                let finish =
-                    StepFinish { lease: lease.clone(), name, value, follow_ups: Vec::new(), is_ordered: false };
+                let finish = StepFinish { lease: lease.clone(), name, value, follow_ups: Vec::new() };
                 let written = self.table.finish_step(finish, now).unwrap();
                 if written == StepWrite::Done {
                     self.check_recorded(lease, *step)?;
@@ -111,7 +110,7 @@ impl World<'_> {
     fn check_recorded(&mut self, lease: &Lease, step: usize) -> Check {
         let is_held = self.table.stale(std::slice::from_ref(lease)).is_empty();
         let stored = self.table.load_steps(lease).unwrap_or_default();
-        let value = stored.into_iter().find(|stored| stored.name == name(step)).and_then(|stored| stored.value);
+        let value = stored.into_iter().find(|stored| stored.record.name == name(step)).and_then(|stored| stored.value);
         let recorded = *self.truth(key(lease), step).recorded.get_or_insert(lease.token);
         if !is_held {
             return Err(format!("steps: the stale lease {lease:?} recorded step {step}"));
@@ -140,16 +139,18 @@ impl World<'_> {
                 Ok(())
             }
             (Some(StepReply::Loaded(Some(stored))), _) => {
-                guest.steps.cache = Some(StepCache::load(stored, None, StepReuse::AnyVersion).0);
+                guest.steps.cache = Some(StepCache::load(stored));
                 self.advance_steps(daemon, key)
             }
             (Some(StepReply::Loaded(None) | StepReply::Written(StepWrite::LeaseLost)), _) => {
                 self.guest_ends(daemon, key, Some(End::Failed { message: "lease lost".into(), after: None }))
             }
-            (Some(StepReply::Written(StepWrite::NotBegun)), _) => Err(format!("steps: {key:?} finishes what is gone")),
+            (Some(StepReply::Written(StepWrite::NotBegun | StepWrite::NotDue)), _) => {
+                Err(format!("steps: {key:?} finishes what is gone"))
+            }
             (Some(StepReply::Written(StepWrite::Done)), StepOperation::Finish) => {
                 let cache = guest.steps.cache.get_or_insert_default();
-                cache.finished(&name(call.step), 8);
+                cache.finished(8);
                 guest.steps.at += 1;
                 process.leases.renewed(std::slice::from_ref(&call.lease), asked);
                 process.promises.insert(key, asked + LEASE);

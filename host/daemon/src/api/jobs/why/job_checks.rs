@@ -2,9 +2,7 @@
 //!
 //! Each check returns `None` if its reason doesn't apply.
 
-use jobq_queue::policy::rerun::starting_point;
-use jobq_queue::policy::wait::{has_failed_jobs, reopened};
-use jobq_queue::{CancelledBy, DependencyState, Obstacle, Quota, Relative, Status, StepRecord, Timestamp};
+use jobq_queue::{CancelledBy, DependencyState, Obstacle, Quota, Relative, Status, Timestamp};
 
 use super::facts::Facts;
 use super::reason::{MAX_ERROR, Reason};
@@ -12,6 +10,7 @@ use crate::api::fleet::external::last_polled;
 use crate::api::fleet::pauses;
 use crate::api::format::cell::{cell, first_line};
 use crate::api::format::when;
+use crate::api::jobs::recovery::{argument, recovery};
 use crate::api::jobs::waits::WaitKind;
 
 /// Returns a reason if the job has finished, is running, or has been claimed but not yet started.
@@ -49,76 +48,6 @@ pub(super) fn state(facts: &Facts) -> Option<Reason> {
         }
         Status::Pending | Status::Failed => return None,
     })
-}
-
-/// Says how to run a dead or cancelled job again. `id` is already safe to print.
-fn recovery(id: &str, steps: &[StepRecord]) -> String {
-    let is_reopened = |step: &StepRecord| reopened(steps).any(|other| other.name == step.name);
-    let from = |step: &StepRecord| retry_from(id, steps, step);
-    let waits = || steps.iter().filter(|step| has_failed_jobs(step));
-    let repair = |step: &StepRecord| {
-        let name = cell(&step.name, 128);
-        let jobs = if step.failures == 1 { "1 job".to_owned() } else { format!("{} jobs", step.failures) };
-        format!("its wait `{name}` found {jobs} dead or cancelled; retry any that `jobq show {id}` still lists")
-    };
-    if let Some(step) = waits().rfind(|step| !is_reopened(step)) {
-        return format!("{}, and then {} repeats that wait and the later steps", repair(step), from(step));
-    }
-    if let Some(step) = waits().next() {
-        return format!("{}, and then `jobq retry {id}` waits again", repair(step));
-    }
-    if let Some(ExpiredRace { first, sleep }) = expired_race(steps) {
-        let name = cell(&sleep.name, 128);
-        return format!(
-            "`jobq retry {id}` runs it again, but `{name}` would win its race again; {} repeats the race",
-            from(first)
-        );
-    }
-    match steps.iter().rfind(|step| step.is_caught) {
-        None => format!("`jobq retry {id}` runs it again"),
-        Some(step) => {
-            let name = cell(&step.name, 128);
-            format!(
-                "`jobq retry {id}` runs it again and replays the failure of `{name}`; {} runs that step too",
-                from(step)
-            )
-        }
-    }
-}
-
-/// Returns the command that runs `step` again, with a caveat if it has to start at an earlier step.
-fn retry_from(id: &str, steps: &[StepRecord], step: &StepRecord) -> String {
-    let start = starting_point(steps, step);
-    let command = format!("`jobq retry {id} --from {}`", argument(&start.name));
-    if start.name == step.name {
-        return command;
-    }
-    format!("{command} (which has to repeat all of `{}`)", cell(&start.name, 128))
-}
-
-/// Waits that began together, of which a sleep has ended while a signal or jobs were still awaited.
-struct ExpiredRace<'a> {
-    first: &'a StepRecord,
-    sleep: &'a StepRecord,
-}
-
-/// Returns the job's last waits, if they are such a race.
-fn expired_race(steps: &[StepRecord]) -> Option<ExpiredRace<'_>> {
-    let last = steps.iter().rfind(|step| step.wait.is_some())?;
-    let race = || steps.iter().filter(|step| step.wait.is_some() && step.begun_at == last.begun_at);
-    let is_sleep = |step: &StepRecord| step.wait == Some(jobq_queue::WaitKind::Sleep);
-    if !race().any(|step| !is_sleep(step) && step.finished_at.is_none()) {
-        return None;
-    }
-    let sleep = race().find(|step| is_sleep(step) && step.finished_at.is_some())?;
-    Some(ExpiredRace { first: race().next()?, sleep })
-}
-
-/// Returns a step's name for a suggested command. The user may paste the command into a shell, and the handler chose the
-/// name, so it is included only if it is safe without quoting.
-fn argument(name: &str) -> &str {
-    let is_word = !name.starts_with('-') && name.chars().all(|c| c.is_ascii_alphanumeric() || "-_.:".contains(c));
-    if is_word { name } else { "NAME" }
 }
 
 /// Explains a job in the state `running`, whose daemon may be gone. `id` and `worker` are already safe to print.
@@ -164,6 +93,7 @@ pub(super) fn wait(Facts { now, job, wait, .. }: &Facts) -> Option<Reason> {
     let id = cell(job.id.as_str(), 255);
     let waits = format!("it is waiting for {}", waiting.describe(*now));
     let reason = match (waiting.main.kind, waiting.main.jobs.first()) {
+        (WaitKind::Backoff, _) => Reason::new("backoff", format!("{waits}: `jobq edit {id} --in 0s` tries it now")),
         (WaitKind::Sleep, _) => Reason::new("sleep", format!("{waits}: `jobq edit {id} --in 0s` wakes it now")),
         (WaitKind::Signal, _) => {
             Reason::new("signal", format!("{waits}: `jobq signal {id} {}` sends it", argument(&waiting.main.name)))

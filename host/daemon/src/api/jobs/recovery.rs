@@ -1,0 +1,77 @@
+//! Explains what a manual retry does with a job's steps.
+
+use jobq_queue::StepRecord;
+use jobq_queue::policy::rerun::{is_reopened, starting_point};
+
+use crate::api::format::cell::cell;
+
+/// Returns a warning if a plain retry keeps a failure among the `steps` of the job `id`, which must be safe to print.
+pub fn kept_failure(id: &str, steps: &[StepRecord]) -> Option<String> {
+    let step = steps.iter().rfind(|step| step.has_failed() && step.is_caught)?;
+    let name = cell(&step.name, 128);
+    let command = retry_from(id, steps, step);
+    Some(format!("`{name}` stays failed, because a later step or wait may have acted on that; {command} runs it again"))
+}
+
+/// Says how to run a dead or cancelled job again. `id` is already safe to print.
+pub(super) fn recovery(id: &str, steps: &[StepRecord]) -> String {
+    let from = |step: &StepRecord| retry_from(id, steps, step);
+    let waits = || steps.iter().filter(|step| step.is_wait() && step.has_failed());
+    let repair = |step: &StepRecord| {
+        let name = cell(&step.name, 128);
+        let jobs = if step.failures == 1 { "1 job".to_owned() } else { format!("{} jobs", step.failures) };
+        format!("its wait `{name}` found {jobs} dead or cancelled; retry any that `jobq show {id}` still lists")
+    };
+    if let Some(step) = waits().rfind(|step| !is_reopened(steps, step)) {
+        return format!("{}, and then {} repeats that wait and the later steps", repair(step), from(step));
+    }
+    if let Some(step) = waits().next() {
+        return format!("{}, and then `jobq retry {id}` waits again", repair(step));
+    }
+    if let Some(ExpiredRace { first, sleep }) = expired_race(steps) {
+        let name = cell(&sleep.name, 128);
+        return format!(
+            "`jobq retry {id}` runs it again, but `{name}` would win its race again; {} repeats the race",
+            from(first)
+        );
+    }
+    match kept_failure(id, steps) {
+        None => format!("`jobq retry {id}` runs it again"),
+        Some(warning) => format!("`jobq retry {id}` runs it again, but {warning}"),
+    }
+}
+
+/// Returns the command that runs `step` again, with a caveat if it has to start at an earlier step.
+fn retry_from(id: &str, steps: &[StepRecord], step: &StepRecord) -> String {
+    let start = starting_point(steps, step);
+    let command = format!("`jobq retry {id} --from {}`", argument(&start.name));
+    if start.name == step.name {
+        return command;
+    }
+    format!("{command} (which has to repeat all of `{}`)", cell(&start.name, 128))
+}
+
+/// Waits that began together, of which a sleep has ended while a signal or jobs were still awaited.
+struct ExpiredRace<'a> {
+    first: &'a StepRecord,
+    sleep: &'a StepRecord,
+}
+
+/// Returns the job's last waits, if they are such a race.
+fn expired_race(steps: &[StepRecord]) -> Option<ExpiredRace<'_>> {
+    let last = steps.iter().rfind(|step| step.is_wait())?;
+    let race = || steps.iter().filter(|step| step.is_wait() && step.begun_at == last.begun_at);
+    let is_sleep = |step: &StepRecord| step.wait == Some(jobq_queue::WaitKind::Sleep);
+    if !race().any(|step| !is_sleep(step) && step.finished_at.is_none()) {
+        return None;
+    }
+    let sleep = race().find(|step| is_sleep(step) && step.finished_at.is_some())?;
+    Some(ExpiredRace { first: race().next()?, sleep })
+}
+
+/// Returns a step's name for a suggested command. The user may paste the command into a shell, and the handler chose the
+/// name, so it is included only if it is safe without quoting.
+pub(super) fn argument(name: &str) -> &str {
+    let is_word = !name.starts_with('-') && name.chars().all(|c| c.is_ascii_alphanumeric() || "-_.:".contains(c));
+    if is_word { name } else { "NAME" }
+}

@@ -1,0 +1,245 @@
+//! Checks that an attempt retraces the steps and waits that earlier attempts have recorded (I28).
+//!
+//! This module knows only names. Whether the handler's variables are the same again is invisible to the host.
+
+use std::collections::BTreeMap;
+
+use super::steps::{Begin, StepError, Wait, WaitFor};
+
+/// The maximum number of missed steps that an error names.
+const NAMED: usize = 3;
+
+/// A step or wait that has been recorded for a job.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct RecordedStep {
+    /// The name of the step or wait.
+    pub name: String,
+    /// The step that contains it, or [`Replay::OPTIONAL`].
+    pub parent: Option<String>,
+    /// Whether it is a sleep, or a wait for a signal or for jobs.
+    pub is_wait: bool,
+    /// Whether it has a value or a final failure.
+    pub is_settled: bool,
+    /// The place of its outcome in the order in which the handler received outcomes. Version 0.2.0 didn't store one for
+    /// every outcome.
+    pub turn: Option<u32>,
+    /// Whether a try of the step neither finished nor failed.
+    pub was_interrupted: bool,
+}
+
+/// The answer to whether a job takes the new branch of a change.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Patch {
+    /// It does, because an earlier attempt did.
+    Recorded,
+    /// It does, because no attempt has gone past this place. The caller must record the [marker](Replay::marker).
+    New,
+    /// It doesn't, because an earlier attempt went past this place.
+    Missed,
+}
+
+/// The recorded steps of a job, and which of them an attempt has reached.
+#[derive(Debug, Default)]
+pub struct Replay {
+    recorded: Vec<RecordedStep>,
+    /// The index in `recorded` of each name.
+    indexes: BTreeMap<String, usize>,
+    /// The indexes of the steps that haven't been reached, by the step that contains them.
+    unreached: BTreeMap<Option<String>, Vec<usize>>,
+}
+
+impl Replay {
+    /// The parent of a step that a replay needn't reach. No step has this name.
+    pub const OPTIONAL: &'static str = "";
+
+    /// Starts a replay of `recorded`, which must be in the order in which the steps first began.
+    pub fn new(recorded: Vec<RecordedStep>) -> Self {
+        let mut replay = Self::default();
+        for (index, step) in recorded.iter().enumerate() {
+            replay.indexes.insert(step.name.clone(), index);
+            replay.unreached.entry(step.parent.clone()).or_default().push(index);
+        }
+        replay.recorded = recorded;
+        replay
+    }
+
+    /// Returns the name of the step that records that a job has taken the new branch of the change `id`.
+    pub fn marker(id: &str) -> String {
+        format!("patch:{id}")
+    }
+
+    /// Returns the names of the settled steps and waits, in the order in which they ended.
+    pub fn history(&self) -> Vec<String> {
+        let mut settled: Vec<&RecordedStep> = self.recorded.iter().filter(|step| step.is_settled).collect();
+        settled.sort_by_key(|step| step.turn);
+        settled.into_iter().map(|step| step.name.clone()).collect()
+    }
+
+    /// Notes that the handler has reached a step or wait. Ignores a name that hasn't been recorded.
+    pub fn reach(&mut self, name: &str) {
+        let Some(&index) = self.indexes.get(name) else { return };
+        let Some(siblings) = self.unreached.get_mut(&self.recorded[index].parent) else { return };
+        if let Ok(place) = siblings.binary_search(&index) {
+            siblings.remove(place);
+        }
+    }
+
+    /// Reaches a step, and checks that it may be replayed or run.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the step would run although the handler has missed a recorded one, or although it was interrupted and
+    /// must run only once.
+    pub fn begin(&mut self, step: Begin<'_>) -> Result<(), StepError> {
+        let name = step.name;
+        let recorded = self.find(name).cloned().unwrap_or_default();
+        if recorded.is_wait {
+            return Err(StepError::Diverged(format!("`{name}` is a step, but was a wait")));
+        }
+        self.reach(name);
+        if recorded.is_settled {
+            return Ok(());
+        }
+        self.check_caught_up(step.parent, &format!("came to step `{name}`"))?;
+        if step.is_once && recorded.was_interrupted {
+            return Err(StepError::Interrupted);
+        }
+        Ok(())
+    }
+
+    /// Reaches `waits`, and checks that the handler may wait for the first of them.
+    ///
+    /// # Errors
+    ///
+    /// Fails if none of them has an outcome to replay, and the handler has missed a recorded step.
+    pub fn wait(&mut self, waits: &[Wait]) -> Result<(), StepError> {
+        let mut has_outcome = false;
+        for Wait { name, condition } in waits {
+            self.reach(name);
+            let Some(recorded) = self.find(name) else { continue };
+            if !recorded.is_wait && !recorded.is_settled && *condition != WaitFor::Backoff {
+                return Err(StepError::Diverged(format!("`{name}` is a wait, but was a step")));
+            }
+            has_outcome |= recorded.is_settled;
+        }
+        match waits.first() {
+            Some(first) if !has_outcome => self.check_caught_up(None, &format!("came to the wait `{}`", first.name)),
+            _ => Ok(()),
+        }
+    }
+
+    /// Checks that the job may complete.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the handler has missed a recorded step.
+    pub fn complete(&self) -> Result<(), StepError> {
+        self.check_caught_up(None, "returned")
+    }
+
+    /// Decides whether the job takes the new branch of the change `id`, inside the step `parent`.
+    pub fn patch(&self, id: &str, parent: Option<&str>) -> Patch {
+        if self.find(&Self::marker(id)).is_some() {
+            Patch::Recorded
+        } else if self.missed(parent).is_empty() {
+            Patch::New
+        } else {
+            Patch::Missed
+        }
+    }
+
+    fn find(&self, name: &str) -> Option<&RecordedStep> {
+        self.indexes.get(name).map(|&index| &self.recorded[index])
+    }
+
+    /// Returns the indexes of the steps directly inside `parent` that haven't been reached.
+    fn missed(&self, parent: Option<&str>) -> &[usize] {
+        self.unreached.get(&parent.map(str::to_owned)).map_or(&[], Vec::as_slice)
+    }
+
+    fn check_caught_up(&self, parent: Option<&str>, action: &str) -> Result<(), StepError> {
+        let missed = self.missed(parent);
+        let Some(&first) = missed.first() else { return Ok(()) };
+        let quoted: Vec<String> =
+            missed.iter().take(NAMED).map(|&index| format!("`{}`", self.recorded[index].name)).collect();
+        let mut names = quoted.join(", ");
+        if missed.len() > NAMED {
+            names += &format!(" and {} more", missed.len() - NAMED);
+        }
+        Err(StepError::Missed { action: action.to_owned(), names, first: self.recorded[first].name.clone() })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn settled(name: &str) -> RecordedStep {
+        RecordedStep { name: name.to_owned(), is_settled: true, ..RecordedStep::default() }
+    }
+
+    fn open(name: &str) -> RecordedStep {
+        RecordedStep { name: name.to_owned(), ..RecordedStep::default() }
+    }
+
+    fn inside(parent: &str, step: RecordedStep) -> RecordedStep {
+        RecordedStep { parent: Some(parent.to_owned()), ..step }
+    }
+
+    fn signal(name: &str) -> Wait {
+        Wait { name: name.to_owned(), condition: WaitFor::Signal { timeout: None } }
+    }
+
+    fn first_missed(result: Result<(), StepError>) -> String {
+        let Err(StepError::Missed { first, .. }) = result else { panic!("{result:?}") };
+        first
+    }
+
+    #[test]
+    fn only_a_replay_may_skip_a_recorded_step() {
+        let mut replay = Replay::new(vec![settled("a"), settled("b"), open("c")]);
+        replay.begin(Begin::of("b")).unwrap();
+        assert_eq!(first_missed(replay.begin(Begin::of("new"))), "a");
+        assert_eq!(first_missed(replay.begin(Begin::of("c"))), "a");
+        assert_eq!(first_missed(replay.wait(&[signal("go")])), "a");
+        assert_eq!(first_missed(replay.complete()), "a");
+        replay.reach("a");
+        replay.begin(Begin::of("new")).unwrap();
+        replay.complete().unwrap();
+    }
+
+    #[test]
+    fn the_loser_of_a_race_has_to_be_reached() {
+        let wait = |step| RecordedStep { is_wait: true, ..step };
+        let mut replay = Replay::new(vec![wait(open("approve")), wait(settled("reject"))]);
+        replay.wait(&[signal("reject")]).unwrap();
+        assert_eq!(first_missed(replay.complete()), "approve");
+        replay.wait(&[signal("approve"), signal("reject")]).unwrap();
+        replay.complete().unwrap();
+    }
+
+    #[test]
+    fn nested_steps_have_to_be_reached_only_by_their_parent() {
+        let mut replay = Replay::new(vec![open("outer"), inside("outer", settled("a"))]);
+        replay.begin(Begin::of("outer")).unwrap();
+        replay.begin(Begin::of("beside")).unwrap();
+        assert_eq!(first_missed(replay.begin(Begin { parent: Some("outer"), ..Begin::of("b") })), "a");
+    }
+
+    #[test]
+    fn a_step_and_a_wait_cannot_trade_names() {
+        let mut replay = Replay::new(vec![RecordedStep { is_wait: true, ..settled("wait") }, open("step")]);
+        assert!(matches!(replay.begin(Begin::of("wait")), Err(StepError::Diverged(_))));
+        assert!(matches!(replay.wait(&[signal("step")]), Err(StepError::Diverged(_))));
+    }
+
+    #[test]
+    fn a_patch_applies_unless_an_earlier_attempt_went_past_it() {
+        let mut replay = Replay::new(vec![inside(Replay::OPTIONAL, settled("patch:old")), settled("a")]);
+        assert_eq!(replay.patch("old", None), Patch::Recorded);
+        assert_eq!(replay.patch("new", None), Patch::Missed);
+        replay.reach("a");
+        assert_eq!(replay.patch("new", None), Patch::New);
+        replay.complete().unwrap();
+    }
+}
