@@ -4,7 +4,7 @@ use std::fs;
 use std::io::{Read, Write};
 use std::net::TcpListener;
 
-use jobq_harness::{eventually, guest};
+use jobq_harness::eventually;
 use serde_json::{Value, json};
 
 use crate::project::TestProject;
@@ -137,39 +137,67 @@ fn a_cancelled_job_stores_no_more_steps() {
 }
 
 #[test]
-fn steps_that_a_new_version_no_longer_has_are_logged() {
+fn a_job_that_has_left_its_history_goes_on_once_its_path_is_restored() {
     let project = project("");
     let daemon = project.daemon();
-    let id = project.enqueue("steps", &json!([run("a"), run("b"), fail(1)]).to_string(), &["--max-attempts", "1"]);
+    let original = json!([run("a"), run("b"), fail(1), run("c")]);
+    let id = project.enqueue("steps", &original.to_string(), &["--max-attempts", "1"]);
     project.await_status(&id, "dead");
-    project.execute(&format!("UPDATE jobs SET payload = '{}'", json!([run("b")])));
-    assert_eq!(project.jobq(&["retry", &id]).code, 0);
-    project.await_status(&id, "completed");
-    let logs = project.jobq(&["logs", &id]).stdout;
-    assert!(logs.contains("the job completed without reaching these steps from earlier attempts: `a`\n"), "{logs}");
+    let retry_with = |operations: &Value, status| {
+        project.execute(&format!("UPDATE jobs SET payload = '{operations}'"));
+        assert_eq!(project.jobq(&["retry", &id]).code, 0);
+        project.await_status(&id, status)
+    };
+
+    let job = retry_with(&json!([run("a"), run("renamed"), run("c")]), "dead");
+    assert!(job["error"].as_str().unwrap().contains("came to step `renamed` without reaching `b`"), "{job}");
+    retry_with(&original, "completed");
+    let steps: String = effects(&project).iter().map(|effect| &effect[..1]).collect();
+    assert_eq!(steps, "abc");
+    daemon.stop();
+}
+
+/// A step that fails `times` times.
+fn flaky(name: &str, times: u32) -> Value {
+    json!({ "op": "step", "name": name, "ops": [{ "op": "throw", "times": times }] })
+}
+
+#[test]
+fn each_step_has_its_own_tries_which_do_not_count_against_the_job() {
+    let project = project("max_attempts = 3");
+    let daemon = project.daemon();
+    let id = project.enqueue("steps", &json!([flaky("a", 2), flaky("b", 2), flaky("c", 3)]).to_string(), &[]);
+    let job = project.await_status(&id, "dead");
+    assert_eq!(states(&job), [("a", "finished"), ("b", "finished"), ("c", "failed")]);
+    assert_eq!((&job["attempts"], &job["steps"][2]["failures"]), (&json!(1), &json!(3)));
     daemon.stop();
 }
 
 #[test]
-fn a_changed_plugin_uses_the_steps_of_the_old_one_unless_the_settings_say_otherwise() {
-    let once = &["a 1 0", "b 2 0"][..];
-    let twice = &["a 1 0", "a 2 0", "b 2 0"][..];
-    for (setting, expected) in [("", once), ("steps = \"any_version\"", once), ("steps = \"same_version\"", twice)] {
-        let project = project(setting);
-        let daemon = project.daemon();
-        let id = project.enqueue("steps", &json!([run("a"), fail(1), run("b")]).to_string(), &["--max-attempts", "1"]);
-        project.await_status(&id, "dead");
-        let before = project.await_plugin("steps", "serving")["digest"].clone();
-        let mut wasm = fs::read(guest("steps")).unwrap();
-        // Append a custom section named `x`, which changes the plugin's digest but not its behaviour.
-        wasm.extend([0, 2, 1, b'x']);
-        project.plugin_bytes("steps", &wasm);
-        eventually("the new version", || (project.await_plugin("steps", "serving")["digest"] != before).then_some(()));
-        assert_eq!(project.jobq(&["retry", &id]).code, 0);
-        project.await_status(&id, "completed");
-        assert_eq!(effects(&project), expected);
-        daemon.stop();
-    }
+fn a_backoff_suspends_the_job_until_an_operator_ends_it() {
+    let project = project("backoff = { base = \"1h\", max = \"1h\" }");
+    let daemon = project.daemon();
+    let id = project.enqueue("steps", &json!([flaky("a", 1)]).to_string(), &[]);
+    eventually("the backoff", || (project.show(&id)["wait"]["kind"] == "backoff").then_some(()));
+    let why = project.jobq(&["why", &id]).stdout;
+    assert!(why.contains("the next try of the step `a`"), "{why}");
+    assert_eq!(project.jobq(&["edit", &id, "--in", "0s"]).code, 0);
+    assert_eq!(results(&project.await_status(&id, "completed")), ["after 1 tries"]);
+    daemon.stop();
+}
+
+#[test]
+fn a_retry_that_keeps_a_failure_names_the_step_to_start_from() {
+    let project = project("max_attempts = 1");
+    let daemon = project.daemon();
+    let saga = json!([{ "op": "try", "ops": [flaky("ship", 1)], "catch": [run("refund")], "rethrow": true }]);
+    let id = project.enqueue("steps", &saga.to_string(), &[]);
+    project.await_status(&id, "dead");
+    let retried = project.jobq(&["retry", &id]);
+    assert!(retried.stderr.contains(&format!("`jobq retry {id} --from ship`")), "{retried:?}");
+    let job = project.await_status(&id, "dead");
+    assert_eq!((&job["steps"][0]["attempts"], effects(&project).len()), (&json!(1), 1));
+    daemon.stop();
 }
 
 #[test]

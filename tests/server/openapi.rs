@@ -58,11 +58,12 @@ const OPERATIONS: &[&str] = &[
     "post /v1/work/progress",
     "post /v1/work/renew",
     "post /v1/work/snooze",
+    "post /v1/work/step/abort",
     "post /v1/work/step/begin",
     "post /v1/work/step/fail",
     "post /v1/work/step/finish",
     "post /v1/work/step/history",
-    "post /v1/work/step/retry",
+    "post /v1/work/step/patched",
     "post /v1/work/step/wait-for-first",
     "get /v1/workers",
 ];

@@ -38,18 +38,15 @@ fn a_finished_step_is_not_repeated_and_an_interrupted_one_reports_it() {
     let served = Served::external("[defaults]\nbackoff = { base = \"1ms\", max = \"1ms\", jitter = 0.0 }\n");
     let id = served.add(&json!({}));
     let begin = |lease: &Value, name: &str| {
-        let response = served.report("step/begin", lease, &json!({ "name": name })).json();
-        (response["value"].clone(), response["interrupted"].clone())
+        let response = served.report("step/begin", lease, &json!({ "name": name, "reached": ["charge"] })).json();
+        (response["value"].clone(), response["earlier_tries"].clone())
     };
     let first = served.lease();
     assert_eq!(begin(&first, "charge"), (Value::Null, json!(0)));
     assert_eq!(begin(&first, "charge"), (Value::Null, json!(0)), "the answer may have been lost");
     served.done("step/finish", &first, &json!({ "name": "charge", "value": { "paid": 1.0 } }));
     served.done("step/finish", &first, &json!({ "name": "charge", "value": "the first one stays" }));
-    served.report("step/begin", &first, &json!({ "name": "charge" })).problem(400, "duplicate_step");
     begin(&first, "mail");
-    served.report("step/finish", &first, &json!({ "name": "never" })).problem(400, "bad_request");
-    served.report("step/begin", &first, &json!({ "name": "" })).problem(400, "bad_request");
     served.done("fail", &first, &json!({ "error": "crashed" }));
     served.report("step/begin", &first, &json!({ "name": "mail" })).problem(409, "lease_lost");
 
@@ -57,8 +54,82 @@ fn a_finished_step_is_not_repeated_and_an_interrupted_one_reports_it() {
     assert_eq!(begin(&second, "charge"), (json!(r#"{"paid":1.0}"#), json!(0)));
     assert_eq!(begin(&second, "mail"), (Value::Null, json!(1)));
     assert_eq!(served.job(&id)["steps"][0]["name"], "charge");
-    served.done("complete", &second, &json!({}));
+    served.done("complete", &second, &json!({ "reached": ["charge", "mail"] }));
     assert_eq!(served.job(&id)["steps"][0]["state"], "finished", "a completed job keeps its steps");
+}
+
+/// Starts a daemon whose backoffs take no time, and returns it with the id and the lease of a job that has finished the
+/// step `charge`.
+fn charged() -> (Served, String, Value) {
+    let served = Served::external("[defaults]\nmax_attempts = 9\nbackoff = { base = \"0s\", max = \"0s\" }\n");
+    let id = served.add(&json!({}));
+    let lease = served.lease();
+    served.report("step/begin", &lease, &json!({ "name": "charge" }));
+    served.done("step/finish", &lease, &json!({ "name": "charge" }));
+    (served, id, lease)
+}
+
+#[test]
+fn a_worker_that_leaves_its_history_loses_the_attempt() {
+    let (served, id, lease) = charged();
+    served.done("fail", &lease, &json!({ "error": "crashed" }));
+    for (request, body) in [
+        ("step/begin", json!({ "name": "pay" })),
+        ("step/wait-for-first", json!({ "waits": [{ "name": "nap", "for_ms": 0 }] })),
+        ("complete", json!({})),
+    ] {
+        let lease = served.lease();
+        let problem = served.report(request, &lease, &body).problem(409, "step_refused");
+        assert!(problem["detail"].as_str().unwrap().contains("without reaching `charge`"), "{problem}");
+        assert_eq!(served.job(&id)["error"], problem["detail"]);
+    }
+
+    let lease = served.lease();
+    let patched = |body: Value| served.report("step/patched", &lease, &body).json()["patched"].clone();
+    assert_eq!(patched(json!({ "id": "early" })), false);
+    assert_eq!(patched(json!({ "id": "late", "reached": ["charge"] })), true);
+    assert_eq!(patched(json!({ "id": "late" })), true, "the answer is stored");
+    served.done("complete", &lease, &json!({ "reached": ["charge"] }));
+}
+
+#[test]
+fn a_misused_step_makes_the_job_dead() {
+    for (request, body) in [
+        ("step/begin", json!({ "name": "charge" })),
+        ("step/begin", json!({ "name": "" })),
+        ("step/begin", json!({ "name": "inner", "parent": "charge" })),
+        ("step/finish", json!({ "name": "never" })),
+    ] {
+        let (served, id, lease) = charged();
+        served.report(request, &lease, &body).problem(409, "step_refused");
+        assert_eq!(served.job(&id)["status"], "dead", "{body}");
+    }
+}
+
+#[test]
+fn a_failure_is_final_once_the_step_has_used_its_tries() {
+    let (served, _, lease) = charged();
+    let failure = json!({ "name": "MongoError", "message": "taken", "code": 11000, "status": null });
+    for (earlier_tries, stored) in [(0, &Value::Null), (1, &failure)] {
+        let begun = served.report("step/begin", &lease, &json!({ "name": "save" })).json();
+        assert_eq!((&begun["state"], &begun["earlier_tries"]), (&json!("open"), &json!(earlier_tries)));
+        for _ in 0..2 {
+            let failed = served.report("step/fail", &lease, &json!({ "name": "save", "failure": failure, "tries": 2 }));
+            assert_eq!(&failed.json()["failure"], stored, "an answer may be lost on its way");
+        }
+    }
+    served.done("fail", &lease, &json!({ "error": "crashed" }));
+    assert_eq!(served.report("step/begin", &served.lease(), &json!({ "name": "save" })).json()["failure"], failure);
+}
+
+#[test]
+fn a_worker_can_abort_a_job_that_it_has_suspended() {
+    let (served, id, lease) = charged();
+    let wait = json!({ "waits": [{ "name": "go" }] });
+    assert_eq!(served.report("step/wait-for-first", &lease, &wait).json()["suspended"], true);
+    served.done("step/abort", &lease, &json!({ "error": "a query resumed it" }));
+    let job = served.job(&id);
+    assert_eq!((&job["status"], &job["error"]), (&json!("dead"), &json!("a query resumed it")));
 }
 
 #[test]

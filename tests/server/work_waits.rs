@@ -11,8 +11,11 @@ fn start() -> Served {
     Served::external("[worker]\nlease = '5m'\n[defaults]\ntimeout = '5m'")
 }
 
+/// The names of all the steps and waits that these tests record. The daemon ignores those that a job doesn't have.
+const REACHED: [&str; 9] = ["nap", "night", "early", "go", "never", "spawn", "all", "parent", "open"];
+
 fn request_wait(served: &Served, lease: &Value, wait: &Value) -> Response {
-    served.report("step/wait-for-first", lease, &json!({ "waits": [wait] }))
+    served.report("step/wait-for-first", lease, &json!({ "waits": [wait], "reached": REACHED }))
 }
 
 /// Requests a wait twice, as after a lost response, and returns the response that both get.
@@ -72,7 +75,7 @@ fn a_signal_resumes_the_job_and_one_during_an_attempt_is_kept() {
     );
     let timed_out = wait(&second, json!({ "name": "never", "timeout_ms": 0 }));
     assert_eq!(timed_out, over(None, &[]));
-    served.done("complete", &second, &json!({}));
+    served.done("complete", &second, &json!({ "reached": REACHED }));
     assert_eq!(served.outcomes(&id), ["snoozed", "completed"]);
 }
 
@@ -93,25 +96,24 @@ fn a_worker_chooses_the_ids_of_its_children_and_gets_their_outcomes() {
         json!({ "id": CHILDREN[0], "status": "completed", "result": r#"{"n":1}"#, "error": null }),
     ];
     assert_eq!(wait_for(&served, &lease, &wait), over(None, &jobs));
-    request_wait(&served, &lease, &json!({ "name": "all", "ids": CHILDREN })).problem(400, "bad_request");
+    request_wait(&served, &lease, &json!({ "name": "all", "ids": CHILDREN })).problem(409, "step_refused");
 }
 
 #[test]
 fn an_external_type_can_be_granted_the_results_of_its_parents() {
     let served = start();
     let parent = served.add(&json!({}));
-    served.add(&json!({ "after": [parent] }));
+    let id = served.add(&json!({ "after": [parent] }));
     served.done("complete", &served.lease(), &json!({ "result": 7 }));
     let lease = served.lease();
     let wait = json!({ "name": "parent", "ids": [parent] });
-    request_wait(&served, &lease, &wait).problem(400, "bad_request");
     served.reload(
         "[worker]\nlease = '5m'\n[jobs.invoice]\nhandler = 'external'\ntimeout = '5m'\nread_results = ['invoice']",
     );
 
     // The running attempt keeps the rules of its claim.
-    request_wait(&served, &lease, &wait).problem(400, "bad_request");
-    served.done("snooze", &lease, &json!({ "for_ms": 0 }));
+    request_wait(&served, &lease, &wait).problem(409, "step_refused");
+    assert_eq!(served.post(&format!("/v1/jobs/{id}/retry"), "{}").status, 200);
     assert_eq!(wait_for(&served, &served.lease(), &wait)["jobs"][0]["result"], "7");
 }
 
@@ -124,41 +126,44 @@ fn a_completion_with_a_follow_up_whose_id_is_taken_makes_the_job_dead() {
 }
 
 #[test]
-fn a_refused_request_leaves_the_attempt_running() {
+fn a_wait_that_is_refused_makes_the_job_dead() {
     let served = start();
     let id = served.add(&json!({}));
-    let lease = served.lease();
-    let other = served.add(&json!({ "in": "1h", "key": "k" }));
-    let follow_ups = json!([
-        { "type": "invoice", "id": CHILDREN[0], "key": "k" },
-        { "type": "invoice", "id": CHILDREN[1], "after": [id] },
-    ]);
-    enqueue(&served, &lease, "spawn", &follow_ups);
-    served.report("step/begin", &lease, &json!({ "name": "open" }));
-    let with_ids = |ids: &[&str]| ids.iter().map(|id| json!({ "type": "invoice", "id": id })).collect::<Vec<_>>();
-    let unused = "0193a5c2-7f3b-7c1e-9d0a-000000000003";
+    let mut lease = served.lease();
+    let other = served.add(&json!({ "in": "1h" }));
+    enqueue(&served, &lease, "spawn", &json!([{ "type": "invoice", "id": CHILDREN[1], "after": [id], "in": "1h" }]));
     for wait in [
         json!({ "name": "foreign", "ids": [other] }),
-        json!({ "name": "held", "ids": [CHILDREN[0]] }),
         json!({ "name": "cycle", "ids": [CHILDREN[1]] }),
         json!({ "name": "itself", "ids": [id] }),
         json!({ "name": "many", "ids": vec![CHILDREN[1]; 10_001] }),
         json!({ "name": "" }),
-        json!({ "name": "spawn" }),
-        json!({ "name": "spawn", "for_ms": 1 }),
     ] {
-        let response = request_wait(&served, &lease, &wait);
-        assert_eq!(response.status, 400, "{}: {response:?}", wait["name"]);
+        request_wait(&served, &lease, &wait).problem(409, "step_refused");
+        let job = served.job(&id);
+        assert_eq!((&job["status"], job["steps"].as_array().unwrap().len()), (&json!("dead"), 1), "{}", wait["name"]);
+        served.post(&format!("/v1/jobs/{id}/retry"), "{}");
+        lease = served.lease();
     }
+
+    served.post(&format!("/v1/jobs/{id}/cancel"), "");
+    request_wait(&served, &lease, &json!({ "name": "go" })).problem(409, "lease_lost");
+}
+
+#[test]
+fn an_invalid_id_of_a_follow_up_leaves_the_attempt_running() {
+    let served = start();
+    let id = served.add(&json!({}));
+    let lease = served.lease();
+    let other = served.add(&json!({ "in": "1h" }));
+    served.report("step/begin", &lease, &json!({ "name": "open" }));
+    let with_ids = |ids: &[&str]| ids.iter().map(|id| json!({ "type": "invoice", "id": id })).collect::<Vec<_>>();
+    let unused = "0193a5c2-7f3b-7c1e-9d0a-000000000003";
     for jobs in [with_ids(&["order-1"]), with_ids(&[&other]), with_ids(&[unused, unused])] {
         let response = served.report("step/finish", &lease, &json!({ "name": "open", "enqueue": jobs }));
         assert_eq!(response.status, 400, "{jobs:?}: {response:?}");
     }
     served.post("/v1/jobs", &with_ids(&[unused])[0].to_string()).problem(400, "bad_request");
     served.post("/v1/jobs/bulk", &json!(with_ids(&[unused])).to_string()).problem(400, "bad_request");
-    let job = served.job(&id);
-    assert_eq!((&job["status"], job["steps"].as_array().unwrap().len()), (&json!("running"), 2));
-
-    served.post(&format!("/v1/jobs/{id}/cancel"), "");
-    request_wait(&served, &lease, &json!({ "name": "go" })).problem(409, "lease_lost");
+    assert_eq!(served.job(&id)["status"], "running");
 }

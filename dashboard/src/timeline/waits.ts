@@ -12,7 +12,7 @@ const PREVIEWED = 5;
  * the same instant.
  */
 export function winnerOver(wait: Step, { status, steps }: JobDetails): Step | undefined {
-  if (wait.waits_for === null || wait.finished_at !== null) return undefined;
+  if (wait.waits_for === null || wait.waits_for === 'backoff' || wait.finished_at !== null) return undefined;
   const rivals = steps.filter((step) => step.waits_for !== null && step.begun_at === wait.begun_at && step.finished_at !== null);
   const [first] = rivals.sort((a, b) => finishOf(a) - finishOf(b));
   if (!first) return undefined;
@@ -30,19 +30,19 @@ export function mainWait(job: JobDetails): Step | undefined {
   if (!job.wait) return undefined;
   const open = job.steps.filter((step) => step.state === 'waiting');
   const current = open.filter((step) => !winnerOver(step, job));
-  return current.find((step) => step.waits_for !== 'sleep') ?? current[0] ?? open[0];
+  return current.find((step) => !isTimed(step)) ?? current[0] ?? open[0];
 }
 
-/** Returns the sleep that a new due time ends, which is the first to end of those that began last. */
+/** Returns whether `step` is a sleep or is in a backoff, both of which a new due time can end. */
+export function isTimed(step: Step): boolean {
+  return step.waits_for === 'sleep' || step.waits_for === 'backoff';
+}
+
+/** Returns the sleep or backoff that a new due time ends, which is the first to end of those that began last. */
 export function nextSleep({ wait, steps }: JobDetails): Step | undefined {
   if (!wait) return undefined;
-  const sleeps = steps.filter((step) => step.state === 'waiting' && step.waits_for === 'sleep');
+  const sleeps = steps.filter((step) => step.state === 'waiting' && isTimed(step));
   return sleeps.sort((a, b) => Date.parse(b.begun_at) - Date.parse(a.begun_at) || Date.parse(a.until ?? '') - Date.parse(b.until ?? ''))[0];
-}
-
-/** Returns whether `step` is a timer of the handler, such as `setTimeout`, that the SDK has stored as a sleep. */
-export function isTimer(step: Step): boolean {
-  return step.waits_for === 'sleep' && /^timer:(.*:)?(timeout-)?\d+$/s.test(step.name);
 }
 
 /** Returns what the handler got from a step, given its stored value. The daemon wraps a signal's value, and a sleep stores its end. */

@@ -8,7 +8,7 @@ const CHECKOUT = `
 export async function handle(order, ctx) {
   ctx.log.info('checking out')
   try {
-    await ctx.step('card', () => { throw new Error('card declined') })
+    await ctx.step('card', () => { throw new Error('card declined') }, { tries: 1 })
   } catch {
     await ctx.step('invoice', () => 'sent')
   }
@@ -56,6 +56,20 @@ test('a workflow that catches a failure, sleeps and races is one attempt', async
   await expect(messages).toHaveText(['checking out', 'asking', 'approved']);
   await page.getByText('2 lines repeated by a replay').click();
   await expect(messages).toHaveText(['checking out', 'asking', 'checking out', 'asking', 'approved']);
+});
+
+test('a step in a backoff shows its error, and can be tried at once', async ({ page, start }) => {
+  const daemon = await start();
+  const id = await daemon.enqueue({}, { type: 'mail' });
+  const { lease } = await daemon.claim();
+  await daemon.post('/v1/work/step/begin', { lease, name: 'send' });
+  await daemon.post('/v1/work/step/fail', { lease, name: 'send', failure: { message: 'no route' }, retry_in_ms: 36_000_000 });
+  await daemon.post('/v1/work/step/wait-for-first', { lease, waits: [{ name: 'send', backoff: true }] });
+  await page.goto(`${daemon.url}/#/jobs/${id}`);
+  await expect(row(page, 'send')).toContainText('Next try in 9h');
+  await expect(row(page, 'send')).toContainText('no route');
+  await page.getByRole('button', { name: 'Wake now' }).click();
+  expect((await daemon.claim()).id).toBe(id);
 });
 
 test('a snooze by the handler is shown as a snooze', async ({ page, start }) => {

@@ -4,7 +4,7 @@ import type { Attempt, AttemptOutcome, AwaitedJob, AwaitedJobs, JobDetails, JobS
 import { passagesFrom, passagesOf } from '../../src/timeline/replay';
 import { timelineOf } from '../../src/timeline/rows';
 import { timesOf } from '../../src/timeline/runs';
-import { isTimer, mainWait, nextSleep, previewOf, shownValue, unawaited } from '../../src/timeline/waits';
+import { mainWait, nextSleep, previewOf, shownValue, unawaited } from '../../src/timeline/waits';
 
 /** All times are milliseconds since 1970. */
 const at = (ms: number) => new Date(ms).toISOString();
@@ -103,10 +103,6 @@ test.describe('waits', () => {
     const asleep = job({ wait: {} as Wait, steps });
     expect(mainWait(asleep)?.name).toBe('cool-off');
     expect(nextSleep(asleep)?.name).toBe('cool-off');
-  });
-
-  test('timers are told from other sleeps', () => {
-    expect(['timer:1', 'timer:card:2', 'timer:timeout-1', 'timer', 'nap'].map((name) => isTimer(step(name, 1, 0, 0, SLEEP)))).toEqual([true, true, true, false, false]);
   });
 
   test('a signal shows its value as it was sent, and a sleep shows none', () => {

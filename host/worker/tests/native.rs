@@ -47,6 +47,7 @@ impl App {
             .on("polite", cooperative)
             .on("fatal", |_| async { Err(JobError::Fatal("no such account".into())) })
             .on("parent", parent)
+            .on("saga", saga)
             .on("two_steps", two_steps)
             .on("waits", waits)
             .on("pay_once", |job: NativeJob| async move {
@@ -135,27 +136,46 @@ async fn enqueue_echo(job: &NativeJob, payload: &str) -> Result<String, JobError
     job.enqueue(child).await.map_err(|error| JobError::Fatal(format!("{error:?}")))
 }
 
-/// Runs two overlapping steps that each enqueue a job. One step fails, which fails the attempt.
 async fn overlapping(job: NativeJob) -> Result<String, JobError> {
-    let both = tokio::sync::Barrier::new(2);
-    let work = async |payload, outcome: Result<(), JobError>| {
-        both.wait().await;
-        enqueue_echo(&job, payload).await?;
-        both.wait().await;
-        outcome
-    };
-    let failure = JobError::Fatal("no".into());
-    let (done, failed) =
-        tokio::join!(job.step("done", || work("[3]", Ok(()))), job.step("failed", || work("[4]", Err(failure))));
-    done.and(failed).map(|()| String::new())
+    let (first, second) = tokio::join!(
+        biased;
+        job.step("first", std::future::pending::<Result<(), JobError>>),
+        job.step("second", || enqueue_echo(&job, "[4]")),
+    );
+    first.and(second)
 }
 
 #[tokio::test]
-async fn overlapping_steps_commit_only_their_own_jobs() {
+async fn overlapping_steps_are_refused() {
+    let (job, _) = App::new().run("overlapping").await;
+    assert!(job.error.as_deref().unwrap().starts_with("`second` overlaps with `first`"), "{job:?}");
+}
+
+static SHIPMENTS: AtomicU32 = AtomicU32::new(0);
+
+async fn saga(job: NativeJob) -> Result<String, JobError> {
+    let ship = async || match SHIPMENTS.fetch_add(1, Ordering::SeqCst) {
+        0 => Err(JobError::Snooze(Duration::ZERO)),
+        1 => Err(JobError::Retry("no courier".into())),
+        _ => Ok("shipped".to_owned()),
+    };
+    let shipped = job.step("ship", ship).await;
+    if shipped.is_err() {
+        job.step("refund", || enqueue_echo(&job, "[5]")).await?;
+    }
+    shipped
+}
+
+#[tokio::test]
+async fn a_refunded_order_is_not_shipped_by_a_retry() {
     let app = App::new();
-    assert_eq!(app.run("overlapping").await.0.status, Status::Dead);
-    let echoes = app.store.list(Filter { job_type: Some("echo".into()), ..Filter::default() }).await.unwrap().jobs;
-    assert_eq!(echoes.iter().map(|job| job.payload.as_str()).collect::<Vec<_>>(), ["[3]"]);
+    let (job, _) = app.run("saga").await;
+    app.store.retry(&job.id, Arc::default(), DropSteps::None).await.unwrap();
+    app.pool.waker().wake();
+    let job = app.until(&job.id, |job| job.status.is_terminal()).await;
+    assert_eq!((job.error.as_deref(), SHIPMENTS.load(Ordering::SeqCst)), (Some("step `ship` failed: no courier"), 2));
+    let refunds = app.store.list(Filter { job_type: Some("echo".into()), ..Filter::default() }).await.unwrap().jobs;
+    assert_eq!(refunds.len(), 1);
 }
 
 #[tokio::test]
@@ -235,7 +255,7 @@ static EFFECTS: AtomicU32 = AtomicU32::new(0);
 async fn two_steps(job: NativeJob) -> Result<String, JobError> {
     let effect = || async { Ok::<u32, JobError>(EFFECTS.fetch_add(1, Ordering::SeqCst) + 1) };
     let count = job.step("count", effect).await?;
-    job.sleep("nap", Duration::from_millis(200)).await?;
+    job.sleep("nap", Duration::from_millis(200)).await;
     Ok(format!("{count} {}", job.step_key("count") == format!("{}:count", job.call.id)))
 }
 
@@ -267,7 +287,7 @@ async fn waits(job: NativeJob) -> Result<String, JobError> {
     let child =
         FollowUp { job_type, payload, priority: None, delay_ms: None, max_attempts: None, unique_key: None, options };
     let id = job.step("spawn", || async { Ok::<_, JobError>(job.enqueue(child).await.unwrap()) }).await?;
-    Ok(job.wait_for_jobs("join", &[id]).await?.remove(0).result.unwrap().to_string())
+    Ok(job.wait_for_jobs("join", &[id]).await.remove(0).result.unwrap().to_string())
 }
 
 #[tokio::test]

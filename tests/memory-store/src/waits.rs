@@ -7,8 +7,8 @@ use jobq_queue::policy::rerun;
 use jobq_queue::policy::wait::{self, Candidate, OpenWait, StoredWait};
 use jobq_queue::{
     AttemptWrite, AwaitedJobs, AwaitedLink, DependencyState, FinishedJob, Id, Job, JobLink, JobRef, Lease, NamedWait,
-    Next, Outcome, Status, StepBegin, StepRecord, StepWait, Timestamp, Wait, WaitCondition, WaitKind, WaitOutcome,
-    WaitReply, Waits,
+    Next, Status, StepBegin, StepRecord, StepWait, Timestamp, Wait, WaitCondition, WaitKind, WaitOutcome, WaitReply,
+    Waits,
 };
 
 use crate::dependencies::Entry;
@@ -166,13 +166,12 @@ impl Table {
         }
     }
 
-    /// Makes a job dead, if it has been pending since its attempt with this lease was snoozed.
+    /// Makes a pending job dead, if its latest attempt had this lease.
     pub fn abort_suspended(&mut self, lease: &Lease, error: String, now: Timestamp) -> AttemptWrite {
-        let is_suspended = self.rows.get(&lease.job).is_some_and(|Row { job, history, .. }| {
-            let is_latest = job.lease == lease.token && job.worker.as_deref() == Some(lease.worker.as_str());
-            let was_snoozed =
-                history.attempts.iter().any(|it| it.lease == lease.token && it.outcome == Outcome::Snoozed);
-            job.status == Status::Pending && is_latest && was_snoozed
+        let is_suspended = self.rows.get(&lease.job).is_some_and(|Row { job, .. }| {
+            job.status == Status::Pending
+                && job.lease == lease.token
+                && job.worker.as_deref() == Some(lease.worker.as_str())
         });
         if !is_suspended {
             return AttemptWrite::LeaseLost;

@@ -28,7 +28,7 @@ export function JobActions({ job }: { job: JobDetails }) {
       {isPending && !job.wait && job.waiting === 'scheduled' && (
         <Action needs="operate" primary run={() => reschedule(job.id, { in: '0s' })}>Run now</Action>
       )}
-      {sleep && <Action needs="operate" primary={waitsFor === 'sleep'} run={() => wake(job.id, sleep.name)}>Wake now</Action>}
+      {sleep && <Action needs="operate" primary={waitsFor === sleep.waits_for} run={() => wake(job.id, sleep.name)}>Wake now</Action>}
       {takesSignals && <Action needs="signal" primary={waitsFor === 'signal'} run={() => askSignal(job)}>Send signal…</Action>}
       {canReschedule && <Action needs="operate" run={() => askReschedule(job)}>Reschedule…</Action>}
       {isPending && <Action needs="operate" run={() => askEdit(job)}>Edit payload…</Action>}

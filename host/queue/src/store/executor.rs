@@ -100,8 +100,7 @@ pub trait Executor: Send + Sync + 'static {
     /// reply tells the worker how to suspend the job.
     async fn wait(&self, wait: StepWait) -> Result<WaitReply, StoreError>;
 
-    /// Makes a job dead whose attempt with this lease was snoozed. The lease counts as lost if the job has been claimed
-    /// or has finished since.
+    /// Makes a pending job dead, if its latest attempt had this lease.
     async fn abort_suspended(&self, lease: Lease, error: String) -> Result<AttemptWrite, StoreError>;
 
     /// Marks a running job as completed, and deletes its steps if `receipt` requests that.

@@ -3,7 +3,7 @@
 use jobq_harness::Backend;
 use jobq_queue::postgres::{PostgresOptions, PostgresStore};
 use jobq_queue::sqlite::SqliteStore;
-use jobq_queue::{Digest, LeaseState, OpenMode, Store};
+use jobq_queue::{Digest, LeaseState, OpenMode, StepRecord, Store, WaitKind};
 use tokio_postgres::Client;
 
 use crate::store::{HOUR, job_type};
@@ -239,4 +239,41 @@ async fn an_index_or_a_view_on_a_removed_column_stops_the_migration_until_it_is_
         queue.execute(&format!("DROP {kind} audit")).await;
         queue.upgrade().unwrap();
     }
+}
+
+#[test]
+async fn steps_that_may_be_nested_and_timers_need_not_be_reached_and_a_rethrown_failure_stays() {
+    let queue = OldQueue::restore().await;
+    // Job 5 has failed in `card`, and then run `invoice` and begun two waits.
+    let copy = |name: &str, position: u32, columns: &str, values: &str| {
+        format!(
+            "INSERT INTO jobs__steps (seq, name, position, begun, attempt, lease, {columns})
+             SELECT 5, '{name}', {position}, 1, 1, lease, {values} FROM jobs__steps WHERE seq = 5 AND name = "
+        )
+    };
+    queue.execute("UPDATE jobs__steps SET caught_by = NULL").await;
+    queue
+        .execute(&(copy("inner", 4, "begun_at, finished_at, value", "begun_at, finished_at, value") + "'invoice'"))
+        .await;
+    queue.execute(&(copy("timer:1", 5, "begun_at, waits_for", "begun_at, 'sleep'") + "'paid'")).await;
+    let failure = copy("once", 6, "begun_at, finished_at, turn, error, failures", "begun_at, begun_at, 3, 'no', 1");
+    queue.execute(&(failure + "'paid'")).await;
+    let id = jobq_queue::Id::stored(&queue.texts("SELECT id FROM jobs WHERE seq = 5").await[0]);
+
+    let steps = queue.upgrade().unwrap().steps(&id).await.unwrap();
+    let names = |has: fn(&StepRecord) -> bool| -> Vec<&str> {
+        steps.iter().filter(|step| has(step)).map(|step| step.name.as_str()).collect()
+    };
+    assert_eq!(names(|step| step.parent.is_some()), ["inner", "timer:1"]);
+    assert_eq!(names(|step| step.has_failed() && step.is_caught), ["card"]);
+    assert_eq!(names(|step| step.wait == Some(WaitKind::Backoff) && step.interrupted(None) == 1), ["once"]);
+}
+
+#[test]
+async fn a_deployment_loses_the_setting_steps() {
+    let queue = OldQueue::restore().await;
+    queue.deploy("pinned", &[("code", Some(r#"{"steps":"same_version","timeout":"1m"}"#), None)]).await;
+    drop(queue.upgrade().unwrap());
+    let settings = queue.texts("SELECT settings FROM jobs__deployments WHERE type = 'pinned'").await;
+    assert_eq!(settings, [r#"{"timeout":"1m"}"#]);
 }

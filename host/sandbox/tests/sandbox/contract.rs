@@ -141,10 +141,7 @@ async fn calling_a_removed_function_traps_with_its_replacement() {
             r#"{"op": "enqueue", "type": "next", "payload": 1}"#,
             "`enqueue-with` of `jobq:handler/queue`, which `enqueue-in`",
         ),
-        (r#"{"op": "begin", "name": "a"}"#, "`begin` of `jobq:handler/steps`, which `start`"),
-        (r#"{"op": "finish", "name": "a", "value": ""}"#, "`finish` of `jobq:handler/steps`, which `end`"),
-        (r#"{"op": "signal", "name": "a"}"#, "`wait-for-signal` of `jobq:handler/steps`, which `wait-for-first`"),
-        (r#"{"op": "join", "name": "a"}"#, "`wait-for-jobs` of `jobq:handler/steps`, which `wait-for-first`"),
+        (r#"{"op": "begin", "name": "a"}"#, "`begin` of `jobq:handler/steps`, which `jobq:handler/workflow`"),
     ] {
         let outcome = Run::of(plugin.clone(), &format!("[{operation}]")).alone().await.outcome;
         let GuestOutcome::Trapped(message) = outcome else { panic!("{operation}: {outcome:?}") };

@@ -300,10 +300,11 @@ impl ExternalWorkers {
     }
 }
 
-/// Returns how far the attempt with this `lease` has replayed `records`.
+/// Returns how far the attempt with this `lease` has replayed `records`. It has also reached those that it has written.
 pub(super) fn replay(records: &[StepRecord], lease: &Lease, reached: &[String]) -> Replay {
     let mut replay = Replay::new(records.iter().map(|step| recorded(step, Some(lease.token))).collect());
-    for name in reached {
+    let written = records.iter().filter(|step| step.lease == lease.token).map(|step| &step.name);
+    for name in written.chain(reached) {
         replay.reach(name);
     }
     replay

@@ -8,7 +8,7 @@ import { bytes, count, duration, localTime, plural, times } from '../../../forma
 import { isJson, pretty } from '../../../json';
 import type { Axis } from '../../../timeline/axis';
 import type { StepRow } from '../../../timeline/rows';
-import { countOf, isTimer, shownValue } from '../../../timeline/waits';
+import { countOf, shownValue } from '../../../timeline/waits';
 import { Action } from '../../../ui/action';
 import { CopyButton } from '../../../ui/copy';
 import { type Look, UNKNOWN } from '../../../ui/status';
@@ -46,7 +46,7 @@ export function StepLine({ job, row, axis, stored }: Props) {
       <button type="button" aria-expanded={isOpen.value} onClick={() => { isOpen.value = !isOpen.value; }}>
         {step.name}
       </button>
-      {step.waits_for && <span class="label">{isTimer(step) ? 'timer' : step.waits_for}</span>}
+      {step.waits_for && <span class="label">{step.waits_for}</span>}
       {step.state === 'failed' && <span class="label bad">{step.caught ? 'failed, caught' : 'failed'}</span>}
       {step.state === 'running' && <span class="label run">running</span>}
       {value !== null && value !== 'null' && !step.jobs && <code class="cut muted">{value.slice(0, PREVIEW_LENGTH)}</code>}
@@ -83,6 +83,7 @@ function WorkNotes({ step: { state, failures, interrupted } }: { step: Step }) {
 
 function WaitNote({ row: { step, winner } }: { row: StepRow }) {
   const { state, until, jobs, failures } = step;
+  if (step.waits_for === 'backoff') return state === 'waiting' && until ? <p class="warn">Next try <When at={until} /></p> : null;
   if (state === 'abandoned') return <p class="muted">{winner ? <>Lost the race to <b>{winner.name}</b></> : 'Abandoned before it was over'}</p>;
   if (state === 'timed_out') return <p class="warn">Timed out without a signal</p>;
   if (state !== 'waiting') {
@@ -99,13 +100,12 @@ function WaitNote({ row: { step, winner } }: { row: StepRow }) {
 function Details({ job, step, value, isTruncated }: { job: JobDetails; step: Step; value: string | null; isTruncated: boolean }) {
   const { name, begun_at, finished_at, until, size_bytes } = step;
   const facts = [`Began ${localTime(begun_at)}`];
-  if (until) facts.push(`set to last ${duration(Math.max(0, Date.parse(until) - Date.parse(begun_at)))}`);
+  if (until && step.waits_for !== 'backoff') facts.push(`set to last ${duration(Math.max(0, Date.parse(until) - Date.parse(begun_at)))}`);
   if (finished_at) facts.push(`ended ${localTime(finished_at)}`);
   return (
     <>
       <p class="muted">{facts.join(' · ')}</p>
-      {isTimer(step) && <p class="muted">A timer of the handler, stored as a sleep so that a replay takes the same path</p>}
-      {step.caught && <p class="muted">The handler went on, so later attempts get this failure without running the step</p>}
+      {step.caught && <p class="muted">The handler went on after this failure, so a plain retry keeps it</p>}
       {value !== null && (
         <pre tabIndex={0} aria-label={`Value of ${name}`}>
           {isJson(value) ? pretty(value) : value}

@@ -80,12 +80,11 @@ const MOVE_BACKOFFS: Sql = sql!(
     WHERE seq = $1 AND lease = (SELECT lease FROM "jobs" WHERE seq = $1) AND waits_for = 'backoff'"#
 );
 
-/// Makes a job dead, if it has been pending since its attempt with the lease `$1` to `$3` was snoozed.
+/// Makes a job dead, if it is pending and its latest attempt had the lease `$1` to `$3`.
 const ABORT: Sql = sql!(
     r#"
     UPDATE "jobs" SET status = 'dead', completed_at = $now, error = $4
-    WHERE seq = $1 AND lease = $2 AND worker = $3 AND status = 'pending' AND EXISTS (
-        SELECT 1 FROM "jobs__attempts" WHERE seq = $1 AND lease = $2 AND outcome = 'snoozed')"#
+    WHERE seq = $1 AND lease = $2 AND worker = $3 AND status = 'pending'"#
 );
 
 /// Finishes the first of several waits that is over, and records the others. Repeating the call is harmless.

@@ -6,7 +6,7 @@
 use std::fmt::Debug;
 use std::time::Duration;
 
-use jobq_queue::{Next, Outcome, Status};
+use jobq_queue::{Next, NextTry, Outcome, Status};
 use proptest::collection::vec;
 use proptest::option::{of, weighted};
 use proptest::prelude::*;
@@ -121,11 +121,12 @@ fn work(swarm: &mut Swarm, spec: BoxedStrategy<Spec>) -> BoxedStrategy<Operation
     let next = select(vec![Next::Dead, Next::Retry(Duration::ZERO), Next::Dead, Next::Retry(MINUTE)]);
     let fail = (select(vec![Outcome::Failed, Outcome::Trapped, Outcome::Trapped]), next, swarm.option(Just(())))
         .prop_map(|(outcome, next, hold)| Work::Fail { outcome, next, holds_group: hold.is_some() });
+    let next_try =
+        select(vec![NextTry::Never, NextTry::After(Duration::ZERO), NextTry::After(MINUTE), NextTry::Snooze(MINUTE)]);
     let step = prop_oneof![
             4 => (0..3_u8, any::<bool>(), swarm.option(vec(spec, 1..3)))
     .prop_map(|(name, finishes, jobs)| Work::Step { name, finishes, follow_ups: jobs.unwrap_or_default() }),
-            1 => (0..3_u8, any::<bool>()).prop_map(|(name, retries)| Work::FailStep { name, retries }),
-            1 => (0..3_u8).prop_map(|name| Work::ForgetStep { name }),
+            2 => (0..3_u8, next_try).prop_map(|(name, next)| Work::FailStep { name, next }),
         ];
     let others = [Work::Snooze, Work::Requeue, Work::Unclaim, Work::ExpireClaimed, Work::Heartbeat];
     let mut work = vec![(swarm.0.u32(1..6), complete.boxed()), (4, fail.boxed())];

@@ -356,16 +356,13 @@ impl Oracle {
             _ if !is_written => {}
             Work::Complete { .. } | Work::Fail { .. } | Work::Snooze | Work::Requeue => known.ended.push(token),
             Work::Unclaim | Work::ExpireClaimed => {}
-            Work::Heartbeat
-            | Work::Step { .. }
-            | Work::FailStep { .. }
-            | Work::ForgetStep { .. }
-            | Work::Wait { .. } => _ = known.begun.insert(token),
+            Work::Heartbeat | Work::Step { .. } | Work::FailStep { .. } | Work::Wait { .. } => {
+                _ = known.begun.insert(token)
+            }
         }
         match work {
             _ if !is_written => {}
             Work::Step { name, finishes: true, .. } => _ = known.finished_steps.insert(format!("step{name}")),
-            Work::ForgetStep { name } => _ = known.finished_steps.remove(&format!("step{name}")),
             Work::Snooze => known.waits.snoozed(job, now),
             Work::Complete { drops_steps: true, .. } => known.finished_steps.clear(),
             _ => {}

@@ -3,7 +3,7 @@
 use std::num::NonZeroU32;
 use std::time::Duration;
 
-use jobq_queue::{Due, Next, Outcome, Quota, Rate, Status, Timestamp};
+use jobq_queue::{Due, Next, NextTry, Outcome, Quota, Rate, Status, Timestamp};
 
 pub(super) const TYPES: [&str; 2] = ["work", "mail"];
 pub(super) const MINUTE: Duration = Duration::from_secs(60);
@@ -133,9 +133,8 @@ pub(super) enum Work {
     ExpireClaimed,
     Heartbeat,
     Step { name: u8, finishes: bool, follow_ups: Vec<Spec> },
-    // Begins a step and stores its failure. If `retries`, the failure then ends the attempt.
-    FailStep { name: u8, retries: bool },
-    ForgetStep { name: u8 },
+    // Begins a try of a step, and fails it.
+    FailStep { name: u8, next: NextTry },
     // If the job has to wait, `snoozes` ends its attempt at once. Otherwise other operations can come in between.
     Wait { name: u8, condition: Condition, snoozes: bool },
 }

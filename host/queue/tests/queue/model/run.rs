@@ -329,15 +329,16 @@ impl Run {
                 self.noted(store.renew(vec![lease]).await?).is_empty()
             }
             Work::Step { name, finishes, follow_ups: ref specs } => {
-                let is_written = self.begin_step(&job, name).await? == StepWrite::Done;
+                let is_written = self.begin_step(&job, name).await? != StepWrite::LeaseLost;
                 if finishes {
                     let name = step_name(name);
                     let value = self.payload().into_text().into_bytes();
                     let stored = store.steps(&job.id).await?;
-                    let is_first = stored.iter().any(|step| step.name == name && step.size.is_none());
+                    let is_first = stored.iter().any(|step| step.name == name && step.is_open());
+                    let has_failed = stored.iter().any(|step| step.name == name && step.error.is_some());
                     let jobs = self.new_jobs(specs, false);
-                    let finish = StepFinish { lease, name, value, follow_ups: jobs.clone(), is_ordered: true };
-                    if self.noted(unless_cycle(store.finish_step(finish).await)?).is_none() {
+                    let finish = StepFinish { lease, name, value, follow_ups: jobs.clone() };
+                    if self.noted(unless_cycle(store.finish_step(finish).await)?).is_none() || has_failed {
                         let work = Work::Step { name: 0, finishes: false, follow_ups: Vec::new() };
                         return Ok(Fact::Worked { job: Box::new(job), work, is_written, follow_ups });
                     }
@@ -353,17 +354,13 @@ impl Run {
                 }
                 is_written
             }
-            Work::FailStep { name, retries } => {
-                let step = self.next_step(&job, step_name(name)).await?;
-                store.begin_step(step.clone()).await?;
-                let failure = StepFail { step, error: "no luck".into(), details: "{}".into(), is_ordered: true };
-                let written = store.fail_step(failure).await?;
-                if retries {
-                    self.note(&store.retry_steps(lease, vec![step_name(name)]).await?);
-                }
-                written == StepWrite::Done
+            Work::FailStep { name, next } => {
+                self.begin_step(&job, name).await?;
+                let name = step_name(name);
+                let failure =
+                    StepFail { lease, name, error: "no luck".into(), details: "{}".into(), next, group_hold: None };
+                store.fail_step(failure).await? == StepWrite::Done
             }
-            Work::ForgetStep { name } => store.forget_steps(lease, vec![step_name(name)]).await? == StepWrite::Done,
         };
         Ok(Fact::Worked { job: Box::new(job), work: work.clone(), is_written, follow_ups })
     }
@@ -375,15 +372,16 @@ impl Run {
 
     async fn begin_step(&mut self, job: &Claimed, name: u8) -> Checked<StepWrite> {
         let step = self.next_step(job, step_name(name)).await?;
-        Ok(self.store.begin_step(step).await?)
+        let written = self.store.begin_step(step).await?;
+        Ok(self.noted(written))
     }
 
     async fn next_step(&mut self, job: &Claimed, name: String) -> Checked<StepBegin> {
         let store = self.store.clone();
         let lease = job.lease.clone();
         let stored = self.noted(store.load_steps(lease.clone()).await?).unwrap_or_default();
-        let position = stored.last().map_or(0, |last| last.position + 1);
-        Ok(StepBegin { lease, attempt: job.attempt, digest: None, name, position })
+        let position = stored.last().map_or(0, |last| last.record.position + 1);
+        Ok(StepBegin { lease, attempt: job.attempt, digest: None, name, parent: None, position })
     }
 
     async fn wait(&mut self, job: &Claimed, name: u8, condition: &Condition) -> Checked<WaitReply> {
@@ -432,7 +430,7 @@ impl Run {
         condition: WaitCondition,
         may_read: bool,
     ) -> Checked<WaitReply> {
-        let StepBegin { lease, attempt, digest, name, position } = self.next_step(job, name.to_owned()).await?;
+        let StepBegin { lease, attempt, digest, name, position, .. } = self.next_step(job, name.to_owned()).await?;
         let waits = vec![NamedWait { name, position, condition }];
         let readable = if may_read { (0..TYPES.len()).map(named).collect() } else { Default::default() };
         let wait = StepWait { lease, attempt, digest, waits, readable, max_size: 1 << 20, suspends: true };

@@ -158,9 +158,9 @@ impl Waits {
     }
 
     /// Forgets the outcomes that a manual retry must reopen: those of waits that found a job dead or cancelled, if no
-    /// later step has an outcome and all the jobs still exist.
+    /// step or wait has begun since, and all the jobs still exist.
     pub(super) fn reopen(&mut self, steps: &[StepRecord], exists: impl Fn(&Id) -> bool) {
-        for step in steps.iter().rev().take_while(|step| step.name.starts_with("jobs") || !step.is_replayed()) {
+        for step in steps.iter().filter(|step| !step.is_caught) {
             let Some(value) = self.outcomes.get(&step.name) else { continue };
             let value: Value = serde_json::from_slice(value).unwrap();
             let jobs = value["jobs"].as_array().cloned().unwrap_or_default();

@@ -296,15 +296,13 @@ async fn status_after_repair(queue: &Queue, parent: &Claimed, ids: &[Id]) -> Val
 }
 
 #[test]
-async fn a_manual_retry_reopens_a_wait_unless_a_later_step_has_an_outcome() {
+async fn a_manual_retry_reopens_a_wait_unless_a_later_step_has_begun() {
     let queue = Queue::fresh();
     let (parent, ids) = with_dead_child(&queue).await;
-    begin(&queue, &parent, "unfinished", 2).await;
     assert_eq!(status_after_repair(&queue, &parent, &ids).await, "completed");
 
     let (parent, ids) = with_dead_child(&queue).await;
     begin(&queue, &parent, "refund", 2).await;
-    assert_eq!(finish(&queue, &parent, "refund", b"1").await, StepWrite::Done);
     assert_eq!(status_after_repair(&queue, &parent, &ids).await, "dead");
 }
 

@@ -1,120 +1,177 @@
-//! Failures of steps, and when they are replayed.
+//! Failures of steps: their backoffs, and what a manual retry does with them.
 
 use std::time::Duration;
 
-use jobq_queue::{Claimed, DropSteps, Next, StepFail, StepWait, StepWrite, WaitCondition};
+use jobq_queue::{
+    Claimed, DropSteps, Edit, Next, NextTry, Retried, Status, StepBegin, StepFail, StepRecord, StepWait, StepWrite,
+    WaitCondition, WaitKind, WaitReply,
+};
 
 use super::signals::first_of;
 use super::steps::{begin, begun, finish};
 use super::{HOUR, Queue, failure, policies, receipt};
 
-async fn fail(queue: &Queue, job: &Claimed, name: &str) {
-    let step = begun(job, name, 0);
-    let failure = StepFail { step, error: "declined\0".into(), details: "{}".into(), is_ordered: true };
-    assert_eq!(queue.store.fail_step(failure).await.unwrap(), StepWrite::Done);
+async fn fail(queue: &Queue, job: &Claimed, name: &str, next: NextTry) {
+    let lease = job.lease.clone();
+    let name = name.to_owned();
+    let failure = StepFail { lease, name, error: "declined\0".into(), details: "{}".into(), next, group_hold: None };
+    // A worker repeats a request whose response was lost.
+    for _ in 0..2 {
+        assert_eq!(queue.store.fail_step(failure.clone()).await.unwrap(), StepWrite::Done);
+    }
+}
+
+async fn begin_inside(queue: &Queue, job: &Claimed, parent: &str, name: &str, position: u32) {
+    let step = StepBegin { parent: Some(parent.to_owned()), ..begun(job, name, position) };
+    assert_eq!(queue.store.begin_step(step).await.unwrap(), StepWrite::Done);
 }
 
 /// Returns a running job whose step `card` has just failed.
-async fn declined(queue: &Queue) -> Claimed {
+async fn declined(queue: &Queue, next: NextTry) -> Claimed {
     let job = queue.running().await;
     begin(queue, &job, "card", 0).await;
-    fail(queue, &job, "card").await;
+    fail(queue, &job, "card", next).await;
     job
 }
 
-async fn next_attempt(queue: &Queue, job: &Claimed) -> Claimed {
-    queue.store.fail(receipt(job), failure(Next::Retry(Duration::ZERO))).await.unwrap();
+async fn step(queue: &Queue, job: &Claimed, name: &str) -> StepRecord {
+    queue.store.steps(&job.id).await.unwrap().into_iter().find(|step| step.name == name).unwrap()
+}
+
+async fn await_backoff(queue: &Queue, job: &Claimed, suspends: bool) -> WaitReply {
+    let wait = StepWait { suspends, ..first_of(job, vec![("card", WaitCondition::Backoff)]) };
+    queue.store.wait(wait).await.unwrap()
+}
+
+/// Makes the job dead, retries it, and returns its next attempt.
+async fn retried(queue: &Queue, job: &Claimed, steps: DropSteps) -> Claimed {
+    queue.store.fail(receipt(job), failure(Next::Dead)).await.unwrap();
+    assert_eq!(queue.store.retry(&job.id, policies(), steps).await.unwrap(), Retried::From(Status::Dead));
     queue.claim(1).await.remove(0)
 }
 
-/// Returns the step with which the handler went on, if the failure of `card` is replayed.
-async fn caught_by(queue: &Queue, job: &Claimed) -> Option<String> {
-    let steps = queue.store.load_steps(job.lease.clone()).await.unwrap().unwrap();
-    let failure = steps.into_iter().find(|step| step.name == "card")?.failure?;
-    assert_eq!((failure.error.as_str(), failure.details.as_str()), ("declined\0", "{}"));
-    Some(failure.caught_by)
+#[test]
+async fn a_final_failure_is_replayed() {
+    let queue = Queue::fresh();
+    let first = declined(&queue, NextTry::Never).await;
+    queue.store.fail(receipt(&first), failure(Next::Retry(Duration::ZERO))).await.unwrap();
+    let second = queue.claim(1).await.remove(0);
+    begin(&queue, &second, "card", 0).await;
+    finish(&queue, &second, "card", b"1").await;
+
+    let [card] = queue.store.load_steps(second.lease).await.unwrap().unwrap().try_into().unwrap();
+    assert_eq!((card.record.error.as_deref(), card.details.as_deref()), (Some("declined\0"), Some("{}")));
+    assert_eq!((card.record.turn, card.record.begun, card.record.failures, card.value), (Some(1), 1, 1, None));
 }
 
 #[test]
-async fn a_failure_is_replayed_once_a_later_step_has_begun() {
-    let queue = Queue::fresh();
-    let first = declined(&queue).await;
-    assert_eq!(caught_by(&queue, &first).await, None);
-    begin(&queue, &first, "invoice", 1).await;
-    begin(&queue, &first, "receipt", 2).await;
-    assert_eq!(caught_by(&queue, &next_attempt(&queue, &first).await).await.as_deref(), Some("invoice"));
+async fn a_step_is_not_tried_again_before_its_backoff_is_over() {
+    let (queue, clock) = Queue::with_clock();
+    let delay = Duration::from_secs(60);
+    let job = declined(&queue, NextTry::After(delay)).await;
+    assert_eq!(begin(&queue, &job, "card", 0).await, StepWrite::NotDue);
+    assert_eq!(await_backoff(&queue, &job, false).await, WaitReply::Suspend(delay));
+
+    clock.set(clock.now().after(delay));
+    assert!(matches!(await_backoff(&queue, &job, false).await, WaitReply::Done(0, _)));
+    assert_eq!(begin(&queue, &job, "card", 0).await, StepWrite::Done);
+    finish(&queue, &job, "card", b"1").await;
+    let card = step(&queue, &job, "card").await;
+    assert_eq!((card.begun, card.failures, card.interrupted(None), card.turn), (2, 1, 0, Some(1)));
+    assert_eq!((card.error, card.wait), (None, None));
 }
 
 #[test]
-async fn neither_an_earlier_step_nor_a_later_attempt_catches_a_failure() {
+async fn a_snoozed_try_is_not_counted() {
     let queue = Queue::fresh();
+    let job = declined(&queue, NextTry::Snooze(HOUR)).await;
+    let card = step(&queue, &job, "card").await;
+    assert_eq!((card.begun, card.failures, card.wait), (0, 0, Some(WaitKind::Backoff)));
+}
+
+#[test]
+async fn an_operator_can_end_a_backoff() {
+    let (queue, clock) = Queue::with_clock();
+    let job = declined(&queue, NextTry::After(HOUR)).await;
+    assert_eq!(await_backoff(&queue, &job, true).await, WaitReply::Suspend(HOUR));
+    queue.store.snooze(receipt(&job), HOUR).await.unwrap();
+    assert_eq!(queue.store.waits(&job.id).await.unwrap().current[0].kind, WaitKind::Backoff);
+
+    queue.store.edit(&job.id, Edit { due: Some(jobq_queue::Due::At(clock.now())), ..Edit::default() }).await.unwrap();
+    assert_eq!(begin(&queue, &queue.claim(1).await[0], "card", 0).await, StepWrite::Done);
+}
+
+#[test]
+async fn a_step_that_contains_steps_is_tried_again_only_by_a_later_attempt() {
+    let (queue, clock) = Queue::with_clock();
     let first = queue.running().await;
     begin(&queue, &first, "card", 0).await;
-    begin(&queue, &first, "parallel", 1).await;
-    fail(&queue, &first, "card").await;
-    finish(&queue, &first, "parallel", b"1").await;
-    let second = next_attempt(&queue, &first).await;
-    begin(&queue, &second, "other", 2).await;
-    assert_eq!(caught_by(&queue, &second).await, None);
+    begin_inside(&queue, &first, "card", "inner", 1).await;
+    fail(&queue, &first, "card", NextTry::After(Duration::ZERO)).await;
+    assert_eq!(await_backoff(&queue, &first, false).await, WaitReply::Suspend(Duration::MAX));
+    let WaitReply::Suspend(delay) = await_backoff(&queue, &first, true).await else { panic!() };
+    queue.store.snooze(receipt(&first), delay).await.unwrap();
+
+    clock.set(clock.now().after(Duration::from_secs(1)));
+    assert!(matches!(await_backoff(&queue, &queue.claim(1).await[0], false).await, WaitReply::Done(0, _)));
 }
 
 #[test]
-async fn a_new_wait_or_a_suspension_catches_a_failure_but_a_poll_does_not() {
-    let queue = Queue::fresh();
-    let nap =
-        |job: &Claimed, suspends| StepWait { suspends, ..first_of(job, vec![("nap", WaitCondition::Sleep(HOUR))]) };
-    let job = declined(&queue).await;
-    queue.store.wait(nap(&job, false)).await.unwrap();
-    assert_eq!(caught_by(&queue, &job).await.as_deref(), Some("nap"));
-
-    let job = queue.running().await;
-    queue.store.wait(nap(&job, false)).await.unwrap();
-    begin(&queue, &job, "card", 0).await;
-    fail(&queue, &job, "card").await;
-    queue.store.wait(nap(&job, false)).await.unwrap();
-    assert_eq!(caught_by(&queue, &job).await, None);
-    queue.store.wait(nap(&job, true)).await.unwrap();
-    assert_eq!(caught_by(&queue, &job).await.as_deref(), Some("nap"));
-}
-
-#[test]
-async fn a_retried_step_runs_again_and_takes_a_new_turn() {
-    let queue = Queue::fresh();
-    let first = declined(&queue).await;
-    begin(&queue, &first, "clean up", 1).await;
-    finish(&queue, &first, "clean up", b"1").await;
-    queue.store.retry_steps(first.lease.clone(), vec!["card".into()]).await.unwrap();
-    let second = next_attempt(&queue, &first).await;
-    assert_eq!(caught_by(&queue, &second).await, None);
-
-    begin(&queue, &second, "card", 0).await;
-    finish(&queue, &second, "card", b"2").await;
-    let [card, clean_up] = queue.store.steps(&first.id).await.unwrap().try_into().unwrap();
-    assert_eq!((card.error.as_deref(), card.failures, card.interrupted(None)), (None, 1, 0));
-    assert!(card.turn > clean_up.turn);
-}
-
-#[test]
-async fn a_manual_retry_keeps_a_failure_unless_it_starts_from_that_step() {
-    let queue = Queue::fresh();
-    let mut job = declined(&queue).await;
-    begin(&queue, &job, "invoice", 1).await;
-    for (steps, is_kept) in [(DropSteps::None, true), (DropSteps::From("card".into()), false)] {
-        queue.store.fail(receipt(&job), failure(Next::Dead)).await.unwrap();
-        queue.store.retry(&job.id, policies(), steps).await.unwrap();
-        job = queue.claim(1).await.remove(0);
-        assert_eq!(caught_by(&queue, &job).await.is_some(), is_kept);
+async fn a_manual_retry_gives_a_failed_step_its_tries_back() {
+    for next in [NextTry::Never, NextTry::After(HOUR)] {
+        let queue = Queue::fresh();
+        let job = retried(&queue, &declined(&queue, next).await, DropSteps::None).await;
+        assert_eq!(begin(&queue, &job, "card", 0).await, StepWrite::Done);
+        let card = step(&queue, &job, "card").await;
+        assert_eq!((card.is_open(), card.begun, card.failures, card.turn), (true, 1, 0, None), "{next:?}");
     }
 }
 
 #[test]
-async fn a_forgotten_step_can_fail_without_counting_as_begun() {
+async fn a_manual_retry_keeps_a_failure_that_the_handler_has_acted_on() {
     let queue = Queue::fresh();
+    let mut job = declined(&queue, NextTry::Never).await;
+    begin(&queue, &job, "refund", 1).await;
+    for steps in [DropSteps::None, DropSteps::From("refund".into()), DropSteps::None] {
+        job = retried(&queue, &job, steps).await;
+        assert!(step(&queue, &job, "card").await.is_settled());
+    }
+    job = retried(&queue, &job, DropSteps::From("card".into())).await;
+    assert_eq!(queue.store.steps(&job.id).await.unwrap(), []);
+}
+
+#[test]
+async fn only_a_new_step_or_wait_beside_a_failure_catches_it() {
+    let queue = Queue::fresh();
+    let nap = |job, name| StepWait { suspends: false, ..first_of(job, vec![(name, WaitCondition::Sleep(HOUR))]) };
     let job = queue.running().await;
     begin(&queue, &job, "card", 0).await;
-    queue.store.forget_steps(job.lease.clone(), vec!["card".into()]).await.unwrap();
-    fail(&queue, &job, "card").await;
-    begin(&queue, &job, "invoice", 1).await;
-    assert!(caught_by(&queue, &job).await.is_some());
-    assert_eq!(queue.store.steps(&job.id).await.unwrap()[0].begun, 0);
+    queue.store.wait(nap(&job, "earlier")).await.unwrap();
+    begin(&queue, &job, "parallel", 2).await;
+    fail(&queue, &job, "card", NextTry::Never).await;
+
+    queue.store.wait(nap(&job, "earlier")).await.unwrap();
+    begin(&queue, &job, "parallel", 2).await;
+    begin_inside(&queue, &job, "parallel", "inner", 3).await;
+    assert!(!step(&queue, &job, "card").await.is_caught);
+    queue.store.wait(nap(&job, "later")).await.unwrap();
+    assert!(step(&queue, &job, "card").await.is_caught);
+}
+
+#[test]
+async fn a_nested_failure_is_reopened_only_with_the_step_around_it() {
+    for is_caught in [false, true] {
+        let queue = Queue::fresh();
+        let job = queue.running().await;
+        begin(&queue, &job, "outer", 0).await;
+        begin_inside(&queue, &job, "outer", "card", 1).await;
+        fail(&queue, &job, "card", NextTry::Never).await;
+        fail(&queue, &job, "outer", NextTry::Never).await;
+        if is_caught {
+            begin(&queue, &job, "refund", 2).await;
+        }
+        let job = retried(&queue, &job, DropSteps::None).await;
+        assert_eq!(step(&queue, &job, "outer").await.is_settled(), is_caught);
+        assert_eq!(step(&queue, &job, "card").await.is_settled(), is_caught);
+    }
 }

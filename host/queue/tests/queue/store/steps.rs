@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use jobq_queue::{
     AttemptWrite, BulkResult, Claimed, Dependency, DropSteps, Id, Lease, NewJob, Next, Receipt, Retention, Retried,
-    Status, StepBegin, StepFinish, StepRecord, StepTotals, StepWrite, StoreError, Timestamp, WorkerName,
+    Status, StepBegin, StepFinish, StepRecord, StepWrite, StoreError, Timestamp, WorkerName,
 };
 
 use super::{DAY, EXPIRED, HOUR, Queue, failure, is_since, job, keyed, policies, receipt};
@@ -13,17 +13,11 @@ pub(super) fn begun(claimed: &Claimed, name: &str, position: u32) -> StepBegin {
     let lease = claimed.lease.clone();
     let attempt = claimed.attempt;
     let digest = receipt(claimed).digest;
-    StepBegin { lease, attempt, digest, name: name.to_owned(), position }
+    StepBegin { lease, attempt, digest, name: name.to_owned(), parent: None, position }
 }
 
 pub(super) fn finished(claimed: &Claimed, name: &str, value: &[u8]) -> StepFinish {
-    StepFinish {
-        lease: claimed.lease.clone(),
-        name: name.to_owned(),
-        value: value.to_vec(),
-        follow_ups: Vec::new(),
-        is_ordered: true,
-    }
+    StepFinish { lease: claimed.lease.clone(), name: name.to_owned(), value: value.to_vec(), follow_ups: Vec::new() }
 }
 
 pub(super) async fn begin(queue: &Queue, claimed: &Claimed, name: &str, position: u32) -> StepWrite {
@@ -69,9 +63,10 @@ async fn a_finished_step_is_there_in_the_next_attempt() {
     let second = again(&queue, &first).await;
     assert!(second.has_steps);
     let stored = queue.store.load_steps(second.lease.clone()).await.unwrap().unwrap();
-    let seen: Vec<_> = stored.iter().map(|step| (step.name.as_str(), step.begun, step.value.as_deref())).collect();
+    let seen: Vec<_> =
+        stored.iter().map(|step| (step.record.name.as_str(), step.record.begun, step.value.as_deref())).collect();
     assert_eq!(seen, [("z", 1, Some(&b"\0\xff"[..])), ("a", 1, None)]);
-    assert!(stored.iter().all(|step| step.digest == receipt(&first).digest));
+    assert!(stored.iter().all(|step| step.record.digest == receipt(&first).digest));
     let values = async |names: &[&str]| {
         queue.store.step_values(&first.id, names.iter().map(|name| (*name).to_owned()).collect()).await.unwrap()
     };
@@ -89,17 +84,6 @@ async fn a_finished_step_is_there_in_the_next_attempt() {
 }
 
 #[test]
-async fn the_totals_include_unfinished_steps() {
-    let queue = Queue::fresh();
-    let job = queue.running().await;
-    assert_eq!(queue.store.step_totals(&job.id).await.unwrap(), StepTotals::default());
-    begin(&queue, &job, "finished", 0).await;
-    finish(&queue, &job, "finished", b"value").await;
-    begin(&queue, &job, "open", 7).await;
-    assert_eq!(queue.store.step_totals(&job.id).await.unwrap(), StepTotals { count: 2, next_position: 8, size: 5 });
-}
-
-#[test]
 async fn the_first_value_of_a_step_stays() {
     let queue = Queue::fresh();
     let first = queue.running().await;
@@ -111,7 +95,7 @@ async fn the_first_value_of_a_step_stays() {
     assert_eq!(begin(&queue, &second, "s", 7).await, StepWrite::Done);
     assert_eq!(finish(&queue, &second, "s", b"three").await, StepWrite::Done);
     let stored = queue.store.load_steps(second.lease.clone()).await.unwrap().unwrap().remove(0);
-    assert_eq!((stored.position, stored.begun, stored.value.as_deref()), (0, 1, Some(&b"one"[..])));
+    assert_eq!((stored.record.position, stored.record.begun, stored.value.as_deref()), (0, 1, Some(&b"one"[..])));
 }
 
 #[test]
@@ -143,8 +127,6 @@ async fn a_stale_lease_stores_no_step() {
     for stale in [&first, &other] {
         assert_eq!(begin(&queue, stale, "late", 2).await, StepWrite::LeaseLost);
         assert_eq!(finish(&queue, stale, "s", b"late").await, StepWrite::LeaseLost);
-        let forgotten = queue.store.forget_steps(stale.lease.clone(), vec!["s".into()]).await.unwrap();
-        assert_eq!(forgotten, StepWrite::LeaseLost);
         assert_eq!(queue.store.load_steps(stale.lease.clone()).await.unwrap(), None);
     }
     assert_eq!((queue.job(&first.id).await, queue.store.steps(&first.id).await.unwrap()), before);
@@ -172,12 +154,9 @@ async fn only_a_running_job_stores_steps() {
 }
 
 #[test]
-async fn a_step_that_was_not_begun_or_was_deleted_cannot_be_finished() {
+async fn a_step_that_was_not_begun_cannot_be_finished() {
     let queue = Queue::fresh();
     let claimed = queue.running().await;
-    assert_eq!(finish(&queue, &claimed, "s", b"").await, StepWrite::NotBegun);
-    begin(&queue, &claimed, "s", 0).await;
-    queue.store.forget_steps(claimed.lease.clone(), vec!["s".into(), "unknown".into()]).await.unwrap();
     assert_eq!(finish(&queue, &claimed, "s", b"").await, StepWrite::NotBegun);
     assert_eq!(names(&queue, &claimed).await, [""; 0]);
 }
@@ -334,16 +313,12 @@ async fn a_job_of_a_step_with_the_key_of_the_running_job_succeeds_it() {
 }
 
 /// Returns a running job whose step `second` has begun and finished while its step `first` is still running.
-async fn with_overlapping_steps(queue: &Queue, is_ordered: bool) -> Claimed {
+async fn with_overlapping_steps(queue: &Queue, is_nested: bool) -> Claimed {
     let claimed = queue.running().await;
     begin(queue, &claimed, "first", 0).await;
-    begin(queue, &claimed, "second", 1).await;
-    queue.store.finish_step(StepFinish { is_ordered, ..finished(&claimed, "second", b"1") }).await.unwrap();
-
-    let begun_at = queue.store.steps(&claimed.id).await.unwrap()[1].begun_at;
-    while Timestamp::now() <= begun_at.after(Duration::from_millis(1)) {
-        tokio::task::yield_now().await;
-    }
+    let parent = is_nested.then(|| "first".to_owned());
+    queue.store.begin_step(StepBegin { parent, ..begun(&claimed, "second", 1) }).await.unwrap();
+    finish(queue, &claimed, "second", b"1").await;
     claimed
 }
 
@@ -354,32 +329,29 @@ async fn fail_and_retry_from(queue: &Queue, claimed: &Claimed, name: &str) -> Re
 
 #[test]
 async fn a_retry_from_inside_a_stored_step_changes_nothing() {
-    // Only an asynchronous handler orders its outer steps.
-    for is_ordered in [false, true] {
-        let queue = Queue::fresh();
-        let claimed = with_overlapping_steps(&queue, false).await;
-        queue.store.finish_step(StepFinish { is_ordered, ..finished(&claimed, "first", b"1") }).await.unwrap();
-        assert_eq!(fail_and_retry_from(&queue, &claimed, "second").await, Retried::HiddenBy("first".into()));
+    let queue = Queue::fresh();
+    let claimed = with_overlapping_steps(&queue, true).await;
+    finish(&queue, &claimed, "first", b"1").await;
+    assert_eq!(fail_and_retry_from(&queue, &claimed, "second").await, Retried::HiddenBy("first".into()));
 
-        let from = DropSteps::From("second".into());
-        let bulk = queue.store.retry_many(vec![claimed.lease.job], vec![Status::Dead], policies(), from).await.unwrap();
-        assert_eq!(bulk, BulkResult { no_step: 1, ..BulkResult::default() });
-        assert_eq!(queue.job(&claimed.id).await.status, Status::Dead);
-        assert_eq!(names(&queue, &claimed).await, ["first", "second"]);
-    }
+    let from = DropSteps::From("second".into());
+    let bulk = queue.store.retry_many(vec![claimed.lease.job], vec![Status::Dead], policies(), from).await.unwrap();
+    assert_eq!(bulk, BulkResult { no_step: 1, ..BulkResult::default() });
+    assert_eq!(queue.job(&claimed.id).await.status, Status::Dead);
+    assert_eq!(names(&queue, &claimed).await, ["first", "second"]);
 }
 
 #[test]
 async fn a_retry_can_start_inside_a_step_that_will_run_again() {
     let queue = Queue::fresh();
-    let claimed = with_overlapping_steps(&queue, false).await;
+    let claimed = with_overlapping_steps(&queue, true).await;
     assert_eq!(fail_and_retry_from(&queue, &claimed, "second").await, Retried::From(Status::Dead));
 }
 
 #[test]
 async fn a_retry_can_start_at_one_of_two_concurrent_steps() {
     let queue = Queue::fresh();
-    let claimed = with_overlapping_steps(&queue, true).await;
+    let claimed = with_overlapping_steps(&queue, false).await;
     finish(&queue, &claimed, "first", b"1").await;
     assert_eq!(fail_and_retry_from(&queue, &claimed, "second").await, Retried::From(Status::Dead));
     assert_eq!(names(&queue, &claimed).await, ["first"]);

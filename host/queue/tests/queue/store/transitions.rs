@@ -70,7 +70,9 @@ async fn only_a_running_job_can_be_renewed_or_save_progress() {
 
 #[test]
 async fn a_worker_presumed_dead_cannot_overwrite_its_successor() {
-    for event in [Event::Complete, Event::FailRetryably, Event::FailPermanently, Event::Snooze, Event::Requeue] {
+    for event in
+        [Event::Complete, Event::FailRetryably, Event::FailPermanently, Event::Snooze, Event::Requeue, Event::Abort]
+    {
         let queue = Queue::fresh();
         let first = queue.in_state(Status::Pending).await;
         let second = queue.claim(1).await.remove(0);
@@ -88,7 +90,9 @@ async fn another_worker_cannot_use_a_valid_token() {
     let held = queue.running().await;
     let other = Lease { worker: WorkerName::new("another"), ..held.lease.clone() };
     let before = (queue.job(&held.id).await, queue.outcomes(&held.id).await);
-    for event in [Event::Complete, Event::FailRetryably, Event::FailPermanently, Event::Snooze, Event::Requeue] {
+    for event in
+        [Event::Complete, Event::FailRetryably, Event::FailPermanently, Event::Snooze, Event::Requeue, Event::Abort]
+    {
         let end = Receipt { lease: other.clone(), ..receipt(&held) };
         apply_event(&queue, event, &held.id, end).await;
         assert_eq!((queue.job(&held.id).await, queue.outcomes(&held.id).await), before, "{event:?}");
@@ -112,6 +116,7 @@ async fn apply_event(queue: &Queue, event: Event, id: &Id, end: Receipt) {
         Event::FailPermanently => drop(store.fail(end, failure(Next::Dead)).await.unwrap()),
         Event::Snooze => drop(store.snooze(end, DAY).await.unwrap()),
         Event::Requeue => drop(store.requeue(end).await.unwrap()),
+        Event::Abort => drop(store.abort_suspended(end.lease, "mistake".into()).await.unwrap()),
         Event::Cancel => drop(store.cancel(id).await.unwrap()),
         Event::Retry => drop(store.retry(id, policies(), DropSteps::None).await.unwrap()),
     }
