@@ -103,9 +103,9 @@ test('attempts and steps form a timeline, with values, the worker and related jo
   await daemon.post('/v1/work/step/finish', `{"lease": "${lease}", "name": "render", "value": {"invoice":${BIG}}}`);
   await daemon.post('/v1/work/fail', { lease, error: 'greylisted', retry_in_ms: 0 });
   ({ lease } = await daemon.claim());
-  await daemon.post('/v1/work/step/begin', { lease, name: 'send' });
+  await daemon.post('/v1/work/step/begin', { lease, name: 'send', reached: ['render'] });
   await daemon.post('/v1/work/step/finish', { lease, name: 'send', value: 'queued' });
-  await daemon.post('/v1/work/complete', { lease, enqueue: [{ type: 'mail' }] });
+  await daemon.post('/v1/work/complete', { lease, reached: ['render'], enqueue: [{ type: 'mail' }] });
 
   await page.goto(`${daemon.url}/#/jobs/${id}`);
   const timeline = page.locator('.timeline > ol');

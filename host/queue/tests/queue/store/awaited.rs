@@ -4,12 +4,12 @@ use std::time::Duration;
 
 use jobq_queue::{
     Cascade, Claimed, Dependency, DropSteps, Id, NewJob, Next, OnDuplicate, Retention, Status, StepFinish, StepWait,
-    StepWrite, WaitCondition, WaitReply,
+    WaitCondition, WaitReply,
 };
 use serde_json::{Value, json};
 
 use super::signals::{self, first_of};
-use super::steps::{begin, finish, finished};
+use super::steps::{begin, finished};
 use super::{HOUR, Queue, claim, failure, job, job_type, keyed, policies, receipt};
 
 /// A job of type `child` that runs after `parent`, however that ends.
