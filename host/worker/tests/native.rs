@@ -50,6 +50,7 @@ impl App {
             .on("saga", saga)
             .on("two_steps", two_steps)
             .on("waits", waits)
+            .on("shares", shares)
             .on("pay_once", |job: NativeJob| async move {
                 job.step_once("pay", || async {
                     if job.call.attempt == 1 { panic!("no change") } else { Ok::<_, JobError>(()) }
@@ -288,6 +289,29 @@ async fn waits(job: NativeJob) -> Result<String, JobError> {
         FollowUp { job_type, payload, priority: None, delay_ms: None, max_attempts: None, unique_key: None, options };
     let id = job.step("spawn", || async { Ok::<_, JobError>(job.enqueue(child).await.unwrap()) }).await?;
     Ok(job.wait_for_jobs("join", &[id]).await.remove(0).result.unwrap().to_string())
+}
+
+/// Waits for a child that keeps its unique key after it has completed, and whose result is the id of its creator.
+async fn shares(job: NativeJob) -> Result<String, JobError> {
+    let child = FollowUp {
+        job_type: "echo".into(),
+        payload: format!("{:?}", job.call.id),
+        priority: None,
+        delay_ms: None,
+        max_attempts: None,
+        unique_key: Some("k".into()),
+        options: r#"{"unique_for": "1h"}"#.into(),
+    };
+    let id = job.step("spawn", || async { Ok::<_, JobError>(job.enqueue(child.clone()).await.unwrap()) }).await?;
+    Ok(job.wait_for_jobs("join", &[id]).await?.remove(0).result.unwrap().to_string())
+}
+
+#[tokio::test]
+async fn two_parents_share_a_child_by_its_key() {
+    let app = App::new();
+    let (first, _) = app.run("shares").await;
+    let (second, _) = app.run("shares").await;
+    assert_eq!(second.result, Some(format!("\"{}\"", first.id)), "{second:?}");
 }
 
 #[tokio::test]

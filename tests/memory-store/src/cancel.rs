@@ -37,25 +37,42 @@ impl Table {
 
         let mut waiters = vec![job];
         while let Some(waiter) = waiters.pop() {
-            let id = &self.rows[&waiter].job.id;
-            let (jobs, error): (Vec<&Job>, _) = match cascade {
-                Cascade::Awaited => (self.awaited(waiter).collect(), abandoned_error(id)),
-                Cascade::Children => {
-                    (self.jobs().filter(|job| self.is_child_of(job, waiter)).collect(), orphaned_error(id))
-                }
-            };
-            let is_cancellable =
-                |job: &&Job| !job.status.is_terminal() || job.cancelled_by == Some(CancelledBy::Parent);
-            let children = jobs.into_iter().filter(is_cancellable).map(|job| (job.reference, job.status));
-            for (child, status) in children.collect::<Vec<_>>() {
-                if status == Status::Running {
-                    self.cancel_alone(child, now);
-                }
-                self.cancel_by(child, CancelledBy::Operator, &error, now);
-                waiters.push(child);
+            let id = self.rows[&waiter].job.id.clone();
+            if cascade == Cascade::Children {
+                let started = self.cancellable(self.jobs().filter(|job| self.is_child_of(job, waiter)));
+                self.cancel_children(&started, &orphaned_error(&id), now);
+                waiters.extend(started);
             }
+            let abandoned = self.cancellable(self.awaited(waiter).filter(|job| self.is_abandoned(job)));
+            self.cancel_children(&abandoned, &abandoned_error(&id), now);
+            waiters.extend(abandoned);
         }
         cancelled
+    }
+
+    /// Returns whether the job that enqueued `job` was cancelled while it waited for it.
+    fn is_abandoned(&self, job: &Job) -> bool {
+        self.waiters(job.reference)
+            .any(|waiter| waiter.status == Status::Cancelled && self.is_child_of(job, waiter.reference))
+    }
+
+    /// Returns those of `jobs` that a cancellation may reach.
+    fn cancellable<'a>(&self, jobs: impl Iterator<Item = &'a Job>) -> Vec<JobRef> {
+        let may_run = |job: &&Job| !job.status.is_terminal() || job.cancelled_by == Some(CancelledBy::Parent);
+        let is_unneeded = |job: &JobRef| self.waiters(*job).all(|waiter| waiter.status.is_terminal());
+        jobs.filter(may_run).map(|job| job.reference).filter(is_unneeded).collect()
+    }
+
+    fn cancel_children(&mut self, children: &[JobRef], error: &str, now: Timestamp) {
+        for &child in children {
+            if self.has_status(child, &[Status::Running]) {
+                self.cancel_alone(child, now);
+            }
+        }
+        // The databases cancel the others at once, so a successor among them doesn't take over from its holder.
+        for &child in children.iter().rev() {
+            self.cancel_by(child, CancelledBy::Operator, error, now);
+        }
     }
 
     /// Cancels a job without touching the jobs that its handler is waiting for.

@@ -206,8 +206,8 @@ impl Table {
         let result = match how {
             Replacement::Overwrite => {
                 let due = Due::At(replace::due(&new, holder.created_at, max_wait, now));
-                if let Some(creator) = replace::former_creator(holder.enqueued_by.as_ref(), &new) {
-                    self.disown(old, creator, now);
+                if replace::former_creator(holder.enqueued_by.as_ref(), &new).is_some() {
+                    self.disown(old, now);
                 }
                 let Job { id, created_at, blocked, lease, worker, enqueued_by, .. } = self.rows[&old].job.clone();
                 let job = Job {

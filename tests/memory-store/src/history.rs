@@ -36,7 +36,15 @@ pub(crate) struct Step {
     /// The jobs that the step waits for.
     pub(crate) awaited: Option<BTreeSet<Id>>,
     /// The holder of the key of each job that the step enqueued in vain.
-    pub(crate) aliases: BTreeMap<Id, Id>,
+    pub(crate) aliases: BTreeMap<Id, Holder>,
+}
+
+/// The job that held the key of a step's follow-up.
+#[derive(Clone, Debug)]
+pub(crate) struct Holder {
+    pub(crate) id: Id,
+    /// The job that had enqueued the holder, if it has the same type as the step's job.
+    pub(crate) creator: Option<Id>,
 }
 
 /// The attempts and log lines of one job, and its manual changes.

@@ -184,7 +184,7 @@ impl Table {
     ///
     /// Returns [`StoreError::Refused`] if a follow-up is refused, and leaves the table unchanged.
     pub fn finish_step(&mut self, finish: StepFinish, now: Timestamp) -> Result<StepWrite, StoreError> {
-        let StepFinish { lease, name, value, mut follow_ups } = finish;
+        let StepFinish { lease, name, value, mut follow_ups, holders } = finish;
         let mut aliases = BTreeMap::new();
         let Some(row) = self.held(&lease) else { return Ok(StepWrite::LeaseLost) };
         if row.steps.iter().any(|step| step.record.name == name && step.record.is_open()) {
@@ -198,8 +198,7 @@ impl Table {
             }
             let ids: Vec<Id> = follow_ups.iter().map(|job| job.id.clone()).collect();
             let enqueued = self.enqueue_follow_ups(lease.job, follow_ups, now)?;
-            aliases.extend(ids.into_iter().zip(enqueued.iter().map(|enqueued| enqueued.id().clone())));
-            aliases.retain(|alias, id| alias != id);
+            aliases = self.aliases(lease.job, &ids, &enqueued, &holders);
         }
         let mut written = StepWrite::NotBegun;
         self.change_held(&lease, |row| {

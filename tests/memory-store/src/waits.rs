@@ -1,18 +1,18 @@
 //! Sleeps, and waits for signals and for other jobs.
 
 use std::cmp::Reverse;
-use std::collections::{BTreeSet, HashMap};
+use std::collections::{BTreeMap, BTreeSet, HashMap};
 
 use jobq_queue::policy::rerun;
-use jobq_queue::policy::wait::{self, Candidate, OpenWait, StoredWait};
+use jobq_queue::policy::wait::{self, Candidate, OpenWait, Relation, StoredWait};
 use jobq_queue::{
-    AttemptWrite, AwaitedJobs, AwaitedLink, DependencyState, FinishedJob, Id, Job, JobLink, JobRef, Lease, NamedWait,
-    Next, Status, StepBegin, StepRecord, StepWait, Timestamp, Wait, WaitCondition, WaitKind, WaitOutcome, WaitReply,
-    Waits,
+    AttemptWrite, AwaitedJobs, AwaitedLink, DependencyState, Enqueued, FinishedJob, Id, Job, JobLink, JobRef, Lease,
+    NamedWait, Next, Status, StepBegin, StepRecord, StepWait, Timestamp, Wait, WaitCondition, WaitKind, WaitOutcome,
+    WaitReply, Waits,
 };
 
 use crate::dependencies::Entry;
-use crate::history::{Row, Step};
+use crate::history::{Holder, Row, Step};
 use crate::table::Table;
 
 impl Table {
@@ -27,7 +27,7 @@ impl Table {
         }
 
         let waiter = request.lease.job;
-        let ids: Vec<Vec<Id>> = request.waits.iter().map(|wait| self.awaited_ids(&row, wait)).collect();
+        let ids: Vec<Vec<Id>> = request.waits.iter().map(|wait| row.awaited_ids(wait)).collect();
         let candidates = self.candidates(waiter, ids.iter().flatten());
         let mut open = Vec::new();
         for (NamedWait { name, condition, .. }, ids) in request.waits.iter().zip(&ids) {
@@ -59,12 +59,38 @@ impl Table {
         wait::suspend(request, &open, now)
     }
 
-    /// Returns the ids of the jobs that `wait` is for, with the alias of each child replaced by its id.
-    fn awaited_ids(&self, row: &Row, wait: &NamedWait) -> Vec<Id> {
-        let WaitCondition::Jobs(ids) = &wait.condition else { return Vec::new() };
-        let is_child = |id: &&Id| self.find(id).is_some_and(|job| self.is_child_of(job, row.job.reference));
-        let holder = |alias: &Id| row.steps.iter().find_map(|step| step.aliases.get(alias)).filter(is_child).cloned();
-        ids.iter().map(|id| holder(id).unwrap_or_else(|| id.clone())).collect()
+    /// Returns the holders of the keys that a step of `job` found taken, by the id that the handler has for each. `ids`
+    /// and `enqueued` describe the step's follow-ups, and the handler knows `holders` by their own ids.
+    pub(crate) fn aliases(
+        &self,
+        job: JobRef,
+        ids: &[Id],
+        enqueued: &[Enqueued],
+        holders: &[Id],
+    ) -> BTreeMap<Id, Holder> {
+        let job_type = &self.rows[&job].job.job_type;
+        let duplicates = ids.iter().zip(enqueued.iter().map(Enqueued::id)).filter(|(alias, id)| alias != id);
+        let mut aliases = BTreeMap::new();
+        for (alias, id) in holders.iter().zip(holders).chain(duplicates) {
+            let Some(holder) = self.find(id) else { continue };
+            let creator = self.creator(holder).filter(|creator| creator.job_type == *job_type);
+            aliases.insert(alias.clone(), Holder { id: id.clone(), creator: creator.map(|job| job.id.clone()) });
+        }
+        aliases
+    }
+
+    fn relation(&self, job: &Job, waiter: JobRef) -> Relation {
+        let aliases = self.rows[&waiter].steps.iter().flat_map(|step| step.aliases.values());
+        let mut by_key = None;
+        for holder in aliases.filter(|holder| holder.id == job.id) {
+            if holder.creator.is_some() && holder.creator == job.enqueued_by {
+                by_key = Some(Relation::SharedChild);
+                break;
+            }
+            by_key = Some(Relation::Holder);
+        }
+        let is_dependency = self.dependencies.entries.get(&(waiter, job.reference)).is_some_and(|it| !it.is_awaited);
+        Relation::of(self.is_child_of(job, waiter), by_key, is_dependency)
     }
 
     fn candidates<'a>(&self, waiter: JobRef, ids: impl Iterator<Item = &'a Id>) -> HashMap<Id, Candidate> {
@@ -73,8 +99,7 @@ impl Table {
             status: job.status,
             completed_at: job.completed_at,
             size: [&job.result, &job.error].into_iter().flatten().map(String::len).sum(),
-            is_child: self.is_child_of(job, waiter),
-            is_dependency: self.dependencies.entries.get(&(waiter, job.reference)).is_some_and(|it| !it.is_awaited),
+            relation: self.relation(job, waiter),
             is_dependent: job.reference == waiter || self.ancestors(job.reference).contains(&waiter),
         };
         ids.filter_map(|id| self.find(id)).map(|job| (job.id.clone(), candidate(job))).collect()
@@ -187,22 +212,27 @@ impl Table {
         self.update_blocked(job);
     }
 
-    /// Makes `child` no longer a child of the job with the id `creator`, and wakes that job if it is waiting for it.
-    pub(crate) fn disown(&mut self, child: JobRef, creator: &Id, now: Timestamp) {
+    /// Makes `child` no longer the child of any job, and wakes the jobs that are waiting for it.
+    pub(crate) fn disown(&mut self, child: JobRef, now: Timestamp) {
         self.change(child, |row| row.job.enqueued_by = None);
-        if let Some(creator) = self.find(creator).map(|job| job.reference)
-            && self.awaited(creator).any(|job| job.reference == child)
-        {
-            let racing = self.dependencies.parents_of(creator).filter(|(_, entry)| entry.race.is_some());
+        let waiters: Vec<JobRef> = self.waiters(child).map(|job| job.reference).collect();
+        for waiter in waiters {
+            let racing = self.dependencies.parents_of(waiter).filter(|(_, entry)| entry.race.is_some());
             let racing: Vec<JobRef> = racing.map(|(parent, _)| parent).collect();
             if racing.is_empty() {
-                self.release_awaited(creator);
+                self.release_awaited(waiter);
             }
             for parent in racing {
-                self.dependencies.set_state(creator, parent, DependencyState::Met);
+                self.dependencies.set_state(waiter, parent, DependencyState::Met);
             }
-            self.wake(creator, child, now);
+            self.wake(waiter, child, now);
         }
+    }
+
+    /// Returns the jobs whose handlers are waiting for `job`, or were when they finished.
+    pub(crate) fn waiters(&self, job: JobRef) -> impl Iterator<Item = &Job> {
+        let entries = &self.dependencies.entries;
+        self.jobs().filter(move |waiter| entries.get(&(waiter.reference, job)).is_some_and(|entry| entry.is_awaited))
     }
 
     /// Returns the jobs that the handler of `job` is waiting for, oldest first.
@@ -265,6 +295,13 @@ impl Row {
         let has_children = self.steps.iter().any(|other| other.record.parent.as_ref() == Some(name));
         let needs_replay = kind == Some(WaitKind::Backoff) && lease == self.job.lease && has_children;
         StoredWait { kind, deadline, value: step.value.clone(), turn, needs_replay }
+    }
+
+    /// Returns the ids of the jobs that `wait` is for, with each alias replaced by the id of its holder.
+    fn awaited_ids(&self, wait: &NamedWait) -> Vec<Id> {
+        let WaitCondition::Jobs(ids) = &wait.condition else { return Vec::new() };
+        let holder = |alias: &Id| self.steps.iter().find_map(|step| step.aliases.get(alias));
+        ids.iter().map(|id| holder(id).map_or(id, |holder| &holder.id).clone()).collect()
     }
 
     /// Returns the unfinished waits that suspended the latest attempt.

@@ -14,7 +14,8 @@ Filters select pending, running and failed jobs, unless you pass `--status`.
 A running handler is notified within a second, and stopped if it is still
 running 5 seconds later. If a job is waiting for the results of its follow-up
 jobs, the unfinished ones are cancelled too. Its other follow-up jobs, such as
-a receipt, still run unless you pass `--children`.
+a receipt, still run unless you pass `--children`. Either way, a follow-up job
+is spared while another job is waiting for it.
 
 Examples:
   jobq cancel 0193a5c2-7f3b-7c1e-9d0a-3f6b8c2d4e10

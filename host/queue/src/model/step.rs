@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use crate::{Digest, Lease, NewJob, Timestamp, WaitKind};
+use crate::{Digest, Id, Lease, NewJob, Timestamp, WaitKind};
 
 /// A step of a job, without its value.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -112,6 +112,10 @@ pub struct StepFinish {
     /// Jobs to enqueue in the same transaction, unless the step was already finished. A follow-up with the running
     /// job's own type and unique key takes over that key, and waits until the running job has finished.
     pub follow_ups: Vec<NewJob>,
+    /// The jobs whose ids the handler was given instead of new ones, because they held the unique keys of jobs that it
+    /// enqueued in the step. This [relates](crate::policy::wait::Relation) them to the running job, so never set it
+    /// from untrusted input.
+    pub holders: Vec<Id>,
 }
 
 /// A request to store that a try of a step has failed.

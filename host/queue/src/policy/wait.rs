@@ -166,6 +166,35 @@ pub fn races<'a>(waits: impl Iterator<Item = &'a [Id]>, candidates: &HashMap<Id,
     races
 }
 
+/// How a job is related to the job that asks to wait for it.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Relation {
+    /// The waiting job enqueued it, and may read its result.
+    Child,
+    /// It is a [`Holder`](Self::Holder) and the child of another job of the waiting job's type. The same handler chose
+    /// its payload, so the waiting job may read its result.
+    SharedChild,
+    /// It held the unique key of a job that the waiting job enqueued in a step. Keys can be guessed, so reading its
+    /// result takes a grant.
+    Holder,
+    /// The waiting job was enqueued to run after it. Reading its result takes a grant.
+    Dependency,
+    /// The waiting job may not wait for it.
+    Unrelated,
+}
+
+impl Relation {
+    /// Returns the closest relation that applies. `by_key` is the one that a taken key has created, if any.
+    pub const fn of(is_child: bool, by_key: Option<Self>, is_dependency: bool) -> Self {
+        match by_key {
+            _ if is_child => Self::Child,
+            Some(relation) => relation,
+            None if is_dependency => Self::Dependency,
+            None => Self::Unrelated,
+        }
+    }
+}
+
 /// An existing job that a handler asks to wait for.
 #[derive(Clone, Debug)]
 pub struct Candidate {
@@ -177,10 +206,8 @@ pub struct Candidate {
     pub completed_at: Option<Timestamp>,
     /// The combined size of the job's result and error, in bytes.
     pub size: usize,
-    /// Whether the waiting job created this job.
-    pub is_child: bool,
-    /// Whether the waiting job was enqueued to run after this job.
-    pub is_dependency: bool,
+    /// How the job is related to the waiting job.
+    pub relation: Relation,
     /// Whether this job can't finish before the waiting job does, so that the wait would form a cycle.
     pub is_dependent: bool,
 }
@@ -215,18 +242,24 @@ pub fn size_of_results(ids: &[Id], candidates: &HashMap<Id, Candidate>) -> usize
 fn refusal(id: &Id, job: Option<&Candidate>, readable: &TypeSet) -> Option<String> {
     // An unrelated job gets the same message as a job that doesn't exist, so that a handler can't find out which ids
     // exist.
-    let Some(job) = job.filter(|job| job.is_child || job.is_dependency) else {
+    let Some(job) = job.filter(|job| job.relation != Relation::Unrelated) else {
         return Some(format!(
             "job `{id}` is not a child or a dependency of this job, or has been deleted or replaced; a job can wait \
-             only for the jobs that it created in a step, which excludes the existing holder of a unique key and a \
-             job that someone else has since replaced by its key"
+             only for the jobs that it enqueued in a step, unless someone else has since replaced them by their keys"
         ));
     };
     let job_type = &job.job_type;
-    if !job.is_child && !readable.contains(job_type) {
+    if job.relation == Relation::Dependency && !readable.contains(job_type) {
         return Some(format!(
             "this job may not read the result of its dependency `{id}`; add \"{job_type}\" to `read_results` in the \
              settings of this job's type"
+        ));
+    }
+    if job.relation == Relation::Holder && !readable.contains(job_type) {
+        return Some(format!(
+            "this job may not read the result of job `{id}`, which held the unique key of its child, because that job \
+             has been replaced or wasn't enqueued by a job of this type; use another key, or add \"{job_type}\" to \
+             `read_results` in the settings of this job's type"
         ));
     }
     if job.is_dependent && !job.status.is_terminal() {

@@ -10,13 +10,15 @@ use crate::{
     RetryPolicies, Status, StoreError,
 };
 
-/// The jobs that are cancelled together with a job. The same applies to each of them in turn.
+/// The jobs that are cancelled together with a job. The same applies to each of them in turn. A job that another
+/// unfinished job is waiting for is never among them.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum Cascade {
-    /// The unfinished jobs that its handler is waiting for.
+    /// The unfinished jobs that its handler is waiting for, if the job that enqueued them was cancelled while it waited
+    /// for them too.
     #[default]
     Awaited,
-    /// All unfinished jobs that its handler has enqueued.
+    /// Those jobs, and all unfinished jobs that its handler has enqueued.
     Children,
 }
 

@@ -204,7 +204,10 @@ impl FollowUps for Outbox {
 
         let holder = self.holder(&job, &commits).await;
         let id = match (holder, job.on_duplicate) {
-            (Some(holder), OnDuplicate::Keep) => return Ok(holder.to_string()),
+            (Some(holder), OnDuplicate::Keep) => {
+                self.jobs().add_holder(holder.clone(), commits);
+                return Ok(holder.to_string());
+            }
             (Some(holder), OnDuplicate::Replace { .. }) if self.is_overwritten(&holder).await => holder,
             _ => job.id.clone(),
         };

@@ -130,10 +130,17 @@ impl Steps for JobSteps {
 
         let asked = Instant::now();
         let follow_ups = self.outbox.jobs().of_step(name)?;
+        let holders = self.outbox.jobs().holders_of_step(name);
         let finish = || {
             let lease = self.lease.clone();
             let name = name.to_owned();
-            let finish = StepFinish { lease, name, value: value.clone(), follow_ups: follow_ups.clone() };
+            let finish = StepFinish {
+                lease,
+                name,
+                value: value.clone(),
+                follow_ups: follow_ups.clone(),
+                holders: holders.clone(),
+            };
             with_follow_ups(&self.pool, &follow_ups, self.pool.store.finish_step(finish))
         };
         written(self.retried("store a step", finish).await?)?;

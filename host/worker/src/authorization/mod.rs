@@ -7,8 +7,8 @@
 //!
 //! - [`JobRequest::validate`](crate::job_options::JobRequest::validate) limits the payload and the options.
 //! - Whoever may create jobs of a type may also replace that type's waiting jobs by key.
-//! - A handler may read the results of its children, until someone else replaces them, and of those parents that
-//!   `read_results` allows. That can change after a job is created, so the queue checks it at each wait.
+//! - A handler may read the results of the jobs that are [related](jobq_queue::policy::wait::Relation) to its own, some
+//!   only if `read_results` allows it. That can change after a job is created, so the queue checks it at each wait.
 
 mod backlog;
 mod caller;

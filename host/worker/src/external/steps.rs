@@ -175,7 +175,13 @@ impl ExternalWorkers {
         }
         let follow_ups = in_trace_of(job, follow_ups);
         let value = value.into_bytes();
-        let finish = StepFinish { lease: lease.clone(), name: name.to_owned(), value, follow_ups: follow_ups.clone() };
+        let finish = StepFinish {
+            lease: lease.clone(),
+            name: name.to_owned(),
+            value,
+            follow_ups: follow_ups.clone(),
+            holders: Vec::new(),
+        };
         Ok(written(with_follow_ups(&self.pool, &follow_ups, self.pool.store.finish_step(finish)).await?)?)
     }
 
@@ -219,7 +225,8 @@ impl ExternalWorkers {
         if patch == Patch::New {
             written(self.write_begin(lease, job, &records, &marker, Some(Replay::OPTIONAL)).await?)?;
             let value = b"true".to_vec();
-            let finish = StepFinish { lease: lease.clone(), name: marker, value, follow_ups: Vec::new() };
+            let finish =
+                StepFinish { lease: lease.clone(), name: marker, value, follow_ups: Vec::new(), holders: Vec::new() };
             written(self.pool.store.finish_step(finish).await?)?;
         }
         Ok(patch != Patch::Missed)

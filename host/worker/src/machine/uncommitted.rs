@@ -13,6 +13,8 @@ pub struct Uncommitted {
     /// How many steps have begun.
     begun: u64,
     jobs: Vec<Entry>,
+    /// The jobs that held the keys of follow-ups, each with what would have committed the follow-up.
+    holders: Vec<(Id, Commits)>,
 }
 
 /// A transaction that can commit jobs.
@@ -95,6 +97,18 @@ impl Uncommitted {
     /// Adds a job that the guest knows as `id`.
     pub fn add(&mut self, id: Id, job: NewJob, commits: Commits) {
         self.jobs.push(Entry { id, job, commits });
+    }
+
+    /// Notes that the guest was given the id of `holder` for a job whose key was taken.
+    pub fn add_holder(&mut self, holder: Id, commits: Commits) {
+        self.holders.push((holder, commits));
+    }
+
+    /// Returns the [holders](jobq_queue::StepFinish::holders) to store with `step`.
+    pub fn holders_of_step(&self, step: &str) -> Vec<Id> {
+        let Some(commit) = self.open.get(step) else { return Vec::new() };
+        let of_step = self.holders.iter().filter(|(_, commits)| commits.0.contains(commit));
+        of_step.map(|(holder, _)| holder.clone()).collect()
     }
 
     /// Returns whether the guest was given this id for a job that isn't committed.

@@ -8,8 +8,9 @@
 
 use std::collections::{BTreeMap, BTreeSet, HashMap, HashSet};
 
-use super::{acted_on, aliases};
-use crate::policy::wait::{self, Candidate};
+use super::acted_on;
+use super::aliases::Aliases;
+use crate::policy::wait::{self, Candidate, Relation};
 use crate::sql::{LocalFuture, Result, Row, Sql, Tx, column, sql};
 use crate::{FinishedJob, Id, JobRef, Status, StepWait, Timestamp, TypeSet, WaitCondition, WaitOutcome};
 
@@ -21,7 +22,7 @@ use crate::{FinishedJob, Id, JobRef, Status, StepWait, Timestamp, TypeSet, WaitC
 /// doesn't prove that. The listed job must also have been inserted after `$1`.
 const CANDIDATES: Sql = sql!(
     r#"
-    SELECT job.seq, job.id, job.type, job.status, job.completed_at,
+    SELECT job.seq, job.id, job.type, job.status, job.completed_at, job.enqueued_by,
         coalesce(octet_length(job.result), 0) + coalesce(octet_length(job.error), 0) AS size,
         coalesce(job.seq > $1 AND job.enqueued_by = (SELECT id FROM "jobs" WHERE seq = $1), false) AS is_child,
         EXISTS (SELECT 1 FROM "jobs__after" WHERE seq = $1 AND parent = job.seq AND NOT awaited) AS is_dependency
@@ -82,11 +83,16 @@ const END_RACES: Sql = sql!(r#"UPDATE "jobs__after" SET state = 'met' WHERE seq 
 
 const REMOVE: Sql = sql!(r#"DELETE FROM "jobs__after" WHERE seq = $1 AND awaited"#);
 
-const LOCK_CREATORS: Sql = sql!(r#"SELECT seq, id FROM "jobs" WHERE id = ANY ($1) {postgres: FOR NO KEY UPDATE}"#);
+const LOCK_CREATORS: Sql = sql!(r#"{postgres: SELECT 1 FROM "jobs" WHERE id = ANY ($1) FOR NO KEY UPDATE}"#);
 
 const FORGET_CREATORS: Sql = sql!(r#"UPDATE "jobs" SET enqueued_by = NULL WHERE seq = ANY ($1)"#);
 
-const WAITERS: Sql = sql!(r#"SELECT seq, parent FROM "jobs__after" WHERE parent = ANY ($1) AND awaited"#);
+/// Locks and lists the jobs that await any of the jobs `$1`.
+const LOCK_WAITERS: Sql = sql!(
+    r#"
+    SELECT seq, parent, (SELECT 1 FROM "jobs" WHERE seq = after.seq {postgres: FOR NO KEY UPDATE}) AS locked
+    FROM "jobs__after" AS after WHERE parent = ANY ($1) AND awaited"#
+);
 
 const UPDATE_BLOCKED: Sql = sql!(
     r#"
@@ -94,31 +100,53 @@ const UPDATE_BLOCKED: Sql = sql!(
     WHERE seq = $1"#
 );
 
-/// Locks and lists the jobs that the job `$1` awaits and that have to be cancelled along with it.
+/// The columns of a [`Cancellable`].
+macro_rules! select_cancellable {
+    () => {
+        r#"
+        SELECT job.seq, job.id, job.status,
+            EXISTS (SELECT 1 FROM "jobs__after" WHERE seq = job.seq AND awaited {postgres: OFFSET 0})
+                OR EXISTS (SELECT 1 FROM "jobs" WHERE enqueued_by = job.id {postgres: OFFSET 0}) AS has_children "#
+    };
+}
+
+/// A condition that holds if a cancellation may reach `job`, which no unfinished job may be waiting for.
 ///
-/// The list has the awaited jobs that are unfinished. It also has those that were cancelled because of one of their own
-/// parents. Cancelling these again overwrites `cancelled_by`, so that retrying that parent won't revive them.
+/// It must be unfinished, or have been cancelled because of one of its own parents. Cancelling it again overwrites
+/// `cancelled_by`, so that retrying that parent won't revive it.
+macro_rules! is_cancellable {
+    () => {
+        r#" (job.completed_at IS NULL OR job.cancelled_by = 'parent') AND NOT EXISTS (
+            SELECT 1 FROM "jobs__after" AS other WHERE parent = job.seq AND awaited
+              AND (SELECT completed_at IS NULL FROM "jobs" WHERE seq = other.seq) {postgres: OFFSET 0}) "#
+    };
+}
+
+/// Locks and lists the jobs that the cancelled job `$1` awaits and that have to be cancelled along with it.
+///
+/// A job is listed only if its creator, which is usually `$1`, was cancelled while it awaited the job. Any other job
+/// was enqueued for its own sake, and someone who merely waits for it has no right to cancel it.
 const CANCELLABLE: Sql = sql!(
-    r#"
-    SELECT job.seq, job.id, job.status, EXISTS (SELECT 1 FROM "jobs__after" WHERE seq = job.seq AND awaited) AS has_children
-    FROM "jobs__after" AS after CROSS JOIN "jobs" AS job WHERE after.seq = $1 AND awaited AND job.seq = after.parent
-      AND (job.completed_at IS NULL OR job.cancelled_by = 'parent')
+    select_cancellable!(),
+    r#"FROM "jobs__after" AS after CROSS JOIN "jobs" AS job
+    WHERE after.seq = $1 AND after.awaited AND job.seq = after.parent AND"#,
+    is_cancellable!(),
+    r#"AND (SELECT awaited FROM "jobs__after" WHERE parent = job.seq AND seq = (
+        SELECT seq FROM "jobs" WHERE id = job.enqueued_by AND seq < job.seq AND status = 'cancelled'))
     ORDER BY after.parent {postgres: FOR NO KEY UPDATE OF job}"#
 );
 
 /// Like [`CANCELLABLE`], for all jobs that the job `$1` with the id `$2` has enqueued.
 const STARTED: Sql = sql!(
-    r#"
-    SELECT job.seq, job.id, job.status,
-        EXISTS (SELECT 1 FROM "jobs" WHERE enqueued_by = job.id {postgres: OFFSET 0}) AS has_children
-    FROM "jobs" AS job {sqlite: INDEXED BY "jobs__enqueued_by"}
-    WHERE enqueued_by = $2 AND seq > $1 AND (completed_at IS NULL OR cancelled_by = 'parent')
-    ORDER BY seq {postgres: FOR NO KEY UPDATE OF job}"#
+    select_cancellable!(),
+    r#"FROM "jobs" AS job {sqlite: INDEXED BY "jobs__enqueued_by"} WHERE enqueued_by = $2 AND seq > $1 AND"#,
+    is_cancellable!(),
+    "ORDER BY seq {postgres: FOR NO KEY UPDATE OF job}"
 );
 
 /// The jobs that a request waits for.
 pub(super) struct Candidates {
-    /// The ids of each wait, with [aliases] resolved. `None` for another kind of wait.
+    /// The ids of each wait, with [`Aliases`] resolved. `None` for another kind of wait.
     ids: Vec<Option<Vec<Id>>>,
     jobs: HashMap<Id, Candidate>,
 }
@@ -132,21 +160,21 @@ impl Candidates {
             WaitCondition::Sleep(_) | WaitCondition::Signal { .. } | WaitCondition::Backoff => None,
         });
         let mut found = Self { ids: ids.collect(), jobs: HashMap::new() };
-        found.read_jobs(tx, job).await?;
-        if found.ids.iter().flatten().flatten().any(|id| !found.jobs.contains_key(id)) {
-            let aliases = aliases::of_job(tx, job).await?;
+        found.read_jobs(tx, job, &Aliases::default()).await?;
+        let is_child = |id: &Id| found.jobs.get(id).is_some_and(|job| job.relation == Relation::Child);
+        if !found.ids.iter().flatten().flatten().all(is_child) {
+            let aliases = Aliases::read(tx, job).await?;
             for id in found.ids.iter_mut().flatten().flatten() {
-                if let Some(holder) = aliases.get(id) {
+                if let Some(holder) = aliases.holder(id) {
                     id.clone_from(holder);
                 }
             }
-            found.read_jobs(tx, job).await?;
-            found.hide_strangers(request);
+            found.read_jobs(tx, job, &aliases).await?;
         }
         Ok(found)
     }
 
-    async fn read_jobs(&mut self, tx: &dyn Tx, job: JobRef) -> Result<()> {
+    async fn read_jobs(&mut self, tx: &dyn Tx, job: JobRef, aliases: &Aliases) -> Result<()> {
         let distinct = distinct(self.ids.iter().flatten().flatten());
         if distinct.is_empty() {
             return Ok(());
@@ -154,32 +182,21 @@ impl Candidates {
         let dependents: HashSet<JobRef> =
             tx.all(DEPENDENTS, &[&job], |row| row.get("seq")).await?.into_iter().collect();
         let read = |row: &dyn Row| {
+            let id: Id = row.get("id")?;
+            let enqueued_by: Option<Id> = row.get("enqueued_by")?;
+            let by_key = aliases.relation(&id, enqueued_by.as_ref());
             let candidate = Candidate {
                 job_type: row.get("type")?,
                 status: row.get("status")?,
                 completed_at: row.get("completed_at")?,
                 size: row.get("size")?,
-                is_child: row.get("is_child")?,
-                is_dependency: row.get("is_dependency")?,
+                relation: Relation::of(row.get("is_child")?, by_key, row.get("is_dependency")?),
                 is_dependent: dependents.contains(&row.get("seq")?),
             };
-            Ok((row.get("id")?, candidate))
+            Ok((id, candidate))
         };
         self.jobs = tx.all(CANDIDATES, &[&job, &distinct], read).await?.into_iter().collect();
         Ok(())
-    }
-
-    /// Restores each alias whose job isn't a child, so that the refusal names the id that the handler knows.
-    fn hide_strangers(&mut self, request: &StepWait) {
-        for (wait, ids) in request.waits.iter().zip(&mut self.ids) {
-            let WaitCondition::Jobs(requested) = &wait.condition else { continue };
-            let Some(ids) = ids else { continue };
-            for (alias, id) in requested.iter().zip(ids) {
-                if !self.jobs.get(id).is_some_and(|job| job.is_child) {
-                    id.clone_from(alias);
-                }
-            }
-        }
     }
 
     /// Returns the ids of the wait at `index`.
@@ -266,23 +283,18 @@ pub(super) async fn release(tx: &dyn Tx, job: JobRef) -> Result<()> {
     Ok(())
 }
 
-/// Detaches each job in `creators` from the job that enqueued it. If that creator is waiting for the job, it is woken,
-/// and its wait is refused when the handler repeats it.
+/// Detaches each job in `creators` from the job that enqueued it. The jobs that wait for it are woken, so that their
+/// right to do so is checked again when their handlers repeat the wait.
 pub(super) async fn disown(tx: &dyn Tx, creators: &BTreeMap<JobRef, &Id>) -> Result<()> {
     let (children, ids): (Vec<JobRef>, Vec<&Id>) = creators.iter().unzip();
-    // Starting a wait takes this lock too, so a concurrent wait has either committed, and is found below, or will see
-    // the change.
-    let locked = tx.all(LOCK_CREATORS, &[&ids], |row| Ok((row.get("seq")?, row.get("id")?))).await?;
-    let locked: HashMap<JobRef, Id> = locked.into_iter().collect();
+    // Starting a wait takes this lock too, so a creator's concurrent wait has either committed, and is found below, or
+    // will see the change.
+    tx.execute(LOCK_CREATORS, &[&ids]).await?;
     tx.execute_on(children.len(), FORGET_CREATORS, &[&children]).await?;
 
-    let mut waiting = BTreeMap::new();
-    for (waiter, child) in tx.all(WAITERS, &[&children], |row| Ok((row.get("seq")?, row.get("parent")?))).await? {
-        if locked.get(&waiter) == creators.get(&child).copied() {
-            waiting.insert(waiter, child);
-        }
-    }
-    let interrupt = |(creator, child)| Box::pin(interrupt(tx, creator, child)) as LocalFuture<'_, _>;
+    let read = |row: &dyn Row| Ok((row.get("seq")?, row.get("parent")?));
+    let waiting: BTreeMap<JobRef, JobRef> = tx.all(LOCK_WAITERS, &[&children], read).await?.into_iter().collect();
+    let interrupt = |(waiter, child)| Box::pin(interrupt(tx, waiter, child)) as LocalFuture<'_, _>;
     tx.pipeline(waiting.into_iter().map(interrupt).collect()).await
 }
 
@@ -304,12 +316,12 @@ pub(super) struct Cancellable {
     pub(super) has_children: bool,
 }
 
-/// Locks and returns the unfinished jobs that `job` is waiting for.
+/// Locks and returns the jobs that are cancelled because `job` no longer waits for them.
 pub(super) async fn lock_cancellable(tx: &dyn Tx, job: JobRef) -> Result<Vec<Cancellable>> {
     tx.all(CANCELLABLE, &[&job], read_cancellable).await
 }
 
-/// Locks and returns the unfinished jobs that `job` has enqueued.
+/// Locks and returns the unfinished jobs that `job` has enqueued, except those that another job waits for.
 pub(super) async fn lock_started(tx: &dyn Tx, job: JobRef, id: &Id) -> Result<Vec<Cancellable>> {
     tx.all(STARTED, &[&job, id], read_cancellable).await
 }

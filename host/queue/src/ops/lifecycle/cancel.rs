@@ -1,6 +1,7 @@
 //! Cancel: pending, failed, running → cancelled.
 
 use super::attempts::Interrupted;
+use super::awaited::Cancellable;
 use super::target::Target;
 use super::{awaited, changes, children, dependencies};
 use crate::ops::set_aside;
@@ -41,23 +42,25 @@ async fn cancel(tx: &dyn Tx, target: Option<Target>, cascade: Cascade) -> Result
 
     let mut parents = vec![(target.job, target.id)];
     while let Some((parent, id)) = parents.pop() {
-        let (jobs, error) = match cascade {
-            Cascade::Awaited => (awaited::lock_cancellable(tx, parent).await?, abandoned_error(&id)),
-            Cascade::Children => (awaited::lock_started(tx, parent, &id).await?, orphaned_error(&id)),
-        };
-        for child in jobs.iter().filter(|child| child.status == Status::Running) {
-            if let Some(running) = Target::by_id(tx, &child.id).await? {
-                cancel_alone(tx, &running).await?;
-            }
+        if cascade == Cascade::Children {
+            let started = awaited::lock_started(tx, parent, &id).await?;
+            parents.extend(cancel_children(tx, started, &orphaned_error(&id)).await?);
         }
-        children::cancel(tx, &column(&jobs, |child| child.job), CancelledBy::Operator, &error).await?;
-        for child in jobs {
-            if child.has_children {
-                parents.push((child.job, child.id));
-            }
-        }
+        let abandoned = awaited::lock_cancellable(tx, parent).await?;
+        parents.extend(cancel_children(tx, abandoned, &abandoned_error(&id)).await?);
     }
     Ok(cancelled)
+}
+
+/// Cancels `jobs` with `error`, and returns those from which the cancellation may spread further.
+async fn cancel_children(tx: &dyn Tx, jobs: Vec<Cancellable>, error: &str) -> Result<Vec<(JobRef, Id)>> {
+    for child in jobs.iter().filter(|child| child.status == Status::Running) {
+        if let Some(running) = Target::by_id(tx, &child.id).await? {
+            cancel_alone(tx, &running).await?;
+        }
+    }
+    children::cancel(tx, &column(&jobs, |child| child.job), CancelledBy::Operator, error).await?;
+    Ok(jobs.into_iter().filter(|child| child.has_children).map(|child| (child.job, child.id)).collect())
 }
 
 /// Cancels one job, but not the jobs that it awaits. If the job is running, its attempt ends here, and its worker later

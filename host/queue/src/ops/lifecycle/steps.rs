@@ -188,15 +188,16 @@ pub(crate) async fn finish(tx: &dyn Tx, step: &StepFinish) -> Result<StepWrite> 
         return already_ended(tx, job, &step.name).await;
     }
 
+    let mut enqueued = Vec::new();
     if !step.follow_ups.is_empty() {
         let mut jobs = step.follow_ups.clone();
         let read = |row: &dyn Row| Ok((row.get::<String>("type")?, row.get::<String>("unique_key")?));
         if let Some((job_type, key)) = tx.first(OWN_KEY, &[&job], read).await? {
             replace::succeed_running(&mut jobs, &job_type, &key);
         }
-        let enqueued = enqueue::follow_ups(tx, job, jobs).await?;
-        aliases::store(tx, job, &step.name, &step.follow_ups, &enqueued).await?;
+        enqueued = enqueue::follow_ups(tx, job, jobs).await?;
     }
+    aliases::store(tx, step, &enqueued).await?;
     Ok(StepWrite::Done)
 }
 

@@ -97,6 +97,12 @@ impl Oracle {
         self.known[of].parents.contains_key(parent)
     }
 
+    /// Returns whether `reader` may read the result of `job` because it has found that job holding a follow-up's key.
+    pub(super) fn may_read_holder(&self, job: &Job, reader: &Id, has_grant: bool) -> bool {
+        let mut found = self.known[reader].waits.holders.values().flatten().filter(|(id, _)| *id == job.id);
+        found.any(|(_, creator)| has_grant || creator.is_some() && *creator == job.enqueued_by)
+    }
+
     /// Checks the rows `after` an operation.
     pub(super) fn check(&mut self, fact: &Fact, after: Vec<Job>, now: Timestamp) -> Checked {
         let before = std::mem::replace(&mut self.jobs, after);
@@ -108,7 +114,7 @@ impl Oracle {
         for job in &self.jobs {
             self.known.entry(job.id.clone()).or_insert_with(|| Known { ready_at: Some(now), ..Known::default() });
         }
-        self.release_former_creators(&before);
+        self.release_former_waiters(&before);
         self.check_keys(fact, &before, now)?;
         self.check_fact(fact, &before, now)?;
         self.check_revivals(fact)?;
@@ -160,15 +166,12 @@ impl Oracle {
     }
 
     /// Ends the wait of each job that has lost an awaited child, because someone else has overwritten it.
-    fn release_former_creators(&mut self, before: &[Job]) {
-        for old in before {
-            let is_disowned = self.job(&old.id).is_some_and(|new| new.enqueued_by.is_none());
-            if is_disowned
-                && let Some(creator) = &old.enqueued_by
-                && let Some(known) = self.known.get_mut(creator)
-                && known.waits.awaited.contains(&old.id)
-            {
-                known.waits.awaited.clear();
+    fn release_former_waiters(&mut self, before: &[Job]) {
+        for old in before.iter().filter(|old| old.enqueued_by.is_some()) {
+            if self.job(&old.id).is_some_and(|new| new.enqueued_by.is_none()) {
+                for known in self.known.values_mut().filter(|known| known.waits.awaited.contains(&old.id)) {
+                    known.waits.awaited.clear();
+                }
             }
         }
     }
@@ -199,7 +202,10 @@ impl Oracle {
                     for new in follow_ups.iter().filter(|new| new.key.is_none()) {
                         ensure!(self.job(&new.id).is_some(), "I21: the follow-up {} doesn't exist", new.id);
                     }
-                    self.record_parents(follow_ups, before);
+                    let holders = self.record_parents(follow_ups, before);
+                    if let Work::Step { name, .. } = work {
+                        self.record_holders(job, format!("step{name}"), holders);
+                    }
                 }
             }
             Fact::Cancelled(ids) => {
@@ -250,13 +256,16 @@ impl Oracle {
         Ok(())
     }
 
-    /// Returns the cancelled `ids` and the children that those jobs were waiting for. Checks that these children have
+    /// Returns the cancelled `ids` and the children that those jobs have abandoned. Checks that these children have
     /// finished too, and that no other job has changed.
     fn with_awaited(&self, ids: &[Id], before: &[Job]) -> Checked<BTreeSet<Id>> {
         let mut all: BTreeSet<Id> = ids.iter().cloned().collect();
         let mut waiters: Vec<&Id> = ids.iter().filter(|id| find(before, id) != self.job(id)).collect();
         while let Some(waiter) = waiters.pop() {
             for child in self.known[waiter].waits.awaited.iter().filter_map(|id| find(before, id)) {
+                if !self.is_abandoned(child) {
+                    continue;
+                }
                 let now = self.job(&child.id).unwrap();
                 ensure!(now.status.is_terminal(), "I25: {waiter} was cancelled without {}", child.id);
                 waiters.extend((now != child && all.insert(child.id.clone())).then_some(&child.id));
@@ -267,8 +276,24 @@ impl Oracle {
         Ok(all)
     }
 
-    /// Works out which row stands for each new job, which may be a duplicate, and records that row's parents.
-    fn record_parents(&mut self, jobs: &[NewJob], before: &[Job]) {
+    /// Returns whether the creator of `child` was cancelled while it waited for it, and nobody still waits for it.
+    fn is_abandoned(&self, child: &Job) -> bool {
+        let waiters = || self.jobs.iter().filter(|job| self.known[&job.id].waits.awaited.contains(&child.id));
+        waiters().all(|job| job.status.is_terminal())
+            && waiters().any(|job| job.status == Status::Cancelled && child.enqueued_by.as_ref() == Some(&job.id))
+    }
+
+    fn record_holders(&mut self, job: &Claimed, step: String, holders: Vec<Id>) {
+        for holder in holders {
+            let creator = self.job(&holder).and_then(|holder| self.job(holder.enqueued_by.as_ref()?));
+            let creator = creator.filter(|it| it.job_type == job.job_type.as_str()).map(|it| it.id.clone());
+            self.waits(&job.id).holders.entry(step.clone()).or_default().push((holder, creator));
+        }
+    }
+
+    /// Works out which row stands for each new job, which may be a duplicate, and records that row's parents. Returns
+    /// the rows that stand for jobs that weren't inserted.
+    fn record_parents(&mut self, jobs: &[NewJob], before: &[Job]) -> Vec<Id> {
         let mut became: BTreeMap<&Id, Id> = BTreeMap::new();
         let mut added: Vec<&NewJob> = Vec::new();
         for job in jobs {
@@ -320,6 +345,7 @@ impl Oracle {
                 }
             }
         }
+        became.into_values().collect()
     }
 
     fn is_superseded(&self, id: &Id) -> bool {

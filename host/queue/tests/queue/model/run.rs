@@ -337,7 +337,7 @@ impl Run {
                     let is_first = stored.iter().any(|step| step.name == name && step.is_open());
                     let has_failed = stored.iter().any(|step| step.name == name && step.error.is_some());
                     let jobs = self.new_jobs(specs, false);
-                    let finish = StepFinish { lease, name, value, follow_ups: jobs.clone() };
+                    let finish = StepFinish { lease, name, value, follow_ups: jobs.clone(), holders: Vec::new() };
                     if self.noted(unless_cycle(store.finish_step(finish).await)?).is_none() || has_failed {
                         let work = Work::Step { name: 0, finishes: false, follow_ups: Vec::new() };
                         return Ok(Fact::Worked { job: Box::new(job), work, is_written, follow_ups });
@@ -402,9 +402,12 @@ impl Run {
         let all = self.oracle.jobs().to_vec();
         let is_child = |other: &Job| other.enqueued_by.as_ref() == Some(&job.id);
         let is_dependency = |other: &Job| self.oracle.is_dependency(&other.id, &job.id);
-        let related = all.iter().rev().filter(|other| is_child(other) || is_dependency(other)).cloned();
+        let may_read_holder = |other: &Job| self.oracle.may_read_holder(other, &job.id, may_read);
+        let is_related = |other: &&Job| is_child(other) || is_dependency(other) || may_read_holder(other);
+        let related = all.iter().rev().filter(|other| other.id != job.id).filter(is_related).cloned();
         let jobs: Vec<Job> = related.chain(other.and_then(|pick| pick.of(&all))).collect();
-        let is_allowed = jobs.iter().all(|other| is_child(other) || may_read && is_dependency(other));
+        let is_readable = |other: &Job| is_child(other) || may_read_holder(other) || may_read && is_dependency(other);
+        let is_allowed = jobs.iter().all(is_readable);
         let children = jobs.iter().filter(|other| !is_dependency(other)).map(|other| other.id.clone()).collect();
         let ids = jobs.iter().map(|other| other.id.clone()).collect();
         let reply = self.request(job, &name, WaitCondition::Jobs(ids), may_read).await?;

@@ -19,6 +19,8 @@ pub(super) struct Waits {
     outcomes: BTreeMap<String, Vec<u8>>,
     /// The children that the job is waiting for.
     pub(super) awaited: BTreeSet<Id>,
+    /// The jobs that held the keys of each step's follow-ups, each with its creator if that has the job's own type.
+    pub(super) holders: BTreeMap<String, Vec<(Id, Option<Id>)>>,
     suspension: Option<Suspension>,
     /// Whether the job may have signals that the oracle hasn't tracked, because it superseded another job or was itself
     /// superseded.
@@ -175,6 +177,7 @@ impl Waits {
     pub(super) fn keep(&mut self, kept: impl Fn(&String) -> bool) {
         self.deadlines.retain(|name, _| kept(name));
         self.outcomes.retain(|name, _| kept(name));
+        self.holders.retain(|name, _| kept(name));
     }
 
     /// Checks that a job which has snoozed for a signal is due if and only if the signal or its deadline has come.

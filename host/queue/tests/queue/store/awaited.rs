@@ -25,17 +25,17 @@ pub(super) async fn spawn(queue: &Queue, parent: &Claimed, follow_ups: Vec<NewJo
     ids
 }
 
-fn request(job: &Claimed, ids: &[Id], readable: &[&str]) -> StepWait {
+pub(super) fn request(job: &Claimed, ids: &[Id], readable: &[&str]) -> StepWait {
     let readable = readable.iter().map(|it| job_type(it)).collect();
     StepWait { readable, ..first_of(job, vec![("join", WaitCondition::Jobs(ids.to_vec()))]) }
 }
 
-async fn wait(queue: &Queue, job: &Claimed, ids: &[Id]) -> WaitReply {
+pub(super) async fn wait(queue: &Queue, job: &Claimed, ids: &[Id]) -> WaitReply {
     queue.store.wait(request(job, ids, &[])).await.unwrap()
 }
 
 /// Waits and ends the attempt, as a worker does.
-async fn suspend(queue: &Queue, job: &Claimed, ids: &[Id]) {
+pub(super) async fn suspend(queue: &Queue, job: &Claimed, ids: &[Id]) {
     let WaitReply::Suspend(delay) = wait(queue, job, ids).await else { panic!("the wait is over") };
     queue.store.snooze(receipt(job), delay).await.unwrap();
 }
@@ -48,12 +48,12 @@ pub(super) async fn complete(queue: &Queue, job: &Claimed, result: &str) {
     queue.store.complete(receipt(job), result.into(), Vec::new()).await.unwrap();
 }
 
-fn jobs(reply: WaitReply) -> Value {
+pub(super) fn jobs(reply: WaitReply) -> Value {
     let WaitReply::Done(_, value) = reply else { panic!("{reply:?}") };
     serde_json::from_slice::<Value>(&value).unwrap()["jobs"].take()
 }
 
-fn refusal(reply: WaitReply) -> String {
+pub(super) fn refusal(reply: WaitReply) -> String {
     let WaitReply::Refused(reason) = reply else { panic!("{reply:?}") };
     reason
 }
@@ -124,16 +124,15 @@ async fn only_children_and_granted_dependencies_can_be_read() {
     let dependency = queue.in_state(Status::Completed).await.id;
     queue.add(NewJob { after: vec![Dependency { parent: dependency.clone(), any_end: false }], ..job("work") }).await;
     let reader = queue.claim(1).await.remove(0);
-    let holder = queue.add(keyed("taken")).await;
-    let skipped = spawn(&queue, &reader, vec![keyed("taken")]).await.remove(0);
-    for id in [holder, skipped, reader.id.clone()] {
+    let stranger = queue.add(job("work")).await;
+    for id in [stranger, Id::generate(), reader.id.clone()] {
         let reply = queue.store.wait(request(&reader, std::slice::from_ref(&id), &["work"])).await.unwrap();
         assert!(refusal(reply).contains(&format!("`{id}` is not a child")));
     }
     let ids = [dependency];
     let reply = queue.store.wait(request(&reader, &ids, &["mail"])).await.unwrap();
     assert!(refusal(reply).contains("add \"work\" to `read_results`"));
-    assert_eq!(queue.store.steps(&reader.id).await.unwrap().len(), 1);
+    assert_eq!(queue.store.steps(&reader.id).await.unwrap(), []);
     assert_eq!(jobs(queue.store.wait(request(&reader, &ids, &["work"])).await.unwrap())[0]["result"], "done");
 }
 

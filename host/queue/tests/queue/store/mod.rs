@@ -47,6 +47,7 @@ mod retry_many;
 mod rules;
 pub(crate) mod schedules;
 mod select;
+mod shared_children;
 pub(crate) mod signals;
 mod snooze;
 mod step_failures;

@@ -17,7 +17,13 @@ pub(super) fn begun(claimed: &Claimed, name: &str, position: u32) -> StepBegin {
 }
 
 pub(super) fn finished(claimed: &Claimed, name: &str, value: &[u8]) -> StepFinish {
-    StepFinish { lease: claimed.lease.clone(), name: name.to_owned(), value: value.to_vec(), follow_ups: Vec::new() }
+    StepFinish {
+        lease: claimed.lease.clone(),
+        name: name.to_owned(),
+        value: value.to_vec(),
+        follow_ups: Vec::new(),
+        holders: Vec::new(),
+    }
 }
 
 pub(super) async fn begin(queue: &Queue, claimed: &Claimed, name: &str, position: u32) -> StepWrite {
