@@ -32,6 +32,7 @@ impl Table {
         let snapshot = if follow_ups.is_empty() { None } else { Some(self.clone()) };
         self.activity.end(&receipt, Outcome::Completed, now);
         let job = receipt.lease.job;
+        let drops_steps = receipt.drops_steps;
         self.change(job, |row| {
             row.job.status = Status::Completed;
             row.job.completed_at = Some(now);
@@ -39,10 +40,6 @@ impl Table {
             row.job.result = Some(result);
             row.job.error = None;
             row.job.lease_until = None;
-            if receipt.drops_steps {
-                row.steps = Vec::new();
-                row.has_steps = false;
-            }
             row.end_attempt(receipt, Outcome::Completed, None, now);
         });
 
@@ -51,6 +48,13 @@ impl Table {
                 *self = snapshot;
             }
             return Err(error);
+        }
+        self.pass_unread_signals(job);
+        if drops_steps {
+            self.change(job, |row| {
+                row.steps = Vec::new();
+                row.has_steps = false;
+            });
         }
         Ok(AttemptWrite::Done)
     }

@@ -1,9 +1,9 @@
 //! Sends signals.
 
 use jobq_queue::model::author::author;
-use jobq_queue::policy::key::is_signal_ambiguous;
+use jobq_queue::policy::key::{inherited_signals, is_signal_ambiguous};
 use jobq_queue::policy::wait::Inbox;
-use jobq_queue::{Delivery, Id, Job, Recipient, Signal, SignalRecord, Status, Timestamp, WaitKind};
+use jobq_queue::{Delivery, Id, Job, JobRef, Recipient, Signal, SignalRecord, Status, Timestamp, WaitKind};
 
 use crate::history::{Row, Step};
 use crate::table::Table;
@@ -58,9 +58,27 @@ impl Table {
         }
         Some((id, delivery))
     }
+
+    /// Moves the unread signals of `holder`, which has just finished, to the job that has taken over its key.
+    pub(crate) fn pass_unread_signals(&mut self, holder: JobRef) {
+        let row = &self.rows[&holder];
+        let Some(key) = &row.job.key else { return };
+        // An older job with the key means that the finished job was only its successor.
+        let Some(next) = self.indexes.of_key(&row.job.job_type, key).filter(|next| *next > holder) else { return };
+        let unread = row.signals.keys().filter(|name| !row.has_read_signal(name)).cloned().collect();
+        let received: Vec<String> = self.rows[&next].signals.keys().cloned().collect();
+        for name in inherited_signals(unread, &received) {
+            let signal = self.change(holder, |row| row.signals.remove_entry(&name)).flatten();
+            self.change(next, |row| row.signals.extend(signal));
+        }
+    }
 }
 
 impl Row {
+    fn has_read_signal(&self, name: &str) -> bool {
+        self.step(name).is_some_and(|step| step.record.wait == Some(WaitKind::Signal) && step.value.is_some())
+    }
+
     /// Returns whether the job's latest attempt is waiting for a signal that has since arrived.
     pub(crate) fn is_signalled(&self) -> bool {
         self.open_waits()

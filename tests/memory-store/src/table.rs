@@ -139,6 +139,9 @@ impl Table {
         if row.job.status != before && (row.job.status.is_terminal() || before.is_terminal()) {
             self.dependencies.parent_changed(job);
         }
+        if row.job.status.is_terminal() && !before.is_terminal() {
+            self.pass_unread_signals(job);
+        }
         Some(result)
     }
 

@@ -6,12 +6,14 @@
 //!    has started adds one successor, which takes over the key when the holder finishes and can't start before.
 //! 3. Listing and cancelling by key find both jobs, and a signal by key goes to the holder, but is refused if the
 //!    holder has a successor and isn't waiting for that signal.
+//! 4. If the key passes straight to a successor, or to a follow-up of the holder, so do the signals that the holder
+//!    hasn't read.
 //!
 //! Only a holder can be claimed, and a unique index allows one unfinished holder per key. Two jobs with one key can
 //! therefore never be leased at once, whichever program inserted them.
 
 use super::wait::Inbox;
-use crate::{Status, Timestamp};
+use crate::{Signal, Status, Timestamp};
 
 /// The reason that pruning reports for keeping completed jobs whose `unique_for` hasn't ended.
 pub const KEY_IS_HELD: &str = "they still hold their unique keys";
@@ -25,6 +27,15 @@ pub fn holds(status: Status, unique_until: Option<Timestamp>, now: Timestamp) ->
         Status::Completed => unique_until.is_some_and(|until| until > now),
         Status::Dead | Status::Cancelled => false,
     }
+}
+
+/// Returns the names of those `unread` signals of a holder that pass to the job that takes over its key. That job keeps
+/// the signals that it has `received` itself, and gets no more than [`Signal::MAX_PER_JOB`] in all.
+pub fn inherited_signals(mut unread: Vec<String>, received: &[String]) -> Vec<String> {
+    unread.retain(|name| !received.contains(name));
+    unread.sort();
+    unread.truncate(Signal::MAX_PER_JOB.saturating_sub(received.len()));
+    unread
 }
 
 /// Returns whether a signal by key must be refused, because it could be meant for the holder or for its successor.

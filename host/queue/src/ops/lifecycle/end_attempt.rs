@@ -5,7 +5,7 @@
 
 use std::time::Duration;
 
-use super::{attempts, dependencies, enqueue, fence, steps, waits};
+use super::{attempts, dependencies, enqueue, fence, steps, successors, waits};
 use crate::ops::dispatch::groups;
 use crate::ops::fleet::incidents;
 use crate::policy::crash::Verdict;
@@ -71,8 +71,13 @@ pub(crate) async fn complete(
 ) -> Result<AttemptWrite> {
     let written = mark_completed(tx, receipt, result).await?;
     if written == AttemptWrite::Done {
-        completed(tx, &[receipt]).await?;
-        enqueue::follow_ups(tx, receipt.lease.job, follow_ups.to_vec()).await?;
+        let job = receipt.lease.job;
+        dependencies::parents_changed(tx, &[job]).await?;
+        enqueue::follow_ups(tx, job, follow_ups.to_vec()).await?;
+        if follow_ups.iter().any(|follow_up| follow_up.key.is_some()) {
+            successors::pass_signals_to_follow_up(tx, job).await?;
+        }
+        drop_steps(tx, &[receipt]).await?;
     }
     Ok(written)
 }
@@ -101,13 +106,19 @@ async fn mark_completed(tx: &dyn Tx, receipt: &Receipt, result: &str) -> Result<
     record(tx, is_held, receipt, Outcome::Completed, None).await
 }
 
-/// Does the remaining work for jobs that have just been marked as completed. Deletes their steps if the receipt asks
-/// for that, and records the change so that a claim updates their children.
+/// Does the remaining work for jobs without follow-ups that have just been marked as completed. Records the change so
+/// that a claim updates their children, and deletes their steps if the receipt asks for that.
 pub(crate) async fn completed(tx: &dyn Tx, receipts: &[&Receipt]) -> Result<()> {
+    dependencies::parents_changed(tx, &column(receipts, |receipt| receipt.lease.job)).await?;
+    drop_steps(tx, receipts).await
+}
+
+/// This comes last in a completion, because the steps show which signals pass to the next holder of the job's key.
+async fn drop_steps(tx: &dyn Tx, receipts: &[&Receipt]) -> Result<()> {
     for receipt in receipts.iter().filter(|receipt| receipt.drops_steps) {
         steps::delete_all(tx, receipt.lease.job).await?;
     }
-    dependencies::parents_changed(tx, &column(receipts, |receipt| receipt.lease.job)).await
+    Ok(())
 }
 
 /// running → failed or dead.

@@ -6,11 +6,11 @@
 use std::collections::HashMap;
 
 use super::target::Target;
-use super::{holders, successors};
-use crate::policy::key::is_signal_ambiguous;
+use super::{holders, steps, successors};
+use crate::policy::key::{inherited_signals, is_signal_ambiguous};
 use crate::policy::wait::Inbox;
-use crate::sql::{AnyText, Result, Row, Sql, Tx, sql};
-use crate::{Delivery, Id, JobRef, Recipient, Signal, SignalRecord, Timestamp};
+use crate::sql::{AnyText, Result, Row, Sql, Tx, column, sql};
+use crate::{Delivery, Id, JobRef, JobType, Key, Recipient, Signal, SignalRecord, Timestamp};
 
 /// Reads the facts that decide whether the job `$1` accepts a signal named `$2`. `count` is how many signals the job
 /// has received, and `has_name` is true if one of them has this name. `is_closed` is true if the job's wait for this
@@ -47,6 +47,15 @@ const INHERIT: Sql = sql!(
     {postgres: SET seq = moved.new FROM unnest($1::bigint[], $2::bigint[]) AS moved (old, new) WHERE seq = moved.old}"#
 );
 
+/// Lists the signals of the job `$1` that no wait has returned to its handler.
+const UNREAD: Sql = sql!(
+    r#"
+    SELECT name FROM "jobs__signals" AS signal WHERE seq = $1 AND NOT EXISTS (
+        SELECT 1 FROM "jobs__steps" WHERE seq = $1 AND name = signal.name AND waits_for = 'signal' AND finished_at IS NOT NULL)"#
+);
+
+const MOVE: Sql = sql!(r#"UPDATE "jobs__signals" SET seq = $2 WHERE seq = $1 AND name = ANY ($3)"#);
+
 /// Lists the signals of the job with the id `$1`, with the first `$2` characters of each value.
 const OF_JOB: Sql = sql!(
     r#"
@@ -57,15 +66,11 @@ const OF_JOB: Sql = sql!(
 
 /// Sends a signal, and returns the recipient's id and whether it was delivered. Returns `None` if there is no such job.
 pub(crate) async fn send(tx: &dyn Tx, recipient: &Recipient, signal: &Signal) -> Result<Option<(Id, Delivery)>> {
-    let id = match recipient {
-        Recipient::Id(id) => Some(id.clone()),
-        Recipient::Key(job_type, key) => match holders::current(tx, job_type, key.as_str()).await? {
-            Some(holder) => Some(holder),
-            None => tx.first(LATEST_DEAD, &[job_type, key], |row| row.get("id")).await?,
-        },
+    let target = match recipient {
+        Recipient::Id(id) => Target::by_id(tx, id).await?,
+        Recipient::Key(job_type, key) => lock_by_key(tx, job_type, key).await?,
     };
-    let Some(id) = id else { return Ok(None) };
-    let Some(Target { job, status, .. }) = Target::by_id(tx, &id).await? else { return Ok(None) };
+    let Some(Target { job, id, status, .. }) = target else { return Ok(None) };
 
     let name = AnyText(signal.name());
     let read = |row: &dyn Row| {
@@ -87,6 +92,29 @@ pub(crate) async fn send(tx: &dyn Tx, recipient: &Recipient, signal: &Signal) ->
     Ok(Some((id, delivery)))
 }
 
+/// Locks the job that a signal by key goes to.
+async fn lock_by_key(tx: &dyn Tx, job_type: &JobType, key: &Key) -> Result<Option<Target>> {
+    let mut locked: Option<Target> = None;
+    while let Some(id) = addressed_by_key(tx, job_type, key).await? {
+        if locked.as_ref().is_some_and(|target| target.id == id) {
+            return Ok(locked);
+        }
+        locked = Target::by_id(tx, &id).await?;
+        // A finished job may have passed the key on while this transaction waited for its lock, so look again.
+        if locked.as_ref().is_none_or(|target| !target.status.is_terminal()) {
+            return Ok(locked);
+        }
+    }
+    Ok(None)
+}
+
+async fn addressed_by_key(tx: &dyn Tx, job_type: &JobType, key: &Key) -> Result<Option<Id>> {
+    match holders::current(tx, job_type, key.as_str()).await? {
+        Some(holder) => Ok(Some(holder)),
+        None => tx.first(LATEST_DEAD, &[job_type, key], |row| row.get("id")).await,
+    }
+}
+
 /// Returns the value of a signal, if the job has received it.
 pub(super) async fn value(tx: &dyn Tx, job: JobRef, name: &str) -> Result<Option<String>> {
     tx.first(VALUE, &[&job, &AnyText(name)], |row| row.get("value")).await
@@ -101,6 +129,18 @@ pub(super) async fn times(tx: &dyn Tx, job: JobRef) -> Result<HashMap<String, Ti
 /// Moves the signals of each superseded job in `old` to its successor in `new`.
 pub(super) async fn inherit(tx: &dyn Tx, old: &[JobRef], new: &[JobRef]) -> Result<()> {
     tx.execute(INHERIT, &[&old, &new]).await.map(drop)
+}
+
+/// Moves the signals that the finished `holder` hasn't read to `next`, which has just taken over its key. The caller
+/// must have locked both, and must not have deleted the holder's steps, which show what it has read.
+pub(super) async fn pass_unread(tx: &dyn Tx, holder: JobRef, next: JobRef) -> Result<()> {
+    let unread = tx.all(UNREAD, &[&holder], steps::name).await?;
+    if unread.is_empty() {
+        return Ok(());
+    }
+    let received: Vec<String> = times(tx, next).await?.into_keys().collect();
+    let names = inherited_signals(unread, &received);
+    tx.execute(MOVE, &[&holder, &next, &column(&names, |name| AnyText(name))]).await.map(drop)
 }
 
 pub(super) async fn of_job(tx: &dyn Tx, id: &Id) -> Result<Vec<SignalRecord>> {

@@ -4,6 +4,7 @@
 //! `unique_key` in the transaction that finishes the holder, or that cancels the successor. If an application has
 //! finished the holder with an `UPDATE`, the key moves when the successor is released.
 
+use super::signals;
 use crate::sql::{LocalFuture, Result, Row, Sql, Tx, column, sql};
 use crate::{Id, JobRef, Key};
 
@@ -16,12 +17,13 @@ const SET_NEXT_KEYS: Sql = sql!(
 );
 
 /// Finds the successors that wait for the keys of the finished jobs among `$1`. A job that finished long ago may have
-/// the same key as the current holder, so the key must also be free.
+/// the same key as the current holder, so the successor must also depend on the job, and the key must be free.
 const READY: Sql = sql!(
     r#"
     SELECT job.seq, successor.seq AS successor FROM "jobs" AS job CROSS JOIN "jobs" AS successor
     WHERE job.seq = ANY ($1) AND job.completed_at IS NOT NULL
       AND successor.next_key = job.unique_key AND successor.type = job.type
+      AND EXISTS (SELECT 1 FROM "jobs__after" WHERE seq = successor.seq AND parent = job.seq {postgres: OFFSET 0})
       AND NOT EXISTS (
           SELECT 1 FROM "jobs" {sqlite: INDEXED BY "jobs__key"}
           WHERE type = job.type AND unique_key = job.unique_key
@@ -40,6 +42,14 @@ const HOLDER: Sql = sql!(
       AND holder.unique_key IS NOT NULL AND holder.status IN ('pending', 'running', 'failed')"#
 );
 
+/// Finds the unfinished job that has the type and the key of the finished job `$1`.
+const NEXT_HOLDER: Sql = sql!(
+    r#"
+    SELECT seq FROM "jobs" {sqlite: INDEXED BY "jobs__key"}
+    WHERE unique_key = (SELECT unique_key FROM "jobs" WHERE seq = $1) AND type = (SELECT type FROM "jobs" WHERE seq = $1)
+      AND unique_key IS NOT NULL AND status IN ('pending', 'running', 'failed')"#
+);
+
 const END_HOLD: Sql = sql!(r#"UPDATE "jobs" SET unique_until = NULL WHERE seq = $1 AND status = 'completed'"#);
 
 /// Returns the job that waits to take over `key`.
@@ -55,12 +65,21 @@ pub(super) async fn appoint(tx: &dyn Tx, successors: &[(JobRef, &Key)]) -> Resul
     tx.execute_on(jobs.len(), SET_NEXT_KEYS, &[&jobs, &keys]).await
 }
 
-/// Passes the keys of those `jobs` that have finished to their successors, which ends their `unique_for`.
+/// Passes the keys and the unread signals of those `jobs` that have finished to their successors, which ends their
+/// `unique_for`.
 pub(super) async fn pass_keys(tx: &dyn Tx, jobs: &[JobRef]) -> Result<()> {
     let read = |row: &dyn Row| Ok((row.get::<JobRef>("seq")?, row.get::<JobRef>("successor")?));
     let ready = tx.all(READY, &[&jobs], read).await?;
     let pass = |(holder, successor)| Box::pin(pass_key(tx, holder, successor)) as LocalFuture<'_, _>;
     tx.pipeline(ready.into_iter().map(pass).collect()).await
+}
+
+/// Passes the unread signals of `job`, which this transaction has completed, to the follow-up that has taken its key.
+pub(super) async fn pass_signals_to_follow_up(tx: &dyn Tx, job: JobRef) -> Result<()> {
+    match tx.first(NEXT_HOLDER, &[&job], |row| row.get("seq")).await? {
+        Some(next) => signals::pass_unread(tx, job, next).await,
+        None => Ok(()),
+    }
 }
 
 /// A successor whose key another job holds.
@@ -82,6 +101,7 @@ pub(super) async fn take_key_unless_held(tx: &dyn Tx, successor: JobRef) -> Resu
 async fn pass_key(tx: &dyn Tx, holder: JobRef, successor: JobRef) -> Result<()> {
     if tx.execute(TAKE_KEY, &[&successor]).await? > 0 {
         tx.execute(END_HOLD, &[&holder]).await?;
+        signals::pass_unread(tx, holder, successor).await?;
     }
     Ok(())
 }

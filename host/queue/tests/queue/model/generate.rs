@@ -37,6 +37,7 @@ pub(super) fn history(seed: u64) -> Vec<Operation> {
     let single = operations.into_iter().map(|(weight, one)| (weight, one.prop_map(|one| vec![one]).boxed()));
     let mut sequences: Vec<_> = single.chain(swarm.some([signals(), children(spec)]).into_iter().flatten()).collect();
     sequences.extend(swarm.some([(2, key_scenarios::replacements()), (2, key_scenarios::revivals())]));
+    sequences.extend(swarm.some([(2, key_scenarios::handovers()), (2, key_scenarios::shared_children())]));
     let mut runner = TestRunner::new(Config { rng_seed: RngSeed::Fixed(seed), ..Config::default() });
     vec(Union::new_weighted(sequences), 40..100).new_tree(&mut runner).unwrap().current().concat()
 }

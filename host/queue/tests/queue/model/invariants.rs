@@ -118,6 +118,7 @@ impl Oracle {
         self.check_keys(fact, &before, now)?;
         self.check_fact(fact, &before, now)?;
         self.check_revivals(fact)?;
+        self.hand_over_signals(&before);
         for old in &before {
             match self.job(&old.id) {
                 Some(new) => check_change(fact, old, new)?,
@@ -173,6 +174,22 @@ impl Oracle {
                     known.waits.awaited.clear();
                 }
             }
+        }
+    }
+
+    /// Expects the unread signals of each job that has just finished to be with the job that took over its key (I27).
+    fn hand_over_signals(&mut self, before: &[Job]) {
+        let was_finished = |id: &Id| find(before, id).is_some_and(|old| old.status.is_terminal());
+        let jobs: Vec<Job> =
+            self.jobs.iter().filter(|job| job.key.is_some() && !was_finished(&job.id)).cloned().collect();
+        for (index, holder) in jobs.iter().enumerate().filter(|(_, job)| job.status.is_terminal()) {
+            let has_key = |job: &&Job| job.key == holder.key && job.job_type == holder.job_type;
+            let Some(next) = jobs[index + 1..].iter().find(has_key) else { continue };
+            let mut waits = std::mem::take(self.waits(&holder.id));
+            // If both have finished, the rows don't show which was first.
+            waits.is_uncertain |= next.status.is_terminal();
+            waits.hand_over(self.waits(&next.id));
+            *self.waits(&holder.id) = waits;
         }
     }
 

@@ -34,6 +34,39 @@ pub(super) fn replacements() -> BoxedStrategy<Vec<Operation>> {
         .boxed()
 }
 
+/// Signals a job that then hands its key to a follow-up, which waits for the signal.
+pub(super) fn handovers() -> BoxedStrategy<Vec<Operation>> {
+    let wait = work(Work::Wait { name: 0, condition: Condition::Signal(None), snoozes: false });
+    let signal = Operation::Signal { job: NEWEST, name: 0, route: Route::ByKey };
+    let before = select(vec![vec![signal.clone()], vec![signal.clone(), wait.clone()], vec![wait.clone(), signal]]);
+    let handover = select(vec![
+        vec![work(Work::Complete { follow_ups: vec![keyed(false)], drops_steps: true })],
+        vec![work(Work::Step { name: 0, finishes: true, follow_ups: vec![keyed(false)] }), complete()],
+    ]);
+    (before, handover)
+        .prop_map(move |(before, handover)| {
+            [vec![Operation::Enqueue(vec![keyed(false)]), CLAIM], before, handover, vec![CLAIM, wait.clone()]].concat()
+        })
+        .boxed()
+}
+
+/// Lets two jobs enqueue a child with one key and wait for it, and then cancels or replaces some of the three.
+pub(super) fn shared_children() -> BoxedStrategy<Vec<Operation>> {
+    let child = Spec { due: When(1), ..keyed(false) };
+    let replace = Operation::Enqueue(vec![Spec { replace: Some(None), ..child.clone() }]);
+    let parent = (0..2_usize, any::<bool>()).prop_map(move |(job_type, may_read)| {
+        vec![
+            Operation::Enqueue(vec![Spec { job_type, key: None, ..keyed(false) }]),
+            CLAIM,
+            work(Work::Step { name: 0, finishes: true, follow_ups: vec![child.clone()] }),
+            work(Work::Wait { name: 0, condition: Condition::Jobs { other: None, may_read }, snoozes: true }),
+        ]
+    });
+    let cancel = |place| Operation::Cancel(Pick::Recent(place));
+    let then = select(vec![vec![cancel(0), cancel(1)], vec![cancel(2), cancel(0)], vec![replace, CLAIM], vec![]]);
+    (parent.clone(), parent, then).prop_map(|(first, second, then)| [first, second, then].concat()).boxed()
+}
+
 /// Generates scenarios in which a job dies, other jobs take its key or act on its death, and the job is then revived.
 pub(super) fn revivals() -> BoxedStrategy<Vec<Operation>> {
     let after = |any_end| Operation::Enqueue(vec![Spec { key: None, after: vec![(NEWEST, any_end)], ..keyed(false) }]);

@@ -60,6 +60,19 @@ impl Waits {
         Ok(())
     }
 
+    /// Moves the signals that the job hasn't read to the job that has taken over its key, unless that has their names.
+    pub(super) fn hand_over(&mut self, next: &mut Self) {
+        self.is_uncertain |= next.is_uncertain;
+        next.is_uncertain |= self.is_uncertain;
+        for (name, value) in std::mem::take(&mut self.delivered) {
+            if self.has_ended(&name) || next.delivered.contains_key(&name) {
+                self.delivered.insert(name, value);
+            } else {
+                next.delivered.insert(name, value);
+            }
+        }
+    }
+
     pub(super) fn waited_for_signal(
         &mut self,
         job: &Claimed,

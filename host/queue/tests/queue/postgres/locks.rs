@@ -7,8 +7,8 @@ use jobq_harness::TIMEOUT;
 use jobq_harness::postgres::Server;
 use jobq_queue::postgres::{PostgresOptions, PostgresStore};
 use jobq_queue::{
-    AttemptWrite, Dependency, DropSteps, Enqueued, Group, Id, LogCursor, NewJob, OnDuplicate, OpenMode, Progress,
-    StaleLease, Status, Store, StoreError, Timestamp, WaitReply,
+    AttemptWrite, Delivery, Dependency, DropSteps, Enqueued, Group, Id, LogCursor, NewJob, OnDuplicate, OpenMode,
+    Progress, StaleLease, Status, Store, StoreError, Timestamp, WaitReply,
 };
 use rustix::process::{Pid, Signal, kill_process};
 use tokio::task::JoinSet;
@@ -414,4 +414,27 @@ async fn a_timeout_waits_for_a_signal_that_was_accepted_but_isnt_committed() {
     begin_signal(&application, &job.id).await;
     let (reply, ()) = tokio::join!(wait(&queue, &job, Some(Duration::ZERO)), commit_once_it_blocks(&application));
     assert_eq!(reply, WaitReply::Done(0, br#"{"signal":null}"#.into()));
+}
+
+#[test]
+async fn a_signal_that_commits_during_a_handover_reaches_the_next_job() {
+    let (queue, application) = with_application().await;
+    queue.add(keyed("k")).await;
+    let holder = queue.claim(1).await.remove(0);
+    begin_signal(&application, &holder.id).await;
+    let complete = queue.store.complete(receipt(&holder), String::new(), vec![keyed("k")]);
+    tokio::join!(complete, commit_once_it_blocks(&application)).0.unwrap();
+    let next = queue.claim(1).await.remove(0);
+    assert_eq!(wait(&queue, &next, None).await, WaitReply::Done(0, br#"{"signal":null}"#.into()));
+}
+
+#[test]
+async fn a_signal_by_key_that_waits_for_a_handover_goes_to_the_next_job() {
+    let (queue, application) = with_application().await;
+    queue.add(keyed("k")).await;
+    let handover = "BEGIN; UPDATE jobs SET status = 'completed', completed_at = now();
+                    INSERT INTO jobs (id, type, unique_key) VALUES ('next', 'work', 'k')";
+    application.batch_execute(handover).await.unwrap();
+    let (sent, ()) = tokio::join!(queue.signal_by_key(), commit_once_it_blocks(&application));
+    assert_eq!(sent, (Id::stored("next"), Delivery::Delivered));
 }

@@ -18,7 +18,7 @@ impl Queue {
         (holder, successor)
     }
 
-    async fn signal_by_key(&self) -> (Id, Delivery) {
+    pub(crate) async fn signal_by_key(&self) -> (Id, Delivery) {
         let recipient = Recipient::Key(job_type("work"), Key::parse("k").unwrap());
         self.store.signal(recipient, Signal::new("go".into(), "1".into()).unwrap()).await.unwrap().unwrap()
     }

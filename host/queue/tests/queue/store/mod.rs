@@ -24,6 +24,7 @@ mod external_crashes;
 mod fail;
 mod filter;
 mod groups;
+mod handover;
 mod hooks;
 mod key_scope;
 mod keys;
