@@ -49,6 +49,43 @@ pub struct AttemptHandle {
     stop: CancellationToken,
     /// The number of epoch ticks at which the guest was computing rather than waiting.
     ticks: AtomicU32,
+    pauses: Mutex<Pauses>,
+}
+
+/// The time that doesn't count against the attempt's timeout.
+#[derive(Debug, Default)]
+struct Pauses {
+    /// The combined length of the pauses that have ended.
+    ended: Duration,
+    /// How many [`ClockPause`]s exist. Those that overlap form one pause.
+    holders: usize,
+    /// When the current pause begins, which may still be in the future.
+    current: Option<Instant>,
+    /// The most that all pauses together add to the timeout.
+    limit: Duration,
+}
+
+impl Pauses {
+    fn length(&self) -> Duration {
+        let current = self.current.map_or(Duration::ZERO, |start| start.elapsed());
+        (self.ended + current).min(self.limit)
+    }
+}
+
+/// Keeps an attempt's clock [paused](AttemptHandle::pause_clock) until it is dropped.
+#[derive(Debug)]
+#[must_use]
+pub struct ClockPause<'a>(&'a AttemptHandle);
+
+impl Drop for ClockPause<'_> {
+    fn drop(&mut self) {
+        let mut pauses = self.0.pauses.lock();
+        pauses.holders -= 1;
+        if pauses.holders == 0 {
+            pauses.ended = pauses.length();
+            pauses.current = None;
+        }
+    }
 }
 
 /// Output that the caller hasn't taken yet.
@@ -104,8 +141,38 @@ impl AttemptHandle {
         self.cancelled.get().is_some()
     }
 
-    /// Returns the time left for an attempt with this deadline.
+    /// Stops counting time against the attempt's timeout, from `start` until the result is dropped. All pauses together
+    /// postpone the deadline by at most `limit`. They don't delay a cancellation or a stop.
+    pub fn pause_clock(&self, start: Instant, limit: Duration) -> ClockPause<'_> {
+        let mut pauses = self.pauses.lock();
+        pauses.holders += 1;
+        pauses.current.get_or_insert(start);
+        pauses.limit = limit;
+        ClockPause(self)
+    }
+
+    /// Returns the attempt's original `deadline`, postponed by the [pauses](Self::pause_clock) so far.
+    pub(crate) fn postponed(&self, deadline: Instant) -> Instant {
+        deadline + self.pauses.lock().length()
+    }
+
+    /// Returns whether the attempt with this original `deadline` has reached its timeout.
+    pub(crate) fn is_overdue(&self, deadline: Instant) -> bool {
+        // The time is read first, because the deadline moves with it during a pause.
+        let now = Instant::now();
+        now >= self.postponed(deadline)
+    }
+
+    /// Returns once the attempt with this original `deadline` has reached its timeout.
+    pub async fn wait_for_timeout(&self, deadline: Instant) {
+        while !self.is_overdue(deadline) {
+            tokio::time::sleep_until(self.postponed(deadline).into()).await;
+        }
+    }
+
+    /// Returns the time left for an attempt with this original `deadline`.
     pub fn remaining(&self, deadline: Instant) -> Duration {
+        let deadline = self.postponed(deadline);
         let end = self.cancelled.get().map_or(deadline, |until| deadline.min(*until));
         end.saturating_duration_since(Instant::now())
     }
@@ -141,6 +208,25 @@ impl AttemptHandle {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn overlapping_pauses_count_once_and_all_pauses_have_a_limit() {
+        let second = Duration::from_secs(1);
+        let now = Instant::now();
+        let handle = AttemptHandle::default();
+        drop(handle.pause_clock(now + 1000 * second, 1000 * second));
+        assert_eq!(handle.postponed(now), now, "a pause that ends before its start adds nothing");
+
+        let first = handle.pause_clock(now, 1000 * second);
+        let overlapping = handle.pause_clock(now, 1000 * second);
+        drop(first);
+        assert!(handle.pauses.lock().current.is_some());
+        drop(overlapping);
+        assert!(handle.postponed(now) <= Instant::now());
+
+        let _limited = handle.pause_clock(now, Duration::ZERO);
+        assert_eq!(handle.postponed(now), now);
+    }
 
     #[test]
     fn output_that_was_put_back_comes_first_and_a_newer_progress_stays() {

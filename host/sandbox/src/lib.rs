@@ -27,7 +27,7 @@ pub mod sys;
 
 pub use self::attempt::call::{Call, Kind};
 pub use self::attempt::outcome::{AttemptReport, GuestOutcome};
-pub use self::attempt_handle::{AttemptHandle, Line, Source};
+pub use self::attempt_handle::{AttemptHandle, ClockPause, Line, Source};
 pub use self::command::Command;
 pub use self::command::path::StdoutError;
 pub use self::command::template::{Template, TemplateError};

@@ -11,7 +11,6 @@
 use std::future::poll_fn;
 use std::pin::Pin;
 use std::task::Poll;
-use std::time::Instant;
 
 use wasmtime::{CallHook, CallHookHandler, Store, StoreContextMut, UpdateDeadline};
 
@@ -72,7 +71,7 @@ fn check(host: &mut Host) -> Result<Next, Halt> {
     if handle.is_stopped() {
         return Err(Halt::Interrupt(Interrupt::Stopped));
     }
-    if Instant::now() >= host.deadline {
+    if handle.is_overdue(host.deadline) {
         return Err(Halt::Interrupt(Interrupt::Deadline));
     }
     Ok(Next::Yield)

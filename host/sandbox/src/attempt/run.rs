@@ -253,7 +253,7 @@ async fn until<T>(deadline: Instant, handle: &AttemptHandle, work: impl Future<O
         biased;
         done = work => Ok(done),
         () = handle.wait_for_stop() => Err(Interrupt::Stopped),
-        () = tokio::time::sleep_until(deadline.into()) => Err(Interrupt::Deadline),
+        () = handle.wait_for_timeout(deadline) => Err(Interrupt::Deadline),
     }
 }
 

@@ -57,6 +57,17 @@ async fn a_guest_that_sleeps_in_the_host_is_stopped() {
 }
 
 #[test]
+async fn a_pause_of_the_clock_postpones_the_time_limit_of_a_guest_that_waits_or_computes() {
+    for (guest, payload) in [("sleep", r#"{"ms":600000}"#), ("spin", "{}")] {
+        let run = Run::guest(guest, payload).timeout(LIMIT);
+        let _pause = run.handle.pause_clock(Instant::now(), 2 * LIMIT);
+        let report = run.alone().await;
+        assert_timed_out(&report.outcome, "");
+        assert!(report.duration >= 3 * LIMIT, "{guest}: {report:?}");
+    }
+}
+
+#[test]
 async fn a_guest_within_its_time_limit_completes() {
     let report = Run::guest("sleep", r#"{"ms":50}"#).alone().await;
     assert_eq!(report.outcome, GuestOutcome::Completed("50".into()));

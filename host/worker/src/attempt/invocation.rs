@@ -8,6 +8,7 @@ use futures_util::FutureExt;
 use jobq_queue::{Claimed, NewJob, Receipt};
 use jobq_sandbox::{AttemptHandle, AttemptReport, Call, GuestOutcome, Limits, Services};
 
+use super::database_waits::DatabaseWaits;
 use super::end::unreadable_payload;
 use super::log;
 use super::outbox::Outbox;
@@ -34,11 +35,13 @@ impl<'a> Invocation<'a> {
         job: &'a Claimed,
         handler: &'a dyn Handler,
         type_options: &'a Arc<JobTypeOptions>,
+        handle: &Arc<AttemptHandle>,
     ) -> Self {
+        let waits = DatabaseWaits::new(handle.clone(), type_options.timeout(job.timeout), type_options.max_timeout);
         let digest = handler.digest();
         let is_plugin = digest.is_some();
-        let outbox = Arc::new(Outbox::new(pool.clone(), job_types.clone(), job, is_plugin));
-        let steps = Arc::new(JobSteps::new(pool.clone(), outbox.clone(), job, digest, type_options.clone()));
+        let outbox = Arc::new(Outbox::new(pool.clone(), job_types.clone(), job, is_plugin, waits.clone()));
+        let steps = Arc::new(JobSteps::new(pool.clone(), outbox.clone(), job, digest, type_options.clone(), waits));
         Self { job, handler, type_options, steps, outbox }
     }
 

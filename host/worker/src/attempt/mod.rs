@@ -1,5 +1,6 @@
 //! One attempt, from its lease to the write that records its outcome.
 
+mod database_waits;
 pub(crate) mod end;
 mod guards;
 mod invocation;

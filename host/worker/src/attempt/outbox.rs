@@ -9,6 +9,7 @@ use jobq_queue::{Claimed, Due, Id, JobType, Lease, NewJob, OnDuplicate, Status, 
 use jobq_sandbox::{FollowUp, FollowUpError, FollowUps, Owner};
 use parking_lot::{Mutex, MutexGuard};
 
+use super::database_waits::DatabaseWaits;
 use crate::authorization::{Caller, Facts, Guest, Parent, Totals, authorize, backlog_limit};
 use crate::job_options::{JobOptionError, JobOptions, JobRequest};
 use crate::retry::retry_transient;
@@ -21,6 +22,7 @@ pub(crate) struct Outbox {
     caller: Caller,
     job_types: Arc<JobTypes>,
     lease: Lease,
+    database_waits: DatabaseWaits,
     /// The trace of the running job, which its follow-ups continue.
     trace_parent: Option<TraceParent>,
     jobs: Mutex<Uncommitted>,
@@ -31,7 +33,13 @@ pub(crate) struct Outbox {
 
 impl Outbox {
     /// Creates an empty outbox for an attempt of `job`.
-    pub(crate) fn new(pool: Arc<PoolState>, job_types: Arc<JobTypes>, job: &Claimed, is_plugin: bool) -> Self {
+    pub(crate) fn new(
+        pool: Arc<PoolState>,
+        job_types: Arc<JobTypes>,
+        job: &Claimed,
+        is_plugin: bool,
+        database_waits: DatabaseWaits,
+    ) -> Self {
         let lease = job.lease.clone();
         let trace_parent = job.trace_parent.clone();
         let caller = if is_plugin {
@@ -44,6 +52,7 @@ impl Outbox {
             caller,
             job_types,
             lease,
+            database_waits,
             trace_parent,
             jobs: Mutex::default(),
             totals: Mutex::default(),
@@ -53,6 +62,37 @@ impl Outbox {
 
     pub(crate) fn jobs(&self) -> MutexGuard<'_, Uncommitted> {
         self.jobs.lock()
+    }
+
+    /// Checks a follow-up against the queue, keeps it for its commit, and returns the id that the handler gets for it.
+    async fn add(&self, job: FollowUp, owner: Owner) -> Result<String, FollowUpError> {
+        let commits = self.jobs().commits(&owner)?;
+        // This comes first, because validating the job could reveal the settings of its type.
+        if JobType::parse(&job.job_type).is_ok() {
+            self.caller.check_type(&job.job_type, &self.job_types)?;
+        }
+        let mut job = self.job_types.follow_up(job)?;
+        inherit_trace(&mut job, self.trace_parent.as_ref());
+
+        let facts = self.facts(&job, &commits).await?;
+        authorize(&self.caller, &job, &facts, &self.job_types)?;
+        self.totals.lock().count(&job);
+
+        let holder = self.holder(&job, &commits).await;
+        let id = match (holder, job.on_duplicate) {
+            (Some(holder), OnDuplicate::Keep) => {
+                self.jobs().add_holder(holder.clone(), commits);
+                return Ok(holder.to_string());
+            }
+            (Some(holder), OnDuplicate::Replace { .. }) if self.is_overwritten(&holder).await => holder,
+            _ => job.id.clone(),
+        };
+
+        self.reserve_room(&job.job_type).await?;
+        let id_text = id.to_string();
+        self.totals.lock().count_added(&job.job_type);
+        self.jobs().add(id, job, commits);
+        Ok(id_text)
     }
 
     /// Gathers what is needed to authorise `job`.
@@ -190,33 +230,7 @@ fn parse_options(json: &str) -> Result<JobOptions, String> {
 #[async_trait]
 impl FollowUps for Outbox {
     async fn enqueue(&self, job: FollowUp, owner: Owner) -> Result<String, FollowUpError> {
-        let commits = self.jobs().commits(&owner)?;
-        // This comes first, because validating the job could reveal the settings of its type.
-        if JobType::parse(&job.job_type).is_ok() {
-            self.caller.check_type(&job.job_type, &self.job_types)?;
-        }
-        let mut job = self.job_types.follow_up(job)?;
-        inherit_trace(&mut job, self.trace_parent.as_ref());
-
-        let facts = self.facts(&job, &commits).await?;
-        authorize(&self.caller, &job, &facts, &self.job_types)?;
-        self.totals.lock().count(&job);
-
-        let holder = self.holder(&job, &commits).await;
-        let id = match (holder, job.on_duplicate) {
-            (Some(holder), OnDuplicate::Keep) => {
-                self.jobs().add_holder(holder.clone(), commits);
-                return Ok(holder.to_string());
-            }
-            (Some(holder), OnDuplicate::Replace { .. }) if self.is_overwritten(&holder).await => holder,
-            _ => job.id.clone(),
-        };
-
-        self.reserve_room(&job.job_type).await?;
-        let id_text = id.to_string();
-        self.totals.lock().count_added(&job.job_type);
-        self.jobs().add(id, job, commits);
-        Ok(id_text)
+        self.database_waits.wait_for(self.add(job, owner)).await
     }
 }
 

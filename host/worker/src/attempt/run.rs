@@ -61,7 +61,7 @@ async fn run_and_record(pool: Arc<PoolState>, job: Claimed, source: Source, hand
     };
 
     // 3. Run the handler, and free the slot.
-    let invocation = Invocation::new(&pool, &job_types, job, &*handler, type_options);
+    let invocation = Invocation::new(&pool, &job_types, job, &*handler, type_options, &handle);
     let (outcome, mut receipt) = invocation.run(&handle).await;
     let follow_ups = invocation.finish(&outcome, &mut receipt).await;
     if let GuestOutcome::HostShortage(reason) = &outcome {

@@ -12,6 +12,7 @@ use jobq_sandbox::{
 };
 use tokio::sync::Mutex;
 
+use super::database_waits::DatabaseWaits;
 use super::outbox::Outbox;
 use super::record::with_follow_ups;
 use super::step_retry::FailedTry;
@@ -25,6 +26,7 @@ use crate::state::PoolState;
 pub(crate) struct JobSteps {
     pool: Arc<PoolState>,
     outbox: Arc<Outbox>,
+    database_waits: DatabaseWaits,
     id: Id,
     lease: Lease,
     attempt: u32,
@@ -44,10 +46,12 @@ impl JobSteps {
         job: &Claimed,
         digest: Option<Digest>,
         type_options: Arc<JobTypeOptions>,
+        database_waits: DatabaseWaits,
     ) -> Self {
         Self {
             pool,
             outbox,
+            database_waits,
             id: job.id.clone(),
             lease: job.lease.clone(),
             attempt: job.attempt,
@@ -76,7 +80,7 @@ impl JobSteps {
                 self.pool.health.store_failed(format_args!("{what} of job {}", self.id), error);
             }
         };
-        match retry_transient(call, report).await {
+        match self.database_waits.wait_for(retry_transient(call, report)).await {
             Ok(reply) => Ok(reply),
             Err(StoreError::Refused(reason)) => Err(StepError::Invalid(reason)),
             Err(_) => Err(StepError::LeaseLost),

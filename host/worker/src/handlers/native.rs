@@ -205,7 +205,7 @@ impl Handler for Native {
             biased;
             Some(outcome) = ended_early.recv() => outcome,
             ended = &mut running => ended.unwrap_or_else(|panic| GuestOutcome::Trapped(panic_message(panic))),
-            () = tokio::time::sleep_until(deadline.into()) => timed_out(limits.timeout),
+            () = handle.wait_for_timeout(deadline) => timed_out(limits.timeout),
             () = handle.wait_for_stop() => GuestOutcome::Stopped,
         };
         running.abort();

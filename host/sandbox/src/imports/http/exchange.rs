@@ -56,7 +56,7 @@ pub(super) async fn exchange(
     network: Arc<Network>,
     slot: OpenConnection,
 ) -> Result<Response<ResponseBody>, SendError> {
-    let timeouts = Timeouts::new(options, policy.deadline);
+    let timeouts = Timeouts::new(options, policy.deadline());
     let (response, checkout) = await_response(request, &origin, &timeouts, &policy, &network).await?;
     fields::check(response.headers()).map_err(|_| SendError::response_fields_too_large(&origin))?;
     let (head, incoming) = response.into_parts();

@@ -169,7 +169,7 @@ impl HttpGate {
     /// Returns the deadline for a request without its own timeout. It is slightly after the attempt's deadline, so that
     /// the attempt's more informative timeout fires first.
     pub(crate) fn latest(&self) -> Instant {
-        self.policy.deadline + exchange::EXTRA
+        self.policy.deadline() + exchange::EXTRA
     }
 
     /// Adds a warning to the log of the attempt.

@@ -26,8 +26,9 @@ pub(super) struct HttpPolicy {
     pub(super) headers: Vec<SecretHeader>,
     /// The maximum size of a response body, in bytes.
     pub(super) max_response: usize,
-    /// When the attempt reaches its time limit, which also ends all of its requests.
-    pub(super) deadline: Instant,
+    /// The attempt's deadline, before any pause of its clock.
+    original_deadline: Instant,
+    output: Arc<Output>,
     /// Cancelled when the attempt has ended, which may be long before its deadline.
     pub(super) attempt_ended: CancellationToken,
     /// Cancelled once the guest has returned and can write no more data.
@@ -55,7 +56,8 @@ impl HttpPolicy {
             ceiling: grants.http_ceiling.clone(),
             headers,
             max_response,
-            deadline,
+            original_deadline: deadline,
+            output: Arc::clone(&output),
             attempt_ended: CancellationToken::new(),
             guest_returned: CancellationToken::new(),
             uploads: TaskTracker::new(),
@@ -63,6 +65,11 @@ impl HttpPolicy {
             open: Arc::default(),
             warnings: Warnings::new(output),
         }
+    }
+
+    /// Returns when the attempt reaches its time limit, which also ends all of its requests.
+    pub(super) fn deadline(&self) -> Instant {
+        self.output.handle().postponed(self.original_deadline)
     }
 
     pub(super) fn allows(&self, origin: &Origin) -> bool {
