@@ -303,7 +303,7 @@ async fn shares(job: NativeJob) -> Result<String, JobError> {
         options: r#"{"unique_for": "1h"}"#.into(),
     };
     let id = job.step("spawn", || async { Ok::<_, JobError>(job.enqueue(child.clone()).await.unwrap()) }).await?;
-    Ok(job.wait_for_jobs("join", &[id]).await?.remove(0).result.unwrap().to_string())
+    Ok(job.wait_for_jobs("join", &[id]).await.remove(0).result.unwrap().to_string())
 }
 
 #[tokio::test]

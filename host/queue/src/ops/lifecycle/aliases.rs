@@ -26,11 +26,22 @@ const OF_JOB: Sql = sql!(r#"SELECT aliases FROM "jobs__steps" WHERE seq = $1 AND
 
 /// What the column `aliases` has for each id that the handler was given.
 #[derive(Serialize, Deserialize)]
-struct Holder {
-    id: String,
-    /// The job that enqueued the holder, if it has the same type as the step's job. It is stored because that job may
-    /// be deleted before the wait is over.
-    creator: Option<String>,
+#[serde(untagged)]
+enum Holder {
+    /// The holder's id.
+    Plain(String),
+    /// The id of a holder that a job of the same type as the step's job has enqueued, and that job's id. The creator is
+    /// stored because it may be deleted before the wait is over.
+    Shared { id: String, creator: String },
+}
+
+impl Holder {
+    fn new(id: &Id, creator: Option<String>) -> Self {
+        match creator {
+            Some(creator) => Self::Shared { id: id.to_string(), creator },
+            None => Self::Plain(id.to_string()),
+        }
+    }
 }
 
 /// Records the holders of the keys that `step` found taken. `enqueued` has the result of each of its follow-ups.
@@ -52,7 +63,7 @@ pub(super) async fn store(tx: &dyn Tx, step: &StepFinish, enqueued: &[Enqueued])
     let mut aliases = BTreeMap::new();
     for (alias, holder) in ids {
         if let Some(creator) = creators.get(holder) {
-            aliases.insert(alias.as_str(), Holder { id: holder.to_string(), creator: creator.clone() });
+            aliases.insert(alias.as_str(), Holder::new(holder, creator.clone()));
         }
     }
     let json = serde_json::json!(aliases).to_string();
@@ -63,7 +74,7 @@ pub(super) async fn store(tx: &dyn Tx, step: &StepFinish, enqueued: &[Enqueued])
 #[derive(Default)]
 pub(super) struct Aliases {
     holders: HashMap<Id, Id>,
-    /// The [creators](Holder::creator) that were recorded for each holder.
+    /// The [creators](Holder::Shared) that were recorded for each holder.
     creators: HashMap<Id, HashSet<Id>>,
 }
 
@@ -73,9 +84,12 @@ impl Aliases {
         for json in tx.all(OF_JOB, &[&job], |row| row.get::<String>("aliases")).await? {
             let aliases: HashMap<String, Holder> = serde_json::from_str(&json).unwrap_or_default();
             for (alias, holder) in aliases {
-                let id = Id::stored(&holder.id);
+                let (id, creator) = match holder {
+                    Holder::Plain(id) => (Id::stored(&id), None),
+                    Holder::Shared { id, creator } => (Id::stored(&id), Some(Id::stored(&creator))),
+                };
                 all.holders.insert(Id::stored(&alias), id.clone());
-                all.creators.entry(id).or_default().extend(holder.creator.as_deref().map(Id::stored));
+                all.creators.entry(id).or_default().extend(creator);
             }
         }
         Ok(all)

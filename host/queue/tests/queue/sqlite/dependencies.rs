@@ -1,10 +1,11 @@
 //! Dependencies that other programs add by SQL.
 
-use jobq_queue::Status;
 use jobq_queue::prelude::*;
+use jobq_queue::{Id, Status};
 
 use super::File;
-use crate::store::{claim, receipt};
+use crate::store::awaited::{spawn, suspend};
+use crate::store::{Queue, claim, job, receipt};
 
 /// Makes the job with the id `?2` wait for the job with the id `?1`.
 const WAIT: &str = "INSERT INTO jobs__after (seq, parent)
@@ -63,4 +64,15 @@ async fn jobs_that_wait_for_one_another_are_cancelled() {
     let jobs = store.list(jobq_queue::Filter::default()).await.unwrap().jobs;
     assert!(jobs.iter().all(|job| job.status == Status::Cancelled && job.error.is_some()), "{jobs:#?}");
     assert!(jobs.iter().any(|job| job.error.as_deref().is_some_and(|error| error.contains("cycle"))));
+}
+
+#[test]
+async fn a_wait_follows_an_alias_that_the_last_release_stored() {
+    let file = File::new();
+    let queue = Queue::of(file.store());
+    let parent = queue.running().await;
+    let child = spawn(&queue, &parent, vec![job("child")]).await.remove(0);
+    file.external().execute("UPDATE jobs__steps SET aliases = json_object('alias', ?1)", [child.as_str()]).unwrap();
+    suspend(&queue, &parent, &[Id::stored("alias")]).await;
+    assert_eq!(queue.store.waits(&parent.id).await.unwrap().awaited[0].listed[0].job.id, child);
 }

@@ -18,7 +18,7 @@ fn after(parent: &Id) -> NewJob {
 }
 
 /// Creates children in a step.
-pub(super) async fn spawn(queue: &Queue, parent: &Claimed, follow_ups: Vec<NewJob>) -> Vec<Id> {
+pub(crate) async fn spawn(queue: &Queue, parent: &Claimed, follow_ups: Vec<NewJob>) -> Vec<Id> {
     let ids = follow_ups.iter().map(|job| job.id.clone()).collect();
     begin(queue, parent, "spawn", 0).await;
     queue.store.finish_step(StepFinish { follow_ups, ..finished(parent, "spawn", b"") }).await.unwrap();
@@ -35,7 +35,7 @@ pub(super) async fn wait(queue: &Queue, job: &Claimed, ids: &[Id]) -> WaitReply 
 }
 
 /// Waits and ends the attempt, as a worker does.
-pub(super) async fn suspend(queue: &Queue, job: &Claimed, ids: &[Id]) {
+pub(crate) async fn suspend(queue: &Queue, job: &Claimed, ids: &[Id]) {
     let WaitReply::Suspend(delay) = wait(queue, job, ids).await else { panic!("the wait is over") };
     queue.store.snooze(receipt(job), delay).await.unwrap();
 }

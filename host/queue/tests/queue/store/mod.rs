@@ -4,7 +4,7 @@
 
 mod acted_on;
 mod activity;
-mod awaited;
+pub(crate) mod awaited;
 mod cancel;
 mod cancel_many;
 mod changed;
