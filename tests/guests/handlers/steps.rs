@@ -1,5 +1,6 @@
-//! Proves the interface `steps`: does the operations of the payload one after another. Each gives a string.
+//! Proves the interface `workflow`: does the operations of the payload one after another. Each gives a string.
 
+use std::cell::Cell;
 use std::fs::OpenOptions;
 use std::io::Write;
 use std::iter::repeat_n;
@@ -8,8 +9,10 @@ use std::time::Duration;
 
 use guests::http::{self, Request};
 use guests::queue::{self, NewJob};
-use guests::steps::{self, Condition, FinalStatus, FinishedJob, StepError, StepOutcome, StepState, Wait, WaitOutcome};
-use guests::{Job, JobError, log};
+use guests::workflow::{
+    self, Condition, Failure, FinalStatus, FinishedJob, Polled, Retry, StepState, Wait, WaitOutcome,
+};
+use guests::{Job, JobError, context, log};
 use serde_json::{Value, json};
 
 guests::handler!(operate);
@@ -17,20 +20,55 @@ guests::handler!(operate);
 #[derive(serde::Deserialize)]
 #[serde(tag = "op", rename_all = "lowercase")]
 enum Operation {
-    /// Begins a step: `new`, `interrupted N` or the stored value.
+    /// Calls `begin`: `new`, `interrupted N`, `backoff`, the stored value, or `failed: ` and the failure as JSON.
     Begin {
         name: Text,
+        parent: Option<String>,
+        #[serde(default)]
+        once: bool,
     },
-    /// Stores a value.
+    /// Calls `finish`.
     Finish {
         name: Text,
         value: Text,
     },
-    /// Deletes a step.
-    Forget {
+    /// Calls `fail`: `backoff`, or `failed: ` and the failure as JSON.
+    Reject {
         name: Text,
+        #[serde(default)]
+        error: Thrown,
+        tries: Option<u32>,
     },
-    /// Begins `count` steps, until one is refused.
+    /// Calls `history`, and gives the names, separated by spaces.
+    History,
+    /// Calls `reach`.
+    Reach {
+        names: Vec<String>,
+    },
+    /// Calls `patched`: `true` or `false`. Then performs the operations of that branch, and gives their last result.
+    Patched {
+        id: String,
+        parent: Option<String>,
+        #[serde(default)]
+        then: Vec<Operation>,
+        #[serde(default)]
+        r#else: Vec<Operation>,
+    },
+    /// Calls `abort`.
+    Abort {
+        message: String,
+    },
+    /// Calls `returned` of the interface `context`.
+    Returned {
+        result: String,
+    },
+    /// Calls `wait-for-first` or `poll-waits`: the name of the winner, `: ` and its outcome, or `pending MS`.
+    Race {
+        waits: Vec<Racer>,
+        #[serde(default)]
+        poll: bool,
+    },
+    /// Begins `count` steps.
     Many {
         count: u32,
     },
@@ -48,7 +86,7 @@ enum Operation {
         name: String,
         ms: u64,
     },
-    /// Fails the attempt if it has this number.
+    /// Fails the attempt if it has this number. A step around it stays open.
     Fail {
         attempt: u32,
     },
@@ -60,10 +98,27 @@ enum Operation {
     Snooze {
         name: String,
     },
-    /// A whole step: if no value is stored, it performs the operations and stores the last result.
+    /// A whole step, with its tries and backoffs: performs the operations and stores the last result.
     Step {
         name: String,
         ops: Vec<Operation>,
+        #[serde(default)]
+        once: bool,
+        tries: Option<u32>,
+    },
+    /// Fails the try of the step around it, unless `times` tries of that step have already failed or been interrupted.
+    Throw {
+        #[serde(default)]
+        error: Thrown,
+        times: Option<u32>,
+    },
+    /// Performs `ops`. If a step among them fails, performs `catch` after the result `failed: ` and the failure as JSON.
+    Try {
+        ops: Vec<Operation>,
+        #[serde(default)]
+        catch: Vec<Operation>,
+        #[serde(default)]
+        rethrow: bool,
     },
     /// Enqueues a job and gives its id. `after` names the job that the previous operation gave, and needs an `owner`.
     Enqueue {
@@ -100,6 +155,70 @@ struct Owner {
     step: Option<String>,
 }
 
+/// How a try fails.
+#[derive(Default, serde::Deserialize)]
+#[serde(default, deny_unknown_fields)]
+struct Thrown {
+    name: Option<Text>,
+    message: Option<Text>,
+    /// JSON text.
+    code: Option<Text>,
+    status: Option<u16>,
+    fatal: bool,
+    after_ms: Option<u64>,
+    snooze_ms: Option<u64>,
+}
+
+impl Thrown {
+    fn failure(&self) -> Failure {
+        Failure {
+            name: self.name.as_ref().map_or("Error".to_owned(), Text::get),
+            message: self.message.as_ref().map_or("as it was asked to".to_owned(), Text::get),
+            code: self.code.as_ref().map(Text::get),
+            status: self.status,
+        }
+    }
+
+    fn retry(&self) -> Retry {
+        if self.fatal {
+            Retry::Never
+        } else if let Some(ms) = self.after_ms {
+            Retry::After(ms)
+        } else if let Some(ms) = self.snooze_ms {
+            Retry::Snooze(ms)
+        } else {
+            Retry::Backoff
+        }
+    }
+}
+
+/// One wait of a race. Without `sleep_ms`, `jobs` and `backoff`, it waits for a signal.
+#[derive(serde::Deserialize)]
+#[serde(deny_unknown_fields)]
+struct Racer {
+    name: String,
+    sleep_ms: Option<u64>,
+    jobs: Option<Vec<String>>,
+    #[serde(default)]
+    backoff: bool,
+    timeout_ms: Option<u64>,
+}
+
+impl Racer {
+    fn wait(&self) -> Wait {
+        let condition = if let Some(ms) = self.sleep_ms {
+            Condition::Sleep(ms)
+        } else if let Some(ids) = &self.jobs {
+            Condition::Jobs(ids.clone())
+        } else if self.backoff {
+            Condition::Backoff
+        } else {
+            Condition::Signal(self.timeout_ms)
+        };
+        Wait { name: self.name.clone(), condition }
+    }
+}
+
 /// A text, or so many bytes.
 #[derive(serde::Deserialize)]
 #[serde(untagged)]
@@ -117,53 +236,129 @@ impl Text {
     }
 }
 
+/// Where an operation is performed.
+#[derive(Clone, Copy)]
+struct Scope<'a> {
+    job: &'a Job,
+    /// The innermost step around the operation.
+    step: Option<&'a str>,
+    /// How many tries of that step have failed or been interrupted.
+    earlier_tries: u32,
+}
+
+/// Why the following operations are skipped.
+enum Stop {
+    /// The attempt ends at once, and its steps stay open.
+    Attempt(JobError),
+    /// The try of the innermost step has failed.
+    Try(Failure, Retry),
+    /// The step with this name has failed, and won't be tried again.
+    Step(String, Failure),
+}
+
 fn operate(job: Job) -> Result<String, JobError> {
     let operations: Vec<Operation> = guests::payload(&job)?;
-    let mut results = Vec::new();
-    perform_all(&job, &operations, &mut results)?;
+    let scope = Scope { job: &job, step: None, earlier_tries: 0 };
+    let mut results: Vec<String> = Vec::new();
+    for operation in &operations {
+        let previous = results.last().map_or("", String::as_str);
+        match perform(scope, operation, previous) {
+            Ok(result) => results.push(result),
+            Err(Stop::Attempt(error)) => return Err(error),
+            Err(Stop::Try(..)) => return Err(JobError::Fatal("bad payload: `throw` is outside a step".to_owned())),
+            Err(Stop::Step(step, Failure { name, message, .. })) => {
+                return Err(JobError::Fatal(format!("step `{step}` failed: {name}: {message}")));
+            }
+        }
+    }
     guests::result(&results)
 }
 
-fn perform_all(job: &Job, operations: &[Operation], results: &mut Vec<String>) -> Result<(), JobError> {
+/// Returns the last result, or `previous` if there are no operations.
+fn perform_all(scope: Scope<'_>, operations: &[Operation], previous: &str) -> Result<String, Stop> {
+    let mut result = previous.to_owned();
     for operation in operations {
-        results.push(perform(job, operation, results.last().map_or("", String::as_str))?);
+        result = perform(scope, operation, &result)?;
     }
-    Ok(())
+    Ok(result)
 }
 
-fn perform(job: &Job, operation: &Operation, previous: &str) -> Result<String, JobError> {
-    let ok = |done: Result<(), StepError>| done.map_or_else(text, |()| "ok".to_owned());
+fn perform(scope: Scope<'_>, operation: &Operation, previous: &str) -> Result<String, Stop> {
+    let attempt_number = scope.job.attempt;
     Ok(match operation {
-        Operation::Begin { name } => begin(&name.get()),
-        Operation::Finish { name, value } => ok(finish(&name.get(), &value.get())),
-        Operation::Forget { name } => ok(steps::forget(&name.get())),
-        Operation::Many { count } => many(*count),
-        Operation::Run { name, to, ms } => run(job, name, to, *ms)?,
+        Operation::Begin { name, parent, once } => begin(&name.get(), parent.as_deref().or(scope.step), *once),
+        Operation::Finish { name, value } => {
+            workflow::finish(&name.get(), value.get().as_bytes());
+            "ok".to_owned()
+        }
+        Operation::Reject { name, error, tries } => {
+            match workflow::fail(&name.get(), &error.failure(), error.retry(), *tries) {
+                Some(failure) => describe_failure(&failure),
+                None => "backoff".to_owned(),
+            }
+        }
+        Operation::History => workflow::history().join(" "),
+        Operation::Reach { names } => {
+            workflow::reach(names);
+            "ok".to_owned()
+        }
+        Operation::Patched { id, parent, then, r#else } => {
+            let is_patched = workflow::patched(id, parent.as_deref().or(scope.step));
+            let branch = if is_patched { then } else { r#else };
+            perform_all(scope, branch, &is_patched.to_string())?
+        }
+        Operation::Abort { message } => {
+            workflow::abort(message);
+            "not aborted".to_owned()
+        }
+        Operation::Returned { result } => {
+            context::returned(result);
+            "ok".to_owned()
+        }
+        Operation::Race { waits, poll } => race(waits, *poll),
+        Operation::Many { count } => {
+            for number in 1..=*count {
+                workflow::begin(&number.to_string(), scope.step, false);
+            }
+            "ok".to_owned()
+        }
+        Operation::Run { name, to, ms } => run(scope, name, to, *ms)?,
         Operation::Sleep { ms } => {
             sleep(Duration::from_millis(*ms));
             "slept".to_owned()
         }
-        Operation::Wait { name, ms } => {
-            steps::sleep(name, *ms);
+        Operation::Wait { name, ms } => wait(name, Condition::Sleep(*ms)),
+        Operation::Fail { attempt } if *attempt == attempt_number => {
+            return Err(Stop::Attempt(JobError::Retry("as it was asked to".to_owned())));
+        }
+        Operation::Trap { attempt } if *attempt == attempt_number => panic!("as it was asked to"),
+        Operation::Fail { .. } | Operation::Trap { .. } => "not this attempt".to_owned(),
+        Operation::Snooze { name } => {
+            if let StepState::Open(_) = workflow::begin(name, scope.step, false) {
+                workflow::finish(name, b"");
+                return Err(Stop::Attempt(JobError::Snooze(100)));
+            }
             "awake".to_owned()
         }
-        Operation::Fail { attempt } if *attempt == job.attempt => {
-            return Err(JobError::Retry("as it was asked to".to_owned()));
+        Operation::Step { name, ops, once, tries } => {
+            step(scope, name, *once, *tries, |inner| perform_all(inner, ops, previous))?
         }
-        Operation::Trap { attempt } if *attempt == job.attempt => panic!("as it was asked to"),
-        Operation::Fail { .. } | Operation::Trap { .. } => "not this attempt".to_owned(),
-        Operation::Snooze { name } => match steps::start(name) {
-            Ok(StepState::Open(_)) => {
-                finish(name, "").map_err(retry)?;
-                return Err(JobError::Snooze(100));
+        Operation::Throw { error, times } => {
+            if times.is_none_or(|times| scope.earlier_tries < times) {
+                return Err(Stop::Try(error.failure(), error.retry()));
             }
-            _ => "awake".to_owned(),
+            format!("after {} tries", scope.earlier_tries)
+        }
+        Operation::Try { ops, catch, rethrow } => match perform_all(scope, ops, previous) {
+            Err(Stop::Step(name, failure)) => {
+                let result = perform_all(scope, catch, &describe_failure(&failure))?;
+                if *rethrow {
+                    return Err(Stop::Step(name, failure));
+                }
+                result
+            }
+            outcome => outcome?,
         },
-        Operation::Step { name, ops } => step(name, || {
-            let mut results = vec![previous.to_owned()];
-            perform_all(job, ops, &mut results)?;
-            Ok(results.pop().unwrap_or_default())
-        })?,
         Operation::Enqueue { r#type, payload, key, owner, after } => {
             let new = NewJob { unique_key: key.clone(), ..new_job(r#type, payload) };
             let options =
@@ -174,15 +369,15 @@ fn perform(job: &Job, operation: &Operation, previous: &str) -> Result<String, J
             };
             enqueued.unwrap_or_else(|error| format!("{error:?}"))
         }
-        Operation::Signal { name, timeout_ms } => wait(name, Condition::Signal(*timeout_ms)),
-        Operation::Spawn { name, r#type, payloads, count } => step(name, || {
+        Operation::Signal { name, timeout_ms } => wait(&name.get(), Condition::Signal(*timeout_ms)),
+        Operation::Spawn { name, r#type, payloads, count } => step(scope, name, false, None, |_| {
             let payloads = payloads.iter().flat_map(|payload| repeat_n(payload, count.unwrap_or(1)));
             let ids: Result<Vec<_>, _> = payloads.map(|payload| queue::enqueue(&new_job(r#type, payload))).collect();
-            Ok(ids.map_err(|error| JobError::Fatal(format!("{error:?}")))?.join(" "))
+            Ok(ids.map_err(|error| Stop::Attempt(JobError::Fatal(format!("{error:?}"))))?.join(" "))
         })?,
         Operation::Join { name, ids } => {
             let ids = ids.clone().unwrap_or_else(|| previous.split_whitespace().map(str::to_owned).collect());
-            wait(name, Condition::Jobs(ids))
+            wait(&name.get(), Condition::Jobs(ids))
         }
         Operation::Log => {
             log::write(log::Level::Info, previous);
@@ -197,17 +392,34 @@ fn new_job(job_type: &str, payload: &Value) -> NewJob {
     NewJob { job_type, payload, priority: None, delay_ms: None, max_attempts: None, unique_key: None }
 }
 
-fn wait(name: &Text, condition: Condition) -> String {
-    match steps::wait_for_first(&[Wait { name: name.get(), condition }]).map(|first| first.outcome) {
-        Ok(WaitOutcome::Elapsed) => "awake".to_owned(),
-        Ok(WaitOutcome::Signal(value)) => value,
-        Ok(WaitOutcome::TimedOut) => "timed out".to_owned(),
-        Ok(WaitOutcome::Jobs(jobs)) => jobs.iter().map(describe).collect::<Value>().to_string(),
-        Err(error) => text(error),
+fn wait(name: &str, condition: Condition) -> String {
+    let first = workflow::wait_for_first(&[Wait { name: name.to_owned(), condition }]);
+    describe_outcome(first.outcome)
+}
+
+fn race(racers: &[Racer], is_poll: bool) -> String {
+    let waits: Vec<Wait> = racers.iter().map(Racer::wait).collect();
+    let polled = if is_poll { workflow::poll_waits(&waits) } else { Polled::Over(workflow::wait_for_first(&waits)) };
+    match polled {
+        Polled::Over(first) => format!("{}: {}", waits[first.index as usize].name, describe_outcome(first.outcome)),
+        Polled::Pending(ms) => format!("pending {ms}"),
     }
 }
 
-fn describe(job: &FinishedJob) -> Value {
+fn describe_outcome(outcome: WaitOutcome) -> String {
+    match outcome {
+        WaitOutcome::Elapsed => "awake".to_owned(),
+        WaitOutcome::Signal(value) => value,
+        WaitOutcome::TimedOut => "timed out".to_owned(),
+        WaitOutcome::Jobs(jobs) => jobs.iter().map(describe_job).collect::<Value>().to_string(),
+    }
+}
+
+fn describe_failure(Failure { name, message, code, status }: &Failure) -> String {
+    format!("failed: {}", json!({ "name": name, "message": message, "code": code, "status": status }))
+}
+
+fn describe_job(job: &FinishedJob) -> Value {
     let status = match job.status {
         FinalStatus::Completed => "completed",
         FinalStatus::Dead => "dead",
@@ -216,53 +428,66 @@ fn describe(job: &FinishedJob) -> Value {
     json!({ "id": job.id, "status": status, "result": job.result, "error": job.error })
 }
 
-fn step(name: &str, work: impl FnOnce() -> Result<String, JobError>) -> Result<String, JobError> {
-    if let StepState::Finished(value) = steps::start(name).map_err(retry)? {
-        return Ok(String::from_utf8_lossy(&value).into_owned());
-    }
-    let value = work()?;
-    finish(name, &value).map_err(retry)?;
-    Ok(value)
-}
-
-fn begin(name: &str) -> String {
-    match steps::start(name) {
-        Ok(StepState::Open(0)) => "new".to_owned(),
-        Ok(StepState::Open(interrupted)) => format!("interrupted {interrupted}"),
-        Ok(StepState::Finished(value)) => String::from_utf8_lossy(&value).into_owned(),
-        Ok(StepState::Failed(caught)) => format!("failed: {}", caught.failure.message),
-        Err(error) => text(error),
-    }
-}
-
-fn finish(name: &str, value: &str) -> Result<(), StepError> {
-    let is_ordered = false;
-    steps::end(name, &StepOutcome::Finished(value.into()), is_ordered)
-}
-
-fn many(count: u32) -> String {
-    for number in 1..=count {
-        if let Err(error) = steps::start(&number.to_string()) {
-            return format!("{number}: {}", text(error));
+/// Tries `work` until the step has an outcome, as an SDK does.
+fn step(
+    scope: Scope<'_>,
+    name: &str,
+    once: bool,
+    tries: Option<u32>,
+    work: impl Fn(Scope<'_>) -> Result<String, Stop>,
+) -> Result<String, Stop> {
+    loop {
+        let earlier_tries = match workflow::begin(name, scope.step, once) {
+            StepState::Open(earlier_tries) => earlier_tries,
+            StepState::Finished(value) => return Ok(String::from_utf8_lossy(&value).into_owned()),
+            StepState::Failed(failure) => return Err(Stop::Step(name.to_owned(), failure)),
+            StepState::Backoff => {
+                wait(name, Condition::Backoff);
+                continue;
+            }
+        };
+        let (failure, retry) = match work(Scope { job: scope.job, step: Some(name), earlier_tries }) {
+            Ok(value) => {
+                workflow::finish(name, value.as_bytes());
+                return Ok(value);
+            }
+            Err(Stop::Attempt(error)) => return Err(Stop::Attempt(error)),
+            Err(Stop::Try(failure, retry)) => (failure, retry),
+            Err(Stop::Step(_, failure)) => (failure, Retry::Never),
+        };
+        if let Some(stored) = workflow::fail(name, &failure, retry, tries) {
+            return Err(Stop::Step(name.to_owned(), stored));
         }
+        wait(name, Condition::Backoff);
     }
-    "ok".to_owned()
 }
 
-fn run(job: &Job, name: &str, to: &str, ms: u64) -> Result<String, JobError> {
-    let interrupted = match steps::start(name).map_err(retry)? {
-        StepState::Open(interrupted) => interrupted,
-        StepState::Finished(value) => return Ok(String::from_utf8_lossy(&value).into_owned()),
-        StepState::Failed(caught) => return Err(JobError::Fatal(caught.failure.message)),
-    };
-    let key = format!("{}:{name}", job.id);
-    let line = format!("{key} {} {interrupted}\n", job.attempt);
-    let done = if to.starts_with("http://") { post(to, key, line) } else { append(to, &line) };
-    done.map_err(JobError::Retry)?;
-    sleep(Duration::from_millis(ms));
-    finish(name, name).map_err(retry)?;
-    sleep(Duration::from_millis(ms));
-    Ok(name.to_owned())
+fn begin(name: &str, parent: Option<&str>, once: bool) -> String {
+    match workflow::begin(name, parent, once) {
+        StepState::Open(0) => "new".to_owned(),
+        StepState::Open(earlier_tries) => format!("interrupted {earlier_tries}"),
+        StepState::Finished(value) => String::from_utf8_lossy(&value).into_owned(),
+        StepState::Failed(failure) => describe_failure(&failure),
+        StepState::Backoff => "backoff".to_owned(),
+    }
+}
+
+fn run(scope: Scope<'_>, name: &str, to: &str, ms: u64) -> Result<String, Stop> {
+    let has_run = Cell::new(false);
+    let value = step(scope, name, false, None, |inner| {
+        let key = format!("{}:{name}", scope.job.id);
+        let line = format!("{key} {} {}\n", scope.job.attempt, inner.earlier_tries);
+        let done = if to.starts_with("http://") { post(to, key, line) } else { append(to, &line) };
+        done.map_err(|error| Stop::Attempt(JobError::Retry(error)))?;
+        sleep(Duration::from_millis(ms));
+        has_run.set(true);
+        Ok(name.to_owned())
+    })?;
+    // This pause lets a test kill the daemon between two steps.
+    if has_run.get() {
+        sleep(Duration::from_millis(ms));
+    }
+    Ok(value)
 }
 
 fn append(path: &str, line: &str) -> Result<(), String> {
@@ -282,19 +507,5 @@ fn post(url: &str, key: String, line: String) -> Result<(), String> {
     match http::send(&request) {
         Ok(response) if response.status == 200 => Ok(()),
         other => Err(format!("{other:?}")),
-    }
-}
-
-fn retry(error: StepError) -> JobError {
-    JobError::Retry(text(error))
-}
-
-fn text(error: StepError) -> String {
-    match error {
-        StepError::TooLarge(limit) => format!("too large: {limit}"),
-        StepError::TooMany(limit) => format!("too many: {limit}"),
-        StepError::Duplicate => "duplicate".to_owned(),
-        StepError::LeaseLost => "lease lost".to_owned(),
-        StepError::Invalid(reason) => format!("invalid: {reason}"),
     }
 }
