@@ -213,7 +213,7 @@ mod tests {
             let answer = run(Fake::new().job_id(id), &outbox, ANA);
             assert_eq!(
                 answer,
-                Err(Error::Fatal(format!("the job id {id:?} can't be used in a file name or a Message-ID")))
+                Err(Error::Fatal(format!("the job id {id:?} can't be used in a file name or a Message-ID").into()))
             );
         }
         fs::remove_dir_all(outbox).unwrap();

@@ -90,7 +90,7 @@ fn run(number: u64, settings: &Settings, ctx: &Context) -> Result<Done> {
 fn fetch(number: u64, settings: &Settings, ctx: &Context) -> Result<Order> {
     let url = format!("{}/orders/{number}", settings.shop_url);
     let response = http::get(url).timeout(TIMEOUT).send(ctx)?;
-    // `?` decides: a 5xx or a timeout is another attempt, after `Retry-After` if there is one; a 404 makes the job dead.
+    // `?` decides: after a 5xx or a timeout the step is tried again, after `Retry-After` if there is one; a 404 is final.
     Ok(response.error_for_status()?.json()?)
 }
 
@@ -226,7 +226,9 @@ mod tests {
     #[test]
     fn an_unknown_order_makes_the_job_dead() {
         let fake = Fake::new().http(Response::new(404));
-        let message = "GET https://shop.example answered 404";
-        assert_eq!(attempt(&fake), Err(Error::Fatal(message.into())));
+        let Err(Error::StepFailed(failed)) = attempt(&fake) else {
+            panic!("no step has failed")
+        };
+        assert_eq!((failed.step.as_str(), failed.status), ("fetch", Some(404)));
     }
 }

@@ -4,13 +4,13 @@ use std::cell::RefCell;
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 use crate::dir::Dir;
-use crate::error::{Error, Result, fatal};
-use crate::failure::Failures;
+use crate::error::{Result, fatal};
 use crate::follow_up::{EnqueueError, FollowUp};
 use crate::host::{Host, Job};
 use crate::job_options::JobOptions;
 use crate::json::{FromJson, ToJson};
 use crate::step;
+use crate::step_options::StepOptions;
 use crate::wait::{self, FinishedJob, FirstWait, SignalError, Wait};
 
 /// The running attempt.
@@ -19,17 +19,23 @@ pub struct Context {
     host: Host,
     /// The step whose work is running, which owns the jobs that are enqueued.
     step: RefCell<Option<String>>,
-    failures: Failures,
 }
 
 impl Context {
     pub(crate) fn new(job: Job, host: Host) -> Context {
-        Context { job, host, step: RefCell::default(), failures: Failures::default() }
+        Context { job, host, step: RefCell::default() }
     }
 
-    /// Returns what to end the attempt with, given the handler's error.
-    pub(crate) fn end_attempt(&self, error: Error) -> Error {
-        self.failures.end_attempt(&self.host, error)
+    pub(crate) fn current_step(&self) -> Option<String> {
+        self.step.borrow().clone()
+    }
+
+    /// Runs `work` with `name` as the current step.
+    pub(crate) fn inside_step<T>(&self, name: &str, work: impl FnOnce() -> T) -> T {
+        let outer = self.step.replace(Some(name.to_owned()));
+        let value = work();
+        self.step.replace(outer);
+        value
     }
 
     pub(crate) fn host(&self) -> &Host {
@@ -208,7 +214,7 @@ impl Context {
     ///
     /// let fake = Fake::new().http(http::Response::new(200).with_body(r#"{"id": "ch_1"}"#));
     /// let fake = fake.http(http::Response::new(503)).http(http::Response::new(200));
-    /// assert!(fake.run(pay, "950").is_err());                 // the second request fails
+    /// assert!(fake.run(pay, "950").is_err());                 // the second step waits for its next try
     /// assert!(fake.run(pay, "950").is_ok());                  // the next attempt continues there
     /// assert_eq!(fake.requests().len(), 3);
     /// ```
@@ -217,27 +223,41 @@ impl Context {
     /// and the record, the next attempt runs `work` again. Send other systems an idempotency key, such as
     /// [`step_key`](Context::step_key).
     ///
-    /// If `work` fails and the handler goes on to another step or wait, later attempts get the same error without running
-    /// `work`; its message is cut to 1 KiB. If the handler returns that error, as it is or at the end of a message after
-    /// `": "`, the next attempt runs `work` again.
+    /// If `work` fails, the step is tried again after the backoff of the job's type, and the attempt ends meanwhile as it
+    /// does in [`sleep`](Context::sleep). The failure is final once `work` has returned a [fatal](crate::fatal) error, or
+    /// has failed as often as the job's `max_attempts`. These tries don't count against the job.
+    ///
+    /// A later attempt must reach every step and wait that earlier ones have begun, or it fails before it runs a new
+    /// step. So take the time, random values and query results from steps, and change a workflow with
+    /// [`patched`](Context::patched).
     ///
     /// The value is stored as JSON and parsed from it in every attempt, including the first, so all attempts see the
     /// same value. Code outside of steps runs in every attempt. Names are unique within an attempt; in a loop, use
     /// [`step_n`](Context::step_n). jobq stores at most 512 KiB per value, 16 MiB and 1,000 steps per job, and no value
-    /// that contains a secret.
+    /// that contains a secret. If the name or the value is refused, or the stored value isn't a `T`, this function doesn't
+    /// return, and the job is dead.
     ///
     /// # Errors
-    /// Returns the error of `work`, or a fatal error if the host refuses the name or the value, or if the stored value
-    /// isn't a `T`.
-    pub fn step<T: FromJson + ToJson>(&self, name: &str, work: impl FnOnce() -> Result<T>) -> Result<T> {
-        step::run(&self.host, &self.step, &self.failures, name, step::Repeat::Allowed, work)
+    /// Returns [`Error::StepFailed`](crate::Error::StepFailed) once the failure is final, and never another error.
+    pub fn step<T: FromJson + ToJson>(&self, name: &str, work: impl FnMut() -> Result<T>) -> Result<T> {
+        self.step_with(name, StepOptions::new(), work)
     }
 
-    /// Like [`step`](Context::step), for effects that must not be repeated: if an earlier attempt began this step and didn't
-    /// finish it, the job is dead instead.
+    /// Like [`step`](Context::step), with its own number of tries: `ctx.step_with("ship", StepOptions::new().tries(10), || …)`.
     ///
-    /// If `work` fails and you know that it had no effect, call [`forget_step`](Context::forget_step) before returning
-    /// the error, so that the next attempt runs it again.
+    /// # Errors
+    /// The same as [`step`](Context::step).
+    pub fn step_with<T: FromJson + ToJson>(
+        &self,
+        name: &str,
+        options: StepOptions,
+        work: impl FnMut() -> Result<T>,
+    ) -> Result<T> {
+        step::run(self, name, options, work)
+    }
+
+    /// Like [`step`](Context::step), for effects that must not be repeated. The step has one try. If that is interrupted,
+    /// for example by a crash, the job is dead. It can't contain steps.
     ///
     /// ```
     /// # use jobq_guest::{Context, Error, Result, testing::Fake};
@@ -252,9 +272,9 @@ impl Context {
     /// ```
     ///
     /// # Errors
-    /// The same as [`step`](Context::step), and a fatal error if the step was interrupted.
-    pub fn step_once<T: FromJson + ToJson>(&self, name: &str, work: impl FnOnce() -> Result<T>) -> Result<T> {
-        step::run(&self.host, &self.step, &self.failures, name, step::Repeat::Refused, work)
+    /// The same as [`step`](Context::step).
+    pub fn step_once<T: FromJson + ToJson>(&self, name: &str, work: impl FnMut() -> Result<T>) -> Result<T> {
+        self.step_with(name, StepOptions::new().once(), work)
     }
 
     /// Runs a step in a loop: `ctx.step_n("page", number, || …)` is the step `page:7`.
@@ -268,7 +288,7 @@ impl Context {
         &self,
         name: &str,
         n: impl std::fmt::Display,
-        work: impl FnOnce() -> Result<T>,
+        work: impl FnMut() -> Result<T>,
     ) -> Result<T> {
         self.step(&format!("{name}:{n}"), work)
     }
@@ -278,12 +298,26 @@ impl Context {
         format!("{}:{name}", self.job.id)
     }
 
-    /// Deletes what a step has stored, so that it runs again, in this attempt or a later one.
+    /// Returns whether this job takes the new branch of a change to its workflow. That is `false` if an earlier attempt
+    /// went past this place before the call was added. Every call with the same `id` in a job has the same answer.
     ///
-    /// # Errors
-    /// Returns a fatal error if the name is empty or too long.
-    pub fn forget_step(&self, name: &str) -> Result<()> {
-        step::forget(&self.host, name)
+    /// ```
+    /// # use jobq_guest::{Context, Result, testing::Fake};
+    /// fn order((): (), ctx: &Context) -> Result<()> {
+    ///     if ctx.patched("fraud-check") {
+    ///         ctx.step("check", || Ok(()))?;
+    ///     }
+    ///     ctx.step("charge", || Ok(()))
+    /// }
+    ///
+    /// let in_flight = Fake::new().step("charge", ());
+    /// in_flight.run(order, "null").unwrap();
+    /// assert_eq!(in_flight.steps().len(), 1);
+    /// ```
+    ///
+    /// Remove the call and the old branch once no unfinished job takes that branch.
+    pub fn patched(&self, id: &str) -> bool {
+        self.host.patched(id, self.current_step().as_deref())
     }
 
     /// Waits without occupying a slot. The time counts from the first attempt that gets here, which stores the wake-up
@@ -293,7 +327,7 @@ impl Context {
     /// The next one starts from the top, so put what comes before in steps. As with [`std::process::exit`],
     /// destructors don't run: flush a [`BufWriter`](std::io::BufWriter) before you sleep.
     ///
-    /// If the host refuses the name, which follows the same rules as a [step](Context::step) name, the job is dead.
+    /// The name follows the same rules as a [step](Context::step) name. A wait inside a step makes the job dead.
     ///
     /// ```
     /// # use jobq_guest::{Context, Error, Result, testing::Fake};
@@ -308,8 +342,7 @@ impl Context {
     /// assert_eq!(fake.run(trial, "null"), Ok(r#""over""#.into())); // the fake's clock has moved on
     /// ```
     pub fn sleep(&self, name: &str, time: Duration) {
-        self.failures.reach(name);
-        self.host.sleep(name, time);
+        wait::first(self, &[Wait::sleep(name, time)]);
     }
 
     /// Waits for the signal `name` and returns its value, parsed from JSON. The timeout counts from the first attempt
@@ -335,15 +368,14 @@ impl Context {
     /// ```
     ///
     /// # Errors
-    /// [`SignalError::Timeout`], or [`SignalError::Failed`] if the host refuses the name or the value isn't a `T`. With
-    /// `?`, these are fatal.
+    /// [`SignalError::Timeout`], or [`SignalError::Failed`] if the value isn't a `T`. With `?`, these are fatal.
     pub fn wait_for_signal<T: FromJson>(
         &self,
         name: &str,
         timeout: Option<Duration>,
     ) -> std::result::Result<T, SignalError> {
-        self.failures.reach(name);
-        wait::signal(&self.host, name, timeout)
+        let first = self.wait_for_first(&[Wait::signal(name, timeout)])?;
+        first.signal().map_err(SignalError::Failed)
     }
 
     /// Waits until all of these jobs have finished, and returns them in the order of `ids`, with their results parsed
@@ -370,17 +402,16 @@ impl Context {
     /// assert_eq!(fake.run(total, files), Ok("42".into()));
     /// ```
     ///
+    /// The job is dead if the host refuses an id, if there are more than 10,000, or if an earlier attempt passed others.
+    ///
     /// # Errors
-    /// Returns a fatal error if the host refuses the name or an id, if there are more than 10,000 ids, if an earlier
-    /// attempt passed different ids, or if a result isn't a `T`.
+    /// Returns a fatal error if a result isn't a `T`.
     pub fn wait_for_jobs<T: FromJson>(
         &self,
         name: &str,
         ids: impl IntoIterator<Item = impl AsRef<str>>,
     ) -> Result<Vec<FinishedJob<T>>> {
-        let ids: Vec<String> = ids.into_iter().map(|id| id.as_ref().to_owned()).collect();
-        self.failures.reach(name);
-        wait::jobs(&self.host, name, &ids)
+        wait::first(self, &[Wait::jobs(name, ids)]).jobs()
     }
 
     /// Waits until the first of several waits is over. Each is a step, and every later attempt gets the same winner. The
@@ -411,13 +442,9 @@ impl Context {
     /// ```
     ///
     /// # Errors
-    /// [`SignalError::Timeout`] if the first is a wait for a signal that has timed out, or [`SignalError::Failed`] if
-    /// there is no wait or the host refuses one. With `?`, these are fatal.
+    /// [`SignalError::Timeout`] if the first is a wait for a signal that has timed out. With `?`, that is fatal.
     pub fn wait_for_first(&self, waits: &[Wait]) -> std::result::Result<FirstWait, SignalError> {
-        for wait in waits {
-            self.failures.reach(&wait.name);
-        }
-        wait::first(&self.host, waits)
+        wait::first(self, waits).in_time()
     }
 }
 

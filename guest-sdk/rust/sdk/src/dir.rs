@@ -174,7 +174,7 @@ mod tests {
             ("./", "is not a file name"),
             ("/data/", "is not a file name"),
         ] {
-            let wrong = Err(Error::Fatal(format!("{name:?} {wrong}")));
+            let wrong = Err(fatal(format!("{name:?} {wrong}")));
             assert_eq!(dir.path(name), wrong);
             assert_eq!(dir.write(name, b"").map(|()| PathBuf::new()), wrong);
         }

@@ -5,6 +5,8 @@ use std::fmt;
 use std::time::Duration;
 
 use crate::http::ErrorKind;
+use crate::reason::Reason;
+use crate::step_failed::StepFailed;
 use crate::wait::SignalError;
 
 /// What a handler returns.
@@ -15,6 +17,8 @@ pub type Result<T> = std::result::Result<T, Error>;
 /// `?` converts any error to a [retry](Error::Retry) whose message is the error and its sources. An
 /// [HTTP error](crate::http) or a [`SignalError`] may convert to another variant. Create the other variants with
 /// [`fatal`], [`retry_after`] and [`snooze`].
+///
+/// Inside a [step](crate::Context::step), each variant does to that step's try what it would do to the attempt.
 ///
 /// ```
 /// # use jobq_guest::{Result, fatal, snooze};
@@ -32,23 +36,25 @@ pub type Result<T> = std::result::Result<T, Error>;
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Error {
     /// The attempt fails. The job runs again after the backoff of its type, or is dead if no attempts are left.
-    Retry(String),
+    Retry(Reason),
     /// The attempt fails. The job runs again after this delay (at most 366 days), or is dead if no attempts are left.
-    RetryAfter(String, Duration),
+    RetryAfter(Reason, Duration),
     /// The job becomes dead immediately, without further retries.
-    Fatal(String),
+    Fatal(Reason),
     /// Not a failure. The job runs again after this delay (100 ms to 366 days), and the attempt isn't counted.
     Snooze(Duration),
+    /// A step has failed, and won't be tried again. The job becomes dead immediately.
+    StepFailed(StepFailed),
 }
 
 /// The attempt fails, and the job runs again after the backoff of its type. `?` does the same with any error.
 pub fn retry(error: impl Into<Box<dyn StdError>>) -> Error {
-    Error::Retry(message(&*error.into()))
+    Error::Retry(reason(&*error.into()))
 }
 
 /// The attempt fails, and the job runs again after this delay.
 pub fn retry_after(error: impl Into<Box<dyn StdError>>, delay: Duration) -> Error {
-    Error::RetryAfter(message(&*error.into()), delay)
+    Error::RetryAfter(reason(&*error.into()), delay)
 }
 
 /// The job becomes dead immediately, without further retries. Use it if another attempt would fail the same way.
@@ -60,7 +66,7 @@ pub fn retry_after(error: impl Into<Box<dyn StdError>>, delay: Duration) -> Erro
 /// assert_eq!(number, Err(Error::Fatal("invalid digit found in string".into())));
 /// ```
 pub fn fatal(error: impl Into<Box<dyn StdError>>) -> Error {
-    Error::Fatal(message(&*error.into()))
+    Error::Fatal(reason(&*error.into()))
 }
 
 /// Not a failure: the job runs again after this delay, and the attempt isn't counted.
@@ -69,17 +75,20 @@ pub fn snooze(delay: Duration) -> Error {
 }
 
 /// Any error or string becomes a [retry](Error::Retry). If its chain contains an [HTTP error](crate::http::Error) or a
-/// [`SignalError`], that error determines the variant.
+/// [`SignalError`], that error determines the variant. A [`StepFailed`] stays one, unless another error wraps it.
 impl<E: Into<Box<dyn StdError>>> From<E> for Error {
     fn from(error: E) -> Error {
         let error = error.into();
-        let message = message(&*error);
-        if let Some(http) = chain(&*error).find_map(|error| error.downcast_ref::<ErrorKind>()) {
-            http.to_answer(message)
-        } else if let Some(signal) = chain(&*error).find_map(|error| error.downcast_ref::<SignalError>()) {
-            signal.to_answer(message)
+        if let Some(failed) = error.downcast_ref::<StepFailed>() {
+            return Error::StepFailed(failed.clone());
+        }
+        let reason = reason(&*error);
+        if let Some(http) = http_error(&*error) {
+            http.to_answer(reason)
+        } else if chain(&*error).any(|error| error.is::<SignalError>()) {
+            Error::Fatal(reason)
         } else {
-            Error::Retry(message)
+            Error::Retry(reason)
         }
     }
 }
@@ -87,10 +96,19 @@ impl<E: Into<Box<dyn StdError>>> From<E> for Error {
 impl fmt::Display for Error {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Error::Retry(message) | Error::RetryAfter(message, _) | Error::Fatal(message) => f.write_str(message),
+            Error::Retry(reason) | Error::RetryAfter(reason, _) | Error::Fatal(reason) => reason.fmt(f),
             Error::Snooze(delay) => write!(f, "snoozed for {delay:?}"),
+            Error::StepFailed(failed) => failed.fmt(f),
         }
     }
+}
+
+fn reason(error: &(dyn StdError + 'static)) -> Reason {
+    Reason { message: message(error), status: http_error(error).and_then(ErrorKind::status) }
+}
+
+fn http_error<'a>(error: &'a (dyn StdError + 'static)) -> Option<&'a ErrorKind> {
+    chain(error).find_map(|error| error.downcast_ref())
 }
 
 /// Formats an error and its sources as one line. A source that the message already ends with isn't repeated.

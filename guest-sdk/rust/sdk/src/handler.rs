@@ -1,7 +1,7 @@
 //! Makes a function the handler of a component.
 
 use crate::context::Context;
-use crate::error::{Error, Result};
+use crate::error::{Result, fatal};
 use crate::json::{FromJson, ToJson};
 
 /// Makes a function the handler of this component: `handler!(hello);`. Use it once per crate.
@@ -66,7 +66,7 @@ pub(crate) fn attempt<P: FromJson, A: ToJson>(
     function: impl Fn(P, &Context) -> Result<A>,
     ctx: &Context,
 ) -> Result<String> {
-    let payload = P::from_json(ctx.payload()).map_err(|error| Error::Fatal(format!("bad payload{error}")))?;
-    let result = function(payload, ctx).map_err(|error| ctx.end_attempt(error))?;
-    result.to_json().map_err(|error| Error::Fatal(format!("failed to serialize the result as JSON: {error}")))
+    let payload = P::from_json(ctx.payload()).map_err(|error| fatal(format!("bad payload{error}")))?;
+    let result = function(payload, ctx)?;
+    result.to_json().map_err(|error| fatal(format!("failed to serialize the result as JSON: {error}")))
 }

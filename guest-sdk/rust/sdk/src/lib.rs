@@ -66,6 +66,7 @@
 //! | `Err(`[`retry_after`]`("…", delay))` | the same, after your delay |
 //! | `Err(`[`fatal`]`("…"))` | dead immediately |
 //! | `Err(`[`snooze`]`(delay))` | pending; runs again after the delay, and the attempt isn't counted |
+//! | `ctx.step(…)?`, if the [step has failed](StepFailed) | dead immediately, because the step has had its own tries |
 //! | a panic | failed, with the panic message and the stack frames |
 //!
 //! A job can run twice if its daemon is killed. A finished [step](Context::step) isn't repeated. For effects on other
@@ -93,14 +94,16 @@
 mod context;
 mod dir;
 mod error;
-mod failure;
 mod follow_up;
 mod handler;
 mod host;
 pub mod http;
 mod job_options;
 mod json;
+mod reason;
 mod step;
+mod step_failed;
+mod step_options;
 #[cfg(not(target_arch = "wasm32"))]
 pub mod testing;
 mod wait;
@@ -114,6 +117,9 @@ pub use follow_up::{EnqueueError, FollowUp};
 pub use job_options::JobOptions;
 pub use json::{FromJson, RawJson, ToJson};
 pub use log;
+pub use reason::Reason;
+pub use step_failed::StepFailed;
+pub use step_options::StepOptions;
 pub use wait::{FinalStatus, FinishedJob, FirstWait, SignalError, Wait};
 
 /// The version of the contract, `jobq:handler`, that this crate implements. Its text is in `wit/`.

@@ -1,120 +1,110 @@
 //! Steps: parts of a job whose results outlive the attempt.
 
-use std::cell::RefCell;
+use std::time::Duration;
 
+use crate::context::Context;
 use crate::error::{Error, Result};
-use crate::failure::{Failure, Failures};
 use crate::host::Host;
 use crate::json::{FromJson, ToJson};
+use crate::reason::Reason;
+use crate::step_failed::StepFailed;
+use crate::step_options::StepOptions;
+use crate::wait::Wait;
 
-/// What earlier attempts have left of a step.
-pub(crate) enum Started {
-    /// The step has to run. `interrupted` earlier attempts began it and didn't finish it.
-    Open { interrupted: u32 },
-    /// An earlier attempt stored this JSON text.
+/// What the host answers when a step begins.
+pub(crate) enum StepState {
+    /// The step has to run.
+    Open,
+    /// The step has finished with this JSON text.
     Finished(Vec<u8>),
-    /// The step failed, and the handler went on to the step or wait `caught_by`.
-    Failed { failure: Failure, caught_by: String },
+    /// The step has failed, and won't be tried again.
+    Failed(Reason),
+    /// The next try isn't due yet.
+    Backoff,
 }
 
-/// Why the host refused a call.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) enum StepError {
-    TooLarge(u64),
-    TooMany(u32),
-    Duplicate,
-    LeaseLost,
-    Invalid(String),
+/// When a step whose try has failed is tried again.
+#[derive(Clone, Copy)]
+pub(crate) enum Retry {
+    Backoff,
+    After(Duration),
+    Snooze(Duration),
+    Never,
 }
 
-/// Whether a step that was interrupted runs again.
-#[derive(Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Repeat {
-    Allowed,
-    Refused,
-}
-
-/// Returns the step's stored value or failure. If there is none, runs `work` and stores its outcome first.
+/// Tries `work` until the step has an outcome, and returns that outcome as it is stored.
 pub(crate) fn run<T: FromJson + ToJson>(
-    host: &Host,
-    current: &RefCell<Option<String>>,
-    failures: &Failures,
+    ctx: &Context,
     name: &str,
-    repeat: Repeat,
-    work: impl FnOnce() -> Result<T>,
+    options: StepOptions,
+    mut work: impl FnMut() -> Result<T>,
 ) -> Result<T> {
-    failures.reach(name);
-    let earlier_failures = failures.count();
-    let outcome = match host.start_step(name).map_err(|error| error.into_answer(name))? {
-        Started::Finished(stored) => return parse(name, &stored),
-        Started::Failed { failure, caught_by } => return Err(failures.replay(name, failure, caught_by)),
-        Started::Open { interrupted: 1.. } if repeat == Repeat::Refused => Err(interrupted(name)),
-        Started::Open { .. } => {
-            let outer = current.replace(Some(name.to_owned()));
-            let value = work();
-            current.replace(outer);
-            value.and_then(|value| store(host, name, &value))
+    let host = ctx.host();
+    let parent = ctx.current_step();
+    loop {
+        match host.begin_step(name, parent.as_deref(), options.is_once) {
+            StepState::Finished(stored) => return Ok(parse(host, name, &stored)),
+            StepState::Failed(stored) => return Err(step_failed(name, stored)),
+            StepState::Backoff => {}
+            StepState::Open => match ctx.inside_step(name, &mut work) {
+                Ok(value) => {
+                    let stored = finish(host, name, &value);
+                    return Ok(parse(host, name, &stored));
+                }
+                Err(error) => {
+                    if let Some(stored) = fail(host, name, options, error) {
+                        return Err(step_failed(name, stored));
+                    }
+                }
+            },
         }
-    };
-    match outcome {
-        Ok(stored) => parse(name, &stored),
-        Err(error) => {
-            let failure = failures.add(name, &error, earlier_failures);
-            host.fail_step(name, failure).map_err(|refusal| refusal.into_answer(name))?;
-            Err(error)
-        }
+        host.wait_for_first(&[Wait::backoff(name)]);
     }
 }
 
 /// Stores the value of a step, and returns its JSON text.
-fn store(host: &Host, name: &str, value: &impl ToJson) -> Result<Vec<u8>> {
-    let json = value
-        .to_json()
-        .map_err(|error| Error::Fatal(format!("failed to serialize the value of step `{name}` as JSON: {error}")))?;
+fn finish(host: &Host, name: &str, value: &impl ToJson) -> Vec<u8> {
+    let json = match value.to_json() {
+        Ok(json) => json,
+        Err(error) => host.abort(&format!("failed to serialize the value of step `{name}` as JSON: {error}")),
+    };
     // An empty result is the JSON text `null`.
     let stored = if json.is_empty() { b"null".to_vec() } else { json.into_bytes() };
-    host.finish_step(name, &stored).map_err(|error| error.into_answer(name))?;
-    Ok(stored)
+    host.finish_step(name, &stored);
+    stored
 }
 
-pub(crate) fn forget(host: &Host, name: &str) -> Result<()> {
-    host.forget_step(name).map_err(|error| error.into_answer(name))
+/// Stores that a try has failed. Returns the stored failure if it is final.
+fn fail(host: &Host, name: &str, options: StepOptions, error: Error) -> Option<Reason> {
+    if !matches!(error, Error::Snooze(_)) {
+        host.warn(&format!("a try of step `{name}` failed: {error}"));
+    }
+    let (reason, retry) = match error {
+        Error::Retry(reason) => (reason, Retry::Backoff),
+        Error::RetryAfter(reason, delay) => (reason, Retry::After(delay)),
+        Error::Fatal(reason) => (reason, Retry::Never),
+        Error::Snooze(delay) => (Reason::from(error.to_string()), Retry::Snooze(delay)),
+        Error::StepFailed(StepFailed { message, status, .. }) => (Reason { message, status }, Retry::Never),
+    };
+    host.fail_step(name, reason, retry, options.max_tries())
 }
 
-fn parse<T: FromJson>(name: &str, stored: &[u8]) -> Result<T> {
-    let read = match std::str::from_utf8(stored) {
+fn step_failed(name: &str, Reason { message, status }: Reason) -> Error {
+    Error::StepFailed(StepFailed { step: name.to_owned(), message, status })
+}
+
+/// Parses a stored value. A mismatch ends the attempt, because a handler would take an error to mean that the step failed.
+fn parse<T: FromJson>(host: &Host, name: &str, stored: &[u8]) -> T {
+    let parsed = match std::str::from_utf8(stored) {
         Ok(text) => T::from_json(text),
         Err(error) => Err(format!(": {error}")),
     };
-    read.map_err(|wrong| {
-        Error::Fatal(format!(
+    match parsed {
+        Ok(value) => value,
+        Err(wrong) => host.abort(&format!(
             "the stored value of step `{name}` isn't what this handler expects{wrong}; \
              if an earlier version of the handler stored it, `jobq retry ID --from {name}` runs the step again"
-        ))
-    })
-}
-
-fn interrupted(name: &str) -> Error {
-    Error::Fatal(format!(
-        "step `{name}` was interrupted in an earlier attempt, may have had its effects, and must not be repeated; \
-         if it had none, `jobq retry ID --from {name}` runs it again"
-    ))
-}
-
-impl StepError {
-    pub(crate) fn into_answer(self, name: &str) -> Error {
-        Error::Fatal(match self {
-            // The host ignores the outcome of an attempt that has lost its lease, so only the message matters.
-            StepError::LeaseLost => {
-                return Error::Retry(format!("this attempt no longer owns its job; step `{name}` was not stored"));
-            }
-            StepError::TooLarge(limit) => format!("step `{name}` would store more than {limit} bytes"),
-            StepError::TooMany(limit) => format!("step `{name}` exceeds the limit: a job has at most {limit} steps"),
-            StepError::Duplicate => {
-                format!("step `{name}` was used twice in this attempt; give each its own name, in a loop with step_n")
-            }
-            StepError::Invalid(why) => format!("step `{name}` was refused: {why}"),
-        })
+        )),
     }
 }
 
@@ -122,11 +112,14 @@ impl StepError {
 mod tests {
     use std::cell::Cell;
     use std::panic::{AssertUnwindSafe, catch_unwind};
-    use std::time::{Duration, UNIX_EPOCH};
+    use std::time::UNIX_EPOCH;
 
     use super::*;
     use crate::testing::Fake;
-    use crate::{Context, JobOptions, RawJson, fatal, retry};
+    use crate::{JobOptions, RawJson, fatal, retry, retry_after, snooze};
+
+    /// How the fake ends a run whose step has to wait for its next try.
+    const BACKING_OFF: Result<String> = Err(Error::Snooze(Duration::from_secs(1)));
 
     /// Runs a handler that takes no payload.
     fn run<T: ToJson>(fake: &Fake, handler: impl Fn(&Context) -> Result<T>) -> Result<String> {
@@ -149,19 +142,158 @@ mod tests {
         assert_eq!(fake.steps(), [("count".into(), "1".into())]);
     }
 
+    fn failed(step: &str, message: &str) -> Result<String> {
+        Err(step_failed(step, message.into()))
+    }
+
+    /// The work of a step that fails the first `times` times. Returns how often it has run.
+    fn flaky(runs: &Cell<u32>, times: u32, error: Error) -> Result<u32> {
+        runs.set(runs.get() + 1);
+        if runs.get() <= times { Err(error) } else { Ok(runs.get()) }
+    }
+
     #[test]
-    fn a_step_whose_failure_ends_the_attempt_runs_again() {
+    fn a_step_is_retried_without_the_handler_seeing_its_failure() {
         let fake = Fake::new();
         let runs = Cell::new(0);
+        let handler = |ctx: &Context| Ok(ctx.step("fetch", || flaky(&runs, 2, retry("down"))).ok());
+        assert_eq!(run(&fake, handler), BACKING_OFF);
+        assert_eq!(run(&fake, handler), BACKING_OFF);
+        assert_eq!(run(&fake, handler), Ok("3".into()));
+        assert_eq!(fake.logs(), ["warn: a try of step `fetch` failed: down"; 2]);
+    }
+
+    #[test]
+    fn a_step_has_as_many_tries_as_the_job_has_attempts_unless_it_has_its_own() {
+        let new = StepOptions::new();
+        for (options, tries) in [(new, 3), (new.tries(5), 5), (new.once(), 1), (new.once().tries(2), 2)] {
+            let fake = Fake::new();
+            let runs = Cell::new(0);
+            let handler = |ctx: &Context| ctx.step_with("fetch", options, || flaky(&runs, 9, retry("down")));
+            for _ in 1..tries {
+                assert_eq!(run(&fake, handler), BACKING_OFF);
+            }
+            assert_eq!(run(&fake, handler), failed("fetch", "down"));
+            assert_eq!(run(&fake, handler), failed("fetch", "down"));
+            assert_eq!(runs.get(), tries);
+        }
+    }
+
+    #[test]
+    fn retry_after_uses_a_try_and_snooze_uses_none() {
+        let hour = Duration::from_secs(3_600);
+        for (error, answer) in [(retry_after("busy", hour), failed("poll", "busy")), (snooze(hour), Err(snooze(hour)))]
+        {
+            let fake = Fake::new().max_attempts(2);
+            let handler = |ctx: &Context| ctx.step::<()>("poll", || Err(error.clone()));
+            assert_eq!(run(&fake, handler), Err(snooze(hour)));
+            assert_eq!(run(&fake, handler), answer);
+        }
+    }
+
+    #[test]
+    fn a_try_that_is_due_at_once_runs_in_the_same_attempt() {
+        let runs = Cell::new(0);
+        let handler = |ctx: &Context| ctx.step("fetch", || flaky(&runs, 1, retry_after("busy", Duration::ZERO)));
+        assert_eq!(run(&Fake::new(), handler), Ok("2".into()));
+    }
+
+    #[test]
+    fn the_next_try_replays_the_steps_inside_it() {
+        let inner_runs = Cell::new(0);
+        let outer_runs = Cell::new(0);
         let handler = |ctx: &Context| {
-            ctx.step("fetch", || {
-                runs.set(runs.get() + 1);
-                if runs.get() == 1 { Err(retry("down")) } else { Ok("up".to_owned()) }
+            ctx.step("outer", || {
+                ctx.step("inner", || flaky(&inner_runs, 0, retry("down")))?;
+                flaky(&outer_runs, 1, retry_after("busy", Duration::ZERO))
             })
         };
-        assert_eq!(run(&fake, handler), Err(retry("down")));
-        assert_eq!(fake.steps(), []);
-        assert_eq!(run(&fake, handler), Ok(r#""up""#.into()));
+        let fake = Fake::new();
+        assert!(matches!(run(&fake, handler), Err(Error::Snooze(_))));
+        assert_eq!(run(&fake, handler), Ok("2".into()));
+        assert_eq!(inner_runs.get(), 1);
+    }
+
+    #[test]
+    fn a_failed_step_is_final_for_the_step_around_it_unless_it_is_wrapped() {
+        let inner = |ctx: &Context| ctx.step::<()>("card", || Err(fatal("declined")));
+        let passes = |ctx: &Context| ctx.step("pay", || inner(ctx));
+        assert_eq!(run(&Fake::new(), passes), failed("pay", "declined"));
+
+        let wraps = |ctx: &Context| {
+            ctx.step("pay", || match inner(ctx) {
+                Err(Error::StepFailed(failed)) => Err(anyhow::Error::from(failed).context("no payment").into()),
+                outcome => outcome,
+            })
+        };
+        assert_eq!(run(&Fake::new(), wraps), BACKING_OFF);
+    }
+
+    #[test]
+    fn the_first_attempt_sees_the_failure_as_it_was_stored() {
+        let handler = |ctx: &Context| ctx.step::<()>("long", || Err(fatal("x".repeat(2_000))));
+        assert_eq!(run(&Fake::new(), handler), failed("long", &"x".repeat(1_024)));
+    }
+
+    #[test]
+    fn a_refunded_order_is_not_shipped_by_a_retry() {
+        let shipments = Cell::new(0);
+        let saga = |ctx: &Context| {
+            ctx.step("charge", || Ok(()))?;
+            let shipped = ctx.step("ship", || flaky(&shipments, 1, fatal("no stock")));
+            if shipped.is_err() {
+                ctx.step("refund", || Ok(()))?;
+            }
+            shipped
+        };
+        let fake = Fake::new();
+        assert_eq!(run(&fake, saga), failed("ship", "no stock"));
+        assert_eq!(fake.steps()[1].0, "refund");
+        fake.retry_job();
+        assert_eq!(run(&fake, saga), failed("ship", "no stock"));
+        assert_eq!(shipments.get(), 1);
+    }
+
+    #[test]
+    fn a_retry_reopens_the_step_that_killed_the_job() {
+        let runs = Cell::new(0);
+        let handler = |ctx: &Context| ctx.step("order", || ctx.step("ship", || flaky(&runs, 1, fatal("no stock"))));
+        let fake = Fake::new();
+        assert_eq!(run(&fake, handler), failed("order", "no stock"));
+        fake.retry_job();
+        assert_eq!(run(&fake, handler), Ok("2".into()));
+    }
+
+    #[test]
+    fn a_replay_that_leaves_its_history_fails_before_a_new_step() {
+        let old = |ctx: &Context| {
+            ctx.step("charge", || Ok(()))?;
+            Ok(ctx.wait_for_signal::<u32>("approval", None)?)
+        };
+        let renamed = |ctx: &Context| Ok(ctx.step("pay", || -> Result<()> { panic!("it ran") }).is_ok());
+        let shortened = |ctx: &Context| ctx.step("charge", || Ok(()));
+        let fake = Fake::new();
+        assert!(matches!(run(&fake, old), Err(Error::Snooze(_))));
+        assert!(matches!(run(&fake, renamed), Err(Error::Retry(reason)) if reason.contains("`charge`")));
+        assert!(matches!(run(&fake, shortened), Err(Error::Retry(reason)) if reason.contains("`approval`")));
+        fake.send_signal("approval", 7);
+        assert_eq!(run(&fake, old), Ok("7".into()));
+    }
+
+    #[test]
+    fn only_jobs_that_have_not_passed_a_patch_take_it() {
+        let handler = |ctx: &Context| {
+            let name = if ctx.patched("rename") { "pay" } else { "charge" };
+            ctx.step(name, || Ok(()))?;
+            Ok((name, ctx.patched("rename")))
+        };
+        let in_flight = Fake::new().step("charge", ());
+        let new = Fake::new();
+        for _ in 0..2 {
+            assert_eq!(run(&in_flight, handler), Ok(r#"["charge",false]"#.into()));
+            assert_eq!(run(&new, handler), Ok(r#"["pay",true]"#.into()));
+        }
+        assert!(run(&new, |ctx: &Context| ctx.step("pay", || Ok(()))).is_ok(), "the call can be removed later");
     }
 
     #[test]
@@ -208,37 +340,8 @@ mod tests {
         assert!(run(&fake, handler).is_err());
         let message = "step `transfer` was interrupted in an earlier attempt, may have had its effects, and must not be \
                        repeated; if it had none, `jobq retry ID --from transfer` runs it again";
-        assert_eq!(run(&fake, handler), Err(Error::Fatal(message.into())));
+        assert_eq!(run(&fake, handler), Err(fatal(message)));
         assert_eq!(effects.get(), 1);
-    }
-
-    #[test]
-    fn a_step_once_that_forgets_itself_runs_again() {
-        let fake = Fake::new();
-        let runs = Cell::new(0);
-        let handler = |ctx: &Context| {
-            ctx.step_once("transfer", || {
-                runs.set(runs.get() + 1);
-                if runs.get() > 1 {
-                    return Ok(runs.get());
-                }
-                ctx.forget_step("transfer")?;
-                Err(retry("not sent"))
-            })
-        };
-        assert_eq!(run(&fake, handler), Err(retry("not sent")));
-        assert_eq!(run(&fake, handler), Ok("2".into()));
-        assert_eq!(run(&fake, handler), Ok("2".into()));
-    }
-
-    #[test]
-    fn a_forgotten_step_runs_again_in_the_same_attempt() {
-        let handler = |ctx: &Context| {
-            let first: u32 = ctx.step("token", || Ok(1))?;
-            ctx.forget_step("token")?;
-            Ok(first + ctx.step("token", || Ok(20))?)
-        };
-        assert_eq!(run(&Fake::new(), handler), Ok("21".into()));
     }
 
     #[test]
@@ -257,9 +360,9 @@ mod tests {
     }
 
     #[test]
-    fn what_the_host_refuses_is_fatal_and_names_the_step() {
+    fn what_the_host_refuses_is_fatal_and_cannot_be_caught() {
         let step = |name: String, bytes: usize| {
-            run(&Fake::new(), |ctx: &Context| ctx.step(&name, || Ok("x".repeat(bytes))).map(drop))
+            run(&Fake::new(), |ctx: &Context| Ok(ctx.step(&name, || Ok("x".repeat(bytes))).is_ok()))
         };
         let fatal = |message: &str| Err(Error::Fatal(message.into()));
         assert_eq!(step("big".into(), 512 << 10), fatal("step `big` would store more than 524288 bytes"));
@@ -286,7 +389,10 @@ mod tests {
         let message = "the stored value of step `order` isn't what this handler expects: \
                        invalid type: string \"seventeen\", expected u32 at line 1 column 11; \
                        if an earlier version of the handler stored it, `jobq retry ID --from order` runs the step again";
-        assert_eq!(run(&fake, |ctx: &Context| ctx.step::<u32>("order", || Ok(1))), Err(Error::Fatal(message.into())));
+        assert_eq!(
+            run(&fake, |ctx: &Context| Ok(ctx.step::<u32>("order", || Ok(1)).ok())),
+            Err(Error::Fatal(message.into()))
+        );
     }
 
     #[test]
@@ -338,7 +444,7 @@ mod tests {
             _ = ctx.step("doomed", || -> Result<()> {
                 ctx.step("inner", || Ok(enqueue("of_inner")?))?;
                 enqueue("of_doomed")?;
-                Err(retry("down"))
+                Err(fatal("down"))
             });
             ctx.sleep("nap", Duration::from_secs(1));
             Ok(())

@@ -3,19 +3,19 @@
 use std::fmt;
 use std::time::Duration;
 
-use crate::error::{Error, Result};
-use crate::host::Host;
+use crate::context::Context;
+use crate::error::{Error, Result, fatal};
 use crate::json::FromJson;
 
 /// Why [`Context::wait_for_signal`](crate::Context::wait_for_signal) or
 /// [`Context::wait_for_first`](crate::Context::wait_for_first) returned no value.
 ///
-/// `?` converts a timeout to a [fatal](Error::Fatal) error, because a retry would see the same timeout.
+/// `?` converts it to a [fatal](Error::Fatal) error, because a retry would see the same outcome.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum SignalError {
     /// The signal with this name didn't arrive in time.
     Timeout(String),
-    /// The host refused the wait, or the value of the signal has the wrong type.
+    /// The value of the signal has the wrong type.
     Failed(Error),
 }
 
@@ -57,6 +57,7 @@ pub(crate) enum Condition {
     Sleep(Duration),
     Signal { timeout: Option<Duration> },
     Jobs(Vec<String>),
+    Backoff,
 }
 
 /// How a wait ended. Values and results are JSON text.
@@ -92,6 +93,11 @@ impl Wait {
         let ids = ids.into_iter().map(|id| id.as_ref().to_owned()).collect();
         Wait { name: name.into(), condition: Condition::Jobs(ids) }
     }
+
+    /// A wait until the next try of a step is due.
+    pub(crate) fn backoff(step: &str) -> Wait {
+        Wait { name: step.into(), condition: Condition::Backoff }
+    }
 }
 
 impl FirstWait {
@@ -112,7 +118,7 @@ impl FirstWait {
     pub fn signal<T: FromJson>(&self) -> Result<T> {
         match &self.outcome {
             Outcome::Signal(json) => parse(json, format_args!("the value of signal `{}`", self.name)),
-            _ => Err(Error::Fatal(format!("`{}` isn't a wait for a signal", self.name))),
+            _ => Err(fatal(format!("`{}` isn't a wait for a signal", self.name))),
         }
     }
 
@@ -123,35 +129,25 @@ impl FirstWait {
     pub fn jobs<T: FromJson>(&self) -> Result<Vec<FinishedJob<T>>> {
         match &self.outcome {
             Outcome::Jobs(jobs) => jobs.iter().cloned().map(parse_result).collect(),
-            _ => Err(Error::Fatal(format!("`{}` isn't a wait for jobs", self.name))),
+            _ => Err(fatal(format!("`{}` isn't a wait for jobs", self.name))),
         }
     }
-}
 
-pub(crate) fn signal<T: FromJson>(
-    host: &Host,
-    name: &str,
-    timeout: Option<Duration>,
-) -> std::result::Result<T, SignalError> {
-    first(host, &[Wait::signal(name, timeout)])?.signal().map_err(SignalError::Failed)
-}
-
-pub(crate) fn jobs<T: FromJson>(host: &Host, name: &str, ids: &[String]) -> Result<Vec<FinishedJob<T>>> {
-    let (index, outcome) = host.wait_for_first(&[Wait::jobs(name, ids)]).map_err(|error| error.into_answer(name))?;
-    FirstWait { index, name: name.into(), outcome }.jobs()
-}
-
-pub(crate) fn first(host: &Host, waits: &[Wait]) -> std::result::Result<FirstWait, SignalError> {
-    let (index, outcome) = host.wait_for_first(waits).map_err(|error| {
-        // The host doesn't say which wait it refuses.
-        let names: Vec<&str> = waits.iter().take(3).map(|wait| wait.name.as_str()).collect();
-        SignalError::Failed(error.into_answer(&names.join("`, `")))
-    })?;
-    let name = waits[index].name.clone();
-    if outcome == Outcome::TimedOut {
-        return Err(SignalError::Timeout(name));
+    /// Turns a signal that has timed out into an error.
+    pub(crate) fn in_time(self) -> std::result::Result<FirstWait, SignalError> {
+        if self.outcome == Outcome::TimedOut { Err(SignalError::Timeout(self.name)) } else { Ok(self) }
     }
-    Ok(FirstWait { index, name, outcome })
+}
+
+/// Returns the first of `waits` that is over. Until there is one, the host ends the attempt.
+pub(crate) fn first(ctx: &Context, waits: &[Wait]) -> FirstWait {
+    if let Some(step) = ctx.current_step()
+        && let Some(Wait { name, .. }) = waits.first()
+    {
+        ctx.host().abort(&format!("the wait `{name}` is inside step `{step}`; move it out of the step"));
+    }
+    let (index, outcome) = ctx.host().wait_for_first(waits);
+    FirstWait { index, name: waits[index].name.clone(), outcome }
 }
 
 fn parse_result<T: FromJson>(FinishedJob { id, status, result, error }: FinishedJob<String>) -> Result<FinishedJob<T>> {
@@ -160,16 +156,7 @@ fn parse_result<T: FromJson>(FinishedJob { id, status, result, error }: Finished
 }
 
 fn parse<T: FromJson>(json: &str, subject: fmt::Arguments<'_>) -> Result<T> {
-    T::from_json(json).map_err(|wrong| Error::Fatal(format!("{subject} isn't what this handler expects{wrong}")))
-}
-
-impl SignalError {
-    pub(crate) fn to_answer(&self, message: String) -> Error {
-        match self {
-            SignalError::Failed(Error::Retry(_)) => Error::Retry(message),
-            _ => Error::Fatal(message),
-        }
-    }
+    T::from_json(json).map_err(|wrong| fatal(format!("{subject} isn't what this handler expects{wrong}")))
 }
 
 impl fmt::Display for SignalError {
@@ -201,7 +188,7 @@ mod tests {
 
     use super::*;
     use crate::testing::Fake;
-    use crate::{Context, JobOptions, RawJson, fatal};
+    use crate::{JobOptions, RawJson};
 
     const DAY: Duration = Duration::from_secs(86_400);
 
@@ -263,12 +250,21 @@ mod tests {
         let fake = Fake::new();
         fake.send_signal("go", "text");
         assert_fatal(fake.run(approve, "null"), "the value of signal `go` isn't what this handler expects: invalid");
-        let ctx = fake.context();
-        assert_eq!(ctx.wait_for_signal("go", None), Ok(RawJson(r#""text""#.into())));
-        let again = ctx.wait_for_signal::<String>("go", None);
-        assert!(matches!(again, Err(SignalError::Failed(Error::Fatal(message))) if message.contains("twice")));
+        assert_eq!(fake.context().wait_for_signal("go", None), Ok(RawJson(r#""text""#.into())));
+        let twice = |(): (), ctx: &Context| {
+            _ = ctx.wait_for_signal::<String>("go", None);
+            _ = ctx.wait_for_signal::<String>("go", None);
+            Ok(())
+        };
+        assert_fatal(fake.run(twice, "null"), "twice");
         assert_fatal(Fake::new().step("go", 1).run(approve, "null"), "an earlier attempt used this name");
         assert!(matches!(Fake::new().lease_lost().run(approve, "null"), Err(Error::Retry(_))));
+    }
+
+    #[test]
+    fn a_wait_inside_a_step_is_fatal() {
+        let handler = |(): (), ctx: &Context| Ok(ctx.step("outer", || approve((), ctx)).is_ok());
+        assert_fatal(Fake::new().run(handler, "null"), "the wait `go` is inside step `outer`");
     }
 
     #[test]
@@ -361,7 +357,6 @@ mod tests {
         let ctx = Fake::new().context();
         let waits = [Wait::sleep("deadline", DAY), Wait::signal("approve", Some(Duration::ZERO))];
         assert_eq!(ctx.wait_for_first(&waits), Err(SignalError::Timeout("approve".into())));
-        assert!(matches!(ctx.wait_for_first(&[]), Err(SignalError::Failed(Error::Fatal(_)))));
     }
 
     #[test]

@@ -46,10 +46,10 @@ fn handle(job: Payload, ctx: &Context) -> Result<Answer> {
         ctx.max_attempts()
     );
 
-    // A step's return value is stored. If the attempt fails later, the next one doesn't repeat the step.
-    let doubled = ctx.step("double", || double(n, service))?;
+    let doubled = double(n, service)?;
     let answer = Answer { doubled };
     if let Some(url) = notify {
+        // A step that fails is retried by itself. Once it has finished, later attempts don't repeat it.
         ctx.step("notify", || post(&url, &answer, ctx))?;
     }
     Ok(answer)
@@ -118,14 +118,13 @@ mod tests {
     }
 
     #[test]
-    fn a_retry_repeats_only_what_failed() {
+    fn a_failed_notification_is_sent_again() {
         let fake = Fake::new()
             .http(Response::new(503))
             .http(Response::new(204));
         let payload = r#"{"n": 2, "notify": "https://example.com/hook"}"#;
-        let message = "POST https://example.com answered 503";
-        assert_eq!(fake.run(handle, payload), Err(Error::Retry(message.into())));
-        assert_eq!(fake.steps(), [("double".into(), "4".into())]);
+        // The job waits for the step's next try.
+        assert!(matches!(fake.run(handle, payload), Err(Error::Snooze(_))));
         assert_eq!(fake.run(handle, payload), Ok(r#"{"doubled":4}"#.into()));
 
         let [first, second] = &fake.requests()[..] else {

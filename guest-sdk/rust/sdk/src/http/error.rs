@@ -5,6 +5,7 @@ use std::fmt;
 use std::time::Duration;
 
 use crate::error::Error as Answer;
+use crate::reason::Reason;
 
 /// A failed request. The [module](super) describes how `?` converts it.
 ///
@@ -62,30 +63,34 @@ impl Error {
 
     /// The status of the response, if it is the reason for the failure.
     pub fn status(&self) -> Option<u16> {
-        match self.kind {
-            ErrorKind::Status { status, .. } => Some(status),
-            _ => None,
-        }
+        self.kind.status()
     }
 }
 
 impl ErrorKind {
+    pub(crate) fn status(&self) -> Option<u16> {
+        match self {
+            ErrorKind::Status { status, .. } => Some(*status),
+            _ => None,
+        }
+    }
+
     /// What this error means for the job.
-    pub(crate) fn to_answer(&self, message: String) -> Answer {
+    pub(crate) fn to_answer(&self, reason: Reason) -> Answer {
         match self {
             ErrorKind::Connect(_)
             | ErrorKind::Tls(_)
             | ErrorKind::Timeout(_)
             | ErrorKind::Broken(_)
-            | ErrorKind::Json(_) => Answer::Retry(message),
-            ErrorKind::Upload(Answer::Fatal(_)) => Answer::Fatal(message),
-            ErrorKind::Upload(_) => Answer::Retry(message),
+            | ErrorKind::Json(_) => Answer::Retry(reason),
+            ErrorKind::Upload(Answer::Fatal(_)) => Answer::Fatal(reason),
+            ErrorKind::Upload(_) => Answer::Retry(reason),
             ErrorKind::Status { status: 408 | 425 | 429 | 500..=599, retry_after, .. } => match retry_after {
-                Some(delay) => Answer::RetryAfter(message, *delay),
-                None => Answer::Retry(message),
+                Some(delay) => Answer::RetryAfter(reason, *delay),
+                None => Answer::Retry(reason),
             },
             ErrorKind::Invalid(_) | ErrorKind::Denied(_) | ErrorKind::TooLong(_) | ErrorKind::Status { .. } => {
-                Answer::Fatal(message)
+                Answer::Fatal(reason)
             }
         }
     }
@@ -156,11 +161,11 @@ mod tests {
             ErrorKind::Json(": no".into()),
         ] {
             let message = failed(kind.clone()).to_string();
-            assert_eq!(Answer::from(failed(kind)), Answer::Retry(message));
+            assert_eq!(Answer::from(failed(kind)), Answer::Retry(message.into()));
         }
         for kind in [ErrorKind::Invalid("no".into()), ErrorKind::Denied("no".into()), ErrorKind::TooLong(1)] {
             let message = failed(kind.clone()).to_string();
-            assert_eq!(Answer::from(failed(kind)), Answer::Fatal(message));
+            assert_eq!(Answer::from(failed(kind)), Answer::Fatal(message.into()));
         }
     }
 
@@ -181,14 +186,14 @@ mod tests {
         fn bare_anyhow() -> Result<()> {
             Err(anyhow::Error::from(denied()))?
         }
-        assert_eq!(boxed(), Err(Answer::Fatal(denied().to_string())));
-        assert_eq!(anyhow(), Err(Answer::Fatal(format!("the hook was not called: {}", denied()))));
-        assert_eq!(bare_anyhow(), Err(Answer::Fatal(denied().to_string())));
+        assert_eq!(boxed(), Err(Answer::Fatal(denied().to_string().into())));
+        assert_eq!(anyhow(), Err(Answer::Fatal(format!("the hook was not called: {}", denied()).into())));
+        assert_eq!(bare_anyhow(), Err(Answer::Fatal(denied().to_string().into())));
     }
 
     #[test]
     fn an_explicit_retry_or_fatal_takes_precedence() {
-        assert_eq!(retry(denied()), Answer::Retry(denied().to_string()));
+        assert_eq!(retry(denied()), Answer::Retry(denied().to_string().into()));
         let timeout = failed(ErrorKind::Timeout(Duration::from_millis(1_500)));
         assert_eq!(fatal(timeout), Answer::Fatal("GET https://example.com: no complete response within 1.5s".into()));
     }

@@ -173,11 +173,11 @@ mod tests {
     fn a_temporary_status_is_a_retry_and_any_other_is_fatal() {
         for status in [408, 425, 429, 500, 501, 502, 503, 504, 599] {
             let message = format!("POST https://example.com answered {status}");
-            assert_eq!(answer(Response::new(status)), Err(Answer::Retry(message)));
+            assert_eq!(answer(Response::new(status)), Err(Answer::Retry(message.into())));
         }
         for status in [100, 301, 304, 400, 401, 403, 404, 409, 410, 422, 451, 600] {
             let message = format!("POST https://example.com answered {status}");
-            assert_eq!(answer(Response::new(status)), Err(Answer::Fatal(message)));
+            assert_eq!(answer(Response::new(status)), Err(Answer::Fatal(message.into())));
         }
     }
 
@@ -186,11 +186,11 @@ mod tests {
         let message = |status| format!("POST https://example.com answered {status}");
         let with = |status, value| answer(Response::new(status).with_header("retry-after", value));
         for status in [408, 429, 500, 503] {
-            assert_eq!(with(status, "120"), Err(Answer::RetryAfter(message(status), Duration::from_secs(120))));
+            assert_eq!(with(status, "120"), Err(Answer::RetryAfter(message(status).into(), Duration::from_secs(120))));
         }
-        assert_eq!(with(404, "120"), Err(Answer::Fatal(message(404))));
-        assert_eq!(with(429, "soon"), Err(Answer::Retry(message(429))));
-        assert_eq!(with(429, "0"), Err(Answer::Retry(message(429))), "a delay of 0 means the normal backoff");
+        assert_eq!(with(404, "120"), Err(Answer::Fatal(message(404).into())));
+        assert_eq!(with(429, "soon"), Err(Answer::Retry(message(429).into())));
+        assert_eq!(with(429, "0"), Err(Answer::Retry(message(429).into())), "a delay of 0 means the normal backoff");
     }
 
     #[test]
@@ -198,8 +198,8 @@ mod tests {
         let response = Response::new(503)
             .with_header("Date", "Mon, 30 Nov 2026 00:00:00 GMT")
             .with_header("Retry-After", "Mon, 30 Nov 2026 00:01:30 GMT");
-        let message = "POST https://example.com answered 503".into();
-        assert_eq!(answer(response), Err(Answer::RetryAfter(message, Duration::from_secs(90))));
+        let message = "POST https://example.com answered 503";
+        assert_eq!(answer(response), Err(Answer::RetryAfter(message.into(), Duration::from_secs(90))));
     }
 
     #[test]

@@ -81,7 +81,7 @@ mod tests {
         for (length, found) in [(0, "more than 0"), (2, "more than 2"), (4, "3")] {
             let error = put("https://example.com").upload(&b"abc"[..], Some(length), &Fake::new().context());
             let message = format!("PUT https://example.com: the body has {found} bytes, but its length is {length}");
-            assert_eq!(Error::from(error.unwrap_err()), Error::Fatal(message));
+            assert_eq!(Error::from(error.unwrap_err()), Error::Fatal(message.into()));
         }
     }
 

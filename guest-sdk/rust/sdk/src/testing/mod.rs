@@ -35,6 +35,7 @@ use crate::json::{FromJson, ToJson};
 ///
 /// By default, it is the first of three attempts with 30 seconds left. The job isn't cancelled, and every follow-up job
 /// is accepted. It keeps the steps of the job, so that another [`run`](Fake::run) resumes where the previous one ended.
+/// A step that fails ends the run with a snooze for its backoff, which is one second, and the next run tries it again.
 ///
 /// ```
 /// use jobq_guest::testing::Fake;
@@ -94,6 +95,15 @@ struct State {
     /// Whether the handler was called by [`Fake::run`], which catches the unwinding when the host ends the attempt early.
     is_in_run: bool,
     early_end: Option<Box<EarlyEnd>>,
+}
+
+impl State {
+    /// Refuses a result, as the host does, if the attempt hasn't retraced its history.
+    fn check_completion(&self, answer: Result<String>) -> Result<String> {
+        let result = answer?;
+        self.steps.check_history(None)?;
+        Ok(result)
+    }
 }
 
 impl Fake {
@@ -157,7 +167,7 @@ impl Fake {
         self
     }
 
-    /// Sets the maximum number of attempts.
+    /// Sets the maximum number of attempts, which is also how often a step is tried by default.
     pub fn max_attempts(mut self, attempts: u32) -> Fake {
         self.job.max_attempts = attempts;
         self
@@ -287,7 +297,7 @@ impl Fake {
         self
     }
 
-    /// Stores the value of a step, as if an earlier attempt had finished it.
+    /// Stores the value of a step, as if an earlier attempt had finished it. The handler must reach it outside other steps.
     ///
     /// # Panics
     /// If the value can't be serialized as JSON.
@@ -327,7 +337,7 @@ impl Fake {
         self
     }
 
-    /// Makes every step call fail, as if another attempt had taken over the job.
+    /// Ends the run at its first step or wait, as if another attempt had taken over the job.
     pub fn lease_lost(self) -> Fake {
         self.state.borrow_mut().steps.lease_lost = true;
         self
@@ -336,7 +346,8 @@ impl Fake {
     /// Runs a handler as the host does, with a payload and a result in JSON.
     ///
     /// # Errors
-    /// Returns the handler's error, or a snooze if a [sleep](Context::sleep) or a wait ended the attempt.
+    /// Returns the handler's error, a snooze if a [sleep](Context::sleep), a wait or a step's backoff ended the attempt,
+    /// or the error with which the host would end it, such as a retry for a replay that leaves its history.
     pub fn run<P: FromJson, A: ToJson>(
         &self,
         handler: impl Fn(P, &Context) -> Result<A>,
@@ -352,7 +363,7 @@ impl Fake {
                 *state = end.state;
                 Ok(Err(end.answer))
             }
-            None => returned,
+            None => returned.map(|answer| state.check_completion(answer)),
         };
         state.is_in_run = false;
         state.follow_ups.end_attempt(matches!(outcome, Ok(Ok(_))));
@@ -365,12 +376,19 @@ impl Fake {
         answer
     }
 
-    /// Creates a context, to call the handler or parts of it directly. A sleep, wait or crash that ends its attempt
-    /// panics.
+    /// Does to the steps what `jobq retry` does: the next run tries a failed step again, unless another step or wait has
+    /// begun since it failed.
+    pub fn retry_job(&self) {
+        self.state.borrow_mut().steps.reopen_last_failures();
+    }
+
+    /// Creates a context, to call the handler or parts of it directly. Whatever would end its attempt, such as a sleep or
+    /// a step's backoff, panics.
     pub fn context(&self) -> Context {
         self.state.borrow_mut().steps.start_attempt();
         self.state.borrow_mut().waits.waiting_for = None;
-        Context::new(self.job.clone(), Recorder(Rc::clone(&self.state)))
+        let host = Recorder { state: Rc::clone(&self.state), max_attempts: self.job.max_attempts };
+        Context::new(self.job.clone(), host)
     }
 
     /// The progress reports, as percentage and message.

@@ -9,12 +9,12 @@ use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 use super::steps::Crash;
 use super::waits::expired;
 use super::{HttpRequest, State};
-use crate::error::Error;
-use crate::failure::Failure;
+use crate::error::{Error, fatal, retry};
 use crate::follow_up::{EnqueueError, FollowUp};
 use crate::host::milliseconds;
 use crate::http::{ErrorKind, Outgoing, Response, Upload};
-use crate::step::{Started, StepError};
+use crate::reason::Reason;
+use crate::step::{Retry, StepState};
 use crate::wait::{Condition, Outcome, Wait};
 
 /// The snooze of a wait without a timeout, which is the longest that the host allows.
@@ -24,7 +24,11 @@ const MAX_SNOOZE: Duration = Duration::from_secs(366 * 86_400);
 const MAX_FOLLOW_UPS: usize = 10_000;
 
 /// The host behind the contexts of a [`Fake`](super::Fake).
-pub(crate) struct Recorder(pub(super) Rc<RefCell<State>>);
+pub(crate) struct Recorder {
+    pub(super) state: Rc<RefCell<State>>,
+    /// The default number of tries of a step.
+    pub(super) max_attempts: u32,
+}
 
 /// How the host ended an attempt before its handler returned.
 #[derive(Clone, Debug)]
@@ -36,11 +40,11 @@ pub(super) struct EarlyEnd {
 
 impl Recorder {
     pub(crate) fn remaining(&self) -> Duration {
-        self.0.borrow().remaining
+        self.state.borrow().remaining
     }
 
     pub(crate) fn is_cancelled(&self) -> bool {
-        match &mut self.0.borrow_mut().checks_left {
+        match &mut self.state.borrow_mut().checks_left {
             None => false,
             Some(0) => true,
             Some(checks) => {
@@ -52,81 +56,95 @@ impl Recorder {
 
     /// The host path of a granted directory; empty if it isn't granted.
     pub(crate) fn directory(&self, guest: &str) -> PathBuf {
-        self.0.borrow().dirs.get(guest.trim_end_matches('/')).cloned().unwrap_or_default()
+        self.state.borrow().dirs.get(guest.trim_end_matches('/')).cloned().unwrap_or_default()
     }
 
     pub(crate) fn enqueued_at_ms(&self) -> u64 {
-        let state = self.0.borrow();
+        let state = self.state.borrow();
         unix(state.enqueued_at.unwrap_or(state.now))
     }
 
     pub(crate) fn scheduled_at_ms(&self) -> u64 {
-        let state = self.0.borrow();
+        let state = self.state.borrow();
         unix(state.scheduled_at.unwrap_or(state.now))
     }
 
     pub(crate) fn started_at_ms(&self) -> u64 {
-        unix(self.0.borrow().now)
+        unix(self.state.borrow().now)
     }
 
     pub(crate) fn timeout_ms(&self) -> u64 {
-        milliseconds(self.0.borrow().timeout)
+        milliseconds(self.state.borrow().timeout)
     }
 
     pub(crate) fn memory_limit(&self) -> u64 {
-        self.0.borrow().memory_limit
+        self.state.borrow().memory_limit
     }
 
     pub(crate) fn fuel_limit(&self) -> Option<u64> {
-        self.0.borrow().fuel_limit
+        self.state.borrow().fuel_limit
     }
 
-    pub(crate) fn start_step(&self, name: &str) -> Result<Started, StepError> {
-        self.0.borrow_mut().steps.start(name)
+    pub(crate) fn warn(&self, message: &str) {
+        self.state.borrow_mut().logs.push(format!("warn: {message}"));
     }
 
-    pub(crate) fn finish_step(&self, name: &str, value: &[u8]) -> Result<(), StepError> {
-        let crash = self.0.borrow_mut().steps.finish(name, value)?;
+    pub(crate) fn begin_step(&self, name: &str, parent: Option<&str>, is_once: bool) -> StepState {
+        let now_ms = self.started_at_ms();
+        let begun = self.state.borrow_mut().steps.begin(name, parent, is_once, now_ms);
+        self.or_end_attempt(begun)
+    }
+
+    pub(crate) fn finish_step(&self, name: &str, value: &[u8]) {
+        let finished = self.state.borrow_mut().steps.finish(name, String::from_utf8_lossy(value).into_owned());
+        let crash = self.or_end_attempt(finished);
         if !matches!(crash, Some(Crash::In(_))) {
-            self.0.borrow_mut().follow_ups.commit(Some(name));
+            self.state.borrow_mut().follow_ups.commit(Some(name));
         }
         self.crash(crash);
-        Ok(())
     }
 
-    pub(crate) fn fail_step(&self, name: &str, failure: Failure) -> Result<(), StepError> {
-        let mut state = self.0.borrow_mut();
-        state.steps.fail(name, failure)?;
+    pub(crate) fn fail_step(&self, name: &str, reason: Reason, retry: Retry, tries: Option<u32>) -> Option<Reason> {
+        let now_ms = self.started_at_ms();
+        let mut state = self.state.borrow_mut();
         state.follow_ups.discard(name);
-        Ok(())
+        state.steps.fail(name, reason, retry, tries.unwrap_or(self.max_attempts), now_ms)
     }
 
-    pub(crate) fn retry_step(&self, name: &str) -> Result<(), StepError> {
-        self.0.borrow_mut().steps.retry(name)
+    pub(crate) fn patched(&self, id: &str, parent: Option<&str>) -> bool {
+        self.state.borrow_mut().steps.patched(id, parent)
     }
 
-    pub(crate) fn forget_step(&self, name: &str) -> Result<(), StepError> {
-        let mut state = self.0.borrow_mut();
-        state.steps.forget(name)?;
-        state.follow_ups.discard(name);
-        Ok(())
-    }
-
-    pub(crate) fn sleep(&self, name: &str, time: Duration) {
-        if let Err(error) = self.wait_for_first(&[Wait::sleep(name, time)]) {
-            self.end_attempt(error.into_answer(name));
-        }
+    pub(crate) fn abort(&self, message: &str) -> ! {
+        self.end_attempt(fatal(message))
     }
 
     /// Returns the index and the outcome of the first wait that is over, or ends the attempt if none is.
-    pub(crate) fn wait_for_first(&self, waits: &[Wait]) -> Result<(usize, Outcome), StepError> {
-        if waits.is_empty() {
-            return Err(StepError::Invalid("there is nothing to wait for".into()));
+    pub(crate) fn wait_for_first(&self, waits: &[Wait]) -> (usize, Outcome) {
+        if let [Wait { name, condition: Condition::Backoff }] = waits {
+            self.wait_for_next_try(name);
+            return (0, Outcome::Elapsed);
         }
-        let mut state = self.0.borrow_mut();
+        self.or_end_attempt(self.race(waits))
+    }
+
+    fn wait_for_next_try(&self, step: &str) {
+        let now_ms = self.started_at_ms();
+        let backoff = self.state.borrow_mut().steps.backoff(step, now_ms);
+        if let Some(delay) = backoff {
+            self.end_attempt(Error::Snooze(delay));
+        }
+    }
+
+    fn race(&self, waits: &[Wait]) -> Result<(usize, Outcome), Error> {
+        if waits.is_empty() {
+            return Err(fatal("there is nothing to wait for"));
+        }
+        let mut state = self.state.borrow_mut();
         if let Some((index, value)) = state.steps.replay_waits(waits)? {
             return Ok((index, state.waits.replay(&waits[index], &value)?));
         }
+        state.steps.check_history(None)?;
         state.waits.check(waits, &state.follow_ups)?;
         let deadline = state.begin_waits(waits)?;
         let event = waits.iter().enumerate().find_map(|(index, wait)| Some((index, state.waits.event(wait)?)));
@@ -139,26 +157,30 @@ impl Recorder {
             (None, Some((time_ms, _))) => self.suspend(waits, Duration::from_millis(time_ms - now_ms)),
             (None, None) => self.suspend(waits, MAX_SNOOZE),
         };
-        let crash = self.0.borrow_mut().steps.end_wait(&waits[index].name, value)?;
+        let crash = self.state.borrow_mut().steps.finish(&waits[index].name, value)?;
         self.crash(crash);
         Ok((index, outcome))
     }
 
     fn suspend(&self, waits: &[Wait], snooze: Duration) -> ! {
         let awaited = waits.iter().find(|wait| !matches!(wait.condition, Condition::Sleep(_)));
-        self.0.borrow_mut().waits.waiting_for = awaited.map(|wait| wait.name.clone());
+        self.state.borrow_mut().waits.waiting_for = awaited.map(|wait| wait.name.clone());
         self.end_attempt(Error::Snooze(snooze))
     }
 
     fn crash(&self, crash: Option<Crash>) {
         if let Some(crash) = crash {
-            self.end_attempt(Error::Retry(crash.to_string()));
+            self.end_attempt(retry(crash.to_string()));
         }
+    }
+
+    fn or_end_attempt<T>(&self, answer: Result<T, Error>) -> T {
+        answer.unwrap_or_else(|refusal| self.end_attempt(refusal))
     }
 
     /// Unwinds to [`Fake::run`](super::Fake::run), which returns `answer` even if the handler catches the unwinding.
     fn end_attempt(&self, answer: Error) -> ! {
-        let mut state = self.0.borrow_mut();
+        let mut state = self.state.borrow_mut();
         assert!(
             state.is_in_run,
             "the attempt ends here ({answer}); call the handler with Fake::run to see its outcome"
@@ -176,7 +198,7 @@ impl Recorder {
         let Outgoing { method, url, headers, body, timeout, max_redirects } = request;
         let url = url.to_string();
         let request = HttpRequest { method, url, headers, body: body.unwrap_or_default(), timeout, max_redirects };
-        let mut state = self.0.borrow_mut();
+        let mut state = self.state.borrow_mut();
         let result = match &mut state.recording {
             Some(recording) => recording.answer(&request),
             None => state.http_results.pop_front().unwrap_or_else(|| {
@@ -211,17 +233,17 @@ impl Recorder {
     }
 
     pub(crate) fn progress(&self, percent: u8, message: &str) {
-        self.0.borrow_mut().progress.push((percent, message.into()));
+        self.state.borrow_mut().progress.push((percent, message.into()));
     }
 
     pub(crate) fn enqueue(&self, step: Option<&str>, job: FollowUp) -> Result<String, EnqueueError> {
-        let mut state = self.0.borrow_mut();
+        let mut state = self.state.borrow_mut();
         if let Some(reason) = &state.refusal {
             return Err(reason.clone());
         }
         if state.follow_ups.in_attempt == MAX_FOLLOW_UPS {
             drop(state);
-            self.end_attempt(Error::Fatal(format!(
+            self.end_attempt(fatal(format!(
                 "one attempt may enqueue at most {MAX_FOLLOW_UPS} follow-up jobs; let several jobs enqueue a part each"
             )));
         }
@@ -231,7 +253,7 @@ impl Recorder {
 
 impl State {
     /// Begins `waits`. Returns the earliest deadline, in milliseconds since the Unix epoch, and the index of its wait.
-    fn begin_waits(&mut self, waits: &[Wait]) -> Result<Option<(u64, usize)>, StepError> {
+    fn begin_waits(&mut self, waits: &[Wait]) -> Result<Option<(u64, usize)>, Error> {
         let now_ms = unix(self.now);
         let mut deadlines = Vec::new();
         for (index, wait) in waits.iter().enumerate() {

@@ -1,27 +1,42 @@
 //! The steps of a fake job, which outlive its attempts, and simulated crashes.
+//!
+//! An error of this module is how the real host would end the attempt.
 
 use std::collections::HashSet;
 use std::fmt;
+use std::time::Duration;
 
-use crate::failure::Failure;
+use crate::error::{Error, Result, fatal, retry};
 use crate::host::milliseconds;
-use crate::step::{Started, StepError};
+use crate::reason::Reason;
+use crate::step::{Retry, StepState};
 use crate::wait::{Condition, Wait};
 
-// The real host has the same limits on a step's name and value, in bytes, and on the number of steps in a job.
+// The real host has the same limits, in bytes, and on the number of steps in a job.
 const MAX_NAME: usize = 128;
 const MAX_VALUE: usize = 512 << 10;
-const MAX_STEPS: u32 = 1_000;
+const MAX_MESSAGE: usize = 1 << 10;
+const MAX_STEPS: usize = 1_000;
+
+/// The backoff of the fake job's type.
+const BACKOFF: Duration = Duration::from_secs(1);
+
+const MIN_SNOOZE: Duration = Duration::from_millis(100);
 
 /// The steps of one job.
 #[derive(Clone, Debug, Default)]
 pub(super) struct FakeSteps {
+    /// The steps and waits, in the order in which they were first begun.
     steps: Vec<Step>,
-    /// The names of the steps that this attempt has begun.
-    begun: HashSet<String>,
-    /// The failures of this attempt that the handler hasn't moved past, with the names of their steps.
-    uncaught: Vec<(String, Failure)>,
-    /// The number of waits that have ended.
+    /// The names that this attempt has reached.
+    reached: HashSet<String>,
+    /// The names that this attempt can't use again: its running steps, and the steps and waits that it has seen end.
+    used: HashSet<String>,
+    /// The ids for which `patched` has answered `true`.
+    taken_patches: HashSet<String>,
+    /// The ids for which `patched` has answered `false`.
+    skipped_patches: HashSet<String>,
+    /// The number of steps and waits that have ended.
     turns: u32,
     pub(super) crash: Option<Crash>,
     /// The attempt no longer owns its job.
@@ -31,15 +46,23 @@ pub(super) struct FakeSteps {
 #[derive(Clone, Debug, Default)]
 struct Step {
     name: String,
+    parent: Option<String>,
     value: Option<String>,
-    /// The number of attempts that began this step and didn't finish it.
-    unfinished: u32,
-    /// The failure that the handler has moved past, and the step or wait with which it went on.
-    caught: Option<(Failure, String)>,
-    /// When a wait expires, in milliseconds since the Unix epoch.
+    failure: Option<FinalFailure>,
+    /// Whether a try that must not be repeated has begun and not ended.
+    is_open_once: bool,
+    failed_tries: u32,
+    /// When a wait expires or the next try is due, in milliseconds since the Unix epoch.
     deadline_ms: Option<u64>,
-    /// The place of a wait in the order in which waits ended.
+    /// The place in the order in which steps and waits ended.
     turn: u32,
+}
+
+#[derive(Clone, Debug)]
+struct FinalFailure {
+    reason: Reason,
+    /// The number of steps and waits with the same parent that the job had at that time.
+    siblings: usize,
 }
 
 /// Where an attempt ends as if its daemon had been killed.
@@ -53,8 +76,8 @@ pub(super) enum Crash {
 
 impl FakeSteps {
     pub(super) fn start_attempt(&mut self) {
-        self.begun.clear();
-        self.uncaught.clear();
+        self.reached.clear();
+        self.used.clear();
     }
 
     pub(super) fn preset(&mut self, name: &str, json: String) {
@@ -62,150 +85,214 @@ impl FakeSteps {
         self.steps.push(Step { name: name.into(), value: Some(value), ..Step::default() });
     }
 
-    pub(super) fn start(&mut self, name: &str) -> Result<Started, StepError> {
-        self.check_new(name)?;
-        self.begun.insert(name.into());
-        let step = self.find_or_add(name)?;
-        if let Some(value) = &step.value {
-            return Ok(Started::Finished(value.clone().into_bytes()));
+    pub(super) fn begin(&mut self, name: &str, parent: Option<&str>, is_once: bool, now_ms: u64) -> Result<StepState> {
+        self.reach(name)?;
+        if parent.is_some_and(|parent| self.begun(parent).is_open_once) {
+            return Err(fatal(format!("step `{name}` was refused: a step that runs only once can't contain steps")));
         }
-        if let Some((failure, caught_by)) = step.caught.clone() {
-            return Ok(Started::Failed { failure, caught_by });
+        if let Some(outcome) = self.find(name).and_then(Step::outcome) {
+            self.used.insert(name.into());
+            return Ok(outcome);
         }
-        let interrupted = step.unfinished;
-        step.unfinished += 1;
-        self.catch_failures(name);
-        Ok(Started::Open { interrupted })
+        self.check_history(parent)?;
+        let step = self.find_or_add(name, parent)?;
+        if step.deadline_ms.is_some_and(|due_ms| due_ms > now_ms) {
+            return Ok(StepState::Backoff);
+        }
+        if step.is_open_once && is_once {
+            return Err(fatal(format!(
+                "step `{name}` was interrupted in an earlier attempt, may have had its effects, and must not be repeated; \
+                 if it had none, `jobq retry ID --from {name}` runs it again"
+            )));
+        }
+        step.is_open_once = is_once;
+        self.used.insert(name.into());
+        Ok(StepState::Open)
     }
 
-    /// Stores a step's value. Returns the simulated crash, if the test asked for one at this step.
-    pub(super) fn finish(&mut self, name: &str, value: &[u8]) -> Result<Option<Crash>, StepError> {
-        if !self.begun.contains(name) {
-            return Err(StepError::Invalid(format!("this attempt has not begun a step `{name}`")));
-        }
+    /// Stores the value of a step or wait. Returns the simulated crash, if the test asked for one here.
+    pub(super) fn finish(&mut self, name: &str, value: String) -> Result<Option<Crash>> {
         if value.len() > MAX_VALUE {
-            return Err(StepError::TooLarge(MAX_VALUE as u64));
+            return Err(fatal(format!("step `{name}` would store more than {MAX_VALUE} bytes")));
         }
-        self.store(name, String::from_utf8_lossy(value).into_owned(), 0)
-    }
-
-    pub(super) fn fail(&mut self, name: &str, failure: Failure) -> Result<(), StepError> {
-        self.check_lease()?;
-        // The handler may have forgotten the step.
-        self.find_or_add(name)?;
-        self.uncaught.push((name.into(), failure));
-        Ok(())
-    }
-
-    pub(super) fn retry(&mut self, name: &str) -> Result<(), StepError> {
-        self.check_lease()?;
-        if let Some(step) = self.steps.iter_mut().find(|step| step.name == name) {
-            step.caught = None;
-        }
-        Ok(())
-    }
-
-    /// Returns the index and the value of the wait that earlier attempts have ended first, if any.
-    pub(super) fn replay_waits(&mut self, waits: &[Wait]) -> Result<Option<(usize, String)>, StepError> {
-        let mut names = HashSet::new();
-        let mut ended = Vec::new();
-        for (index, Wait { name, .. }) in waits.iter().enumerate() {
-            self.check_new(name)?;
-            if !names.insert(name) {
-                return Err(StepError::Duplicate);
-            }
-            if let Some(Step { value: Some(value), turn, .. }) = self.steps.iter().find(|step| step.name == *name) {
-                ended.push((*turn, index, value.clone()));
-            }
-        }
-        let Some((_, index, value)) = ended.into_iter().min() else { return Ok(None) };
-        self.begun.insert(waits[index].name.clone());
-        Ok(Some((index, value)))
-    }
-
-    /// Returns the deadline of a wait, which counts from the first call.
-    pub(super) fn begin_wait(&mut self, wait: &Wait, now_ms: u64) -> Result<Option<u64>, StepError> {
-        let limit = match wait.condition {
-            Condition::Sleep(time) => Some(time),
-            Condition::Signal { timeout } => timeout,
-            Condition::Jobs(_) => None,
-        };
-        self.catch_failures(&wait.name);
-        let step = self.find_or_add(&wait.name)?;
-        step.deadline_ms = step.deadline_ms.or(limit.map(|limit| now_ms.saturating_add(milliseconds(limit))));
-        Ok(step.deadline_ms)
-    }
-
-    /// Like `finish`, for the outcome of a wait.
-    pub(super) fn end_wait(&mut self, name: &str, value: String) -> Result<Option<Crash>, StepError> {
-        self.begun.insert(name.into());
-        self.turns += 1;
-        self.store(name, value, self.turns)
-    }
-
-    pub(super) fn forget(&mut self, name: &str) -> Result<(), StepError> {
-        check_name(name)?;
-        self.check_lease()?;
-        self.steps.retain(|step| step.name != name);
-        self.uncaught.retain(|(failed, _)| failed != name);
-        self.begun.remove(name);
-        Ok(())
-    }
-
-    fn store(&mut self, name: &str, value: String, turn: u32) -> Result<Option<Crash>, StepError> {
-        self.check_lease()?;
         if let Some(crash) = self.crash.take_if(|crash| matches!(crash, Crash::In(step) if step == name)) {
             return Ok(Some(crash));
         }
-        let step = self.find_or_add(name)?;
+        self.used.insert(name.into());
+        self.turns += 1;
+        let turn = self.turns;
+        let step = self.begun(name);
         step.value = Some(value);
         step.turn = turn;
         Ok(self.crash.take_if(|crash| matches!(crash, Crash::After(step) if step == name)))
     }
 
-    fn catch_failures(&mut self, caught_by: &str) {
-        for (name, failure) in self.uncaught.drain(..) {
-            if let Some(step) = self.steps.iter_mut().find(|step| step.name == name) {
-                step.caught = Some((failure, caught_by.into()));
+    /// Stores that a try has failed. Returns the failure if it is final.
+    pub(super) fn fail(
+        &mut self,
+        name: &str,
+        mut reason: Reason,
+        retry: Retry,
+        tries: u32,
+        now_ms: u64,
+    ) -> Option<Reason> {
+        let parent = self.begun(name).parent.clone();
+        let siblings = self.count_inside(parent.as_deref());
+        let step = self.begun(name);
+        step.is_open_once = false;
+        if !matches!(retry, Retry::Snooze(_)) {
+            step.failed_tries += 1;
+        }
+        let delay = match retry {
+            Retry::Snooze(delay) => delay.max(MIN_SNOOZE),
+            Retry::After(delay) if step.failed_tries < tries => delay,
+            Retry::Backoff if step.failed_tries < tries => BACKOFF,
+            Retry::After(_) | Retry::Backoff | Retry::Never => {
+                reason.message.truncate(reason.message.floor_char_boundary(MAX_MESSAGE));
+                step.failure = Some(FinalFailure { reason: reason.clone(), siblings });
+                return Some(reason);
+            }
+        };
+        step.deadline_ms = Some(now_ms.saturating_add(milliseconds(delay)));
+        self.used.remove(name);
+        None
+    }
+
+    /// Returns the time until the next try of a step, unless that may begin now. A step that contains steps is never tried
+    /// twice in one attempt.
+    pub(super) fn backoff(&mut self, name: &str, now_ms: u64) -> Option<Duration> {
+        let due_ms = self.begun(name).deadline_ms.unwrap_or_default();
+        if due_ms > now_ms {
+            return Some(Duration::from_millis(due_ms - now_ms));
+        }
+        if self.count_inside(Some(name)) > 0 { Some(MIN_SNOOZE) } else { None }
+    }
+
+    pub(super) fn patched(&mut self, id: &str, parent: Option<&str>) -> bool {
+        if self.taken_patches.contains(id) {
+            return true;
+        }
+        if self.skipped_patches.contains(id) || self.first_unreached(parent).is_some() {
+            self.skipped_patches.insert(id.into());
+            return false;
+        }
+        self.taken_patches.insert(id.into());
+        true
+    }
+
+    /// Gives new tries to the failed steps after which no step or wait has begun.
+    pub(super) fn reopen_last_failures(&mut self) {
+        for index in 0..self.steps.len() {
+            let siblings = self.count_inside(self.steps[index].parent.as_deref());
+            let step = &mut self.steps[index];
+            if step.failure.take_if(|failure| failure.siblings == siblings).is_some() {
+                step.failed_tries = 0;
             }
         }
     }
 
-    fn find_or_add(&mut self, name: &str) -> Result<&mut Step, StepError> {
-        let position = match self.steps.iter().position(|step| step.name == name) {
-            Some(position) => position,
-            None if self.steps.len() >= MAX_STEPS as usize => return Err(StepError::TooMany(MAX_STEPS)),
-            None => {
-                self.steps.push(Step { name: name.into(), ..Step::default() });
-                self.steps.len() - 1
+    /// Returns the index and the value of the wait that earlier attempts have ended first, if any.
+    pub(super) fn replay_waits(&mut self, waits: &[Wait]) -> Result<Option<(usize, String)>> {
+        let mut names = HashSet::new();
+        let mut ended = Vec::new();
+        for (index, Wait { name, .. }) in waits.iter().enumerate() {
+            self.reach(name)?;
+            if !names.insert(name) {
+                return Err(duplicate(name));
             }
+            if let Some(Step { value: Some(value), turn, .. }) = self.find(name) {
+                ended.push((*turn, index, value.clone()));
+            }
+        }
+        let Some((_, index, value)) = ended.into_iter().min() else { return Ok(None) };
+        self.used.insert(waits[index].name.clone());
+        Ok(Some((index, value)))
+    }
+
+    /// Returns the deadline of a wait, which counts from the first call.
+    pub(super) fn begin_wait(&mut self, wait: &Wait, now_ms: u64) -> Result<Option<u64>> {
+        let limit = match wait.condition {
+            Condition::Sleep(time) => Some(time),
+            Condition::Signal { timeout } => timeout,
+            Condition::Jobs(_) | Condition::Backoff => None,
         };
-        Ok(&mut self.steps[position])
+        let step = self.find_or_add(&wait.name, None)?;
+        step.deadline_ms = step.deadline_ms.or(limit.map(|limit| now_ms.saturating_add(milliseconds(limit))));
+        Ok(step.deadline_ms)
     }
 
-    fn check_new(&self, name: &str) -> Result<(), StepError> {
-        check_name(name)?;
-        self.check_lease()?;
-        if self.begun.contains(name) { Err(StepError::Duplicate) } else { Ok(()) }
-    }
-
-    fn check_lease(&self) -> Result<(), StepError> {
-        if self.lease_lost { Err(StepError::LeaseLost) } else { Ok(()) }
+    /// Fails unless this attempt has reached everything that is recorded directly inside `parent`.
+    pub(super) fn check_history(&self, parent: Option<&str>) -> Result<()> {
+        let Some(Step { name, .. }) = self.first_unreached(parent) else { return Ok(()) };
+        Err(retry(format!(
+            "the replay has left its history: it didn't reach `{name}`, which an earlier attempt recorded; \
+             restore the old code, or guard the change with `patched`"
+        )))
     }
 
     pub(super) fn finished(&self) -> Vec<(String, String)> {
         self.steps.iter().filter_map(|step| Some((step.name.clone(), step.value.clone()?))).collect()
     }
+
+    fn first_unreached(&self, parent: Option<&str>) -> Option<&Step> {
+        self.steps.iter().find(|step| step.parent.as_deref() == parent && !self.reached.contains(&step.name))
+    }
+
+    fn reach(&mut self, name: &str) -> Result<()> {
+        check_name(name)?;
+        if self.lease_lost {
+            return Err(retry(format!("this attempt no longer owns its job; step `{name}` was not stored")));
+        }
+        if self.used.contains(name) {
+            return Err(duplicate(name));
+        }
+        self.reached.insert(name.into());
+        Ok(())
+    }
+
+    fn count_inside(&self, parent: Option<&str>) -> usize {
+        self.steps.iter().filter(|step| step.parent.as_deref() == parent).count()
+    }
+
+    fn find(&self, name: &str) -> Option<&Step> {
+        self.steps.iter().find(|step| step.name == name)
+    }
+
+    fn begun(&mut self, name: &str) -> &mut Step {
+        self.steps.iter_mut().find(|step| step.name == name).expect("the SDK begins a step before it ends it")
+    }
+
+    fn find_or_add(&mut self, name: &str, parent: Option<&str>) -> Result<&mut Step> {
+        if self.find(name).is_none() {
+            if self.steps.len() >= MAX_STEPS {
+                return Err(fatal(format!("step `{name}` exceeds the limit: a job has at most {MAX_STEPS} steps")));
+            }
+            self.steps.push(Step { name: name.into(), parent: parent.map(str::to_owned), ..Step::default() });
+        }
+        Ok(self.begun(name))
+    }
 }
 
-fn check_name(name: &str) -> Result<(), StepError> {
-    match name.len() {
-        0 => Err(StepError::Invalid("the name of the step is empty".into())),
-        len if len > MAX_NAME => {
-            Err(StepError::Invalid(format!("the name of the step has {len} bytes, more than {MAX_NAME}")))
+impl Step {
+    fn outcome(&self) -> Option<StepState> {
+        if let Some(value) = &self.value {
+            return Some(StepState::Finished(value.clone().into_bytes()));
         }
-        _ => Ok(()),
+        self.failure.as_ref().map(|failure| StepState::Failed(failure.reason.clone()))
     }
+}
+
+fn duplicate(name: &str) -> Error {
+    fatal(format!("step `{name}` was used twice in this attempt; give each its own name, in a loop with step_n"))
+}
+
+fn check_name(name: &str) -> Result<()> {
+    let problem = match name.len() {
+        0 => "is empty".to_owned(),
+        len if len > MAX_NAME => format!("has {len} bytes, more than {MAX_NAME}"),
+        _ => return Ok(()),
+    };
+    Err(fatal(format!("step `{name}` was refused: the name of the step {problem}")))
 }
 
 impl fmt::Display for Crash {

@@ -6,8 +6,8 @@ use serde_json::Value;
 
 use super::Fake;
 use super::follow_ups::FakeFollowUps;
+use crate::error::{Result, fatal};
 use crate::json::ToJson;
-use crate::step::StepError;
 use crate::wait::{Condition, FinalStatus, FinishedJob, Outcome, Wait};
 
 const MAX_IDS: usize = 10_000;
@@ -28,7 +28,7 @@ pub(super) struct FakeWaits {
 
 impl FakeWaits {
     /// Fails if the host would refuse to wait for the jobs of `waits`.
-    pub(super) fn check(&self, waits: &[Wait], follow_ups: &FakeFollowUps) -> Result<(), StepError> {
+    pub(super) fn check(&self, waits: &[Wait], follow_ups: &FakeFollowUps) -> Result<()> {
         let mut ids = Vec::new();
         for wait in waits {
             if let Condition::Jobs(awaited) = &wait.condition {
@@ -36,7 +36,7 @@ impl FakeWaits {
             }
         }
         if ids.len() > MAX_IDS {
-            return Err(StepError::Invalid(format!(
+            return Err(fatal(format!(
                 "can't wait for {} jobs at once; split them into waits of {MAX_IDS}, one after the other",
                 ids.len()
             )));
@@ -44,7 +44,7 @@ impl FakeWaits {
         let Some(id) = ids.iter().find(|id| !self.parents.contains(**id) && !follow_ups.is_child(id)) else {
             return Ok(());
         };
-        Err(StepError::Invalid(if follow_ups.is_pending(id) {
+        Err(fatal(if follow_ups.is_pending(id) {
             format!(
                 "job `{id}` isn't committed yet; enqueue it inside a step, and wait for it after that step has finished"
             )
@@ -56,7 +56,7 @@ impl FakeWaits {
     /// If the signal has arrived or the jobs have finished, returns the outcome and the value of the wait's step.
     pub(super) fn event(&self, wait: &Wait) -> Option<(Outcome, String)> {
         match &wait.condition {
-            Condition::Sleep(_) => None,
+            Condition::Sleep(_) | Condition::Backoff => None,
             Condition::Signal { .. } => {
                 let json = self.signals.get(&wait.name)?.as_ref()?;
                 Some((Outcome::Signal(json.clone()), format!(r#"{{"signal":{json}}}"#)))
@@ -74,23 +74,23 @@ impl FakeWaits {
     }
 
     /// Returns the outcome of a wait for which an earlier attempt stored `value`.
-    pub(super) fn replay(&self, wait: &Wait, value: &str) -> Result<Outcome, StepError> {
+    pub(super) fn replay(&self, wait: &Wait, value: &str) -> Result<Outcome> {
         let expected = match (&wait.condition, self.event(wait)) {
             (_, Some((outcome, stored))) if stored == value => return Ok(outcome),
             (Condition::Sleep(_), _) if value.parse::<u64>().is_ok() => return Ok(Outcome::Elapsed),
             (Condition::Signal { .. }, _) if value == TIMED_OUT => return Ok(Outcome::TimedOut),
-            (Condition::Sleep(_), _) => "a sleep",
+            (Condition::Sleep(_) | Condition::Backoff, _) => "a sleep",
             (Condition::Signal { .. }, _) => "a wait for a signal",
             (Condition::Jobs(_), _) => "a wait for the same jobs in the same order",
         };
-        Err(StepError::Invalid(format!("an earlier attempt used this name for a step that isn't {expected}")))
+        Err(fatal(format!("`{}`: an earlier attempt used this name for a step that isn't {expected}", wait.name)))
     }
 }
 
 /// Returns the outcome and the value of a wait that has reached its deadline.
 pub(super) fn expired(wait: &Wait, deadline_ms: u64) -> (Outcome, String) {
     match wait.condition {
-        Condition::Sleep(_) => (Outcome::Elapsed, deadline_ms.to_string()),
+        Condition::Sleep(_) | Condition::Backoff => (Outcome::Elapsed, deadline_ms.to_string()),
         Condition::Signal { .. } | Condition::Jobs(_) => (Outcome::TimedOut, TIMED_OUT.into()),
     }
 }
