@@ -21,7 +21,8 @@ const (
 	KindSnooze
 )
 
-// Answer is an error that says what happens to the job. It may be wrapped in other errors.
+// Answer is an error that says what happens to the job. It may be wrapped in other errors. Inside a step, it does to
+// that step's try what it would do to the attempt.
 type Answer struct {
 	Kind    Kind
 	Message string
@@ -57,9 +58,12 @@ func Snooze(delay time.Duration) error {
 	return Answer{Kind: KindSnooze, After: delay}
 }
 
-// AnswerOf returns what an error means for the job: an Answer, HTTPError or StepError in its chain determines the
-// outcome, and any other error is retried.
+// AnswerOf returns what an error means for the job. A *StepFailed is fatal, unless it is wrapped. An Answer or HTTPError
+// in the chain determines the outcome, and any other error is retried.
 func AnswerOf(err error) Answer {
+	if _, ok := err.(*StepFailed); ok {
+		return Answer{Kind: KindFatal, Message: err.Error()}
+	}
 	var found interface {
 		error
 		answer() Answer

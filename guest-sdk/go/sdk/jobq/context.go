@@ -22,11 +22,9 @@ type Job struct {
 // cancelled.
 type Context struct {
 	Host
-	job      Job
-	owners   owners
-	failures failures
-	path     path
-	turns    turns
+	job       Job
+	owners    owners
+	scheduler *scheduler
 
 	cancellation context.Context
 	cancel       context.CancelFunc
@@ -35,13 +33,17 @@ type Context struct {
 
 // NewContext returns the attempt of a job that runs on this host. Call it on the goroutine that runs the handler.
 func NewContext(job Job, host Host) *Context {
-	ctx := &Context{Host: host, job: job}
+	ctx := &Context{Host: host, job: job, scheduler: newScheduler(host)}
 	ctx.cancellation, ctx.cancel = context.WithCancel(context.Background())
 	ctx.owners.enter("")
 	return ctx
 }
 
 var _ context.Context = (*Context)(nil)
+
+// Settle reports that the handler has returned, and waits for the steps that are still running. Attempt and the bindings
+// call it; handlers don't.
+func (ctx *Context) Settle() { ctx.scheduler.end() }
 
 // Job returns the job.
 func (ctx *Context) Job() Job { return ctx.job }

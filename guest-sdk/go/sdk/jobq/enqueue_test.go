@@ -1,7 +1,6 @@
 package jobq
 
 import (
-	"errors"
 	"slices"
 	"strings"
 	"sync"
@@ -37,7 +36,7 @@ func TestJobsBelongToTheStepOfTheirGoroutine(t *testing.T) {
 		var begun, enqueued, steps sync.WaitGroup
 		begun.Add(2)
 		enqueued.Add(3)
-		for name, failure := range map[string]error{"finished": nil, "failed": errors.New("failed")} {
+		for name, failure := range map[string]error{"finished": nil, "failed": Fatal("failed")} {
 			steps.Go(func() {
 				_, _ = Step(ctx, name, func() (any, error) {
 					begun.Done()

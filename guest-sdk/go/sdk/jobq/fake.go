@@ -14,8 +14,10 @@ import (
 //	fake := &jobq.Fake{}
 //	result, err := jobq.Attempt(fake, handler.Handle, handler.Payload{})
 //
-// It keeps the steps of the job, so that another Attempt resumes where the previous one ended.
+// It keeps the steps of the job, so that another Attempt resumes where the previous one ended. A step that fails
+// ends the attempt with a snooze for its backoff, which is one second, and the next Attempt tries it again.
 type Fake struct {
+	// JobInfo is the job. Its MaxAttempts, 3 by default, is also how often a step is tried.
 	JobInfo Job
 	// Clock is the current time; by default, it is real. A snooze advances it.
 	Clock     time.Time
@@ -30,36 +32,34 @@ type Fake struct {
 	// What the handler did.
 	Shown    []string
 	Requests []Request
+	// Warnings are what the SDK has logged, such as the failed tries of steps.
+	Warnings []string
 	// FollowUps are the committed jobs: those of finished steps and completed attempts.
 	FollowUps []FollowUp
 	// FollowUpIDs are their ids, in the same order.
 	FollowUpIDs []string
-	// Steps are the values of the finished steps, as JSON.
+	// Steps are the values of the finished steps, as JSON. The handler must reach those that a test adds.
 	Steps map[string]string
 	// WaitingFor is the name of the wait that ended the last attempt, or empty. Of several, it is the first that isn't
 	// a sleep. Such an attempt ends with a snooze that doesn't advance the Clock. SendSignal, TimeOut and FinishJob supply
 	// the outcome. In a race, signals and jobs win in the order of the list, and then the earliest deadline.
 	WaitingFor string
 
-	mutex       sync.Mutex
-	enqueued    int
-	interrupted map[string]uint32
-	caught      map[string]CaughtFailure
-	waits       fakeWaits
-	// history holds the names of the waits and the ordered steps, in the order in which they ended.
+	mutex    sync.Mutex
+	enqueued int
+	begun    map[string]*fakeStep
+	patches  map[string]bool
+	waits    fakeWaits
+	// history holds the names of the steps and waits, in the order in which they ended.
 	history []string
 }
 
 // ErrCrash is the error of an attempt that ended because of CrashAfter or CrashIn.
 var ErrCrash = errors.New("the attempt crashed, as the test asked for")
 
-// unwindTimeout is how long Attempt waits for a handler that was ended from another of its goroutines. The handler may
-// be waiting for that goroutine forever.
-const unwindTimeout = time.Second
-
 // Attempt runs the next attempt of the job.
 //
-// A sleep, wait or crash ends the attempt whatever the handler does, and nothing is recorded after it. Unlike on the
+// A wait, a refusal or a crash ends the attempt whatever the handler does, and nothing is recorded after it. Unlike on the
 // real host, deferred calls still run, so that they release the locks that the next attempt needs.
 func Attempt[P, R any](fake *Fake, handle func(*Context, P) (R, error), payload P) (R, error) {
 	type outcome struct {
@@ -68,7 +68,9 @@ func Attempt[P, R any](fake *Fake, handle func(*Context, P) (R, error), payload 
 		returned bool
 		panicked string
 	}
-	host := &fakeHost{Fake: fake, stopped: make(chan struct{})}
+	host := fake.newHost()
+	host.stopped = make(chan struct{})
+	contexts := make(chan *Context, 1)
 	done := make(chan outcome, 1)
 	go func() {
 		var handled outcome
@@ -78,23 +80,28 @@ func Attempt[P, R any](fake *Fake, handle func(*Context, P) (R, error), payload 
 			}
 			done <- handled
 		}()
-		host.fakeGoroutines = watchGoroutines()
-		ctx := NewContext(fake.nextAttempt(), host)
+		ctx := NewContext(host.job(), host)
+		contexts <- ctx
 		handled.result, handled.err = handle(ctx, payload)
-		handled.err = ctx.Settle(handled.err)
+		ctx.Settle()
 		handled.returned = true
 	}()
 
+	ctx := <-contexts
 	var handled outcome
 	select {
 	case handled = <-done:
 	case <-host.stopped:
+	}
+	reason := host.finish(handled.returned, handled.err)
+	close(ctx.scheduler.abandoned)
+	if reason != nil {
+		// The handler may be waiting forever for a goroutine that has ended.
+		host.AwaitIdle()
 		select {
 		case <-done:
-		case <-time.After(unwindTimeout):
+		default:
 		}
-	}
-	if reason := host.finish(handled.returned, handled.err); reason != nil {
 		var none R
 		return none, reason
 	}
@@ -109,19 +116,10 @@ func Attempt[P, R any](fake *Fake, handle func(*Context, P) (R, error), payload 
 }
 
 // Context returns the next attempt, for code that doesn't fit Attempt. Jobs that are enqueued outside steps are
-// committed at once, and a sleep, wait or crash that ends the attempt panics.
+// committed at once, and whatever would end the attempt, such as a sleep, panics.
 func (fake *Fake) Context() *Context {
-	return NewContext(fake.nextAttempt(), &fakeHost{Fake: fake, fakeGoroutines: watchGoroutines()})
-}
-
-func (fake *Fake) nextAttempt() Job {
-	if fake.JobInfo.ID == "" {
-		fake.JobInfo.ID = "0193a5c2-7f3b-7c1e-9d0a-3f6b8c2d4e10"
-	}
-	fake.WaitingFor = ""
-	fake.JobInfo.Attempt++
-	fake.JobInfo.MaxAttempts = max(fake.JobInfo.MaxAttempts, fake.JobInfo.Attempt)
-	return fake.JobInfo
+	host := fake.newHost()
+	return NewContext(host.job(), host)
 }
 
 // Now returns Clock, or the real time if it is zero.

@@ -6,8 +6,8 @@ import (
 	"time"
 )
 
-// maxYield keeps a goroutine that never blocks from stopping the others.
-const maxYield = 100 * time.Millisecond
+// lookInterval is the pause between two looks at the goroutines. It only saves processor time.
+const lookInterval = 50 * time.Microsecond
 
 // fakeGoroutines watches the goroutines of one attempt. Unlike in the sandbox, they run in parallel, and share the
 // process with those of the test.
@@ -16,39 +16,25 @@ type fakeGoroutines struct {
 	strangers map[string]bool
 }
 
-// watchGoroutines must be called on the goroutine that runs the handler.
+// watchGoroutines watches the caller, and the goroutines that start from now on.
 func watchGoroutines() fakeGoroutines {
 	return fakeGoroutines{strangers: otherGoroutines()}
 }
 
-func (goroutines fakeGoroutines) Goroutines() int {
-	others, _ := goroutines.count()
-	return others + 1
-}
-
-func (goroutines fakeGoroutines) Yield() {
-	deadline := time.Now().Add(maxYield)
-	for time.Now().Before(deadline) {
-		runtime.Gosched()
-		if _, busy := goroutines.count(); busy == 0 {
-			return
-		}
-		time.Sleep(50 * time.Microsecond)
+func (goroutines fakeGoroutines) AwaitIdle() {
+	runtime.Gosched()
+	for goroutines.isAnyBusy() {
+		time.Sleep(lookInterval)
 	}
 }
 
-// count returns how many other goroutines the attempt has, and how many of those aren't blocked.
-func (goroutines fakeGoroutines) count() (others, busy int) {
+func (goroutines fakeGoroutines) isAnyBusy() bool {
 	for id, isBusy := range otherGoroutines() {
-		if _, isStranger := goroutines.strangers[id]; isStranger {
-			continue
-		}
-		others++
-		if isBusy {
-			busy++
+		if _, isStranger := goroutines.strangers[id]; isBusy && !isStranger {
+			return true
 		}
 	}
-	return others, busy
+	return false
 }
 
 // otherGoroutines returns the ids of all goroutines but the caller, and whether each is busy.
@@ -65,12 +51,13 @@ func otherGoroutines() map[string]bool {
 
 // isBlocked is false for a goroutine that waits only for the runtime, such as for the garbage collector.
 func isBlocked(state string) bool {
-	for _, prefix := range []string{"chan ", "select", "sleep", "sync.", "IO wait"} {
+	for _, prefix := range []string{"chan ", "select", "sleep", "sync.", "IO wait", "coroutine"} {
 		if strings.HasPrefix(state, prefix) {
 			return true
 		}
 	}
-	return false
+	// The goroutine that receives the process's signals is in a system call forever.
+	return strings.Contains(state, "os/signal.signal_recv(")
 }
 
 func allStacks() string {

@@ -4,32 +4,73 @@ import (
 	"cmp"
 	"fmt"
 	"runtime"
-	"slices"
 	"time"
 )
 
-// The limits of the real host.
-const (
-	maxStepValue = 512 << 10
-	maxFollowUps = 10_000
-)
+// maxFollowUps is the most jobs that the real host lets one attempt enqueue.
+const maxFollowUps = 10_000
 
 // fakeHost is one attempt on a Fake. The mutex of the Fake also guards these fields.
 type fakeHost struct {
 	*Fake
 	fakeGoroutines
-	begun map[string]bool
-	// uncaught holds the failures of this attempt that the handler hasn't moved past.
-	uncaught map[string]StepFailure
+	started time.Time
+	// maxAttempts is the default number of tries of a step.
+	maxAttempts uint32
+	// reached holds the names that this attempt has reached.
+	reached map[string]bool
+	// used holds the names that it can't use again: its running steps, and the steps and waits that it has seen end.
+	used map[string]bool
+	// postponed holds the steps whose next try has to wait for the next attempt, because they contain steps.
+	postponed map[string]bool
 	// followUps is the number of jobs that this attempt has enqueued.
 	followUps int
 	// uncommitted holds the jobs of each open step, and under "" those of the attempt.
 	uncommitted map[string][]fakeFollowUp
 
-	// stopped is closed when a sleep, wait or crash ends the attempt, for stopReason. It is nil outside Attempt.
+	// stopped is closed when a wait, a refusal or a crash ends the attempt, for stopReason. It is nil outside Attempt.
 	stopped    chan struct{}
 	stopReason error
 	ended      bool
+}
+
+// newHost begins the next attempt of the job.
+func (fake *Fake) newHost() *fakeHost {
+	fake.mutex.Lock()
+	defer fake.mutex.Unlock()
+	fake.JobInfo.ID = cmp.Or(fake.JobInfo.ID, "0193a5c2-7f3b-7c1e-9d0a-3f6b8c2d4e10")
+	fake.JobInfo.MaxAttempts = cmp.Or(fake.JobInfo.MaxAttempts, 3)
+	fake.JobInfo.Attempt++
+	fake.WaitingFor = ""
+	// The test may have added steps.
+	for name := range fake.Steps {
+		fake.begun = withFirst(fake.begun, name, &fakeStep{})
+	}
+	return &fakeHost{
+		Fake:           fake,
+		fakeGoroutines: watchGoroutines(),
+		started:        time.Now(),
+		maxAttempts:    fake.JobInfo.MaxAttempts,
+		reached:        map[string]bool{},
+		used:           map[string]bool{},
+		postponed:      map[string]bool{},
+	}
+}
+
+// job returns the job as this attempt sees it. A test may run more attempts than the job has.
+func (host *fakeHost) job() Job {
+	job := host.JobInfo
+	job.MaxAttempts = max(job.MaxAttempts, job.Attempt)
+	return job
+}
+
+// nowMs is the time for waits and backoffs, in milliseconds since the Unix epoch. It stands still during an attempt, so
+// that a test doesn't depend on how fast it runs.
+func (host *fakeHost) nowMs() int64 {
+	if host.Clock.IsZero() {
+		return host.started.UnixMilli()
+	}
+	return host.Clock.UnixMilli()
 }
 
 type fakeFollowUp struct {
@@ -74,77 +115,9 @@ func (host *fakeHost) EnqueueIn(step string, job FollowUp) (string, error) {
 	return id, nil
 }
 
-func (host *fakeHost) BeginStep(name string) (Started, *StepError) {
+func (host *fakeHost) Warn(message string) {
 	defer host.lock()()
-	if failure := host.checkNew(name); failure != nil {
-		return Started{}, failure
-	}
-	host.begun = with(host.begun, name, true)
-	if value, ok := host.Steps[name]; ok {
-		return Started{Value: []byte(value)}, nil
-	}
-	if caught, ok := host.caught[name]; ok {
-		return Started{Failure: &caught}, nil
-	}
-	interrupted := host.interrupted[name]
-	host.interrupted = with(host.interrupted, name, interrupted+1)
-	host.catchFailures(name)
-	return Started{Interrupted: interrupted}, nil
-}
-
-func (host *fakeHost) FinishStep(name string, value []byte, isOrdered bool) *StepError {
-	defer host.lock()()
-	if !host.begun[name] {
-		return invalid("it was not begun")
-	}
-	if len(value) > maxStepValue {
-		return &StepError{Kind: StepTooLarge, Limit: maxStepValue}
-	}
-	if isOrdered {
-		host.history = append(host.history, name)
-	}
-	host.store(name, string(value))
-	return nil
-}
-
-func (host *fakeHost) FailStep(name string, failure StepFailure, isOrdered bool) *StepError {
-	defer host.lock()()
-	if isOrdered {
-		host.history = append(host.history, name)
-	}
-	host.uncaught = with(host.uncaught, name, failure)
-	delete(host.uncommitted, name)
-	return nil
-}
-
-func (host *fakeHost) StepHistory() ([]string, *StepError) {
-	defer host.lock()()
-	// A crash may have kept a value from being stored, and a failure counts only if it was caught.
-	host.history = slices.DeleteFunc(host.history, func(name string) bool {
-		_, isFinished := host.Steps[name]
-		_, isCaught := host.caught[name]
-		return !isFinished && !isCaught
-	})
-	return slices.Clone(host.history), nil
-}
-
-func (host *fakeHost) RetryStep(name string) *StepError {
-	defer host.lock()()
-	delete(host.caught, name)
-	return nil
-}
-
-func (host *fakeHost) ForgetStep(name string) *StepError {
-	defer host.lock()()
-	delete(host.begun, name)
-	delete(host.uncommitted, name)
-	delete(host.Steps, name)
-	delete(host.interrupted, name)
-	delete(host.uncaught, name)
-	delete(host.caught, name)
-	delete(host.waits.deadlines, name)
-	host.history = slices.DeleteFunc(host.history, func(ended string) bool { return ended == name })
-	return nil
+	host.Warnings = append(host.Warnings, message)
 }
 
 // lock locks the Fake and returns the function that unlocks it. If the attempt has ended, it ends the goroutine
@@ -158,32 +131,6 @@ func (host *fakeHost) lock() (unlock func()) {
 	return host.mutex.Unlock
 }
 
-func (host *fakeHost) checkNew(name string) *StepError {
-	if name == "" || len(name) > 128 {
-		return invalid("its name must have 1 to 128 bytes")
-	}
-	if host.begun[name] {
-		return &StepError{Kind: StepDuplicate}
-	}
-	return nil
-}
-
-// catchFailures records that the handler has moved past its failures, to this step or wait.
-func (host *fakeHost) catchFailures(caughtBy string) {
-	for name, failure := range host.uncaught {
-		host.caught = with(host.caught, name, CaughtFailure{failure, caughtBy})
-	}
-	clear(host.uncaught)
-}
-
-func (host *fakeHost) store(step, value string) {
-	host.crashAt(host.CrashIn, step)
-	host.Steps = with(host.Steps, step, value)
-	delete(host.interrupted, step)
-	host.commit(step)
-	host.crashAt(host.CrashAfter, step)
-}
-
 func (host *fakeHost) commit(step string) {
 	for _, job := range host.uncommitted[step] {
 		host.FollowUps = append(host.FollowUps, job.FollowUp)
@@ -191,13 +138,6 @@ func (host *fakeHost) commit(step string) {
 		host.waits.awaitable = with(host.waits.awaitable, job.id, step != "")
 	}
 	delete(host.uncommitted, step)
-}
-
-func (host *fakeHost) crashAt(wanted, step string) {
-	if step == wanted {
-		host.CrashAfter, host.CrashIn = "", ""
-		host.stop(ErrCrash)
-	}
 }
 
 // stop ends the attempt and the calling goroutine. Unlike a panic, that can't be recovered from.
@@ -215,6 +155,9 @@ func (host *fakeHost) finish(returned bool, err error) (stopReason error) {
 	host.mutex.Lock()
 	defer host.mutex.Unlock()
 	host.ended = true
+	if name := host.unreached(""); name != "" && returned && err == nil && host.stopReason == nil {
+		host.stopReason = leftHistory(name)
+	}
 	if err = cmp.Or(host.stopReason, err); returned && err == nil {
 		host.commit("")
 	} else if err != nil && AnswerOf(err).Kind == KindSnooze && host.WaitingFor == "" {

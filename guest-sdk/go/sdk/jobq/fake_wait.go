@@ -16,6 +16,8 @@ const (
 	maxSnooze = 366 * 24 * time.Hour
 	// never is the deadline of such a wait.
 	never = math.MaxInt64
+	// fakePollInterval is how soon a wait notices what the test does while a step is running.
+	fakePollInterval = 10 * time.Millisecond
 )
 
 // fakeWaits holds what a fake job can wait for, and the state of its waits.
@@ -64,74 +66,74 @@ func (fake *Fake) FinishJob(job FinishedJob[any]) {
 	fake.waits.finished = withFirst(fake.waits.finished, job.ID, finished)
 }
 
-func (host *fakeHost) SleepStep(name string, duration time.Duration) {
-	if _, failure := host.FirstStep([]Wait{After(name, duration)}); failure != nil {
-		defer host.lock()()
-		host.stop(failure.of(name))
+func (host *fakeHost) AwaitWaits(waits []Wait) WaitOutcome {
+	defer host.lock()()
+	outcome := host.poll(waits)
+	if outcome == nil {
+		host.suspend(waits)
 	}
+	return *outcome
 }
 
-func (host *fakeHost) FirstStep(waits []Wait) (WaitOutcome, *StepError) {
+func (host *fakeHost) PollWaits(waits []Wait) (*WaitOutcome, time.Duration) {
 	defer host.lock()()
-	if failure := host.checkWaits(waits); failure != nil {
-		return WaitOutcome{}, failure
-	}
+	return host.poll(waits), fakePollInterval
+}
+
+// poll returns the first wait that is over, or nil.
+func (host *fakeHost) poll(waits []Wait) *WaitOutcome {
+	host.checkWaits(waits)
 	index := host.firstStored(waits)
 	if index < 0 {
-		host.catchFailures(waits[0].Name)
+		host.checkHistory("")
 		var value string
-		index, value = host.firstOver(waits)
-		host.history = append(host.history, waits[index].Name)
+		if index, value = host.firstOver(waits); index < 0 {
+			return nil
+		}
+		if waits[index].Kind == WaitBackoff {
+			return &WaitOutcome{Index: index}
+		}
 		host.store(waits[index].Name, value)
 	}
 	wait := waits[index]
-	host.begun = with(host.begun, wait.Name, true)
+	host.used[wait.Name] = true
 	outcome, ok := decodeWait(wait, host.Steps[wait.Name])
 	if !ok {
-		return WaitOutcome{}, invalid("an earlier attempt used this name for a different step or wait")
+		host.refuse(wait.Name, "an earlier attempt used this name for a different step or wait")
 	}
 	outcome.Index = index
-	return outcome, nil
+	return &outcome
 }
 
-func (host *fakeHost) checkWaits(waits []Wait) *StepError {
-	if len(waits) == 0 {
-		return invalid("there is nothing to wait for")
-	}
+func (host *fakeHost) checkWaits(waits []Wait) {
 	names := map[string]bool{}
-	var ids []string
+	awaitedJobs := 0
 	for _, wait := range waits {
-		if failure := host.checkNew(wait.Name); failure != nil {
-			return failure
-		}
+		host.reachUnused(wait.Name)
 		if names[wait.Name] {
-			return &StepError{Kind: StepDuplicate}
+			host.refuseDuplicate(wait.Name)
 		}
 		names[wait.Name] = true
-		ids = append(ids, wait.IDs...)
-	}
-	if len(ids) > maxAwaitedJobs {
-		return invalid("can't wait for %d jobs at once; split them into waits of %d", len(ids), maxAwaitedJobs)
-	}
-	for _, id := range ids {
-		if failure := host.checkAwaitable(id); failure != nil {
-			return failure
+		if awaitedJobs += len(wait.IDs); awaitedJobs > maxAwaitedJobs {
+			host.refuse(wait.Name, "can't wait for %d jobs at once; split them into waits of %d", awaitedJobs, maxAwaitedJobs)
+		}
+		for _, id := range wait.IDs {
+			host.checkAwaitable(wait.Name, id)
 		}
 	}
-	return nil
 }
 
-func (host *fakeHost) checkAwaitable(id string) *StepError {
+func (host *fakeHost) checkAwaitable(wait, id string) {
 	if host.waits.awaitable[id] {
-		return nil
+		return
 	}
 	for _, jobs := range host.uncommitted {
 		if slices.ContainsFunc(jobs, func(job fakeFollowUp) bool { return job.id == id }) {
-			return invalid("job `%s` isn't committed yet; enqueue it inside a step, and wait for it after that "+
+			host.refuse(wait, "job `%s` isn't committed yet; enqueue it inside a step, and wait for it after that "+
 				"step has finished", id)
 		}
 	}
-	return invalid("job `%s` is not a child or a dependency of this job", id)
+	host.refuse(wait, "job `%s` is not a child or a dependency of this job", id)
 }
 
 // firstStored returns the index of the wait that earlier attempts have ended first, or -1.
@@ -146,14 +148,13 @@ func (host *fakeHost) firstStored(waits []Wait) int {
 	return first
 }
 
-// firstOver begins the waits, and returns the index and the value of the first that is over. If none is, it ends the
-// attempt.
+// firstOver begins the waits, and returns the index and the value of the first that is over, or -1.
 func (host *fakeHost) firstOver(waits []Wait) (int, string) {
-	now := host.Now().UnixMilli()
-	deadlines := make([]int64, len(waits))
-	for index, wait := range waits {
-		deadlines[index] = host.deadline(wait, now)
+	now := host.nowMs()
+	for _, wait := range waits {
+		host.record(wait.Name, "")
 	}
+	deadlines := host.deadlines(waits, now)
 	for index, wait := range waits {
 		if event := host.event(wait); event != nil {
 			return index, string(mustMarshal(event))
@@ -161,23 +162,45 @@ func (host *fakeHost) firstOver(waits []Wait) (int, string) {
 	}
 	earliest := slices.Min(deadlines)
 	if earliest > now {
-		if index := slices.IndexFunc(waits, func(wait Wait) bool { return wait.Kind != WaitSleep }); index >= 0 {
-			host.WaitingFor = waits[index].Name
-		}
-		if earliest == never {
-			host.stop(Snooze(maxSnooze))
-		}
-		host.stop(Snooze(time.Duration(earliest-now) * time.Millisecond))
+		return -1, ""
 	}
 	index := slices.Index(deadlines, earliest)
-	if waits[index].Kind == WaitSleep {
-		return index, strconv.FormatInt(earliest, 10)
+	if waits[index].Kind == WaitSignal {
+		return index, timedOut
 	}
-	return index, timedOut
+	return index, strconv.FormatInt(earliest, 10)
+}
+
+// suspend ends the attempt with a snooze until the earliest deadline.
+func (host *fakeHost) suspend(waits []Wait) {
+	isForEvent := func(wait Wait) bool { return wait.Kind == WaitSignal || wait.Kind == WaitJobs }
+	if index := slices.IndexFunc(waits, isForEvent); index >= 0 {
+		host.WaitingFor = waits[index].Name
+	}
+	now := host.nowMs()
+	earliest := slices.Min(host.deadlines(waits, now))
+	if earliest == never {
+		host.stop(Snooze(maxSnooze))
+	}
+	host.stop(Snooze(time.Duration(earliest-now) * time.Millisecond))
+}
+
+func (host *fakeHost) deadlines(waits []Wait, now int64) []int64 {
+	deadlines := make([]int64, len(waits))
+	for index, wait := range waits {
+		deadlines[index] = host.deadline(wait, now)
+	}
+	return deadlines
 }
 
 // deadline returns when a wait expires. That counts from the first call.
 func (host *fakeHost) deadline(wait Wait, now int64) int64 {
+	if wait.Kind == WaitBackoff && host.postponed[wait.Name] {
+		return max(host.begun[wait.Name].nextTryMs, now+minSnooze.Milliseconds())
+	}
+	if wait.Kind == WaitBackoff {
+		return host.begun[wait.Name].nextTryMs
+	}
 	hasDeadline := wait.Kind == WaitSleep || wait.Duration != 0
 	if value, ok := host.waits.signals[wait.Name]; ok && value == nil {
 		if !hasDeadline {
@@ -240,10 +263,6 @@ func decodeWait(wait Wait, value string) (WaitOutcome, bool) {
 	}
 	hasID := func(job FinishedJob[json.RawMessage], id string) bool { return job.ID == id }
 	return WaitOutcome{Jobs: event.Jobs}, event.Jobs != nil && slices.EqualFunc(event.Jobs, wait.IDs, hasID)
-}
-
-func invalid(format string, args ...any) *StepError {
-	return &StepError{Kind: StepInvalid, Why: fmt.Sprintf(format, args...)}
 }
 
 func mustMarshal(value any) json.RawMessage {

@@ -31,57 +31,70 @@ type Host interface {
 	// FuelLimit is the fuel limit of this attempt, or false if fuel isn't limited.
 	FuelLimit() (uint64, bool)
 
-	// Goroutines is the number of goroutines that this attempt has, including the caller.
-	Goroutines() int
-	// Yield lets the other goroutines run until they block. It doesn't wait long for one that never does.
-	Yield()
+	// AwaitIdle returns once all other goroutines of this attempt are blocked.
+	AwaitIdle()
+	// Warn writes a warning to the job's log. Handlers use log/slog.
+	Warn(message string)
 
 	// EnqueueIn adds a job to a step, or to the attempt if step is empty, and returns its id. Handlers call
 	// Context.Enqueue.
 	EnqueueIn(step string, job FollowUp) (string, error)
 	// RoundTrip sends a request. Handlers call Context.Send or use net/http.
 	RoundTrip(Request) (Response, *HTTPError)
-	// BeginStep begins a step. Handlers call Step.
-	BeginStep(name string) (Started, *StepError)
-	// FinishStep stores the value of a step. If isOrdered is true, the step becomes part of the history.
-	FinishStep(name string, value []byte, isOrdered bool) *StepError
-	// FailStep stores why a step failed, and drops its jobs. isOrdered is as for FinishStep.
-	FailStep(name string, failure StepFailure, isOrdered bool) *StepError
-	// StepHistory returns the waits and the ordered steps that earlier attempts have ended, in that order.
-	StepHistory() ([]string, *StepError)
-	// RetryStep lets the next attempt run a failed step again.
-	RetryStep(name string) *StepError
-	// ForgetStep deletes a step. Handlers call Context.Forget.
-	ForgetStep(name string) *StepError
-	// SleepStep returns once the sleep is over, and ends the attempt before that. Handlers call Context.Sleep.
-	SleepStep(name string, duration time.Duration)
-	// FirstStep returns the first wait that is over, and ends the attempt if none is. Handlers call WaitForSignal,
-	// WaitForJobs or Context.WaitForFirst.
-	FirstStep(waits []Wait) (WaitOutcome, *StepError)
+
+	// The remaining methods are those of the interface `workflow` in wit/handler.wit. Handlers call Step, Context.Sleep
+	// and the like. A call that the host refuses ends the attempt, and doesn't return.
+
+	// BeginStep begins a try of a step, or returns its outcome. parent is the step that contains it, or empty.
+	BeginStep(name, parent string, isOnce bool) StepState
+	// FinishStep stores the value of a step.
+	FinishStep(name string, value []byte)
+	// FailStep stores that a try has failed, and returns the stored failure if it is final. Zero tries mean the default.
+	FailStep(name string, failure StepFailure, retry Answer, tries uint32) *StepFailure
+	// StepHistory returns the steps and waits that earlier attempts have ended, in that order.
+	StepHistory() []string
+	// ReachSteps reports steps and waits that the handler has reached.
+	ReachSteps(names []string)
+	// IsPatched reports whether the job takes the new branch of a change.
+	IsPatched(id, parent string) bool
+	// Abort ends the attempt, and makes the job dead.
+	Abort(message string)
+	// AwaitWaits returns the first wait that is over, and ends the attempt if none is.
+	AwaitWaits(waits []Wait) WaitOutcome
+	// PollWaits returns the first wait that is over, or else nil and the time after which to ask again.
+	PollWaits(waits []Wait) (*WaitOutcome, time.Duration)
 }
 
-// Started is a step that has begun.
-type Started struct {
-	// Value is what an earlier attempt stored, or nil.
+// StepStateKind says what to do with a step.
+type StepStateKind uint8
+
+const (
+	// StepOpen: run the step.
+	StepOpen StepStateKind = iota
+	// StepFinished: the step has a value.
+	StepFinished
+	// StepHasFailed: the step has failed, and won't be tried again.
+	StepHasFailed
+	// StepBackoff: the next try isn't due yet.
+	StepBackoff
+)
+
+// StepState is what the host answers when a step begins.
+type StepState struct {
+	Kind StepStateKind
+	// Value is the JSON text of a finished step.
 	Value []byte
-	// Failure is the failure that an earlier attempt has moved past, or nil. Without either, the step is to be run.
-	Failure *CaughtFailure
-	// Interrupted is the number of earlier attempts that began the step and didn't finish it.
-	Interrupted uint32
+	// Failure is why a step has failed.
+	Failure StepFailure
 }
 
-// StepFailure is the error of a step as the host stores it.
+// StepFailure is a StepFailed as the host stores it.
 type StepFailure struct {
+	Name    string
 	Message string
-	// Details is what the SDK needs in order to rebuild the error.
-	Details string
-}
-
-// CaughtFailure is a failure that the handler has moved past.
-type CaughtFailure struct {
-	StepFailure
-	// CaughtBy is the step or wait with which the handler went on.
-	CaughtBy string
+	// Code is JSON text, or empty.
+	Code   string
+	Status int
 }
 
 // WaitOutcome is how the first of several waits ended.

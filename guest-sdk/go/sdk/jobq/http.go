@@ -110,15 +110,25 @@ func CheckStatus(request string, status int, header func(name string) string, bo
 		target = ", a redirect to " + location[:endOf(location, "?#")]
 	}
 	message := fmt.Sprintf("%s answered %d%s%s", request, status, target, excerpt(body))
+	delay := retryAfter(header("retry-after"), header("date"))
 	switch {
 	case status != 408 && status != 425 && status != 429 && (status < 500 || status > 599):
-		return Answer{Kind: KindFatal, Message: message}
-	case retryAfter(header("retry-after"), header("date")) > 0:
-		return Answer{Kind: KindRetryAfter, Message: message, After: retryAfter(header("retry-after"), header("date"))}
+		return statusError{Answer{Kind: KindFatal, Message: message}, status}
+	case delay > 0:
+		return statusError{Answer{Kind: KindRetryAfter, Message: message, After: delay}, status}
 	default:
-		return Answer{Kind: KindRetry, Message: message}
+		return statusError{Answer{Kind: KindRetry, Message: message}, status}
 	}
 }
+
+// statusError is the Answer to a response, with the status that a StepFailed reports.
+type statusError struct {
+	Answer
+	status int
+}
+
+func (err statusError) Unwrap() error   { return err.Answer }
+func (err statusError) StatusCode() int { return err.status }
 
 // retryAfter is the delay that a Retry-After asks for, in seconds or as a date; 0 if there is none.
 func retryAfter(value, date string) time.Duration {

@@ -75,12 +75,15 @@ func (owners *owners) current() (string, error) {
 	}
 }
 
-// isInStep reports whether the calling goroutine runs a step, or was started in one.
-func (owners *owners) isInStep() bool {
+// step returns the step that the calling goroutine runs or was started in, or "", and whether that try has ended.
+func (owners *owners) step() (name string, hasEnded bool) {
 	owners.mutex.Lock()
 	defer owners.mutex.Unlock()
 	owner := owners.byLabels[getLabels()]
-	return owner != nil && owner.step != ""
+	if owner == nil {
+		return "", false
+	}
+	return owner.step, owner.ended
 }
 
 // with sets an entry of a map that may be nil.

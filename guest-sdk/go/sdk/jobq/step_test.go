@@ -65,45 +65,71 @@ func TestAnInterruptedStepIsRepeatedUnlessItIsOnce(t *testing.T) {
 	}
 }
 
-func TestAFailedStepIsRepeatedAndAForgottenOneToo(t *testing.T) {
-	fake, runs := &Fake{}, 0
-	handle := func(ctx *Context, forget bool) (int, error) {
-		if forget {
-			if err := ctx.Forget("count"); err != nil {
-				return 0, err
-			}
-		}
-		return Step(ctx, "count", func() (int, error) {
-			if runs++; runs == 1 {
-				return 0, Retry("the first fails")
-			}
-			return runs, nil
+func succeed(ctx *Context, name string) error {
+	_, err := Step(ctx, name, func() (bool, error) { return true, nil })
+	return err
+}
+
+func TestAReplayThatLeavesItsHistoryFailsBeforeANewStep(t *testing.T) {
+	fake := &Fake{}
+	original := func(ctx *Context) error { return errors.Join(succeed(ctx, "charge"), ctx.Sleep("nap", time.Hour)) }
+	_ = run(fake, original)
+	for missed, changed := range map[string]func(*Context){
+		"charge": func(ctx *Context) {
+			_, _ = Step(ctx, "pay", func() (any, error) { return nil, enqueue(ctx, "paid") })
+		},
+		"nap": func(ctx *Context) { _ = succeed(ctx, "charge") },
+	} {
+		err := run(fake, func(ctx *Context) error {
+			changed(ctx)
+			return nil
 		})
+		if err == nil || AnswerOf(err).Kind != KindRetry || !strings.Contains(err.Error(), "didn't reach `"+missed+"`") {
+			t.Errorf("got %v, want it to miss %s", err, missed)
+		}
 	}
-	for _, test := range []struct {
-		forget bool
-		want   int
-	}{{false, 0}, {false, 2}, {false, 2}, {true, 3}} {
-		if got, _ := Attempt(fake, handle, test.forget); got != test.want {
-			t.Errorf("got %d, want %d", got, test.want)
+	expectCommitted(t, fake)
+	if err := run(fake, original); err != nil {
+		t.Error(err)
+	}
+}
+
+func TestOnlyJobsThatHaveNotPassedAPatchTakeIt(t *testing.T) {
+	handle := func(ctx *Context, _ any) (string, error) {
+		name := "charge"
+		if ctx.Patched("rename") {
+			name = "pay"
+		}
+		return name, succeed(ctx, name)
+	}
+	for want, fake := range map[string]*Fake{"charge": {Steps: map[string]string{"charge": "true"}}, "pay": {}} {
+		for range 2 {
+			if got, err := Attempt(fake, handle, nil); got != want || err != nil {
+				t.Errorf("got %q, %v, want %q", got, err, want)
+			}
 		}
 	}
 }
 
-func TestRefusedStepsSayWhy(t *testing.T) {
-	_, err := Attempt(&Fake{}, func(ctx *Context, _ struct{}) (int, error) {
-		return Step(ctx, "one", func() (int, error) {
-			return Step(ctx, "one", func() (int, error) { return 1, nil })
-		})
-	}, struct{}{})
-	if answer := AnswerOf(err); answer.Kind != KindFatal || !strings.HasPrefix(answer.Message, "step `one` was used twice") {
-		t.Error(answer)
-	}
-	_, err = Attempt(&Fake{Steps: map[string]string{"one": `"text"`}}, func(ctx *Context, _ struct{}) (int, error) {
-		return Step(ctx, "one", func() (int, error) { return 1, nil })
-	}, struct{}{})
-	if answer := AnswerOf(err); answer.Kind != KindFatal || !strings.Contains(answer.Message, "isn't what this handler expects") {
-		t.Error(answer)
+func TestARefusalIsFatalAndCannotBeIgnored(t *testing.T) {
+	for part, mistake := range map[string]func(*Context){
+		"already used that name": func(ctx *Context) { _ = errors.Join(succeed(ctx, "stored"), succeed(ctx, "stored")) },
+		"isn't what this handler expects": func(ctx *Context) {
+			_, _ = Step(ctx, "stored", func() (int, error) { return 1, nil })
+		},
+		"failed to write the value of step `channel`": func(ctx *Context) {
+			_ = succeed(ctx, "stored")
+			_, _ = Step(ctx, "channel", func() (chan int, error) { return make(chan int), nil })
+		},
+		"wait `nap` is inside step `outer`": func(ctx *Context) {
+			_ = succeed(ctx, "stored")
+			_, _ = Step(ctx, "outer", func() (any, error) { return nil, ctx.Sleep("nap", time.Hour) })
+		},
+	} {
+		expectFatal(t, run(&Fake{Steps: map[string]string{"stored": "true"}}, func(ctx *Context) error {
+			mistake(ctx)
+			return nil
+		}), part)
 	}
 }
 

@@ -10,14 +10,25 @@ import (
 // is dead, because a retry would see the same timeout.
 var ErrSignalTimeout = Fatal("timed out waiting for signal")
 
+// Sleep waits durably, without occupying a worker. The time counts from the first attempt that gets here.
+//
+// Until it has passed, Sleep doesn't return. Once no goroutine has a step to run, the host ends the attempt as snoozed,
+// and the next attempt starts from the top. Deferred calls don't run, and recover has no effect. After that time, Sleep
+// returns ctx.Err().
+//
+// Steps and waits share their names. A wait inside a step makes the job dead.
+func (ctx *Context) Sleep(name string, duration time.Duration) error {
+	ctx.wait([]Wait{After(name, duration)})
+	return ctx.Err()
+}
+
 // WaitForSignal waits for the signal with this name and returns its value, parsed from JSON. The timeout counts from
 // the first attempt that gets here. Zero means no timeout, and a negative timeout has already expired.
 //
 // The wait is a step with the same name, so every later attempt gets the same value or timeout. Until there is an
-// outcome, WaitForSignal doesn't return: the attempt ends as it does in Context.Sleep, which stops other goroutines and
-// interrupts their steps.
+// outcome, WaitForSignal doesn't return: the attempt ends as it does in Context.Sleep.
 //
-// It returns ErrSignalTimeout, a StepError if the host refuses the name, or a fatal error if the value isn't a T.
+// It returns ErrSignalTimeout, or a fatal error if the value isn't a T.
 func WaitForSignal[T any](ctx *Context, name string, timeout time.Duration) (T, error) {
 	first, err := ctx.WaitForFirst(Signal(name, timeout))
 	if err != nil {
@@ -27,32 +38,11 @@ func WaitForSignal[T any](ctx *Context, name string, timeout time.Duration) (T, 
 	return SignalOf[T](first)
 }
 
-// wait makes the call to the host that waits for the first of names, and returns in the turn of its outcome.
-func (ctx *Context) wait(names []string, call func() *StepError) error {
-	ctx.path.reach(names)
-	isNested := ctx.owners.isInStep()
-	if !isNested {
-		isStored, err := ctx.takeTurn(names)
-		if err != nil {
-			return err
-		}
-		if isStored {
-			ctx.path.moveOn()
-			return refusal(names, call())
-		}
-		if err := ctx.path.check(ctx.Host); err != nil {
-			return err
-		}
+func (ctx *Context) wait(waits []Wait) WaitOutcome {
+	if len(waits) == 0 {
+		ctx.Abort("there is nothing to wait for; pass at least one wait to WaitForFirst")
 	}
-	return refusal(names, ctx.end(isNested, call))
-}
-
-// refusal returns the error for waits that the host has refused, or nil.
-func refusal(names []string, failure *StepError) error {
-	if failure == nil {
-		return nil
-	}
-	return failure.ofAny(names)
+	return ctx.submit(&call{kind: waitCall, phase: waiting, waits: waits}).wait
 }
 
 func signalTimeout(name string) error {
@@ -96,8 +86,8 @@ type FinishedJob[T any] struct {
 // read_results in jobq.toml. The wait is a step with this name. While a job is unfinished, WaitForJobs doesn't return,
 // like WaitForSignal.
 //
-// It returns a StepError if the host refuses the name or an id, if there are more than 10,000 ids, or if an earlier
-// attempt passed different ids. It returns a fatal error if a result isn't a T.
+// The job is dead if the host refuses an id, if there are more than 10,000, or if an earlier attempt passed others.
+// WaitForJobs returns a fatal error if a result isn't a T.
 func WaitForJobs[T any](ctx *Context, name string, ids []string) ([]FinishedJob[T], error) {
 	first, err := ctx.WaitForFirst(Jobs(name, ids))
 	if err != nil {
@@ -130,6 +120,8 @@ const (
 	WaitSignal
 	// WaitJobs is a wait for other jobs.
 	WaitJobs
+	// WaitBackoff is the wait for the next try of a step. Only the SDK makes one.
+	WaitBackoff
 )
 
 // Wait is one of the waits of Context.WaitForFirst. After, Signal and Jobs make one.
@@ -171,21 +163,9 @@ type FirstWait struct {
 // winner. The others keep running, and may be passed to a later call. Until one is over, WaitForFirst doesn't return,
 // like WaitForSignal.
 //
-// If the first is a wait for a signal that has timed out, it returns that wait together with ErrSignalTimeout. It returns
-// a StepError if there is no wait, or the host refuses one.
+// If the first is a wait for a signal that has timed out, it returns that wait together with ErrSignalTimeout.
 func (ctx *Context) WaitForFirst(waits ...Wait) (FirstWait, error) {
-	names := make([]string, len(waits))
-	for i, wait := range waits {
-		names[i] = wait.Name
-	}
-	var outcome WaitOutcome
-	err := ctx.wait(names, func() (failure *StepError) {
-		outcome, failure = ctx.FirstStep(waits)
-		return failure
-	})
-	if err != nil {
-		return FirstWait{}, err
-	}
+	outcome := ctx.wait(waits)
 	wait := waits[outcome.Index]
 	first := FirstWait{Index: outcome.Index, Name: wait.Name, kind: wait.Kind, outcome: outcome}
 	if wait.Kind == WaitSignal && outcome.Signal == nil {

@@ -69,15 +69,12 @@ func TestAnUnhandledTimeoutIsFatalEvenIfTheSignalArrivesLater(t *testing.T) {
 func TestOtherFailuresAreNotTimeouts(t *testing.T) {
 	fake := &Fake{}
 	fake.SendSignal("go", "text")
-	ctx := fake.Context()
-	for _, part := range []string{"the value of signal `go` isn't what this handler expects", "used twice"} {
-		_, err := approve(ctx, 0)
-		expectFatal(t, err, part)
-		if errors.Is(err, ErrSignalTimeout) {
-			t.Errorf("%v is a timeout", err)
-		}
+	_, err := Attempt(fake, approve, 0)
+	expectFatal(t, err, "the value of signal `go` isn't what this handler expects")
+	if errors.Is(err, ErrSignalTimeout) {
+		t.Errorf("%v is a timeout", err)
 	}
-	_, err := Attempt(&Fake{Steps: map[string]string{"go": "null"}}, approve, 0)
+	_, err = Attempt(&Fake{Steps: map[string]string{"go": "null"}}, approve, 0)
 	expectFatal(t, err, "an earlier attempt used this name")
 }
 

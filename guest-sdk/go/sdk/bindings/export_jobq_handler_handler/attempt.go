@@ -2,27 +2,20 @@ package export_jobq_handler_handler
 
 import (
 	"math"
-	"runtime"
 	"time"
 
 	"plugin.local/__ident__/bindings/hostcall"
 	host "plugin.local/__ident__/bindings/jobq_handler_context"
+	"plugin.local/__ident__/bindings/jobq_handler_log"
+	"plugin.local/__ident__/bindings/poller"
 )
 
 // cancellationInterval is how often the host is asked whether the job was cancelled, once the handler watches its
 // context.
 const cancellationInterval = 100 * time.Millisecond
 
-// yieldRounds is how often Yield goes to the back of the scheduler's queue. One round usually lets every other goroutine
-// run until it blocks, but the scheduler sometimes serves the back first. Waiting until nothing is runnable wouldn't
-// work, because the poller is runnable throughout a request.
-const yieldRounds = 16
-
 // attempt is the host of the running attempt. The linker leaves out what the handler doesn't call.
-type attempt struct {
-	// strangers is the number of goroutines that existed before the attempt, apart from the one that runs the handler.
-	strangers int
-}
+type attempt struct{}
 
 func (attempt) Now() time.Time                   { return time.Now() }
 func (attempt) Remaining() time.Duration         { return duration(host.RemainingMs()) }
@@ -39,12 +32,10 @@ func (attempt) FuelLimit() (uint64, bool) {
 	return limit.SomeOr(math.MaxUint64), limit.IsSome()
 }
 
-func (a attempt) Goroutines() int { return runtime.NumGoroutine() - a.strangers }
+func (attempt) AwaitIdle() { poller.AwaitIdle() }
 
-func (attempt) Yield() {
-	for range yieldRounds {
-		runtime.Gosched()
-	}
+func (attempt) Warn(message string) {
+	jobq_handler_log.Write(jobq_handler_log.Level_Warn, hostcall.Text(message))
 }
 
 // OnCancel polls, because the host can't notify a guest.

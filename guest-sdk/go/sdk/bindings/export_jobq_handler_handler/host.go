@@ -11,7 +11,7 @@ import (
 
 	"plugin.local/__ident__/bindings/hostcall"
 	_ "plugin.local/__ident__/bindings/hostlog"
-	"plugin.local/__ident__/bindings/jobq_handler_log"
+	"plugin.local/__ident__/bindings/jobq_handler_context"
 	"plugin.local/__ident__/bindings/jobq_handler_types"
 	"plugin.local/__ident__/bindings/poller"
 	. "plugin.local/__ident__/bindings/wit/types"
@@ -54,26 +54,28 @@ func run(job jobq_handler_types.Job) (string, error) {
 	}
 	info := jobq.Job{ID: job.Id, JobType: job.JobType, Attempt: job.Attempt, MaxAttempts: job.MaxAttempts}
 	goroutines := runtime.NumGoroutine()
-	ctx := jobq.NewContext(info, attempt{strangers: goroutines - 1})
+	ctx := jobq.NewContext(info, attempt{})
 	result, err := handler.Handle(ctx, payload)
-	if err := ctx.Settle(err); err != nil {
+	ctx.Settle()
+	if err != nil {
 		return "", err
 	}
 	text, err := json.Marshal(result)
 	if err != nil {
 		return "", jobq.Fatal("failed to write the result as JSON: %v", err)
 	}
+	jobq_handler_context.Returned(hostcall.Text(string(text)))
 	finishGoroutines(goroutines)
 	return string(text), nil
 }
 
 // finishGoroutines lets the goroutines that the handler left behind finish their work, as they would in a server. Those
-// that wait for a timer or a channel may never end, so they are only reported.
+// that wait for a timer, a channel or a step may never end, so they are only reported.
 func finishGoroutines(before int) {
 	poller.Drain()
 	if left := runtime.NumGoroutine() - before; left > 0 {
-		jobq_handler_log.Write(jobq_handler_log.Level_Warn, "the handler returned while "+strconv.Itoa(left)+
-			" of its goroutines waited for a timer or a channel; "+
+		attempt{}.Warn("the handler returned while " + strconv.Itoa(left) +
+			" of its goroutines waited for a timer, a channel or a step; " +
 			"they end with the attempt, so wait for any that have work left")
 	}
 }

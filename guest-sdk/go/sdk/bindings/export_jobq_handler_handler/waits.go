@@ -5,47 +5,61 @@ import (
 	"time"
 
 	"plugin.local/__ident__/bindings/hostcall"
-	"plugin.local/__ident__/bindings/jobq_handler_steps"
+	workflow "plugin.local/__ident__/bindings/jobq_handler_workflow"
 	. "plugin.local/__ident__/bindings/wit/types"
 	"plugin.local/__ident__/jobq"
 )
 
 var finalStatuses = [...]jobq.FinalStatus{
-	jobq_handler_steps.FinalStatus_Completed: jobq.StatusCompleted,
-	jobq_handler_steps.FinalStatus_Dead:      jobq.StatusDead,
-	jobq_handler_steps.FinalStatus_Cancelled: jobq.StatusCancelled,
+	workflow.FinalStatus_Completed: jobq.StatusCompleted,
+	workflow.FinalStatus_Dead:      jobq.StatusDead,
+	workflow.FinalStatus_Cancelled: jobq.StatusCancelled,
 }
 
-func (attempt) FirstStep(waits []jobq.Wait) (jobq.WaitOutcome, *jobq.StepError) {
-	list := make([]jobq_handler_steps.Wait, len(waits))
+func (attempt) AwaitWaits(waits []jobq.Wait) jobq.WaitOutcome {
+	list := waitList(waits)
+	return waitOutcome(hostcall.Receive(func() workflow.FirstWait { return workflow.WaitForFirst(list) }))
+}
+
+func (attempt) PollWaits(waits []jobq.Wait) (*jobq.WaitOutcome, time.Duration) {
+	list := waitList(waits)
+	polled := hostcall.Receive(func() workflow.Polled { return workflow.PollWaits(list) })
+	if polled.Tag() == workflow.Polled_Pending {
+		return nil, duration(polled.Pending())
+	}
+	outcome := waitOutcome(polled.Over())
+	return &outcome, 0
+}
+
+func waitList(waits []jobq.Wait) []workflow.Wait {
+	list := make([]workflow.Wait, len(waits))
 	for i, wait := range waits {
-		list[i] = jobq_handler_steps.Wait{Name: wait.Name, Condition: condition(wait)}
+		list[i] = workflow.Wait{Name: wait.Name, Condition: condition(wait)}
 	}
-	answer := hostcall.Receive(func() Result[jobq_handler_steps.FirstWait, jobq_handler_steps.StepError] {
-		return jobq_handler_steps.WaitForFirst(list)
-	})
-	if answer.IsErr() {
-		return jobq.WaitOutcome{}, stepError(answer.Err())
-	}
-	first := answer.Ok()
+	return list
+}
+
+func waitOutcome(first workflow.FirstWait) jobq.WaitOutcome {
 	outcome := jobq.WaitOutcome{Index: int(first.Index)}
 	switch first.Outcome.Tag() {
-	case jobq_handler_steps.WaitOutcome_Signal:
+	case workflow.WaitOutcome_Signal:
 		outcome.Signal = json.RawMessage(first.Outcome.Signal())
-	case jobq_handler_steps.WaitOutcome_Jobs:
+	case workflow.WaitOutcome_Jobs:
 		outcome.Jobs = finishedJobs(first.Outcome.Jobs())
 	}
-	return outcome, nil
+	return outcome
 }
 
-func condition(wait jobq.Wait) jobq_handler_steps.Condition {
+func condition(wait jobq.Wait) workflow.Condition {
 	switch wait.Kind {
 	case jobq.WaitSignal:
-		return jobq_handler_steps.MakeConditionSignal(timeoutMs(wait.Duration))
+		return workflow.MakeConditionSignal(timeoutMs(wait.Duration))
 	case jobq.WaitJobs:
-		return jobq_handler_steps.MakeConditionJobs(texts(wait.IDs))
+		return workflow.MakeConditionJobs(texts(wait.IDs))
+	case jobq.WaitBackoff:
+		return workflow.MakeConditionBackoff()
 	default:
-		return jobq_handler_steps.MakeConditionSleep(milliseconds(wait.Duration))
+		return workflow.MakeConditionSleep(milliseconds(wait.Duration))
 	}
 }
 
@@ -64,7 +78,7 @@ func texts(ids []string) []string {
 	return valid
 }
 
-func finishedJobs(finished []jobq_handler_steps.FinishedJob) []jobq.FinishedJob[json.RawMessage] {
+func finishedJobs(finished []workflow.FinishedJob) []jobq.FinishedJob[json.RawMessage] {
 	jobs := make([]jobq.FinishedJob[json.RawMessage], len(finished))
 	for i, job := range finished {
 		jobs[i] = jobq.FinishedJob[json.RawMessage]{

@@ -22,6 +22,8 @@ var schedulerState func() (idle int64, hasIdleWork bool)
 // These are accessed only in uninterrupted calls. A goroutine that waited for a mutex would look idle to the poller.
 var (
 	waiters []*waiter
+	// idlers holds a channel for each goroutine in AwaitIdle.
+	idlers []chan struct{}
 	// stopped is closed when the polling goroutine exits. It is nil while there is none.
 	stopped chan struct{}
 )
@@ -77,6 +79,17 @@ func After(delay time.Duration, cancel <-chan struct{}) <-chan struct{} {
 	return done
 }
 
+// AwaitIdle returns once no other goroutine is runnable. The polling goroutine finds that out, because it is itself
+// runnable for as long as another waits for an event.
+func AwaitIdle() {
+	woken := make(chan struct{})
+	hostcall.Uninterrupted(func() {
+		idlers = append(idlers, woken)
+		startPolling()
+	})
+	<-woken
+}
+
 // Drain returns once no other goroutine is runnable or waiting for an event. Those that wait for a timer or for each
 // other remain.
 func Drain() {
@@ -104,6 +117,10 @@ func (self *waiter) register() {
 		return
 	}
 	waiters = append(waiters, self)
+	startPolling()
+}
+
+func startPolling() {
 	if stopped == nil {
 		stopped = make(chan struct{})
 		go func() {
@@ -134,15 +151,30 @@ func yield() {
 	}
 }
 
-// poll wakes the waiters whose events are ready. It returns false if there were no waiters.
+// poll wakes the goroutines that can go on. It returns false if none was waiting.
 func poll() bool {
-	if len(waiters) == 0 {
+	if len(waiters) == 0 && len(idlers) == 0 {
 		close(stopped)
 		stopped = nil
 		return false
 	}
 	idle, _ := schedulerState()
-	timeout := clock.SubscribeDuration(uint64(idle))
+	if idle > 0 && len(idlers) > 0 {
+		for _, woken := range idlers {
+			close(woken)
+		}
+		idlers = nil
+		idle = 0
+	}
+	if len(waiters) > 0 {
+		pollEvents(idle)
+	}
+	return true
+}
+
+// pollEvents wakes the waiters whose events are ready within this many nanoseconds.
+func pollEvents(nanoseconds int64) {
+	timeout := clock.SubscribeDuration(uint64(nanoseconds))
 	defer timeout.Drop()
 	pollables := make([]*wasi.Pollable, 0, len(waiters)+1)
 	for _, waiter := range waiters {
@@ -152,5 +184,4 @@ func poll() bool {
 	for _, index := range wasi.Poll(pollables) {
 		wake(func(waiter *waiter) bool { return waiter.event.pollable == pollables[index] })
 	}
-	return true
 }
