@@ -23,11 +23,11 @@ char *jobq_print(const char *format, ...) {
     return text;
 }
 
-#define ANSWER(answer_kind, delay)                                                             \
-    va_list args;                                                                              \
-    va_start(args, format);                                                                    \
-    struct jobq_answer answer = {answer_kind, jobq_format(format, args), delay};               \
-    va_end(args);                                                                              \
+#define ANSWER(answer_kind, delay)                                                                            \
+    va_list args;                                                                                             \
+    va_start(args, format);                                                                                   \
+    struct jobq_answer answer = {.kind = answer_kind, .text = jobq_format(format, args), .after_ms = delay};  \
+    va_end(args);                                                                                             \
     return answer
 
 struct jobq_answer jobq_done(const char *format, ...) {
@@ -47,7 +47,7 @@ struct jobq_answer jobq_fatal(const char *format, ...) {
 }
 
 struct jobq_answer jobq_snooze(uint64_t after_ms) {
-    struct jobq_answer answer = {JOBQ_SNOOZE, NULL, after_ms};
+    struct jobq_answer answer = {.kind = JOBQ_SNOOZE, .after_ms = after_ms};
     return answer;
 }
 

@@ -11,6 +11,10 @@
 
 #define MAX_STEPS 100
 #define MAX_STEP_VALUE (512 << 10)
+#define MAX_STEP_MESSAGE 1024
+#define MAX_ATTEMPTS 3
+#define BACKOFF_MS 1000
+#define MIN_SNOOZE_MS 100
 #define MAX_AWAITED_JOBS 10000
 #define MAX_FOLLOW_UPS 10000
 // The snooze of a wait without a timeout.
@@ -21,10 +25,22 @@ struct fake fake;
 static struct step {
     const char *name;
     char *value;
-    unsigned interrupted;
-    bool begun;
-    // Its message is NULL unless the step has failed, and its caught_by until the handler has moved past that.
-    struct host_failure failure;
+    // Whether an attempt has begun this step or wait, and the step that contains it, if any.
+    bool is_recorded;
+    const struct step *parent;
+    // Whether this attempt has reached the name, and whether it can't use it again.
+    bool is_reached;
+    bool is_used;
+    // Whether a try that must not be repeated has begun and not ended.
+    bool is_open_once;
+    unsigned failed_tries;
+    uint64_t next_try_ms;
+    // Its text is NULL unless the step has failed for good.
+    struct jobq_answer failure;
+    // Whether a step or wait with the same parent was first begun after the failure.
+    bool is_followed;
+    // The answer of jobq_patched, if the name is that of a patch.
+    enum { PATCH_UNKNOWN, PATCH_TAKEN, PATCH_SKIPPED } patch;
     // When the wait with this name expires, once it has begun; JOBQ_NO_TIMEOUT if it never does.
     bool has_deadline;
     uint64_t deadline_ms;
@@ -81,6 +97,22 @@ static void settle(const struct step *owner, enum relation relation) {
     }
 }
 
+// Returns a step or wait directly inside `parent` that this attempt hasn't reached, or NULL.
+static const struct step *unreached(const struct step *parent) {
+    for (const struct step *step = steps; step < steps + MAX_STEPS; step++) {
+        if (step->is_recorded && step->parent == parent && !step->is_reached)
+            return step;
+    }
+    return NULL;
+}
+
+static void check_history(const struct step *parent) {
+    const struct step *missed = unreached(parent);
+    if (missed)
+        stop(jobq_retry("the replay has left its history: it didn't reach `%s`, which an earlier attempt recorded; "
+                        "restore the old code, or guard the change with jobq_patched", missed->name));
+}
+
 void fake_reset(void) {
     fake = (struct fake){0};
     memset(steps, 0, sizeof steps);
@@ -90,17 +122,19 @@ void fake_reset(void) {
 
 struct jobq_answer fake_attempt(const char *payload) {
     for (struct step *step = steps; step < steps + MAX_STEPS; step++) {
-        step->begun = false;
-        if (!step->failure.caught_by)
-            step->failure = (struct host_failure){0};
+        step->is_reached = false;
+        step->is_used = false;
         settle(step, UNRELATED);
     }
     attempts++;
     enqueued_in_attempt = 0;
     fake.waiting_for = NULL;
-    struct jobq_job job = {"0193a5c2-7f3b-7c1e-9d0a-3f6b8c2d4e10", "test", payload, attempts, 3};
-    if (!setjmp(stopped))
+    struct jobq_job job = {"0193a5c2-7f3b-7c1e-9d0a-3f6b8c2d4e10", "test", payload, attempts, MAX_ATTEMPTS};
+    if (!setjmp(stopped)) {
         answer = step_run_handler(&job);
+        if (answer.kind == JOBQ_DONE)
+            check_history(NULL);
+    }
     settle(NULL, answer.kind == JOBQ_DONE ? COMMITTED : UNRELATED);
     if (answer.kind == JOBQ_SNOOZE && !fake.waiting_for)
         fake.now_ms += answer.after_ms;
@@ -179,78 +213,137 @@ static struct step *find(const char *name) {
     return step;
 }
 
-// Records that the handler has moved past the failures of this attempt, to this step or wait.
-static void catch_failures(const char *caught_by) {
-    for (struct step *step = steps; step < steps + MAX_STEPS; step++) {
-        if (step->failure.message && !step->failure.caught_by)
-            step->failure.caught_by = copy(caught_by);
+static _Noreturn void refuse(const char *name, const char *why) {
+    stop(jobq_fatal("`%s` was refused: %s", name, why));
+}
+
+static _Noreturn void refuse_duplicate(const char *name) {
+    refuse(name, "this attempt has already used that name; give each step and wait its own");
+}
+
+static struct step *reach(const char *name) {
+    if (strlen(name) == 0 || strlen(name) > JOBQ_MAX_NAME)
+        refuse(name, jobq_print("its name must have 1 to %d bytes", JOBQ_MAX_NAME));
+    struct step *step = find(name);
+    if (step->is_used)
+        refuse_duplicate(name);
+    step->is_reached = true;
+    return step;
+}
+
+static void record(struct step *step, const struct step *parent) {
+    if (step->is_recorded)
+        return;
+    step->is_recorded = true;
+    step->parent = parent;
+    for (struct step *sibling = steps; sibling < steps + MAX_STEPS; sibling++) {
+        if (sibling->failure.text && sibling->parent == parent)
+            sibling->is_followed = true;
     }
 }
 
-static bool used_twice(const char *name, struct jobq_answer *failure) {
-    *failure = jobq_fatal("step `%s` was used twice in this attempt; give each its own name", name);
-    return false;
+static struct jobq_answer outcome_of(const struct step *step) {
+    if (step->value)
+        return jobq_done("%s", step->value);
+    struct jobq_answer failure = step->failure;
+    failure.text = copy(failure.text);
+    return failure;
 }
 
-bool host_step_begin(const char *name, struct jobq_step *step, struct host_failure *caught, struct jobq_answer *failure) {
-    struct step *known = find(name);
-    if (known->begun)
-        return used_twice(name, failure);
-    known->begun = true;
-    if (known->value) {
-        step->length = strlen(known->value);
-        step->value = text_copy(known->value, step->length);
-    } else if (known->failure.caught_by) {
-        step->failed = true;
-        caught->message = copy(known->failure.message);
-        caught->details = copy(known->failure.details);
-        caught->caught_by = copy(known->failure.caught_by);
-    } else {
-        step->interrupted = known->interrupted++;
-        known->failure = (struct host_failure){0};
-        catch_failures(name);
+enum host_step_state host_step_begin(const char *name, const char *parent, bool once, struct jobq_answer *outcome) {
+    struct step *step = reach(name);
+    const struct step *outer = parent ? find(parent) : NULL;
+    if (outer && outer->is_open_once)
+        refuse(name, "a step that runs only once can't contain steps");
+    if (step->value || step->failure.text) {
+        step->is_used = true;
+        *outcome = outcome_of(step);
+        return HOST_STEP_ENDED;
     }
-    return true;
+    check_history(outer);
+    record(step, outer);
+    if (fake.now_ms < step->next_try_ms)
+        return HOST_STEP_BACKOFF;
+    if (once && step->is_open_once)
+        stop(jobq_fatal("step `%s` was interrupted in an earlier attempt, may have had its effects, and must not be "
+                        "repeated; if it had none, `jobq retry ID --from %s` runs it again", name, name));
+    step->is_open_once = once;
+    step->is_used = true;
+    return HOST_STEP_OPEN;
 }
 
-bool host_step_finish(const char *name, const char *value, struct jobq_answer *failure) {
+void host_step_finish(const char *name, const char *value) {
     struct step *step = find(name);
     crash_at(fake.crash_in, name);
-    if (!step->begun) {
-        *failure = jobq_fatal("step `%s` was refused: it was not begun", name);
-        return false;
-    }
-    if (strlen(value) > MAX_STEP_VALUE) {
-        *failure = jobq_fatal("step `%s` would store more than %d bytes", name, MAX_STEP_VALUE);
-        return false;
-    }
+    if (strlen(value) > MAX_STEP_VALUE)
+        refuse(name, jobq_print("it would store more than %d bytes", MAX_STEP_VALUE));
     step->value = copy(value);
-    step->interrupted = 0;
     settle(step, COMMITTED);
     crash_at(fake.crash_after, name);
-    return true;
 }
 
-bool host_step_fail(const char *name, const char *message, const char *details, struct jobq_answer *failure) {
-    (void)failure;
+static uint64_t delay_of(const struct jobq_answer *failure) {
+    if (failure->kind == JOBQ_RETRY)
+        return BACKOFF_MS;
+    if (failure->kind == JOBQ_SNOOZE && failure->after_ms < MIN_SNOOZE_MS)
+        return MIN_SNOOZE_MS;
+    return failure->after_ms;
+}
+
+bool host_step_fail(const char *name, const struct jobq_answer *failure, uint32_t tries, struct jobq_answer *outcome) {
     struct step *step = find(name);
-    step->failure = (struct host_failure){.message = copy(message), .details = copy(details)};
     settle(step, UNRELATED);
+    step->is_open_once = false;
+    if (failure->kind != JOBQ_SNOOZE)
+        step->failed_tries++;
+    bool is_fatal = failure->kind == JOBQ_FATAL || failure->kind == JOBQ_STEP_FAILED;
+    bool has_tries_left = failure->kind == JOBQ_SNOOZE || step->failed_tries < (tries ? tries : MAX_ATTEMPTS);
+    if (!is_fatal && has_tries_left) {
+        step->next_try_ms = fake.now_ms + delay_of(failure);
+        step->is_used = false;
+        return false;
+    }
+    step->failure = (struct jobq_answer){
+        .kind = JOBQ_STEP_FAILED,
+        .text = jobq_print("%.*s", MAX_STEP_MESSAGE, failure->text),
+        .code = failure->code,
+        .status = failure->status,
+    };
+    *outcome = outcome_of(step);
     return true;
 }
 
-bool host_step_retry(const char *name, struct jobq_answer *failure) {
-    (void)failure;
-    find(name)->failure = (struct host_failure){0};
-    return true;
+void host_await_backoff(const char *name) {
+    const struct step *step = find(name);
+    if (fake.now_ms < step->next_try_ms)
+        stop(jobq_snooze(step->next_try_ms - fake.now_ms));
+    // A step that contains steps is never tried twice in one attempt.
+    for (const struct step *inner = steps; inner < steps + MAX_STEPS; inner++) {
+        if (inner->parent == step)
+            stop(jobq_snooze(MIN_SNOOZE_MS));
+    }
 }
 
-bool host_step_forget(const char *name, struct jobq_answer *failure) {
-    (void)failure;
+void fake_retry_job(void) {
+    for (struct step *step = steps; step < steps + MAX_STEPS; step++) {
+        if (step->failure.text && !step->is_followed) {
+            step->failure.text = NULL;
+            step->failed_tries = 0;
+        }
+    }
+}
+
+bool host_patched(const char *id, const char *parent) {
+    char *name = jobq_print("patch:%s", id);
     struct step *step = find(name);
-    *step = (struct step){.name = step->name, .has_signal_outcome = step->has_signal_outcome, .signal = step->signal};
-    settle(step, UNRELATED);
-    return true;
+    free(name);
+    if (step->patch == PATCH_UNKNOWN)
+        step->patch = unreached(parent ? find(parent) : NULL) ? PATCH_SKIPPED : PATCH_TAKEN;
+    return step->patch == PATCH_TAKEN;
+}
+
+_Noreturn void host_abort(const char *message) {
+    stop(jobq_fatal("%s", message));
 }
 
 static struct other_job *find_job(const char *id) {
@@ -318,12 +411,6 @@ void fake_time_out(const char *name) {
     set_signal_outcome(name, NULL);
 }
 
-static bool refuse(const char *name, char *why, struct jobq_answer *failure) {
-    *failure = jobq_fatal("step `%s` was refused: %s", name, why);
-    free(why);
-    return false;
-}
-
 // Returns NULL if the job can be awaited.
 static char *why_not_awaitable(const struct other_job *job) {
     const char *id = job->outcome.id;
@@ -335,29 +422,27 @@ static char *why_not_awaitable(const struct other_job *job) {
     return jobq_print("job `%s` is not a child or a dependency of this job", id);
 }
 
-static bool check_waits(const struct jobq_wait *waits, size_t count, struct jobq_answer *failure) {
+static void check_waits(const struct jobq_wait *waits, size_t count) {
     size_t jobs = 0;
     for (const struct jobq_wait *wait = waits; wait < waits + count; wait++) {
-        if (find(wait->name)->begun)
-            return used_twice(wait->name, failure);
+        reach(wait->name);
         for (const struct jobq_wait *earlier = waits; earlier < wait; earlier++) {
             if (strcmp(earlier->name, wait->name) == 0)
-                return used_twice(wait->name, failure);
+                refuse_duplicate(wait->name);
         }
         if (wait->kind != JOBQ_WAIT_JOBS)
             continue;
         jobs += wait->count;
         if (jobs > MAX_AWAITED_JOBS) {
             char *why = jobq_print("can't wait for %zu jobs at once; split them into waits of %d", jobs, MAX_AWAITED_JOBS);
-            return refuse(wait->name, why, failure);
+            refuse(wait->name, why);
         }
         for (size_t i = 0; i < wait->count; i++) {
             char *why = why_not_awaitable(find_job(wait->ids[i]));
             if (why)
-                return refuse(wait->name, why, failure);
+                refuse(wait->name, why);
         }
     }
-    return true;
 }
 
 // What a wait is for, which is the value of its step. Outcomes never change, so they needn't be stored.
@@ -413,6 +498,7 @@ static bool has_happened(const struct jobq_wait *wait) {
 static const struct jobq_wait *first_over(const struct jobq_wait *waits, size_t count) {
     const struct jobq_wait *earliest = waits;
     for (const struct jobq_wait *wait = waits; wait < waits + count; wait++) {
+        record(find(wait->name), NULL);
         if (deadline_of(wait) < deadline_of(earliest))
             earliest = wait;
     }
@@ -439,23 +525,21 @@ static void end_wait(const struct jobq_wait *wait) {
     crash_at(fake.crash_after, wait->name);
 }
 
-bool host_wait_for_first(const struct jobq_wait *waits, size_t count, struct jobq_first_wait *first,
-                         struct jobq_answer *failure) {
-    if (!check_waits(waits, count, failure))
-        return false;
+void host_wait_for_first(const struct jobq_wait *waits, size_t count, struct jobq_first_wait *first) {
+    check_waits(waits, count);
     const struct jobq_wait *wait = first_stored(waits, count);
     if (!wait) {
-        catch_failures(waits[0].name);
+        check_history(NULL);
         wait = first_over(waits, count);
         end_wait(wait);
     }
     struct step *step = find(wait->name);
-    step->begun = true;
+    step->is_used = true;
     char *subject = subject_of(wait);
     bool is_same = strcmp(step->value, subject) == 0;
     free(subject);
     if (!is_same)
-        return refuse(wait->name, copy("an earlier attempt used this name for a different step or wait"), failure);
+        refuse(wait->name, "an earlier attempt used this name for a different step or wait");
 
     first->index = (size_t)(wait - waits);
     if (wait->kind == JOBQ_WAIT_SIGNAL)
@@ -464,13 +548,4 @@ bool host_wait_for_first(const struct jobq_wait *waits, size_t count, struct job
         const struct jobq_finished_job *job = &find_job(wait->ids[i])->outcome;
         wait->jobs[i] = (struct jobq_finished_job){copy(job->id), job->status, copy(job->result), copy(job->error)};
     }
-    return true;
-}
-
-void host_sleep(const char *name, uint64_t milliseconds) {
-    struct jobq_wait wait = {.kind = JOBQ_WAIT_SLEEP, .name = name, .ms = milliseconds};
-    struct jobq_first_wait first;
-    struct jobq_answer failure;
-    if (!host_wait_for_first(&wait, 1, &first, &failure))
-        stop(failure);
 }

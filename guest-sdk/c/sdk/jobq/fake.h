@@ -28,7 +28,12 @@ extern struct fake fake;
 
 // Runs the next attempt of the job. A sleep, wait or crash ends it at once; after a crash, the answer is a retry that
 // says so. A snooze advances the clock, unless it comes from a wait.
+//
+// A step has 3 tries by default. One that fails ends the attempt with a snooze for its backoff, which is one second.
 struct jobq_answer fake_attempt(const char *payload);
+// Does to the steps what `jobq retry` does: the next attempt tries a failed step again, unless another step or wait has
+// begun since it failed.
+void fake_retry_job(void);
 // Resets the fake for a new job.
 void fake_reset(void);
 

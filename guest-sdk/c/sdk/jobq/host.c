@@ -52,6 +52,7 @@ bool exports_jobq_handler_handler_handle(exports_jobq_handler_handler_job_t *fro
         error->val.retry_after.after_ms = answer.after_ms;
         return false;
     case JOBQ_FATAL:
+    case JOBQ_STEP_FAILED:
         error->tag = JOBQ_HANDLER_TYPES_JOB_ERROR_FATAL;
         error->val.fatal = borrow(answer.text);
         return false;
@@ -267,91 +268,100 @@ bool jobq_http_send(const struct jobq_request *request, struct jobq_response *re
     return true;
 }
 
-static bool step_failure(const char *name, const jobq_handler_steps_step_error_t *error, struct jobq_answer *failure) {
-    switch (error->tag) {
-    case JOBQ_HANDLER_STEPS_STEP_ERROR_TOO_LARGE:
-        *failure = jobq_fatal("step `%s` would store more than %llu bytes", name, (unsigned long long)error->val.too_large);
-        break;
-    case JOBQ_HANDLER_STEPS_STEP_ERROR_TOO_MANY:
-        *failure = jobq_fatal("step `%s` exceeds the limit: a job has at most %u steps", name, (unsigned)error->val.too_many);
-        break;
-    case JOBQ_HANDLER_STEPS_STEP_ERROR_DUPLICATE:
-        *failure = jobq_fatal("step `%s` was used twice in this attempt; give each its own name", name);
-        break;
-    case JOBQ_HANDLER_STEPS_STEP_ERROR_LEASE_LOST:
-        *failure = jobq_retry("this attempt no longer owns its job; step `%s` was not stored", name);
-        break;
-    default:
-        *failure = jobq_fatal("step `%s` was refused: %s", name, to_text(error->val.invalid));
+static struct jobq_answer to_step_failed(const jobq_handler_workflow_failure_t *failure) {
+    struct jobq_answer failed = {.kind = JOBQ_STEP_FAILED, .text = to_text(failure->message)};
+    if (failure->code.is_some) {
+        char *code = to_text(failure->code.val);
+        failed.code = atoi(code);
+        free(code);
     }
-    return false;
+    if (failure->status.is_some)
+        failed.status = failure->status.val;
+    return failed;
 }
 
-bool host_step_begin(const char *name, struct jobq_step *step, struct host_failure *caught, struct jobq_answer *failure) {
-    job_handler_string_t of_step = borrow(name);
-    jobq_handler_steps_step_state_t state;
-    jobq_handler_steps_step_error_t error;
-    if (!jobq_handler_steps_start(&of_step, &state, &error))
-        return step_failure(name, &error, failure);
-    switch (state.tag) {
-    case JOBQ_HANDLER_STEPS_STEP_STATE_FINISHED:
-        step->length = state.val.finished.len;
-        step->value = text_copy(state.val.finished.ptr, step->length);
-        break;
-    case JOBQ_HANDLER_STEPS_STEP_STATE_FAILED:
-        step->failed = true;
-        caught->message = to_text(state.val.failed.failure.message);
-        caught->details = to_text(state.val.failed.failure.details);
-        caught->caught_by = to_text(state.val.failed.caught_by);
-        break;
-    default:
-        step->interrupted = state.val.open;
-    }
-    jobq_handler_steps_step_state_free(&state);
-    return true;
-}
-
-static bool end_step(const char *name, jobq_handler_steps_step_outcome_t outcome, struct jobq_answer *failure) {
-    job_handler_string_t of_step = borrow(name);
-    jobq_handler_steps_step_error_t error;
-    // Steps run one at a time, so a replay needs no history to put them in order.
-    const bool ordered = false;
-    return jobq_handler_steps_end(&of_step, &outcome, ordered, &error) || step_failure(name, &error, failure);
-}
-
-bool host_step_finish(const char *name, const char *value, struct jobq_answer *failure) {
-    jobq_handler_steps_step_outcome_t outcome = {
-        .tag = JOBQ_HANDLER_STEPS_STEP_OUTCOME_FINISHED,
-        .val.finished = {(uint8_t *)value, strlen(value)},
-    };
-    return end_step(name, outcome, failure);
-}
-
-bool host_step_fail(const char *name, const char *message, const char *details, struct jobq_answer *failure) {
-    jobq_handler_steps_step_outcome_t outcome = {
-        .tag = JOBQ_HANDLER_STEPS_STEP_OUTCOME_FAILED,
-        .val.failed = {borrow(message), borrow(details)},
-    };
-    return end_step(name, outcome, failure);
-}
-
-bool host_step_retry(const char *name, struct jobq_answer *failure) {
-    job_handler_string_t of_step = borrow(name);
-    jobq_handler_steps_step_error_t error;
-    return jobq_handler_steps_retry(&of_step, &error) || step_failure(name, &error, failure);
-}
-
-bool host_step_forget(const char *name, struct jobq_answer *failure) {
-    job_handler_string_t of_step = borrow(name);
-    jobq_handler_steps_step_error_t error;
-    return jobq_handler_steps_forget(&of_step, &error) || step_failure(name, &error, failure);
-}
-
-void host_sleep(const char *name, uint64_t milliseconds) {
-    // The call may end the attempt.
+enum host_step_state host_step_begin(const char *name, const char *parent, bool once, struct jobq_answer *outcome) {
+    // Like each of the following calls, this one may end the attempt.
     fflush(NULL);
     job_handler_string_t of_step = borrow(name);
-    jobq_handler_steps_sleep(&of_step, milliseconds);
+    job_handler_string_t of_parent = borrow(parent ? parent : "");
+    jobq_handler_workflow_step_state_t state;
+    jobq_handler_workflow_begin(&of_step, parent ? &of_parent : NULL, once, &state);
+    switch (state.tag) {
+    case JOBQ_HANDLER_WORKFLOW_STEP_STATE_OPEN:
+        return HOST_STEP_OPEN;
+    case JOBQ_HANDLER_WORKFLOW_STEP_STATE_BACKOFF:
+        return HOST_STEP_BACKOFF;
+    case JOBQ_HANDLER_WORKFLOW_STEP_STATE_FINISHED:
+        *outcome = (struct jobq_answer){.kind = JOBQ_DONE, .text = text_copy(state.val.finished.ptr, state.val.finished.len)};
+        break;
+    default:
+        *outcome = to_step_failed(&state.val.failed);
+    }
+    jobq_handler_workflow_step_state_free(&state);
+    return HOST_STEP_ENDED;
+}
+
+void host_step_finish(const char *name, const char *value) {
+    fflush(NULL);
+    job_handler_string_t of_step = borrow(name);
+    job_handler_list_u8_t bytes = {(uint8_t *)value, strlen(value)};
+    jobq_handler_workflow_finish(&of_step, &bytes);
+}
+
+static jobq_handler_workflow_retry_t to_retry(const struct jobq_answer *failure) {
+    switch (failure->kind) {
+    case JOBQ_RETRY:
+        return (jobq_handler_workflow_retry_t){.tag = JOBQ_HANDLER_WORKFLOW_RETRY_BACKOFF};
+    case JOBQ_RETRY_AFTER:
+        return (jobq_handler_workflow_retry_t){.tag = JOBQ_HANDLER_WORKFLOW_RETRY_AFTER, .val.after = failure->after_ms};
+    case JOBQ_SNOOZE:
+        return (jobq_handler_workflow_retry_t){.tag = JOBQ_HANDLER_WORKFLOW_RETRY_SNOOZE, .val.snooze = failure->after_ms};
+    default:
+        return (jobq_handler_workflow_retry_t){.tag = JOBQ_HANDLER_WORKFLOW_RETRY_NEVER};
+    }
+}
+
+bool host_step_fail(const char *name, const struct jobq_answer *failure, uint32_t tries, struct jobq_answer *outcome) {
+    fflush(NULL);
+    job_handler_string_t of_step = borrow(name);
+    char *code = jobq_print("%d", failure->code);
+    jobq_handler_workflow_failure_t sent = {
+        .name = borrow(""),
+        .message = borrow(failure->kind == JOBQ_SNOOZE ? "snoozed" : failure->text),
+        .code = {failure->code != 0, borrow(code)},
+        .status = {failure->status >= 100 && failure->status <= 599, (uint16_t)failure->status},
+    };
+    jobq_handler_workflow_retry_t retry = to_retry(failure);
+    jobq_handler_workflow_failure_t stored;
+    bool is_final = jobq_handler_workflow_fail(&of_step, &sent, &retry, tries ? &tries : NULL, &stored);
+    free(code);
+    if (is_final) {
+        *outcome = to_step_failed(&stored);
+        jobq_handler_workflow_failure_free(&stored);
+    }
+    return is_final;
+}
+
+void host_await_backoff(const char *name) {
+    jobq_handler_workflow_wait_t wait = {.name = borrow(name), .condition.tag = JOBQ_HANDLER_WORKFLOW_CONDITION_BACKOFF};
+    jobq_handler_workflow_list_wait_t list = {&wait, 1};
+    jobq_handler_workflow_first_wait_t over;
+    jobq_handler_workflow_wait_for_first(&list, &over);
+}
+
+bool host_patched(const char *id, const char *parent) {
+    fflush(NULL);
+    job_handler_string_t of_patch = borrow(id);
+    job_handler_string_t of_parent = borrow(parent ? parent : "");
+    return jobq_handler_workflow_patched(&of_patch, parent ? &of_parent : NULL);
+}
+
+_Noreturn void host_abort(const char *message) {
+    fflush(NULL);
+    job_handler_string_t text = borrow(message);
+    jobq_handler_workflow_abort(&text);
+    abort();
 }
 
 static char *to_optional_text(job_handler_option_string_t string) {
@@ -359,19 +369,19 @@ static char *to_optional_text(job_handler_option_string_t string) {
 }
 
 // The caller frees the list of ids, whose strings are borrowed.
-static jobq_handler_steps_condition_t to_condition(const struct jobq_wait *wait) {
-    jobq_handler_steps_condition_t condition;
+static jobq_handler_workflow_condition_t to_condition(const struct jobq_wait *wait) {
+    jobq_handler_workflow_condition_t condition;
     switch (wait->kind) {
     case JOBQ_WAIT_SLEEP:
-        condition.tag = JOBQ_HANDLER_STEPS_CONDITION_SLEEP;
+        condition.tag = JOBQ_HANDLER_WORKFLOW_CONDITION_SLEEP;
         condition.val.sleep = wait->ms;
         return condition;
     case JOBQ_WAIT_SIGNAL:
-        condition.tag = JOBQ_HANDLER_STEPS_CONDITION_SIGNAL;
+        condition.tag = JOBQ_HANDLER_WORKFLOW_CONDITION_SIGNAL;
         condition.val.signal = (job_handler_option_u64_t){wait->ms != JOBQ_NO_TIMEOUT, wait->ms};
         return condition;
     case JOBQ_WAIT_JOBS:
-        condition.tag = JOBQ_HANDLER_STEPS_CONDITION_JOBS;
+        condition.tag = JOBQ_HANDLER_WORKFLOW_CONDITION_JOBS;
         condition.val.jobs = (job_handler_list_string_t){calloc(wait->count, sizeof(job_handler_string_t)), wait->count};
         if (!condition.val.jobs.ptr && wait->count > 0)
             abort();
@@ -382,7 +392,7 @@ static jobq_handler_steps_condition_t to_condition(const struct jobq_wait *wait)
     abort();
 }
 
-static void copy_jobs(jobq_handler_steps_list_finished_job_t finished, struct jobq_finished_job *jobs) {
+static void copy_jobs(jobq_handler_workflow_list_finished_job_t finished, struct jobq_finished_job *jobs) {
     for (size_t i = 0; i < finished.len; i++) {
         jobs[i] = (struct jobq_finished_job){
             .id = to_text(finished.ptr[i].id),
@@ -393,33 +403,26 @@ static void copy_jobs(jobq_handler_steps_list_finished_job_t finished, struct jo
     }
 }
 
-bool host_wait_for_first(const struct jobq_wait *waits, size_t count, struct jobq_first_wait *first,
-                         struct jobq_answer *failure) {
-    // The call may end the attempt.
+void host_wait_for_first(const struct jobq_wait *waits, size_t count, struct jobq_first_wait *first) {
     fflush(NULL);
-    jobq_handler_steps_list_wait_t list = {calloc(count, sizeof *list.ptr), count};
+    jobq_handler_workflow_list_wait_t list = {calloc(count, sizeof *list.ptr), count};
     if (!list.ptr)
         abort();
     for (size_t i = 0; i < count; i++)
-        list.ptr[i] = (jobq_handler_steps_wait_t){borrow(waits[i].name), to_condition(&waits[i])};
-    jobq_handler_steps_first_wait_t over;
-    jobq_handler_steps_step_error_t error;
-    bool accepted = jobq_handler_steps_wait_for_first(&list, &over, &error);
+        list.ptr[i] = (jobq_handler_workflow_wait_t){borrow(waits[i].name), to_condition(&waits[i])};
+    jobq_handler_workflow_first_wait_t over;
+    jobq_handler_workflow_wait_for_first(&list, &over);
     for (size_t i = 0; i < count; i++) {
         if (waits[i].kind == JOBQ_WAIT_JOBS)
             free(list.ptr[i].condition.val.jobs.ptr);
     }
     free(list.ptr);
-    // The host doesn't say which wait it refuses.
-    if (!accepted)
-        return step_failure(waits[0].name, &error, failure);
 
     first->index = over.index;
-    first->signal.timed_out = over.outcome.tag == JOBQ_HANDLER_STEPS_WAIT_OUTCOME_TIMED_OUT;
-    if (over.outcome.tag == JOBQ_HANDLER_STEPS_WAIT_OUTCOME_SIGNAL)
+    first->signal.timed_out = over.outcome.tag == JOBQ_HANDLER_WORKFLOW_WAIT_OUTCOME_TIMED_OUT;
+    if (over.outcome.tag == JOBQ_HANDLER_WORKFLOW_WAIT_OUTCOME_SIGNAL)
         first->signal.value = to_text(over.outcome.val.signal);
-    if (over.outcome.tag == JOBQ_HANDLER_STEPS_WAIT_OUTCOME_JOBS)
+    if (over.outcome.tag == JOBQ_HANDLER_WORKFLOW_WAIT_OUTCOME_JOBS)
         copy_jobs(over.outcome.val.jobs, waits[over.index].jobs);
-    jobq_handler_steps_first_wait_free(&over);
-    return true;
+    jobq_handler_workflow_first_wait_free(&over);
 }

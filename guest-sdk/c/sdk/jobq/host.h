@@ -4,29 +4,26 @@
 
 #include "jobq.h"
 
-// Runs the handler, with no step open.
+// Runs the handler, with no step running.
 struct jobq_answer step_run_handler(const struct jobq_job *job);
 
-// A failure that an earlier attempt has moved past. The caller frees the strings.
-struct host_failure {
-    char *message;
-    char *details;
-    char *caught_by;  // the step or wait with which the handler went on
-};
+enum host_step_state { HOST_STEP_OPEN, HOST_STEP_ENDED, HOST_STEP_BACKOFF };
 
-// Like the functions of jobq.h with the same suffix, but unaware of which steps are open or have failed.
+// The functions of the interface `workflow` in wit/handler.wit. A call that the host refuses ends the attempt, and doesn't
+// return. `parent` is the running step, or NULL.
 
-// Returns true for a replayed failure too, and then sets step->failed and *caught.
-bool host_step_begin(const char *name, struct jobq_step *step, struct host_failure *caught, struct jobq_answer *failure);
-bool host_step_finish(const char *name, const char *value, struct jobq_answer *failure);
-bool host_step_forget(const char *name, struct jobq_answer *failure);
-bool host_step_fail(const char *name, const char *message, const char *details, struct jobq_answer *failure);
-// Lets the next attempt run a failed step again.
-bool host_step_retry(const char *name, struct jobq_answer *failure);
-void host_sleep(const char *name, uint64_t milliseconds);
-// `count` isn't 0, and *first is zeroed. Returns true for a timeout too.
-bool host_wait_for_first(const struct jobq_wait *waits, size_t count, struct jobq_first_wait *first,
-                         struct jobq_answer *failure);
+// For HOST_STEP_ENDED, sets *outcome to JOBQ_DONE or JOBQ_STEP_FAILED, without the name of the step.
+enum host_step_state host_step_begin(const char *name, const char *parent, bool once, struct jobq_answer *outcome);
+void host_step_finish(const char *name, const char *value);
+// Returns whether the failure is final, and then sets *outcome as host_step_begin does. `tries` is 0 for the default.
+bool host_step_fail(const char *name, const struct jobq_answer *failure, uint32_t tries, struct jobq_answer *outcome);
+// Returns once the next try of a step is due.
+void host_await_backoff(const char *name);
+bool host_patched(const char *id, const char *parent);
+_Noreturn void host_abort(const char *message);
+// `count` isn't 0, and *first is zeroed.
+void host_wait_for_first(const struct jobq_wait *waits, size_t count, struct jobq_first_wait *first);
+
 // `step` owns the job; with NULL, the attempt does. Neither `payload` nor `options` is NULL.
 char *host_enqueue(const char *step, const char *job_type, const char *payload, const struct jobq_job_options *options,
                    char **error);

@@ -78,5 +78,6 @@ bool jobq_http_check(const struct jobq_request *request, const struct jobq_respo
         *failure = jobq_retry_after(delay, "%s", message);
     else
         *failure = jobq_retry("%s", message);
+    failure->status = status;
     return false;
 }

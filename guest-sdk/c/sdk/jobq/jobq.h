@@ -20,13 +20,20 @@ struct jobq_job {
     unsigned max_attempts;
 };
 
-enum jobq_answer_kind { JOBQ_DONE, JOBQ_RETRY, JOBQ_RETRY_AFTER, JOBQ_FATAL, JOBQ_SNOOZE };
+enum jobq_answer_kind { JOBQ_DONE, JOBQ_RETRY, JOBQ_RETRY_AFTER, JOBQ_FATAL, JOBQ_SNOOZE, JOBQ_STEP_FAILED };
 
-// What happens to the job. Made by one of the functions below.
+// The most bytes in the name of a step or wait.
+#define JOBQ_MAX_NAME 128
+
+// What happens to the job, or to the try of a step. Made by one of the functions below.
 struct jobq_answer {
     enum jobq_answer_kind kind;
     char *text;         // the result or the message, from malloc; NULL for JOBQ_SNOOZE
     uint64_t after_ms;  // for JOBQ_RETRY_AFTER and JOBQ_SNOOZE
+    // A step's failure is stored with these two, so that the handler can tell failures apart. 0 means none.
+    int code;                      // a number of your choice, such as errno
+    unsigned status;               // the status of the response; jobq_http_check sets it
+    char step[JOBQ_MAX_NAME + 1];  // for JOBQ_STEP_FAILED: the name of the step
 };
 
 // Implemented in handler.c.
@@ -80,7 +87,7 @@ struct jobq_job_options {
 
 // Adds a follow-up job. `payload` is JSON text; it and `options` may be NULL.
 //
-// The job is committed when the innermost open step finishes or, outside steps, when this attempt completes. If that
+// The job is committed when the innermost running step finishes or, outside steps, when this attempt completes. If that
 // never happens, the job is dropped.
 //
 // Returns the id and sets *error to NULL, or returns NULL and sets *error to the reason. The caller frees either
@@ -132,46 +139,46 @@ bool jobq_http_check(const struct jobq_request *request, const struct jobq_respo
 const char *jobq_http_header(const struct jobq_response *response, const char *name);
 void jobq_response_free(struct jobq_response *response);
 
-struct jobq_step {
-    // What an earlier attempt stored, followed by NUL; free it. NULL if the step still has to run.
-    char *value;
-    size_t length;
-    // The number of earlier attempts that began this step and didn't finish it: its effects may have happened.
-    unsigned interrupted;
-    // The step failed in an earlier attempt and must not run again; see jobq_step_fail_with.
-    bool failed;
+// The work of a step. It returns jobq_done with the step's value, which is any string, or else an error.
+typedef struct jobq_answer jobq_work(void *data);
+
+struct jobq_step_options {
+    // After how many failed tries the failure is final. 0 means the job's max_attempts, or 1 with `once`.
+    uint32_t tries;
+    // The job is dead if a try is interrupted, for example by a crash. Such a step can't contain steps.
+    bool once;
 };
 
-// Begins a step: a part of the job whose value outlives the attempt. If step->value is NULL, the step is open: run it
-// and call jobq_step_finish or jobq_step_fail_with. If the host refuses, returns false and sets *failure to an error for
-// the handler to return. If a failure is replayed, returns false, sets step->failed, and sets *failure to that failure.
+// Runs a step: a part of the job whose outcome outlives the attempt. Returns the outcome that an earlier attempt stored
+// under this name, or else calls work(data) and stores its outcome first. `options` may be NULL.
 //
-// The value is recorded exactly once, but the effects happen at least once: if an attempt dies before jobq_step_finish,
-// the next one repeats them. Pass jobq_step_key to external systems as an idempotency key.
-bool jobq_step_begin(const char *name, struct jobq_step *step, struct jobq_answer *failure);
-// Stores a string of up to 512 KiB as the value of a step and commits its jobs. Both are durable when this returns.
-bool jobq_step_finish(const char *name, const char *value, struct jobq_answer *failure);
-// Ends a step with the error in *failure, and drops its jobs. If the host refuses, replaces *failure with the reason.
+// If `work` fails, the step is tried again after the backoff of the job's type, and the attempt ends meanwhile as it
+// does in jobq_sleep. The failure is final once `work` has returned jobq_fatal, or has used the step's tries.
 //
-// If the handler goes on to another step or wait, the failure is replayed: later attempts get it from jobq_step_begin,
-// with the first 1 KiB of its message, and so take the same path. If the handler returns it, as it is or at the end of a
-// message after ": ", the next attempt runs the step again.
-void jobq_step_fail_with(const char *name, struct jobq_answer *failure);
-// Ends a step and drops its jobs, but stores nothing: every later attempt runs the step again, even one that resumes
-// after a sleep. Prefer jobq_step_fail_with.
-void jobq_step_fail(const char *name);
-// Deletes a step, so that it runs again, in this attempt or a later one.
-bool jobq_step_forget(const char *name, struct jobq_answer *failure);
+// The outcome is JOBQ_DONE with the value, or JOBQ_STEP_FAILED with the code, the status and the first 1 KiB of the
+// message of the last try's error. The caller frees its text. If you return JOBQ_STEP_FAILED, the step around it fails at
+// once, and so does the job.
+//
+// The value is recorded exactly once, but the effects happen at least once: if an attempt dies during `work`, the next
+// one repeats them. Pass jobq_step_key to external systems as an idempotency key.
+//
+// Steps and waits have names that are unique within the job. A value can have 512 KiB. If the host refuses either, the
+// call doesn't return, and the job is dead.
+struct jobq_answer jobq_step(const char *name, const struct jobq_step_options *options, jobq_work *work, void *data);
+// Whether this job takes the new branch of a change to its workflow. That is false if an earlier attempt went past this
+// place before the call was added. Every call with the same id in a job has the same answer.
+bool jobq_patched(const char *id);
 // An idempotency key for a step: the id of the job, a colon, and the name. The caller frees it.
 char *jobq_step_key(const struct jobq_job *job, const char *name);
 // Waits durably, without occupying a worker. The sleep is a step that stores the wake-up time. Until then, the call
-// doesn't return: the host ends the attempt as snoozed, and the next attempt starts from the top.
+// doesn't return: the host ends the attempt as snoozed, and the next attempt starts from the top. A wait inside
+// a step makes the job dead.
 void jobq_sleep(const char *name, uint64_t milliseconds);
 
 #define JOBQ_NO_TIMEOUT UINT64_MAX
 
 struct jobq_signal {
-    char *value;  // JSON text; free it. NULL if the wait failed
+    char *value;  // JSON text; free it. NULL if the wait timed out
     bool timed_out;
 };
 
@@ -179,8 +186,8 @@ struct jobq_signal {
 // JOBQ_NO_TIMEOUT. The wait is a step with the same name, so every later attempt gets the same value or timeout. Until
 // there is an outcome, the call doesn't return: the attempt ends as it does in jobq_sleep.
 //
-// If the wait times out or the host refuses it, returns false and sets *failure to an error for the handler to return.
-// A timeout sets signal->timed_out and is fatal, because a retry would see it again.
+// If the wait times out, returns false, sets signal->timed_out, and sets *failure to an error for the handler to return.
+// That error is fatal, because a retry would see the timeout again.
 bool jobq_wait_for_signal(const char *name, uint64_t timeout_ms, struct jobq_signal *signal,
                           struct jobq_answer *failure);
 
@@ -198,10 +205,8 @@ struct jobq_finished_job {
 // return: the attempt ends as it does in jobq_sleep.
 //
 // Each job must have been created by a finished step of this job, or be a dependency whose type is listed in
-// `read_results` in jobq.toml. If the host refuses the name or an id, or an earlier attempt passed different ids,
-// returns false and sets *failure to an error for the handler to return.
-bool jobq_wait_for_jobs(const char *name, const char *const *ids, size_t count, struct jobq_finished_job *jobs,
-                        struct jobq_answer *failure);
+// `read_results` in jobq.toml. With another id, or if an earlier attempt passed different ids, the job is dead.
+void jobq_wait_for_jobs(const char *name, const char *const *ids, size_t count, struct jobq_finished_job *jobs);
 // Frees the strings of one job.
 void jobq_finished_job_free(struct jobq_finished_job *job);
 
@@ -226,8 +231,7 @@ struct jobq_first_wait {
 // others keep running, and may be passed to a later call. Until one is over, the call doesn't return: the attempt ends
 // as it does in jobq_sleep.
 //
-// If the first is a wait for a signal that has timed out, or if the host refuses a wait, returns false and sets *failure
-// as jobq_wait_for_signal does.
+// If the first is a wait for a signal that has timed out, returns false and sets *failure as jobq_wait_for_signal does.
 bool jobq_wait_for_first(const struct jobq_wait *waits, size_t count, struct jobq_first_wait *first,
                          struct jobq_answer *failure);
 

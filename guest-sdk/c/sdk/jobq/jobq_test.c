@@ -2,6 +2,7 @@
 
 #include "fake.h"
 
+#include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -16,49 +17,50 @@ static void check(bool condition, const char *what, const struct jobq_answer *an
     }
 }
 
-// Charges in a step, which it may refuse to repeat, then waits a day.
-static struct jobq_answer charge(const struct jobq_job *job, bool once) {
+static struct jobq_answer post(void *data) {
+    const struct jobq_job *job = data;
+    const struct jobq_header headers[] = {{"idempotency-key", jobq_step_key(job, "charge")}, {NULL, NULL}};
+    struct jobq_request request = {
+        .method = "POST",
+        .url = "https://user@api.example.com/charges?key=1",
+        .headers = headers,
+        .body = job->payload,
+        .body_length = strlen(job->payload),
+    };
     struct jobq_answer failure;
-    struct jobq_step step;
-    if (!jobq_step_begin("charge", &step, &failure))
+    struct jobq_response response;
+    if (!jobq_http_send(&request, &response, &failure) || !jobq_http_check(&request, &response, &failure))
         return failure;
-    if (!step.value) {
-        if (once && step.interrupted > 0)
-            return jobq_fatal("the charge may have happened");
-        const struct jobq_header headers[] = {{"idempotency-key", jobq_step_key(job, "charge")}, {NULL, NULL}};
-        struct jobq_request request = {
-            .method = "POST",
-            .url = "https://user@api.example.com/charges?key=1",
-            .headers = headers,
-            .body = job->payload,
-            .body_length = strlen(job->payload),
-        };
-        struct jobq_response response;
-        if (!jobq_http_send(&request, &response, &failure) || !jobq_http_check(&request, &response, &failure))
-            return failure;
-        bool stored = jobq_step_finish("charge", response.body, &failure);
-        jobq_response_free(&response);
-        if (!stored)
-            return failure;
-    }
-    jobq_sleep("remind", 86400000);
-    return jobq_done("%s", step.value ? step.value : "new");
+    struct jobq_answer charged = jobq_done("%s", response.body);
+    jobq_response_free(&response);
+    return charged;
 }
 
-// Enqueues one job in a step and one after it. `ending` says how the step ends.
-static struct jobq_answer enqueue_twice(const char *ending) {
-    struct jobq_answer failure;
-    struct jobq_step step;
+// The options of the steps `charge` and `ship`.
+static struct jobq_step_options options;
+
+// Charges in a step, then waits a day.
+static struct jobq_answer charge(const struct jobq_job *job) {
+    struct jobq_answer charged = jobq_step("charge", &options, post, (void *)job);
+    if (charged.kind == JOBQ_STEP_FAILED)
+        return jobq_done("declined with %u", charged.status);
+    jobq_sleep("remind", 86400000);
+    return charged;
+}
+
+// Enqueues a job. `ending` says how the step ends.
+static struct jobq_answer mail(void *ending) {
     char *error;
-    if (!jobq_step_begin("mail", &step, &failure))
-        return failure;
     free(jobq_enqueue("mail", "{}", NULL, &error));
-    if (strcmp(ending, "finish") == 0 && !jobq_step_finish("mail", "sent", &failure))
-        return failure;
-    if (strcmp(ending, "fail") == 0)
-        jobq_step_fail("mail");
     if (strcmp(ending, "sleep") == 0)
         jobq_sleep("grace", 1000);
+    return strcmp(ending, "fail") == 0 ? jobq_fatal("not sent") : jobq_done("sent");
+}
+
+// Enqueues one job in a step and one after it.
+static struct jobq_answer enqueue_twice(const char *ending) {
+    char *error;
+    free(jobq_step("mail", NULL, mail, (void *)ending).text);
     free(jobq_enqueue("report", NULL, NULL, &error));
     return jobq_done("{}");
 }
@@ -67,31 +69,29 @@ static struct jobq_answer approve(void) {
     struct jobq_answer failure;
     struct jobq_signal signal;
     if (!jobq_wait_for_signal("go", 1000, &signal, &failure))
-        return signal.timed_out ? failure : jobq_retry("refused");
+        return failure;
     return jobq_done("%s", signal.value);
+}
+
+static struct jobq_answer spawn(void *data) {
+    (void)data;
+    char *error;
+    free(jobq_enqueue("child", "1", NULL, &error));
+    free(jobq_enqueue("child", "2", NULL, &error));
+    return jobq_done("spawned");
 }
 
 // Enqueues two children in a step and one job outside, and waits for `awaited`. "child" stands for both children, the
 // second one first.
 static struct jobq_answer join(const char *awaited) {
-    struct jobq_answer failure;
-    struct jobq_step step;
     char *error;
-    if (!jobq_step_begin("spawn", &step, &failure))
-        return failure;
-    if (!step.value) {
-        free(jobq_enqueue("child", "1", NULL, &error));
-        free(jobq_enqueue("child", "2", NULL, &error));
-        if (!jobq_step_finish("spawn", "", &failure))
-            return failure;
-    }
+    free(jobq_step("spawn", NULL, spawn, NULL).text);
     const char *outside = jobq_enqueue("report", NULL, NULL, &error);
     const char *ids[] = {fake_follow_up_id(1), fake_follow_up_id(0)};
     if (strcmp(awaited, "child") != 0)
         ids[0] = strcmp(awaited, "outside") == 0 ? outside : awaited;
     struct jobq_finished_job jobs[2];
-    if (!jobq_wait_for_jobs("join", ids, 2, jobs, &failure))
-        return failure;
+    jobq_wait_for_jobs("join", ids, 2, jobs);
     struct jobq_answer answer =
         jobq_done("%d %s, %d %s", jobs[0].status, jobs[0].error, jobs[1].status, jobs[1].result);
     jobq_finished_job_free(&jobs[0]);
@@ -99,40 +99,45 @@ static struct jobq_answer join(const char *awaited) {
     return answer;
 }
 
-// How often the steps of `pay` have run.
-static unsigned cards, invoices;
+// The step `ship` fails with `error` until it has run more than `failures` times.
+static struct {
+    struct jobq_answer error;
+    unsigned failures;
+    unsigned runs;
+} shipping;
 
-// A step that fails the first time it runs.
-static bool fail_once(const char *name, unsigned *runs, struct jobq_answer *failure) {
-    struct jobq_step step;
-    if (!jobq_step_begin(name, &step, failure))
-        return false;
-    if (step.value)
-        return true;
-    if (++*runs > 1)
-        return jobq_step_finish(name, "paid", failure);
-    *failure = jobq_retry_after(7, "down");
-    jobq_step_fail_with(name, failure);
-    return false;
+static unsigned payments;
+static unsigned refunds;
+
+static struct jobq_answer count(void *runs) {
+    return jobq_done("%u", ++*(unsigned *)runs);
 }
 
-// `reaction` says what the handler does when the step `card`, inside the step `pay`, has failed.
-static struct jobq_answer pay(const char *reaction) {
-    struct jobq_answer failure;
-    struct jobq_step step;
-    if (jobq_step_begin("pay", &step, &failure)) {
-        if (fail_once("card", &cards, &failure))
-            return jobq_done("by card");
-        jobq_step_fail_with("pay", &failure);
-    }
-    if (strcmp(reaction, "invoice") == 0)
-        return fail_once("invoice", &invoices, &failure) ? jobq_done("by invoice") : failure;
-    if (strcmp(reaction, "return") == 0)
-        return failure;
-    jobq_sleep("pause", 1000);
-    if (strcmp(reaction, "rethrow") == 0)
-        return jobq_retry("failed to pay: %s", failure.text);
-    return jobq_done("%d %s %d %d", failure.kind, failure.text, (int)failure.after_ms, step.failed);
+static struct jobq_answer send_parcel(void *data) {
+    (void)data;
+    if (++shipping.runs > shipping.failures)
+        return jobq_done("shipped");
+    struct jobq_answer error = shipping.error;
+    error.text = error.text ? jobq_print("%s", error.text) : NULL;
+    return error;
+}
+
+static struct jobq_answer ship(void *data) {
+    return jobq_step("ship", &options, send_parcel, data);
+}
+
+// Each `version` is a different handler for the same job.
+static struct jobq_answer order(const char *version) {
+    bool is_renamed = strcmp(version, "renamed") == 0 || (strcmp(version, "patched") == 0 && jobq_patched("rename"));
+    free(jobq_step(is_renamed ? "pay" : "charge", NULL, count, &payments).text);
+    if (strcmp(version, "shortened") == 0)
+        return jobq_done("not shipped");
+    struct jobq_answer shipped = strcmp(version, "nested") == 0 ? jobq_step("deliver", NULL, ship, NULL) : ship(NULL);
+    if (shipped.kind == JOBQ_STEP_FAILED && strcmp(version, "saga") == 0)
+        free(jobq_step("refund", NULL, count, &refunds).text);
+    if (shipped.kind == JOBQ_STEP_FAILED && strcmp(version, "curious") == 0)
+        return jobq_done("%s %s %s", shipped.step, shipped.text, shipped.code == ENOSPC ? "ENOSPC" : "");
+    return is_renamed ? jobq_done("paid") : shipped;
 }
 
 static struct jobq_answer race(void) {
@@ -151,26 +156,26 @@ static struct jobq_answer race(void) {
     return jobq_done("%s %s", waits[first.index].name, outcomes[first.index]);
 }
 
-static bool once;
-
 struct jobq_answer handle(const struct jobq_job *job) {
     if (strcmp(job->payload, "approve") == 0)
         return approve();
     if (strncmp(job->payload, "join ", 5) == 0)
         return join(job->payload + 5);
-    if (strncmp(job->payload, "pay ", 4) == 0)
-        return pay(job->payload + 4);
+    if (strncmp(job->payload, "order ", 6) == 0)
+        return order(job->payload + 6);
+    if (strcmp(job->payload, "post") == 0)
+        return post((void *)job);
     if (strcmp(job->payload, "race") == 0)
         return race();
-    return job->payload[0] == '{' ? charge(job, once) : enqueue_twice(job->payload);
+    return job->payload[0] == '{' ? charge(job) : enqueue_twice(job->payload);
 }
 
-static struct jobq_answer answered(unsigned status, const struct jobq_header *headers, const char *body) {
+static struct jobq_answer answered(const char *payload, unsigned status, const struct jobq_header *headers, const char *body) {
     fake_reset();
     static struct fake_exchange exchanges[2];
-    exchanges[0] = (struct fake_exchange){"POST https://user@api.example.com/charges?key=1", "{}", status, headers, body};
+    exchanges[0] = (struct fake_exchange){"POST https://user@api.example.com/charges?key=1", payload, status, headers, body};
     fake.exchanges = exchanges;
-    return fake_attempt("{}");
+    return fake_attempt(payload);
 }
 
 static void a_status_decides_between_retry_and_fatal(void) {
@@ -182,7 +187,11 @@ static void a_status_decides_between_retry_and_fatal(void) {
         unsigned status;
         const struct jobq_header *headers;
         const char *body;
-        struct jobq_answer want;
+        struct {
+            enum jobq_answer_kind kind;
+            const char *text;
+            uint64_t after_ms;
+        } want;
     } cases[] = {
         {404, NULL, "no such\nplan", {JOBQ_FATAL, "POST https://api.example.com answered 404; body: no such plan", 0}},
         {404, seconds, NULL, {JOBQ_FATAL, "POST https://api.example.com answered 404", 0}},
@@ -193,21 +202,21 @@ static void a_status_decides_between_retry_and_fatal(void) {
         {0, NULL, NULL, {JOBQ_RETRY, "POST https://api.example.com: failed to connect", 0}},
     };
     for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
-        struct jobq_answer got = answered(cases[i].status, cases[i].headers, cases[i].body);
+        struct jobq_answer got = answered("post", cases[i].status, cases[i].headers, cases[i].body);
         check(got.kind == cases[i].want.kind && got.after_ms == cases[i].want.after_ms &&
                   strcmp(got.text, cases[i].want.text) == 0, cases[i].want.text, &got);
     }
 }
 
 static void a_finished_step_is_not_repeated(void) {
-    answered(200, NULL, "ch_1");
+    answered("{}", 200, NULL, "ch_1");
     struct jobq_answer answer = fake_attempt("{}");
     check(fake.requests == 1 && answer.kind == JOBQ_DONE && strcmp(answer.text, "ch_1") == 0, "the second attempt", &answer);
 }
 
-static void a_crash_repeats_an_interrupted_step_unless_the_handler_refuses(void) {
+static void a_crash_repeats_an_interrupted_step_unless_it_runs_only_once(void) {
     for (int refuses = 0; refuses < 2; refuses++) {
-        once = refuses;
+        options.once = refuses;
         fake_reset();
         struct fake_exchange exchanges[] = {
             {"POST https://user@api.example.com/charges?key=1", NULL, 200, NULL, "ch_1"},
@@ -221,11 +230,11 @@ static void a_crash_repeats_an_interrupted_step_unless_the_handler_refuses(void)
         struct jobq_answer next = fake_attempt("{}");
         check(next.kind == (refuses ? JOBQ_FATAL : JOBQ_SNOOZE) && fake.requests == (refuses ? 1 : 2), "the next attempt", &next);
     }
-    once = false;
+    options.once = false;
 }
 
 static void a_sleep_snoozes_until_the_time_is_over(void) {
-    struct jobq_answer answer = answered(200, NULL, "ch_1");
+    struct jobq_answer answer = answered("{}", 200, NULL, "ch_1");
     check(answer.kind == JOBQ_SNOOZE && answer.after_ms == 86400000, "the first attempt", &answer);
     fake.now_ms -= 1000;
     answer = fake_attempt("{}");
@@ -239,7 +248,7 @@ static void a_job_is_committed_with_its_owner(void) {
         const char *ending;
         enum jobq_answer_kind kind;
         unsigned follow_ups;
-    } cases[] = {{"finish", JOBQ_DONE, 2}, {"fail", JOBQ_DONE, 1}, {"sleep", JOBQ_SNOOZE, 0}, {"none", JOBQ_FATAL, 0}};
+    } cases[] = {{"finish", JOBQ_DONE, 2}, {"fail", JOBQ_DONE, 1}, {"sleep", JOBQ_FATAL, 0}};
     for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
         fake_reset();
         struct jobq_answer answer = fake_attempt(cases[i].ending);
@@ -290,42 +299,88 @@ static void only_children_and_parents_can_be_awaited(void) {
     expect("join other", JOBQ_DONE, "2 by request, 0 7");
 }
 
-// Starts a job whose step `card` fails, and which then sleeps.
-static void fail_and_sleep(void) {
+static void start_order(unsigned failures, struct jobq_answer error) {
     fake_reset();
-    cards = 0;
-    struct jobq_answer answer = fake_attempt("pay sleep");
-    check(answer.kind == JOBQ_SNOOZE, "the sleep after a failure", &answer);
+    options = (struct jobq_step_options){0};
+    shipping.error = error;
+    shipping.failures = failures;
+    shipping.runs = payments = refunds = 0;
 }
 
-// Runs an attempt. `part` must be in its result or message, and the step `card` must have run `runs` times.
-static void expect_payment(const char *payload, enum jobq_answer_kind kind, const char *part, unsigned runs) {
+// Runs an attempt. `part` must be in its result or message, and the step `ship` must have run `runs` times.
+static void expect_order(const char *payload, enum jobq_answer_kind kind, const char *part, unsigned runs) {
     struct jobq_answer answer = fake_attempt(payload);
-    check(answer.kind == kind && strstr(answer.text, part) && cards == runs, part, &answer);
+    bool has_part = kind == JOBQ_SNOOZE || (answer.text && strstr(answer.text, part));
+    check(answer.kind == kind && has_part && shipping.runs == runs && payments == 1, part, &answer);
 }
 
-static void a_caught_failure_is_replayed_after_a_sleep(void) {
-    fail_and_sleep();
-    expect_payment("pay sleep", JOBQ_DONE, "2 down 7 1", 1);
+static void a_step_is_retried_without_the_handler_seeing_its_failure(void) {
+    start_order(2, jobq_retry("down"));
+    expect_order("order saga", JOBQ_SNOOZE, "the first backoff", 1);
+    expect_order("order saga", JOBQ_SNOOZE, "the second backoff", 2);
+    expect_order("order saga", JOBQ_DONE, "shipped", 3);
+    check(refunds == 0 && strstr(fake.logged, "step `ship` failed: down"), "only the log shows it", &shipping.error);
 }
 
-static void a_failing_step_after_a_catch_is_the_only_one_retried(void) {
-    fake_reset();
-    cards = invoices = 0;
-    expect_payment("pay invoice", JOBQ_RETRY_AFTER, "down", 1);
-    expect_payment("pay invoice", JOBQ_DONE, "by invoice", 1);
+static void a_failure_is_final_after_the_last_try(void) {
+    const struct {
+        struct jobq_step_options options;
+        unsigned runs;
+    } cases[] = {{{0}, 3}, {{.tries = 5}, 5}, {{.once = true}, 1}, {{.once = true, .tries = 2}, 2}};
+    for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
+        start_order(9, jobq_retry_after(0, "busy"));
+        options = cases[i].options;
+        expect_order("order plain", JOBQ_FATAL, "step `ship` failed: busy", cases[i].runs);
+    }
 }
 
-static void a_failure_that_is_returned_after_a_sleep_is_retried_with_its_nested_steps(void) {
-    fail_and_sleep();
-    expect_payment("pay rethrow", JOBQ_RETRY, "failed to pay: down", 1);
-    expect_payment("pay rethrow", JOBQ_DONE, "by card", 2);
+static void a_snooze_uses_no_try(void) {
+    start_order(1, jobq_snooze(5000));
+    options.tries = 1;
+    expect_order("order plain", JOBQ_SNOOZE, "the snooze", 1);
+    expect_order("order plain", JOBQ_DONE, "shipped", 2);
 }
 
-static void a_failure_that_is_not_caught_again_is_fatal(void) {
-    fail_and_sleep();
-    expect_payment("pay return", JOBQ_FATAL, "went on to `pause`", 1);
-    expect_payment("pay return", JOBQ_FATAL, "--from pay", 1);
+static void every_attempt_gets_the_stored_failure(void) {
+    start_order(1, jobq_fatal("full"));
+    shipping.error.code = ENOSPC;
+    expect_order("order curious", JOBQ_DONE, "ship full ENOSPC", 1);
+    expect_order("order curious", JOBQ_DONE, "ship full ENOSPC", 1);
+    struct jobq_answer answer = answered("{}", 402, NULL, NULL);
+    check(answer.kind == JOBQ_DONE && strcmp(answer.text, "declined with 402") == 0, "the status", &answer);
+}
+
+static void a_refunded_order_is_not_shipped_by_a_retry(void) {
+    start_order(1, jobq_fatal("no stock"));
+    expect_order("order saga", JOBQ_FATAL, "step `ship` failed: no stock", 1);
+    fake_retry_job();
+    expect_order("order saga", JOBQ_FATAL, "step `ship` failed: no stock", 1);
+    check(refunds == 1, "one refund", &shipping.error);
+}
+
+static void a_retry_reopens_the_steps_that_killed_the_job(void) {
+    start_order(1, jobq_fatal("no stock"));
+    expect_order("order nested", JOBQ_FATAL, "step `deliver` failed: no stock", 1);
+    fake_retry_job();
+    expect_order("order nested", JOBQ_DONE, "shipped", 2);
+}
+
+static void a_replay_that_leaves_its_history_fails_before_a_new_step(void) {
+    start_order(1, jobq_retry("down"));
+    expect_order("order plain", JOBQ_SNOOZE, "the backoff", 1);
+    expect_order("order renamed", JOBQ_RETRY, "didn't reach `charge`", 1);
+    expect_order("order shortened", JOBQ_RETRY, "didn't reach `ship`", 1);
+    expect_order("order plain", JOBQ_DONE, "shipped", 2);
+}
+
+static void only_jobs_that_have_not_passed_a_patch_take_it(void) {
+    start_order(1, jobq_retry("down"));
+    expect_order("order plain", JOBQ_SNOOZE, "a job in flight", 1);
+    expect_order("order patched", JOBQ_DONE, "shipped", 2);
+
+    start_order(1, jobq_retry("down"));
+    expect_order("order patched", JOBQ_SNOOZE, "a new job", 1);
+    expect_order("order patched", JOBQ_DONE, "paid", 2);
 }
 
 static void start_race(void) {
@@ -360,16 +415,20 @@ static void a_race_keeps_its_winner(void) {
 int main(void) {
     a_status_decides_between_retry_and_fatal();
     a_finished_step_is_not_repeated();
-    a_crash_repeats_an_interrupted_step_unless_the_handler_refuses();
+    a_crash_repeats_an_interrupted_step_unless_it_runs_only_once();
     a_sleep_snoozes_until_the_time_is_over();
     a_job_is_committed_with_its_owner();
     the_first_outcome_of_a_signal_wins();
     jobs_are_returned_in_the_order_of_their_ids_once_all_have_finished();
     only_children_and_parents_can_be_awaited();
-    a_caught_failure_is_replayed_after_a_sleep();
-    a_failing_step_after_a_catch_is_the_only_one_retried();
-    a_failure_that_is_returned_after_a_sleep_is_retried_with_its_nested_steps();
-    a_failure_that_is_not_caught_again_is_fatal();
+    a_step_is_retried_without_the_handler_seeing_its_failure();
+    a_failure_is_final_after_the_last_try();
+    a_snooze_uses_no_try();
+    every_attempt_gets_the_stored_failure();
+    a_refunded_order_is_not_shipped_by_a_retry();
+    a_retry_reopens_the_steps_that_killed_the_job();
+    a_replay_that_leaves_its_history_fails_before_a_new_step();
+    only_jobs_that_have_not_passed_a_patch_take_it();
     a_race_keeps_its_winner();
     return failures != 0;
 }
