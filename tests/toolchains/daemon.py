@@ -34,11 +34,11 @@ class Daemon:
         self.process.terminate()
         self.process.wait(TIMEOUT)
 
-    def wait_for_log(self, text: str) -> None:
+    def wait_for_log(self, text: str, times: int = 1) -> None:
         def is_logged():
             log = re.sub(r"\x1b\[[0-9;]*m", "", (self.dir / "daemon.log").read_text())
             assert self.process.poll() is None and not re.search("plugin `.*` does not", log), log
-            return text in log
+            return log.count(text) >= times
 
         wait(f"{text!r} in the daemon's log", is_logged)
 
@@ -48,11 +48,12 @@ class Daemon:
         self.wait_for_log(f"plugin `{wasm.name}` serves")
 
     def configure(self, text: str) -> None:
-        """Appends to jobq.toml, and waits for the daemon's first reload."""
+        """Appends to jobq.toml, and waits until the daemon has reloaded it."""
         with open(self.dir / "jobq.toml", "a") as settings:
             settings.write(text)
+        reloads = (self.dir / "daemon.log").read_text().count("settings reloaded")
         self.process.send_signal(signal.SIGHUP)
-        self.wait_for_log("settings reloaded")
+        self.wait_for_log("settings reloaded", times=reloads + 1)
 
     def command(self, *args: str, stdin: str = "") -> str:
         return execute(self.jobq, *args, cwd=self.dir, stdin=stdin).stdout

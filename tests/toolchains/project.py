@@ -71,12 +71,12 @@ class Template:
 
 
 TEMPLATES = {
-    "rust": Template("rust", "cargo", {"handler", "print", "random"}),
+    "rust": Template("rust", "cargo", {"handler", "print", "random", "orders"}),
     "python": Template("python", "python3", {"handler", "exceptions", "print", "random"}),
     "js": Template("js", "node", {"handler", "exceptions", "random", "promises"}),
     "ts": Template("ts", "node", {"handler", "exceptions", "random"}),
-    "go": Template("go", "python3", {"handler", "print", "random"}),
-    "c": Template("c", "make", {"handler", "print"}),
+    "go": Template("go", "python3", {"handler", "print", "random", "orders", "goroutines"}),
+    "c": Template("c", "make", {"handler", "print", "orders"}),
     "zig": Template("zig", "make", {"handler"}),
     "rust-program": Template("rust", "cargo", set()),
     "rust-program-p1": Template("rust", "cargo", set(), {"TARGET": "wasm32-wasip1"}),

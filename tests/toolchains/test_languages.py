@@ -61,14 +61,14 @@ def hostile(jobq, template, tmp_path_factory):
 
 
 class Echo(http.server.BaseHTTPRequestHandler):
-    """Returns what it was sent, with the status that the path names."""
+    """Returns what it was sent, with the status that the path names. A query may name the `Retry-After`."""
 
     def do_POST(self):
         body = self.rfile.read(int(self.headers.get("content-length") or 0))
         self.send_response(int(self.path.strip("/").split("?")[0]))
         self.send_header("content-type", self.headers.get("content-type") or "text/plain")
         self.send_header("content-length", str(len(body)))
-        self.send_header("retry-after", "120")
+        self.send_header("retry-after", self.path.partition("?retry-after=")[2] or "120")
         self.end_headers()
         self.wfile.write(body)
 
@@ -111,6 +111,11 @@ def state(job: dict) -> tuple:
 
 def printed(daemon, job: dict) -> str:
     return " ".join([job["error"] or "", *(line["message"] for line in daemon.logs(job))])
+
+
+def steps_run(daemon, job: dict) -> list[str]:
+    """The names that the work of the job's steps has logged, in all attempts."""
+    return [line["message"].removeprefix("ran ") for line in daemon.logs(job) if line["message"].startswith("ran ")]
 
 
 def payloads(daemon) -> list:
@@ -244,16 +249,6 @@ class TestHandler:
         assert outcomes(job) == ["snoozed", "failed", "completed"]
         assert result(job) == {"caught": "declined"}
 
-    def test_rethrown_failure(self, daemon):
-        job = do(daemon, "rethrown_failure", attempts=3)
-        assert outcomes(job) == ["snoozed", "failed", "completed"]
-        assert result(job) == {"paid": True}
-
-    def test_failure_not_caught_again(self, daemon):
-        job = do(daemon, "caught_once", attempts=3)
-        assert (job["status"], job["attempts"]) == ("dead", 2)
-        assert "went on to `invoice`" in job["error"] and "--from card" in job["error"]
-
     def test_race_won_by_signal(self, daemon):
         """After the race, the handler waits for the loser, so the last attempt finds both signals."""
         job = daemon.attempt(HOSTILE, {"do": "race", "ms": 3_600_000})
@@ -304,6 +299,109 @@ class TestHandler:
     @needs("promises")
     def test_wait_in_race(self, daemon):
         assert result(do(daemon, "wait_in_race")) == {"first": "done"}
+
+
+class Shop:
+    """A daemon for the action `order`: charge, wait for the signal `packed`, ship in two tries, and refund after a 503.
+
+    The variable VERSION selects one of three handlers. `renamed` calls the first step `pay` instead of `charge`, and
+    `patched` does so behind the patch `rename`.
+    """
+
+    def __init__(self, daemon, origin: str):
+        self.daemon = daemon
+        self.origin = origin
+        self.settings = daemon.dir / "jobq.toml"
+
+    def redeploy(self, version: str):
+        self.settings.write_text(SETTINGS)
+        self.daemon.configure(f'[jobs.{HOSTILE}]\nhttp = ["{self.origin}"]\nenv = {{ SENDER = "shop", VERSION = "{version}" }}\n')
+
+    def order(self, status: int) -> dict:
+        """Returns a job that has been charged. Its attempts to ship will get this status."""
+        payload = {"do": "order", "url": f"{self.origin}/{status}?retry-after=1"}
+        job = self.daemon.attempt(HOSTILE, payload, "--max-attempts", "1")
+        assert outcomes(job) == ["snoozed"], job
+        return job
+
+    def pack(self, job: dict) -> dict:
+        self.daemon.command("signal", job["id"], "packed", "true")
+        return self.daemon.finished(job["id"])
+
+    def retry(self, job: dict) -> dict:
+        self.daemon.command("retry", job["id"])
+        return self.daemon.finished(job["id"])
+
+
+@needs("orders")
+class TestOrders:
+    @pytest.fixture(scope="class")
+    def shop(self, new_daemon, hostile, origin):
+        with new_daemon(SETTINGS) as daemon:
+            daemon.deploy(hostile.plugin)
+            yield Shop(daemon, origin)
+
+    @pytest.fixture(autouse=True)
+    def original_version(self, shop):
+        shop.redeploy("original")
+
+    def test_refunded_order_is_not_shipped(self, shop):
+        job = shop.pack(shop.order(503))
+        assert_fatal(job, f"step `ship` failed: POST {shop.origin} answered 503")
+        assert steps_run(shop.daemon, job) == ["charge", "ship", "ship", "refund"]
+        assert printed(shop.daemon, job).count("a try of step `ship` failed") == 2
+
+        retried = shop.retry(job)
+        assert (retried["status"], retried["error"]) == ("dead", job["error"])
+        assert len(outcomes(retried)) == len(outcomes(job)) + 1
+        assert steps_run(shop.daemon, job) == ["charge", "ship", "ship", "refund"]
+
+    def test_retry_repeats_uncaught_failure(self, shop):
+        job = shop.pack(shop.order(404))
+        assert_fatal(job, f"step `ship` failed: POST {shop.origin} answered 404")
+        assert steps_run(shop.daemon, job) == ["charge", "ship"]
+        assert steps_run(shop.daemon, shop.retry(job)) == ["charge", "ship", "ship"]
+
+    def test_replay_cannot_leave_its_history(self, shop):
+        job = shop.order(200)
+        shop.redeploy("renamed")
+        job = shop.pack(job)
+        assert job["status"] == "dead" and job["error"].startswith("the replay has left its history"), job
+        assert "`charge`" in job["error"]
+        assert steps_run(shop.daemon, job) == ["charge"]
+
+        shop.redeploy("original")
+        assert shop.retry(job)["status"] == "completed"
+        assert steps_run(shop.daemon, job) == ["charge", "ship"]
+
+    def test_patch_spares_jobs_in_flight(self, shop):
+        in_flight = shop.order(200)
+        shop.redeploy("patched")
+        new = shop.order(200)
+        assert steps_run(shop.daemon, shop.pack(in_flight)) == ["charge", "ship"]
+        assert steps_run(shop.daemon, shop.pack(new)) == ["pay", "ship"]
+
+
+@needs("goroutines")
+class TestGoroutines:
+    def test_fan_out(self, daemon):
+        job = do(daemon, "fan_out")
+        assert (job["status"], outcomes(job)[0]) == ("completed", "snoozed"), job
+        assert sorted(map(int, steps_run(daemon, job))) == list(range(100))
+
+    def test_race_keeps_its_winner(self, daemon):
+        job = do(daemon, "step_race")
+        assert outcomes(job) == ["snoozed", "completed"]
+        assert result(job) == {"before": "fast", "after": "fast"}
+        assert sorted(steps_run(daemon, job)) == ["fast", "first", "last"]
+
+    def test_timer_outside_steps(self, daemon):
+        assert_fatal(do(daemon, "stray_timer", attempts=2), "reached step `late` after a timer")
+
+    def test_panic_in_step_cannot_be_recovered(self, daemon):
+        job = do(daemon, "panic_in_step")
+        assert outcomes(job) == ["trapped"]
+        assert "hostile to the end" in printed(daemon, job)
 
 
 def test_panic(daemon, template):

@@ -1,7 +1,7 @@
 // Does what no handler should, and what the template's does not:
 // {"do": "panic" | "loop" | "hog" | "follow" | "print" | "fetch" | "steps" | "swallow_sleep" | "failed_step" |
-// "signal" | "signal_timeout" | "uncaught_timeout" | "children" | "foreign" | "caught_failure" | "rethrown_failure" |
-// "caught_once" | "race", "type", "url", "id", "ms"}.
+// "signal" | "signal_timeout" | "uncaught_timeout" | "children" | "foreign" | "caught_failure" | "race" | "order",
+// "type", "url", "id", "ms"}.
 
 #include "jobq/jobq.h"
 #include "jobq/text.h"
@@ -32,61 +32,73 @@ static struct jobq_answer fetch(const char *url) {
                      jobq_http_header(&response, "content-type"));
 }
 
-static struct jobq_answer steps(const struct jobq_job *job, const char *job_type) {
-    struct jobq_answer failure;
-    struct jobq_step at;
-    if (!jobq_step_begin("at", &at, &failure))
-        return failure;
-    if (!at.value) {
-        char *error;
-        if (!jobq_enqueue(job_type, "{\"n\":1234}", NULL, &error))
-            return jobq_fatal("%s", error);
-        at.value = jobq_print("%u", job->attempt);
-        if (!jobq_step_finish("at", at.value, &failure))
-            return failure;
-    }
+// The running attempt, for the work of steps.
+static const struct jobq_job *current;
+
+static struct jobq_answer note_attempt(void *job_type) {
+    char *error;
+    if (!jobq_enqueue(job_type, "{\"n\":1234}", NULL, &error))
+        return jobq_fatal("%s", error);
+    return jobq_done("%u", current->attempt);
+}
+
+static struct jobq_answer steps(const struct jobq_job *job, char *job_type) {
+    struct jobq_answer at = jobq_step("at", NULL, note_attempt, job_type);
+    if (at.kind != JOBQ_DONE)
+        return at;
     jobq_sleep("nap", 100);
     if (job->attempt == 1)
         return jobq_retry_after(0, "once more");
-    return jobq_done("{\"at\": %s, \"key\": \"%s\"}", at.value, jobq_step_key(job, "at"));
+    return jobq_done("{\"at\": %s, \"key\": \"%s\"}", at.text, jobq_step_key(job, "at"));
 }
 
-static struct jobq_answer failed_step(const char *job_type) {
+static struct jobq_answer follow_and_fail(void *job_type) {
+    follow(job_type);
+    return jobq_retry("doomed");
+}
+
+static struct jobq_answer failed_step(char *job_type) {
+    jobq_step("doomed", NULL, follow_and_fail, job_type);
+    return jobq_done("{\"ignored\": true}");
+}
+
+// Logs that the step with this name has run.
+static struct jobq_answer act(void *name) {
+    jobq_log(JOBQ_INFO, "ran %s", (char *)name);
+    return jobq_done("true");
+}
+
+static struct jobq_answer charge(void *data) {
+    (void)data;
+    return current->attempt == 1 ? jobq_retry_after(0, "declined") : jobq_done("true");
+}
+
+static struct jobq_answer ship(void *url) {
+    act("ship");
+    return fetch(url);
+}
+
+static struct jobq_answer order(char *url) {
+    const char *version = getenv("VERSION");
+    bool is_renamed = strcmp(version, "renamed") == 0 || (strcmp(version, "patched") == 0 && jobq_patched("rename"));
+    char *payment = is_renamed ? "pay" : "charge";
+    jobq_step(payment, NULL, act, payment);
     struct jobq_answer failure;
-    struct jobq_step doomed;
-    if (!jobq_step_begin("doomed", &doomed, &failure))
+    struct jobq_signal packed;
+    if (!jobq_wait_for_signal("packed", JOBQ_NO_TIMEOUT, &packed, &failure))
         return failure;
-    struct jobq_answer followed = follow(job_type);
-    jobq_step_fail("doomed");
-    return followed.kind == JOBQ_DONE ? jobq_done("{\"ignored\": true}") : followed;
+    struct jobq_answer shipped = jobq_step("ship", &(struct jobq_step_options){.tries = 2}, ship, url);
+    if (shipped.kind == JOBQ_STEP_FAILED && shipped.status == 503)
+        jobq_step("refund", NULL, act, "refund");
+    return shipped;
 }
 
-static bool charge(const struct jobq_job *job, struct jobq_answer *failure) {
-    struct jobq_step card;
-    if (!jobq_step_begin("card", &card, failure))
-        return false;
-    if (job->attempt > 1)
-        return jobq_step_finish("card", "true", failure);
-    *failure = jobq_retry_after(0, "declined");
-    jobq_step_fail_with("card", failure);
-    return false;
-}
-
-static struct jobq_answer pay(const struct jobq_job *job, const char *deed) {
-    struct jobq_answer declined;
-    if (charge(job, &declined))
+static struct jobq_answer pay(const struct jobq_job *job) {
+    struct jobq_answer declined = jobq_step("card", &(struct jobq_step_options){.tries = 1}, charge, NULL);
+    if (declined.kind == JOBQ_DONE)
         return jobq_done("{\"paid\": true}");
-    if (strcmp(deed, "caught_once") == 0 && job->attempt > 1)
-        return declined;
-    struct jobq_answer failure;
-    struct jobq_step invoice;
-    if (!jobq_step_begin("invoice", &invoice, &failure))
-        return failure;
-    if (!invoice.value && !jobq_step_finish("invoice", "true", &failure))
-        return failure;
+    jobq_step("invoice", NULL, act, "invoice");
     jobq_sleep("nap", 100);
-    if (strcmp(deed, "rethrown_failure") == 0)
-        return declined;
     if (job->attempt == 1)
         return jobq_retry_after(0, "once more");
     return jobq_done("{\"caught\": \"%s\"}", declined.text);
@@ -123,39 +135,33 @@ static char *describe(const struct jobq_finished_job *job) {
                       job->error ? text_quote(job->error) : "null");
 }
 
-static struct jobq_answer children(const char *job_type) {
-    struct jobq_answer failure;
-    struct jobq_step spawn;
-    if (!jobq_step_begin("spawn", &spawn, &failure))
-        return failure;
-    if (!spawn.value) {
-        char *error;
-        char *good = jobq_enqueue(job_type, "{\"n\":21}", NULL, &error);
-        char *bad = good ? jobq_enqueue(job_type, "{\"n\":-1}", NULL, &error) : NULL;
-        if (!bad)
-            return jobq_fatal("%s", error);
-        spawn.value = jobq_print("%s %s", good, bad);
-        if (!jobq_step_finish("spawn", spawn.value, &failure))
-            return failure;
-    }
+static struct jobq_answer spawn(void *job_type) {
+    char *error;
+    char *good = jobq_enqueue(job_type, "{\"n\":21}", NULL, &error);
+    char *bad = good ? jobq_enqueue(job_type, "{\"n\":-1}", NULL, &error) : NULL;
+    return bad ? jobq_done("%s %s", good, bad) : jobq_fatal("%s", error);
+}
+
+static struct jobq_answer children(char *job_type) {
+    struct jobq_answer spawned = jobq_step("spawn", NULL, spawn, job_type);
+    if (spawned.kind != JOBQ_DONE)
+        return spawned;
     const char *ids[2];
-    ids[0] = strtok(spawn.value, " ");
+    ids[0] = strtok(spawned.text, " ");
     ids[1] = strtok(NULL, " ");
     struct jobq_finished_job jobs[2];
-    if (!jobq_wait_for_jobs("children", ids, 2, jobs, &failure))
-        return failure;
+    jobq_wait_for_jobs("children", ids, 2, jobs);
     return jobq_done("{\"jobs\": [%s, %s]}", describe(&jobs[0]), describe(&jobs[1]));
 }
 
 static struct jobq_answer foreign(const char *id) {
-    struct jobq_answer failure;
     struct jobq_finished_job job;
-    if (!jobq_wait_for_jobs("foreign", &id, 1, &job, &failure))
-        return failure;
+    jobq_wait_for_jobs("foreign", &id, 1, &job);
     return jobq_done("{\"jobs\": [%s]}", describe(&job));
 }
 
 struct jobq_answer handle(const struct jobq_job *job) {
+    current = job;
     char what[24] = "", type[80] = "", url[200] = "", id[40] = "";
     json_string(job->payload, "do", what, sizeof what);
     json_string(job->payload, "type", type, sizeof type);
@@ -191,8 +197,10 @@ struct jobq_answer handle(const struct jobq_job *job) {
     }
     if (strcmp(what, "failed_step") == 0)
         return failed_step(type);
-    if (strcmp(what, "caught_failure") == 0 || strcmp(what, "rethrown_failure") == 0 || strcmp(what, "caught_once") == 0)
-        return pay(job, what);
+    if (strcmp(what, "caught_failure") == 0)
+        return pay(job);
+    if (strcmp(what, "order") == 0)
+        return order(url);
     if (strcmp(what, "race") == 0)
         return race((uint64_t)ms);
     if (strcmp(what, "signal") == 0)

@@ -17,8 +17,6 @@ const Payload = struct {
         swallow_sleep,
         failed_step,
         caught_failure,
-        rethrown_failure,
-        caught_once,
         race,
         signal,
         signal_timeout,
@@ -35,8 +33,15 @@ const Payload = struct {
 /// The SDK sets this when one of its functions returns false.
 var failure: Answer = undefined;
 
+/// What the work of a step needs.
+const Attempt = struct { job: *const c.struct_jobq_job, payload: Payload };
+
 export fn handle(job: *const c.struct_jobq_job) Answer {
-    return run(job) catch |err| if (err == error.Refused) failure else c.jobq_retry("%s", @errorName(err).ptr);
+    return run(job) catch |err| answerTo(err);
+}
+
+fn answerTo(err: anyerror) Answer {
+    return if (err == error.Refused) failure else c.jobq_retry("%s", @errorName(err).ptr);
 }
 
 fn check(succeeded: bool) !void {
@@ -45,6 +50,7 @@ fn check(succeeded: bool) !void {
 
 fn run(job: *const c.struct_jobq_job) !Answer {
     const payload = try std.json.parseFromSliceLeaky(Payload, allocator, std.mem.span(job.payload), .{});
+    var attempt: Attempt = .{ .job = job, .payload = payload };
     switch (payload.do) {
         .panic => @panic("hostile to the end"),
         .loop => while (true) std.mem.doNotOptimizeAway(job.attempt),
@@ -55,18 +61,16 @@ fn run(job: *const c.struct_jobq_job) !Answer {
         },
         .follow => return c.jobq_done("{\"id\": \"%s\"}", try enqueue(payload.type, "{\"n\": 21}")),
         .fetch => return fetch(job, payload.url),
-        .steps => return steps(job, payload.type),
+        .steps => return steps(&attempt),
         .swallow_sleep => {
             c.jobq_sleep("grace", 30 * std.time.ms_per_day);
             return c.jobq_done("{\"slept\": true}");
         },
         .failed_step => {
-            _ = try begin("doomed");
-            _ = try enqueue(payload.type, "{\"n\": 21}");
-            c.jobq_step_fail("doomed");
+            _ = step("doomed", .{}, followAndFail, &attempt);
             return c.jobq_done("{\"ignored\": true}");
         },
-        .caught_failure, .rethrown_failure, .caught_once => return pay(job, payload),
+        .caught_failure => return pay(&attempt),
         .race => return race(payload.ms),
         .signal, .signal_timeout, .uncaught_timeout => {
             const timeout_ms: u64 = if (payload.do == .signal) c.JOBQ_NO_TIMEOUT else 100;
@@ -74,7 +78,7 @@ fn run(job: *const c.struct_jobq_job) !Answer {
             if (c.jobq_wait_for_signal("go", timeout_ms, &signal, &failure)) return c.jobq_done("{\"signal\": %s}", signal.value);
             return if (signal.timed_out and payload.do == .signal_timeout) c.jobq_done("{\"timed_out\": true}") else failure;
         },
-        .children => return children(payload.type),
+        .children => return children(&attempt),
         .foreign => return awaitJobs("foreign", &.{payload.id.ptr}),
     }
 }
@@ -99,40 +103,47 @@ fn fetch(job: *const c.struct_jobq_job, url: [:0]const u8) !Answer {
     return c.jobq_done("{\"status\": %u, \"body\": %s, \"type\": \"%s\"}", response.status, response.body, content_type);
 }
 
-/// Returns the step's stored value, or null if the step has to run.
-fn begin(name: [:0]const u8) ![*c]u8 {
-    var step: c.struct_jobq_step = undefined;
-    try check(c.jobq_step_begin(name, &step, &failure));
-    return step.value;
+fn step(name: [:0]const u8, options: c.struct_jobq_step_options, comptime work: fn (*Attempt) anyerror!Answer, attempt: *Attempt) Answer {
+    const adapter = struct {
+        fn call(data: ?*anyopaque) callconv(.c) Answer {
+            return work(@ptrCast(@alignCast(data))) catch |err| answerTo(err);
+        }
+    };
+    return c.jobq_step(name, &options, adapter.call, attempt);
 }
 
-fn steps(job: *const c.struct_jobq_job, job_type: [:0]const u8) !Answer {
-    var at = try begin("at");
-    if (at == null) {
-        _ = try enqueue(job_type, "{\"n\": 1234}");
-        at = c.jobq_print("%u", job.attempt);
-        try check(c.jobq_step_finish("at", at, &failure));
-    }
+fn followAndFail(attempt: *Attempt) anyerror!Answer {
+    _ = try enqueue(attempt.payload.type, "{\"n\": 21}");
+    return c.jobq_retry("doomed");
+}
+
+fn noteAttempt(attempt: *Attempt) anyerror!Answer {
+    _ = try enqueue(attempt.payload.type, "{\"n\": 1234}");
+    return c.jobq_done("%u", attempt.job.attempt);
+}
+
+fn steps(attempt: *Attempt) Answer {
+    const at = step("at", .{}, noteAttempt, attempt);
+    if (at.kind != c.JOBQ_DONE) return at;
     c.jobq_sleep("nap", 100);
-    if (job.attempt == 1) return c.jobq_retry_after(0, "once more");
-    return c.jobq_done("{\"at\": %s, \"key\": \"%s\"}", at, c.jobq_step_key(job, "at"));
+    if (attempt.job.attempt == 1) return c.jobq_retry_after(0, "once more");
+    return c.jobq_done("{\"at\": %s, \"key\": \"%s\"}", at.text, c.jobq_step_key(attempt.job, "at"));
 }
 
-fn charge(job: *const c.struct_jobq_job) !void {
-    _ = try begin("card");
-    if (job.attempt > 1) return check(c.jobq_step_finish("card", "true", &failure));
-    failure = c.jobq_retry_after(0, "declined");
-    c.jobq_step_fail_with("card", &failure);
-    return error.Refused;
+fn charge(attempt: *Attempt) anyerror!Answer {
+    return if (attempt.job.attempt == 1) c.jobq_retry_after(0, "declined") else c.jobq_done("true");
 }
 
-fn pay(job: *const c.struct_jobq_job, payload: Payload) !Answer {
-    const declined = if (charge(job)) return c.jobq_done("{\"paid\": true}") else |_| failure;
-    if (payload.do == .caught_once and job.attempt > 1) return declined;
-    if (try begin("invoice") == null) try check(c.jobq_step_finish("invoice", "true", &failure));
+fn invoice(_: *Attempt) anyerror!Answer {
+    return c.jobq_done("true");
+}
+
+fn pay(attempt: *Attempt) Answer {
+    const declined = step("card", .{ .tries = 1 }, charge, attempt);
+    if (declined.kind == c.JOBQ_DONE) return c.jobq_done("{\"paid\": true}");
+    _ = step("invoice", .{}, invoice, attempt);
     c.jobq_sleep("nap", 100);
-    if (payload.do == .rethrown_failure) return declined;
-    if (job.attempt == 1) return c.jobq_retry_after(0, "once more");
+    if (attempt.job.attempt == 1) return c.jobq_retry_after(0, "once more");
     return c.jobq_done("{\"caught\": \"%s\"}", declined.text);
 }
 
@@ -150,20 +161,22 @@ fn race(deadline_ms: u64) !Answer {
     return c.jobq_done("{\"first\": \"%s\", \"value\": %s}", waits[first.index].name, value);
 }
 
-fn children(job_type: [:0]const u8) !Answer {
-    var ids = try begin("spawn");
-    if (ids == null) {
-        ids = c.jobq_print("[\"%s\", \"%s\"]", try enqueue(job_type, "{\"n\": 21}"), try enqueue(job_type, "{\"n\": -1}"));
-        try check(c.jobq_step_finish("spawn", ids, &failure));
-    }
-    const parsed = try std.json.parseFromSliceLeaky([2][:0]const u8, allocator, std.mem.span(ids), .{});
+fn spawn(attempt: *Attempt) anyerror!Answer {
+    const job_type = attempt.payload.type;
+    return c.jobq_done("[\"%s\", \"%s\"]", try enqueue(job_type, "{\"n\": 21}"), try enqueue(job_type, "{\"n\": -1}"));
+}
+
+fn children(attempt: *Attempt) !Answer {
+    const spawned = step("spawn", .{}, spawn, attempt);
+    if (spawned.kind != c.JOBQ_DONE) return spawned;
+    const parsed = try std.json.parseFromSliceLeaky([2][:0]const u8, allocator, std.mem.span(spawned.text), .{});
     _ = try awaitJobs("none", &.{});
     return awaitJobs("children", &.{ parsed[0].ptr, parsed[1].ptr });
 }
 
 fn awaitJobs(name: [:0]const u8, ids: []const [*c]const u8) !Answer {
     const jobs = try allocator.alloc(c.struct_jobq_finished_job, ids.len);
-    try check(c.jobq_wait_for_jobs(name, ids.ptr, ids.len, jobs.ptr, &failure));
+    c.jobq_wait_for_jobs(name, ids.ptr, ids.len, jobs.ptr);
 
     const statuses = [_][]const u8{ "completed", "dead", "cancelled" };
     const Described = struct { id: []const u8, status: []const u8, result: std.json.Value, @"error": ?[]const u8 };

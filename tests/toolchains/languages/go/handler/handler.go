@@ -1,7 +1,7 @@
 // Package handler does what no handler should, and what the template's does not:
 // {"do": "panic" | "loop" | "hog" | "follow" | "print" | "fetch" | "steps" | "swallow_sleep" | "failed_step" |
 // "random" | "signal" | "signal_timeout" | "uncaught_timeout" | "children" | "foreign" | "caught_failure" |
-// "rethrown_failure" | "caught_once" | "race", "type", "url", "id", "ms"}.
+// "order" | "race" | "fan_out" | "step_race" | "stray_timer" | "panic_in_step", "type", "url", "id", "ms"}.
 package handler
 
 import (
@@ -9,11 +9,13 @@ import (
 	"errors"
 	"fmt"
 	"hash/maphash"
+	"log/slog"
 	"maps"
 	oldrand "math/rand"
 	"math/rand/v2"
 	"os"
 	"slices"
+	"sync"
 	"time"
 
 	"plugin.local/__ident__/jobq"
@@ -66,8 +68,23 @@ func Handle(ctx *jobq.Context, payload Payload) (Result, error) {
 			return id, jobq.Retry("doomed")
 		})
 		return Result{"ignored": true}, nil
-	case "caught_failure", "rethrown_failure", "caught_once":
-		return pay(ctx, payload.Do)
+	case "caught_failure":
+		return pay(ctx)
+	case "order":
+		return order(ctx, payload.URL)
+	case "fan_out":
+		return fanOut(ctx)
+	case "step_race":
+		return raceSteps(ctx)
+	case "stray_timer":
+		go func() {
+			_, _ = jobq.Step(ctx, "slow", func() (bool, error) { time.Sleep(time.Hour); return true, nil })
+		}()
+		time.Sleep(time.Second)
+		return Result{}, act(ctx, "late")
+	case "panic_in_step":
+		defer func() { _ = recover() }()
+		return jobq.Step(ctx, "doomed", func() (Result, error) { panic("hostile to the end") })
 	case "race":
 		return race(ctx, time.Duration(payload.Ms)*time.Millisecond)
 	case "signal":
@@ -123,18 +140,103 @@ func steps(ctx *jobq.Context, jobType string) (Result, error) {
 	return Result{"at": at, "key": ctx.StepKey("at")}, nil
 }
 
-var errDeclined = jobq.RetryAfter(0, "declined")
-
-func pay(ctx *jobq.Context, deed string) (Result, error) {
-	isFirst := ctx.Job().Attempt == 1
-	paid, declined := jobq.Step(ctx, "card", func() (bool, error) {
-		if isFirst {
-			return false, errDeclined
-		}
+// act runs a step that logs that it has run.
+func act(ctx *jobq.Context, name string) error {
+	_, err := jobq.Step(ctx, name, func() (bool, error) {
+		slog.Info("ran " + name)
 		return true, nil
 	})
-	if !errors.Is(declined, errDeclined) || deed == "caught_once" && !isFirst {
-		return Result{"paid": paid}, declined
+	return err
+}
+
+func order(ctx *jobq.Context, url string) (Result, error) {
+	payment := "charge"
+	if version := os.Getenv("VERSION"); version == "renamed" || version == "patched" && ctx.Patched("rename") {
+		payment = "pay"
+	}
+	if err := act(ctx, payment); err != nil {
+		return nil, err
+	}
+	if _, err := jobq.WaitForSignal[any](ctx, "packed", 0); err != nil {
+		return nil, err
+	}
+	shipped, err := jobq.Step(ctx, "ship", func() (Result, error) {
+		slog.Info("ran ship")
+		return fetch(ctx, url)
+	}, jobq.Tries(2))
+	if failed, ok := err.(*jobq.StepFailed); ok && failed.Status == 503 {
+		if err := act(ctx, "refund"); err != nil {
+			return nil, err
+		}
+	}
+	return shipped, err
+}
+
+// fanOut runs 100 steps, 8 at a time, as an errgroup with a limit does. Five of them fail at first, and so the job is
+// suspended with steps in every state.
+func fanOut(ctx *jobq.Context) (Result, error) {
+	began, err := jobq.Step(ctx, "began", func() (time.Time, error) { return ctx.StartedAt(), nil })
+	if err != nil {
+		return nil, err
+	}
+	isFirstRun := ctx.StartedAt().Equal(began)
+	slots := make(chan struct{}, 8)
+	failures := make([]error, 100)
+	var group sync.WaitGroup
+	for n := range failures {
+		slots <- struct{}{}
+		group.Go(func() {
+			defer func() { <-slots }()
+			_, failures[n] = jobq.StepN(ctx, "item", n, func() (bool, error) {
+				time.Sleep(rand.N(5 * time.Millisecond))
+				if isFirstRun && n%20 == 0 {
+					return false, jobq.Snooze(time.Second)
+				}
+				slog.Info(fmt.Sprint("ran ", n))
+				return true, nil
+			})
+		})
+	}
+	group.Wait()
+	return Result{}, errors.Join(failures...)
+}
+
+// raceSteps returns the winner of a race, as it was before a sleep and as it is after it.
+func raceSteps(ctx *jobq.Context) (Result, error) {
+	decided := make(chan struct{})
+	ended := make(chan string, 3)
+	for _, name := range []string{"first", "fast", "last"} {
+		go func() {
+			_, _ = jobq.Step(ctx, name, func() (bool, error) {
+				if name != "fast" {
+					<-decided
+				}
+				slog.Info("ran " + name)
+				return true, nil
+			})
+			ended <- name
+		}()
+	}
+	winner := <-ended
+	close(decided)
+	before, err := jobq.Step(ctx, "winner", func() (string, error) { return winner, nil })
+	if err != nil {
+		return nil, err
+	}
+	return Result{"before": before, "after": winner}, ctx.Sleep("nap", time.Second)
+}
+
+func pay(ctx *jobq.Context) (Result, error) {
+	isFirst := ctx.Job().Attempt == 1
+	paid, err := jobq.Step(ctx, "card", func() (bool, error) {
+		if isFirst {
+			return false, jobq.RetryAfter(0, "declined")
+		}
+		return true, nil
+	}, jobq.Tries(1))
+	declined, ok := err.(*jobq.StepFailed)
+	if !ok {
+		return Result{"paid": paid}, err
 	}
 	if _, err := jobq.Step(ctx, "invoice", func() (bool, error) { return true, nil }); err != nil {
 		return nil, err
@@ -142,13 +244,10 @@ func pay(ctx *jobq.Context, deed string) (Result, error) {
 	if err := ctx.Sleep("nap", 100*time.Millisecond); err != nil {
 		return nil, err
 	}
-	if deed == "rethrown_failure" {
-		return nil, fmt.Errorf("failed to pay: %w", declined)
-	}
 	if isFirst {
 		return nil, jobq.RetryAfter(0, "once more")
 	}
-	return Result{"caught": declined.Error()}, nil
+	return Result{"caught": declined.Message}, nil
 }
 
 func race(ctx *jobq.Context, deadline time.Duration) (Result, error) {

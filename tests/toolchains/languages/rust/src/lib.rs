@@ -1,13 +1,13 @@
 //! Does what no handler should, and what the template's does not:
 //! `{"do": "panic" | "loop" | "hog" | "follow" | "random" | "fetch" | "steps" | "print" | "swallow_sleep" |
 //! "failed_step" | "signal" | "signal_timeout" | "uncaught_timeout" | "children" | "foreign" | "caught_failure" |
-//! "rethrown_failure" | "caught_once" | "race", "type", "url", "id", "ms"}`.
+//! "order" | "race", "type", "url", "id", "ms"}`.
 
 use std::hash::{BuildHasher, RandomState};
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::time::Duration;
 
-use jobq_guest::{Context, JobOptions, Result, SignalError, Wait, http, retry, retry_after};
+use jobq_guest::{Context, Error, JobOptions, Result, SignalError, StepOptions, Wait, http, log, retry, retry_after};
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
@@ -36,8 +36,9 @@ enum Deed {
         job_type: String,
     },
     CaughtFailure,
-    RethrownFailure,
-    CaughtOnce,
+    Order {
+        url: String,
+    },
     Race {
         ms: u64,
     },
@@ -152,7 +153,8 @@ fn handle(deed: Deed, ctx: &Context) -> Result<Done> {
             });
             Ok(Done::Ignored { ignored: true })
         }
-        Deed::CaughtFailure | Deed::RethrownFailure | Deed::CaughtOnce => pay(&deed, ctx),
+        Deed::CaughtFailure => pay(ctx),
+        Deed::Order { url } => order(&url, ctx),
         Deed::Race { ms } => race(Duration::from_millis(ms), ctx),
         Deed::Signal => Ok(Done::Signalled { signal: ctx.wait_for_signal("go", None)? }),
         Deed::SignalTimeout => match ctx.wait_for_signal("go", Some(Duration::from_millis(100))) {
@@ -170,21 +172,35 @@ fn handle(deed: Deed, ctx: &Context) -> Result<Done> {
     }
 }
 
-fn pay(deed: &Deed, ctx: &Context) -> Result<Done> {
+fn pay(ctx: &Context) -> Result<Done> {
     let charge = || if ctx.attempt() == 1 { Err(retry_after("declined", Duration::ZERO)) } else { Ok(()) };
-    let Err(error) = ctx.step("card", charge) else { return Ok(Done::Paid { paid: true }) };
-    if matches!(deed, Deed::CaughtOnce) && ctx.attempt() > 1 {
-        return Err(error);
-    }
+    let Err(Error::StepFailed(failed)) = ctx.step_with("card", StepOptions::new().tries(1), charge) else {
+        return Ok(Done::Paid { paid: true });
+    };
     ctx.step("invoice", || Ok(()))?;
     ctx.sleep("nap", Duration::from_millis(100));
-    if matches!(deed, Deed::RethrownFailure) {
-        return Err(error);
-    }
     if ctx.attempt() == 1 {
         return Err(retry_after("once more", Duration::ZERO));
     }
-    Ok(Done::Caught { caught: error.to_string() })
+    Ok(Done::Caught { caught: failed.message })
+}
+
+fn order(url: &str, ctx: &Context) -> Result<Done> {
+    let version = std::env::var("VERSION")?;
+    let is_renamed = version == "renamed" || (version == "patched" && ctx.patched("rename"));
+    let payment = if is_renamed { "pay" } else { "charge" };
+    ctx.step(payment, || Ok(log::info!("ran {payment}")))?;
+    ctx.wait_for_signal::<Value>("packed", None)?;
+    let shipped = ctx.step_with("ship", StepOptions::new().tries(2), || {
+        log::info!("ran ship");
+        fetch(url.to_owned(), ctx).map(drop)
+    });
+    if let Err(Error::StepFailed(failed)) = &shipped
+        && failed.status == Some(503)
+    {
+        ctx.step("refund", || Ok(log::info!("ran refund")))?;
+    }
+    shipped.map(|()| Done::Paid { paid: true })
 }
 
 fn race(deadline: Duration, ctx: &Context) -> Result<Done> {

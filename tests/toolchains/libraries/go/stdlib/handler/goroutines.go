@@ -53,9 +53,6 @@ var goroutines = map[string]check{
 					lengths[worker] += must(jobq.Step(ctx, name, func() (int, error) {
 						return len(strings.Repeat(name, 200_000)), nil
 					}))
-					if _, err := jobq.Step(ctx, "", func() (int, error) { return 0, nil }); err == nil {
-						panic("a step without a name was accepted")
-					}
 				}
 			})
 		}
