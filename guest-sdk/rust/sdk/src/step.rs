@@ -304,6 +304,7 @@ mod tests {
         assert_eq!(run(&fake, handler), Ok(String::new()));
         assert_eq!(fake.steps(), [("ratio".into(), "null".into())]);
 
+        let fake = Fake::new();
         let raw = |ctx: &Context| ctx.step("raw", || Ok(RawJson("[1.50 ]".into())));
         assert_eq!(run(&fake, raw), Ok("[1.50 ]".into()));
         assert_eq!(run(&fake, raw), Ok("[1.50 ]".into()));
