@@ -333,18 +333,22 @@ class Shop:
         return self.daemon.finished(job["id"])
 
 
+@pytest.fixture(scope="module")
+def shop_daemon(new_daemon, hostile):
+    with new_daemon(SETTINGS) as daemon:
+        daemon.deploy(hostile.plugin)
+        yield daemon
+
+
+@pytest.fixture
+def shop(shop_daemon, origin):
+    shop = Shop(shop_daemon, origin)
+    shop.redeploy("original")
+    return shop
+
+
 @needs("orders")
 class TestOrders:
-    @pytest.fixture(scope="class")
-    def shop(self, new_daemon, hostile, origin):
-        with new_daemon(SETTINGS) as daemon:
-            daemon.deploy(hostile.plugin)
-            yield Shop(daemon, origin)
-
-    @pytest.fixture(autouse=True)
-    def original_version(self, shop):
-        shop.redeploy("original")
-
     def test_refunded_order_is_not_shipped(self, shop):
         job = shop.pack(shop.order(503))
         assert_fatal(job, f"step `ship` failed: POST {shop.origin} answered 503")

@@ -62,6 +62,15 @@ var limits = map[string]check{
 	"concurrent": func(_ *jobq.Context, p Payload) any {
 		return meet(p, 50)
 	},
+	// The server answers only once all have asked, so each step has to begin while the others wait for their responses.
+	"concurrent_steps": func(ctx *jobq.Context, p Payload) any {
+		const count = 20
+		url := fmt.Sprintf("%s/barrier/%s/%d", p.Servers.Probe, p.Run, count)
+		var last atomic.Int32
+		return concurrently(count, func() object {
+			return must(jobq.StepN(ctx, "meet", last.Add(1), func() (object, error) { return decoded(http.Get(url)), nil }))
+		})
+	},
 	"more_than_the_host_allows": func(_ *jobq.Context, p Payload) any {
 		return concurrently(200, func() object { return relay(p, 200_000) })
 	},
