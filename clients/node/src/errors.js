@@ -49,12 +49,13 @@ export class JobFailed extends JobqError {
 
 /** The `reason` of `job.signal`: the attempt is over, and the handler's result would be discarded. */
 export class JobCancelled extends JobqError {
-  /** @param {'cancelled' | 'timed_out' | 'lost' | 'stopping' | 'suspended'} reason */
+  /** @param {'cancelled' | 'timed_out' | 'lost' | 'stopping' | 'suspended' | 'failed'} reason */
   constructor(reason) {
     super(`the job should stop: ${reason}`)
     /**
      * `lost`: the job runs again elsewhere. `stopping`: the worker is stopping; the job runs again later. `suspended`:
-     * the job sleeps or waits, and runs again afterwards.
+     * the job sleeps or waits, and runs again afterwards. `failed`: the handler has broken a rule of workflows, and the
+     * job's error says which.
      */
     this.reason = reason
   }

@@ -30,6 +30,7 @@ export {
 export { Fatal, Retry, SignalTimeout, Snooze } from './worker/outcomes.js'
 export { RunningJob } from './worker/running-job.js'
 export { Worker } from './worker/worker.js'
+export { StepFailed } from './worker/workflow/failure.js'
 
 /** @typedef {import('./client.js').ClientOptions} ClientOptions */
 /** @typedef {import('./deploy/deployment.js').DeployedType} DeployedType */

@@ -11,8 +11,8 @@ wit_bindgen::generate!({
             import jobq:handler/context@0.1.1;
             import jobq:handler/log@0.1.1;
             import jobq:handler/queue@0.1.1;
-            import jobq:handler/steps@0.1.1;
             import jobq:handler/tls@0.1.1;
+            import jobq:handler/workflow@0.1.1;
 
             export jobq:engine/script;
             export jobq:handler/handler@0.1.1;

@@ -62,25 +62,31 @@ export interface Context {
   enqueue(type: string, payload?: unknown, options?: JobOptions): string
 
   /**
-   * Runs `work` and stores its value as JSON, or returns the value that an earlier attempt stored. If an attempt dies
-   * after the side effects of `work` but before the value is stored, the next attempt runs `work` again.
+   * Runs `work` and stores its value as JSON, or skips it if an earlier attempt has done so. Either way, it resolves to
+   * the parsed JSON. If an attempt dies after the side effects of `work` but before the value is stored, the next
+   * attempt runs `work` again.
    *
-   * If `work` throws and the handler goes on to another step or wait, later attempts get the same error without running
-   * it. If the attempt ends with that error, the next one runs `work` again.
+   * If `work` throws, the step is retried by itself after the backoff of the job's type, which is a wait like `sleep`.
+   * Once `work` throws a fatal error or has used its tries, the step rejects with a StepFailed, in this and every later
+   * attempt. The job is dead if the name is used twice, or the value can't be stored.
    */
-  step<T>(name: string, work: Work<T>): Promise<T>
-  /** Like `step`, but throws if an earlier attempt began the step and didn't finish it. */
-  stepOnce<T>(name: string, work: Work<T>): Promise<T>
+  step<T>(name: string, work: Work<T>, options?: StepOptions): Promise<Stored<T>>
+  /** Like `step`, but with one try by default. If a try is interrupted, for example by a crash, the job is dead. */
+  stepOnce<T>(name: string, work: Work<T>, options?: StepOptions): Promise<Stored<T>>
   /** Runs a step in a loop. Its name is `name:index`. */
-  stepN<T>(name: string, index: number, work: Work<T>): Promise<T>
+  stepN<T>(name: string, index: number, work: Work<T>, options?: StepOptions): Promise<Stored<T>>
   /** An idempotency key for the effects of a step: the same in every attempt of the job. */
   stepKey(name: string): string
-  /** Deletes a step, so that it can run again. */
-  forgetStep(name: string): void
+  /**
+   * Resolves to whether the job takes the new branch of a change to its workflow. That is false if earlier attempts
+   * went past this place without the call. Every call with the same `id` in a job has the same answer.
+   */
+  patched(id: string): Promise<boolean>
   /**
    * Waits durably, without holding a slot. The first call stores the wake-up time as a step. Once nothing else can make
    * progress, the attempt ends as snoozed, so `catch` and `finally` don't run. Sleeps, waits and steps can be raced and
-   * combined like any promises, and every attempt gets the same winner.
+   * combined with each other, but not with timers or I/O. Every attempt gets the same winner. A wait can't be inside a
+   * step.
    */
   sleep(name: string, duration: Duration): Promise<void>
   /**
@@ -91,14 +97,37 @@ export interface Context {
   waitForSignal<T = unknown>(name: string, options?: { timeout?: Duration }): Promise<T>
   /**
    * Waits durably until these jobs have finished, and resolves to them in the order of `ids`, even if some are dead or
-   * cancelled. Like `waitForSignal`, this is a step. Rejects with a StepError unless each job was created by a finished
+   * cancelled. Like `waitForSignal`, this is a step. The job is dead unless each job was created by a finished
    * step of this job, or is a dependency whose type is listed in `read_results`. At most 10,000 ids are allowed.
    */
   waitForJobs<T = unknown>(name: string, ids: readonly string[]): Promise<FinishedJob<T>[]>
 }
 
-/** The work of a step. `interrupted` counts the earlier attempts that began the step and didn't finish it. */
-export type Work<T> = (interrupted: number) => T | PromiseLike<T>
+/** The work of a step. If `earlierTries` isn't 0, its side effects may have happened. */
+export type Work<T> = (earlierTries: number) => T | PromiseLike<T>
+
+export interface StepOptions {
+  /** How often the work may fail, at least 1. The default is the job's `maxAttempts`, and 1 for `stepOnce`. */
+  tries?: number
+}
+
+/**
+ * A value of type `T` after a round trip through JSON: a `Date` is a string, `undefined` is null, a `bigint` is a number
+ * if it fits into one, and methods are gone. It is `never` if the value can't be stored.
+ */
+export type Stored<T> = unknown extends T ? T
+  : T extends bigint ? number | bigint
+  : T extends string | number | boolean | null ? T
+  : T extends undefined | void ? null
+  : T extends { toJSON(...key: any[]): infer Json } ? Stored<Json>
+  : T extends Function | ReadonlyMap<any, any> | ReadonlySet<any> | Uint8Array | ArrayBuffer | PromiseLike<any> ? never
+  : T extends { ok: boolean; status: number; statusText: string; bodyUsed: boolean } ? Pick<T, 'ok' | 'status' | 'statusText'>
+  : T extends readonly unknown[] ? { [Index in keyof T]: Stored<T[Index]> }
+  : { [Key in keyof T as StoredKey<Key, T[Key]>]: StoredProperty<T[Key]> }
+
+type StoredKey<Key, Value> = unknown extends Value ? Key : Value extends Function ? never : Key
+
+type StoredProperty<T> = unknown extends T ? T : T extends undefined ? undefined : Stored<T>
 
 /** How an awaited job ended. */
 export interface FinishedJob<T = unknown> {
@@ -172,7 +201,19 @@ export class SignalTimeout extends Error {
   readonly signal: string
 }
 
-/** A step that could not begin or be stored. Uncaught, it is fatal, except for `lease-lost`. */
-export class StepError extends Error {
-  readonly kind: 'too-large' | 'too-many' | 'duplicate' | 'lease-lost' | 'invalid' | 'interrupted'
+/**
+ * A step has failed, and won't be tried again. Every attempt gets the same error. Uncaught, it is fatal, for the job and
+ * for an enclosing step. An error that has it as its `cause` isn't.
+ */
+export class StepFailed extends Error {
+  /** The name of the step. */
+  readonly step: string
+  /** The name of the error that the step threw last, such as `TypeError`, or `Fatal` for `fatal(…)`. It may be empty. */
+  readonly name: string
+  /** The message of that error, cut to 1 KiB. */
+  readonly message: string
+  /** Its `code`, if that is a string or an integer. */
+  readonly code: string | number | undefined
+  /** The `status` or `statusCode` of the error or of its `response`, if that is an HTTP status. */
+  readonly status: number | undefined
 }

@@ -2,4 +2,5 @@
 
 export { fatal, retry, retryAfter, snooze } from './attempt/answers.js'
 export { ensureOk, HttpError } from './attempt/http-error.js'
-export { SignalTimeout, StepError } from './attempt/steps.js'
+export { SignalTimeout } from './attempt/steps.js'
+export { StepFailed } from './workflow/failure.js'

@@ -1,6 +1,6 @@
 // A fake host for tests that run without WebAssembly. Import it only in tests.
 
-import type { Answer, Context, FinishedJob, JobOptions } from './index.js'
+import type { Answer, Context, Duration, FinishedJob, JobOptions } from './index.js'
 
 /** A request and its response. */
 export interface Exchange {
@@ -34,11 +34,26 @@ export interface FakeRequest {
   body: string | undefined
 }
 
-/** Steps by their name. An unfinished or failed one has no value, and a wait has its deadline until it ends. */
-export type FakeSteps = Record<
-  string,
-  { value?: unknown; failure?: { message: string; caughtBy?: string }; interrupted: number; until?: number }
->
+/** Steps and waits by their name. */
+export type FakeSteps = Record<string, FakeStep>
+
+export interface FakeStep {
+  /** Set once it has finished. */
+  value?: unknown
+  /** Set once it has failed, and won't be tried again. */
+  failure?: { name: string; message: string; code?: string | number; status?: number }
+  /** The position of its outcome among those of the job, starting at 1. */
+  turn?: number
+  /** The step that contains it. */
+  parent?: string
+  /** Until it has an outcome: how many tries have begun, and how many of those have failed. */
+  tries?: number
+  failures?: number
+  /** Until it has an outcome: whether it is a `stepOnce`. */
+  once?: boolean
+  /** When its wait or its backoff ends, in milliseconds since the Unix epoch. */
+  until?: number
+}
 
 /** How jobs have ended, by their id. The status is `completed` by default. */
 export type FakeJobs = Record<string, Partial<Omit<FinishedJob, 'id'>>>
@@ -47,12 +62,15 @@ export interface FakeOptions {
   jobId?: string
   jobType?: string
   attempt?: number
+  /** Also the default number of a step's tries. 3 by default. */
   maxAttempts?: number
+  /** The delay between two tries of a step. With the default of 0, a step uses all its tries in one attempt. */
+  backoff?: Duration
   remainingMs?: number
   isCancelled?: boolean
   enqueuedAt?: Date
   scheduledAt?: Date
-  /** Also the clock of sleeps and signal timeouts: to get past one, give the next attempt a time after its end. */
+  /** Also the clock of sleeps, timeouts and backoffs: to get past one, give the next attempt a time after its end. */
   startedAt?: Date
   timeoutMs?: number
   memoryLimit?: number

@@ -2,15 +2,18 @@ import { inspect } from 'node:util'
 
 import { ApiError, JobCancelled, LeaseLost } from '../errors.js'
 import { encode, jsonArray } from '../json.js'
-import { Activity, unwatched } from './activity.js'
 import { Fatal, Retry, Snooze } from './outcomes.js'
-import { readable } from './rebuild.js'
 import { rejectionsReported, watchRejections } from './rejections.js'
+import { isRefusedStep } from './reporter.js'
+import { watchRequests } from './requests.js'
 import { RunningJob } from './running-job.js'
 import { Steps } from './steps.js'
 import { Updates } from './updates.js'
+import { StepFailed, uncaughtFailure } from './workflow/failure.js'
+import { failedLate } from './workflow/mistakes.js'
+import { NodeLoop } from './workflow/node-loop.js'
 
-/** @import { Reporter } from './reporter.js' */
+/** @import { Persistence, Reporter } from './reporter.js' */
 /** @import { Logger } from './worker.js' */
 
 /**
@@ -28,6 +31,9 @@ const MAX_ERROR_LENGTH = 4000
 /** Milliseconds until a job that was handed back runs again. */
 const REQUEUE_DELAY = 100
 
+/** The reasons for the end of an attempt after which its handler still has until its timeout. */
+const KEEP_DEADLINE = ['cancelled', 'suspended', 'failed']
+
 /** A claimed job with its lease. Times are in terms of `performance.now()`. */
 export class Attempt {
   #raw
@@ -36,6 +42,7 @@ export class Attempt {
   #logger
   /** What the attempt fails with, because a promise was rejected and nothing handled it. @type {Error | undefined} */
   #rejection
+  #hasHandlerEnded = false
   // These are created on first use, because most short jobs never need them.
   /** @type {AbortController | undefined} */
   #controller
@@ -46,7 +53,9 @@ export class Attempt {
   /** Set once the attempt is over, whatever its handler does. @type {JobCancelled['reason'] | undefined} */
   cancelled
   hasReturned = false
-  activity = new Activity((timer) => (this.hasReturned || this.cancelled ? undefined : this.steps.addTimer(timer)))
+  /** Resolves once the daemon has answered `abort`. @type {Promise<void> | undefined} */
+  aborting
+  loop = new NodeLoop()
 
   /**
    * @param {any} raw a job of a claim
@@ -76,7 +85,12 @@ export class Attempt {
   }
 
   get steps() {
-    return (this.#steps ??= new Steps(this))
+    if (this.#steps === undefined) {
+      this.#steps = new Steps(this)
+      if (this.cancelled) this.#steps.workflow.stop(this.signal.reason)
+      else if (this.#hasHandlerEnded) this.#steps.workflow.stop(handlerHasEnded())
+    }
+    return this.#steps
   }
 
   get updates() {
@@ -87,14 +101,44 @@ export class Attempt {
   cancel(reason) {
     if (this.cancelled) return
     this.cancelled = reason
-    // A handler whose job was cancelled or suspended still has until its timeout.
-    if (reason !== 'cancelled' && reason !== 'suspended') this.deadline = Math.min(this.deadline, performance.now())
+    if (!KEEP_DEADLINE.includes(reason)) this.deadline = Math.min(this.deadline, performance.now())
+    const error = new JobCancelled(reason)
+    if (reason === 'suspended') this.#steps?.workflow.suspend(error)
+    else this.#steps?.workflow.stop(error)
     this.#controller ??= new AbortController()
-    this.#controller.abort(new JobCancelled(reason))
-    this.#steps?.abort()
-    if (reason !== 'suspended') return
-    this.activity.release()
-    this.#onSuspended(this)
+    this.#controller.abort(error)
+    if (reason === 'suspended') this.#onSuspended(this)
+  }
+
+  /**
+   * Makes the job dead, without waiting for its handler. This also works after a suspension.
+   * @param {string} message
+   */
+  abort(message) {
+    if (this.aborting !== undefined || (this.cancelled && this.cancelled !== 'suspended')) return
+    this.aborting = this.loop.runAside(() => this.#sendAbort(message.slice(0, MAX_ERROR_LENGTH).toWellFormed()))
+    this.cancel('failed')
+  }
+
+  /** @param {string} error */
+  async #sendAbort(error) {
+    this.#logger.warn(`${this.label} has failed: ${error}`)
+    // The error matters more than the log.
+    await this.flush()?.catch(() => {})
+    try {
+      await this.#reporter.insist('step/abort', this.#body(`"error":${JSON.stringify(error)}`))
+    } catch (refusal) {
+      this.#logger.warn(`the failure of ${this.label} may not have been recorded: ${refusal}`)
+    }
+  }
+
+  /**
+   * Called when the daemon has refused a step or a wait, and so has ended the attempt.
+   * @param {string} error
+   */
+  onRefused(error) {
+    this.#logger.warn(`${this.label} has failed: ${error}`)
+    this.cancel('failed')
   }
 
   /**
@@ -105,21 +149,38 @@ export class Attempt {
   async run(handler) {
     try {
       if (!handler) throw new Retry(`this worker has no handler for ${this.#raw.type}`)
-      const call = () => this.activity.watch(() => handler(new RunningJob(this.#raw, this)))
-      const result = await watchRejections(call, (reason) => this.#onRejection(reason))
-      if (this.#steps) await this.#steps.requireFinished()
+      const result = await this.#callHandler(handler)
       await rejectionsReported()
-      if (this.#steps?.fatal) throw this.#steps.fatal
-      if (this.#steps?.locked) throw this.#steps.locked
       if (this.#rejection) throw this.#rejection
       if (result instanceof Retry || result instanceof Fatal || result instanceof Snooze) throw result
-      return completion(result, this.#steps?.followUps ?? [])
+      return completion(result, this.#steps)
     } catch (error) {
-      return failure(this.#steps ? await this.#steps.fail(error) : error)
+      return failure(error)
     } finally {
       this.hasReturned = true
+      this.#steps?.workflow.stop(handlerHasEnded())
       // No timer can fire while a handler blocks the event loop.
       if (performance.now() >= this.deadline) this.cancel('timed_out')
+    }
+  }
+
+  /**
+   * Returns or throws as the handler does, once its running steps are stored.
+   * @param {(job: RunningJob) => unknown} handler
+   */
+  async #callHandler(handler) {
+    watchRequests()
+    const job = new RunningJob(this.#raw, this)
+    // The handler's own code awaits its promise, so that the workflow sees what resolves it.
+    const call = () => this.loop.runHandler(async () => await handler(job))
+    let hasReturned = false
+    try {
+      const result = await watchRejections(call, (reason) => this.#onRejection(reason))
+      hasReturned = true
+      return result
+    } finally {
+      this.#hasHandlerEnded = true
+      await this.#steps?.workflow.end(hasReturned)
     }
   }
 
@@ -135,13 +196,16 @@ export class Attempt {
       return false
     }
     this.#logger.error(`${this.label} didn't await a promise that was rejected: ${inspect(reason)}`)
-    if (!this.#steps?.blame(reason)) this.#rejection ??= notAwaited(reason)
+    const workflow = this.#steps?.workflow
+    const step = workflow?.currentFinishedStep()
+    if (step !== undefined) this.abort(`${failedLate(step)}\n${inspect(reason)}`)
+    else if (!workflow?.failCurrentTry(reason)) this.#rejection ??= notAwaited(reason)
     return true
   }
 
   /** @param {unknown} reason */
   #logLateRejection(reason) {
-    const step = this.#steps?.currentStoredStep()
+    const step = this.#steps?.workflow.currentFinishedStep()
     const remedy = step === undefined ? '' : `, and run it again with \`jobq retry ${this.#raw.id} --from ${step}\``
     this.#logger.error(
       `${this.label} may lack some of its work, because a promise that it didn't await was rejected after the ` +
@@ -156,10 +220,10 @@ export class Attempt {
 
   /**
    * Like `flush`, but keeps trying. Precedes any request that may end the attempt.
-   * @param {{ outlastsLock?: boolean }} [options]
+   * @param {Persistence} [options]
    */
   flushAll(options) {
-    return unwatched(() => this.#reporter.persist(this, 0, async () => this.flush(), options))
+    return this.#reporter.persist(this, 0, async () => this.flush(), options)
   }
 
   /**
@@ -174,6 +238,7 @@ export class Attempt {
       await this.#reporter.persist(this, fields.length, send)
     } catch (refusal) {
       if (!(refusal instanceof ApiError) || refusal instanceof LeaseLost) throw refusal
+      if (isRefusedStep(refusal)) return refusal.detail
       const reason = `${action === 'complete' ? 'the result' : (error ?? 'the snooze')} was refused: ${refusal.message}`
       // Another attempt would repeat the work, only to return the same result.
       await this.request('fail', failed(reason, { retry: action !== 'complete' }).fields)
@@ -190,9 +255,10 @@ export class Attempt {
    * Repeats a request about this attempt until the daemon responds, or the attempt is over.
    * @param {string} action
    * @param {string} fields
+   * @param {Persistence} [options]
    */
-  request(action, fields) {
-    return unwatched(() => this.#reporter.persist(this, fields.length, () => this.#send(action, fields)))
+  request(action, fields, options) {
+    return this.#reporter.persist(this, fields.length, () => this.#send(action, fields), options)
   }
 
   /**
@@ -209,18 +275,23 @@ export class Attempt {
   }
 }
 
+const handlerHasEnded = () =>
+  new Fatal('the handler has ended, so no step or wait continues; await everything that the handler starts')
+
 /** @param {unknown} cause */
 const notAwaited = (cause) =>
   new Error("a promise that the handler didn't await was rejected; await everything that it starts", { cause })
 
 /**
  * @param {unknown} result
- * @param {{ json: string }[]} followUps
+ * @param {Steps | undefined} steps
  * @returns {Report}
  */
-function completion(result, followUps) {
+function completion(result, steps) {
+  const { followUps = [], reached = [] } = steps ?? {}
   try {
-    const fields = `"result":${encode(result, 'result')}`
+    let fields = `"result":${encode(result, 'result')}`
+    if (reached.length > 0) fields += `,"reached":${JSON.stringify(reached)}`
     if (followUps.length === 0) return { action: 'complete', fields, canBatch: true }
     return { action: 'complete', fields: `${fields},"enqueue":${jsonArray(followUps)}` }
   } catch (error) {
@@ -234,8 +305,9 @@ function completion(result, followUps) {
  */
 function failure(error) {
   if (error instanceof Snooze) return { action: 'snooze', fields: `"for_ms":${error.delay}` }
+  if (error instanceof StepFailed) return failed(uncaughtFailure(error), { retry: false })
   if (!(error instanceof Retry || error instanceof Fatal)) return failed(inspect(error), { retry: true })
-  const { cause } = readable(error)
+  const { cause } = error
   const parts = [error.message, cause !== undefined && inspect(cause)].filter(Boolean)
   const options = error instanceof Retry ? { retry: true, after: error.after } : { retry: false }
   return failed(parts.join('\n') || `the handler threw ${error.name}`, options)

@@ -9,6 +9,12 @@ import { jsonArray } from '../json.js'
 /** @import { Call } from '../http/batcher.js' */
 /** @import { Logger } from './worker.js' */
 
+/**
+ * @typedef {object} Persistence
+ * @property {boolean} [outlastsLock] whether to try again after `DatabaseLocked`
+ * @property {boolean} [outlastsTimeout] whether to go on after the attempt's timeout, until the worker stops
+ */
+
 /** A server may reset the connection of a body that is too large before its 413 can be read. In UTF-16 code units. */
 const LARGE_BODY = 1 << 20
 const MAX_LARGE_UPLOADS = 5
@@ -22,25 +28,28 @@ const MAX_CONNECTIONS = 64
  */
 const LOCK_TIMEOUT = 5000
 
-/** The requests that end an attempt. They wait for the lock without a limit, because the handler has already ended. */
-const OUTCOMES = ['complete', 'fail', 'snooze']
+/** The requests that end an attempt. They wait for the lock without a limit, because the handler doesn't wait for them. */
+const OUTCOMES = ['complete', 'fail', 'snooze', 'step/abort']
 
 /** Sends the requests of `/v1/work` that concern one attempt. */
 export class Reporter {
   #api
   #transport
   #logger
+  #stopping
   /** @type {Batcher<void>} */
   #completions = new Batcher((calls) => this.#sendBatch(calls))
 
   /**
    * @param {Api} api
    * @param {Logger} logger
+   * @param {AbortSignal} stopping aborted when the worker stops
    */
-  constructor(api, logger) {
+  constructor(api, logger, stopping) {
     this.#api = api
     this.#transport = api.newTransport(MAX_CONNECTIONS)
     this.#logger = logger
+    this.#stopping = stopping
   }
 
   /**
@@ -66,14 +75,23 @@ export class Reporter {
   }
 
   /**
+   * Sends a request whether or not the attempt is over, and repeats it until the client's timeout.
+   * @param {string} action
+   * @param {string} body
+   */
+  insist(action, body) {
+    return this.#api.retry(() => this.send(action, body))
+  }
+
+  /**
    * Calls `send` until the daemon has accepted or refused the request, or the attempt is over.
    * @template T
    * @param {import('./attempt.js').Attempt} attempt
    * @param {number} length of the body
    * @param {() => Promise<T>} send
-   * @param {{ outlastsLock?: boolean }} [options] whether to try again after `DatabaseLocked`
+   * @param {Persistence} [options]
    */
-  async persist(attempt, length, send, { outlastsLock = false } = {}) {
+  async persist(attempt, length, send, { outlastsLock = false, outlastsTimeout = false } = {}) {
     let delays
     let uploads = 0
     while (true) {
@@ -89,7 +107,8 @@ export class Reporter {
         if (!delays) this.#logger.warn(`reporting ${attempt.label} failed, retrying: ${error.message}`)
       }
       await sleep((delays ??= pauses(2000)).next().value)
-      attempt.signal.throwIfAborted()
+      const mayGoOn = outlastsTimeout && attempt.cancelled === 'timed_out' && !this.#stopping.aborted
+      if (!mayGoOn) attempt.signal.throwIfAborted()
     }
   }
 
@@ -126,6 +145,12 @@ export function isRetryable(error) {
   return error.code === '' && !(error instanceof TooLarge)
 }
 
+/**
+ * Whether the daemon has ended the attempt, because its handler broke a rule of workflows.
+ * @param {ApiError} error
+ */
+export const isRefusedStep = (error) => error.code === 'step_refused'
+
 /** @param {unknown} body */
 const isEmpty = (body) => body === undefined
 
@@ -134,7 +159,9 @@ const hasValue = (body) => body.value === null || typeof body.value === 'string'
 
 /** Checks the response to each action that has one. @type {Record<string, (body: any) => boolean>} */
 const RESPONSES = {
-  'step/begin': (body) => typeof body?.interrupted === 'number' && hasValue(body),
+  'step/begin': (body) => typeof body?.state === 'string' && hasValue(body),
+  'step/fail': (body) => typeof body?.failure === 'object',
+  'step/patched': (body) => typeof body?.patched === 'boolean',
   'step/history': (body) => Array.isArray(body?.names),
   'step/wait-for-first': (body) => typeof body?.suspended === 'boolean' && hasValue(body) && Array.isArray(body.jobs),
 }

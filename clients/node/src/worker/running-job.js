@@ -2,7 +2,6 @@ import { EncodedJob } from '../enqueue/new-job.js'
 import { decode } from '../json.js'
 import { checkOptions } from '../options.js'
 import { FollowUp } from './follow-up.js'
-import { Fatal } from './outcomes.js'
 import * as waits from './waits.js'
 
 /** @import { Duration } from '../duration.js' */
@@ -10,7 +9,7 @@ import * as waits from './waits.js'
 /** @import { Decoded } from '../json.js' */
 /** @import { Attempt } from './attempt.js' */
 /** @import { Level } from './updates.js' */
-/** @import { FinishedJob } from './waits.js' */
+/** @import { FinishedJob, Wait } from './waits.js' */
 
 const LEVELS = ['debug', 'info', 'warn', 'error']
 
@@ -80,21 +79,31 @@ export class RunningJob {
 
   /**
    * Runs `work` and stores its value as JSON, unless an earlier attempt has done so. Either way, it returns the decoded
-   * JSON, so a `Date` comes back as a string. `work` gets the number of earlier attempts that left the step unfinished,
-   * in which case its side effects may have happened.
+   * JSON, so a `Date` comes back as a string. Jobs that `work` enqueues are added together with the value.
    *
-   * If `work` throws and the handler goes on to another step or wait, later attempts get the same error without running
-   * it. If the attempt ends with that error, the next one runs `work` again.
+   * If `work` throws, the step is retried by itself after the backoff of the job's type, which is a wait like `sleep`.
+   * Once `work` throws `Fatal` or has used its tries, the step rejects with `StepFailed`, in this and every later attempt.
+   * `work` gets the number of earlier tries. If that isn't 0, its side effects may have happened.
    *
-   * Jobs that `work` enqueues are added together with the value. Throws `Fatal` if this attempt has already used
-   * `name`, or if the value can't be stored.
+   * The job is dead if this attempt has already used `name`, or if the value can't be stored.
    * @template Value
    * @param {string} name
-   * @param {(interrupted: number) => Value | PromiseLike<Value>} work
+   * @param {(earlierTries: number) => Value | PromiseLike<Value>} work
+   * @param {{ tries?: number }} [options] `tries` is how often `work` may fail; default: the job's `maxAttempts`
    * @returns {Promise<Decoded<Value>>}
    */
-  step(name, work) {
-    return this.#attempt.steps.run(name, work)
+  step(name, work, options) {
+    return this.#attempt.steps.workflow.step(name, work, options)
+  }
+
+  /**
+   * Returns whether the job takes the new branch of a change to its workflow. That is false if earlier attempts went
+   * past this place without the call. Every call with the same `id` in a job has the same answer.
+   * @param {string} id
+   * @returns {Promise<boolean>}
+   */
+  patched(id) {
+    return this.#attempt.steps.workflow.patched(id)
   }
 
   /**
@@ -102,13 +111,13 @@ export class RunningJob {
    *
    * Once the handler has nothing else to do, this ends the attempt and throws `JobCancelled`. The next attempt runs the
    * handler from the top, so wrap earlier work in steps. A sleep is itself a step: it needs its own `name`, and can't be
-   * inside another step. Sleeps, waits and steps can be raced and combined like any promises.
+   * inside another step. Sleeps, waits and steps can be raced and combined with each other, but not with timers or I/O.
    * @param {string} name
    * @param {Duration} duration
    * @returns {Promise<void>}
    */
   sleep(name, duration) {
-    return this.#attempt.steps.wait(waits.sleep(name, duration))
+    return this.#wait(waits.sleep(name, duration))
   }
 
   /**
@@ -121,7 +130,7 @@ export class RunningJob {
    */
   waitForSignal(name, options = {}) {
     checkOptions('`waitForSignal`', options, ['timeout'])
-    return this.#attempt.steps.wait(waits.forSignal(name, options.timeout))
+    return this.#wait(waits.forSignal(name, options.timeout))
   }
 
   /**
@@ -129,20 +138,25 @@ export class RunningJob {
    * cancelled jobs are returned too.
    *
    * Each job must have been enqueued by a finished step of this job, or be a dependency whose type is listed in
-   * `read_results`. Any other id throws `Fatal`.
+   * `read_results`. With any other id, the job is dead.
    * @template [Result=any]
    * @param {string} name
    * @param {readonly string[]} ids
-   * @param {never} [options] throws `Fatal` if given, because a wait for jobs has no timeout
+   * @param {never} [options] makes the job dead if given, because a wait for jobs has no timeout
    * @returns {Promise<FinishedJob<Result>[]>}
    */
   waitForJobs(name, ids, options) {
     if (options !== undefined) {
-      return this.#attempt.steps.refuse(
-        new Fatal(`the wait \`${name}\` takes no options: a wait for jobs has no timeout; race it with a sleep instead`),
+      return this.#attempt.steps.workflow.refuse(
+        `the wait \`${name}\` takes no options: a wait for jobs has no timeout; race it with a sleep instead`,
       )
     }
-    return this.#attempt.steps.wait(waits.forJobs(name, ids))
+    return this.#wait(waits.forJobs(name, ids))
+  }
+
+  /** @param {Wait} wait */
+  #wait({ request, read }) {
+    return this.#attempt.steps.workflow.wait(request, read)
   }
 
   /**

@@ -5,6 +5,7 @@ import { decode } from '../json.js'
 import { SignalTimeout } from './outcomes.js'
 
 /** @import { Duration } from '../duration.js' */
+/** @import { WaitRequest } from './workflow/environment.js' */
 
 /**
  * How an awaited job has ended.
@@ -18,23 +19,20 @@ import { SignalTimeout } from './outcomes.js'
 
 /**
  * @typedef {object} Wait
- * @property {string} name
- * @property {{ for_ms?: number, timeout_ms?: number, ids?: string[] }} fields
- * @property {(response: any) => any} outcome returns or throws what the handler gets if it isn't suspended
+ * @property {WaitRequest} request
+ * @property {(response: any) => any} read returns or throws what the handler gets once the wait is over
  */
 
 /** @type {(name: string, duration: Duration) => Wait} */
 export const sleep = (name, duration) => ({
-  name,
-  fields: { for_ms: milliseconds(duration) },
-  outcome: () => undefined,
+  request: { name, for_ms: milliseconds(duration) },
+  read: () => undefined,
 })
 
 /** @type {(name: string, timeout: Duration | undefined) => Wait} */
 export const forSignal = (name, timeout) => ({
-  name,
-  fields: timeout === undefined ? {} : { timeout_ms: milliseconds(timeout) },
-  outcome({ value }) {
+  request: { name, timeout_ms: timeout === undefined ? undefined : milliseconds(timeout) },
+  read({ value }) {
     if (value === null) throw new SignalTimeout(name)
     return decode(value)
   },
@@ -47,5 +45,5 @@ export function forJobs(name, ids) {
   }
   /** @type {(job: any) => FinishedJob} */
   const finished = ({ id, status, result, error }) => ({ id, status, result: decode(result ?? 'null'), error })
-  return { name, fields: { ids: [...ids] }, outcome: ({ jobs }) => jobs.map(finished) }
+  return { request: { name, ids: [...ids] }, read: ({ jobs }) => jobs.map(finished) }
 }

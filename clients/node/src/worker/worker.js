@@ -154,17 +154,12 @@ export class Worker {
   async #claim(running) {
     const { signal } = this.#stopping
     const claims = new Claims(this.#api, this.name, this.#logger)
-    const reporter = new Reporter(this.#api, this.#logger)
+    const reporter = new Reporter(this.#api, this.#logger, signal)
     // A slot is free once its handler has returned, but a crash would repeat every job that isn't reported yet.
     const freeSlots = () => Math.min(this.#concurrency - running.usedSlots, 2 * this.#concurrency - this.#leases.size)
     /** @param {Attempt} attempt */
     const onSuspended = (attempt) => {
       running.freeSlot(attempt)
-      // The handler may be left waiting for a timer, as in `Promise.any`, which doesn't mean that it has hung.
-      if (attempt.activity.hasTimers()) {
-        running.delete(attempt)
-        this.#leases.delete(attempt)
-      }
       this.#onChange()
     }
     let delays
@@ -199,6 +194,7 @@ export class Worker {
     running.delete(attempt)
     this.#onChange()
     try {
+      await attempt.aborting
       if (attempt.cancelled) return this.#logger.info(`${attempt.label} has ended: ${attempt.cancelled}`)
       const error = (await attempt.report(report)) ?? report.error
       if (error !== undefined) this.#logger.warn(`${attempt.label} has failed: ${error}`)

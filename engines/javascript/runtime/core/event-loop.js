@@ -5,31 +5,45 @@ import { runInContext } from './async-context.js'
 import { now } from './clock.js'
 import { waitForIo, watchers } from './io.js'
 import { reportError, runCallback, runMicrotasks, uncaught, unhandledRejections } from './microtasks.js'
+import { withOwner } from './owner.js'
 import { immediates, timers } from './timers.js'
 
+/** The callbacks that run as soon as no microtask is left. */
+const quietCallbacks = []
+
 const hasRef = (handle) => handle.hasRef()
+const isTransfer = (handle) => handle.isTransfer && handle.hasRef()
 const hasIo = () => watchers.size > 0 && watchers.values().some(hasRef)
 const hasImmediates = () => immediates.size > 0 && immediates.values().some(hasRef)
 
-/** Whether I/O or immediates are pending. */
-export const hasCallbacks = () => hasIo() || hasImmediates()
+/** Whether any callback that keeps Node's process alive is pending. */
+export const hasCallbacks = () => hasIo() || hasImmediates() || timers.some(hasRef)
 
-const isAlive = () => uncaught === undefined && (hasCallbacks() || timers.some(hasRef))
-
-/** Runs until no work is pending or an error is uncaught. */
-export function runEventLoop() {
-  checkpoint()
+/** Whether ready callbacks, HTTP requests or unsent data are pending. Timers and idle connections don't count. */
+export function hasUnfinishedWork() {
   // Most attempts schedule nothing, and this check is the cheaper one.
-  if (watchers.size + immediates.size + timers.length === 0) return
-  while (isAlive()) turn()
+  if (watchers.size + immediates.size + timers.length === 0) return false
+  return hasImmediates() || watchers.values().some(isTransfer) || timers.some(isTransfer)
 }
 
-function turn() {
+/** Runs until `shouldContinue` returns false or an error is uncaught. It may return true only if `hasCallbacks` does. */
+export function runEventLoop(shouldContinue) {
+  const isAlive = () => uncaught === undefined && shouldContinue()
+  checkpoint()
+  while (isAlive()) turn(isAlive)
+}
+
+/** Calls back once the microtasks have run, and before any other callback. */
+export function afterMicrotasks(callback) {
+  quietCallbacks.push(callback)
+}
+
+function turn(isAlive) {
   const started = timers.length > 0 ? now() : 0
   while (timers[0]?.due <= started && uncaught === undefined) {
     const [timer] = timers
     timer.expire()
-    dispatch(timer)
+    dispatch(timer.hasRef() ? timer : { callback: timer.callback, context: withOwner(timer.context, undefined) })
   }
   if (!isAlive()) return
 
@@ -58,6 +72,13 @@ function dispatch({ callback, context }) {
 /** Runs the microtasks, and fails the attempt if they leave a rejection unhandled. */
 export function checkpoint() {
   runMicrotasks()
+  reportUnhandledRejection()
+  while (quietCallbacks.length > 0 && uncaught === undefined) {
+    dispatch({ callback: quietCallbacks.shift(), context: undefined })
+  }
+}
+
+function reportUnhandledRejection() {
   if (unhandledRejections.size === 0) return
   const [{ reason, context }] = unhandledRejections.values()
   runInContext(context, () => reportError(reason))

@@ -2,15 +2,20 @@
 
 import { io } from '#native'
 import { currentContext } from './async-context.js'
+import { withOwner } from './owner.js'
 
 /** The watchers whose resource isn't ready yet. */
 export const watchers = new Set()
 
 /** Calls `callback` once, when `resource` is ready. Cancel it before closing the resource. */
 export class Watcher {
-  context = currentContext()
+  context = withOwner(currentContext(), undefined)
+  /** Whether this is a request or unsent data, which the attempt finishes, rather than a connection that may be idle. */
+  isTransfer = true
+  /** Whether the handler has written to the connection outside steps, and has had no answer since. */
+  isHandlerWaiting = () => false
 
-  /** @param {() => boolean} hasRef whether the attempt must wait for it */
+  /** @param {() => boolean} hasRef whether anything may be waiting for it */
   constructor(resource, callback, hasRef = () => true) {
     this.resource = resource
     this.callback = callback

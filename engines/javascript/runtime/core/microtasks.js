@@ -3,7 +3,7 @@
 import { interpreter } from '#native'
 import { currentContext, enterContext } from './async-context.js'
 
-const { hasJobs, runJob } = interpreter
+const { hasJobs, nextJobContext, runJob } = interpreter
 
 /** The callbacks of `nextTick` with their async contexts, as a linked list. */
 let firstTick
@@ -32,16 +32,8 @@ export function failAttempt(error) {
   throw error
 }
 
-/** Throws if the handler must not have any more effects, although no error is uncaught. */
-let checkHandler = () => {}
-
-export function checkBeforeEffects(check) {
-  checkHandler = check
-}
-
 /** Call this before an effect that outlasts the attempt, because synchronous code keeps running after a failure. */
 export function throwIfFailed() {
-  checkHandler()
   if (uncaught !== undefined) throw uncaught.error
 }
 
@@ -74,10 +66,20 @@ function runTicks() {
   }
 }
 
+/** If set, it is called with the async context of each job before the job runs. */
+let beforeJob
+
+export function watchJobs(callback) {
+  beforeJob = callback
+}
+
 /** Runs promise reactions and the callbacks of `queueMicrotask`. */
 export function runJobs() {
   try {
-    while (uncaught === undefined && runJob());
+    while (uncaught === undefined) {
+      beforeJob?.(nextJobContext())
+      if (!runJob()) return
+    }
   } catch (error) {
     reportError(error)
   }

@@ -3,6 +3,8 @@
 import { currentContext } from './async-context.js'
 import { now } from './clock.js'
 import { checkCallback } from './microtasks.js'
+import { currentOwner } from './owner.js'
+import { currentSites } from './stack.js'
 
 /** As in Node, a longer or invalid delay is 1 ms. */
 const MAX_DELAY = 2 ** 31 - 1
@@ -16,13 +18,6 @@ export const immediates = new Set()
 /** The scheduled timers that have been converted to a number, by that number. */
 const timersById = new Map()
 let lastId = 0
-
-/** Called with each new timer of `setTimeout`, whose callback it may replace. */
-let intercept = () => {}
-
-export function interceptTimeouts(callback) {
-  intercept = callback
-}
 
 class Handle {
   #hasRef = true
@@ -38,7 +33,7 @@ class Handle {
     return this
   }
 
-  /** Lets the attempt complete without waiting for this callback. */
+  /** Lets this callback run beside the handler, which can't wait for it alone. */
   unref() {
     this.#hasRef = false
     return this
@@ -55,17 +50,16 @@ class Timeout extends Handle {
   isCleared = false
   /** When it is due on the monotonic clock; undefined unless it is scheduled. */
   due
+  /** The call sites that have set it, if the handler's own code has. */
+  sites = currentOwner() === 'handler' ? currentSites() : undefined
+  /** Whether an HTTP request is waiting for it. */
+  isTransfer = false
 
   constructor(callback, delay, args, repeats) {
     super(callback, args)
     this.#delay = delay >= 1 && delay <= MAX_DELAY ? Math.trunc(delay) : 1
     this.repeats = repeats
     this.refresh()
-  }
-
-  /** In milliseconds. */
-  get delay() {
-    return this.#delay
   }
 
   /** Restarts the delay. */
@@ -116,11 +110,7 @@ function indexAfter(due) {
   return low
 }
 
-export function setTimeout(callback, delay, ...args) {
-  const timeout = new Timeout(callback, delay, args, false)
-  intercept(timeout)
-  return timeout
-}
+export const setTimeout = (callback, delay, ...args) => new Timeout(callback, delay, args, false)
 
 export const setInterval = (callback, delay, ...args) => new Timeout(callback, delay, args, true)
 

@@ -1,99 +1,93 @@
-// Runs one attempt: the handler, and all the work that it starts.
+// Runs one attempt: the handler, its running steps, and then the requests and writes that it has left unfinished.
 
-import { attempt } from '#native'
-import { parsePayload, retry, serializeResult, thrownAnswer } from '#sdk/attempt/answers.js'
+import { attempt, workflow as workflowHost } from '#native'
+import { Misuse, parsePayload, retry, serializeResult, thrownAnswer } from '#sdk/attempt/answers.js'
 import { createContext, startContext } from '#sdk/attempt/context.js'
-import { Steps } from '#sdk/attempt/steps.js'
+import { createWorkflow } from '#sdk/attempt/steps.js'
+import { failedLate } from '#sdk/workflow/mistakes.js'
 import { runInContext } from '../core/async-context.js'
-import { runEventLoop } from '../core/event-loop.js'
-import { checkBeforeEffects, reportError, runJobs, uncaught } from '../core/microtasks.js'
+import { hasCallbacks, hasUnfinishedWork, runEventLoop } from '../core/event-loop.js'
+import { runJobs, uncaught } from '../core/microtasks.js'
+import { runAs } from '../core/owner.js'
 import { hasListeners, process } from '../node/process.js'
-import { clearHopelessTimers, makeTimeoutsDurable, stepLoop } from './step-loop.js'
 import { handler, runTopLevel } from './top-level.js'
+import { loop } from './workflow-loop.js'
 
 const host = {
   ...attempt,
-  start: unlessFailed(attempt.start),
-  end: unlessFailed(attempt.end),
   enqueueIn: (step, job, options) => attempt.enqueueIn(step, { ...job, delayMs: toNumber(job.delayMs) }, options),
 }
-const steps = new Steps(host, stepLoop(() => steps.current()))
-const ctx = createContext(host, steps)
+const workflow = createWorkflow({ ...workflowHost, warn: (message) => attempt.write('warn', message) }, loop)
+const ctx = createContext(host, workflow)
 
-checkBeforeEffects(() => steps.checkNoWaitIsSkipped())
+/** What the handler has returned or thrown, as `{ result }` or `{ error }`. */
+let ending
 
-/** What the handler has thrown, as `{ error }`. */
-let failure
+/** Whether the handler has ended, and its running steps are stored. */
+let isOver = false
 
 const toNumber = (value) => (value === null ? null : Number(value))
-
-/** A step that is stored after the attempt has failed would let the next attempt skip the failure. */
-function unlessFailed(hostFunction) {
-  return (...args) => {
-    if (uncaught !== undefined) throw uncaught.error
-    return hostFunction(...args)
-  }
-}
 
 /** Returns the result as JSON, or an answer such as `retry(…)`. */
 export function handle(id, jobType, payload, number, maxAttempts) {
   startContext(ctx, { id, jobType, attempt: number, maxAttempts })
   try {
-    return serializeResult(run(parsePayload(payload)))
+    const json = serializeResult(runHandler(parsePayload(payload)))
+    attempt.returned(json)
+    finishWork()
+    return json
   } catch (thrown) {
-    return thrownAnswer(finalError(thrown))
+    return thrownAnswer(thrown)
   }
 }
 
-function finalError(thrown) {
-  const isUncaught = failure === undefined && uncaught !== undefined
-  try {
-    return steps.fail(isUncaught ? runInContext(uncaught.context, () => steps.blame(uncaught.error)) : thrown)
-  } catch (refusal) {
-    return refusal
-  }
-}
-
-/** Lets the running steps finish before the attempt fails, or the next attempt would repeat them. */
-function failHandler(error) {
-  failure = { error }
-  const report = () => reportError(error)
-  if (steps.hasUnsettled()) steps.close().then(report, report)
-  else report()
-}
-
-function run(payload) {
-  let result
-  let isPending = true
-  const settle = (value) => {
-    result = value
-    isPending = false
-    clearHopelessTimers(steps.returned())
-  }
-  const callHandler = (handle) => {
-    makeTimeoutsDurable(steps)
-    const returned = handle(payload, ctx)
-    if (typeof returned?.then === 'function') returned.then(settle, failHandler)
-    else settle(returned)
-  }
-
-  if (handler === undefined) runTopLevel(callHandler)
-  else callHandler(handler)
+/** Returns or throws as the handler does. */
+function runHandler(payload) {
+  const start = (handle) => runAs('handler', () => callHandler(handle, payload))
+  if (handler === undefined) runTopLevel(start)
+  else start(handler)
   runJobs()
-  runEventLoop()
-  if (hasListeners && uncaught === undefined && failure === undefined) {
+  runEventLoop(() => !isOver && hasCallbacks())
+
+  if (ending !== undefined && 'error' in ending) throw ending.error
+  throwIfUncaught()
+  if (!isOver) throw retry(`${whatIsStuck()} can never settle: no timer, request or connection is pending`)
+  return ending.result
+}
+
+async function callHandler(handle, payload) {
+  try {
+    ending = { result: await handle(payload, ctx) }
+  } catch (error) {
+    ending = { error }
+  }
+  try {
+    await workflow.end('result' in ending)
+  } catch (error) {
+    ending = { error }
+  }
+  isOver = true
+}
+
+function whatIsStuck() {
+  if (handler === undefined) return 'a promise that top-level code awaits'
+  return ending === undefined ? "the handler's promise" : "a step's promise"
+}
+
+function finishWork() {
+  runEventLoop(hasUnfinishedWork)
+  if (hasListeners && uncaught === undefined) {
     process.emit('beforeExit', 0)
-    runEventLoop()
+    runEventLoop(hasUnfinishedWork)
     process.emit('exit', 0)
   }
-
-  if (failure !== undefined) throw failure.error
-  if (uncaught !== undefined) throw uncaught.error
+  throwIfUncaught()
   if (process.exitCode) throw retry(`the handler set process.exitCode to ${process.exitCode}`)
-  if (isPending) {
-    const what = handler === undefined ? 'a promise that top-level code awaits' : "the handler's promise"
-    throw retry(`${what} can never settle: no timer, request or connection is pending`)
-  }
-  steps.checkSettled()
-  return result
+}
+
+/** If a finished step has started the failing code, a retry would skip it and complete, so the error becomes fatal. */
+function throwIfUncaught() {
+  if (uncaught === undefined) return
+  const step = runInContext(uncaught.context, () => workflow.currentFinishedStep())
+  throw step === undefined ? uncaught.error : new Misuse(failedLate(step), { cause: uncaught.error })
 }

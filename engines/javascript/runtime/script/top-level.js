@@ -4,9 +4,9 @@ import { interpreter } from '#native'
 import { describe } from '#sdk/attempt/describe.js'
 import { checkpoint, runImmediates } from '../core/event-loop.js'
 import { hasMicrotasks, reportError, runJobs, uncaught, unhandledRejections } from '../core/microtasks.js'
+import { useScript } from '../core/stack.js'
 import { immediates, timers } from '../core/timers.js'
 import { useVariablesOfLoad } from '../node/environment.js'
-import { useScript } from './stack.js'
 
 /** `new`, `running`, `paused` or `finished`. */
 let state = 'new'

@@ -6,6 +6,7 @@ use rquickjs::qjs;
 unsafe extern "C" {
     fn JS_GetAsyncContext(runtime: *mut qjs::JSRuntime) -> qjs::JSValue;
     fn JS_SetAsyncContext(runtime: *mut qjs::JSRuntime, value: qjs::JSValue);
+    fn JS_GetPendingJobAsyncContext(runtime: *mut qjs::JSRuntime) -> qjs::JSValue;
     fn JS_GetLastRegExpMatch(runtime: *mut qjs::JSRuntime, offsets: &mut [i32; 22]) -> qjs::JSValue;
 }
 
@@ -32,6 +33,13 @@ pub(super) mod functions {
     pub fn has_jobs(ctx: Ctx<'_>) -> bool {
         // SAFETY: the runtime is valid.
         unsafe { qjs::JS_IsJobPending(runtime::raw(&ctx)) }
+    }
+
+    /// Returns the async context of the job that `run_job` would run, or undefined if there is none.
+    #[rquickjs::function]
+    pub fn next_job_context(ctx: Ctx<'_>) -> Value<'_> {
+        // SAFETY: the function returns a new reference, which the `Value` takes over.
+        unsafe { Value::from_raw(ctx.clone(), super::JS_GetPendingJobAsyncContext(runtime::raw(&ctx))) }
     }
 
     #[rquickjs::function]

@@ -9,6 +9,7 @@ mod interpreter;
 mod intl;
 mod io;
 mod sockets;
+mod workflow;
 
 use rquickjs::module::ModuleDef;
 use rquickjs::{Ctx, Error, Exception, IntoJs, Module, Object, Result};
@@ -22,6 +23,7 @@ pub(crate) fn functions<'js>(ctx: &Ctx<'js>) -> Result<Object<'js>> {
     add::<intl::js_functions>(&modules, "intl")?;
     add::<io::js_functions>(&modules, "io")?;
     add::<sockets::js_functions>(&modules, "sockets")?;
+    add::<workflow::js_functions>(&modules, "workflow")?;
     Ok(modules)
 }
 

@@ -2,6 +2,7 @@
 
 import { format } from 'node:util'
 import { enqueue } from './enqueue.js'
+import { stepFunctions } from './steps.js'
 
 /** The functions of a log. `write` is that of wit/handler.wit. */
 function logger(write) {
@@ -13,10 +14,10 @@ function logger(write) {
 }
 
 /**
- * Creates the context of an attempt from the imports of wit/handler.wit and its `Steps`. In the engine this
+ * Creates the context of an attempt from the imports of wit/handler.wit and its `Workflow`. In the engine this
  * happens once, when it is built, and `startContext` adds the job.
  */
-export function createContext(host, steps) {
+export function createContext(host, workflow) {
   const context = {
     jobId: undefined,
     jobType: undefined,
@@ -26,8 +27,8 @@ export function createContext(host, steps) {
     remainingMs: () => Number(host.remainingMs()),
     isCancelled: () => host.isCancelled(),
     progress: (percent, message = '') => host.progress(percentage(percent), format(message)),
-    enqueue: (type, payload, options) => enqueue(host, steps.owner(), type, payload, options),
-    ...steps.functions,
+    enqueue: (type, payload, options) => enqueue(host, workflow.owner() ?? null, type, payload, options),
+    ...stepFunctions(workflow),
     stepKey: (name) => `${context.jobId}:${name}`,
   }
   for (const [name, get] of Object.entries({

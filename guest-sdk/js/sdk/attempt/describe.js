@@ -1,7 +1,6 @@
 // The text of a thrown value, as it is stored with a failed attempt.
 
 import { format, inspect } from 'node:util'
-import { NOT_STORED, readable } from './rebuild.js'
 
 /** A chain of causes may contain itself. */
 const MAX_DEPTH = 8
@@ -17,8 +16,7 @@ const WEBASSEMBLY_REMEDY = "scripts can't run WebAssembly; upgrade or replace th
 /** Returns an error with its stack, its own fields and its causes, or any other value as Node prints it. */
 export const describe = (thrown) => (thrown instanceof Error ? describeError(thrown, 0) : `thrown: ${format(thrown)}`)
 
-function describeError(thrown, depth) {
-  const error = readable(thrown)
+function describeError(error, depth) {
   // The stack begins with the name and message that the error had when it was created, which may have changed.
   const frames = String(error.stack).match(/^ {4}at .*/gm) ?? []
   let text = [headline(error), ...frames].join('\n')
@@ -29,9 +27,8 @@ function describeError(thrown, depth) {
   )
   if (fields.length > 0) text += ` ${inspect(Object.fromEntries(fields))}`
   if ('cause' in error) text += describeCause('cause', error.cause, depth)
-  if (error.errors === NOT_STORED) text += describeCause('errors', NOT_STORED, depth)
   if (Array.isArray(error.errors)) {
-    const causes = readable(error.errors).slice(0, depth === 0 ? MAX_ERRORS : 1)
+    const causes = error.errors.slice(0, depth === 0 ? MAX_ERRORS : 1)
     for (const cause of causes) text += describeCause('errors', cause, depth)
   }
   return text

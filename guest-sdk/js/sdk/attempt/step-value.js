@@ -1,5 +1,6 @@
 // The value of a step, as it is stored.
 
+import { isUnfinishedWork } from './answers.js'
 import { stringifyJson } from './json.js'
 
 /** The types whose content JSON would silently lose, and what to return instead. */
@@ -13,7 +14,10 @@ const REMEDIES = {
 }
 
 /** A step's value as JSON, in which `undefined` is null. Throws if it can't be stored. */
-export const serializeStepValue = (value) => stringifyJson(value, replace) ?? 'null'
+export function serializeStepValue(value) {
+  if (isUnfinishedWork(value)) throw new TypeError('it is a function or an iterator; use an `async` function')
+  return stringifyJson(value, replace) ?? 'null'
+}
 
 function replace(value) {
   const type = value?.[Symbol.toStringTag]

@@ -8,9 +8,8 @@ const CANCEL_METHODS = ['abort', 'cancel']
 /**
  * Wraps `promise` so that reading a property, serializing, spreading or converting it throws.
  * @param {() => Error} misuse creates the error to throw
- * @param {() => void} onAwait called when a handler is attached
  */
-export function strictPromise(promise, misuse, onAwait) {
+export function strictPromise(promise, misuse) {
   const refuse = () => {
     throw misuse()
   }
@@ -28,7 +27,6 @@ export function strictPromise(promise, misuse, onAwait) {
       if (!METHODS.includes(key)) refuse()
       return (...handlers) => {
         isAwaited = true
-        onAwait()
         return promise[key](...handlers)
       }
     },

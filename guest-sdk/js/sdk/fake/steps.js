@@ -1,7 +1,8 @@
-// The steps and follow-up jobs of a fake host.
+// The steps and waits of a fake host: the interface `workflow` of wit/handler.wit.
 
 import { isDeepStrictEqual } from 'node:util'
-import { snooze } from '../attempt/answers.js'
+import { fatal, retry, snooze } from '../attempt/answers.js'
+import { milliseconds } from '../attempt/duration.js'
 import { parseJson, stringifyJson } from '../attempt/json.js'
 
 const MAX_NAME_BYTES = 128
@@ -13,141 +14,154 @@ const INDEFINITELY = 366 * 86_400_000
 /** How long a busy handler waits before it asks about its waits again. Nothing changes during an attempt. */
 const POLL_MS = 250
 
-const stepError = (tag, val) => Object.assign(new Error(tag), { payload: { tag, val } })
+const hasOutcome = (step) => step?.value !== undefined || step?.failure !== undefined
 
-/** Stores steps and follow-up jobs. It implements the functions of wit/handler.wit that concern them. */
 export class FakeStore {
-  /** The jobs of finished steps, and those of the attempt itself. */
-  followUps = []
-  #ofAttempt = new Set()
-  /** The jobs of each step that has begun in this attempt, until it finishes. */
-  #begun = new Map()
-  #ids = new Map()
-  /** The steps that have failed in this attempt, and that the handler hasn't moved past. */
-  #uncaught = new Set()
-  #history
+  /** testing.d.ts describes these as `FakeSteps`. */
+  steps
+  /** The steps and waits that earlier attempts have recorded, and that this one hasn't reached. */
+  #unreached
+  /** The steps that contain steps and have failed in this attempt. Only the next attempt tries them again. */
+  #postponed = new Set()
+  #patches = new Map()
   #options
   #events
+  #followUps
   #end
 
-  /**
-   * @param earlier the store of the previous attempt, if any
-   * @param end ends the attempt with an outcome, and doesn't return
-   */
-  constructor(options, earlierSteps, earlier, events, end) {
-    /** For each step, its value or its failure, and how many attempts began it without finishing. */
-    this.steps = structuredClone(earlierSteps)
-    this.#history = new Set(earlier?.#history)
+  /** @param end ends the attempt with an outcome, and doesn't return */
+  constructor(options, events, followUps, end) {
+    this.steps = structuredClone(options.after?.steps ?? options.steps ?? {})
+    this.#unreached = new Set(Object.keys(this.steps).filter((name) => !name.startsWith('patch:')))
     this.#options = options
     this.#events = events
+    this.#followUps = followUps
     this.#end = end
   }
 
   history() {
-    const isReplayed = (step) => step?.value !== undefined || step?.failure?.caughtBy !== undefined
-    return [...this.#history].filter((name) => isReplayed(this.steps[name]))
+    const names = Object.keys(this.steps).filter((name) => hasOutcome(this.steps[name]))
+    return names.sort((a, b) => (this.steps[a].turn ?? 0) - (this.steps[b].turn ?? 0))
   }
 
-  start(name) {
-    checkName(name)
-    const { value, failure, interrupted } = this.steps[name] ?? { interrupted: 0 }
-    if (value !== undefined) return { value: Buffer.from(stringifyJson(value)) }
-    if (failure?.caughtBy !== undefined) return { failure }
-    this.#begun.set(name, [])
-    this.steps[name] = { interrupted: interrupted + 1 }
-    this.#catchFailures(name)
-    return { interrupted }
+  reach(names) {
+    for (const name of names) this.#unreached.delete(name)
   }
 
-  end(name, { value, message, details }, isOrdered) {
-    if (value?.length > MAX_VALUE_BYTES) throw stepError('too-large', MAX_VALUE_BYTES)
-    const interrupted = this.steps[name]?.interrupted ?? 0
-    if (value === undefined) this.#uncaught.add(name)
-    const stored = value && { value: parseJson(Buffer.from(value).toString()), interrupted: 0 }
-    this.#commit(name, stored ?? { failure: { message, details }, interrupted }, isOrdered)
+  /** Fails the attempt unless it has reached all recorded steps and waits in `parent`, or at the top level. */
+  checkRetraced(action, parent) {
+    const missed = this.#findUnreached(parent)
+    if (missed === undefined) return
+    this.#end(retry(`the replay has left its history: it ${action} without reaching \`${missed}\``))
   }
 
-  retry(name) {
-    delete this.steps[name]?.failure
+  begin(name, parent, once) {
+    this.#checkName('step', name)
+    const step = this.steps[name]
+    if (step?.value !== undefined) return { state: 'finished', value: stringifyJson(step.value) }
+    if (step?.failure !== undefined) return { state: 'failed', failure: step.failure }
+    this.checkRetraced(`began \`${name}\``, parent)
+    if (this.steps[parent]?.once) this.#refuse('step', name, "a step that runs only once can't contain steps")
+    if (step?.until > this.#now()) return { state: 'backoff' }
+
+    const { tries = 0, failures = 0 } = step ?? {}
+    if (once && tries > failures) this.#end(fatal(`step \`${name}\` was interrupted in an earlier attempt`))
+    this.steps[name] = { tries: tries + 1, failures, ...(parent && { parent }), ...(once && { once }) }
+    this.#followUps.beginTry(name)
+    return { state: 'open', earlier_tries: tries }
   }
 
-  forget(name) {
-    this.#begun.delete(name)
-    delete this.steps[name]
+  finish(name, json) {
+    if (Buffer.byteLength(json) > MAX_VALUE_BYTES) {
+      this.#refuse('step', name, `it would store more than ${MAX_VALUE_BYTES} bytes`)
+    }
+    this.#commit(name, { value: parseJson(json) })
   }
 
-  /** Of the waits that are over, a stored one comes first, then signals and jobs in their order, and then deadlines. */
+  fail(name, { failure, fatal: isFatal, retry_in_ms, snooze_ms, tries = this.#options.maxAttempts }) {
+    const step = this.steps[name]
+    if (snooze_ms === undefined) step.failures++
+    else step.tries--
+    if (isFatal || step.failures >= tries) {
+      this.#commit(name, { failure })
+      return failure
+    }
+    step.until = this.#now() + (snooze_ms ?? retry_in_ms ?? milliseconds(this.#options.backoff ?? 0))
+    if (Object.values(this.steps).some(({ parent }) => parent === name)) this.#postponed.add(name)
+    return undefined
+  }
+
+  patched(id, parent) {
+    const name = `patch:${id}`
+    this.#checkName('step', name)
+    if (!this.#patches.has(id)) this.#patches.set(id, name in this.steps || this.#findUnreached(parent) === undefined)
+    if (this.#patches.get(id)) this.steps[name] ??= { value: true, turn: this.#nextTurn() }
+    return this.#patches.get(id)
+  }
+
+  /** Of the waits that are over, signals and jobs come first, in their order, and then deadlines. */
   first(waits, suspends) {
     for (const wait of waits) this.#checkWait(wait)
-    const turn = ({ name }) => [...this.#history].indexOf(name)
-    const [stored] = waits.filter(({ name }) => this.steps[name]?.value !== undefined).sort((a, b) => turn(a) - turn(b))
+    const stored = waits.find(({ name }) => hasOutcome(this.steps[name]))
     if (stored !== undefined) return this.#reply(waits, stored)
+    this.checkRetraced(`waited for \`${waits[0].name}\``)
 
     const now = this.#now()
-    for (const { name, for_ms, timeout_ms } of waits.filter(({ name }) => this.steps[name]?.until === undefined)) {
-      this.steps[name] = { interrupted: 0, until: now + (for_ms ?? timeout_ms ?? Infinity) }
-      this.#catchFailures(name)
-    }
+    for (const { name, for_ms, timeout_ms } of waits) this.steps[name] ??= { until: now + (for_ms ?? timeout_ms ?? Infinity) }
     const left = ({ name }) => this.steps[name].until - now
     const byDeadline = waits.toSorted((a, b) => left(a) - left(b) || 0)
-    const winner = waits.find((wait) => this.#outcome(wait, Math.max(left(wait), 1)) !== undefined) ?? byDeadline[0]
-    const value = this.#outcome(winner, left(winner))
-    if (value !== undefined) {
-      this.#commit(winner.name, { value, interrupted: 0 }, true)
-      return this.#reply(waits, winner)
+    const winner =
+      waits.find((wait) => this.#outcome(wait, Math.max(left(wait), 1)) !== undefined) ??
+      byDeadline.find((wait) => this.#outcome(wait, left(wait)) !== undefined)
+    if (winner === undefined) {
+      if (!suspends) return { poll_in_ms: POLL_MS }
+      return this.#end(snooze(Math.min(left(byDeadline[0]), INDEFINITELY)))
     }
-    if (!suspends) return { pollInMs: POLL_MS }
-    this.#catchFailures(waits[0].name)
-    return this.#end(snooze(Math.min(left(byDeadline[0]), INDEFINITELY)))
-  }
-
-  enqueueIn(step, { jobType, payload, priority, delayMs, maxAttempts, uniqueKey }, json) {
-    const others = Object.entries(JSON.parse(json)).map(([name, value]) => [camelCase(name), value])
-    const fields = Object.entries({
-      in: delayMs === null ? null : Number(delayMs),
-      priority,
-      maxAttempts,
-      key: uniqueKey,
-    })
-    const options = Object.fromEntries([...fields, ...others].filter(([, value]) => value !== null))
-    const job = { type: jobType, payload: parseJson(payload), ...options }
-    if (step === null) this.#ofAttempt.add(job)
-    ;(step === null ? this.followUps : this.#begun.get(step)).push(job)
-    this.#ids.set(job, this.#events.addJob())
-    return this.#ids.get(job)
-  }
-
-  followUpIds() {
-    return this.followUps.map((job) => this.#ids.get(job))
-  }
-
-  /** Drops the jobs that were enqueued outside steps, as the host does unless the attempt completes. */
-  rollBack() {
-    this.followUps.splice(0, Infinity, ...this.followUps.filter((job) => !this.#ofAttempt.has(job)))
+    if (winner.backoff) return { index: waits.indexOf(winner) }
+    this.#commit(winner.name, { value: this.#outcome(winner, left(winner)) })
+    return this.#reply(waits, winner)
   }
 
   #now() {
     return this.#options.startedAt?.getTime() ?? Date.now()
   }
 
-  #checkWait({ name, for_ms, ids }) {
-    checkName(name)
-    const stored = this.steps[name]?.value
-    if (stored === undefined) {
-      const refusal = ids && this.#events.refusal(ids)
-      if (refusal !== undefined) throw stepError('invalid', refusal)
-    } else if (ids !== undefined) {
-      const storedIds = stored?.jobs?.map?.(({ id }) => id)
-      if (isDeepStrictEqual(storedIds, ids)) return
-      throw stepError('invalid', 'an earlier attempt used this name for other jobs, or for another kind of step')
-    } else if (for_ms === undefined ? stored !== 'timed_out' && stored?.signal === undefined : typeof stored !== 'number') {
-      throw stepError('invalid', 'an earlier attempt used this name for another kind of step')
+  #findUnreached(parent) {
+    return [...this.#unreached].find((name) => this.steps[name].parent === parent)
+  }
+
+  #refuse(kind, name, why) {
+    this.#end(fatal(`${kind} \`${name}\` was refused: ${why}`))
+  }
+
+  #checkName(kind, name) {
+    const bytes = Buffer.byteLength(name)
+    if (bytes === 0 || bytes > MAX_NAME_BYTES) {
+      this.#refuse(kind, name, `its name has ${bytes} bytes, not 1 to ${MAX_NAME_BYTES}`)
     }
   }
 
+  #checkWait({ name, for_ms, ids }) {
+    this.#checkName('wait', name)
+    const stored = this.steps[name]?.value
+    let refusal
+    if (stored === undefined) {
+      refusal = ids && this.#events.refusal(ids)
+    } else if (ids !== undefined) {
+      const storedIds = stored?.jobs?.map?.(({ id }) => id)
+      if (!isDeepStrictEqual(storedIds, ids)) refusal = 'an earlier attempt used this name for other jobs'
+    } else {
+      const isSignal = stored === 'timed_out' || stored?.signal !== undefined
+      const isSameKind = for_ms === undefined ? isSignal : typeof stored === 'number'
+      if (!isSameKind) refusal = 'an earlier attempt used this name for another kind of step'
+    }
+    if (refusal !== undefined) this.#refuse('wait', name, refusal)
+  }
+
   /** The step value of a wait, or undefined if it isn't over. */
-  #outcome({ name, for_ms, ids }, leftMs) {
-    if (for_ms !== undefined) return leftMs <= 0 ? this.steps[name].until : undefined
+  #outcome({ name, for_ms, ids, backoff }, leftMs) {
+    if (this.#postponed.has(name)) return undefined
+    if (for_ms !== undefined || backoff) return leftMs <= 0 ? this.steps[name].until : undefined
     return ids === undefined ? this.#events.signalOutcome(name, leftMs) : this.#events.jobsOutcome(ids)
   }
 
@@ -155,36 +169,20 @@ export class FakeStore {
     const { signal, jobs } = this.steps[wait.name].value
     const value = signal === undefined ? null : stringifyJson(signal)
     const finished = jobs?.map((job) => ({ ...job, result: stringifyJson(job.result) }))
-    return { index: waits.indexOf(wait), outcome: { value, jobs: finished } }
+    return { index: waits.indexOf(wait), value, jobs: finished }
   }
 
-  #catchFailures(caughtBy) {
-    for (const name of this.#uncaught) {
-      if (this.steps[name]?.failure !== undefined) this.steps[name].failure.caughtBy = caughtBy
-    }
-    this.#uncaught.clear()
+  #nextTurn() {
+    return this.history().length + 1
   }
 
-  #commit(name, step, isOrdered) {
+  #commit(name, outcome) {
     if (this.#options.crashIn === name) this.#end({ tag: 'crashed', val: `crashed before step \`${name}\` was stored` })
-    this.steps[name] = step
-    this.#history.delete(name)
-    if (isOrdered) this.#history.add(name)
-    for (const job of (step.failure === undefined && this.#begun.get(name)) || []) {
-      this.followUps.push(job)
-      this.#events.commitJob(this.#ids.get(job))
-    }
+    const { parent } = this.steps[name]
+    this.steps[name] = { ...outcome, turn: this.#nextTurn(), ...(parent && { parent }) }
+    if ('value' in outcome) this.#followUps.commitTry(name)
     if (this.#options.crashAfter === name) {
       this.#end({ tag: 'crashed', val: `crashed after step \`${name}\` was stored` })
     }
   }
 }
-
-function checkName(name) {
-  const bytes = Buffer.byteLength(name)
-  if (bytes === 0 || bytes > MAX_NAME_BYTES) {
-    throw stepError('invalid', `its name has ${bytes} bytes, not 1 to ${MAX_NAME_BYTES}`)
-  }
-}
-
-const camelCase = (name) => name.replace(/_(.)/g, (_, letter) => letter.toUpperCase())

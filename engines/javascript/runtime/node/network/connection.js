@@ -1,8 +1,10 @@
 // One TCP connection over wasi:sockets. A `net.Socket` owns it, until a `tls.TLSSocket` takes it over.
 
 import { io, sockets } from '#native'
+import { currentContext, runInContext } from '../../core/async-context.js'
 import { Watcher } from '../../core/io.js'
 import { throwIfFailed } from '../../core/microtasks.js'
+import { currentOwner } from '../../core/owner.js'
 import { socketError } from './errors.js'
 
 const CHUNK = 64 << 10
@@ -10,7 +12,7 @@ const CHUNK = 64 << 10
 const NOTHING = new Uint8Array()
 
 export class Connection {
-  /** Whether the attempt waits for data from the peer. It always waits for a connection attempt or a write. */
+  /** Whether anything may be waiting for data from the peer. The attempt always waits for connecting and for writes. */
   hasRef = true
   localAddress
   localPort
@@ -19,6 +21,9 @@ export class Connection {
   #output
   #reading
   #writing
+  /** Who has used the connection last. What a callback of the connection writes continues that user's exchange. */
+  #user = currentOwner()
+  #isAnswered = true
 
   constructor(address, port) {
     this.address = address
@@ -27,13 +32,16 @@ export class Connection {
 
   /** Calls back with an error, or with nothing once connected. */
   open(callback) {
+    // After an error the caller tries the next address, which has to get the same user.
+    const context = currentContext()
     const attempt = (step) => {
       try {
         step()
         return true
       } catch (error) {
         this.close()
-        callback(Object.assign(this.#explain(error, 'connect'), { address: this.address, port: this.port }))
+        const explained = Object.assign(this.#explain(error, 'connect'), { address: this.address, port: this.port })
+        runInContext(context, () => callback(explained))
         return false
       }
     }
@@ -55,10 +63,13 @@ export class Connection {
       } catch (error) {
         return error.payload?.tag === 'closed' ? callback(undefined, null) : callback(this.#explain(error, 'read'))
       }
-      if (bytes.length === 0) this.read(callback)
-      else callback(undefined, bytes)
+      if (bytes.length === 0) return this.read(callback)
+      this.#isAnswered = true
+      callback(undefined, bytes)
     }
     this.#reading = new Watcher(this.#input, onReady, () => this.hasRef)
+    this.#reading.isTransfer = false
+    this.#reading.isHandlerWaiting = () => this.#user === 'handler' && !this.#isAnswered
   }
 
   stopReading() {
@@ -68,6 +79,8 @@ export class Connection {
   /** Calls back with an error, or with nothing once the host has passed all bytes to the operating system. */
   write(bytes, callback) {
     throwIfFailed()
+    this.#user = currentOwner() ?? this.#user
+    this.#isAnswered = false
     let rest = bytes
     try {
       for (let written = -1; written !== 0 && rest.length > 0; rest = rest.subarray(written)) {

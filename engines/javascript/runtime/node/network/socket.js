@@ -231,7 +231,7 @@ export class Socket extends Duplex {
     return this.#setRef(true)
   }
 
-  /** Lets the attempt complete while this socket is open. */
+  /** Says that nothing is waiting for data from this socket. */
   unref() {
     return this.#setRef(false)
   }

@@ -65,6 +65,7 @@ class Exchange {
     if (error.payload?.tag !== 'ConnectionLimitReached') return this.#fail(fetchFailed(this.#explain(error)))
     // The host frees the connection of an aborted request a moment after its handles are dropped.
     this.#retry = setTimeout(() => this.start(), 1)
+    this.#retry.isTransfer = true
   }
 
   #receiveHead() {

@@ -39,7 +39,7 @@ const isInScript = (site) => site.getFileName() === scriptName
 
 const locate = (site) => interpreter.locate(site.getLineNumber(), site.getColumnNumber())
 
-function formatFrames(sites) {
+export function formatFrames(sites) {
   const frames = []
   for (const site of sites) {
     const place = isInScript(site) ? locate(site) : undefined
@@ -48,7 +48,8 @@ function formatFrames(sites) {
   return frames
 }
 
-function currentSites() {
+/** The call sites of the running code, which are cheaper to collect than to format. */
+export function currentSites() {
   const { prepareStackTrace: prepare, stackTraceLimit } = NativeError
   NativeError.prepareStackTrace = (_, sites) => sites
   NativeError.stackTraceLimit = MAX_FRAMES

@@ -1,1 +1,0 @@
-../../../../guest-sdk/js/sdk/attempt/rebuild.js

@@ -1,0 +1,30 @@
+// The event loop as a workflow sees it. guest-sdk/js/sdk/workflow/environment.js describes the interface.
+
+import { afterMicrotasks, hasUnfinishedWork } from '../core/event-loop.js'
+import { watchers } from '../core/io.js'
+import { watchJobs } from '../core/microtasks.js'
+import { ownerOf, runAs } from '../core/owner.js'
+import { formatFrames } from '../core/stack.js'
+import { timers } from '../core/timers.js'
+
+export const loop = {
+  runStep: (callback) => runAs('step', callback),
+  runAside: (callback) => runAs(undefined, callback),
+  afterMicrotasks,
+
+  onResume(callback) {
+    watchJobs((context) => {
+      if (ownerOf(context) === 'handler') callback(false)
+    })
+  },
+
+  findTimer() {
+    const timer = timers.find((each) => each.sites !== undefined && each.hasRef())
+    return timer && { stack: formatFrames(timer.sites).join('\n') }
+  },
+
+  isBusy: () => hasUnfinishedWork() || watchers.values().some((watcher) => watcher.hasRef() && watcher.isHandlerWaiting()),
+
+  /** The host discards the instance instead. */
+  unwind() {},
+}

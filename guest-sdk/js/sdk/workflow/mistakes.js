@@ -1,0 +1,67 @@
+// The errors for code that breaks the rules of a workflow. Each names the problem and the remedy.
+
+/** The frames of Node's own modules and of the SDK, which say nothing about the handler. */
+const INTERNAL_FRAME = /[ (]node:|\/workflow\/(node-loop|turns|workflow)\.js:|\/worker\/(running-job|steps)\.js:/
+
+const MAX_FRAMES = 5
+
+/** @param {{ stack?: string }} place */
+function frames({ stack = '' }) {
+  const all = stack.match(/^ {4}at .*/gm) ?? []
+  const shown = all.filter((frame) => !INTERNAL_FRAME.test(frame)).slice(0, MAX_FRAMES)
+  return shown.map((frame) => `\n${frame}`).join('')
+}
+
+/** @type {(pending: string, place: { stack?: string }) => string} */
+export const resumedBeside = (pending, place) =>
+  `I/O or a timer outside steps resumed the handler while \`${pending}\` was pending; steps and waits race only with ` +
+  `each other, even after they have lost, so move that code into a step${frames(place)}`
+
+/** @type {(pending: string, place: { stack?: string }) => string} */
+export const timerBeside = (pending, place) =>
+  `a timer that the handler set outside steps was pending together with \`${pending}\`; timers aren't durable, so ` +
+  `move that code into a step, or use a durable \`sleep\`${frames(place)}`
+
+/** @type {(name: string, moment: string) => string} */
+export const notAwaited = (name, moment) =>
+  `\`${name}\` wasn't awaited before ${moment}; write \`await\`, or combine it with \`Promise.all\` or \`Promise.race\``
+
+/** @type {(name: unknown) => string} */
+export const invalidName = (name) => `the name of a step, wait or patch is not a well-formed string: ${String(name)}`
+
+/** @type {(name: string) => string} */
+export const duplicate = (name) =>
+  `duplicate step: \`${name}\` was used twice in this attempt; give each step and wait its own name`
+
+/** @type {(name: string) => string} */
+export const noWork = (name) => `step \`${name}\` needs a function: write \`step(name, () => …)\``
+
+/** @type {(name: string) => string} */
+export const invalidOptions = (name) =>
+  `step \`${name}\` has invalid options: write \`{ tries: 3 }\`, with an integer of at least 1`
+
+/** @type {(name: string, step: string) => string} */
+export const waitInStep = (name, step) =>
+  `the wait \`${name}\` is inside step \`${step}\`, which would run again; move it out`
+
+/** @type {(name: string, error: any) => string} */
+export const unstorable = (name, error) => `step \`${name}\` has run, but its value can't be stored: ${error?.message}`
+
+/** @type {(name: string, step: string) => string} */
+export const outlived = (name, step) =>
+  `\`${name}\` was called in step \`${step}\`, which has ended; await everything that the step starts, and wrap a ` +
+  'callback that it merely triggers in `AsyncResource.bind`'
+
+/** @type {(step: string) => string} */
+export const enqueuedLate = (step) =>
+  `step \`${step}\` enqueued a job after it had ended; await everything that the step starts`
+
+/** @type {(step: string) => string} */
+export const enqueuedBeside = (step) =>
+  `a job was enqueued outside step \`${step}\` while it was running; enqueue it before or after the step, or wrap ` +
+  "the step's callback in `AsyncResource.bind`"
+
+/** @type {(step: string) => string} */
+export const failedLate = (step) =>
+  `step \`${step}\` was stored before work that it had started failed; await everything that the step starts, and ` +
+  `run it again with \`jobq retry ID --from ${step}\``

@@ -1,0 +1,72 @@
+// Enforces that steps and waits race only with each other.
+//
+// The handler runs in turns. A turn begins when the handler gets an outcome, and lasts until its promise reactions have
+// run. While a step or wait is pending, nothing else may begin a turn, because a replay couldn't repeat its timing.
+
+import * as mistakes from './mistakes.js'
+
+/** @import { Loop } from './environment.js' */
+
+export class Turns {
+  #loop
+  #pendingName
+  #abort
+  #isOpen = false
+  /** The step or wait that was pending when something else began this turn. @type {string | undefined} */
+  #overtaken
+
+  /**
+   * @param {Loop} loop
+   * @param {() => string | undefined} pendingName returns a step or wait that the handler is waiting for
+   * @param {(message: string) => void} abort
+   */
+  constructor(loop, pendingName, abort) {
+    this.#loop = loop
+    this.#pendingName = pendingName
+    this.#abort = abort
+  }
+
+  /** Begins a turn, in which the handler may run. */
+  open() {
+    if (this.#isOpen) return
+    this.#isOpen = true
+    this.#loop.afterMicrotasks(() => this.#close())
+  }
+
+  /** Called when the handler calls a step or a wait. Only then does the stack show where it is. */
+  noticeCall() {
+    // Watching starts only here, so that a handler without steps doesn't pay for it.
+    this.#loop.onResume((isCleanup) => (isCleanup ? this.open() : this.#noticeCode()))
+    this.#noticeCode()
+    if (this.#overtaken !== undefined) this.#refuseTurn(this.#overtaken, new Error())
+  }
+
+  #noticeCode() {
+    if (this.#isOpen) return
+    this.#overtaken = this.#pendingName()
+    this.open()
+  }
+
+  #close() {
+    this.#isOpen = false
+    if (this.#overtaken !== undefined) this.#refuseTurn(this.#overtaken, {})
+    else this.#checkTimers()
+  }
+
+  /** Refuses a timer that could begin a turn. A suspension would lose it, so it can't be left to fire. */
+  #checkTimers() {
+    const pending = this.#pendingName()
+    if (pending === undefined) return
+    const timer = this.#loop.findTimer()
+    if (timer !== undefined) this.#abort(mistakes.timerBeside(pending, timer))
+  }
+
+  /**
+   * @param {string} overtaken
+   * @param {{ stack?: string }} place
+   */
+  #refuseTurn(overtaken, place) {
+    this.#overtaken = undefined
+    this.#abort(mistakes.resumedBeside(overtaken, place))
+  }
+}
