@@ -1,76 +1,44 @@
+// A replay retraces its history, or fails before it runs a new step.
+
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { setImmediate, setTimeout } from 'node:timers/promises'
-import { attempt, fake } from '../sdk/testing.js'
+import { setImmediate } from 'node:timers/promises'
+import { attempts } from './attempts.js'
 
-const DAY = 86_400_000
-
-class Declined extends RangeError {
-  code = 'card_declined'
+async function slowly(value) {
+  for (let turns = 0; turns < 20; turns++) await setImmediate()
+  return value
 }
 
-/** Runs one attempt after the other, a day apart, with the options in `attempts`. Returns their outcomes and effects. */
-async function attempts(handle, ...options) {
-  const effects = []
-  const outcomes = []
-  let ctx
-  for (const [day, each] of options.entries()) {
-    ctx = fake({ after: ctx, startedAt: new Date(day * DAY), ...each })
-    const step = (name, failures = 0) =>
-      ctx.step(name, () => {
-        effects.push(name)
-        if (effects.filter((effect) => effect === name).length <= failures) throw new Declined(`${name} failed`)
-      })
-    outcomes.push(await attempt(() => handle(ctx, step), {}, ctx))
-  }
-  return { tags: outcomes.map(({ tag }) => tag), last: outcomes.at(-1).val, effects }
+const order = (name) => async (ctx, step) => {
+  await step(name)
+  await ctx.sleep('cool-off', '1d')
+  await step('ship')
 }
 
-test('a caught failure is replayed with its class, message and fields', async () => {
+test('a renamed step does not run, and the old code continues', async () => {
+  const { tags, effects } = await attempts(order('charge'), {}, { handle: order('pay') }, {})
+  assert.deepEqual([tags, effects], [['snooze', 'retry', 'completed'], ['charge', 'ship']])
+})
+
+test('a replay that returns early, or catches everything, does not complete', async () => {
+  for (const handle of [() => 'paid', (_, step) => step('pay').catch(() => 'ignored')]) {
+    const { tags, last } = await attempts(order('charge'), {}, { handle })
+    assert.deepEqual(tags, ['snooze', 'retry'])
+    assert.match(last, /left its history.*`charge`/)
+  }
+})
+
+test('a patch applies only to jobs that have not gone past it', async () => {
   async function handle(ctx, step) {
-    const error = await step('card', 1).catch((thrown) => step('invoice').then(() => thrown))
-    await ctx.sleep('cool-off', '1d')
-    return [error instanceof Declined, error instanceof RangeError, error instanceof TypeError, error.message, error.code]
+    if (await ctx.patched('fraud')) await step('check')
+    await order('charge')(ctx, step)
+    return ctx.patched('fraud')
   }
-  const { last, effects } = await attempts(handle, {}, {})
-  assert.deepEqual(last, [true, true, false, 'card failed', 'card_declined'])
-  assert.deepEqual(effects, ['card', 'invoice'])
-})
-
-test('a catch that is followed by a failing step retries only that step', async () => {
-  const handle = (_, step) => step('card', 1).catch(() => step('invoice', 1))
-  const { tags, effects } = await attempts(handle, {}, {})
-  assert.deepEqual([tags, effects], [['retry', 'completed'], ['card', 'invoice', 'invoice']])
-})
-
-test('a failure that ends the attempt is retried, after a clean-up, a sleep or as a cause', async () => {
-  const cleanUp = (_, step) => step('card', 1).finally(() => step('release'))
-  assert.deepEqual((await attempts(cleanUp, {}, {})).effects, ['card', 'release', 'card'])
-
-  const rethrow = (wrap) => (ctx, step) =>
-    step('card', 1).catch((error) => ctx.sleep('pause', '1d').then(() => Promise.reject(wrap(error))))
-  for (const wrap of [(error) => error, (cause) => new Error('no payment', { cause })]) {
-    const { tags, effects } = await attempts(rethrow(wrap), {}, {}, {})
-    assert.deepEqual([tags, effects], [['snooze', 'retry', 'completed'], ['card', 'card']])
-  }
-})
-
-test('all steps of a rejected Promise.all that failed are retried together', async () => {
-  const handle = (_, step) => Promise.all([step('a', 1), step('b'), step('c', 1)]).finally(() => step('release'))
-  const { tags, effects } = await attempts(handle, {}, {})
-  assert.deepEqual([tags, effects.toSorted()], [['retry', 'completed'], ['a', 'a', 'b', 'c', 'c', 'release']])
-})
-
-test('a replayed failure that is not caught again is fatal instead of running the step', async () => {
-  async function handle(ctx, step) {
-    const original = new Error('no')
-    const fallBack = (error) => (error === original ? step('invoice') : Promise.reject(error))
-    await ctx.step('card', () => Promise.reject(original)).catch(fallBack)
-    await ctx.sleep('cool-off', '1d')
-  }
-  const { tags, last } = await attempts(handle, {}, {})
-  assert.deepEqual(tags, ['snooze', 'fatal'])
-  assert.match(last, /went on to `invoice`.*--from card/)
+  const old = await attempts(order('charge'), {}, { handle })
+  assert.deepEqual([old.last, old.effects], [false, ['charge', 'ship']])
+  const fresh = await attempts(handle, {}, {})
+  assert.deepEqual([fresh.last, fresh.effects], [true, ['check', 'charge', 'ship']])
 })
 
 test('a race keeps its winner when the losers end later', async () => {
@@ -88,65 +56,38 @@ test('a race keeps its winner when the losers end later', async () => {
 
 test('steps are replayed in the order in which they ended', async () => {
   async function handle(ctx) {
-    const later = async () => {
-      for (let turns = 0; turns < 20; turns++) await setImmediate()
-      return 'slow'
-    }
-    const winner = await Promise.race([ctx.step('slow', later), ctx.step('fast', () => 'fast')])
+    const winner = await Promise.race([ctx.step('slow', () => slowly('slow')), ctx.step('fast', () => 'fast')])
     await ctx.sleep('nap', '1d')
     return winner
   }
   assert.equal((await attempts(handle, {}, {})).last, 'fast')
 })
 
-test('a wait that the handler leaves behind without a race is fatal', async () => {
-  const handle = (ctx, step) => void ctx.sleep('nap', '1d').then(() => step('remind'))
-  assert.match((await attempts(handle, {})).last, /`nap` wasn't over when the handler returned/)
-})
-
-test('a replayed failure that leads to another step, a sleep or the end is fatal', async () => {
-  for (const instead of [(_, step) => step('backup'), (ctx) => ctx.sleep('pause', '1d'), () => 'declined']) {
-    async function handle(ctx, step) {
-      const original = new Error('no')
-      const fallBack = (error) => (error === original ? step('invoice') : instead(ctx, step))
-      if ((await ctx.step('card', () => Promise.reject(original)).catch(fallBack)) === 'declined') return
-      await ctx.sleep('cool-off', '1d')
-    }
-    // The third attempt is a manual retry.
-    const { tags, last, effects } = await attempts(handle, {}, {}, {})
-    assert.deepEqual([tags, effects], [['snooze', 'fatal', 'fatal'], ['invoice']])
-    assert.match(last, /went on to `invoice`/)
-  }
-})
-
-test('a race keeps its winner if it depends on a step that first ran inside another', async () => {
-  async function handle(ctx, step) {
-    let token
-    const getToken = () => (token ??= step('token').then(() => 'token'))
-    await ctx.step('outer', getToken)
-    const slow = ctx.step('slow', () => setTimeout(100, 'slow'))
-    const winner = await Promise.race([getToken().then(() => ctx.step('fast', () => 'fast')), slow])
-    await step(`use ${winner}`)
-    await ctx.sleep('cool-off', '1d')
-  }
-  const { effects } = await attempts(handle, {}, {})
-  assert.equal(effects.filter((effect) => effect.startsWith('use')).length, 1)
-})
-
-test('a wait may lose to a promise that is not a step', async () => {
-  const handle = (ctx) => Promise.race([ctx.waitForSignal('cancel'), Promise.resolve('done')])
-  assert.equal((await attempts(handle, {})).last, 'done')
-})
-
-test('a race keeps its winner when a step before it is retried', async () => {
+test('a race inside a step keeps its winner when that step is retried', async () => {
   const winners = []
-  async function handle(ctx, step) {
-    const card = step('card', 1).catch((error) => error)
-    const racers = [ctx.step('slow', () => setTimeout(50, 'slow')), ctx.step('fast', () => 'fast')]
-    winners.push(await Promise.race(racers))
-    await Promise.all(racers)
-    if ((await card) instanceof Error) throw await card
-  }
+  const handle = (ctx) =>
+    ctx.step('outer', async (earlierTries) => {
+      winners.push(await Promise.race([ctx.step('slow', () => slowly('slow')), ctx.step('fast', () => 'fast')]))
+      if (earlierTries === 0) throw new Error('once more')
+    })
   const { tags } = await attempts(handle, {}, {})
-  assert.deepEqual([tags, winners], [['retry', 'completed'], ['fast', 'fast']])
+  assert.deepEqual([tags, winners], [['snooze', 'completed'], ['fast', 'fast']])
+})
+
+test('a replay need not reach the steps inside a finished step', async () => {
+  async function handle(ctx, step) {
+    await ctx.step('outer', () => step('inner'))
+    await order('charge')(ctx, step)
+  }
+  assert.deepEqual((await attempts(handle, {}, {})).effects, ['inner', 'charge', 'ship'])
+})
+
+test('a wait can win against an endless series of steps', async () => {
+  async function handle(ctx, step) {
+    const series = async () => {
+      for (let index = 0; ; index++) await step(`poll ${index}`)
+    }
+    return Promise.race([series(), ctx.waitForSignal('stop')])
+  }
+  assert.equal((await attempts(handle, { signals: { stop: 'stopped' } })).last, 'stopped')
 })

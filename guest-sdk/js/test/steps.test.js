@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { setImmediate } from 'node:timers/promises'
-import { retry, StepError } from '../sdk/index.js'
+import { fatal, retry } from '../sdk/index.js'
 import { attempt, fake } from '../sdk/testing.js'
 
 const run = (work, ctx = fake()) => attempt(() => work(ctx), {}, ctx)
@@ -16,7 +16,7 @@ test('an attempt resumes after the last stored step', async () => {
   }
   const first = fake({ crashAfter: 'charge' })
   assert.equal((await run(order, first)).tag, 'crashed')
-  assert.deepEqual(first.steps, { charge: { value: { id: 'ch_1' }, interrupted: 0 } })
+  assert.deepEqual(first.steps, { charge: { value: { id: 'ch_1' }, turn: 1 } })
   const second = fake({ after: first })
   assert.deepEqual(await run(order, second), { tag: 'completed', val: ['shipped ch_1'] })
   assert.equal(second.attempt, 2)
@@ -43,27 +43,26 @@ test('an interrupted step runs again, unless it may run only once', async () => 
   }
 })
 
-test('a forgotten step runs again', async () => {
-  const ctx = fake({ steps: { a: { value: 1, interrupted: 0 } } })
-  assert.equal(await ctx.step('a', () => 2), 1)
-  ctx.forgetStep('a')
-  assert.equal(await ctx.step('a', () => 2), 2)
-})
-
-test('a refused step is fatal and says why', async () => {
-  for (const [kind, work, why] of [
-    ['duplicate', (ctx) => ctx.step('a', () => ctx.step('a', () => 1)), /step `a` was used twice/],
-    ['too-large', (ctx) => ctx.step('a', () => 'x'.repeat(600_000)), /step `a` would store more than 524288 bytes/],
-    ['invalid', (ctx) => ctx.step('', () => 1), /step `` was refused: its name has 0 bytes/],
-    ['invalid', (ctx) => ctx.step('a', Promise.resolve()), /step `a` needs a function/],
-    ['invalid', (ctx) => ctx.step('a', () => new Map()), /step `a` has run, but its value cannot be stored/],
-    ['invalid', (ctx) => ctx.step('a', () => ({ seen: new Set([1]) })), /type Set; return `\[...set]`/],
-    ['invalid', (ctx) => ctx.step('a', () => [1].map(async (n) => n)), /type Promise; await it/],
-    ['invalid', (ctx) => ctx.step(7, () => 1), /name of a step is not a well-formed string/],
+test('a refused step is fatal, says why, and cannot be caught', async () => {
+  for (const [work, why] of [
+    [(ctx) => ctx.step('a', () => ctx.step('a', () => 1)), /`a` was used twice/],
+    [(ctx) => ctx.step('a', () => 1).then(() => ctx.step('a', () => 1)), /`a` was used twice/],
+    [(ctx) => ctx.step('a', () => 'x'.repeat(600_000)), /would store more than 524288 bytes/],
+    [(ctx) => ctx.step('', () => 1), /step `` was refused: its name has 0 bytes/],
+    [(ctx) => ctx.step('a', Promise.resolve()), /step `a` needs a function/],
+    [(ctx) => ctx.step('a', () => 1, { tries: 0 }), /step `a` has invalid options/],
+    [(ctx) => ctx.step('a', () => 1, { retries: 2 }), /step `a` has invalid options/],
+    [(ctx) => ctx.step('a', () => new Map()), /step `a` has run, but its value can't be stored/],
+    [(ctx) => ctx.step('a', () => ({ seen: new Set([1]) })), /type Set; return `\[...set]`/],
+    [(ctx) => ctx.step('a', () => [1].map(async (n) => n)), /type Promise; await it/],
+    [(ctx) => ctx.step(7, () => 1), /is not a well-formed string: 7/],
+    [(ctx) => ctx.step('a', () => void ctx.step('b', () => 1)), /`b` wasn't awaited before step `a` returned/],
+    [(ctx) => ctx.stepOnce('a', () => ctx.step('b', () => 1)), /can't contain steps/],
   ]) {
-    const error = await work(fake()).catch((thrown) => thrown)
-    assert.ok(error instanceof StepError && error.kind === kind && why.test(error.message), error)
-    assert.equal((await run(work)).tag, 'fatal')
+    const ctx = fake()
+    const { tag, val } = await run(() => work(ctx).catch(() => ctx.step('invoice', () => 1)), ctx)
+    assert.deepEqual([tag, ctx.steps.invoice], ['fatal', undefined], String(work))
+    assert.match(val, why)
   }
 })
 
@@ -72,14 +71,12 @@ test('using a step without awaiting it is fatal', async () => {
   for (const use of uses) {
     const { tag, val } = await run((ctx) => use(ctx.step('a', () => 0)))
     assert.equal(tag, 'fatal', String(use))
-    assert.match(val, /await ctx\.step/)
+    assert.match(val, /write `await/)
   }
 })
 
 test('a returned answer counts as thrown, but data of the same shape does not', async () => {
-  const ctx = fake()
-  assert.deepEqual(await run(() => ctx.step('a', () => retry('later')), ctx), { tag: 'retry', val: 'later' })
-  assert.deepEqual(ctx.steps.a, { interrupted: 1 })
+  assert.deepEqual(await run((ctx) => ctx.step('a', () => fatal('no'))), fatal('step `a` failed: Fatal: no'))
   assert.equal((await run(() => retry('later'))).tag, 'retry')
   assert.equal((await run(() => ({ tag: 'retry', val: 'later' }))).tag, 'completed')
 })
@@ -101,7 +98,7 @@ test('a job belongs to the step that enqueued it, even if steps overlap', async 
     })
   await run(() => Promise.allSettled([step('failing'), step('finishing')]), ctx)
   assert.deepEqual(types(ctx), ['finishing'])
-  assert.equal(ctx.steps.failing.failure.message, 'Error: no')
+  assert.equal(ctx.steps.failing.failure.message, 'no')
 })
 
 test('a sleep snoozes until its stored end', async () => {
@@ -122,19 +119,20 @@ test('a sleep cannot be swallowed, and nothing after it is recorded', async () =
   assert.deepEqual([tag, ctx.followUps, ctx.lines, ctx.requests], ['snooze', [], [], []])
 })
 
-test('no step runs after a sleep that is not awaited, unless the handler keeps its promise', async () => {
-  const forgetful = fake()
-  const { tag, val } = await run(() => void forgetful.sleep('nap', '1d') ?? forgetful.step('a', () => 1), forgetful)
-  assert.deepEqual([tag, Object.keys(forgetful.steps)], ['fatal', []])
-  assert.match(val, /await ctx\.sleep/)
-
+test('no step runs after a sleep that is neither awaited nor combined', async () => {
   const ctx = fake()
   async function handle() {
     const nap = ctx.sleep('nap', '1d')
     await ctx.step('a', () => 1)
     await nap
   }
-  assert.deepEqual([(await run(handle, ctx)).tag, ctx.steps.a.value], ['snooze', 1])
+  const { tag, val } = await run(handle, ctx)
+  assert.deepEqual([tag, ctx.steps], ['fatal', {}])
+  assert.match(val, /`nap` wasn't awaited before step `a`/)
+
+  const combined = fake()
+  await run(() => Promise.all([combined.sleep('nap', '1d'), combined.step('a', () => 1)]), combined)
+  assert.equal(combined.steps.a.value, 1)
 })
 
 test('a step that is running when a sleep begins still finishes', async () => {

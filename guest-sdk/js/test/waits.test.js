@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { setImmediate } from 'node:timers/promises'
-import { SignalTimeout, StepError } from '../sdk/index.js'
+import { SignalTimeout } from '../sdk/index.js'
 import { attempt, fake } from '../sdk/testing.js'
 
 const DAY = 86_400_000
@@ -80,7 +80,6 @@ test('a refused wait is fatal, says why, and stores nothing', async () => {
   for (const [work, why] of [
     [(ctx) => ctx.waitForJobs('w', ['stranger']), /job stranger is neither a child/],
     [(ctx) => ctx.waitForJobs('w', [ctx.enqueue('a')]), /isn't committed yet/],
-    [(ctx) => ctx.step('open', () => ctx.waitForJobs('w', [ctx.enqueue('a')])), /isn't committed yet/],
     [(ctx) => ctx.waitForJobs('w', Array(10_001).fill('a')), /at most 10000 jobs/],
     [(ctx) => ctx.waitForJobs('w', 'id'), /needs an array of job ids/],
     [(ctx) => ctx.waitForJobs('w', Array(1)), /needs an array of job ids/],
@@ -88,13 +87,12 @@ test('a refused wait is fatal, says why, and stores nothing', async () => {
     [(ctx) => ctx.waitForSignal('w', '3d'), /has invalid options/],
     [(ctx) => ctx.waitForSignal('w', { timeoutMs: 5 }), /has invalid options/],
     [(ctx) => ctx.waitForSignal(''), /its name has 0 bytes/],
-    [(ctx) => ctx.step('a', () => ctx.waitForSignal('a')), /was used twice/],
+    [(ctx) => ctx.step('a', () => ctx.waitForSignal('w')), /the wait `w` is inside step `a`/],
   ]) {
     const ctx = fake({ jobs: { stranger: {} } })
-    const error = await work(ctx).catch((thrown) => thrown)
-    assert.ok(error instanceof StepError && why.test(error.message), error)
-    assert.equal(ctx.steps.w, undefined)
-    assert.equal((await run(work)).tag, 'fatal')
+    const { tag, val } = await run(() => work(ctx).catch(() => 'ignored'), ctx)
+    assert.deepEqual([tag, ctx.steps.w], ['fatal', undefined], String(work))
+    assert.match(val, why)
   }
 })
 
@@ -109,7 +107,7 @@ test('using a wait without awaiting it is fatal', async () => {
   for (const use of [(wait) => wait.by, (wait) => (wait ? 'ship' : 'refuse')]) {
     const { tag, val } = await run((ctx) => use(approval(ctx)), fake({ signals: { approved: false } }))
     assert.equal(tag, 'fatal', String(use))
-    assert.match(val, /await ctx\.waitForSignal/)
+    assert.match(val, /write `await/)
   }
 })
 
