@@ -9,17 +9,31 @@ fn work_that_fails_after_the_handler_has_returned_fails_the_attempt() {
         "(async () => { await null; throw new Error('lost') })()",
         "queueMicrotask(() => { throw new Error('lost') })",
         "process.nextTick(() => { throw new Error('lost') })",
-        "setTimeout(() => { throw new Error('lost') }, 1)",
+        "setImmediate(() => { throw new Error('lost') })",
         "fs.stat('/tmp', () => { throw new Error('lost') })",
         "fs.createReadStream('/tmp/lost')",
         "zlib.gzip('a', () => { throw new Error('lost') })",
         "crypto.randomBytes(1, () => { throw new Error('lost') })",
         "dns.lookup('localhost', () => { throw new Error('lost') })",
-        "AbortSignal.timeout(1).addEventListener('abort', () => { throw new Error('lost') }); setTimeout(() => {}, 20)",
     ] {
         let imports =
             ["crypto", "dns", "fs", "zlib"].map(|name| format!("import {name} from 'node:{name}'\n")).concat();
         let error = run(&format!("{imports}export function handle() {{ {work} }}"), "{}").error("failed");
+        assert!(error.contains("lost"), "{work}: {error}");
+    }
+}
+
+#[test]
+fn an_error_in_a_timer_fails_the_attempt() {
+    for work in ["setTimeout(fail, 1)", "AbortSignal.timeout(1).addEventListener('abort', fail)"] {
+        let source = format!(
+            "const fail = () => {{ throw new Error('lost') }}
+            export function handle() {{
+              {work}
+              return new Promise((resolve) => setTimeout(resolve, 20))
+            }}"
+        );
+        let error = run(&source, "{}").error("failed");
         assert!(error.contains("lost"), "{work}: {error}");
     }
 }

@@ -7,6 +7,7 @@ mod failures;
 mod files;
 mod loading;
 mod network;
+mod pending_work;
 mod python;
 mod support;
 mod workflows;

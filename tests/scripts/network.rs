@@ -9,7 +9,7 @@ use serde_json::json;
 use super::support::{run, run_with};
 
 /// Serves one connection, and returns the port.
-fn serve(respond: impl FnOnce(TcpStream) + Send + 'static) -> u16 {
+pub(super) fn serve(respond: impl FnOnce(TcpStream) + Send + 'static) -> u16 {
     let listener = TcpListener::bind("127.0.0.1:0").unwrap();
     let port = listener.local_addr().unwrap().port();
     thread::spawn(move || respond(listener.accept().unwrap().0));

@@ -23,8 +23,10 @@ const handlers = {
     failAfter()
   },
   async inStep(job) {
-    await job.step('notify', () => void (job.attempt === 1 && failAfter()))
-    return job.attempt
+    return job.step('notify', (earlierTries) => {
+      if (earlierTries === 0) failAfter()
+      return earlierTries
+    })
   },
   async afterStep(job) {
     const stored = new AbortController()

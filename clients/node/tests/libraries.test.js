@@ -1,97 +1,69 @@
-// Popular libraries around steps and waits. Each handler must get the same answer after a suspension.
+// Popular libraries around steps and waits.
 
 import assert from 'node:assert/strict'
 import { once } from 'node:events'
 import { createServer } from 'node:http'
 import { test } from 'node:test'
-import { inspect } from 'node:util'
 
 import axios from 'axios'
 import PQueue from 'p-queue'
-import pTimeout, { TimeoutError } from 'p-timeout'
-import { z, ZodError } from 'zod'
+import pTimeout from 'p-timeout'
+import pg from 'pg'
 
-import { waitUntil } from './daemon.js'
+import { startPostgres } from './postgres.js'
 import { client, ended, start } from './workers.js'
 
-/** @import { TestContext } from 'node:test' */
-/** @import { RunningJob } from '../src/index.js' */
-
-/**
- * Returns what `decide` gives before and after a suspension.
- * @param {TestContext} t
- * @param {(job: RunningJob) => Promise<any>} decide
- */
-async function replayed(t, decide) {
-  /** @type {any[]} */
-  const answers = []
-  start(t, async (job) => {
-    answers.push(await decide(job))
-    await job.waitForSignal('go')
-  })
-  const { id } = await client.enqueue('work', {}, { timeout: '1m' })
-  await waitUntil('the job waits', async () => answers.length > 0 && (await client.get(id)).status === 'pending')
-  await client.sendSignal(id, 'go')
-  assert.equal((await ended(id)).status, 'completed')
-  assert.ok(answers.length > 1)
-  return [answers[0], answers.at(-1)]
-}
-
-test("zod's error keeps its class and its issues", async (t) => {
-  const parse = () => z.object({ price: z.number() }).parse({ price: 'free' })
-  const [original, replay] = await replayed(t, (job) => job.step('parse', parse).catch((error) => error))
-  assert.ok(replay instanceof ZodError)
-  assert.deepEqual(replay.issues, original.issues)
-})
-
-test("axios's error keeps its response, and not the credentials of its request", async (t) => {
-  const body = { errors: [{ code: 'no_user' }] }
-  const server = createServer((_, response) => response.writeHead(404, { 'retry-after': '3' }).end(JSON.stringify(body)))
+test("the failure of a step has the code and status of axios's error", async (t) => {
+  const server = createServer((_, response) => response.writeHead(404).end())
   t.after(() => server.close().closeAllConnections())
   await once(server.listen(0, '127.0.0.1'), 'listening')
   const { port } = /** @type {import('node:net').AddressInfo} */ (server.address())
-  const get = () => axios.get(`http://127.0.0.1:${port}`, { proxy: false, headers: { Authorization: 'Bearer hunter2' } })
-
-  const [, replay] = await replayed(t, (job) => job.step('get', get).catch((error) => error))
-  assert.deepEqual([replay.response.status, replay.response.data, replay.response.headers['retry-after']], [404, body, '3'])
-  assert.ok(axios.isAxiosError(replay) && replay.request)
-  assert.doesNotMatch(inspect(replay, { depth: null }), /hunter2/)
-  assert.throws(() => JSON.stringify(replay), /wasn't stored/)
-  assert.throws(() => `${replay.config?.headers.Authorization}`, /`error.config.headers.Authorization` wasn't stored/)
+  const get = () => axios.get(`http://127.0.0.1:${port}`, { proxy: false })
+  start(t, (job) => job.step('get', () => get().then(() => {})).catch(({ name, code, status }) => [name, code, status]))
+  assert.deepEqual((await ended((await client.enqueue('work')).id)).result, ['AxiosError', 'ERR_BAD_REQUEST', 404])
 })
 
-test('p-timeout ends a wait', async (t) => {
-  const answers = await replayed(t, async (job) => {
-    try {
-      return await pTimeout(job.waitForSignal('approve'), { milliseconds: 1100 })
-    } catch (error) {
-      if (error instanceof TimeoutError) return 'expired'
-      throw error
+test('p-timeout works inside a step, and is fatal around a wait', async (t) => {
+  start(t, async (job) => {
+    await job.step('inside', () => pTimeout(Promise.resolve(), { milliseconds: 60_000 }))
+    await pTimeout(job.waitForSignal('approve'), { milliseconds: 60_000 })
+  })
+  assert.match((await ended((await client.enqueue('work')).id)).error ?? '', /timer .* `approve`/)
+})
+
+for (const place of ['around', 'inside']) {
+  test(`100 steps complete with a queue ${place} them, although five fail once`, async (t) => {
+    /** @type {number[]} */
+    const ran = []
+    /** @type {(index: number, earlierTries: number) => Promise<void>} */
+    const work = async (index, earlierTries) => {
+      ran.push(index)
+      if (index % 20 === 7 && earlierTries === 0) throw new Error('busy')
     }
-  })
-  assert.deepEqual(answers, ['expired', 'expired'])
-})
-
-test("p-queue's rate limit does not let a wait suspend the job", async (t) => {
-  const answers = await replayed(t, (job) => {
-    const queue = new PQueue({ intervalCap: 1, interval: 400 })
-    const sent = ['a', 'b', 'c'].map((name) => queue.add(() => job.step(name, () => name)))
-    return Promise.race([Promise.all(sent), job.sleep('deadline', '1d')])
-  })
-  assert.deepEqual(answers.flat(), ['a', 'b', 'c', 'a', 'b', 'c'])
-})
-
-test('a back-off with callbacks, as in async-retry, does not let a wait suspend the job', async (t) => {
-  const answers = await replayed(t, (job) => {
-    const retried = new Promise((resolve) => {
-      /** @param {number} number */
-      const attempt = (number) =>
-        job
-          .step(`try ${number}`, () => (number < 4 ? Promise.reject(new Error('busy')) : number))
-          .then(resolve, () => setTimeout(attempt, 400, number + 1))
-      setTimeout(attempt, 1, 1)
+    start(t, async (job) => {
+      const queue = new PQueue({ concurrency: 4 })
+      const send = (/** @type {unknown} */ _, /** @type {number} */ index) =>
+        place === 'around'
+          ? queue.add(() => job.step(`mail ${index}`, (tries) => work(index, tries)))
+          : job.step(`mail ${index}`, (tries) => queue.add(() => work(index, tries)))
+      await Promise.all(Array.from({ length: 100 }, send))
     })
-    return Promise.race([retried, job.sleep('deadline', '1d')])
+    const job = await ended((await client.enqueue('work', {}, { timeout: '10m' })).id)
+    assert.deepEqual([job.error, ran.length, new Set(ran).size], [null, 105, 100])
   })
-  assert.deepEqual(answers, [4, 4])
+}
+
+test('a shared pool of pg works inside steps, and between them', async (t) => {
+  const postgres = await startPostgres()
+  const pool = new pg.Pool({ connectionString: postgres.url() })
+  t.after(() => pool.end().then(postgres.stop))
+  const select = async (/** @type {number} */ n) => (await pool.query('SELECT $1::int AS n', [n])).rows[0].n
+  start(t, async (job) => {
+    const outside = await select(1)
+    const inside = await Promise.all([2, 3].map((n) => job.step(`select ${n}`, () => select(n))))
+    await job.sleep('nap', '300ms')
+    return [outside, ...inside]
+  })
+  const added = await client.enqueueMany(Array(4).fill({ type: 'work' }))
+  for (const { id } of added) assert.deepEqual((await ended(id)).result, [1, 2, 3])
 })

@@ -68,6 +68,8 @@ new Worker(typed)
     const note: string | undefined = job.payload.note
     const step: { at: string[]; id: number | bigint } = await job.step('a', async () => ({ at: [new Date()], id: 1n }))
     const ids: string[] = await job.step('b', () => [job.enqueue('cleanup')])
+    const isPatched: boolean = await job.patched('tries')
+    const nothing: null = await job.step('tried', () => {}, { tries: 2 })
     const jobs: FinishedJob<number>[] = await job.waitForJobs<number>('c', ids)
     const { by } = await job.waitForSignal<{ by: string }>('approved', { timeout: '3d' })
     // @ts-expect-error `days` is a number.

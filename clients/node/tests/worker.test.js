@@ -61,7 +61,7 @@ test('a step runs once and follow-ups are added at the end', async (t) => {
     })
     job.enqueue('work', {}, { tags: { of: job.id } })
     if (job.attempt === 1) throw new Retry('the mail server is busy', { after: '20ms' })
-    return job.step('mail', (interrupted) => [paid, interrupted])
+    return job.step('mail', (earlierTries) => [paid, earlierTries])
   })
   const { id } = await client.enqueue('work', { order: 7 })
   assert.deepEqual((await ended(id)).result, [{ paid: 7 }, 0])
@@ -84,7 +84,7 @@ test('overlapping steps add only their own jobs, and a name cannot be used again
       began.resolve()
       add('failed')
       added.resolve()
-      throw new Error('no')
+      throw new Fatal('no')
     })
     await Promise.allSettled([done, failed])
     add('outside')
@@ -110,21 +110,20 @@ test('a follow-up has the payload that it was enqueued with', async (t) => {
 })
 
 test('a listener that has lost the context of its step cannot enqueue', async (t) => {
-  start(t, async (job) => {
-    const [rows, listening] = [new EventEmitter(), signal()]
+  const [rows, listening] = [new EventEmitter(), signal()]
+  start(t, (job) => {
     const add = (/** @type {string} */ name) => job.enqueue('work', {}, { in: '1h', tags: { of: job.id, name } })
-    const step = job.step('read', () => {
+    return job.step('read', () => {
       rows.on('bound', AsyncResource.bind(add)).on('unbound', add)
       listening.resolve()
       return once(rows, 'end')
     })
-    await listening.promise
-    rows.emit('bound', 'bound')
-    assert.throws(() => rows.emit('unbound', 'unbound'), /outside step `read`/)
-    rows.emit('end')
-    await step
   })
   const { id } = await client.enqueue('work')
+  await listening.promise
+  rows.emit('bound', 'bound')
+  assert.throws(() => rows.emit('unbound', 'unbound'), /outside step `read`/)
+  rows.emit('end')
   assert.equal((await ended(id)).status, 'completed')
   const { jobs } = await client.request('GET', `/v1/jobs?tag=of=${id}`)
   assert.deepEqual(jobs.map((/** @type {any} */ job) => job.tags.name), ['bound'])
@@ -243,15 +242,15 @@ test('work that is unfinished or cannot be recorded makes the job dead at once',
   /** @type {[(job: RunningJob) => unknown, RegExp][]} */
   const cases = [
     [(job) => job.step('a', () => new Set()).catch(() => 'ignored'), /step `a` has run.*value has the type Set/],
-    [(job) => job.step('b', () => 'x'.repeat(600_000)), /step `b` has run/],
-    [(job) => void job.step('c', () => 1), /before step `c` had finished/],
+    [(job) => job.step('b', () => 'x'.repeat(600_000)), /step `b`/],
+    [(job) => void job.step('c', () => 1), /`c` wasn't awaited/],
     // @ts-expect-error: it takes no options
     [(job) => job.waitForJobs('d', [], { timeout: '1s' }).catch(() => 'ignored'), /a wait for jobs has no timeout/],
     [function* () {}, /result has the type Generator/],
     [() => () => {}, /result is a function/],
     [() => ({ sent: Promise.resolve() }), /result\.sent has the type Promise/],
     [() => new Fatal('returned instead of thrown'), /returned instead of thrown/],
-    [() => 'x'.repeat(2 << 20), /the result was refused.*max_result/],
+    [() => 'x'.repeat(2 << 20), /max_result/],
     [(job) => job.enqueue('no_such_type'), /no_such_type/],
   ]
   start(t, (job) => cases[job.payload][0](job), { concurrency: 1 })

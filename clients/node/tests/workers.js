@@ -4,7 +4,7 @@ import { after, before } from 'node:test'
 
 import { JobFailed, Worker } from '../src/index.js'
 
-import { Daemon, WAIT_TIMEOUT } from './daemon.js'
+import { Daemon, WAIT_TIMEOUT, waitUntil } from './daemon.js'
 
 /** @import { Client, Job, RunningJob } from '../src/index.js' */
 
@@ -46,6 +46,15 @@ export const ended = (id) =>
     if (error instanceof JobFailed) return error.job
     throw error
   })
+
+/**
+ * Waits until a job has been suspended this many times.
+ * @param {string} id
+ */
+export function suspended(id, times = 1) {
+  const isSnoozed = (/** @type {any} */ { outcome }) => outcome === 'snoozed'
+  return waitUntil('the job is suspended', async () => (await client.get(id)).raw.attempts_log.filter(isSnoozed).length >= times)
+}
 
 /** A promise with its `resolve`. */
 export function signal() {

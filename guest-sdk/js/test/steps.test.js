@@ -75,6 +75,13 @@ test('using a step without awaiting it is fatal', async () => {
   }
 })
 
+test('a step in a function that nothing awaits does not run, and the log says so', async () => {
+  const ctx = fake()
+  const { tag } = await run(async () => ['a'].forEach(async (name) => await ctx.step(name, () => 1)), ctx)
+  assert.deepEqual([tag, ctx.steps], ['completed', {}])
+  assert.match(ctx.lines.join(), /^warn: step `a` didn't run/)
+})
+
 test('a returned answer counts as thrown, but data of the same shape does not', async () => {
   assert.deepEqual(await run((ctx) => ctx.step('a', () => fatal('no'))), fatal('step `a` failed: Fatal: no'))
   assert.equal((await run(() => retry('later'))).tag, 'retry')

@@ -1,3 +1,5 @@
+import { AsyncResource } from 'node:async_hooks'
+
 /** Calls wait for a batch only while this many batches are in flight. */
 const MAX_IN_FLIGHT = 4
 
@@ -30,6 +32,8 @@ export class Batcher {
   /** @type {Call<Result>[]} */
   #waiting = []
   #inFlight = 0
+  /** A batch serves many callers, so a worker must not take it for I/O of the handler that happened to start it. */
+  #scope = new AsyncResource('JobqBatcher')
 
   /** @param {(calls: Call<Result>[]) => Promise<void>} send settles each call, or throws to reject them all */
   constructor(send) {
@@ -56,7 +60,7 @@ export class Batcher {
       signal?.throwIfAborted()
       signal?.addEventListener('abort', (onAbort = () => reject(signal.reason)))
       const count = this.#waiting.push({ json, time: performance.now(), signal, resolve, reject })
-      if (count === 1) process.nextTick(() => this.#flush())
+      if (count === 1) this.#scope.runInAsyncScope(() => process.nextTick(() => this.#flush()))
     })
     return signal ? result.finally(() => signal.removeEventListener('abort', onAbort)) : result
   }

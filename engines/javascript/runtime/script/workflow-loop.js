@@ -4,13 +4,14 @@ import { afterMicrotasks, hasUnfinishedWork } from '../core/event-loop.js'
 import { watchers } from '../core/io.js'
 import { watchJobs } from '../core/microtasks.js'
 import { ownerOf, runAs } from '../core/owner.js'
-import { formatFrames } from '../core/stack.js'
+import { currentSites, formatFrames } from '../core/stack.js'
 import { timers } from '../core/timers.js'
 
 export const loop = {
   runStep: (callback) => runAs('step', callback),
   runAside: (callback) => runAs(undefined, callback),
   afterMicrotasks,
+  currentFrames: () => formatFrames(currentSites()),
 
   onResume(callback) {
     watchJobs((context) => {
@@ -20,7 +21,7 @@ export const loop = {
 
   findTimer() {
     const timer = timers.find((each) => each.sites !== undefined && each.hasRef())
-    return timer && { stack: formatFrames(timer.sites).join('\n') }
+    return timer && formatFrames(timer.sites)
   },
 
   isBusy: () => hasUnfinishedWork() || watchers.values().some((watcher) => watcher.hasRef() && watcher.isHandlerWaiting()),

@@ -1,7 +1,7 @@
 // The handler of the job type `checkout`: gets a large order approved, charges it, waits, and asks for a review.
 //
 // Each step is recorded when it has finished. If the attempt fails or the daemon dies, the next attempt resumes after
-// the last step that was recorded.
+// the last step that was recorded. A step that throws is retried by itself.
 
 import { ensureOk, fatal, SignalTimeout } from 'jobq'
 
@@ -46,7 +46,7 @@ export async function handle({ order: number }, ctx) {
 
 async function fetchOrder(number, ctx) {
   const response = await fetch(`${ctx.env.SHOP_URL}/orders/${number}`, { signal: AbortSignal.timeout(TIMEOUT) })
-  // A 5xx or a timeout is another attempt, after `Retry-After` if there is one; a 404 makes the job dead.
+  // A 5xx or a timeout is another try of the step, after `Retry-After` if there is one; a 404 makes the job dead.
   await ensureOk(response)
   return response.json()
 }

@@ -56,8 +56,9 @@
  *   reaction of the handler. `isCleanup` says that the handler set it up after `unwind`.
  * @property {(callback: () => void) => void} afterMicrotasks calls back once the ticks and promise reactions have run,
  *   and before any other callback
- * @property {() => { stack?: string } | undefined} findTimer returns where the handler has set a referenced timer that is
- *   pending, if it has one
+ * @property {() => string[]} currentFrames returns the lines of a stack trace, without those of the runtime
+ * @property {() => string[] | undefined} findTimer returns the frames that have set a referenced timer of the handler, if
+ *   one is pending
  * @property {() => boolean} isBusy whether a suspension would interrupt I/O
  * @property {() => void} unwind called before the promises of an attempt that is over are rejected
  */
@@ -69,7 +70,7 @@
  * @property {(json: string) => any} decode
  * @property {(thrown: unknown) => FailedTry} classify says what to store for a thrown value, and when to try again
  * @property {(thrown: unknown) => string} describe returns a thrown value with its stack
- * @property {(message: string, options?: ErrorOptions) => Error} misuse creates an error that is fatal unless it is caught
+ * @property {(message: string) => Error} misuse creates an error that is fatal unless it is caught
  */
 
 export {}

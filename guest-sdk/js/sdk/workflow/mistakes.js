@@ -1,30 +1,35 @@
 // The errors for code that breaks the rules of a workflow. Each names the problem and the remedy.
 
-/** The frames of Node's own modules and of the SDK, which say nothing about the handler. */
-const INTERNAL_FRAME = /[ (]node:|\/workflow\/(node-loop|turns|workflow)\.js:|\/worker\/(running-job|steps)\.js:/
-
 const MAX_FRAMES = 5
 
-/** @param {{ stack?: string }} place */
-function frames({ stack = '' }) {
-  const all = stack.match(/^ {4}at .*/gm) ?? []
-  const shown = all.filter((frame) => !INTERNAL_FRAME.test(frame)).slice(0, MAX_FRAMES)
-  return shown.map((frame) => `\n${frame}`).join('')
+/** @param {string[]} frames */
+const showFrames = (frames) => ['', ...frames.slice(0, MAX_FRAMES)].join('\n')
+
+/**
+ * @param {string} pending
+ * @param {string | undefined} latest the step or wait whose outcome the handler got last
+ * @param {string[]} frames
+ */
+export function resumedBeside(pending, latest, frames) {
+  const moment = latest === undefined ? 'before its first outcome' : `after \`${latest}\``
+  return (
+    `I/O or a timer outside steps resumed the handler while \`${pending}\` was pending, ${moment}; steps and waits ` +
+    `race only with each other, even after they have lost, so move that code into a step${showFrames(frames)}`
+  )
 }
 
-/** @type {(pending: string, place: { stack?: string }) => string} */
-export const resumedBeside = (pending, place) =>
-  `I/O or a timer outside steps resumed the handler while \`${pending}\` was pending; steps and waits race only with ` +
-  `each other, even after they have lost, so move that code into a step${frames(place)}`
-
-/** @type {(pending: string, place: { stack?: string }) => string} */
-export const timerBeside = (pending, place) =>
+/** @type {(pending: string, frames: string[]) => string} */
+export const timerBeside = (pending, frames) =>
   `a timer that the handler set outside steps was pending together with \`${pending}\`; timers aren't durable, so ` +
-  `move that code into a step, or use a durable \`sleep\`${frames(place)}`
+  `move that code into a step, or use a durable \`sleep\`${showFrames(frames)}`
 
 /** @type {(name: string, moment: string) => string} */
 export const notAwaited = (name, moment) =>
   `\`${name}\` wasn't awaited before ${moment}; write \`await\`, or combine it with \`Promise.all\` or \`Promise.race\``
+
+/** @type {(step: string) => string} */
+export const skipped = (step) =>
+  `step \`${step}\` didn't run, because the handler had already returned; await everything that the job needs`
 
 /** @type {(name: unknown) => string} */
 export const invalidName = (name) => `the name of a step, wait or patch is not a well-formed string: ${String(name)}`

@@ -16,8 +16,11 @@ const OWNER = Symbol('jobq.owner')
 /** The resources that continue the code which has created them, as every `AsyncResource` does. */
 const CONTINUATIONS = new Set(['PROMISE', 'TickObject', 'Immediate', 'Timeout'])
 
-/** Enough for the frames of Node's hooks, and a few of the handler's. */
-const TIMER_FRAMES = 16
+/** Enough for the frames of Node and the SDK, and a few of the handler's. */
+const MAX_FRAMES = 16
+
+/** A frame that contains one of these isn't the handler's. */
+const RUNTIME_PLACES = ['(node:', ' node:', '(<anonymous>)', new URL('..', import.meta.url).href]
 
 /** The `Loop` of one attempt. */
 export class NodeLoop {
@@ -27,7 +30,7 @@ export class NodeLoop {
 
   /** The I/O in flight that is known to be the handler's. @type {Set<object>} */
   requests = new Set()
-  /** The handler's timers, each with the place where it was set. @type {Map<any, { stack?: string }>} */
+  /** The handler's timers, each with the place where it was set. @type {Map<any, Error>} */
   #timers = new Map()
   /** The size of `#timers` at which the finished ones are removed next. */
   #pruneAt = 1
@@ -76,12 +79,16 @@ export class NodeLoop {
     this.runAside(() => queueMicrotask(() => process.nextTick(check)))
   }
 
+  currentFrames() {
+    return framesOf(currentPlace())
+  }
+
   findTimer() {
     // Cleaning up may take timers, and nothing races with them any more.
     if (this.#unwoundAt !== Infinity) return undefined
     this.#pruneTimers()
     for (const [timer, place] of this.#timers) {
-      if (timer.hasRef()) return place
+      if (timer.hasRef()) return framesOf(place)
     }
     return undefined
   }
@@ -160,10 +167,17 @@ function runAs(owner, callback) {
   return resource.runInAsyncScope(callback)
 }
 
+/** V8 formats the stack only when it is read. */
 function currentPlace() {
   const { stackTraceLimit } = Error
-  Error.stackTraceLimit = TIMER_FRAMES
+  Error.stackTraceLimit = MAX_FRAMES
   const place = new Error()
   Error.stackTraceLimit = stackTraceLimit
   return place
+}
+
+/** @param {Error} place */
+function framesOf({ stack = '' }) {
+  const frames = stack.match(/^ {4}at .*/gm) ?? []
+  return frames.filter((frame) => !RUNTIME_PLACES.some((runtime) => frame.includes(runtime)))
 }

@@ -30,7 +30,7 @@ export class Scheduler {
   #history
   /** The calls of `patched` that have no answer. @type {Set<Call>} */
   #patches = new Set()
-  /** The steps that can begin a try. @type {Map<string, Step>} */
+  /** The steps that haven't begun in this attempt. @type {Map<string, Step>} */
   #ready = new Map()
   /** The waits that aren't over, and the steps that wait for their backoff. @type {Map<string, Wait | Step>} */
   #waiting = new Map()
@@ -69,6 +69,11 @@ export class Scheduler {
   /** Returns a try whose work is running, if there is one. */
   findRunning() {
     return find(this.#tries, (stepTry) => !stepTry.hasEnded)
+  }
+
+  /** Returns a step of the handler that has never had its chance to begin, if there is one. */
+  findSkipped() {
+    return find(this.#ready.values(), (step) => !(step.scope instanceof Try) && !this.#history?.has(step.name))
   }
 
   /**
@@ -261,9 +266,9 @@ export class Scheduler {
     this.#waiting.delete(wait.name)
     if (wait instanceof Wait) {
       this.#director.handOver(wait, () => wait.read(first))
-    } else {
+    } else if (!this.#isStopped && !wait.scope.isEnding()) {
       wait.isInBackoff = false
-      this.#ready.set(wait.name, wait)
+      await this.#begin(wait)
     }
   }
 

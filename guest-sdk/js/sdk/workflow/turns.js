@@ -14,6 +14,8 @@ export class Turns {
   #isOpen = false
   /** The step or wait that was pending when something else began this turn. @type {string | undefined} */
   #overtaken
+  /** The call whose outcome the handler got last. @type {string | undefined} */
+  #latest
 
   /**
    * @param {Loop} loop
@@ -24,6 +26,15 @@ export class Turns {
     this.#loop = loop
     this.#pendingName = pendingName
     this.#abort = abort
+  }
+
+  /**
+   * Begins the turn in which the handler gets an outcome.
+   * @param {string} name
+   */
+  openFor(name) {
+    this.#latest = name
+    this.open()
   }
 
   /** Begins a turn, in which the handler may run. */
@@ -38,7 +49,7 @@ export class Turns {
     // Watching starts only here, so that a handler without steps doesn't pay for it.
     this.#loop.onResume((isCleanup) => (isCleanup ? this.open() : this.#noticeCode()))
     this.#noticeCode()
-    if (this.#overtaken !== undefined) this.#refuseTurn(this.#overtaken, new Error())
+    if (this.#overtaken !== undefined) this.#refuseTurn(this.#overtaken, this.#loop.currentFrames())
   }
 
   #noticeCode() {
@@ -49,7 +60,7 @@ export class Turns {
 
   #close() {
     this.#isOpen = false
-    if (this.#overtaken !== undefined) this.#refuseTurn(this.#overtaken, {})
+    if (this.#overtaken !== undefined) this.#refuseTurn(this.#overtaken, [])
     else this.#checkTimers()
   }
 
@@ -57,16 +68,16 @@ export class Turns {
   #checkTimers() {
     const pending = this.#pendingName()
     if (pending === undefined) return
-    const timer = this.#loop.findTimer()
-    if (timer !== undefined) this.#abort(mistakes.timerBeside(pending, timer))
+    const frames = this.#loop.findTimer()
+    if (frames !== undefined) this.#abort(mistakes.timerBeside(pending, frames))
   }
 
   /**
    * @param {string} overtaken
-   * @param {{ stack?: string }} place
+   * @param {string[]} frames
    */
-  #refuseTurn(overtaken, place) {
+  #refuseTurn(overtaken, frames) {
     this.#overtaken = undefined
-    this.#abort(mistakes.resumedBeside(overtaken, place))
+    this.#abort(mistakes.resumedBeside(overtaken, this.#latest, frames))
   }
 }

@@ -115,6 +115,10 @@ export class Workflow {
     await this.#scheduler.drain()
     if (unawaited !== undefined) this.abort(mistakes.notAwaited(unawaited.name, 'the handler returned'))
     if (this.#stopped) throw this.#stopped.error
+
+    // The loser of a race can't be told from a step in a function that nothing awaits, so this isn't an error.
+    const skipped = hasReturned ? this.#scheduler.findSkipped() : undefined
+    if (skipped !== undefined) this.#host.warn(mistakes.skipped(skipped.name))
   }
 
   /**
@@ -265,7 +269,7 @@ export class Workflow {
    */
   #handOver(call, read) {
     if (this.#stopped || call.scope.hasEnded) return
-    if (call.scope === this.#handler) this.#turns.open()
+    if (call.scope === this.#handler) this.#turns.openFor(call.name)
     call.settle(read)
   }
 

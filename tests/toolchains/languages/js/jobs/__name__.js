@@ -1,7 +1,7 @@
 // Does what no handler should, and what the template's does not:
 // {"do": DEED, "type", "url", "id", "ms"}, where DEED is one of the cases in `handle`.
 
-import { ensureOk, fatal, retryAfter, SignalTimeout } from 'jobq'
+import { ensureOk, fatal, retryAfter, SignalTimeout, StepFailed } from 'jobq'
 
 export async function handle(payload, ctx) {
   switch (payload.do) {
@@ -45,9 +45,7 @@ export async function handle(payload, ctx) {
       } catch {}
       return { ignored: true }
     case 'caught_failure':
-    case 'rethrown_failure':
-    case 'caught_once':
-      return pay(payload.do, ctx)
+      return pay(ctx)
     case 'race': {
       const approval = ctx.waitForSignal('approve')
       const winner = await Promise.race([
@@ -87,17 +85,17 @@ export async function handle(payload, ctx) {
   throw fatal('no such deed')
 }
 
-async function pay(deed, ctx) {
+async function pay(ctx) {
+  const charge = () => {
+    if (ctx.attempt === 1) throw new Error('declined')
+  }
   try {
-    await ctx.step('card', () => {
-      if (ctx.attempt === 1) throw new Error('declined')
-    })
+    await ctx.step('card', charge, { tries: 1 })
     return { paid: true }
   } catch (error) {
-    if (deed === 'caught_once' && ctx.attempt > 1) throw error
+    if (!(error instanceof StepFailed)) throw error
     await ctx.step('invoice', () => true)
     await ctx.sleep('nap', '100ms')
-    if (deed === 'rethrown_failure') throw error
     if (ctx.attempt === 1) throw retryAfter('once more', '0s')
     return { caught: error.message }
   }

@@ -1,7 +1,7 @@
 // Does what no handler should, and what the template's does not:
 // {"do": DEED, "type", "url", "id", "ms"}, where DEED is one of the cases in `handle`.
 
-import { type Context, ensureOk, fatal, retryAfter, SignalTimeout } from 'jobq'
+import { type Context, ensureOk, fatal, retryAfter, SignalTimeout, StepFailed } from 'jobq'
 
 export interface Payload {
   do: string
@@ -14,6 +14,13 @@ export interface Payload {
 // A step that isn't awaited must not type-check.
 // @ts-expect-error
 export const unawaited = (ctx: Context): number => ctx.step('n', () => 1)
+
+// A step resolves to the JSON form of its value.
+type Order = { at: Date; lines: { note?: string; total(): number }[] }
+export const stored = (ctx: Context, order: Order): Promise<{ at: string; lines: { note?: string }[] }> =>
+  ctx.step('order', async () => order)
+// @ts-expect-error
+export const date = (ctx: Context): Promise<Date> => ctx.step('now', () => new Date())
 
 export async function handle(payload: Payload, ctx: Context): Promise<unknown> {
   switch (payload.do) {
@@ -57,9 +64,7 @@ export async function handle(payload: Payload, ctx: Context): Promise<unknown> {
       } catch {}
       return { ignored: true }
     case 'caught_failure':
-    case 'rethrown_failure':
-    case 'caught_once':
-      return pay(payload.do, ctx)
+      return pay(ctx)
     case 'race': {
       const approval = ctx.waitForSignal('approve')
       const winner = await Promise.race([
@@ -88,18 +93,18 @@ export async function handle(payload: Payload, ctx: Context): Promise<unknown> {
   throw fatal('no such deed')
 }
 
-async function pay(deed: string, ctx: Context) {
+async function pay(ctx: Context) {
+  const charge = () => {
+    if (ctx.attempt === 1) throw new Error('declined')
+  }
   try {
-    await ctx.step('card', () => {
-      if (ctx.attempt === 1) throw new Error('declined')
-    })
+    await ctx.step('card', charge, { tries: 1 })
     return { paid: true }
   } catch (error) {
-    if (deed === 'caught_once' && ctx.attempt > 1) throw error
+    if (!(error instanceof StepFailed)) throw error
     await ctx.step('invoice', () => true)
     await ctx.sleep('nap', '100ms')
-    if (deed === 'rethrown_failure') throw error
     if (ctx.attempt === 1) throw retryAfter('once more', '0s')
-    return { caught: (error as Error).message }
+    return { caught: error.message }
   }
 }

@@ -79,21 +79,18 @@ export async function async_context() {
   return [...(await Promise.all([read('a'), read('b')])), storage.getStore() ?? null]
 }
 
-/** The result is serialized when the attempt ends, so it shows the work that nobody awaited. */
-export function pending_work({ servers, run }) {
-  const counts = []
-  ;[1, 2, 3].forEach(async () => {
-    await null
-    await delay(1)
-    counts.push((await (await fetch(`${servers.probe}/count/${run}`, { method: 'POST' })).json()).count)
-    counts.sort()
+/** Nothing awaits the request, so its failure shows that the attempt has waited for it. */
+export function pending_request({ servers }) {
+  setImmediate(async () => {
+    const response = await fetch(`${servers.probe}/download/1`)
+    await response.arrayBuffer()
+    throw new Error('the request has ended')
   })
-  return counts
 }
 
 export function unhandled_rejection() {
   ;[1].forEach(async () => {
-    await delay(1)
+    await immediate()
     throw new Error('nobody waits for this')
   })
 }
@@ -102,6 +99,7 @@ export function exception_in_timer() {
   setTimeout(() => {
     throw new Error('thrown in a timer')
   })
+  return delay(50)
 }
 
 export async function stack_trace() {

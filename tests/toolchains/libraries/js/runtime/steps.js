@@ -8,7 +8,9 @@ export function overlapping_steps({ servers, run }, ctx) {
 }
 
 export async function enqueue_after_step(_, ctx) {
-  await ctx.step('early', () => void delay(1).then(() => ctx.enqueue('mail')))
+  const stored = Promise.withResolvers()
+  await ctx.step('early', () => void stored.promise.then(() => ctx.enqueue('mail')))
+  stored.resolve()
 }
 
 export async function unawaited_step(_, ctx) {
@@ -31,17 +33,23 @@ export function unawaited_sleep(_, ctx) {
   } catch {}
 }
 
-/** If the sleep interrupted the timer, the attempt would be snoozed. */
-export async function sleep_waits_for_steps(_, ctx) {
+/** If the sleep interrupted the request, the attempt would be snoozed. */
+export async function sleep_waits_for_requests({ servers }, ctx) {
   const fail = () => {
-    throw new Error('the timer has fired')
+    throw new Error('the request has ended')
   }
-  await ctx.step('floating', () => void setTimeout(fail, 50))
+  await ctx.step('floating', () => void fetch(`${servers.probe}/download/1`).then(fail))
   await ctx.sleep('nap', '30d')
 }
 
 export async function sleep_with_heartbeat(_, ctx) {
   setInterval(() => {}, 5)
+  await ctx.sleep('nap', '30d')
+}
+
+export async function sleep_with_unreferenced_heartbeat(_, ctx) {
+  setInterval(async () => await null, 1).unref()
+  await ctx.step('slow', () => delay(20))
   await ctx.sleep('nap', '30d')
 }
 
@@ -54,7 +62,7 @@ export async function failure_during_sleep({ servers }, ctx) {
     await fetch(`${servers.probe}/download/1`)
     throw new Error('the card was declined')
   }
-  await Promise.all([ctx.step('charge', charge), ctx.sleep('grace', '30d')])
+  await Promise.all([ctx.step('charge', charge, { tries: 1 }), ctx.sleep('grace', '30d')])
 }
 
 export async function sleep_as_timeout(_, ctx) {

@@ -22,7 +22,45 @@ function mailer(servers, pass = LOGIN.password) {
   return nodemailer.createTransport({ ...peer(servers.smtp), requireTLS: true, auth: { user: LOGIN.user, pass } })
 }
 
+/** Returns a query function whose pool has its defaults, and is never closed. */
+function pgPool(servers) {
+  const pool = new pg.Pool(database(servers))
+  pool.on('remove', stalled)
+  return async (n) => (await pool.query('SELECT $1::int AS n', [n])).rows[0].n
+}
+
+/** Like `pgPool`. This library keeps its idle connections for at least half an hour. */
+function postgresPool(servers) {
+  const sql = postgres(database(servers))
+  setTimeout(stalled, 300_000).unref()
+  return async (n) => (await sql`SELECT ${n}::int AS n`)[0].n
+}
+
+function stalled() {
+  throw new Error('the attempt has waited for an idle connection')
+}
+
+async function sleepAfterQueries(select, ctx) {
+  await select(1)
+  await Promise.all([2, 3].map((n) => ctx.stepN('select', n, () => select(n))))
+  await select(4)
+  await ctx.sleep('nap', '1d')
+}
+
+async function queryAfterRace(select, ctx) {
+  await ctx.step('connect', () => select(1))
+  await Promise.race([ctx.sleep('now', 0), ctx.waitForSignal('reject')])
+  await select(2)
+}
+
 const checks = {
+  pg_idle: (servers) => pgPool(servers)(1),
+  pg_idle_before_sleep: (servers, ctx) => sleepAfterQueries(pgPool(servers), ctx),
+  pg_after_race: (servers, ctx) => queryAfterRace(pgPool(servers), ctx),
+  postgres_idle: (servers) => postgresPool(servers)(1),
+  postgres_idle_before_sleep: (servers, ctx) => sleepAfterQueries(postgresPool(servers), ctx),
+  postgres_after_race: (servers, ctx) => queryAfterRace(postgresPool(servers), ctx),
+
   async pg(servers) {
     const client = new pg.Client(database(servers))
     await client.connect()
@@ -103,4 +141,4 @@ const checks = {
   },
 }
 
-export const handle = ({ check, servers }) => checks[check](servers)
+export const handle = ({ check, servers }, ctx) => checks[check](servers, ctx)
