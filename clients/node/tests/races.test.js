@@ -114,7 +114,10 @@ test('a finished request outside steps does not disturb the next step', async (t
     await (await fetch(url, { signal: timeout })).text()
     const { ok } = await fetch(`${url}/slow`)
     await job.step('same connection', async () => (await fetch(url)).text())
-    await job.step('outlast the timeout', () => timeout.aborted || once(timeout, 'abort').then(() => delay(1)))
+    await job.step('outlast the timeout', async () => {
+      if (!timeout.aborted) await once(timeout, 'abort')
+      await delay(1)
+    })
     return ok
   })
   const job = await ended((await client.enqueue('work')).id)
