@@ -112,8 +112,8 @@ export interface StepOptions {
 }
 
 /**
- * A value of type `T` after a round trip through JSON: a `Date` is a string, `undefined` is null, a `bigint` is a number
- * if it fits into one, and methods are gone. It is `never` if the value can't be stored.
+ * A value of type `T` after a round trip through JSON: a `Date` is a string, `undefined` is null, a `bigint` is a
+ * number if it fits into one, and methods are gone. It is `never` if the value can't be stored.
  */
 export type Stored<T> = unknown extends T ? T
   : T extends bigint ? number | bigint
@@ -121,7 +121,8 @@ export type Stored<T> = unknown extends T ? T
   : T extends undefined | void ? null
   : T extends { toJSON(...key: any[]): infer Json } ? Stored<Json>
   : T extends Function | ReadonlyMap<any, any> | ReadonlySet<any> | Uint8Array | ArrayBuffer | PromiseLike<any> ? never
-  : T extends { ok: boolean; status: number; statusText: string; bodyUsed: boolean } ? Pick<T, 'ok' | 'status' | 'statusText'>
+  : T extends { ok: boolean; status: number; statusText: string; bodyUsed: boolean }
+    ? Pick<T, 'ok' | 'status' | 'statusText'>
   : T extends readonly unknown[] ? { [Index in keyof T]: Stored<T[Index]> }
   : { [Key in keyof T as StoredKey<Key, T[Key]>]: StoredProperty<T[Key]> }
 
@@ -202,13 +203,13 @@ export class SignalTimeout extends Error {
 }
 
 /**
- * A step has failed, and won't be tried again. Every attempt gets the same error. Uncaught, it is fatal, for the job and
- * for an enclosing step. An error that has it as its `cause` isn't.
+ * A step has failed, and won't be tried again. Every attempt gets the same error. Uncaught, it is fatal, for the job
+ * and for an enclosing step. An error that has it as its `cause` isn't.
  */
 export class StepFailed extends Error {
   /** The name of the step. */
   readonly step: string
-  /** The name of the error that the step threw last, such as `TypeError`, or `Fatal` for `fatal(…)`. It may be empty. */
+  /** The name of the error that the step threw last, such as `TypeError`, `Fatal` for `fatal(…)`, or empty. */
   readonly name: string
   /** The message of that error, cut to 1 KiB. */
   readonly message: string

@@ -28,7 +28,7 @@ const MAX_CONNECTIONS = 64
  */
 const LOCK_TIMEOUT = 5000
 
-/** The requests that end an attempt. They wait for the lock without a limit, because the handler doesn't wait for them. */
+/** The requests that end an attempt. They wait for the lock without a limit, because no handler waits for them. */
 const OUTCOMES = ['complete', 'fail', 'snooze', 'step/abort']
 
 /** Sends the requests of `/v1/work` that concern one attempt. */

@@ -82,7 +82,7 @@ export class RunningJob {
    * JSON, so a `Date` comes back as a string. Jobs that `work` enqueues are added together with the value.
    *
    * If `work` throws, the step is retried by itself after the backoff of the job's type, which is a wait like `sleep`.
-   * Once `work` throws `Fatal` or has used its tries, the step rejects with `StepFailed`, in this and every later attempt.
+   * Once `work` throws `Fatal` or has used its tries, the step rejects with `StepFailed`, in every attempt.
    * `work` gets the number of earlier tries. If that isn't 0, its side effects may have happened.
    *
    * The job is dead if this attempt has already used `name`, or if the value can't be stored.
@@ -111,7 +111,7 @@ export class RunningJob {
    *
    * Once the handler has nothing else to do, this ends the attempt and throws `JobCancelled`. The next attempt runs the
    * handler from the top, so wrap earlier work in steps. A sleep is itself a step: it needs its own `name`, and can't be
-   * inside another step. Sleeps, waits and steps can be raced and combined with each other, but not with timers or I/O.
+   * inside another step. Steps and waits can be raced and combined with each other, but not with timers or I/O.
    * @param {string} name
    * @param {Duration} duration
    * @returns {Promise<void>}

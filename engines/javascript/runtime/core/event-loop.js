@@ -26,7 +26,7 @@ export function hasUnfinishedWork() {
   return hasImmediates() || watchers.values().some(isTransfer) || timers.some(isTransfer)
 }
 
-/** Runs until `shouldContinue` returns false or an error is uncaught. It may return true only if `hasCallbacks` does. */
+/** Runs until an error is uncaught or `shouldContinue` returns false, which it must if no callback is pending. */
 export function runEventLoop(shouldContinue) {
   const isAlive = () => uncaught === undefined && shouldContinue()
   checkpoint()

@@ -10,7 +10,7 @@ export const watchers = new Set()
 /** Calls `callback` once, when `resource` is ready. Cancel it before closing the resource. */
 export class Watcher {
   context = withOwner(currentContext(), undefined)
-  /** Whether this is a request or unsent data, which the attempt finishes, rather than a connection that may be idle. */
+  /** Whether this is a request or unsent data, which the attempt finishes, and not a possibly idle connection. */
   isTransfer = true
   /** Whether the handler has written to the connection outside steps, and has had no answer since. */
   isHandlerWaiting = () => false

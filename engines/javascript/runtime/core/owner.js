@@ -1,4 +1,4 @@
-// Whose code is running: the handler's own, a step's, or nobody's. guest-sdk/js/sdk/workflow/environment.js defines that.
+// Whose code is running: the handler's own, a step's, or nobody's. The SDK's workflow/environment.js defines that.
 //
 // The owner is a part of the async context. The event loop removes it for callbacks of I/O and of unreferenced timers.
 

@@ -7,6 +7,8 @@ import { ownerOf, runAs } from '../core/owner.js'
 import { currentSites, formatFrames } from '../core/stack.js'
 import { timers } from '../core/timers.js'
 
+const awaitsAnswer = (watcher) => watcher.hasRef() && watcher.isHandlerWaiting()
+
 export const loop = {
   runStep: (callback) => runAs('step', callback),
   runAside: (callback) => runAs(undefined, callback),
@@ -24,7 +26,7 @@ export const loop = {
     return timer && formatFrames(timer.sites)
   },
 
-  isBusy: () => hasUnfinishedWork() || watchers.values().some((watcher) => watcher.hasRef() && watcher.isHandlerWaiting()),
+  isBusy: () => hasUnfinishedWork() || watchers.values().some(awaitsAnswer),
 
   /** The host discards the instance instead. */
   unwind() {},

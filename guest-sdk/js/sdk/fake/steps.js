@@ -107,7 +107,9 @@ export class FakeStore {
     this.checkRetraced(`waited for \`${waits[0].name}\``)
 
     const now = this.#now()
-    for (const { name, for_ms, timeout_ms } of waits) this.steps[name] ??= { until: now + (for_ms ?? timeout_ms ?? Infinity) }
+    for (const { name, for_ms, timeout_ms } of waits) {
+      this.steps[name] ??= { until: now + (for_ms ?? timeout_ms ?? Infinity) }
+    }
     const left = ({ name }) => this.steps[name].until - now
     const byDeadline = waits.toSorted((a, b) => left(a) - left(b) || 0)
     const winner =

@@ -3,9 +3,9 @@
 // The Node client links to this directory, so its files import only each other and Node's modules.
 
 /**
- * The interface `workflow` of wit/handler.wit, with the fields of the HTTP protocol for workers. A function may return a
- * promise, except for `reach` and `abort`. If it ends the attempt, it doesn't return, or it throws the error with which
- * the handler unwinds.
+ * The interface `workflow` of wit/handler.wit, with the fields of the HTTP protocol for workers. A function may return
+ * a promise, except for `reach`, `abort` and `warn`. If it ends the attempt, it doesn't return, or it throws the error
+ * with which the handler unwinds.
  * @typedef {object} Host
  * @property {() => Answer<string[]>} history
  * @property {(names: string[]) => void} reach
@@ -14,7 +14,7 @@
  * @property {(name: string, request: FailedTry & { tries?: number }) => Answer<Failure | null | undefined>} fail
  * @property {(id: string, parent: string | undefined) => Answer<boolean>} patched
  * @property {(waits: WaitRequest[], suspends: boolean) => Answer<FirstWait>} first `wait-for-first` or `poll-waits`
- * @property {(message: string) => unknown} abort makes the job dead, and returns the error with which the handler unwinds
+ * @property {(message: string) => unknown} abort makes the job dead, and returns the error to unwind with
  * @property {(message: string) => void} warn writes to the job's log
  */
 
@@ -57,8 +57,8 @@
  * @property {(callback: () => void) => void} afterMicrotasks calls back once the ticks and promise reactions have run,
  *   and before any other callback
  * @property {() => string[]} currentFrames returns the lines of a stack trace, without those of the runtime
- * @property {() => string[] | undefined} findTimer returns the frames that have set a referenced timer of the handler, if
- *   one is pending
+ * @property {() => string[] | undefined} findTimer returns the frames that have set a referenced timer of the handler,
+ *   if one is pending
  * @property {() => boolean} isBusy whether a suspension would interrupt I/O
  * @property {() => void} unwind called before the promises of an attempt that is over are rejected
  */

@@ -214,8 +214,9 @@ export class Scheduler {
    * @param {unknown} error
    */
   #fail({ name, tries }, error) {
+    const isFinal = error instanceof StepFailed
     /** @type {FailedTry} */
-    const failed = error instanceof StepFailed ? { failure: failureOf(error), fatal: true } : this.#dialect.classify(error)
+    const failed = isFinal ? { failure: failureOf(error), fatal: true } : this.#dialect.classify(error)
     // The stack isn't stored anywhere else.
     if (failed.snooze_ms === undefined) this.#host.warn(`step \`${name}\` failed: ${this.#dialect.describe(error)}`)
     return this.#host.fail(name, { ...failed, tries })

@@ -91,7 +91,7 @@ export class Workflow {
     return this.#add(new Call('', this.#handler))
   }
 
-  /** Returns the name of the step that owns a job enqueued now, or undefined for the attempt. Throws if that is unclear. */
+  /** Returns the step that owns a job enqueued now, or undefined for the attempt. Throws if that is unclear. */
   owner() {
     const scope = this.#currentScope()
     if (scope instanceof Try) {
