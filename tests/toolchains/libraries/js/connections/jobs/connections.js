@@ -41,9 +41,8 @@ function stalled() {
 }
 
 async function sleepAfterQueries(select, ctx) {
-  await select(1)
-  await Promise.all([2, 3].map((n) => ctx.stepN('select', n, () => select(n))))
-  await select(4)
+  await Promise.all([1, 2].map((n) => ctx.stepN('select', n, () => select(n))))
+  await select(3)
   await ctx.sleep('nap', '1d')
 }
 
