@@ -23,11 +23,11 @@ from wit_world.imports import (  # noqa: F401 - the bindings can only be importe
     queue,
     scratch,
     source,
-    steps,
     streams,
     tcp,
     tcp_create_socket,
     tls,
+    workflow,
 )
 
 

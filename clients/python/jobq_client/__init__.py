@@ -12,6 +12,7 @@ def invoice(job):
 worker.run()
 """
 
+from .answers import Fatal, Retry, Snooze, Suspended
 from .client import AsyncClient, Client
 from .deployment import DeployedType, DeployedVersion, Deployment, DeployResult
 from .errors import (
@@ -46,14 +47,14 @@ from .job import Enqueued, Job, Progress
 from .job_type import JobType
 from .new_job import JobOptions, NewJob
 from .new_signal import JobKey, SentSignal
-from .outcomes import Fatal, Retry, SignalTimeout, Snooze, Suspended
 from .schedule import Schedule, ScheduleOptions
 from .usage import Usage
 from .worker import Worker, waits
 from .worker.async_running import AsyncRunningJob
 from .worker.job_log import JobLogHandler
 from .worker.running import RunningJob
-from .worker.waits import FinishedJob, FirstWait
+from .workflow.failure import StepFailed
+from .workflow.wait import FinishedJob, FirstWait, SignalTimeout
 
 __all__ = [
     "ApiError",
@@ -99,6 +100,7 @@ __all__ = [
     "SignalTimeout",
     "SignalTooLate",
     "Snooze",
+    "StepFailed",
     "Suspended",
     "TooLarge",
     "TooManyRequests",

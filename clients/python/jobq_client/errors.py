@@ -110,7 +110,7 @@ class KeyConflict(ApiError):
 
 
 class LeaseLost(ApiError):
-    """The attempt is over: the job was cancelled, has timed out, or is running elsewhere."""
+    """The attempt is over: the job was cancelled, has timed out, has broken a rule, or is running elsewhere."""
 
 
 class InvalidCode(ApiError):
@@ -143,7 +143,6 @@ class DatabaseLocked(ApiError):
 
 _BY_CODE: dict[str, type[ApiError]] = {
     "bad_request": BadRequest,
-    "duplicate_step": BadRequest,
     "unauthorized": Unauthorized,
     "forbidden": Forbidden,
     "over_ceiling": OverCeiling,
@@ -155,6 +154,7 @@ _BY_CODE: dict[str, type[ApiError]] = {
     "ambiguous_signal": WrongState,
     "key_conflict": KeyConflict,
     "lease_lost": LeaseLost,
+    "step_refused": LeaseLost,
     "invalid_code": InvalidCode,
     "no_secret_key": NoSecretKey,
     "precondition_failed": PreconditionFailed,

@@ -7,21 +7,21 @@ from componentize_py_types import Err
 from jobq.answers import Answer, Fatal, RetryAfter, Snooze, answer_to, unicode
 from jobq.duration import milliseconds
 from jobq.encoding import to_json
+from wit_world.imports import context
 from wit_world.imports import jobq_handler_types as types
 
 from . import event_loop, futures, lost_work, shutdown, stored_steps, threads
 from .host_context import HostContext
 from .host_steps import HostSteps
-from .script.errors import advice_for
+from .script.errors import add_advice
 from .script.program import Program
 
 
 def run(program: Program, job: types.Job) -> str:
     try:
-        result = call_and_check(program, job)
+        result = call_and_finish(program, job)
     except BaseException as error:
-        if advice := advice_for(error):
-            error.add_note(advice)
+        add_advice(error)
         failure = job_error(answer_to(error))
         # The handler's own error says more than one from cleaning up after it.
         with contextlib.suppress(Exception):
@@ -34,13 +34,17 @@ def run(program: Program, job: types.Job) -> str:
     return result
 
 
-def call_and_check(program: Program, job: types.Job) -> str:
+def call_and_finish(program: Program, job: types.Job) -> str:
     try:
         result = call_handler(program, job)
+        raise_lost()
+        context.returned(result)
+        event_loop.finish()
+        raise_lost()
+        futures.raise_unnoticed()
     except BaseException as error:
         stored_steps.check(error)
         raise
-    stored_steps.check()
     return result
 
 
@@ -48,21 +52,25 @@ def call_handler(program: Program, job: types.Job) -> str:
     handler = program.resume()
     ctx = HostContext(job.id, job.job_type, job.attempt, job.max_attempts, HostSteps())
     workflow = ctx._workflow
+    payload = handler.read_payload(job.payload)
     try:
-        with workflow.activity.watching():
-            payload = handler.read_payload(job.payload)
+        with workflow.watching():
             result = handler.handle(payload, ctx) if handler.takes_context else handler.handle(payload)
-            if not isinstance(result, dict) and inspect.isawaitable(result):
-                result = event_loop.run(result, workflow)
-        workflow.check_settled()
-    except Exception as error:
-        if (final := workflow.fail(error)) is not error:
-            raise final from error
+    except BaseException:
+        workflow.raise_if_stopped()
         raise
+    if not isinstance(result, dict) and inspect.isawaitable(result):
+        result = event_loop.run(result, workflow)
+    else:
+        workflow.check_return()
+    return "" if result is None else result_text(result)
+
+
+def raise_lost() -> None:
+    """Raises a failure that the handler hasn't noticed, and that no remaining task can retrieve."""
     lost_work.check()
     threads.raise_unnoticed()
-    futures.raise_unnoticed()
-    return "" if result is None else result_text(result)
+    futures.raise_reported()
 
 
 def result_text(result: object) -> str:

@@ -1,80 +1,75 @@
-"""Runs an `async def` handler.
+"""Runs an `async def` handler, and what it leaves behind.
 
-`asyncio.run` alone would cancel the tasks that the handler leaves behind and only log their exceptions, so the job
-would complete without their work.
+`asyncio.run` would cancel the remaining tasks before their requests are sent, and then wait for any that resist.
 """
 
 import asyncio
-import logging
+import time
 from collections.abc import Awaitable
 from typing import Any
 
-from jobq.activity import is_in_handler, watch_loop
-from jobq.start_order import start_in_order
-from jobq.workflow import Workflow
+from jobq.workflow.loop_watch import watch_loop
+from jobq.workflow.start_order import start_in_order
+from jobq.workflow.workflow import Workflow
 
 from . import futures, stored_steps
+from .net import connection, http_connection
 
-# Seconds after which the log names the tasks that keep the attempt from ending.
-REPORT_AFTER = 1
-
-
-class Supervisor:
-    """Keeps track of the tasks of a loop."""
-
-    def __init__(self, loop: asyncio.AbstractEventLoop) -> None:
-        self._loop = loop
-        self._running: set[asyncio.Task[Any]] = set()
-        futures.task_listeners[loop] = self._add
-
-    async def join(self) -> None:
-        """Waits until all tasks have ended, or one has failed and nothing can retrieve its exception."""
-        has_reported = False
-        while self._running:
-            # Not `FIRST_EXCEPTION`, which would count as retrieving the exception.
-            pending = (await asyncio.wait(self._running, timeout=REPORT_AFTER))[1]
-            futures.raise_reported()
-            if pending and not has_reported:
-                names = ", ".join(sorted({getattr(task.get_coro(), "__qualname__", "?") for task in pending}))
-                logging.getLogger("handler").info("the handler has returned; waiting for its tasks: %s", names)
-                has_reported = True
-
-    def is_idle(self) -> bool:
-        """Whether no task is running, and no callback is ready to start one."""
-        return not self._running and not self._loop._ready
-
-    def _add(self, task: asyncio.Task[Any]) -> None:
-        self._running.add(task)
-        task.add_done_callback(self._running.remove)
+# The loop of an async handler. It is never closed or freed, which would only report its remaining tasks as errors.
+loop: asyncio.AbstractEventLoop | None = None
 
 
 def run(handling: Awaitable[Any], workflow: Workflow) -> Any:
-    async def main() -> Any:
-        try:
-            return await handle_and_join()
-        except (Exception, asyncio.CancelledError) as error:
-            # Closing the loop cancels the remaining tasks, and would hide that they hadn't ended.
-            await stored_steps.let_finish()
-            stored_steps.check(error)
-            raise
+    """Returns the result once the handler and its running steps have ended."""
+    global loop
+    loop = asyncio.new_event_loop()
+    asyncio.set_event_loop(loop)
+    try:
+        return loop.run_until_complete(workflow.run(lambda: handling))
+    except BaseException as error:
+        # Cancelling the remaining tasks would hide that they hadn't ended.
+        loop.run_until_complete(stored_steps.let_finish())
+        stored_steps.check(error)
+        loop.run_until_complete(cancel_tasks())
+        raise
 
-    async def handle_and_join() -> Any:
-        supervisor = Supervisor(asyncio.get_running_loop())
-        result = await workflow.supervise(handling)
-        while True:
-            await supervisor.join()
-            await workflow.drain()
-            if supervisor.is_idle():
-                return result
-            await asyncio.sleep(0)
 
-    with asyncio.Runner() as runner:
-        loop = runner.get_loop()
-        # Not `create_task`, which would add the task to the workflow's activity. `supervise` does that.
-        result = loop.run_until_complete(asyncio.Task(main(), loop=loop))
-    # Only now, because the last callbacks run while the loop shuts down.
-    futures.raise_unnoticed()
-    return result
+def finish() -> None:
+    """Finishes the ready callbacks and HTTP requests of a handler that has returned, and cancels its other tasks."""
+    if loop is not None:
+        loop.run_until_complete(drain())
+        loop.run_until_complete(cancel_tasks())
+
+
+async def cancel_tasks() -> None:
+    """Lets `finally` clauses run, up to their first timer."""
+    for task in other_tasks():
+        task.cancel()
+    await drain()
+    if loop._asyncgens:
+        asyncio.create_task(loop.shutdown_asyncgens())
+        await drain()
+
+
+async def drain() -> None:
+    """Returns when no callback is ready and no task can be waiting for an HTTP response."""
+    while True:
+        # The loop also queues the callbacks of readable sockets and of due timers behind this task.
+        await asyncio.sleep(0)
+        if loop._ready:
+            continue
+        if not other_tasks() or not http_connection.has_open_request():
+            return
+        connection.turn(seconds_to_next_timer())
+
+
+def seconds_to_next_timer() -> float | None:
+    """A request may have a timeout, which must still end it."""
+    return max(loop._scheduled[0].when() - time.monotonic(), 0) if loop._scheduled else None
+
+
+def other_tasks() -> set[asyncio.Task[Any]]:
+    return asyncio.all_tasks() - {asyncio.current_task()}
 
 
 def install() -> None:
@@ -88,4 +83,4 @@ def install() -> None:
     asyncio.BaseEventLoop.__init__ = initialize_and_watch
     futures.install()
     # Otherwise every attempt would search all modules for it.
-    start_in_order(is_in_handler)
+    start_in_order()

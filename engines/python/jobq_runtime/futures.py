@@ -2,12 +2,12 @@
 
 import asyncio
 import sys
-from collections.abc import Callable, Coroutine
+from collections.abc import Coroutine
 from typing import Any
 from weakref import WeakSet
 
-from jobq import leftovers
-from jobq.workflow import RunningStep, current_step
+from jobq.workflow import leftovers
+from jobq.workflow.step import Try, current_try
 
 from .files.archive import is_library
 
@@ -21,25 +21,22 @@ SOURCES = ("handle", "future", "task", "asyncgen")
 # freed, which a variable or a reference cycle can prevent.
 watched: WeakSet[asyncio.Future[Any]] = WeakSet()
 
-# The exceptions of callbacks and of futures that have been freed, each with the step that it belongs to.
-reported: list[tuple[BaseException, RunningStep | None]] = []
-
-# What to call with each new task of a loop, however the task is made.
-task_listeners: dict[asyncio.AbstractEventLoop, Callable[[asyncio.Task[Any]], None]] = {}
+# The exceptions of callbacks and of futures that have been freed, each with the try that it belongs to.
+reported: list[tuple[BaseException, Try | None]] = []
 
 
-def raise_reported(step: str | None = None) -> None:
+def raise_reported(run: Try | None = None) -> None:
     """Like `raise_unnoticed`, but only for exceptions that nobody can retrieve any more."""
     for error, owner in reported:
-        if step in (None, name_of(owner)):
+        if run in (None, owner):
             raise error
 
 
-def raise_unnoticed(step: str | None = None) -> None:
-    """Raises the first exception that nobody has retrieved from the futures and callbacks of `step`, or from any."""
-    raise_reported(step)
+def raise_unnoticed(run: Try | None = None) -> None:
+    """Raises the first exception that nobody has retrieved from the futures and callbacks of `run`, or from any."""
+    raise_reported(run)
     for future in list(watched):
-        if step in (None, name_of(step_of(future))) and leftovers.is_unretrieved(future):
+        if run in (None, try_of(future)) and leftovers.is_unretrieved(future):
             # This doesn't count as retrieving it, so the attempt fails even if the handler catches it.
             raise leftovers.exception_of(future)
 
@@ -47,28 +44,16 @@ def raise_unnoticed(step: str | None = None) -> None:
 def watch(future: asyncio.Future[Any]) -> None:
     watched.add(future)
     # An attribute, because weak references to a future may be gone by the time that asyncio reports it.
-    future._jobq_step = current_step.get()
-    if future._jobq_step is not None:
+    future._jobq_try = current_try.get()
+    if future._jobq_try is not None:
         future._jobq_is_applications = leftovers.is_applications(future, lambda frame: is_library(frame.f_code.co_filename))
 
 
-def watch_task(task: asyncio.Task[Any]) -> None:
-    if task in watched:
-        return
-    watch(task)
-    if listener := task_listeners.get(task.get_loop()):
-        listener(task)
-
-
-def step_of(source: object) -> RunningStep | None:
-    """Returns the step that has created a future or scheduled a callback."""
+def try_of(source: object) -> Try | None:
+    """Returns the try that has created a future or scheduled a callback."""
     if isinstance(source, asyncio.Handle):
-        return source.get_context().get(current_step)
-    return getattr(source, "_jobq_step", current_step.get())
-
-
-def name_of(step: RunningStep | None) -> str | None:
-    return None if step is None else step.name
+        return source.get_context().get(current_try)
+    return getattr(source, "_jobq_try", current_try.get())
 
 
 def is_applications(future: asyncio.Future[Any]) -> bool:
@@ -94,7 +79,7 @@ class Task(asyncio.Task):
 
     def __init__(self, coro: Coroutine, **options: Any) -> None:
         super().__init__(coro, **options)
-        watch_task(self)
+        watch(self)
 
 
 def install() -> None:
@@ -104,13 +89,14 @@ def install() -> None:
     def create_watched_task(loop: asyncio.BaseEventLoop, coro: Coroutine, **options: Any) -> asyncio.Task[Any]:
         task = create_task(loop, coro, **options)
         # A task factory can use a class of its own.
-        watch_task(task)
+        if task not in watched:
+            watch(task)
         return task
 
     def report_and_handle(loop: asyncio.BaseEventLoop, context: dict[str, Any]) -> None:
         sources = [context[key] for key in SOURCES if key in context]
         if sources and leftovers.is_failure(error := context.get("exception")):
-            reported.append((error, step_of(sources[0])))
+            reported.append((error, try_of(sources[0])))
         call_exception_handler(loop, context)
 
     asyncio.BaseEventLoop.create_task = create_watched_task

@@ -1,110 +1,144 @@
 """The host's steps and waits, as the SDK's `Workflow` needs them."""
 
+import asyncio
 import json
-from collections.abc import Callable
 from types import FrameType
 from typing import Any
 
-from componentize_py_types import Err
-from wit_world.imports import steps as host_steps
+from wit_world.imports import log, workflow
 
-import jobq
-from jobq import steps
-from jobq.answers import unicode
-from jobq.failures import StepFailure
-from jobq.scheduler import First, Wait
+from jobq.answers import Answer, Fatal, RetryAfter, Snooze, answer_to, described, unicode
+from jobq.duration import milliseconds
+from jobq.encoding import step_value_to_json
+from jobq.workflow.failure import Failure, failure_of
+from jobq.workflow.step import Outcome, Step, Try
+from jobq.workflow.wait import FinishedJob, NotOver, Over, Wait
 
 from . import futures, lost_work, stored_steps, threads
 from .files.archive import is_library
+from .script.errors import add_advice
 from .shutdown import flush_output
 
 
 class HostSteps:
-    """Arguments are converted first, because a value of the wrong type would trap in componentize-py."""
+    """Implements `jobq.workflow.host.Host`.
 
-    def start(self, name: str) -> steps.Started:
+    Arguments are converted first, because a value of the wrong type would trap in componentize-py.
+    """
+
+    async def history(self) -> list[str]:
+        return workflow.history()
+
+    async def begin(self, step: Step) -> Try | Outcome | None:
         lost_work.check()
-        match call(name, host_steps.start, unicode(name)):
-            case host_steps.StepState_Finished(value):
-                return steps.Started(value=value)
-            case host_steps.StepState_Failed(caught):
-                failure = StepFailure(caught.failure.message, caught.failure.details, caught.caught_by)
-                return steps.Started(failure=failure)
-            case state:
-                return steps.Started(interrupted=state.value)
+        match workflow.begin(unicode(step.name), parent_name(step.parent), step.once):
+            case workflow.StepState_Open(earlier):
+                return Try(step, earlier)
+            case workflow.StepState_Finished(value):
+                return Outcome(value.decode() or "null")
+            case workflow.StepState_Failed(failure):
+                return Outcome(read_failure(failure))
+            case _:
+                return None
 
-    def end(self, name: str, outcome: bytes | StepFailure, is_ordered: bool) -> None:
-        if isinstance(outcome, StepFailure):
-            ended = host_steps.StepOutcome_Failed(host_steps.Failure(outcome.message, outcome.details))
-        else:
-            lost_work.check()
-            threads.raise_unnoticed(name)
-            futures.raise_unnoticed(name)
-            ended = host_steps.StepOutcome_Finished(outcome)
-        call(name, host_steps.end, unicode(name), ended, is_ordered)
+    async def finish(self, run: Try, value: str) -> None:
+        workflow.finish(unicode(run.step.name), value.encode())
 
-    def retry(self, name: str) -> None:
-        call(name, host_steps.retry, unicode(name))
+    async def fail(self, run: Try, error: BaseException) -> Failure | None:
+        name = unicode(run.step.name)
+        add_advice(error)
+        answer = answer_to(error)
+        if not isinstance(answer, Snooze):
+            log.write(log.Level.WARN, f"step `{name}` failed: {described(error)}")
+        stored = workflow.fail(name, write_failure(failure_of(error)), retry_of(answer), run.step.tries)
+        return None if stored is None else read_failure(stored)
 
-    def forget(self, name: str) -> None:
-        call(name, host_steps.forget, unicode(name))
+    async def wait_for_first(self, waits: list[Wait]) -> Over:
+        stored_steps.check()
+        # The host may end the attempt instead of returning.
+        flush_output()
+        return read_first(workflow.wait_for_first(write_waits(waits)))
 
-    def history(self) -> list[str]:
-        return call("history", host_steps.history)
+    async def poll_waits(self, waits: list[Wait]) -> Over | NotOver:
+        polled = workflow.poll_waits(write_waits(waits))
+        return read_first(polled.value) if isinstance(polled, workflow.Polled_Over) else NotOver(polled.value)
 
-    def first(self, waits: list[Wait], suspends: bool) -> First:
-        names = "`, `".join(wait.name for wait in waits[:3])
-        converted = [host_steps.Wait(unicode(wait.name), condition(wait)) for wait in waits]
-        if suspends:
-            stored_steps.check()
-            # The host may end the attempt instead of returning.
-            flush_output()
-            return first_wait(call(names, host_steps.wait_for_first, converted))
-        polled = call(names, host_steps.poll_waits, converted)
-        return first_wait(polled.value) if isinstance(polled, host_steps.Polled_Over) else First(poll_in_ms=polled.value)
+    async def patched(self, id: str, parent: Try | None) -> bool:
+        return workflow.patched(unicode(id), parent_name(parent))
+
+    def reach(self, name: str) -> None:
+        workflow.reach([unicode(name)])
+
+    def abort(self, message: str) -> BaseException:
+        workflow.abort(unicode(message))
+        return Fatal(message)
+
+    def encode(self, step: str, value: object) -> str:
+        return step_value_to_json(step, value)
+
+    def raise_unnoticed(self, run: Try) -> None:
+        lost_work.check()
+        threads.raise_unnoticed(run)
+        futures.raise_unnoticed(run)
+
+    def leftover_tasks(self) -> list[asyncio.Future[Any]]:
+        return [task for task, _ in stored_steps.unfinished()]
 
     def is_library(self, frame: FrameType) -> bool:
         return is_library(frame.f_code.co_filename)
 
-
-def condition(wait: Wait) -> host_steps.Condition:
-    if wait.for_ms is not None:
-        return host_steps.Condition_Sleep(wait.for_ms)
-    if wait.ids is not None:
-        return host_steps.Condition_Jobs([unicode(id) for id in wait.ids])
-    return host_steps.Condition_Signal(wait.timeout_ms)
+    def is_handler_thread(self) -> bool:
+        return threads.running_tasks == 0
 
 
-def first_wait(first: host_steps.FirstWait) -> First:
-    match first.outcome:
-        case host_steps.WaitOutcome_Signal(value):
-            return First(first.index, value)
-        case host_steps.WaitOutcome_Jobs(jobs):
-            return First(first.index, [finished_job(job) for job in jobs])
+def parent_name(parent: Try | None) -> str | None:
+    return None if parent is None else unicode(parent.step.name)
+
+
+def retry_of(answer: Answer) -> workflow.Retry:
+    match answer:
+        case Fatal():
+            return workflow.Retry_Never()
+        case RetryAfter():
+            return workflow.Retry_After(milliseconds(answer.seconds))
+        case Snooze():
+            return workflow.Retry_Snooze(milliseconds(answer.seconds))
         case _:
-            return First(first.index)
+            return workflow.Retry_Backoff()
 
 
-def finished_job(job: host_steps.FinishedJob) -> jobq.FinishedJob:
-    return jobq.FinishedJob(job.id, job.status.name.lower(), json.loads(job.result or "null"), job.error)
+def write_failure(failure: Failure) -> workflow.Failure:
+    code = None if failure.code is None else json.dumps(failure.code, ensure_ascii=False)
+    return workflow.Failure(failure.name, failure.message, code, failure.status)
 
 
-def call(name: str, host_function: Callable[..., Any], *arguments: Any) -> Any:
-    try:
-        return host_function(*arguments)
-    except Err as error:
-        raise step_error(name, error.value) from None
+def read_failure(failure: workflow.Failure) -> Failure:
+    return Failure(failure.name, failure.message, json.loads(failure.code or "null"), failure.status)
 
 
-def step_error(name: str, error: host_steps.StepError) -> jobq.Answer:
-    match error:
-        case host_steps.StepError_TooLarge(limit):
-            return steps.too_large(name, limit)
-        case host_steps.StepError_TooMany(limit):
-            return steps.too_many(name, limit)
-        case host_steps.StepError_Duplicate():
-            return steps.duplicate(name)
-        case host_steps.StepError_LeaseLost():
-            return steps.LeaseLost(name)
-        case host_steps.StepError_Invalid(why):
-            return steps.invalid(name, why)
+def write_waits(waits: list[Wait]) -> list[workflow.Wait]:
+    return [workflow.Wait(unicode(wait.name), condition(wait)) for wait in waits]
+
+
+def condition(wait: Wait) -> workflow.Condition:
+    if wait.backoff:
+        return workflow.Condition_Backoff()
+    if wait.for_ms is not None:
+        return workflow.Condition_Sleep(wait.for_ms)
+    if wait.ids is not None:
+        return workflow.Condition_Jobs([unicode(id) for id in wait.ids])
+    return workflow.Condition_Signal(wait.timeout_ms)
+
+
+def read_first(first: workflow.FirstWait) -> Over:
+    match first.outcome:
+        case workflow.WaitOutcome_Signal(value):
+            return Over(first.index, signal=value)
+        case workflow.WaitOutcome_Jobs(jobs):
+            return Over(first.index, jobs=[read_job(job) for job in jobs])
+        case _:
+            return Over(first.index)
+
+
+def read_job(job: workflow.FinishedJob) -> FinishedJob:
+    return FinishedJob(job.id, job.status.name.lower(), json.loads(job.result or "null"), job.error)

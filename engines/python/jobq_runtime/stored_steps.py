@@ -5,9 +5,9 @@ import time
 from collections.abc import Iterator
 from typing import Any
 
-from jobq import leftovers
 from jobq.answers import Fatal, described
-from jobq.workflow import RunningStep
+from jobq.workflow import leftovers
+from jobq.workflow.step import Try
 
 from . import futures, lost_work
 
@@ -16,7 +16,7 @@ problem: str | None = None
 
 
 def check(error: BaseException | None = None) -> None:
-    """Raises Fatal if the attempt must not end now: with `error`, or else by a suspension or by completing."""
+    """Raises Fatal if the attempt must not end now: with `error`, or else by a suspension."""
     global problem
     if problem is None:
         problem = find_failure(error) or find_unfinished(error)
@@ -33,14 +33,14 @@ async def let_finish() -> None:
 
 
 def find_failure(error: BaseException | None) -> str | None:
-    for failure, step in failures(error):
-        if name := stored_name(step):
+    for failure, run in failures(error):
+        if name := leftovers.stored_step(run):
             return f"{leftovers.failed_late(name)}\ncaused by: {described(failure)}"
     return None
 
 
-def failures(error: BaseException | None) -> Iterator[tuple[BaseException, RunningStep | None]]:
-    """Yields the exceptions that nothing has handled, each with the step whose work has raised it."""
+def failures(error: BaseException | None) -> Iterator[tuple[BaseException, Try | None]]:
+    """Yields the exceptions that nothing has handled, each with the try whose work has raised it."""
     yield from futures.reported
     for future in list(futures.watched):
         is_unretrieved = leftovers.is_unretrieved(future)
@@ -51,7 +51,7 @@ def failures(error: BaseException | None) -> Iterator[tuple[BaseException, Runni
             # A library may yet retrieve the exception, or has passed it on to a later call, as for a broken connection.
             is_lost = is_unretrieved and ends_attempt
         if is_lost:
-            yield leftovers.exception_of(future), futures.step_of(future)
+            yield leftovers.exception_of(future), futures.try_of(future)
 
 
 def find_unfinished(error: BaseException | None) -> str | None:
@@ -67,15 +67,7 @@ def unfinished() -> Iterator[tuple[asyncio.Task[Any], str]]:
     """Yields the application's running tasks that stored steps have started, each with the name of its step."""
     for future in list(futures.watched):
         is_running = hasattr(future, "get_coro") and not future.done()
-        if is_running and futures.is_applications(future) and (name := stored_name(futures.step_of(future))):
+        if not is_running or not futures.is_applications(future):
+            continue
+        if name := leftovers.stored_step(futures.try_of(future)):
             yield future, name
-
-
-def stored_name(step: RunningStep | None) -> str | None:
-    """Returns the outermost stored step among `step` and those around it. A replay never reaches the others."""
-    name = None
-    while step is not None:
-        if step.is_stored:
-            name = step.name
-        step = step.parent
-    return name

@@ -7,7 +7,8 @@ import threading
 import time
 from concurrent.futures import Future, ThreadPoolExecutor, thread
 
-from jobq.workflow import current_step
+from jobq.workflow.step import Try, current_try
+
 from . import lost_work
 from .files.archive import is_library
 
@@ -21,8 +22,11 @@ DEADLOCK = (
     "completion when it is submitted. Use asyncio for tasks that wait for each other"
 )
 
-# The futures whose exception nobody has asked for, with the step that submitted each.
-unnoticed: dict[Future, str | None] = {}
+# The futures whose exception nobody has asked for, with the try that submitted each.
+unnoticed: dict[Future, Try | None] = {}
+
+# How many calls of `submit` are running. Natively, their code would be in another thread.
+running_tasks = 0
 
 
 class WatchedFuture(Future):
@@ -39,10 +43,10 @@ class WatchedFuture(Future):
         return super().cancel()
 
 
-def raise_unnoticed(step: str | None = None) -> None:
-    """Raises the first exception that nobody has retrieved from the tasks of `step`, or from any task."""
+def raise_unnoticed(run: Try | None = None) -> None:
+    """Raises the first exception that nobody has retrieved from the tasks of `run`, or from any task."""
     for future, owner in unnoticed.items():
-        if step in (None, owner):
+        if run in (None, owner):
             error = future.exception()
             error.add_note("raised in a thread pool task whose result was never retrieved")
             raise error
@@ -68,12 +72,14 @@ def wait(self: threading.Condition, timeout: float | None = None) -> bool:
 
 
 def submit(self: ThreadPoolExecutor, function, /, *args, **kwargs) -> Future:
+    global running_tasks
     if self._shutdown:
         raise RuntimeError("cannot schedule new futures after shutdown")
     future = WatchedFuture()
     # As in a real worker thread, there is no running event loop.
     loop = asyncio._get_running_loop()
     asyncio._set_running_loop(None)
+    running_tasks += 1
     try:
         if "_worker" not in vars(self):
             worker = self._create_worker_context()
@@ -82,10 +88,10 @@ def submit(self: ThreadPoolExecutor, function, /, *args, **kwargs) -> Future:
         item = thread._WorkItem(future, self._resolve_work_item_task(function, args, kwargs))
         contextvars.copy_context().run(item.run, self._worker)
     finally:
+        running_tasks -= 1
         asyncio._set_running_loop(loop)
     if future.exception() is not None:
-        step = current_step.get()
-        unnoticed[future] = None if step is None else step.name
+        unnoticed[future] = current_try.get()
     return future
 
 

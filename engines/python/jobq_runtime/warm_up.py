@@ -8,6 +8,7 @@ from dataclasses import dataclass
 from types import SimpleNamespace
 from typing import Any, Literal
 
+from wit_world.imports import context
 from wit_world.imports import jobq_handler_types as types
 
 from jobq.context import Context
@@ -42,6 +43,7 @@ def run() -> None:
     program = SimpleNamespace(resume=lambda: handler)
     with (
         replaced(lost_work, "reasons", []),
+        replaced(context, "returned", lambda result: None),
         replaced(atexit, "_run_exitfuncs", lambda: None),
         replaced(sealed, "postponed_output", []),
     ):

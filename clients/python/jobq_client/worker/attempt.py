@@ -12,7 +12,7 @@ from typing import Literal
 
 from ..job import Progress
 
-CancelReason = Literal["cancelled", "timed_out", "lost", "stopping", "suspended"]
+CancelReason = Literal["cancelled", "timed_out", "lost", "stopping", "suspended", "refused"]
 
 # The most log lines that are kept while the daemon is unreachable. Older ones are dropped.
 MAX_LINES = 10_000
@@ -39,13 +39,19 @@ class Claimed:
 
 
 class Attempt:
-    def __init__(self, job: Claimed, on_suspended: Callable[["Attempt"], None]) -> None:
+    def __init__(
+        self, job: Claimed, on_suspended: Callable[["Attempt"], None], on_aborted: Callable[["Attempt", str], None]
+    ) -> None:
         self.job = job
         self._on_suspended = on_suspended
+        self._on_aborted = on_aborted
         self.deadline = time.monotonic() + job.timeout_ms / 1000
         """The timeout, or when the lease was lost. A manual cancellation or a suspension doesn't change it."""
         self.cancelled = threading.Event()
         self.cancel_reason: CancelReason | None = None
+        self.is_aborted = False
+        self.is_over = asyncio.Event()
+        """Like `cancelled`, for the `io` loop."""
         self.interrupt: Callable[[], object] | None = None
         """Cancels the task of an async handler."""
         self.thread: int | None = None
@@ -62,6 +68,13 @@ class Attempt:
     def has_updates(self) -> bool:
         return bool(self.lines) or self.progress is not self.sent_progress
 
+    def abort(self, error: str) -> None:
+        """Makes the job dead without waiting for the handler. The daemon accepts this even after a suspension."""
+        if self.cancel_reason in (None, "suspended") and not self.is_aborted:
+            self.is_aborted = True
+            self.cancel("refused")
+            self._on_aborted(self, error)
+
     def cancel(self, reason: CancelReason) -> None:
         """Tells the handler to stop. Whatever it returns from now on is discarded."""
         if self.cancel_reason is None:
@@ -69,6 +82,7 @@ class Attempt:
             if reason in ("timed_out", "lost"):
                 self.deadline = min(self.deadline, time.monotonic())
             self.cancelled.set()
+            self.is_over.set()
             if self.interrupt:
                 self.interrupt()
             if reason == "suspended":

@@ -1,10 +1,12 @@
 """Jobs that a handler enqueues."""
 
 import secrets
+import threading
 import time
 import uuid
 
 from ..new_job import NewJob
+from ..workflow.step import Try
 
 
 class FollowUp:
@@ -14,6 +16,31 @@ class FollowUp:
         self.id = _uuid7()
         self.json = b'{"id":"%s",%s' % (self.id.encode(), job.json[1:])
         """The job as the HTTP API takes it."""
+
+
+class FollowUps:
+    """The jobs of an attempt, by the try that has enqueued them. Any thread may add one."""
+
+    def __init__(self) -> None:
+        self._lock = threading.Lock()
+        self._by_try: dict[Try | None, list[FollowUp]] = {}
+        self._uncommitted_ids: set[str] = set()
+
+    def add(self, run: Try | None, job: FollowUp) -> None:
+        with self._lock:
+            self._by_try.setdefault(run, []).append(job)
+            self._uncommitted_ids.add(job.id)
+
+    def take(self, run: Try | None) -> list[FollowUp]:
+        with self._lock:
+            return self._by_try.pop(run, [])
+
+    def mark_committed(self, jobs: list[FollowUp]) -> None:
+        with self._lock:
+            self._uncommitted_ids.difference_update(job.id for job in jobs)
+
+    def first_uncommitted(self, ids: list[str]) -> str | None:
+        return next((id for id in ids if id in self._uncommitted_ids), None)
 
 
 def _uuid7() -> str:

@@ -5,10 +5,10 @@ import typing
 from collections.abc import Callable
 from typing import Any
 
+from ..answers import Fatal
 from ..errors import EncodingError
 from ..job import parse_stored
 from ..job_type import JobType
-from ..outcomes import Fatal
 from .async_running import AsyncRunningJob
 from .running import RunningJob
 

@@ -6,9 +6,9 @@ from typing import Literal
 
 import msgspec
 
+from ..answers import Fatal, Retry, Snooze
 from ..encoding import printable
-from ..outcomes import Fatal, Retry, Snooze
-from .failures import leaves_of
+from ..workflow.groups import leaves_of
 
 # The most characters of an error.
 MAX_ERROR_LEN = 4000
@@ -16,17 +16,25 @@ MAX_ERROR_LEN = 4000
 
 @dataclass(frozen=True)
 class Report:
-    action: Literal["complete", "fail", "snooze"]
+    action: Literal["complete", "fail", "snooze", "step/abort"]
     fields: dict[str, object]
 
     def body(self, lease: str) -> bytes:
         return msgspec.json.encode({"lease": lease, **self.fields})
 
 
-def completed(result: bytes, follow_ups: bytes | None) -> Report:
-    """Takes the result and the array of follow-up jobs as JSON."""
-    jobs = {"enqueue": msgspec.Raw(follow_ups)} if follow_ups else {}
-    return Report("complete", {"result": msgspec.Raw(result), **jobs})
+def completed(result: bytes, follow_ups: bytes | None, reached: list[str]) -> Report:
+    """Takes the result and the array of follow-up jobs as JSON, and the names of the steps and waits."""
+    fields: dict[str, object] = {"result": msgspec.Raw(result)}
+    if follow_ups:
+        fields["enqueue"] = msgspec.Raw(follow_ups)
+    if reached:
+        fields["reached"] = reached
+    return Report("complete", fields)
+
+
+def aborted(error: str) -> Report:
+    return Report("step/abort", {"error": error})
 
 
 def snoozed(delay: float) -> Report:
@@ -52,13 +60,13 @@ def raised(error: BaseException) -> Report:
     error = decisive(error)
     if isinstance(error, Snooze):
         return snoozed(error.delay)
-    text = _describe(error.__cause__, str(error)) if isinstance(error, (Retry, Fatal)) else _describe(error)
+    text = describe(error.__cause__, str(error)) if isinstance(error, (Retry, Fatal)) else describe(error)
     text = text or f"the handler raised {type(error).__name__}"
     delay = round(error.after * 1000) if isinstance(error, Retry) and error.after is not None else None
     return Report("fail", {"error": printable(text), "retry": not isinstance(error, Fatal), "retry_in_ms": delay})
 
 
-def _describe(error: BaseException | None, message: str = "") -> str:
+def describe(error: BaseException | None, message: str = "") -> str:
     """Returns a headline, followed by as much of the end of the traceback as fits."""
     if error is None:
         return message[:MAX_ERROR_LEN]

@@ -8,11 +8,11 @@ from typing import Any, TypeVar
 
 import msgspec
 
+from ..answers import Fatal
 from ..errors import ApiError, ConnectionFailed, DatabaseLocked, JobqError, LeaseLost, TooLarge
 from ..http.backoff import delays
 from ..http.batcher import MAX_ITEM_BYTES, Batcher
 from ..http.transport import LARGE_BODY, Transport, json_as, no_content
-from ..outcomes import Fatal
 from .attempt import Attempt, CancelReason
 from .report import Report, raised
 
@@ -34,7 +34,7 @@ MAX_BROKEN_UPLOADS = 5
 LOCK_TIMEOUT = 5
 
 # The requests that end an attempt. They wait for the lock without a limit, because the handler has already ended.
-_OUTCOMES = ("complete", "fail", "snooze")
+_OUTCOMES = ("complete", "fail", "snooze", "step/abort")
 
 
 @dataclass
@@ -67,6 +67,8 @@ class Reporter:
     def __init__(self, transport: Transport) -> None:
         self._transport = transport
         self._completions = Batcher(self._complete_batch)
+        # The loop holds its tasks only weakly.
+        self._finishing: set[asyncio.Task[Any]] = set()
 
     async def renew(self, attempts: Sequence[Attempt], timeout: float) -> None:
         """Renews the leases, and cancels the attempts whose lease is over."""
@@ -125,6 +127,41 @@ class Reporter:
                 # Another attempt would repeat the work, and be refused in the same way.
                 await self.report(attempt, raised(Fatal(f"the result was refused: {error}")))
 
+    async def post_step(self, attempt: Attempt, action: str, body: bytes, parse: Callable[[bytes | None], T]) -> T:
+        """Like `post`, but raises `LeaseLost` if the attempt is over by the time of the response, or because of it."""
+        try:
+            if action == "finish":
+                answer = await self._finish_step(attempt, body, parse)
+            else:
+                _raise_if_cancelled(attempt)
+                answer = await self.post(attempt, f"step/{action}", body, parse)
+        except LeaseLost as error:
+            if error.code == "step_refused":
+                log.warning("%s was stopped: %s", attempt, error)
+            attempt.cancel("refused" if error.code == "step_refused" else "lost")
+            raise
+        _raise_if_cancelled(attempt)
+        return answer
+
+    async def _finish_step(self, attempt: Attempt, body: bytes, parse: Callable[[bytes | None], T]) -> T:
+        """The request outlives the timeout, because the daemon still accepts it after an outage of its database."""
+        request = asyncio.create_task(self.post(attempt, "step/finish", body, parse))
+        self._finishing.add(request)
+        request.add_done_callback(self._forget_finish)
+        is_over = asyncio.create_task(attempt.is_over.wait())
+        try:
+            await asyncio.wait([request, is_over], return_when=asyncio.FIRST_COMPLETED)
+        finally:
+            is_over.cancel()
+        _raise_if_cancelled(attempt)
+        return request.result()
+
+    def _forget_finish(self, request: asyncio.Task[Any]) -> None:
+        self._finishing.remove(request)
+        if not request.cancelled():
+            # Nobody asks for the error of a request that has outlived its handler.
+            request.exception()
+
     async def post(self, attempt: Attempt, action: str, body: bytes, parse: Callable[[bytes | None], T]) -> T:
         """Repeats a request about an attempt until the daemon responds or the lease is over."""
         path = f"/v1/work/{action}"
@@ -140,7 +177,8 @@ class Reporter:
             except DatabaseLocked:
                 raise
             except JobqError as error:
-                if not is_transient(error) or _is_over(attempt):
+                outlives_attempt = action == "step/finish" and attempt.cancel_reason == "timed_out"
+                if not is_transient(error) or (_is_over(attempt) and not outlives_attempt):
                     raise
                 broken_uploads += len(body) > LARGE_BODY and _is_broken_connection(error)
                 if broken_uploads == MAX_BROKEN_UPLOADS:
@@ -158,7 +196,7 @@ class Reporter:
         body = b'{"completions":[%s]}' % b",".join(item for item, _ in items)
         try:
             response = await self._transport.send("POST", "/v1/work/complete/batch", body, _parse_completed)
-            recorded = [error is None for _, error in zip(items, response.errors, strict=True)]
+            recorded = [_has_ended_attempt(error) for _, error in zip(items, response.errors, strict=True)]
         except (JobqError, ValueError):
             recorded = [False] * len(items)
         for (_, future), is_recorded in zip(items, recorded, strict=True):
@@ -166,9 +204,24 @@ class Reporter:
                 future.set_result(is_recorded)
 
 
+def _has_ended_attempt(error: dict[str, Any] | None) -> bool:
+    """If the daemon refuses a completion by the rules of workflows, it has ended the attempt itself."""
+    if error is None:
+        return True
+    if error.get("code") != "step_refused":
+        return False
+    log.warning("a job's result was refused: %s", error.get("detail"))
+    return True
+
+
 def _is_over(attempt: Attempt) -> bool:
-    """A stopping worker still holds the lease, and has to hand the job back."""
-    return attempt.cancel_reason not in (None, "stopping")
+    """A stopping worker still has to hand the job back, and an aborted attempt has to say so."""
+    return attempt.cancel_reason not in (None, "stopping") and not attempt.is_aborted
+
+
+def _raise_if_cancelled(attempt: Attempt) -> None:
+    if attempt.cancel_reason:
+        raise LeaseLost(409, {"code": "lease_lost", "detail": f"the attempt is over: {attempt.cancel_reason}"})
 
 
 def _is_broken_connection(error: JobqError) -> bool:

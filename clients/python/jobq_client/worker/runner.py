@@ -5,11 +5,11 @@ import contextvars
 import logging
 import threading
 from collections.abc import Callable, Mapping
-from concurrent.futures import Future, wait
+from concurrent.futures import Future
 from contextlib import suppress
 from typing import Any, TypeVar
 
-from ..outcomes import Fatal, Retry, Snooze
+from ..answers import Fatal, Retry, Snooze
 from ..threads import DaemonExecutor, LoopThread
 from .async_running import AsyncRunningJob
 from .attempt import Attempt, current_attempt
@@ -20,7 +20,7 @@ from .reporter import Reporter
 from .running import RunningJob
 
 T = TypeVar("T")
-J = TypeVar("J", bound=BaseRunningJob)
+J = TypeVar("J", RunningJob, AsyncRunningJob)
 
 log = logging.getLogger("jobq")
 
@@ -83,26 +83,17 @@ class Runner:
             job = self._enter(RunningJob, handler, attempt)
             report = job._end(handler.function(job), None)
         except BaseException as error:
-            wait(_on_failure(attempt, job, error))
-            wait(job._retry_failed_steps(error) if job else [])
-            report = job._end(None, error) if job else raised(error)
+            report = _failed(attempt, job, error)
         self._io.call(self._on_end, attempt, report)
 
     async def _run_in_task(self, handler: Handler, attempt: Attempt) -> Report:
         job = None
         try:
             job = self._enter(AsyncRunningJob, handler, attempt)
-            return job._end(await job._supervise(handler.function), None)
+            return job._end(await job._run(handler.function), None)
         except BaseException as error:
-            await _wait_for(_on_failure(attempt, job, error))
-            if job is None:
-                return raised(error)
-            await _wait_for(job._retry_failed_steps(error))
-            await job._finish_stored_steps(error)
-            return job._end(None, error)
+            return _failed(attempt, job, error)
         finally:
-            if job is not None:
-                job._activity.close()
             if attempt.cancel_reason:
                 await self._executor.wait_for_calls_of(attempt)
 
@@ -133,16 +124,8 @@ class Runner:
             loop.call_soon_threadsafe(function, *args)
 
 
-async def _wait_for(futures: list[Future[None]]) -> None:
-    if futures:
-        with suppress(asyncio.CancelledError):
-            await asyncio.wait([asyncio.wrap_future(future) for future in futures])
-
-
-def _on_failure(attempt: Attempt, job: BaseRunningJob | None, error: BaseException) -> list[Future[None]]:
-    """Logs the error, and returns the steps that must end before it is reported, or else a retry would repeat them."""
-    if attempt.cancel_reason:
-        return []
-    if not isinstance(decisive(error), (Retry, Fatal, Snooze)):
+def _failed(attempt: Attempt, job: BaseRunningJob | None, error: BaseException) -> Report:
+    is_unwinding = attempt.cancel_reason or (job is not None and job._workflow.error is not None)
+    if not is_unwinding and not isinstance(decisive(error), (Retry, Fatal, Snooze)):
         log.error("%s has failed", attempt, exc_info=(type(error), error, error.__traceback__))
-    return job._close_steps() if job else []
+    return raised(error) if job is None else job._end(None, error)

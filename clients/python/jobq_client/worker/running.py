@@ -5,41 +5,52 @@ from typing import Any
 
 from ..duration import Duration
 from ..job_type import P
-from ..outcomes import Suspended
+from ..threads import LoopThread
+from ..workflow.wait import FinishedJob, FirstWait, Wait
 from . import waits
+from .attempt import Attempt
 from .base_job import BaseRunningJob
-from .scheduler import Wait
-from .waits import FinishedJob, FirstWait
+from .daemon_host import DaemonHost
+from .reporter import Reporter
 
 
 class RunningJob(BaseRunningJob[P]):
-    """The argument of a handler that is defined with `def`. The type parameter is the type of `payload`."""
+    """The argument of a handler that is defined with `def`. The type parameter is the type of `payload`.
 
-    def step(self, name: str, work: Callable[[], object]) -> Any:
+    Only the handler's own thread may use steps and waits. A step's work may start other threads.
+    """
+
+    def __init__(self, attempt: Attempt, payload: P, reporter: Reporter, io: LoopThread) -> None:
+        super().__init__(attempt, payload, DaemonHost(attempt, reporter, io))
+
+    def step(self, name: str, work: Callable[[], object], *, tries: int | None = None) -> Any:
         """Runs `work` and stores its value, unless an earlier attempt has already done so.
 
         Returns the value encoded as JSON and parsed again, so it is the same in every attempt: a `Decimal` or a
         `datetime` comes back as a string. Jobs that `work` enqueues are added together with the value.
 
-        If `work` raises and the handler goes on to another step or wait, later attempts get the same exception without
-        running it. If the attempt ends with that exception, the next one runs `work` again.
+        If `work` raises, the step is tried again after the job type's backoff, until it raises `Fatal` or has used its
+        `tries`, by default the job's `max_attempts`. Only then does the step raise, and always `StepFailed`.
 
-        Raises `Fatal` if `work` isn't callable, if this attempt has already used `name`, or if the value can't be stored.
-        Raises `DatabaseLocked`, which fails the attempt, if a transaction keeps holding SQLite's write lock.
+        The job is dead if `work` isn't callable, if this attempt has already used `name`, or if the value can't be
+        stored. Raises `DatabaseLocked`, which fails the attempt, if a transaction keeps holding SQLite's write lock.
         """
-        self._declare_step(name, work)
-        is_nested = self._is_in_step()
-        with self._step_started(name):
-            begun = self._begin_step(name).result()
-            if begun.has_outcome():
-                return self._replay(name, begun, is_nested)
-            try:
-                with self._step_work(name, begun) as jobs:
-                    value = work()
-            except Exception as error:
-                self._fail_step(name, error, is_nested, is_ordered=False).result()
-                raise
-            return self._finish_step(name, value, jobs, is_ordered=False).result()
+        return self._workflow.step(name, work, once=False, tries=tries)
+
+    def step_once(self, name: str, work: Callable[[], object], *, tries: int = 1) -> Any:
+        """Like `step`, for effects that must not be repeated: the job is dead if an earlier try was interrupted.
+
+        Allow more `tries` only if `work` has had no effect when it raises. It can't contain other steps.
+        """
+        return self._workflow.step(name, work, once=True, tries=tries)
+
+    def patched(self, id: str) -> bool:
+        """Whether this job takes the new branch of a change to its workflow.
+
+        That is false if earlier attempts went past this place without the call, and true otherwise. Every call with the
+        same `id` in a job has the same answer.
+        """
+        return self._workflow.patched(id)
 
     def sleep(self, name: str, duration: Duration) -> None:
         """Waits for `duration`, counted from the first attempt that gets here, without using a slot or an attempt.
@@ -60,7 +71,7 @@ class RunningJob(BaseRunningJob[P]):
         """Waits like `sleep` until the jobs have finished, and returns their outcomes in the order of `ids`.
 
         Dead and cancelled jobs are returned too. Each job must have been enqueued by a finished step of this job, or
-        be a dependency whose type is listed in `read_results`. Any other id raises `Fatal`.
+        be a dependency whose type is listed in `read_results`. Any other id makes the job dead.
         """
         jobs: list[FinishedJob] = self.wait_for_first(waits.jobs(name, ids)).value
         return jobs
@@ -71,14 +82,4 @@ class RunningJob(BaseRunningJob[P]):
         Later attempts get the same one. The others keep running, and may be passed to a later call. Raises
         `SignalTimeout` if the first is a wait for a signal that has timed out.
         """
-        for wait in candidates:
-            self._declare_wait(wait.name)
-        response = self._start_wait(candidates).result()
-        if response is None or response.index is None:
-            raise Suspended(f"the attempt is over: {self.cancel_reason}")
-        for wait in candidates:
-            self._settle(wait.name)
-            self._losers.add(wait.name)
-        first = candidates[response.index]
-        self._losers.remove(first.name)
-        return FirstWait(first.name, waits.outcome(first, response))
+        return self._workflow.wait_for_first(list(candidates))

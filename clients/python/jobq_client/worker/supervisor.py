@@ -19,7 +19,7 @@ from . import watchdog
 from .attempt import Attempt, Claimed
 from .claimer import Claimer
 from .handler import Handler
-from .report import Report, snoozed
+from .report import Report, aborted, snoozed
 from .reporter import Reporter
 from .runner import Runner
 
@@ -121,7 +121,7 @@ class Supervisor:
                 self._start(job)
 
     def _start(self, job: Claimed) -> None:
-        attempt = Attempt(job, self._on_suspended)
+        attempt = Attempt(job, self._on_suspended, self._on_aborted)
         timer = asyncio.get_running_loop().call_later(job.timeout_ms / 1000, attempt.cancel, "timed_out")
         self._running[attempt] = timer
         if self._hang_limit(attempt) < self._watchdog_limit:
@@ -132,6 +132,10 @@ class Supervisor:
         if attempt in self._running:
             self._suspended.add(attempt)
             self._notify()
+
+    def _on_aborted(self, attempt: Attempt, error: str) -> None:
+        log.error("%s is dead: %s", attempt, error)
+        self._report(attempt, aborted(error))
 
     def _on_end(self, attempt: Attempt, report: Report) -> None:
         self._running.pop(attempt).cancel()

@@ -113,3 +113,8 @@ class HttpConnection(Connection):
             del active[self]
             while queued and len(exchanging) < MAX_OPEN:
                 next(iter(queued)).advance()
+
+
+def has_open_request() -> bool:
+    """Whether the host is sending a request, or receiving a response for which there is room."""
+    return any(connection.pollables() for connection in exchanging)

@@ -33,6 +33,11 @@ def explain(error: BaseException) -> str:
     return "\n".join([headline, *lines[::-1][:MAX_FRAMES]])
 
 
+def add_advice(error: BaseException) -> None:
+    if advice := advice_for(error):
+        error.add_note(advice)
+
+
 def advice_for(error: BaseException) -> str | None:
     """Returns the remedy for an error that comes from running in jobq, during a load or in an attempt."""
     modules = [frame.f_globals.get("__name__") for frame, _ in traceback.walk_tb(error.__traceback__)]

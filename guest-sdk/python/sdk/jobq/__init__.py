@@ -14,7 +14,8 @@ from .answers import Answer, Fatal, Retry, RetryAfter, Snooze
 from .context import Context
 from .follow_up import JobOptions, Refused
 from .http import HttpError, Request, Response, StatusError
-from .waits import FinishedJob, FirstWait, SignalTimeout
+from .workflow.failure import StepFailed
+from .workflow.wait import FinishedJob, FirstWait, SignalTimeout
 
 __all__ = [
     "Answer",
@@ -32,5 +33,6 @@ __all__ = [
     "SignalTimeout",
     "Snooze",
     "StatusError",
+    "StepFailed",
     "waits",
 ]

@@ -2,7 +2,7 @@
 
 import traceback
 
-from .failures import leaves_of
+from .workflow.groups import leaves_of
 
 # The maximum length of the text of an exception, in characters.
 MAX_TEXT = 4000
@@ -13,11 +13,11 @@ class Answer(Exception):
 
 
 class Retry(Answer):
-    """Fails the attempt. The job is retried after its type's backoff."""
+    """Fails the attempt or, inside a step, that try of the step. The next one follows the job type's backoff."""
 
 
 class RetryAfter(Answer):
-    """Fails the attempt. The job is retried after the given delay."""
+    """Like `Retry`, but the next attempt or try follows the given delay."""
 
     def __init__(self, message: str, *, seconds: float) -> None:
         super().__init__(message)
@@ -25,11 +25,11 @@ class RetryAfter(Answer):
 
 
 class Fatal(Answer):
-    """Fails the job without further attempts."""
+    """Fails the job without further attempts. Inside a step, fails that step without further tries."""
 
 
 class Snooze(Answer):
-    """Runs the job again after the given delay, without counting the attempt."""
+    """Runs the job or, inside a step, that step again after the given delay, without counting the attempt or try."""
 
     def __init__(self, *, seconds: float) -> None:
         super().__init__(f"snooze for {seconds} s")

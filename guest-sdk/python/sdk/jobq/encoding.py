@@ -4,9 +4,12 @@ import dataclasses
 import datetime
 import decimal
 import enum
+import inspect
 import json
 import uuid
 from typing import Any
+
+from .answers import Fatal
 
 
 def default(value: object) -> object:
@@ -50,3 +53,19 @@ def to_json(value: Any, what: str) -> str:
         raise TypeError(f"{what} isn't JSON: {error}{where}") from None
     # Lone surrogates, as in undecodable file names, can only be written as escapes.
     return text if text.isascii() else text.encode(errors="backslashreplace").decode()
+
+
+def step_value_to_json(step: str, value: object) -> str:
+    """Raises Fatal if the value can't be stored, because another try would repeat the step's effects for nothing."""
+    if inspect.isawaitable(value):
+        if inspect.iscoroutine(value):
+            value.close()
+        # A later attempt doesn't call the function, so it couldn't tell that the caller awaits the step.
+        raise Fatal(
+            f"step `{step}` returned something that must be awaited; pass an `async def` function that awaits it, "
+            "not a lambda, and await the step"
+        )
+    try:
+        return to_json(value, f"the value of step `{step}`")
+    except TypeError as error:
+        raise Fatal(str(error)) from None

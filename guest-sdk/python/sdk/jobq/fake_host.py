@@ -1,19 +1,20 @@
 """The steps, waits and follow-up jobs of one attempt in a test."""
 
+import asyncio
 import copy
 import json
+import threading
 from collections.abc import Callable
 from types import FrameType
-from typing import Any, NoReturn
+from typing import Any
 
-from . import steps
-from .answers import Snooze
-from .failures import StepFailure
-from .fake_steps import FakeSteps
+from .answers import Answer, Fatal, Retry, Snooze, answer_to
+from .encoding import step_value_to_json
+from .fake_steps import FakeSteps, Record
 from .follow_up import FollowUp, Refused
-from .scheduler import First, Wait
-from .timer_names import is_timer_name
-from .waits import FinishedJob
+from .workflow.failure import Failure, failure_of
+from .workflow.step import Outcome, Step, Try, name_of
+from .workflow.wait import FinishedJob, NotOver, Over, Wait
 
 # The limits of the host.
 MAX_NAME = 128
@@ -23,148 +24,209 @@ MAX_STEPS = 1000
 # The snooze of a wait that has no deadline, in seconds.
 INDEFINITELY = 366 * 86_400
 
-# How long a busy handler waits before it asks about its waits again.
-POLL_MS = 250
+# How long a handler with a running step waits before it asks about its waits again.
+POLL_MS = 10
 
 
 class Crash(BaseException):
     """A crash simulated by FakeSteps. `except Exception` doesn't catch it."""
 
 
-class Asleep(BaseException):
-    """A sleep or a wait has ended the attempt. `FakeContext.run` raises `Snooze`, even if the handler catches this."""
+class Ended(BaseException):
+    """The host has ended the attempt. `FakeContext.run` raises `answer`, even if the handler catches this."""
+
+    def __init__(self, answer: Answer) -> None:
+        super().__init__(f"{answer}; call the handler with FakeContext.run to get this as {type(answer).__name__}")
+        self.answer = answer
 
 
 class FakeHost:
-    def __init__(self, store: FakeSteps, now: Callable[[], float]) -> None:
+    """Implements `jobq.workflow.host.Host`."""
+
+    def __init__(self, store: FakeSteps, max_attempts: int, now: Callable[[], float]) -> None:
         """`now` returns seconds since the Unix epoch."""
-        self.store = store
-        self._now = now
-        self.snooze: Snooze | None = None
+        self.ended: Ended | None = None
         self.enqueued: dict[str, FollowUp] = {}
         self.committed: list[str] = []
         # The job ids of each step that has begun and not ended. Those of None were enqueued outside steps.
         self.uncommitted: dict[str | None, list[str]] = {None: []}
-        # The failures of this attempt that the handler hasn't moved past.
-        self._uncaught: list[StepFailure] = []
+        self._store = store
+        self._max_attempts = max_attempts
+        self._now = now
+        self._thread = threading.get_ident()
+        self._reached: set[str] = set()
+        # The steps with nested steps that have failed. The host tries them again only in a later attempt.
+        self._postponed: set[str] = set()
 
-    def check_awake(self) -> None:
-        if self.snooze is not None:
-            raise Asleep(f"{self.snooze}; call the handler with FakeContext.run to get this as Snooze")
+    def raise_if_ended(self) -> None:
+        if self.ended is not None:
+            raise self.ended
 
     def enqueue(self, step: str | None, job: FollowUp) -> str:
-        self.check_awake()
+        self.raise_if_ended()
         if step not in self.uncommitted:
             raise Refused(f"step `{step}` isn't open")
-        id = self.store._new_job_id()
+        id = self._store._new_job_id()
         self.uncommitted[step].append(id)
         self.enqueued[id] = job
         return id
 
-    def start(self, name: str) -> steps.Started:
-        self._check_name(name)
-        store = self.store
-        if name in store.values:
-            return steps.Started(value=json.dumps(store.values[name]).encode())
-        if self._is_caught(name):
-            return steps.Started(failure=store._failures[name])
-        interrupted = store._interrupted.get(name, 0)
-        store._interrupted[name] = interrupted + 1
-        self.uncommitted[name] = []
-        self._catch_failures(name)
-        return steps.Started(interrupted=interrupted)
+    def check_history(self, parent: str | None) -> None:
+        """Fails the attempt unless it has reached everything that is recorded directly inside `parent`."""
+        if name := self._unreached(parent):
+            raise self._end(Retry(f"the replay has left its history: it didn't reach `{name}`"))
 
-    def end(self, name: str, outcome: bytes | StepFailure, is_ordered: bool) -> None:
-        self.check_awake()
-        if isinstance(outcome, bytes) and len(outcome) > MAX_VALUE:
-            raise steps.too_large(name, MAX_VALUE)
-        store = self.store
-        if store.crash_in == name:
-            store.crash_in = None
-            raise Crash(f"before step `{name}` was stored")
-        children = self.uncommitted.pop(name, [])
-        if isinstance(outcome, bytes):
-            store.values[name] = json.loads(outcome)
-            store._interrupted.pop(name, None)
-            self.committed += children
-            store._readable.update(children)
+    async def history(self) -> list[str]:
+        return list(self._store._history)
+
+    async def begin(self, step: Step) -> Try | Outcome | None:
+        self._check_name(step.name)
+        if step.parent is not None and step.parent.step.once:
+            raise self._refuse(step.name, "a step that runs only once can't contain steps")
+        if step.name in self._store.values:
+            return Outcome(json.dumps(self._store.values[step.name]))
+        record = self._store._records.get(step.name) or Record(name_of(step.parent))
+        if record.failure is not None:
+            return Outcome(record.failure)
+        self.check_history(name_of(step.parent))
+        if record.deadline > self._now():
+            return None
+        if step.once and record.is_open:
+            raise self.abort(f"step `{step.name}` was interrupted in an earlier attempt, and must not be repeated")
+        self._store._records[step.name] = record
+        self.uncommitted[step.name] = []
+        record.is_open = True
+        record.tries += 1
+        return Try(step, earlier=record.tries - 1)
+
+    async def finish(self, run: Try, value: str) -> None:
+        name = run.step.name
+        if len(value.encode()) > MAX_VALUE:
+            raise self._refuse(name, f"it would store more than {MAX_VALUE} bytes")
+        self._crash_before(name)
+        children = self.uncommitted.pop(name)
+        self.committed += children
+        self._store._readable.update(children)
+        self._store.values[name] = json.loads(value)
+        self._settle(name)
+
+    async def fail(self, run: Try, error: BaseException) -> Failure | None:
+        name = run.step.name
+        self._crash_before(name)
+        del self.uncommitted[name]
+        answer = answer_to(error)
+        record = self._store._records[name]
+        record.is_open = False
+        if isinstance(answer, Snooze):
+            record.tries -= 1
         else:
-            store._failures[name] = outcome
-            self._uncaught.append(outcome)
-        store._history = [other for other in store._history if other != name] + ([name] if is_ordered else [])
-        if store.crash_after == name:
-            store.crash_after = None
-            raise Crash(f"after step `{name}` was stored")
+            record.failed_tries += 1
+        if isinstance(answer, Fatal) or record.failed_tries >= (run.step.tries or self._max_attempts):
+            record.failure = failure_of(error)
+            self._settle(name)
+            return record.failure
+        record.deadline = self._now() + getattr(answer, "seconds", 0)
+        if run.has_nested_steps:
+            self._postponed.add(name)
+        return None
 
-    def retry(self, name: str) -> None:
-        self.store._failures.pop(name, None)
+    async def wait_for_first(self, waits: list[Wait]) -> Over:
+        answer = await self.poll_waits(waits)
+        if isinstance(answer, Over):
+            return answer
+        deadline = min(self._store._records[wait.name].deadline for wait in waits)
+        raise self._end(Snooze(seconds=min(deadline - self._now(), INDEFINITELY)))
 
-    def forget(self, name: str) -> None:
-        self.check_awake()
-        self.store._forget(name)
-
-    def history(self) -> list[str]:
-        return [name for name in self.store._history if name in self.store.values or self._is_caught(name)]
-
-    def first(self, waits: list[Wait], suspends: bool) -> First:
+    async def poll_waits(self, waits: list[Wait]) -> Over | NotOver:
         """Of the waits that are over, a stored one comes first, then signals and jobs in order, and then deadlines."""
-        store = self.store
-        if not waits:
-            raise steps.invalid("", "there is nothing to wait for")
+        store = self._store
         for wait in waits:
             self._check_name(wait.name)
-            store._check(wait)
+            if refusal := store._refusal(wait):
+                raise self._refuse(wait.name, refusal)
         if stored := [wait for wait in waits if wait.name in store.values]:
-            turns = {name: turn for turn, name in enumerate(store._history)}
-            return self._reply(waits, min(stored, key=lambda wait: turns.get(wait.name, -1)))
+            return self._reply(waits, min(stored, key=lambda wait: store._history.index(wait.name)))
 
-        if new := next((wait for wait in waits if wait.name not in store._deadlines), None):
-            self._catch_failures(new.name)
-        now = self._now()
-        earliest = min(waits, key=lambda wait: store._deadline(wait, now))
-        deadline = store._deadline(earliest, now)
+        self.check_history(parent=None)
+        deadlines = {wait.name: store._deadline(wait, self._now()) for wait in waits}
         for wait in waits:
             if (value := store._event(wait)) is not None:
-                return self._finish(waits, wait, value)
-        if deadline <= now:
-            return self._finish(waits, earliest, "timed_out" if earliest.for_ms is None else round(deadline * 1000))
-        # The test's clock stands still, so a timer would never expire during the attempt.
-        if suspends or any(is_timer_name(wait.name) for wait in waits):
-            self._suspend(waits[0].name, min(deadline - now, INDEFINITELY))
-        return First(poll_in_ms=POLL_MS)
+                return self._finish_wait(waits, wait, value)
+        due = [wait for wait in waits if deadlines[wait.name] <= self._now() and wait.name not in self._postponed]
+        if not due:
+            return NotOver(POLL_MS)
+        earliest = min(due, key=lambda wait: deadlines[wait.name])
+        if earliest.backoff:
+            return Over(waits.index(earliest))
+        value = "timed_out" if earliest.is_for_signal() else round(deadlines[earliest.name] * 1000)
+        return self._finish_wait(waits, earliest, value)
+
+    async def patched(self, id: str, parent: Try | None) -> bool:
+        if self._unreached(name_of(parent)) is None:
+            self._store._patches.add(id)
+        return id in self._store._patches
+
+    def reach(self, name: str) -> None:
+        self._reached.add(name)
+
+    def abort(self, message: str) -> BaseException:
+        return self._end(Fatal(message))
+
+    def encode(self, step: str, value: object) -> str:
+        return step_value_to_json(step, value)
+
+    def raise_unnoticed(self, run: Try) -> None:
+        """Only the engine and workers watch for work that a step leaves behind."""
+
+    def leftover_tasks(self) -> list[asyncio.Future[Any]]:
+        return []
 
     def is_library(self, frame: FrameType) -> bool:
-        return "site-packages" in frame.f_code.co_filename and frame.f_globals.get("__package__") != __package__
+        return "site-packages" in frame.f_code.co_filename
 
-    def _suspend(self, name: str, seconds: float) -> NoReturn:
-        self._catch_failures(name)
-        self.snooze = Snooze(seconds=seconds)
-        raise Asleep(f"{self.snooze}; call the handler with FakeContext.run to get this as Snooze")
+    def is_handler_thread(self) -> bool:
+        return threading.get_ident() == self._thread
 
-    def _finish(self, waits: list[Wait], wait: Wait, value: Any) -> First:
-        self.end(wait.name, json.dumps(value).encode(), True)
+    def _end(self, answer: Answer) -> Ended:
+        if self.ended is None:
+            self.ended = Ended(answer)
+        return self.ended
+
+    def _refuse(self, name: str, why: str) -> BaseException:
+        return self.abort(f"step `{name}` was refused: {why}")
+
+    def _unreached(self, parent: str | None) -> str | None:
+        records = self._store._records.items()
+        return next((name for name, record in records if record.parent == parent and name not in self._reached), None)
+
+    def _crash_before(self, name: str) -> None:
+        if self._store.crash_in == name:
+            self._store.crash_in = None
+            raise Crash(f"before step `{name}` was stored")
+
+    def _settle(self, name: str) -> None:
+        self._store._history.append(name)
+        if self._store.crash_after == name:
+            self._store.crash_after = None
+            raise Crash(f"after step `{name}` was stored")
+
+    def _finish_wait(self, waits: list[Wait], wait: Wait, value: Any) -> Over:
+        self._crash_before(wait.name)
+        self._store.values[wait.name] = copy.deepcopy(value)
+        self._settle(wait.name)
         return self._reply(waits, wait)
 
-    def _reply(self, waits: list[Wait], wait: Wait) -> First:
-        match self.store.values[wait.name]:
+    def _reply(self, waits: list[Wait], wait: Wait) -> Over:
+        match self._store.values[wait.name]:
             case {"signal": value}:
-                return First(waits.index(wait), json.dumps(value))
+                return Over(waits.index(wait), signal=json.dumps(value))
             case {"jobs": jobs}:
-                return First(waits.index(wait), [FinishedJob(**copy.deepcopy(job)) for job in jobs])
+                return Over(waits.index(wait), jobs=[FinishedJob(**copy.deepcopy(job)) for job in jobs])
             case _:
-                return First(waits.index(wait))
-
-    def _is_caught(self, name: str) -> bool:
-        return name in self.store._failures and self.store._failures[name].caught_by is not None
-
-    def _catch_failures(self, caught_by: str) -> None:
-        for failure in self._uncaught:
-            failure.caught_by = caught_by
-        self._uncaught.clear()
+                return Over(waits.index(wait))
 
     def _check_name(self, name: str) -> None:
-        self.check_awake()
         if not 0 < len(name.encode()) <= MAX_NAME:
-            raise steps.invalid(name, f"a name must be 1 to {MAX_NAME} bytes")
-        if len(self.store._names() | {name}) > MAX_STEPS:
-            raise steps.too_many(name, MAX_STEPS)
+            raise self._refuse(name, f"a name must be 1 to {MAX_NAME} bytes")
+        if name not in self._store._records and len(self._store._records) >= MAX_STEPS:
+            raise self._refuse(name, f"a job has at most {MAX_STEPS} steps")

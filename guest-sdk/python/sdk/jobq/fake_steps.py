@@ -2,16 +2,29 @@
 
 import json
 import math
+from dataclasses import dataclass
 from typing import Any
 
-from . import steps
 from .encoding import to_json
-from .failures import StepFailure
-from .scheduler import Wait
-from .waits import FinalStatus
+from .workflow.failure import Failure
+from .workflow.wait import FinalStatus, Wait
 
 # The limit of the host.
 MAX_AWAITED = 10_000
+
+
+@dataclass
+class Record:
+    """A step or a wait that an attempt has begun."""
+
+    parent: str | None
+    # The tries that have begun and weren't snoozed, and those of them that have failed.
+    tries: int = 0
+    failed_tries: int = 0
+    is_open: bool = False
+    failure: Failure | None = None
+    # When the wait ends, or the next try is due, in seconds since the Unix epoch.
+    deadline: float = -math.inf
 
 
 class FakeSteps:
@@ -26,12 +39,10 @@ class FakeSteps:
         self.values: dict[str, Any] = {}
         self.crash_in = crash_in
         self.crash_after = crash_after
-        self._interrupted: dict[str, int] = {}
-        self._failures: dict[str, StepFailure] = {}
-        # The names of the ordered outcomes, in order.
+        self._records: dict[str, Record] = {}
+        # The names of the outcomes, in order.
         self._history: list[str] = []
-        # The deadline of each wait, in seconds since the Unix epoch.
-        self._deadlines: dict[str, float] = {}
+        self._patches: set[str] = set()
         self._signals: dict[str, Any] = {}
         self._timed_out: set[str] = set()
         # The ids of all enqueued jobs, and of those that the job may wait for.
@@ -68,34 +79,35 @@ class FakeSteps:
         self._job_ids.append(f"follow-up {len(self._job_ids) + 1}")
         return self._job_ids[-1]
 
-    def _check(self, wait: Wait) -> None:
-        """Raises if the host would refuse the wait."""
+    def _refusal(self, wait: Wait) -> str | None:
+        """Returns why the host would refuse the wait."""
         if wait.name not in self.values:
-            if refusal := self._refusal(wait.ids or []):
-                raise steps.invalid(wait.name, refusal)
-            return
+            return self._refusal_of_jobs(wait.ids or [])
         match self.values[wait.name]:
             case int() if wait.for_ms is not None:
-                return
-            case "timed_out" | {"signal": _} if wait.for_ms is None and wait.ids is None:
-                return
+                return None
+            case "timed_out" | {"signal": _} if wait.is_for_signal():
+                return None
             case {"jobs": list(jobs)} if [job["id"] for job in jobs] == wait.ids:
-                return
-        raise steps.invalid(wait.name, "an earlier attempt used this name for other jobs, or for another kind of step")
+                return None
+        return "an earlier attempt used this name for other jobs, or for another kind of step"
 
     def _deadline(self, wait: Wait, now: float) -> float:
-        duration_ms = wait.timeout_ms if wait.for_ms is None else wait.for_ms
-        return self._deadlines.setdefault(wait.name, math.inf if duration_ms is None else now + duration_ms / 1000)
+        if wait.name not in self._records:
+            duration_ms = wait.timeout_ms if wait.for_ms is None else wait.for_ms
+            deadline = math.inf if duration_ms is None else now + duration_ms / 1000
+            self._records[wait.name] = Record(parent=None, deadline=deadline)
+        return self._records[wait.name].deadline
 
     def _event(self, wait: Wait) -> Any:
         """The step value of a wait that the test has ended, or None."""
         if wait.ids is not None:
             return {"jobs": [self._outcomes[id] for id in wait.ids]} if self._outcomes.keys() >= set(wait.ids) else None
-        if wait.for_ms is None and wait.name in self._signals:
+        if wait.is_for_signal() and wait.name in self._signals:
             return {"signal": self._signals[wait.name]}
         return "timed_out" if wait.timeout_ms is not None and wait.name in self._timed_out else None
 
-    def _refusal(self, ids: list[str]) -> str | None:
+    def _refusal_of_jobs(self, ids: list[str]) -> str | None:
         if len(ids) > MAX_AWAITED:
             return f"a job can wait for at most {MAX_AWAITED} jobs at once, not {len(ids)}"
         for id in ids:
@@ -105,10 +117,3 @@ class FakeSteps:
                 return f"job {id} isn't committed yet; enqueue it inside a step, and wait after that step has finished"
             return f"job {id} is neither a child of this job nor a parent whose result it may read"
         return None
-
-    def _names(self) -> set[str]:
-        return {*self.values, *self._interrupted, *self._deadlines}
-
-    def _forget(self, name: str) -> None:
-        for by_name in (self.values, self._interrupted, self._failures, self._deadlines):
-            by_name.pop(name, None)

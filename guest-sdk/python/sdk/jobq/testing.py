@@ -8,22 +8,22 @@ import pathlib
 import socket
 import urllib.error
 import urllib.request
-from collections.abc import Awaitable, Callable, Iterable
+from collections.abc import Callable, Iterable
 from datetime import datetime, timezone
 from typing import Any
 from unittest import mock
 
 from . import http
-from .activity import watch_loop
 from .context import Context
 from .encoding import to_json
-from .fake_host import Asleep as Asleep
 from .fake_host import Crash as Crash
+from .fake_host import Ended as Ended
 from .fake_host import FakeHost
 from .fake_steps import FakeSteps
 from .follow_up import FollowUp
 from .http import Request, Response
 from .signature import takes_context
+from .workflow.loop_watch import watch_loop
 
 NOON = datetime(2026, 1, 1, 12, tzinfo=timezone.utc)
 
@@ -36,6 +36,9 @@ class FakeContext(Context):
 
     `http` supplies responses for `ctx.http`: `replay("requests.json")`, a list of responses, or a function. It doesn't
     intercept libraries such as requests and httpx. Within `run`, their connections fail unless `network` is true.
+
+    Steps follow the host's rules, but the backoff is zero: a step that raises is tried again at once, unless it raises
+    `RetryAfter` or `Snooze`.
     """
 
     def __init__(
@@ -58,7 +61,7 @@ class FakeContext(Context):
         network: bool = False,
     ) -> None:
         self.steps = steps or FakeSteps()
-        self._host = FakeHost(self.steps, lambda: self.now.timestamp())
+        self._host = FakeHost(self.steps, max_attempts, lambda: self.now.timestamp())
         super().__init__(job_id, job_type, attempt, max_attempts, self._host)
         self.remaining = remaining
         self.cancelled = cancelled
@@ -73,41 +76,44 @@ class FakeContext(Context):
         self._may_connect = network
 
     def run(self, handle: Callable[[Any, Context], Any] | Callable[[Any], Any], payload: Any) -> Any:
-        """Calls a handler, which may be async, and returns its result. Raises Snooze if it has to sleep or wait."""
+        """Calls a handler, which may be async, and returns its result.
+
+        Raises Snooze if it has to sleep or wait, Retry if it has left its history, and Fatal if it breaks another rule.
+        """
         arguments = (payload, self) if takes_context(handle) else (payload,)
         try:
-            with mock.patch.object(socket.socket, "connect", self._guard(socket.socket.connect)):
-                with self._workflow.activity.watching():
-                    result = handle(*arguments)
-                    result = asyncio.run(self._run_async(result)) if inspect.iscoroutine(result) else result
-            self._workflow.check_settled()
-        except BaseException as error:
-            if self._host.snooze is None:
-                if (final := self._workflow.fail(error)) is not error:
-                    raise final from error
+            with (
+                mock.patch.object(socket.socket, "connect", self._guard(socket.socket.connect)),
+                mock.patch.object(asyncio.BaseEventLoop, "__init__", _prepare_loop),
+            ):
+                return self._call(handle, arguments)
+        except BaseException:
+            error = self._workflow.error or self._host.ended
+            if error is None:
                 raise
-        if self._host.snooze is not None:
-            raise self._host.snooze
-        return result
+        raise error.answer if isinstance(error, Ended) else error
 
-    async def _run_async(self, handling: Awaitable[Any]) -> Any:
-        loop = asyncio.get_running_loop()
-        watch_loop(loop)
-        loop.set_exception_handler(_report_unless_asleep)
-        result = await self._workflow.supervise(handling)
-        await self._workflow.drain()
+    def _call(self, handle: Callable[..., Any], arguments: tuple[Any, ...]) -> Any:
+        with self._workflow.watching():
+            result = handle(*arguments)
+        if inspect.iscoroutine(result):
+            handling = result
+            result = asyncio.run(self._workflow.run(lambda: handling))
+        else:
+            self._workflow.check_return()
+        self._host.check_history(parent=None)
         return result
 
     @property
     def follow_ups(self) -> list[FollowUp]:
-        """The jobs of finished steps and, unless the attempt had to sleep or wait, those enqueued outside steps."""
+        """The jobs of finished steps and, unless the host has ended the attempt, those enqueued outside steps."""
         return [self._host.enqueued[id] for id in self.follow_up_ids]
 
     @property
     def follow_up_ids(self) -> list[str]:
         """The ids of `follow_ups`, in the same order."""
         host = self._host
-        kept = host.committed if host.snooze else host.committed + host.uncommitted[None]
+        kept = host.committed if host.ended else host.committed + host.uncommitted[None]
         return [id for id in host.enqueued if id in kept]
 
     @property
@@ -141,7 +147,7 @@ class FakeContext(Context):
         return self.cancelled
 
     def progress(self, percent: float, message: str = "") -> None:
-        self._host.check_awake()
+        self._host.raise_if_ended()
         self.shown.append((percent, message))
 
     def _guard(self, connect: Callable[[socket.socket, Any], None]) -> Callable[[socket.socket, Any], None]:
@@ -162,7 +168,7 @@ class FakeContext(Context):
         return self._host.enqueue(step, job)
 
     def _send(self, request: Request) -> Response:
-        self._host.check_awake()
+        self._host.raise_if_ended()
         self.requests.append(request)
         # Recording sends real requests.
         with mock.patch.object(self, "_may_connect", True):
@@ -262,7 +268,14 @@ def _really_send(request: Request) -> Response:
         return Response(answer.status, answer.headers.items(), answer.read(), answer.url)
 
 
-def _report_unless_asleep(loop: asyncio.AbstractEventLoop, context: dict[str, Any]) -> None:
-    """A suspension ends all waiting tasks, and the handler doesn't await them all."""
-    if not isinstance(context.get("exception"), Asleep):
+def _prepare_loop(loop: asyncio.BaseEventLoop, initialize: Any = asyncio.BaseEventLoop.__init__) -> None:
+    """Like the engine, watches every event loop from the start, including one that a handler runs itself."""
+    initialize(loop)
+    watch_loop(loop)
+    loop.set_exception_handler(_report_unless_ended)
+
+
+def _report_unless_ended(loop: asyncio.AbstractEventLoop, context: dict[str, Any]) -> None:
+    """The end of an attempt unwinds all waiting tasks, and the handler doesn't await them all."""
+    if not isinstance(context.get("exception"), Ended):
         loop.default_exception_handler(context)

@@ -1,0 +1,67 @@
+"""Makes an event loop report to the activity of the calling code, because asyncio doesn't say what belongs to whom."""
+
+from collections.abc import Callable
+from contextvars import Context
+from typing import Any
+
+from .activity import Activity, Timer, current_activity
+from .start_order import start_in_order
+from .step import current_try
+
+
+def watch_loop(loop: Any) -> None:
+    if "call_soon" in vars(loop):
+        return
+    loop.call_soon = _reporting_callbacks(loop.call_soon)
+    loop.call_at = _reporting_timers(loop, loop.call_at)
+    loop.call_later = _reporting_timers(loop, loop.call_later)
+    loop.run_in_executor = _reporting_calls(loop.run_in_executor)
+    start_in_order()
+
+
+def _reporting_callbacks(call_soon: Callable[..., Any]) -> Callable[..., Any]:
+    def report(callback: Callable[..., object], *args: Any, context: Context | None = None) -> Any:
+        activity = current_activity.get() if context is None else context.get(current_activity)
+        if activity is None:
+            return call_soon(callback, *args, context=context)
+        run = current_try.get() if context is None else context.get(current_try)
+        if run is None and activity.is_open:
+            activity.note_scheduled()
+            callback = activity.watch_callback(callback)
+        elif run is not None and run.is_running and run.has_nested_steps:
+            # A step reacts to the outcomes of its nested steps as the handler does to its own.
+            activity.note_scheduled()
+        return call_soon(callback, *args, context=context)
+
+    return report
+
+
+def _reporting_timers(loop: Any, schedule: Callable[..., Any]) -> Callable[..., Any]:
+    def report(time: float, callback: Callable[..., object], *args: Any, **options: Any) -> Any:
+        activity = _reacting_activity()
+        # A loop implements one of `call_at` and `call_later` with the other.
+        if activity is None or isinstance(getattr(callback, "__self__", None), Timer):
+            return schedule(time, callback, *args, **options)
+        timer = activity.add_timer(loop, callback)
+        timer.handle = schedule(time, timer.fire, *args, **options)
+        return timer.handle
+
+    return report
+
+
+def _reporting_calls(run_in_executor: Callable[..., Any]) -> Callable[..., Any]:
+    def report(*args: Any, **options: Any) -> Any:
+        future = run_in_executor(*args, **options)
+        if activity := _reacting_activity():
+            activity.add_call(future)
+        return future
+
+    return report
+
+
+def _reacting_activity() -> Activity | None:
+    """Returns the activity if the calling code is the handler's own, and outside its steps."""
+    activity = current_activity.get()
+    if activity is not None and activity.is_open and activity.is_reacting and current_try.get() is None:
+        return activity
+    return None
