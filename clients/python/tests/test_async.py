@@ -21,10 +21,10 @@ class AsyncTest(DaemonTest):
 
     def test_a_handler_that_never_awaits_a_wait_does_not_complete(self) -> None:
         async def handler(job: AsyncRunningJob) -> None:
-            job.sleep("nap", "1d").close()
+            job.sleep("nap", "1d")  # type: ignore[unused-coroutine]
 
         self.start(handler)
-        self.assertIn("before step `nap` had finished", self.ended(self.client.enqueue("work").id).error or "")
+        self.assertIn("`nap` isn't awaited", self.ended(self.client.enqueue("work").id).error or "")
 
     def test_concurrent_steps_run_once_and_keep_their_own_follow_ups(self) -> None:
         ran = []
@@ -36,15 +36,12 @@ class AsyncTest(DaemonTest):
                 ran.append(name)
                 both.set() if len(ran) > 1 else await both.wait()
                 job.enqueue("other", tags={name: job.id})
-                if name == "fails" and job.attempt == 1:
+                if name == "fails" and job.interrupted == 0:
                     raise Retry(after=0)
                 return Decimal("1.10")
 
             steps = job.step("passes", lambda: work("passes")), job.step("fails", lambda: work("fails"))
-            values = await asyncio.gather(*steps, return_exceptions=True)
-            if isinstance(values[1], Retry):
-                raise values[1]
-            return values
+            return await asyncio.gather(*steps)
 
         self.start(handler)
         job = self.ended(self.client.enqueue("work").id)
@@ -53,12 +50,12 @@ class AsyncTest(DaemonTest):
 
     def test_a_step_that_is_not_awaited_fails_the_job(self) -> None:
         async def handler(job: AsyncRunningJob) -> None:
-            job.step("forgotten", lambda: None).close()
+            job.step("forgotten", lambda: None)  # type: ignore[unused-coroutine]
 
         self.start(handler)
         job = self.ended(self.client.enqueue("work").id)
         self.assertEqual(job.status, "dead")
-        self.assertIn("before step `forgotten` had finished", job.error or "")
+        self.assertIn("step `forgotten` didn't run", job.error or "")
 
     def test_a_step_that_fails_unnoticed_in_a_task_fails_the_attempt(self) -> None:
         async def handler(job: AsyncRunningJob) -> None:
@@ -89,16 +86,13 @@ class AsyncTest(DaemonTest):
     def test_a_step_is_not_stored_if_its_task_has_failed_unnoticed(self) -> None:
         async def handler(job: AsyncRunningJob) -> int:
             async def work() -> int:
-                await asyncio.wait([asyncio.create_task(asyncio.to_thread(lambda: 1 / (job.attempt - 1)))])
-                return job.attempt
+                await asyncio.wait([asyncio.create_task(asyncio.to_thread(lambda: 1 / job.interrupted))])
+                return job.interrupted
 
-            try:
-                return int(await job.step("divide", work))
-            except ZeroDivisionError as error:
-                raise Retry(after=0) from error
+            return int(await job.step("divide", work))
 
         self.start(handler)
-        self.assertEqual(self.ended(self.client.enqueue("work", max_attempts=2).id).result, 2)
+        self.assertEqual(self.ended(self.client.enqueue("work", max_attempts=2).id).result, 1)
 
     def test_a_step_that_has_lost_a_race_can_still_retrieve_an_exception(self) -> None:
         async def handler(job: AsyncRunningJob) -> None:

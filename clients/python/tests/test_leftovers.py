@@ -1,7 +1,6 @@
 """Tasks that an async handler or one of its steps starts and doesn't await."""
 
 import asyncio
-import contextvars
 from collections.abc import Awaitable, Callable
 from typing import Any
 from unittest import mock
@@ -48,29 +47,22 @@ class LeftoverTest(DaemonTest):
         for text in texts:
             self.assertIn(text, job.error or "")
 
-    def test_a_job_completes_after_its_tasks_and_theirs(self) -> None:
+    def test_a_job_does_not_wait_for_the_tasks_and_timers_of_its_handler(self) -> None:
         async def handler(job: AsyncRunningJob) -> None:
-            async def work(depth: int) -> None:
-                await slow_call()
-                job.enqueue("other", tags={"from": job.id})
-                if depth > 0:
-                    asyncio.create_task(work(depth - 1))
+            await leave_task(job, asyncio.Event().wait)
+            asyncio.create_task(asyncio.sleep(3600))
 
-            asyncio.create_task(work(1))
+        self.assertEqual(self.outcome(handler, max_attempts=1).status, "completed")
 
-        self.assertEqual(len(self.tagged(f"from={self.outcome(handler).id}")), 2)
-
-    def test_work_that_fails_after_the_handler_has_returned_fails_the_attempt(self) -> None:
-        starters: dict[str, Callable[[], object]] = {
+    def test_work_that_has_failed_unnoticed_fails_the_attempt(self) -> None:
+        starters: dict[str, Callable[[], asyncio.Future[Any]]] = {
             "task": lambda: asyncio.create_task(fail_later()),
             "gather": lambda: asyncio.gather(asyncio.gather(fail_later())),
             "shield": lambda: asyncio.shield(fail_later()),
-            "thread": lambda: asyncio.get_running_loop().run_in_executor(None, lambda: asyncio.run(fail_later())),
-            "callback": lambda: asyncio.get_running_loop().call_soon(asyncio.create_task, fail_later()),
         }
 
         async def handler(job: AsyncRunningJob) -> None:
-            starters[job.payload]()
+            await asyncio.wait([starters[job.payload]()])
 
         self.start(handler)
         for name in starters:
@@ -80,37 +72,11 @@ class LeftoverTest(DaemonTest):
 
     def test_caught_and_cancelled_work_is_no_failure(self) -> None:
         async def handler(job: AsyncRunningJob) -> None:
-            async def catch() -> None:
-                await asyncio.gather(asyncio.shield(fail_later()), asyncio.gather(fail_later()), return_exceptions=True)
-
-            asyncio.create_task(catch())
             asyncio.create_task(asyncio.sleep(3600)).cancel()
             asyncio.gather(asyncio.sleep(3600)).cancel()
+            await asyncio.gather(asyncio.shield(fail_later()), asyncio.gather(fail_later()), return_exceptions=True)
 
         self.assertEqual(self.outcome(handler, max_attempts=1).status, "completed")
-
-    def test_an_endless_task_is_named_before_the_timeout(self) -> None:
-        async def handler(job: AsyncRunningJob) -> None:
-            asyncio.create_task(asyncio.Event().wait())
-
-        job = self.outcome(handler, timeout="5s", max_attempts=1)
-        self.assert_dead_at_once(job, "`Event.wait`", "contextvars.Context()")
-
-    def test_a_task_with_an_empty_context_may_outlive_the_job(self) -> None:
-        async def handler(job: AsyncRunningJob) -> None:
-            contextvars.Context().run(asyncio.create_task, asyncio.sleep(3600))
-
-        self.assertEqual(self.outcome(handler, timeout="5s", max_attempts=1).status, "completed")
-
-    def test_a_forgotten_task_cannot_skip_a_wait(self) -> None:
-        async def handler(job: AsyncRunningJob) -> None:
-            async def remind() -> None:
-                await slow_call()
-                await job.sleep("nap", "1d")
-
-            asyncio.create_task(remind())
-
-        self.assert_dead_at_once(self.outcome(handler), "`nap`")
 
     def test_a_stored_steps_failure_is_fatal_however_the_attempt_ends(self) -> None:
         async def handler(job: AsyncRunningJob) -> None:
@@ -121,6 +87,8 @@ class LeftoverTest(DaemonTest):
                 raise ConnectionError
             elif job.payload == "rethrow":
                 await asyncio.gather(*tasks)
+            else:
+                await asyncio.wait(tasks)
 
         self.start(handler)
         for ending in ("return", "sleep", "raise", "rethrow"):
@@ -131,15 +99,17 @@ class LeftoverTest(DaemonTest):
     def test_the_error_names_the_outermost_step_because_a_replay_skips_the_others(self) -> None:
         async def handler(job: AsyncRunningJob) -> None:
             async def outer() -> None:
-                await leave_task(job, lambda: fail_when(is_stored))
+                tasks.extend(await leave_task(job, lambda: fail_when(is_stored)))
 
             async def fail_when(event: asyncio.Event) -> None:
                 await event.wait()
                 int("x")
 
+            tasks: list[asyncio.Task[None]] = []
             is_stored = asyncio.Event()
             await job.step("outer", outer)
             is_stored.set()
+            await asyncio.wait(tasks)
 
         self.assert_dead_at_once(self.outcome(handler), "--from outer")
 
@@ -163,5 +133,5 @@ class LeftoverTest(DaemonTest):
             if await leave_task(job, asyncio.Event().wait):
                 raise ConnectionError
 
-        with mock.patch("jobq_client.worker.leftovers.GRACE", 0.1):
+        with mock.patch("jobq_client.workflow.leftovers.GRACE", 0.1):
             self.assert_dead_at_once(self.outcome(handler), CUT_OFF, "ConnectionError")

@@ -13,6 +13,7 @@ from jobq_client import (
     Retry,
     RunningJob,
     Snooze,
+    StepFailed,
     Worker,
 )
 
@@ -110,7 +111,7 @@ class WorkerTest(DaemonTest):
 
             job.step("done", lambda: add("done"))
             job.step("thread", in_a_thread)
-            with self.assertRaises(ValueError):
+            with self.assertRaises(StepFailed):
                 job.step("failed", fail)
             add("outside")
             if job.attempt == 1:

@@ -2,11 +2,16 @@
 
 import asyncio
 import sys
+import threading
 import unittest
 from collections.abc import Callable
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import suppress
 from typing import Any
+from unittest import mock
 
-from jobq_client import AsyncClient, AsyncRunningJob, Fatal, Retry, RunningJob, Snooze, waits
+from jobq_client import AsyncClient, AsyncRunningJob, Fatal, Retry, RunningJob, Snooze, StepFailed, Unavailable, waits
+from jobq_client.http.transport import Transport
 
 from .daemon import WAIT_TIMEOUT, DaemonTest, wait_until
 
@@ -34,29 +39,127 @@ class WorkflowTest(DaemonTest):
     def result(self, id: str) -> Any:
         return self.client.wait(id, timeout=WAIT_TIMEOUT).result
 
-    def test_wait_for_limits_a_wait_and_a_replay_agrees(self) -> None:
-        async def handler(job: AsyncRunningJob) -> Any:
-            try:
-                decision = await asyncio.wait_for(job.wait_for_signal("approve"), job.payload)
-            except asyncio.TimeoutError:
-                decision = "expired"
-            decisions.append(decision)
-            await job.wait_for_signal("go")
-            return decision
+    def assert_dead_at_once(self, id: str, pattern: str) -> None:
+        job = self.ended(id)
+        self.assertEqual((job.status, job.attempts), ("dead", 1))
+        self.assertRegex(job.error or "", pattern)
+
+    def test_a_timeout_of_asyncio_around_a_wait_is_fatal(self) -> None:
+        async def handler(job: AsyncRunningJob) -> None:
+            with suppress(BaseException):
+                await asyncio.wait_for(job.wait_for_signal("approve"), 3600)
 
         self.start(handler)
-        # The job is suspended for the longer timeouts, but not for the shortest.
-        for timeout, expected in ((3600, "approve"), (1.5, "expired"), (0.05, "expired")):
-            with self.subTest(timeout):
-                decisions: list[str] = []
-                id = self.client.enqueue("work", timeout).id
-                if expected == "approve":
-                    self.signal_when_suspended(id, "approve")
-                wait_until("the job has decided", lambda: bool(decisions))
-                self.client.send_signal(id, "approve", "too late")
-                wait_until("the job is suspended", lambda: self.client.get(id).status == "pending")
-                self.client.send_signal(id, "go")
-                self.assertEqual((self.result(id), set(decisions)), (expected, {expected}))
+        self.assert_dead_at_once(self.client.enqueue("work").id, r"timer .*test_workflows.py:\d+ .*`approve`")
+
+    def test_the_timer_of_another_job_does_not_count(self) -> None:
+        async def handler(job: AsyncRunningJob) -> None:
+            if job.payload == "timer":
+                asyncio.get_running_loop().call_later(3600, print)
+            else:
+                await job.sleep("nap", "10ms")
+
+        self.start(handler)
+        for payload in ("timer", "sleep"):
+            self.assertEqual(self.ended(self.client.enqueue("work", payload).id).status, "completed")
+
+    def test_two_signals_that_precede_a_race_have_one_winner(self) -> None:
+        async def handler(job: AsyncRunningJob) -> None:
+            tasks = [asyncio.create_task(job.wait_for_signal(name)) for name in ("approve", "reject")]
+            done, _ = await asyncio.wait(tasks, return_when=asyncio.FIRST_COMPLETED)
+            winners.append([task.result() for task in done])
+            await job.wait_for_signal("end")
+
+        winners: list[list[str]] = []
+        id = self.client.enqueue("work").id
+        for name in ("approve", "reject"):
+            self.client.send_signal(id, name, name)
+        self.start(handler)
+        self.signal_when_suspended(id, "end")
+        self.result(id)
+        self.assertEqual(winners, [["approve"]] * 2)
+
+    def test_a_wait_in_another_thread_is_fatal_even_if_the_handler_goes_on_waiting_for_it(self) -> None:
+        def handler(job: RunningJob) -> None:
+            with ThreadPoolExecutor() as pool:
+                pool.submit(job.wait_for_signal, "approve")
+                job.cancelled.wait()
+
+        self.start(handler)
+        self.assert_dead_at_once(self.client.enqueue("work").id, "`approve` was called from another thread")
+
+    def test_unwinding_after_a_suspension_may_await_and_call_steps(self) -> None:
+        async def handler(job: AsyncRunningJob) -> None:
+            try:
+                await job.wait_for_signal("go")
+            finally:
+                await asyncio.sleep(0.01)
+                unwound.set()
+                await job.step("clean up", lambda: None)
+
+        unwound = threading.Event()
+        self.start(handler)
+        id = self.client.enqueue("work").id
+        unwound.wait(WAIT_TIMEOUT)
+        self.client.send_signal(id, "go")
+        self.result(id)
+        self.assertEqual(self.outcomes(id), ["snoozed", "completed"])
+
+    def test_a_suspension_releases_a_semaphore_that_jobs_share(self) -> None:
+        async def handler(job: AsyncRunningJob) -> None:
+            async def hold() -> None:
+                async with slot:
+                    await job.wait_for_signal("go")
+
+            await asyncio.wait([asyncio.create_task(hold())])
+
+        slot = asyncio.Semaphore()
+        self.start(handler)
+        ids = [self.client.enqueue("work").id for _ in range(2)]
+        for id in ids:
+            wait_until("the job is suspended", lambda: "snoozed" in self.outcomes(id))
+        for id in ids:
+            self.client.cancel(id)
+
+    def test_patched_is_false_only_for_a_job_that_went_past_it(self) -> None:
+        async def handler(job: AsyncRunningJob) -> Any:
+            name = "new" if is_deployed.is_set() and await job.patched("v2") else "old"
+            await job.wait_for_signal(name)
+            return name
+
+        is_deployed = threading.Event()
+        self.start(handler)
+        old = self.client.enqueue("work").id
+        wait_until("the job is suspended", lambda: "snoozed" in self.outcomes(old))
+        is_deployed.set()
+        new = self.client.enqueue("work").id
+        for id, name in ((old, "old"), (new, "new")):
+            self.signal_when_suspended(id, name)
+            self.assertEqual(self.result(id), name)
+
+    def test_the_value_of_a_step_is_still_sent_after_the_timeout(self) -> None:
+        """The daemon accepts it if its own database was down."""
+
+        async def send_unless_down(transport: Transport, method: str, path: str, *args: Any, **options: Any) -> Any:
+            if "step/finish" in path:
+                if not has_unwound.is_set():
+                    raise Unavailable(503, {})
+                was_sent.set()
+            return await send(transport, method, path, *args, **options)
+
+        def handler(job: RunningJob) -> None:
+            try:
+                job.step("charge", lambda: 1)
+            finally:
+                has_unwound.set()
+
+        send = Transport.send
+        has_unwound = threading.Event()
+        was_sent = threading.Event()
+        with mock.patch.object(Transport, "send", send_unless_down):
+            self.start(handler)
+            self.client.enqueue("work", timeout="1s", max_attempts=1)
+            self.assertTrue(was_sent.wait(WAIT_TIMEOUT))
 
     def test_the_losers_of_a_race_can_be_cancelled_or_awaited(self) -> None:
         async def handler(job: AsyncRunningJob) -> Any:
@@ -108,11 +211,11 @@ class WorkflowTest(DaemonTest):
         errors = {"fatal": Fatal("no such customer"), "snooze": Snooze(0), "retry": Retry("busy"), "bug": KeyError()}
 
         async def handler(job: AsyncRunningJob) -> None:
-            def fail_once() -> None:
+            async def fail_once() -> None:
                 if error := errors.pop(job.payload, None):
                     raise error
 
-            await in_task_group(in_task_group(job.step("call", fail_once)), job.step("other", lambda: None))
+            await in_task_group(in_task_group(fail_once()))
 
         self.start(handler)
         fatal, snooze, retry, bug = [self.ended(self.client.enqueue("work", name).id) for name in list(errors)]
@@ -133,21 +236,16 @@ class WorkflowTest(DaemonTest):
         job = self.ended(self.client.enqueue("work").id)
         self.assertEqual((job.attempts, job.error), (1, "no such customer"))
 
-    def test_a_replayed_exception_has_its_class_arguments_and_cause(self) -> None:
+    def test_a_failure_is_the_same_in_a_replay_and_its_traceback_is_logged(self) -> None:
         class Declined(Exception):
-            def __init__(self, *, code: int) -> None:
-                super().__init__(f"declined with {code}")
-                self.code = code
-
-        def charge() -> None:
-            raise Declined(code=51) from FileNotFoundError(2, "no card")
+            code = 51
+            status_code = 402
 
         def handler(job: RunningJob) -> None:
-            for name, work in {"card": charge, "lookup": lambda: throw(KeyError("id"))}.items():
-                try:
-                    job.step(name, work)
-                except (Declined, KeyError) as error:
-                    seen.append((type(error).__name__, str(error), vars(error), repr(error.__cause__)))
+            try:
+                job.step("card", lambda: throw(Declined("no funds")), tries=1)
+            except StepFailed as error:
+                seen.append((error.step, error.name, error.message, error.code, error.status))
             job.wait_for_signal("go")
 
         seen: list[object] = []
@@ -155,26 +253,15 @@ class WorkflowTest(DaemonTest):
         id = self.client.enqueue("work").id
         self.signal_when_suspended(id, "go")
         self.result(id)
-        self.assertEqual((len(seen), seen[2:]), (4, seen[:2]))
+        self.assertEqual(seen, [("card", "Declined", "no funds", 51, 402)] * 2)
+        self.assertRegex(str(self.client.request("GET", f"/v1/jobs/{id}/logs")), "step `card` failed.*in throw")
 
-    def test_a_job_is_not_suspended_during_work_outside_steps(self) -> None:
-        async def handler(job: AsyncRunningJob) -> Any:
-            async def fetch() -> Any:
-                # The other job takes longer than a suspension would.
-                other = await asyncio.to_thread(lambda: self.result(self.client.enqueue("work", "other").id))
-                return await job.step("store", lambda: other)
-
-            if job.payload == "other":
-                await job.sleep("nap", "200ms")
-                return "fetched"
-            return await asyncio.gather(job.wait_for_signal("go"), fetch())
+    def test_a_job_is_dead_instead_of_being_suspended_during_work_outside_steps(self) -> None:
+        async def handler(job: AsyncRunningJob) -> None:
+            await asyncio.gather(job.wait_for_signal("go"), asyncio.to_thread(job.cancelled.wait))
 
         self.start(handler)
-        id = self.client.enqueue("work").id
-        wait_until("the job is suspended", lambda: "snoozed" in self.outcomes(id))
-        self.assertIn("store", [step["name"] for step in self.client.get(id).raw["steps"]])
-        self.client.send_signal(id, "go", "go")
-        self.assertEqual(self.result(id), ["go", "fetched"])
+        self.assert_dead_at_once(self.client.enqueue("work").id, "can't be suspended for `go`.*test_workflows.py")
 
     def test_a_wait_that_is_not_awaited_stops_the_job_before_its_next_step(self) -> None:
         async def handler(job: AsyncRunningJob) -> None:

@@ -3,6 +3,7 @@
 import asyncio
 import sys
 from collections.abc import Coroutine
+from types import FrameType
 from typing import Any
 from weakref import WeakSet
 
@@ -46,7 +47,11 @@ def watch(future: asyncio.Future[Any]) -> None:
     # An attribute, because weak references to a future may be gone by the time that asyncio reports it.
     future._jobq_try = current_try.get()
     if future._jobq_try is not None:
-        future._jobq_is_applications = leftovers.is_applications(future, lambda frame: is_library(frame.f_code.co_filename))
+        future._jobq_is_applications = leftovers.is_applications(future, is_in_library)
+
+
+def is_in_library(frame: FrameType) -> bool:
+    return is_library(frame.f_code.co_filename)
 
 
 def try_of(source: object) -> Try | None:

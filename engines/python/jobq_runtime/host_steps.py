@@ -15,7 +15,6 @@ from jobq.workflow.step import Outcome, Step, Try
 from jobq.workflow.wait import FinishedJob, NotOver, Over, Wait
 
 from . import futures, lost_work, stored_steps, threads
-from .files.archive import is_library
 from .script.errors import add_advice
 from .shutdown import flush_output
 
@@ -85,7 +84,7 @@ class HostSteps:
         return [task for task, _ in stored_steps.unfinished()]
 
     def is_library(self, frame: FrameType) -> bool:
-        return is_library(frame.f_code.co_filename)
+        return futures.is_in_library(frame)
 
     def is_handler_thread(self) -> bool:
         return threads.running_tasks == 0

@@ -2,7 +2,7 @@ import os
 import unittest
 
 from jobs.checkout import Payload, handle
-from jobq import Fatal, Snooze
+from jobq import Snooze, StepFailed
 from jobq.testing import Crash, FakeContext, FakeSteps, response
 
 ORDER = {"id": 17, "total": 950, "email": "ana@example.com"}
@@ -55,9 +55,9 @@ class CheckoutTest(unittest.TestCase):
             self.assertEqual(ctx.follow_ups, [])
 
     def test_an_unknown_order_makes_the_job_dead(self):
-        with self.assertRaises(Exception) as raised:
+        with self.assertRaises(StepFailed) as raised:
             handle(Payload(17), FakeContext(http=[response(404)]))
-        self.assertIsInstance(raised.exception.answer(), Fatal)
+        self.assertEqual((raised.exception.step, raised.exception.status), ("fetch", 404))
 
 
 if __name__ == "__main__":

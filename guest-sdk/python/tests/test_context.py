@@ -4,7 +4,7 @@ import datetime
 import functools
 import unittest
 
-from jobq import steps
+from jobq import FirstWait
 from jobq.answers import Fatal, Snooze, described
 from jobq.duration import milliseconds, seconds
 from jobq.encoding import to_json
@@ -19,19 +19,18 @@ class StepTest(unittest.TestCase):
             self.assertEqual(value, 1)
         self.assertEqual(store.values, {"count": 1})
 
-    def test_a_step_that_raises_stores_nothing(self):
-        store = FakeSteps()
-        with self.assertRaises(ZeroDivisionError):
-            FakeContext(steps=store).step("divide", lambda: 1 // 0)
-        self.assertEqual(FakeContext(steps=store).step("divide", lambda: 2), 2)
-
     def test_the_first_attempt_sees_the_value_as_it_was_stored(self):
         self.assertEqual(FakeContext().step("pair", lambda: (1, {2: None})), [1, {"2": None}])
 
-    def test_a_value_that_is_not_json_is_fatal(self):
+    def test_a_value_that_cannot_be_stored_is_fatal_even_if_it_is_caught(self):
+        def handle(value, ctx):
+            with contextlib.suppress(BaseException):
+                ctx.step("x", lambda: value)
+            ctx.step("instead", self.fail)
+
         for value in (float("nan"), b"x", object()):
-            with self.assertRaisesRegex(Fatal, "^the value of step `x` isn't JSON: "):
-                FakeContext().step("x", lambda: value)
+            self.assertRaisesRegex(Fatal, "^the value of step `x` isn't JSON: ", FakeContext().run, handle, value)
+        self.assertRaisesRegex(Fatal, "more than 524288 bytes", FakeContext().run, handle, "x" * 600_000)
 
     def test_a_crash_before_the_record_repeats_the_step(self):
         store, effects = FakeSteps(crash_in="charge"), []
@@ -47,25 +46,21 @@ class StepTest(unittest.TestCase):
         FakeContext(steps=store).step("charge", lambda: effects.append(2))
         self.assertEqual(effects, [1])
 
-    def test_an_interrupted_step_once_is_refused_until_it_is_forgotten(self):
+    def test_an_interrupted_step_once_is_refused(self):
         store = FakeSteps(crash_in="wire")
         with self.assertRaises(Crash):
             FakeContext(steps=store).step_once("wire", lambda: 1)
-        ctx = FakeContext(steps=store)
-        with self.assertRaisesRegex(steps.Interrupted, "step `wire` was interrupted"):
-            ctx.step_once("wire", lambda: 2)
-        ctx.forget_step("wire")
-        self.assertEqual(ctx.step_once("wire", lambda: 3), 3)
+        with self.assertRaisesRegex(Fatal, "step `wire` was interrupted"):
+            FakeContext(steps=store).run(lambda _, ctx: ctx.step_once("wire", self.fail), None)
 
     def test_names_are_unique_and_short(self):
-        ctx = FakeContext()
-        ctx.step_n("page", 1, lambda: None)
-        ctx.step_n("page", 2, lambda: None)
+        def handle(name, ctx):
+            ctx.step_n("page", 1, lambda: None)
+            ctx.step_n("page", 2, lambda: None)
+            ctx.step(name, lambda: None)
+
         for name, why in (("page:1", "used twice"), ("", "1 to 128 bytes"), ("é" * 65, "1 to 128 bytes")):
-            with self.assertRaisesRegex(steps.StepRefused, why):
-                ctx.step(name, lambda: None)
-        with self.assertRaisesRegex(steps.StepRefused, "more than 524288 bytes"):
-            ctx.step("big", lambda: "x" * 600_000)
+            self.assertRaisesRegex(Fatal, why, FakeContext().run, handle, name)
 
     def test_a_key_is_the_same_in_every_attempt(self):
         self.assertEqual(FakeContext(job_id="7", attempt=2).step_key("charge"), "7:charge")
@@ -188,8 +183,8 @@ class EncodingTest(unittest.TestCase):
                 to_json(value, "the result")
 
     def test_datetimes_and_the_like_become_text(self):
-        value = {"at": datetime.date(2026, 1, 2), "step": steps.Started(value={1})}
-        self.assertEqual(to_json(value, "x"), '{"at": "2026-01-02", "step": {"value": [1], "failure": null, "interrupted": 0}}')
+        value = {"at": datetime.date(2026, 1, 2), "step": FirstWait("a", {1})}
+        self.assertEqual(to_json(value, "x"), '{"at": "2026-01-02", "step": {"name": "a", "value": [1]}}')
 
     def test_text_is_not_escaped_and_instants_are_in_utc(self):
         value = ["é😀\udc80", datetime.datetime.fromisoformat("2026-01-02T13:00+01:00")]

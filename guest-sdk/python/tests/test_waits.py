@@ -2,9 +2,8 @@ import contextlib
 import datetime
 import unittest
 
-from jobq import FinishedJob, SignalTimeout
+from jobq import FinishedJob, SignalTimeout, waits
 from jobq.answers import Fatal, Snooze, answer_to
-from jobq.steps import StepRefused
 from jobq.testing import NOON, FakeContext, FakeSteps
 
 DAY = datetime.timedelta(days=1)
@@ -54,8 +53,9 @@ class WaitTest(unittest.TestCase):
 
     def test_only_a_wait_with_a_timeout_can_be_timed_out(self):
         self.store.time_out("approved")
-        self.store.time_out("paid")
         self.assertRaises(SignalTimeout, self.attempt, approval)
+        self.setUp()
+        self.store.time_out("paid")
         self.snoozed_seconds(lambda _, ctx: ctx.wait_for_signal("paid"))
 
     def test_a_wait_cannot_be_swallowed_and_works_in_an_async_handler(self):
@@ -93,25 +93,22 @@ class WaitTest(unittest.TestCase):
         self.assertNotEqual(*(FakeContext(steps=self.store).enqueue("a") for _ in range(2)))
 
     def test_a_refused_wait_says_why_and_stores_nothing(self):
-        self.store.finish_job("stranger")
         for handle, why in (
             (lambda _, ctx: ctx.wait_for_jobs("w", ["stranger"]), "job stranger is neither a child"),
             (lambda _, ctx: ctx.wait_for_jobs("w", [ctx.enqueue("a")]), "isn't committed yet"),
-            (lambda _, ctx: ctx.step("open", lambda: ctx.wait_for_jobs("w", [ctx.enqueue("a")])), "isn't committed"),
+            (lambda _, ctx: ctx.step("open", lambda: ctx.sleep("w", 1)), "`w` is inside step `open`"),
             (lambda _, ctx: ctx.wait_for_jobs("w", ["a"] * 10_001), "at most 10000 jobs"),
             (lambda _, ctx: ctx.wait_for_jobs("w", "id"), "needs a list of job ids"),
             (lambda _, ctx: ctx.wait_for_jobs("w", [7]), "needs a list of job ids"),
             (lambda _, ctx: ctx.wait_for_signal(""), "a name must be 1 to 128 bytes"),
-            (lambda _, ctx: ctx.step("a", lambda: ctx.wait_for_signal("a")), "was used twice"),
+            (lambda _, ctx: ctx.wait_for_first(waits.signal("a"), waits.signal("a")), "was used twice"),
         ):
-            self.assertRaisesRegex(StepRefused, why, self.attempt, handle)
-        self.assertEqual(self.store.values, {})
+            self.setUp()
+            self.assertRaisesRegex(Fatal, why, self.attempt, handle)
+            self.assertEqual(self.store.values, {})
 
-    def test_a_replay_must_wait_for_the_same_thing_unless_the_step_is_forgotten(self):
+    def test_a_replay_must_wait_for_the_same_thing(self):
         self.store.add_parent("p")
         self.attempt(lambda _, ctx: ctx.wait_for_jobs("w", ["p"]))
-        ctx = FakeContext(steps=self.store)
-        self.assertRaisesRegex(StepRefused, "for other jobs", ctx.wait_for_jobs, "w", [])
-        self.assertRaisesRegex(StepRefused, "another kind of step", ctx.wait_for_signal, "w")
-        ctx.forget_step("w")
-        self.assertEqual(ctx.wait_for_jobs("w", []), [])
+        self.assertRaisesRegex(Fatal, "for other jobs", self.attempt, lambda _, ctx: ctx.wait_for_jobs("w", []))
+        self.assertRaisesRegex(Fatal, "another kind of step", self.attempt, lambda _, ctx: ctx.wait_for_signal("w"))

@@ -8,7 +8,7 @@ import msgspec
 
 from ..answers import Fatal, Retry, Snooze
 from ..encoding import printable
-from ..workflow.groups import leaves_of
+from ..workflow.errors import leaves_of
 
 # The most characters of an error.
 MAX_ERROR_LEN = 4000

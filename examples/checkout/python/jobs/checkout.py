@@ -1,7 +1,7 @@
 """The handler of the job type `checkout`: gets a large order approved, charges it, waits, and asks for a review.
 
-Each step is recorded when it has finished. If the attempt fails or the daemon dies, the next attempt resumes after the last
-step that was recorded.
+Each step is recorded when it has finished, and a step that raises is tried again by itself. If the daemon dies, the next
+attempt resumes after the last step that was recorded.
 """
 
 import logging
@@ -56,7 +56,7 @@ def handle(payload: Payload, ctx: Context) -> Any:
 
 def fetch(number: int, ctx: Context) -> Any:
     response = ctx.http.get(f"{os.environ['SHOP_URL']}/orders/{number}", timeout=TIMEOUT)
-    # A 5xx or a timeout is another attempt, after `Retry-After` if there is one; a 404 makes the job dead.
+    # After a 5xx or a timeout, the step is tried again, after `Retry-After` if there is one. A 404 makes the job dead.
     return response.raise_for_status().json()
 
 

@@ -2,7 +2,7 @@
 
 import traceback
 
-from .workflow.groups import leaves_of
+from .workflow.errors import leaves_of, text_of
 
 # The maximum length of the text of an exception, in characters.
 MAX_TEXT = 4000
@@ -83,13 +83,13 @@ def described(error: BaseException) -> str:
             f"    at {frame.f_code.co_name} ({frame.f_code.co_filename}:{line})"
             for frame, line in traceback.walk_tb(next_error.__traceback__)
         ]
-        headline = f"{type(next_error).__qualname__}: {next_error}".removesuffix(": ")
+        headline = f"{type(next_error).__qualname__}: {text_of(next_error)}".removesuffix(": ")
         parts.append("\n".join([headline, *getattr(next_error, "__notes__", []), *reversed(frames)]))
         if isinstance(next_error, BaseExceptionGroup):
             next_error = next_error.exceptions[0]
         else:
             # If an exception has no message, the context that `from None` hides is its only explanation.
-            is_hidden = next_error.__suppress_context__ and str(next_error)
+            is_hidden = next_error.__suppress_context__ and text_of(next_error)
             next_error = next_error.__cause__ or (None if is_hidden else next_error.__context__)
     # Each exception gets an equal share, so that deep stacks don't crowd out the root cause.
     text = "\ncaused by: ".join(parts)

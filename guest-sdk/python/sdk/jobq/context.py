@@ -120,6 +120,12 @@ class Context(ABC):
         """
         return self.step(f"{name}:{n}", work, tries=tries)
 
+    @property
+    def interrupted(self) -> int:
+        """Inside a step: how many earlier tries have failed or were interrupted. Each may have had side effects."""
+        run = current_try.get()
+        return 0 if run is None else run.earlier
+
     def step_key(self, name: str) -> str:
         """An idempotency key for a step: the job's id, a colon and the name. It is the same in every attempt."""
         return f"{self.job_id}:{name}"

@@ -1,6 +1,6 @@
 """HTTP requests to the origins that jobq.toml grants: `http = ["https://api.example.com"]` under the job type.
 
-An uncaught request error has the following outcome:
+An uncaught request error has the following outcome, for the job or, inside a step, for that step:
 
 - no connection, a TLS failure, a timeout, a response that is broken or isn't the expected JSON: a retry
 - `raise_for_status` with status 408, 425, 429 or 5xx: a retry, after `Retry-After` if the response has it

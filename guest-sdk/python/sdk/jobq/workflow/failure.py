@@ -3,6 +3,7 @@
 from dataclasses import dataclass
 
 from ..answers import Fatal
+from .errors import text_of
 
 # The host keeps at most this much of a message, a name or a code.
 MAX_TEXT = 1024
@@ -43,14 +44,7 @@ class StepFailed(Fatal):
 def failure_of(error: BaseException) -> Failure:
     if isinstance(error, StepFailed):
         return Failure(error.name, error.message, error.code, error.status)
-    return Failure(type(error).__name__, _message_of(error), _code_of(error), _status_of(error))
-
-
-def _message_of(error: BaseException) -> str:
-    try:
-        return _storable(str(error))
-    except Exception:
-        return ""
+    return Failure(type(error).__name__, _storable(text_of(error)), _code_of(error), _status_of(error))
 
 
 def _code_of(error: BaseException) -> str | int | None:

@@ -5,8 +5,8 @@ import sys
 from types import FrameType
 from typing import Any
 
+from .errors import leaves_of
 from .frames import IsLibrary, is_plumbing
-from .groups import leaves_of
 from .step import Try, enclosing
 
 # Seconds that the tasks of stored steps get to end after the handler has failed.

@@ -209,7 +209,7 @@ class Workflow:
             self._journal.abort(mixing.was_resumed(place(), name))
 
     def _unwind(self, error: BaseException) -> None:
-        """Cancels the handler, but only once, so that its `finally` clauses can await. An `Exception` is just raised."""
+        """Cancels the handler only once, so that its `finally` clauses can await. An `Exception` is just raised."""
         if not self._host.is_handler_thread():
             return
         self._activity.close()

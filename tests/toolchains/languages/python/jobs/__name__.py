@@ -10,7 +10,7 @@ import secrets
 import uuid
 from dataclasses import dataclass
 
-from jobq import Context, Fatal, RetryAfter, SignalTimeout, waits
+from jobq import Context, Fatal, RetryAfter, SignalTimeout, StepFailed, waits
 
 
 @dataclass
@@ -63,11 +63,11 @@ def handle(payload: Payload, ctx: Context) -> dict:
                 ctx.enqueue(payload.type, {"n": 21})
                 raise ValueError("doomed")
 
-            with contextlib.suppress(ValueError):
-                ctx.step("doomed", doomed)
+            with contextlib.suppress(StepFailed):
+                ctx.step("doomed", doomed, tries=1)
             return {"ignored": True}
-        case "caught_failure" | "rethrown_failure" | "caught_once":
-            return pay(payload.do, ctx)
+        case "caught_failure":
+            return pay(ctx)
         case "race":
             approval = waits.signal("approve")
             first = ctx.wait_for_first(approval, waits.signal("reject"), waits.sleep("deadline", payload.ms / 1000))
@@ -91,22 +91,18 @@ def handle(payload: Payload, ctx: Context) -> dict:
     raise Fatal("no such deed")
 
 
-def pay(deed: str, ctx: Context) -> dict:
+def pay(ctx: Context) -> dict:
     def charge() -> None:
         if ctx.attempt == 1:
             raise RetryAfter("declined", seconds=0)
 
     try:
-        ctx.step("card", charge)
+        ctx.step("card", charge, tries=1)
         return {"paid": True}
-    except RetryAfter as error:
-        if deed == "caught_once" and ctx.attempt > 1:
-            raise
+    except StepFailed as error:
         ctx.step("invoice", lambda: True)
         ctx.sleep("nap", 0.1)
-        if deed == "rethrown_failure":
-            raise
-        caught = str(error)
+        caught = error.message
     if ctx.attempt == 1:
         raise RetryAfter("once more", seconds=0)
     return {"caught": caught}

@@ -96,6 +96,19 @@ async def httpx_concurrent(job):
             return [[response.status_code for response in met], uploaded.json(), len(downloaded.content)]
 
 
+async def request_in_forgotten_task(job):
+    async def notify():
+        async with httpx.AsyncClient(timeout=3600) as client:
+            response = await client.get(f"{job.probe}/download/3000000")
+        raise LookupError(f"received {len(response.content)} bytes")
+
+    asyncio.create_task(notify())
+
+
+async def hanging_request_in_forgotten_task(job):
+    asyncio.create_task(httpx.AsyncClient(timeout=0.2).get(f"{job.probe}/hang"))
+
+
 async def more_requests_than_connections(job):
     async def count():
         reader, writer = await asyncio.open_connection(*address(job.probe), ssl=context)

@@ -2,15 +2,33 @@
 
 import asyncio
 import io
+import ssl
+from urllib.parse import urlsplit
 
 import aiohttp
 import bs4
+import pg8000.dbapi
 import pypdf
 import sentry_sdk
 from sqlalchemy import create_engine, func, orm, select
 
+# The arguments of the handler.
+job = {}
+
+
+def connect():
+    servers = job["payload"]["servers"]
+    url = urlsplit(servers["postgres"])
+    context = ssl.create_default_context(cadata=servers["postgres_authority"])
+    return pg8000.dbapi.connect("shop", url.hostname, "postgres", url.port, "correct horse battery", ssl_context=context)
+
+
+# Its pool has the default settings, so it keeps the connection open.
+database = create_engine("postgresql+pg8000://", creator=connect)
+
 
 def handle(payload, ctx):
+    job.update(payload=payload, ctx=ctx)
     return globals()[payload["check"]](payload)
 
 
@@ -39,6 +57,24 @@ def sqlalchemy_orm(payload):
         session.add_all([Order(total=950), Order(total=50)])
         session.commit()
         return session.scalar(select(func.sum(Order.total)))
+
+
+def backend():
+    with database.connect() as connection:
+        return connection.scalar(select(func.pg_backend_pid()))
+
+
+def sqlalchemy_pool(_):
+    return backend() == backend()
+
+
+def sqlalchemy_pool_in_steps(_):
+    return job["ctx"].step("first", backend) == job["ctx"].step("second", backend)
+
+
+async def sqlalchemy_pool_before_sleep(_):
+    job["ctx"].step("query", backend)
+    await job["ctx"].sleep("nap", "1d")
 
 
 def beautifulsoup(_):

@@ -197,7 +197,7 @@ def unnoticed_pool_error(*_):
 
 
 def unnoticed_pool_error_in_step(_, ctx):
-    ctx.step("parse", unnoticed_pool_error)
+    ctx.step("parse", unnoticed_pool_error, tries=1)
     raise Fatal("the step was stored")
 
 
@@ -232,10 +232,43 @@ async def async_steps(_, ctx):
 
 async def forgotten_task(*_):
     async def work():
-        await asyncio.sleep(0.01)
+        for _ in range(100):
+            await asyncio.sleep(0)
         raise Fatal("the task ran to its end")
 
     asyncio.create_task(work())
+
+
+async def forgotten_timers(*_):
+    async def resist():
+        try:
+            await asyncio.sleep(3600)
+        finally:
+            await asyncio.sleep(3600)
+
+    asyncio.create_task(resist())
+    asyncio.get_running_loop().call_later(3600, int, "x")
+    return "done"
+
+
+async def forgotten_endless_task(*_):
+    async def spin():
+        while True:
+            await asyncio.sleep(0)
+
+    asyncio.create_task(spin())
+    return "done"
+
+
+def wait_in_thread_pool(_, ctx):
+    from concurrent.futures import ThreadPoolExecutor
+
+    with ThreadPoolExecutor() as pool:
+        pool.submit(ctx.wait_for_signal, "approve")
+
+
+async def timeout_around_wait(_, ctx):
+    await asyncio.wait_for(ctx.wait_for_signal("approve"), 3600)
 
 
 async def forgotten_step(_, ctx):
@@ -250,7 +283,7 @@ def forgotten_await_in_step(_, ctx):
     def work():
         asyncio.sleep(0)
 
-    ctx.step("mail", work)
+    ctx.step("mail", work, tries=1)
     raise Fatal("the step was stored")
 
 
@@ -328,18 +361,12 @@ async def fail_after(seconds):
 
 
 async def forgotten_direct_task(*_):
-    asyncio.Task(fail_after(0.01))
+    asyncio.Task(fail_after(0))
 
 
 async def forgotten_eager_task(*_):
     asyncio.get_running_loop().set_task_factory(asyncio.eager_task_factory)
-    asyncio.create_task(fail_after(0.01))
-
-
-async def forgotten_task_that_fails_late(*_):
-    # After a second, the runtime logs what it is waiting for, and goes on waiting.
-    asyncio.create_task(fail_after(1.5))
-    asyncio.create_task(asyncio.sleep(2))
+    asyncio.create_task(fail_after(0))
 
 
 def kept_direct_task_on_own_loop(*_):
@@ -365,7 +392,7 @@ def forgotten_task_with_exception_handler(*_):
 
 
 async def forgotten_task_from_callback(*_):
-    asyncio.get_running_loop().call_soon(lambda: asyncio.create_task(fail_after(0.01)))
+    asyncio.get_running_loop().call_soon(lambda: asyncio.create_task(fail_after(0)))
 
 
 async def forgotten_task_beside_endless_ones(*_):
@@ -378,7 +405,7 @@ async def forgotten_task_beside_endless_ones(*_):
 
 
 async def forgotten_task_of_step(_, ctx):
-    await asyncio.wait([asyncio.create_task(ctx.step("mail", functools.partial(fail_after, 0)))])
+    await asyncio.wait([asyncio.create_task(ctx.step("mail", functools.partial(fail_after, 0), tries=1))])
 
 
 async def leave_task(ctx, work, start=asyncio.create_task):
@@ -401,7 +428,7 @@ def start_and_keep(work):
 
 
 async def failure_after_step(_, ctx):
-    await leave_task(ctx, fail_after(0.05))
+    await leave_task(ctx, fail_after(0))
 
 
 async def failure_after_step_before_sleep(_, ctx):
@@ -440,17 +467,9 @@ async def endless_task_of_step_before_retry(_, ctx):
     raise ConnectionError
 
 
-async def direct_task_of_step_before_sleep(_, ctx):
+async def direct_task_of_step_before_retry(_, ctx):
     await leave_task(ctx, asyncio.sleep(3600), asyncio.Task)
-    await ctx.sleep("grace", "1d")
-
-
-async def task_of_step_before_swallowed_sleep(_, ctx):
-    await leave_task(ctx, asyncio.sleep(0.05))
-    try:
-        ctx.sleep("grace", "1d")
-    except Exception:
-        pass
+    raise ConnectionError
 
 
 async def failed_generator_cleanup(*_):
@@ -466,7 +485,7 @@ async def failed_generator_cleanup(*_):
 
 async def caught_late_in_forgotten_task(*_):
     async def work():
-        await asyncio.gather(asyncio.sleep(1.5), fail_after(0), return_exceptions=True)
+        await asyncio.gather(asyncio.sleep(0), fail_after(0), return_exceptions=True)
 
     asyncio.create_task(work())
 
@@ -501,7 +520,7 @@ def caught_on_own_loop(*_):
 
 
 def kept_executor_in_step(_, ctx):
-    ctx.step("mail", lambda: asyncio.run(kept_executor()))
+    ctx.step("mail", lambda: asyncio.run(kept_executor()), tries=1)
     raise Fatal("the step was stored")
 
 
@@ -510,7 +529,7 @@ async def forgotten_executor_in_async_step(_, ctx):
         await forgotten_executor()
         await asyncio.sleep(0.01)
 
-    await ctx.step("mail", work)
+    await ctx.step("mail", work, tries=1)
     raise Fatal("the step was stored")
 
 
@@ -530,6 +549,6 @@ async def task_group(*_):
 
 async def swallowed_sleep(_, ctx):
     try:
-        ctx.sleep("grace", "30d")
+        await ctx.sleep("grace", "30d")
     except BaseException:
         pass

@@ -1,9 +1,10 @@
-"""Exception groups, which Python 3.10 lacks."""
+"""Reads exceptions that the application has raised."""
 
 import builtins
 from collections.abc import Iterator
 from typing import Any
 
+# Python 3.10 has no exception groups.
 _GROUP: Any = getattr(builtins, "BaseExceptionGroup", ())
 
 
@@ -14,3 +15,11 @@ def leaves_of(error: BaseException) -> Iterator[BaseException]:
         return
     for member in error.exceptions:
         yield from leaves_of(member)
+
+
+def text_of(error: BaseException) -> str:
+    """An exception's `__str__` can raise, which must not replace the exception itself."""
+    try:
+        return str(error)
+    except Exception:
+        return ""
