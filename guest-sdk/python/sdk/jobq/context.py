@@ -6,7 +6,7 @@ from abc import ABC, abstractmethod
 from collections.abc import Callable, Iterable
 from datetime import datetime, timezone
 from functools import cached_property
-from typing import Any, TypeVar, Unpack
+from typing import Any, TypeVar, Unpack, cast
 
 from . import duration, waits
 from .answers import Fatal
@@ -182,10 +182,10 @@ class Context(ABC):
             raise Fatal("`wait_for_first` would block the event loop; in async code, use `asyncio.wait`")
         return self._workflow.wait_for_first(list(candidates))
 
-    def _step(self, name: str, work: Callable[[], Any], once: bool, tries: int | None) -> Any:
+    def _step(self, name: str, work: Callable[[], T], once: bool, tries: int | None) -> T:
         if inspect.iscoroutinefunction(work):
-            return self._workflow.async_step(name, work, once, tries)
-        return self._workflow.step(name, work, once, tries)
+            return cast(T, self._workflow.async_step(name, work, once, tries))
+        return cast(T, self._workflow.step(name, work, once, tries))
 
     def _wait(self, wait: Wait) -> Any:
         if asyncio._get_running_loop() is not None:
