@@ -120,7 +120,7 @@ class WorkerTest(DaemonTest):
 
         self.start(handler)
         id = self.client.enqueue("work", {}).id
-        self.assertIn("duplicate step: `done`", self.ended(id).error or "")
+        self.assertIn("`done` was refused: this attempt has already used that name", self.ended(id).error or "")
         added = self.client.request("GET", "/v1/jobs", params={"tag": f"of={id}"})["jobs"]
         self.assertEqual(sorted(job["tags"]["name"] for job in added), ["done", "thread"])
 

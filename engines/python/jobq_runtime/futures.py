@@ -22,6 +22,9 @@ SOURCES = ("handle", "future", "task", "asyncgen")
 # freed, which a variable or a reference cycle can prevent.
 watched: WeakSet[asyncio.Future[Any]] = WeakSet()
 
+# Those of each try, so that the end of one doesn't have to search the futures of a thousand others.
+watched_by_try: dict[Try, WeakSet[asyncio.Future[Any]]] = {}
+
 # The exceptions of callbacks and of futures that have been freed, each with the try that it belongs to.
 reported: list[tuple[BaseException, Try | None]] = []
 
@@ -36,8 +39,8 @@ def raise_reported(run: Try | None = None) -> None:
 def raise_unnoticed(run: Try | None = None) -> None:
     """Raises the first exception that nobody has retrieved from the futures and callbacks of `run`, or from any."""
     raise_reported(run)
-    for future in list(watched):
-        if run in (None, try_of(future)) and leftovers.is_unretrieved(future):
+    for future in list(watched if run is None else watched_by_try.get(run, ())):
+        if leftovers.is_unretrieved(future):
             # This doesn't count as retrieving it, so the attempt fails even if the handler catches it.
             raise leftovers.exception_of(future)
 
@@ -47,6 +50,7 @@ def watch(future: asyncio.Future[Any]) -> None:
     # An attribute, because weak references to a future may be gone by the time that asyncio reports it.
     future._jobq_try = current_try.get()
     if future._jobq_try is not None:
+        watched_by_try.setdefault(future._jobq_try, WeakSet()).add(future)
         future._jobq_is_applications = leftovers.is_applications(future, is_in_library)
 
 

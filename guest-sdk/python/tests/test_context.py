@@ -59,7 +59,7 @@ class StepTest(unittest.TestCase):
             ctx.step_n("page", 2, lambda: None)
             ctx.step(name, lambda: None)
 
-        for name, why in (("page:1", "used twice"), ("", "1 to 128 bytes"), ("é" * 65, "1 to 128 bytes")):
+        for name, why in (("page:1", "already used that name"), ("", "1 to 128 bytes"), ("é" * 65, "1 to 128 bytes")):
             self.assertRaisesRegex(Fatal, why, FakeContext().run, handle, name)
 
     def test_a_key_is_the_same_in_every_attempt(self):

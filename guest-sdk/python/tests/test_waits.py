@@ -101,7 +101,7 @@ class WaitTest(unittest.TestCase):
             (lambda _, ctx: ctx.wait_for_jobs("w", "id"), "needs a list of job ids"),
             (lambda _, ctx: ctx.wait_for_jobs("w", [7]), "needs a list of job ids"),
             (lambda _, ctx: ctx.wait_for_signal(""), "a name must be 1 to 128 bytes"),
-            (lambda _, ctx: ctx.wait_for_first(waits.signal("a"), waits.signal("a")), "was used twice"),
+            (lambda _, ctx: ctx.wait_for_first(waits.signal("a"), waits.signal("a")), "already used that name"),
         ):
             self.setUp()
             self.assertRaisesRegex(Fatal, why, self.attempt, handle)

@@ -45,7 +45,8 @@ class Journal:
     def reach(self, name: str, parent: Try | None) -> None:
         """Reserves the name of a step or wait, and reports it to the host."""
         if name in self._names:
-            raise self.abort(f"duplicate step: `{name}` was used twice in this attempt; give each step its own name")
+            problem = f"step `{name}` was refused: this attempt has already used that name"
+            raise self.abort(f"{problem}; give each step and wait its own")
         self._names.add(name)
         if parent is not None:
             parent.has_nested_steps = True
