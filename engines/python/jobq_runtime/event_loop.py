@@ -53,14 +53,19 @@ async def cancel_tasks() -> None:
 
 async def drain() -> None:
     """Returns when no callback is ready and no task can be waiting for an HTTP response."""
-    while True:
-        # The loop also queues the callbacks of readable sockets and of due timers behind this task.
-        await asyncio.sleep(0)
-        if loop._ready:
-            continue
-        if not other_tasks() or not http_connection.has_open_request():
-            return
+    await run_ready_callbacks()
+    while other_tasks() and http_connection.has_open_request():
         connection.turn(seconds_to_next_timer())
+        await run_ready_callbacks()
+
+
+async def run_ready_callbacks() -> None:
+    """Returns after an iteration of the loop with no other callback, not even one for a socket that was ready."""
+    while True:
+        was_alone = not loop._ready
+        await asyncio.sleep(0)
+        if was_alone and not loop._ready:
+            return
 
 
 def seconds_to_next_timer() -> float | None:
