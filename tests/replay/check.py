@@ -1,140 +1,283 @@
-"""Compares a finished run with the reference interpreter."""
+"""Compares a finished run with the reference interpreter.
 
-import collections
+A program that keeps the rules must be right. One that breaks a rule must be right for as long as it runs, and may end
+with the error for that rule.
+"""
+
 import itertools
 import re
 from collections.abc import Iterator
 from dataclasses import dataclass
 
 from effects import Effect
-from generate import nodes_by_name
-from reference import Impossible, Interpreter
+from generate import Program, Twist, nodes_by_name
+from reference import Impossible, Interpreter, Path, Tries, is_failure
+
+# The job's `max_attempts`, which is also the default for the tries of a step.
+MAX_ATTEMPTS = 100
+
+# The delay that a step asks for with `retry-after` and `snooze`. The type's backoff is much shorter.
+DELAY_MS = 300
+
+LEFT_HISTORY = "the replay has left its history"
+RACED_WITH_IO = r"(?s)outside (of )?(a |any )?steps?.* (into|inside|in) a step"
+NOT_AWAITED = r"await"
+
+# The error with which each twist may end.
+REFUSALS = {
+    Twist.DEPLOYMENT: LEFT_HISTORY,
+    Twist.READ: LEFT_HISTORY,
+    Twist.TIMER: RACED_WITH_IO,
+    Twist.PAUSE: RACED_WITH_IO,
+    Twist.UNAWAITED: NOT_AWAITED,
+}
+
+
+@dataclass
+class Ending:
+    """How a job has ended. After a manual retry, it has a second ending."""
+
+    status: str
+    error: str
+    # The errors of the attempts that failed without a crash, including the last one.
+    errors: list[str]
+    # What the handler had seen when it returned, or threw a step's failure. Otherwise, the path is None.
+    path: Path | None
+    choices: dict[str, str]
 
 
 @dataclass
 class Observed:
-    workflow: dict
-    is_python: bool
-    status: str
-    result: list[list[str]] | None
-    # The errors of the attempts that failed, and the number of those that a crash ended.
-    errors: list[str]
-    crashes: int
+    program: Program
+    target: str
+    endings: list[Ending]
+    # The numbers of the attempts that a crash ended.
+    crashes: list[int]
     effects: list[Effect]
     # How many children each step has enqueued.
-    children: collections.Counter[str]
+    children: dict[str, int]
 
 
-def violations(run: Observed) -> Iterator[str]:
-    if run.status != "completed":
-        yield f"the job is {run.status}; its errors were {run.errors}"
-        return
-    yield from unexpected_errors(run)
-    yield from impossible_paths(run)
-    yield from changed_outcomes(run)
-    yield from changed_order(run)
-    yield from wrong_effects(run)
+@dataclass
+class Sighting:
+    """A path that an attempt has reported."""
+
+    scope: str
+    path: Path
+    choices: dict[str, str]
+    is_after_retry: bool
 
 
-def has_late_loser(run: Observed) -> bool:
-    """Whether the job was refused because a branch that had lost a race began a wait after the handler had returned.
+class Checker:
+    def __init__(self, run: Observed):
+        self.run = run
+        self.twist = run.program.twist
+        self.nodes = dict(nodes_by_name(run.program.workflow))
+        self.cancels = run.target.startswith("python")
+        self.sightings = [Sighting(each.scope, each.path, each.choices, each.is_after_retry) for each in run.effects]
+        for index, ending in enumerate(run.endings):
+            # Changed code can throw a stored failure before it asks for anything that would reveal the change.
+            may_have_left_history = ending.status == "dead" and REFUSALS.get(self.twist) == LEFT_HISTORY
+            if ending.path is not None and not may_have_left_history:
+                self.sightings.append(Sighting("", ending.path, ending.choices, is_after_retry=index > 0))
 
-    While such a branch does I/O outside steps, it looks like one that was never awaited, and failing is the safe choice.
-    """
-    late = re.search(r"step `(\S+)` wasn't over when the handler returned", " ".join(run.errors[-1:]))
-    if run.status != "dead" or run.is_python or late is None:
-        return False
-    wait = re.sub(r"\.\d+|-join", "", late[1])
-    for _, node in nodes_by_name(run.workflow):
-        if node["kind"] in ("race", "timeout"):
-            inner = [each for _, each in nodes_by_name(node)]
-            if any(each["name"] == wait for each in inner) and any(each.get("prepares") for each in inner):
-                return True
-    return False
+    def violations(self) -> Iterator[str]:
+        try:
+            for index, ending in enumerate(self.run.endings):
+                was_rolled_back = index > 0 and self.twist == Twist.DEPLOYMENT
+                yield from self.wrong_ending(ending, None if was_rolled_back else REFUSALS.get(self.twist))
+            yield from self.misplaced_effects()
+            yield from self.changed_paths()
+            yield from self.changed_patch()
+            yield from self.unretried_failure()
+            for name, node in self.nodes.items():
+                if node["kind"] == "step":
+                    yield from self.wrong_tries(name, node)
+                elif node["kind"] == "children":
+                    yield from self.wrong_children(name, node)
+        except Impossible as error:
+            yield str(error)
 
+    def follow(self, scope: str, path: Path, choices: dict[str, str]) -> Interpreter:
+        reference = Interpreter(self.cancels, choices)
+        if scope:
+            node = self.nodes[scope]
+            reference.follow(node["body"], scope.removeprefix(node["name"]), path)
+        else:
+            reference.follow(self.run.program.workflow, "", path)
+        return reference
 
-def retried(run: Observed) -> set[str]:
-    """Returns the outcomes with which an attempt has ended. Their steps must run again."""
-    return set(re.findall(r"declined \S+ #\d+", " ".join(run.errors))) | unreported(run)
+    def wrong_ending(self, ending: Ending, refusal: str | None) -> Iterator[str]:
+        def is_refusal(error: str) -> bool:
+            return refusal is not None and re.search(refusal, error) is not None
 
-
-def unreported(run: Observed) -> set[str]:
-    """Returns the rethrown failures that a crash may have kept out of the errors, after their steps were reopened."""
-    if run.crashes == 0:
-        return set()
-    steps = set(rethrown_steps(run.workflow))
-    failures = [effect for effect in run.effects if effect.outcome.startswith("declined")]
-    return {effect.outcome for effect in failures if effect.step.partition(".")[0] in steps}
-
-
-def rethrown_steps(node: dict, is_caught: bool = False) -> Iterator[str]:
-    """Yields the steps whose failure is caught, and is then certain to end the attempt."""
-    if node["kind"] == "step" and is_caught:
-        yield node["name"]
-    elif node["kind"] == "try":
-        if node["rethrows"]:
-            yield from rethrown_steps(node["body"], True)
-        yield from rethrown_steps(node["catch"], is_caught)
-    elif node["kind"] == "loop":
-        yield from rethrown_steps(node["body"], is_caught)
-    elif node["kind"] in ("sequence", "all"):
-        for part in node["parts"]:
-            yield from rethrown_steps(part, is_caught)
-
-
-def unexpected_errors(run: Observed) -> Iterator[str]:
-    return (f"an attempt failed with: {error}" for error in run.errors if "declined " not in error)
-
-
-def impossible_paths(run: Observed) -> Iterator[str]:
-    try:
-        reference = Interpreter(run.is_python)
-        reference.follow(run.workflow, run.result)
-        if reference.result != run.result:
-            yield f"the result is {run.result}, but should be {reference.result}"
-        for effect in run.effects:
-            reference = Interpreter(run.is_python)
-            reference.follow(run.workflow, effect.path)
-            if effect.step not in reference.reached:
-                yield f"`{effect.step}` ran, although {effect.path} doesn't lead to it"
-    except Impossible as error:
-        yield str(error)
-
-
-def changed_outcomes(run: Observed) -> Iterator[str]:
-    """Once a step has run because of an outcome, that outcome stays, unless an attempt ends with it."""
-    reopened = retried(run)
-    seen = {}
-    for path in [*(effect.path for effect in run.effects), run.result]:
-        for name, outcome in path:
-            # Which of several errors comes first depends on the retried steps.
-            if outcome in reopened or (reopened and outcome.startswith("caught")):
-                continue
-            if seen.setdefault(name, outcome) != outcome:
-                yield f"`{name}` was `{seen[name]}`, and later `{outcome}`"
-                return
-
-
-def changed_order(run: Observed) -> Iterator[str]:
-    """Without a retried step, every attempt sees the outcomes in the same order."""
-    if run.errors or unreported(run):
-        return
-    paths = sorted([run.result, *(effect.path for effect in run.effects)], key=len)
-    for shorter, longer in itertools.pairwise(paths):
-        if longer[: len(shorter)] != shorter:
-            yield f"the handler took both {shorter} and {longer}"
+        if ending.status not in ("completed", "dead"):
+            yield f"the job has stalled as {ending.status}"
             return
 
+        retried = ending.errors[:-1] if ending.status == "dead" else ending.errors
+        for error in retried:
+            if not (is_refusal(error) and LEFT_HISTORY in error):
+                yield f"an attempt failed with: {error}"
 
-def wrong_effects(run: Observed) -> Iterator[str]:
-    outcomes = dict(run.result)
-    for name, node in nodes_by_name(run.workflow):
-        effects = [effect.outcome for effect in run.effects if effect.step == name]
-        if node["kind"] == "step" and name in outcomes and effects[-1:] != [outcomes[name]]:
-            yield f"the result has `{outcomes[name]}`, but the step's runs were {effects}"
-        if len(effects) > 1 + run.crashes + len(run.errors):
-            yield f"`{name}` ran {len(effects)} times, with {run.crashes} crashes and {len(run.errors)} failures"
-        if node["kind"] == "children":
-            allowed = {len(node["dies"])} if name in outcomes else {0, len(node["dies"])}
-            if run.children[name] not in allowed:
-                yield f"`{name}` enqueued {run.children[name]} children instead of {len(node['dies'])}"
+        if ending.status == "completed":
+            reference = self.follow("", ending.path, ending.choices)
+            if not reference.has_ended or reference.failed_step:
+                yield f"the job has completed after {ending.path}"
+        elif ending.path is not None:
+            failed_step = self.follow("", ending.path, ending.choices).failed_step
+            if f"step `{failed_step}` failed" not in ending.error and not is_refusal(ending.error):
+                yield f"the handler threw the failure of `{failed_step}`, but the job died of: {ending.error}"
+        elif not is_refusal(ending.error) and not self.is_interrupted_once(ending.error):
+            yield f"the job died of: {ending.error}"
+
+    def is_interrupted_once(self, error: str) -> bool:
+        found = re.search(r"step `(\S+)` was interrupted in an earlier attempt", error)
+        if found is None or not self.nodes[found[1]]["is_once"]:
+            return False
+        # A manual retry can reach a step that the first failure had cancelled.
+        return bool(self.run.crashes) or (self.cancels and len(self.run.endings) > 1)
+
+    def misplaced_effects(self) -> Iterator[str]:
+        for effect in self.run.effects:
+            reference = self.follow(effect.scope, effect.path, effect.choices)
+            if effect.scope == effect.step:
+                if not reference.has_ended or reference.failed_step:
+                    yield f"`{effect.step}` went on after {effect.path}"
+            elif not reference.awaits(effect.step):
+                yield f"`{effect.step}` ran, although nothing awaits it after {effect.path}"
+            elif effect.is_late:
+                yield f"`{effect.step}` began after the end of `{effect.scope or 'the handler'}`"
+
+    def sightings_in(self, scope: str, is_after_retry: bool) -> list[Sighting]:
+        """Returns the sightings with the shortest path first."""
+        found = [each for each in self.sightings if each.scope == scope and each.is_after_retry == is_after_retry]
+        return sorted(found, key=lambda each: len(each.path))
+
+    def changed_paths(self) -> Iterator[str]:
+        """Rule 1: every attempt sees the same outcomes in the same order, up to a failure that a retry reopens."""
+        for scope in {each.scope for each in self.sightings}:
+            before = [each.path for each in self.sightings_in(scope, is_after_retry=False)]
+            after = [each.path for each in self.sightings_in(scope, is_after_retry=True)]
+            for paths in (before, sorted([*after, self.settled_path(scope)], key=len)):
+                for shorter, longer in itertools.pairwise(paths):
+                    if longer[: len(shorter)] != shorter:
+                        yield f"the handler took both {shorter} and {longer}"
+                        return
+
+    def settled_path(self, scope: str) -> Path:
+        """Returns the part of the path that a manual retry must not change.
+
+        It ends before the first failure after which no step or wait is known to have begun. A wait that found a dead
+        job counts as a failure.
+        """
+        sightings = self.sightings_in(scope, is_after_retry=False)
+        if not sightings:
+            return []
+        path = sightings[-1].path
+        reached = self.follow(scope, path, sightings[-1].choices).reached
+        begun = {name for name, _ in path} | {each.step for each in self.run.effects if not each.is_after_retry}
+        acted_on = max((length for name, length in reached.items() if name in begun), default=0)
+        for index, (_, outcome) in enumerate(path):
+            if index >= acted_on and (is_failure(outcome) or "dead" in outcome):
+                return path[:index]
+        return path
+
+    def changed_patch(self) -> Iterator[str]:
+        """A job that has never run the old code takes the new branch."""
+        if self.twist == Twist.PATCHED and self.run.program.old_attempts == 0:
+            if any("old" in each.choices.values() for each in self.sightings):
+                yield "`patched` was false in a job that began after the deployment"
+
+    def unretried_failure(self) -> Iterator[str]:
+        """Rule 2: a manual retry tries a step again if its failure was the last thing that the handler received."""
+        first = self.run.endings[0]
+        if len(self.run.endings) == 1 or first.path is None:
+            return
+        name, outcome = [entry for entry in first.path if not entry[1].startswith("caught ")][-1]
+        if not is_failure(outcome):
+            return
+        # A step can fail in the same way again if it has compensated for the failure of a step inside it.
+        if any(node.get("rethrows") for _, node in nodes_by_name(self.nodes[name])):
+            return
+        if any([name, outcome] in each.path for each in self.sightings_in("", is_after_retry=True)):
+            yield f"a manual retry didn't try `{name}` again"
+
+    def wrong_tries(self, name: str, node: dict) -> Iterator[str]:
+        """Rule 2: follows every state that the step could be in, because a crash leaves open what was stored."""
+        allowed = node["tries"] or (1 if node["is_once"] else MAX_ATTEMPTS)
+        runs = sorted((each for each in self.run.effects if each.step == name), key=lambda each: each.start)
+        outcomes = [run.outcome for run in runs]
+        states = {Tries()}
+        for is_after_retry in (False, True):
+            if is_after_retry:
+                states |= reopened(states)
+            for run, following in itertools.zip_longest(runs, runs[1:]):
+                if run.is_after_retry != is_after_retry:
+                    continue
+                states = {state for state in states if state.outcome is None}
+                if not states:
+                    yield f"`{name}` ran although it had its outcome; its runs were {outcomes}"
+                    return
+                stored = {state.after(run.outcome, allowed) for state in states}
+                if self.may_be_repeated(node, run, following):
+                    states |= stored
+                else:
+                    states = stored
+                    yield from too_early(run, following)
+
+            possible = {state.outcome for state in states}
+            for outcome in self.received(name, is_after_retry):
+                if outcome not in possible and not self.is_inner_failure(name, outcome):
+                    yield f"the handler got `{outcome}` from `{name}`, whose runs were {outcomes}"
+                    return
+
+    def may_be_repeated(self, node: dict, run: Effect, following: Effect | None) -> bool:
+        """Whether the attempt may have ended without storing this run, in a step that may then run again."""
+        if following is not None and following.start == run.start:
+            return False
+        if node["is_once"] and not self.run.target.endswith("worker"):
+            return False
+        if run.attempt in self.run.crashes:
+            return True
+        # A refusal ends an attempt at once, and the failure that made the job dead may have cancelled the step.
+        if following is not None and following.is_after_retry != run.is_after_retry:
+            return self.cancels or self.twist in REFUSALS
+        # The backoff of a step inside this one suspends the job, even if that step has lost a race.
+        return any(inner["verdicts"] != ["ok"] for inner in self.steps_inside(run.step).values())
+
+    def steps_inside(self, name: str) -> dict[str, dict]:
+        node = self.nodes[name]
+        nodes = nodes_by_name(node, name.removeprefix(node["name"]))
+        return {inner_name: inner for inner_name, inner in nodes if inner["kind"] == "step" and inner_name != name}
+
+    def received(self, name: str, is_after_retry: bool) -> set[str]:
+        paths = [each.path for each in self.sightings if each.is_after_retry == is_after_retry]
+        return {outcome for path in paths for step, outcome in path if step == name}
+
+    def is_inner_failure(self, name: str, outcome: str) -> bool:
+        inside = self.steps_inside(name)
+        return is_failure(outcome) and any(each.outcome == outcome and each.step in inside for each in self.run.effects)
+
+    def wrong_children(self, name: str, node: dict) -> Iterator[str]:
+        expected = len(node["dies"])
+        count = self.run.children.get(name, 0)
+        has_started = self.received(name, is_after_retry=False) or self.received(name, is_after_retry=True)
+        if count != expected and (has_started or count > 0):
+            yield f"`{name}` enqueued {count} children instead of {expected}"
+
+
+def reopened(states: set[Tries]) -> set[Tries]:
+    """Returns the states into which a manual retry can put a step. `changed_paths` checks when it must not."""
+    may_reopen = any(state.outcome is None or is_failure(state.outcome) for state in states)
+    return {Tries()} if may_reopen else set()
+
+
+def too_early(run: Effect, following: Effect | None) -> Iterator[str]:
+    """Checks that a step got the delay that it asked for, unless a manual retry came in between."""
+    if following is None or following.is_after_retry != run.is_after_retry:
+        return
+    waited_ms = (following.time - run.time) * 1000
+    # The queue's clock has a resolution of one millisecond.
+    if run.outcome.startswith(("retry-after ", "snooze ")) and waited_ms < DELAY_MS - 1:
+        yield f"`{run.step}` ran again {waited_ms:.0f} ms after `{run.outcome}`"

@@ -1,19 +1,20 @@
-"""The server on which steps have their side effects."""
+"""The world outside jobq: a server on which steps have their side effects, and which says what code is deployed."""
 
-import collections
 import http.server
 import json
 import random
 import threading
 import time
-from collections.abc import Callable
-from dataclasses import dataclass
+from dataclasses import dataclass, field
+
+from generate import Program, Twist, nodes_by_name
+from reference import Path
 
 # The share of side effects after which the handler is told to exit at once. In a worker, that ends all of its attempts.
 CRASH_RATE = 0.02
 
-# The share of requests outside steps that may take longer than the timeouts around them.
-SLOW_RATE = 0.2
+# In the JavaScript sandbox, an exit is a failed attempt, and a job may have only a few of those.
+MAX_EXITS = 2
 
 
 @dataclass
@@ -21,52 +22,94 @@ class Effect:
     step: str
     # Such as `ok step3 #2`. The number counts the step's runs, so a handler that mixes two runs up gives itself away.
     outcome: str
-    # What the handler had seen when the step ran.
-    path: list[list[str]]
+    # The step that `path` belongs to, or "" for the handler. A step with a body reports the path of that body.
+    scope: str
+    # What had been seen when the step ran.
+    path: Path
+    choices: dict[str, str]
+    # Whether the handler or the enclosing step had ended.
+    is_late: bool
+    # The attempt's number, which a suspension doesn't change, and how often the handler had been started.
+    attempt: int
+    start: int
+    is_after_retry: bool
+    time: float
+
+
+@dataclass
+class World:
+    """The outside world of one job."""
+
+    program: Program
+    effects: list[Effect] = field(default_factory=list)
+    starts: int = 0
+    exits: int = 0
+    was_retried: bool = False
+    was_rolled_back: bool = False
+    # When the handler last made a request.
+    active_at: float = field(default_factory=time.monotonic)
+
+    def start(self) -> dict:
+        """Stands for the deployed code, and for a value that the handler reads outside steps."""
+        self.starts += 1
+        if self.program.twist == Twist.READ:
+            is_changed = random.random() < 0.5
+        else:
+            is_changed = self.starts > self.program.old_attempts and not self.was_rolled_back
+        return {"start": self.starts, "is_changed": is_changed}
+
+    def effect(self, step: str, **report) -> str:
+        verdicts = dict(nodes_by_name(self.program.workflow))[step]["verdicts"]
+        number = 1 + sum(effect.step == step for effect in self.effects)
+        verdict = verdicts[min(number, len(verdicts)) - 1]
+        outcome = f"{verdict} {step} #{number}"
+        self.effects.append(Effect(step, outcome, is_after_retry=self.was_retried, time=time.monotonic(), **report))
+        if self.exits < MAX_EXITS and not self.was_rolled_back and random.random() < CRASH_RATE:
+            self.exits += 1
+            return "crash"
+        return outcome
 
 
 class EffectServer(http.server.ThreadingHTTPServer):
     request_queue_size = 128
 
-    def __init__(self, throws: Callable[[str, str], str]):
-        """`throws` takes the id of a job and the name of a step, and returns that field of the step."""
+    def __init__(self):
         super().__init__(("127.0.0.1", 0), Handler)
         self.origin = f"http://127.0.0.1:{self.server_port}"
-        self.throws = throws
-        self.count = 0
-        self.effects: dict[str, list[Effect]] = collections.defaultdict(list)
+        self.worlds: list[World] = []
+        self.effect_count = 0
         self.lock = threading.Lock()
         threading.Thread(target=self.serve_forever, daemon=True).start()
 
-    def record(self, id: str, name: str, path: list[list[str]]) -> str:
+    def add(self, world: World) -> int:
+        """Returns the number by which a handler refers to its world."""
+        self.worlds.append(world)
+        return len(self.worlds) - 1
+
+    def answer(self, number: int, action: str, arguments: dict) -> object:
+        if action == "pause":
+            # Work outside steps takes longer in some attempts than in others.
+            return time.sleep(random.choice([0, 0.02, 0.2]))
         with self.lock:
-            throws = self.throws(id, name)
-            number = 1 + sum(effect.step == name for effect in self.effects[id])
-            is_declined = throws == "always" or (throws == "once" and number == 1)
-            outcome = f"{'declined' if is_declined else 'ok'} {name} #{number}"
-            self.effects[id].append(Effect(name, outcome, path))
-            self.count += 1
-        return "crash" if random.random() < CRASH_RATE else outcome
+            world = self.worlds[number]
+            world.active_at = time.monotonic()
+            if action == "start":
+                return world.start()
+            self.effect_count += 1
+            return world.effect(**arguments)
 
     def handle_error(self, request, client_address):
         """Says nothing of handlers that were killed in the middle of a request."""
 
 
 class Handler(http.server.BaseHTTPRequestHandler):
-    def do_GET(self):
-        """Stands for work outside steps, which takes longer in some attempts than in others."""
-        is_slow = random.random() < SLOW_RATE
-        time.sleep(random.uniform(0, 1.5 if is_slow else 0.1))
-        self.respond("prepared")
-
     def do_POST(self):
-        self.respond(self.server.record(**json.loads(self.rfile.read(int(self.headers["content-length"])))))
-
-    def respond(self, outcome: str) -> None:
+        request = json.loads(self.rfile.read(int(self.headers["content-length"])))
+        body = json.dumps(self.server.answer(**request)).encode()
         self.send_response(200)
-        self.send_header("content-length", str(len(outcome)))
+        self.send_header("content-length", str(len(body)))
         self.end_headers()
-        self.wfile.write(outcome.encode())
+        self.wfile.write(body)
 
     def log_message(self, *_):
         pass

@@ -1,20 +1,46 @@
-"""Runs a workflow straight through, without storage, suspensions or crashes.
+"""What a workflow means: it runs straight through, without storage, suspensions or crashes.
 
-A run's *path* is the list of what its handler has seen, as `[name, outcome]`. Timing decides which pending step or wait
-ends next, so the interpreter takes that from the path that it checks. Everything else follows from the workflow.
+A *path* is the list of what a handler has seen, as `[name, outcome]`. The steps inside a step have a path of their own.
+Timing decides which pending step or wait ends next, so the interpreter takes that from the path that it checks.
+Everything else follows from the workflow. `Tries` says how a single step gets to its outcome.
 """
 
+import collections
 from collections.abc import Callable
 from dataclasses import dataclass, field
 
 from generate import DAY_MS
 
-# Called when a node ends, with the name of the step whose error it throws, or with None.
+Path = list[list[str]]
+
+# Called when a node ends, with the name of the step whose failure it throws, or with None.
 Done = Callable[[str | None], None]
 
 
 class Impossible(Exception):
     """No run of the workflow takes this path."""
+
+
+def is_failure(outcome: str) -> bool:
+    """Whether the outcome, such as `error step3 #2`, reaches the handler as a `StepFailed`."""
+    return outcome.startswith(("error ", "fatal ", "retry-after "))
+
+
+@dataclass(frozen=True)
+class Tries:
+    """Rule 2: the state of one step."""
+
+    used: int = 0
+    # The value or the final failure. The step must not run once it has one.
+    outcome: str | None = None
+
+    def after(self, outcome: str, allowed: int) -> "Tries":
+        """Returns the state after a run with this outcome has been stored."""
+        if outcome.startswith("snooze "):
+            return self
+        if outcome.startswith(("ok ", "fatal ")) or self.used + 1 == allowed:
+            return Tries(outcome=outcome)
+        return Tries(used=self.used + 1)
 
 
 @dataclass
@@ -39,45 +65,49 @@ class Pending:
 
 @dataclass
 class Interpreter:
-    # Whether the losers of a race or a timeout, and the rest of a failed task group, are cancelled, as in Python.
+    # Whether the losers of a race, and the rest of a failed task group, are cancelled, as in Python.
     cancels: bool
-    path: list[list[str]] = field(default_factory=list)
+    # For each `change` that the handler has decided, `old` or `new`.
+    choices: dict[str, str]
+    path: Path = field(default_factory=list)
     pending: dict[str, Pending] = field(default_factory=dict)
-    # Every step and wait that the run has reached.
-    reached: set[str] = field(default_factory=set)
-    # The path at the moment when the handler returned.
-    result: list[list[str]] | None = None
+    # For each step and wait that the run has reached, the length of the path at that moment.
+    reached: dict[str, int] = field(default_factory=dict)
+    has_ended: bool = False
+    # The step whose failure has ended the run.
+    failed_step: str | None = None
 
-    def follow(self, workflow: dict, path: list[list[str]]) -> None:
-        self.start(workflow, Branch(), self.finish)
+    def follow(self, node: dict, suffix: str, path: Path) -> None:
+        self.start(node, Branch(suffix=suffix), self.finish)
         while len(self.path) < len(path):
             name, outcome = path[len(self.path)]
-            pending = self.pending.pop(name, None)
-            if pending is None or pending.branch.is_cancelled() or not pending.is_allowed(outcome):
+            if not self.awaits(name) or not self.pending[name].is_allowed(outcome):
                 raise Impossible(f"`{name}` can't be `{outcome}` after {self.path}")
             self.path.append([name, outcome])
-            pending.resume(outcome)
+            self.pending.pop(name).resume(outcome)
         if self.path != path:
             raise Impossible(f"the path is {path}, but should be {self.path}")
 
+    def awaits(self, name: str) -> bool:
+        return name in self.pending and not self.pending[name].branch.is_cancelled()
+
     def finish(self, error: str | None) -> None:
-        if error is None:
-            self.result = list(self.path)
+        self.has_ended = True
+        self.failed_step = error
 
     def start(self, node: dict, branch: Branch, done: Done) -> None:
         getattr(self, f"start_{node['kind']}")(node, node["name"] + branch.suffix, branch, done)
 
-    def expect(self, name: str, branch: Branch, is_allowed: Callable[[str], bool], resume: Callable[[str], None]) -> None:
-        self.reached.add(name)
+    def expect(self, name: str, branch: Branch, is_allowed: Callable[[str], bool], resume: Callable[[str], None]):
+        self.reached[name] = len(self.path)
         self.pending[name] = Pending(branch, is_allowed, resume)
 
-    def start_step(self, node: dict, name: str, branch: Branch, done: Done) -> None:
-        verdicts = {"never": ("ok",), "once": ("ok", "declined"), "always": ("declined",)}[node["throws"]]
+    def start_step(self, _node: dict, name: str, branch: Branch, done: Done) -> None:
         self.expect(
             name,
             branch,
-            lambda outcome: outcome.startswith(verdicts),
-            lambda outcome: done(name if outcome.startswith("declined") else None),
+            lambda outcome: outcome.startswith("ok ") or is_failure(outcome),
+            lambda outcome: done(name if is_failure(outcome) else None),
         )
 
     def start_sleep(self, node: dict, name: str, branch: Branch, done: Done) -> None:
@@ -118,17 +148,29 @@ class Interpreter:
 
     def start_all(self, node: dict, _name: str, branch: Branch, done: Done) -> None:
         parts = branch.fork()
+        waiting = collections.deque(node["parts"])
         errors = []
+
+        def start_next() -> None:
+            if waiting:
+                self.start(waiting.popleft(), parts, end)
 
         def end(error: str | None) -> None:
             has_failed = any(errors)
             errors.append(error)
-            if not has_failed and (error or len(errors) == len(node["parts"])):
-                parts.was_cancelled = self.cancels and node["is_group"] and error is not None
+            start_next()
+            if has_failed:
+                return
+            if error is not None:
+                parts.was_cancelled = self.cancels and node["is_group"]
+                # Nothing awaits the other parts any more, so a later cancellation doesn't reach them.
+                parts.parent = None
                 done(error)
+            elif len(errors) == len(node["parts"]):
+                done(None)
 
-        for part in node["parts"]:
-            self.start(part, parts, end)
+        for _ in range(node["slots"] or len(node["parts"])):
+            start_next()
 
     def start_race(self, node: dict, name: str, branch: Branch, done: Done) -> None:
         parts = [branch.fork() for _ in node["parts"]]
@@ -147,7 +189,14 @@ class Interpreter:
         for index, part in enumerate(node["parts"]):
             self.start(part, parts[index], lambda error, index=index: end(index, error))
 
-    def start_timeout(self, node: dict, name: str, branch: Branch, done: Done) -> None:
+    def start_change(self, node: dict, _name: str, branch: Branch, done: Done) -> None:
+        if choice := self.choices.get(node["name"]):
+            self.start(node[choice], branch, done)
+
+    def start_pause(self, node: dict, _name: str, branch: Branch, done: Done) -> None:
+        self.start(node["body"], branch, done)
+
+    def start_timer(self, node: dict, name: str, branch: Branch, done: Done) -> None:
         body = branch.fork()
 
         def expire(_outcome: str) -> None:
@@ -160,3 +209,6 @@ class Interpreter:
 
         self.expect(name, branch, lambda outcome: outcome == "expired" and node["ms"] < DAY_MS, expire)
         self.start(node["body"], body, end)
+
+    def start_unawaited(self, _node: dict, _name: str, _branch: Branch, _done: Done) -> None:
+        """Rule 5: the run doesn't get past this."""

@@ -1,12 +1,22 @@
-from jobq_client import Client, SignalTimeout, Worker
-from workflow import Run
+import jobq_client
+from workflow import Run, Sdk
 
-worker = Worker(Client(), concurrency=8)
+worker = jobq_client.Worker(jobq_client.Client(), concurrency=8)
 
 
 @worker.job("python-worker")
 async def run(job):
-    return await Run(job.payload, job, job.id, SignalTimeout).to_end()
+    sdk = Sdk(
+        SignalTimeout=jobq_client.SignalTimeout,
+        StepFailed=jobq_client.StepFailed,
+        fatal=jobq_client.Fatal,
+        retry_after=lambda message, seconds: jobq_client.Retry(message, after=seconds),
+        snooze=jobq_client.Snooze,
+        # Workers have no `step_once`.
+        step_once=lambda name, work: job.step(name, work, tries=1),
+        log=job.log,
+    )
+    return await Run(job.payload, job, sdk).to_end()
 
 
 worker.run()

@@ -1,94 +1,180 @@
-// Runs a generated workflow with the language's own constructs, in the sandbox or in a worker. Returns its path.
+// Runs a generated workflow with the language's own constructs, in the sandbox or in a worker.
 
-class Declined extends Error {}
+/** Returns a function that runs at most `slots` tasks at once, as p-limit does. */
+function limiter(slots) {
+  const waiting = []
+  let free = slots
+  return async (task) => {
+    if (free > 0) free--
+    else await new Promise((resolve) => waiting.push(resolve))
+    try {
+      return await task()
+    } finally {
+      if (waiting.length > 0) waiting.shift()()
+      else free++
+    }
+  }
+}
 
-export async function runWorkflow({ workflow, effects }, job, id, SignalTimeout) {
-  const path = []
-  const run = (node, suffix) => kinds[node.kind](node, node.name + suffix, suffix)
+class Declined extends Error {
+  name = 'Declined'
+  code = 'E51'
+  status = 402
+}
+
+const delay = (ms) => new Promise((resolve) => setTimeout(resolve, ms))
+
+/** Returns the outcome that a step has failed with, and checks rule 3. */
+function failureOf(error, name) {
+  const [outcome, verdict, origin] = error.message.match(/([\w-]+) (step\S+) #\d+/)
+  const hasFields = error.name === 'Declined' && error.code === 'E51' && error.status === 402
+  if (error.step !== name || (verdict === 'error' && origin === name && !hasFields)) return `a damaged ${outcome}`
+  return outcome
+}
+
+/** Returns the path and the choices. `sdk` holds what differs between the sandbox and a worker. */
+export async function runWorkflow({ world, workflow, effects, delay_ms }, job, sdk) {
+  async function ask(action, parameters = {}) {
+    const body = JSON.stringify({ number: world, action, arguments: parameters })
+    const response = await fetch(effects, { method: 'POST', body })
+    return response.json()
+  }
+
+  const { start, is_changed } = await ask('start')
+  const choices = {}
+
+  // A scope is the handler, or a step that has a body.
+  const newScope = (name) => ({ name, path: [], hasEnded: false })
+  const run = (node, suffix, scope) => kinds[node.kind](node, { name: node.name + suffix, suffix, scope })
+
+  async function haveEffect(node, step, scope) {
+    const report = { scope: scope.name, path: scope.path, is_late: scope.hasEnded, choices }
+    const outcome = await ask('effect', { step, attempt: job.attempt, start, ...report })
+    if (outcome === 'crash') process.exit(70)
+    await delay(node.ms)
+    const [verdict] = outcome.split(' ')
+    if (verdict === 'error') throw new Declined(outcome)
+    if (verdict === 'fatal') throw sdk.fatal(outcome)
+    if (verdict === 'retry-after') throw sdk.retryAfter(outcome, `${delay_ms}ms`)
+    if (verdict === 'snooze') throw sdk.snooze(`${delay_ms}ms`)
+    return { outcome, date: new Date(0) }
+  }
+
+  async function work(node, { name, suffix, scope }) {
+    if (node.body === null) return haveEffect(node, name, scope)
+    const inner = newScope(name)
+    try {
+      await run(node.body, suffix, inner)
+      return await haveEffect(node, name, inner)
+    } finally {
+      inner.hasEnded = true
+    }
+  }
 
   const kinds = {
-    async step({ ms, prepares }, name) {
-      if (prepares) await (await fetch(effects)).text()
-      const work = async () => {
-        const response = await fetch(effects, { method: 'POST', body: JSON.stringify({ id, name, path }) })
-        const outcome = await response.text()
-        if (outcome === 'crash') process.exit(70)
-        await new Promise((resolve) => setTimeout(resolve, ms))
-        if (outcome.startsWith('declined')) throw Object.assign(new Declined(outcome), { step: name })
-        return outcome
-      }
+    async step(node, place) {
+      const { name, scope } = place
+      const begin = node.is_once ? sdk.stepOnce : (...parameters) => job.step(...parameters)
       try {
-        path.push([name, await job.step(name, work)])
+        const { outcome, date } = await begin(name, () => work(node, place), { tries: node.tries ?? undefined })
+        scope.path.push([name, typeof date === 'string' ? outcome : `an unstored ${outcome}`])
       } catch (error) {
-        if (error instanceof Declined) path.push([name, error.message])
+        if (error instanceof sdk.StepFailed) scope.path.push([name, failureOf(error, name)])
         throw error
       }
     },
 
-    async sleep({ ms }, name) {
+    async sleep({ ms }, { name, scope }) {
       await job.sleep(name, `${ms}ms`)
-      path.push([name, 'elapsed'])
+      scope.path.push([name, 'elapsed'])
     },
 
-    async signal({ timeout_ms }, name) {
+    async signal({ timeout_ms }, { name, scope }) {
+      const options = timeout_ms === null ? {} : { timeout: `${timeout_ms}ms` }
       try {
-        path.push([name, await job.waitForSignal(name, timeout_ms === null ? {} : { timeout: `${timeout_ms}ms` })])
+        scope.path.push([name, await job.waitForSignal(name, options)])
       } catch (error) {
-        if (!(error instanceof SignalTimeout)) throw error
-        path.push([name, 'timed out'])
+        if (!(error instanceof sdk.SignalTimeout)) throw error
+        scope.path.push([name, 'timed out'])
       }
     },
 
-    async children({ dies }, name) {
+    async children({ dies }, { name, scope }) {
       const ids = await job.step(name, () =>
-        dies.map((each, index) => job.enqueue('child', { parent: id, name, index, dies: each })),
+        dies.map((each, index) => job.enqueue('child', { name, index, dies: each })),
       )
-      path.push([name, 'started'])
+      scope.path.push([name, 'started'])
       const children = await job.waitForJobs(`${name}-join`, ids)
-      path.push([`${name}-join`, children.map(({ result, status }) => result ?? status).join(' ')])
+      scope.path.push([`${name}-join`, children.map(({ result, status }) => result ?? status).join(' ')])
     },
 
-    async sequence({ parts }, _name, suffix) {
-      for (const part of parts) await run(part, suffix)
+    async sequence({ parts }, { suffix, scope }) {
+      for (const part of parts) await run(part, suffix, scope)
     },
 
-    async loop({ times, body }, _name, suffix) {
-      for (let index = 0; index < times; index++) await run(body, `${suffix}.${index}`)
+    async loop({ times, body }, { suffix, scope }) {
+      for (let index = 0; index < times; index++) await run(body, `${suffix}.${index}`, scope)
     },
 
-    async try(node, name, suffix) {
+    async try(node, { name, suffix, scope }) {
       try {
-        await run(node.body, suffix)
+        await run(node.body, suffix, scope)
       } catch (error) {
-        if (!(error instanceof Declined)) throw error
-        path.push([name, `caught ${error.step}`])
-        await run(node.catch, suffix)
+        if (!(error instanceof sdk.StepFailed)) throw error
+        scope.path.push([name, `caught ${error.step}`])
+        await run(node.catch, suffix, scope)
         if (node.rethrows) throw error
       }
     },
 
-    async all({ parts }, _name, suffix) {
-      await Promise.all(parts.map((part) => run(part, suffix)))
+    async all({ parts, slots }, { suffix, scope }) {
+      const limit = limiter(slots ?? parts.length)
+      await Promise.all(parts.map((part) => limit(() => run(part, suffix, scope))))
     },
 
-    async race({ parts }, name, suffix) {
-      const winner = await Promise.race(parts.map((part, index) => run(part, suffix).then(() => index)))
-      path.push([name, `won by ${winner}`])
+    async race({ parts }, { name, suffix, scope }) {
+      const winner = await Promise.race(parts.map((part, index) => run(part, suffix, scope).then(() => index)))
+      scope.path.push([name, `won by ${winner}`])
     },
 
-    async timeout({ body, ms }, name, suffix) {
+    async change(node, { suffix, scope }) {
+      let isNew = is_changed
+      if (isNew && node.cause === 'patched') isNew = await job.patched(node.name)
+      choices[node.name] = isNew ? 'new' : 'old'
+      await run(node[choices[node.name]], suffix, scope)
+    },
+
+    async pause({ uses, body }, { suffix, scope }) {
+      await (uses === 'timer' ? delay(20) : ask('pause'))
+      await run(body, suffix, scope)
+    },
+
+    async timer({ body, ms }, { name, suffix, scope }) {
       let timer
       const expiry = new Promise((resolve) => {
         timer = setTimeout(resolve, ms, 'expired')
       })
       try {
-        if ((await Promise.race([run(body, suffix), expiry])) === 'expired') path.push([name, 'expired'])
+        if ((await Promise.race([run(body, suffix, scope), expiry])) === 'expired') scope.path.push([name, 'expired'])
       } finally {
         clearTimeout(timer)
       }
     },
+
+    async unawaited({ body }, { name, suffix, scope }) {
+      job.sleep(name, '1d')
+      await run(body, suffix, scope)
+    },
   }
 
-  await run(workflow, '')
-  return [...path]
+  const handler = newScope('')
+  try {
+    await run(workflow, '', handler)
+    return { path: handler.path, choices }
+  } catch (error) {
+    if (error instanceof sdk.StepFailed) sdk.log(JSON.stringify({ path: handler.path, choices }))
+    throw error
+  } finally {
+    handler.hasEnded = true
+  }
 }

@@ -1,0 +1,133 @@
+"""A daemon and the workers, in a project of their own."""
+
+import json
+import os
+import pathlib
+import shutil
+import socket
+import subprocess
+import sys
+import tempfile
+import time
+import urllib.error
+import urllib.request
+
+from check import MAX_ATTEMPTS
+
+HANDLERS = pathlib.Path(__file__).resolve().parent / "handlers"
+
+# A handler exits with this status when the effect server tells it to crash.
+CRASH_STATUS = 70
+
+# The limit for failed attempts ends a job that has left its history.
+SETTINGS = f"""
+[worker]
+concurrency = 8
+lease = "3s"
+
+[defaults]
+backoff = {{ base = "20ms", max = "20ms" }}
+max_attempts = {MAX_ATTEMPTS}
+retry = {{ failed = {{ max_attempts = 4 }} }}
+
+[jobs.child]
+
+[jobs.node-worker]
+handler = "external"
+
+[jobs.python-worker]
+handler = "external"
+"""
+
+SANDBOXED = """
+[jobs.{type}]
+http = ["{effects}"]
+enqueue = ["child"]
+"""
+
+EXTENSIONS = {"javascript": "js", "python": "py"}
+
+WORKERS = {
+    "node-worker": ["node", HANDLERS / "node-worker.js"],
+    "python-worker": [sys.executable, "-B", HANDLERS / "python_worker.py"],
+}
+
+TARGETS = [*EXTENSIONS, *WORKERS]
+
+
+class Process:
+    def __init__(self, name: str, command: list, home: pathlib.Path, environment: dict[str, str]):
+        self.name = name
+        self.command = command
+        self.home = home
+        self.environment = os.environ | environment
+        self.start()
+
+    def start(self) -> None:
+        with open(self.home / f"{self.name}.log", "a") as log:
+            self.process = subprocess.Popen(self.command, cwd=self.home, env=self.environment, stdout=log, stderr=log)
+
+    def keep_running(self) -> None:
+        status = self.process.poll()
+        assert status in (None, CRASH_STATUS), f"{self.name} exited by itself; see {self.home / self.name}.log"
+        if status == CRASH_STATUS:
+            self.start()
+
+    def kill(self) -> None:
+        self.process.kill()
+        self.process.wait()
+
+
+class Cluster:
+    def __init__(self, options, effects: str):
+        self.home = pathlib.Path(tempfile.mkdtemp(prefix="jobq-replay-"))
+        with socket.create_server(("127.0.0.1", 0)) as free:
+            self.address = f"127.0.0.1:{free.getsockname()[1]}"
+        self.write_project(options.targets, effects)
+        self.daemon = self.start_daemon(options.jobq.resolve(), options.database)
+        workers = [self.start_worker(name, options.clients.resolve()) for name in options.targets if name in WORKERS]
+        self.processes = [self.daemon, *workers]
+
+    def write_project(self, targets: list[str], effects: str) -> None:
+        plugins = self.home / "plugins"
+        plugins.mkdir()
+        shutil.copy(HANDLERS / "child.js", plugins)
+        settings = SETTINGS
+        for target, extension in EXTENSIONS.items():
+            if target in targets:
+                settings += SANDBOXED.format(type=target, effects=effects)
+                sources = [(HANDLERS / f"{name}.{extension}").read_text() for name in ("workflow", "sandboxed")]
+                (plugins / f"{target}.{extension}").write_text("\n".join(sources))
+        (self.home / "jobq.toml").write_text(settings)
+
+    def start_daemon(self, jobq: pathlib.Path, database: str) -> Process:
+        environment = {"JOBQ_SERVER__LISTEN": self.address, "JOBQ_QUEUE__DATABASE": database}
+        # This compiles the handlers, so that a restart is quick.
+        check = [jobq, "check"]
+        subprocess.run(check, cwd=self.home, env=os.environ | environment, check=True, stdout=subprocess.DEVNULL)
+        return Process("daemon", [jobq, "run"], self.home, environment)
+
+    def start_worker(self, name: str, clients: pathlib.Path) -> Process:
+        environment = {
+            "JOBQ_URL": f"http://{self.address}",
+            "CLIENTS": str(clients),
+            "PYTHONPATH": str(clients / "python"),
+        }
+        return Process(name, WORKERS[name], self.home, environment)
+
+    def request(self, path: str, body: dict | None = None, key: str | None = None) -> dict:
+        """Repeats the request until the daemon is there to answer it."""
+        headers = {"content-type": "application/json"}
+        if key is not None:
+            headers["idempotency-key"] = key
+        data = None if body is None else json.dumps(body).encode()
+        request = urllib.request.Request(f"http://{self.address}/v1{path}", data, headers)
+        while True:
+            try:
+                with urllib.request.urlopen(request) as response:
+                    return json.load(response)
+            except urllib.error.HTTPError:
+                raise
+            except OSError:
+                self.daemon.keep_running()
+                time.sleep(0.02)
