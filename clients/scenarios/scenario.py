@@ -3,6 +3,7 @@
 import json
 import sqlite3
 import unittest
+from collections import Counter
 from collections.abc import Callable
 from contextlib import closing
 from typing import Any
@@ -13,6 +14,8 @@ from .adapter import Adapter, Language
 from .proxy import Proxy
 
 FAIL_ONCE: list[Any] = ["first_attempt", [["throw", "error", "once"]]]
+FAIL_FIRST_TRY: list[Any] = ["first_try", [["throw", "error", "once"]]]
+GO: list[Any] = ["signal", "go", None]
 
 
 def call(payload: object, type: str = "work", cancel_at: str | None = None, **options: object) -> dict[str, Any]:
@@ -23,6 +26,11 @@ def call(payload: object, type: str = "work", cancel_at: str | None = None, **op
 def value(described: object) -> list[str]:
     """The action that produces a native value."""
     return ["value", json.dumps(described)]
+
+
+def step(name: str, *script: list[Any], tries: int | None = None) -> list[Any]:
+    """A step that notes each of its runs."""
+    return ["step", name, [["note", name], *script], tries]
 
 
 class Scenario(unittest.TestCase):
@@ -87,6 +95,18 @@ class Scenario(unittest.TestCase):
         job = self.ended(id)
         self.assertEqual(job["status"], "completed", job["error"])
         return json.loads(job["result"])
+
+    def error(self, id: str) -> str:
+        """Waits until a job has ended, and returns its error. Fails unless it is dead."""
+        job = self.ended(id)
+        self.assertEqual(job["status"], "dead")
+        return str(job["error"])
+
+    def runs(self, id: str) -> Counter[str]:
+        """Waits until a job has ended, and returns how often it has made each note."""
+        self.ended(id)
+        self.adapter.sync()
+        return Counter(event["note"] for event in self.adapter.events(job=id))
 
     def outcomes(self, id: str) -> list[str]:
         """Waits until a job has ended, and returns the outcome of each attempt."""

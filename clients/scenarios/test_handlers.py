@@ -26,31 +26,6 @@ class PythonHandlers(Scenario):
         self.assertEqual(returned, [["2030-01-02T12:00:00.500Z", "1.10", 9007199254740993, "é"]] * 2)
         self.assertEqual(len(self.notes("ran", id)), 1)
 
-    def test_a_step_is_not_repeated_because_a_concurrent_one_fails(self) -> None:
-        self.start_worker(concurrency=2)
-        slow = ["step", "slow", [["note", "ran"], ["wait", "slow"]]]
-        failing = ["step", "failing", [["wait", "failing"], ["note", "throws"], FAIL_ONCE]]
-        id = self.add(["together", [slow], [failing]])
-        self.adapter.wait_for(note="ran")
-        self.adapter.open("failing")
-        self.adapter.wait_for(note="throws")
-        # This job takes longer than reporting the failure would.
-        self.ended(self.add(["step", "a", []], FAIL_ONCE))
-        self.adapter.open("slow")
-        self.assertEqual(self.outcomes(id), ["failed", "completed"])
-        self.assertEqual(len(self.notes("ran", id)), 1)
-
-    def test_each_concurrent_step_knows_whether_it_was_interrupted(self) -> None:
-        self.start_worker()
-        again = ["step", "again", [FAIL_ONCE, ["note", "began"], ["wait", "again"], ["note", "again"]]]
-        fresh = ["step", "fresh", [["note", "fresh"]]]
-        id = self.add(["first_attempt", [again]], ["together", [again], [["wait", "fresh"], fresh]])
-        for note, gate in (("began", "fresh"), ("fresh", "again")):
-            self.adapter.wait_for(note=note)
-            self.adapter.open(gate)
-        self.ended(id)
-        self.assertEqual([self.notes(name, id)[0]["interrupted"] for name in ("again", "fresh")], [1, 0])
-
     def test_a_handler_that_swallows_its_timeout_does_not_complete(self) -> None:
         self.start_worker(concurrency=1)
         id = self.add(["wait_for_cancellation"], ["enqueue", "other"], value("too late"), timeout="1s", max_attempts=1)

@@ -1,104 +1,68 @@
-"""What a later attempt gets from the steps of an earlier one: their failures, and their values."""
+"""A replay retraces its history, or fails before it runs a new step. It gets what was stored, as the first run does."""
 
-from collections import Counter
 from typing import Any
 
 from .adapter import Language
-from .proxy import FAULTS, Exchange
-from .scenario import FAIL_ONCE, Scenario, value
+from .proxy import Exchange
+from .scenario import FAIL_ONCE, GO, Scenario, step, value
 
 DECLINE: list[Any] = ["throw", "declined", "no funds"]
-GO: list[Any] = ["signal", "go", None]
-
-
-def step(name: str, *script: list[Any]) -> list[Any]:
-    """A step that notes each of its runs."""
-    return ["step", name, [["note", name], *script]]
-
-
-CARD = step("card", DECLINE)
-CARD_FAILS_ONCE = step("card", ["first_attempt", [DECLINE]])
+LEFT_HISTORY = "the replay has left its history"
 
 
 class PythonReplay(Scenario):
-    def runs(self, id: str) -> Counter[str]:
-        """Waits until a job has completed, and returns how often each of its steps has run."""
-        self.result(id)
-        self.adapter.sync()
-        return Counter(event["note"] for event in self.adapter.events(job=id))
-
-    def resume(self, id: str) -> None:
+    def deploy_while_waiting(self, *script: list[Any]) -> str:
+        """Runs a job until it is suspended. Then opens the gate `deployed`, and sends the signal `go`."""
+        self.start_worker()
+        id = self.add(*script, max_attempts=2)
         self.suspended(id)
+        self.adapter.open("deployed")
         self.daemon.client.send_signal(id, "go")
+        return id
 
-    def test_a_caught_failure_is_replayed_with_its_type_and_message(self) -> None:
+    def test_a_failure_is_the_same_in_the_first_run_and_in_a_replay(self) -> None:
         self.start_worker()
-        id = self.add(["try", [CARD], [step("invoice"), GO]])
-        self.resume(id)
-        self.assertEqual((self.result(id), self.runs(id)), (["no funds", 51], {"card": 1, "invoice": 1}))
+        id = self.add(["try", [step("card", DECLINE, tries=1)], [step("invoice")]], ["note", "caught"], FAIL_ONCE)
+        self.assertEqual(self.result(id), ["card", "Declined", "no funds", 51, 402])
+        first, replayed = self.notes("caught", id)
+        self.assertEqual(first["value"], replayed["value"])
+        self.assertEqual(self.runs(id), {"card": 1, "invoice": 1, "caught": 2})
 
-    def test_a_caught_failure_stays_if_the_attempt_fails_for_another_reason(self) -> None:
+    def test_a_value_that_is_too_large_does_not_take_the_catch_branch(self) -> None:
         self.start_worker()
-        id = self.add(["try", [CARD], [step("invoice")]], FAIL_ONCE)
-        self.assertEqual((self.outcomes(id), self.runs(id)), (["failed", "completed"], {"card": 1, "invoice": 1}))
+        id = self.add(["catch", [step("card", value({"$text": 600_000}))]], step("invoice"))
+        self.assertIn("`card`", self.error(id))
+        self.assertEqual(self.runs(id), {"card": 1})
 
-    def test_only_the_fallback_is_retried_if_it_fails_too(self) -> None:
-        self.start_worker()
-        id = self.add(["try", [CARD], [step("invoice", FAIL_ONCE)]])
-        self.assertEqual((self.outcomes(id), self.runs(id)), (["failed", "completed"], {"card": 1, "invoice": 2}))
+    def test_a_job_that_skips_its_approval_stops_until_the_old_code_is_back(self) -> None:
+        approval: list[Any] = ["if_open", "rolled back", [GO], [["until", "deployed", [GO]]]]
+        id = self.deploy_while_waiting(approval, ["catch_all", [step("pay")]])
+        self.assertRegex(self.error(id), f"{LEFT_HISTORY}.*`go`")
+        self.assertEqual((self.outcomes(id), self.runs(id)), (["snoozed", "failed", "failed"], {}))
 
-    def test_a_step_is_retried_if_nothing_was_recorded_after_its_failure(self) -> None:
-        self.start_worker()
-        self.assertEqual(self.runs(self.add(["try", [CARD], []], FAIL_ONCE)), {"card": 2})
-
-    def test_a_step_is_retried_if_its_failure_is_rethrown_after_a_sleep(self) -> None:
-        self.start_worker()
-        id = self.add(["on_error", [CARD_FAILS_ONCE], [step("alert"), ["sleep", "pause", "300ms"]]])
-        self.assertEqual((self.runs(id), self.ended(id)["attempts"]), ({"card": 2, "alert": 1}, 2))
-
-    def test_a_step_is_retried_after_a_finally_block(self) -> None:
-        self.start_worker()
-        id = self.add(["finally", [CARD_FAILS_ONCE], [step("unlock")]])
-        self.assertEqual((self.outcomes(id), self.runs(id)), (["failed", "completed"], {"card": 2, "unlock": 1}))
-
-    def test_a_step_is_retried_if_it_fails_a_group_whose_other_branch_went_on(self) -> None:
-        self.start_worker()
-        failing = step("card", ["wait", "card"], ["first_attempt", [DECLINE]])
-        id = self.add(["together", [failing], [step("reserve"), step("pack", ["wait", "pack"])]])
-        self.adapter.wait_for(note="pack")
-        self.adapter.open("card")
-        self.adapter.open("pack")
-        self.assertEqual(self.runs(id), {"card": 2, "reserve": 1, "pack": 1})
-
-    def test_a_failure_inside_a_step_is_retried_with_that_step(self) -> None:
-        self.start_worker()
-        id = self.add(step("order", ["finally", [CARD_FAILS_ONCE], [step("unlock")]]))
-        self.assertEqual(self.runs(id), {"order": 2, "card": 2, "unlock": 1})
-
-    def test_only_a_retry_from_the_step_clears_its_failure(self) -> None:
-        self.start_worker()
-        card = step("card", ["until", "paid in", [DECLINE]])
-        id = self.add(["try", [card], [step("invoice"), ["throw", "fatal", "unpaid"]]])
-        self.ended(id)
-        self.adapter.open("paid in")
+        self.adapter.open("rolled back")
         self.daemon.client.retry(id)
-        self.assertEqual((self.ended(id)["error"], len(self.notes("card", id))), ("unpaid", 1))
-        self.daemon.client.request("POST", f"/v1/jobs/{id}/retry", {"from_step": "card"})
-        self.assertEqual(self.runs(id), {"card": 2, "invoice": 1})
+        self.result(id)
+        self.assertEqual(self.runs(id), {"pay": 1})
 
-    def test_a_failure_and_its_retry_survive_every_fault(self) -> None:
-        self.daemon.declare(*(f"type-{n}" for n in range(len(FAULTS))))
-        script = [["finally", [CARD_FAILS_ONCE], [step("unlock")]]]
-        runs = []
-        for n, (name, fault) in enumerate(FAULTS.items()):
-            proxy = self.new_proxy()
-            for action in ("fail", "retry"):
-                proxy.once(f"/v1/work/step/{action}", fault)
-            runs.append((name, proxy, self.daemon.client.enqueue(f"type-{n}", {"script": script}).id))
-            self.start_worker(url=proxy.url, types=[f"type-{n}"])
-        for name, proxy, id in runs:
-            with self.subTest(name):
-                self.assertEqual((self.runs(id), proxy.pending()), ({"card": 2, "unlock": 1}, []))
+    def test_a_renamed_step_does_not_run_again(self) -> None:
+        id = self.deploy_while_waiting(["if_open", "deployed", [step("charge-card")], [step("charge")]], GO)
+        self.assertRegex(self.error(id), f"{LEFT_HISTORY}.*`charge`")
+        self.assertEqual(self.runs(id), {"charge": 1})
+
+    def test_a_job_does_not_complete_because_a_value_outside_steps_has_changed(self) -> None:
+        id = self.deploy_while_waiting(["until", "deployed", [step("charge"), GO, step("ship")]])
+        self.assertIn(LEFT_HISTORY, self.error(id))
+
+    def test_a_patch_changes_only_the_jobs_that_have_not_passed_it(self) -> None:
+        patched: list[Any] = ["patched", "v2", [step("new")], [step("old")]]
+        script: list[Any] = [["if_open", "deployed", [patched], [step("old")]], GO]
+        early = self.deploy_while_waiting(*script)
+        late = self.add(*script)
+        self.suspended(late)
+        self.daemon.client.send_signal(late, "go")
+        for id, branch in ((early, "old"), (late, "new")):
+            self.assertEqual((self.outcomes(id), self.runs(id)), (["snoozed", "completed"], {branch: 1}))
 
     def test_a_replay_takes_one_request_per_step_and_gets_each_value_once(self) -> None:
         count = 40
@@ -114,7 +78,7 @@ class PythonReplay(Scenario):
         id = self.add(*(["step", f"page-{n}", [value({"$text": size})]] for n in range(count)), GO)
         self.suspended(id)
         self.proxy.always("/v1/work/step/.*", record)
-        self.resume(id)
+        self.daemon.client.send_signal(id, "go")
         self.result(id)
         # The other two are for the history and the wait.
         self.assertLessEqual(len(responses), count + 2)
@@ -131,10 +95,36 @@ class AsyncioReplay(PythonReplay):
         for name in "cab":
             self.adapter.open(name)
             self.adapter.wait_for(note="ended " + name)
-        self.resume(id)
-        self.runs(id)
+        self.suspended(id)
+        self.daemon.client.send_signal(id, "go")
+        self.result(id)
+        self.adapter.sync()
         notes = [event["note"] for event in self.adapter.events(job=id)]
         self.assertEqual([note[-1] for note in notes if note.startswith("ended")], list("cabcab"))
+
+    def test_a_pool_with_an_idle_timer_delays_nothing(self) -> None:
+        self.start_worker(concurrency=1)
+        without_steps = self.add(["query"])
+        workflow = self.add(step("read", ["query"]), GO, step("write", ["query"]))
+        self.suspended(workflow)
+        self.daemon.client.send_signal(workflow, "go")
+        self.assertEqual(self.outcomes(without_steps), ["completed"])
+        self.assertEqual(self.outcomes(workflow), ["snoozed", "completed"])
+
+    def test_a_query_outside_steps_after_a_race_is_an_error_instead_of_a_stall(self) -> None:
+        id = self.add(["race", GO, ["sleep", "deadline", "3d"]], ["query"], step("record"))
+        self.daemon.client.send_signal(id, "go")
+        self.start_worker()
+        self.assertRegex(self.error(id), "in(to|side)? a step")
+        self.assertEqual(self.runs(id), {})
+
+    def test_io_that_resumes_a_suspended_handler_makes_the_job_dead(self) -> None:
+        self.start_worker()
+        id = self.add(["together", [GO], [["wait", "response"], step("pay")]])
+        self.suspended(id)
+        self.adapter.open("response")
+        self.assertRegex(self.error(id), "in(to|side)? a step")
+        self.assertEqual(self.runs(id), {})
 
 
 class NodeReplay(AsyncioReplay):

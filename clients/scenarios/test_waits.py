@@ -9,9 +9,8 @@ from tests.daemon import wait_until
 from . import proxy as faults
 from .adapter import Language
 from .proxy import FAULTS
-from .scenario import FAIL_ONCE, Scenario, value
+from .scenario import FAIL_ONCE, GO, Scenario, step, value
 
-GO: list[Any] = ["signal", "go", None]
 DECISION: list[Any] = ["race", ["signal", "approve", None], ["signal", "reject", None], ["sleep", "deadline", "3d"]]
 WAIT = "/v1/work/step/wait-for-first"
 
@@ -70,44 +69,6 @@ class PythonWaits(Scenario):
         reports = [path for path in self.proxy.paths if not path.endswith(("/claim", "/renew", "/history"))]
         self.assertEqual([path.removesuffix("/batch") for path in reports], [WAIT, "/v1/work/complete"])
 
-    def test_a_wait_lets_a_running_step_finish(self) -> None:
-        self.start_worker()
-        slow = ["step", "slow", [["note", "ran"], ["wait", "slow"], ["step", "nested", []]]]
-        id = self.add(["together", [slow], [["wait", "go"], ["note", "waits"], GO]])
-        self.adapter.wait_for(note="ran")
-        self.adapter.open("go")
-        self.adapter.wait_for(note="waits")
-        # This job takes longer than sending the wait would.
-        self.ended(self.add(["step", "a", []], FAIL_ONCE))
-        self.adapter.open("slow")
-        self.suspended(id)
-        self.daemon.client.send_signal(id, "go")
-        self.assertEqual((self.outcomes(id), len(self.notes("ran", id))), (["snoozed", "completed"], 1))
-
-    def test_a_step_does_not_begin_while_the_job_is_being_suspended(self) -> None:
-        def start_step() -> None:
-            self.adapter.open("step")
-            self.adapter.wait_for(note="starts")
-            self.ended(self.add(FAIL_ONCE))
-
-        self.proxy.once(WAIT, faults.delay_request(start_step))
-        self.start_worker()
-        id = self.add(["together", [GO], [["wait", "step"], ["note", "starts"], ["step", "pay", [["note", "paid"]]]]])
-        self.suspended(id)
-        # asyncio shows that the other branch is busy, so that worker only polls until the step has run.
-        self.assertEqual("/v1/work/step/begin" in self.proxy.paths, self.language == "asyncio")
-        self.daemon.client.send_signal(id, "go")
-        self.ended(id)
-        self.assertEqual([note["interrupted"] for note in self.notes("paid", id)], [0])
-
-    def test_concurrent_waits_all_get_their_signal(self) -> None:
-        self.start_worker()
-        id = self.add(["together", [["signal", "a", None]], [["signal", "b", None]]])
-        self.suspended(id)
-        for name in "ba":
-            self.daemon.client.send_signal(id, name, name)
-        self.assertCountEqual(self.result(id), ["a", "b"])
-
     def test_either_signal_or_the_deadline_wins_a_race(self) -> None:
         self.start_worker()
         for name in ("approve", "reject"):
@@ -140,6 +101,16 @@ class PythonWaits(Scenario):
         self.start_worker()
         self.assertEqual(self.result(id), "reject")
 
+    def test_a_race_keeps_its_one_winner_if_both_signals_arrive_before_it(self) -> None:
+        ids = [self.add(DECISION, ["note", "decided"], FAIL_ONCE) for _ in range(10)]
+        for id in ids:
+            for name in ("approve", "reject"):
+                self.daemon.client.send_signal(id, name)
+        self.start_worker()
+        for id in ids:
+            self.assertEqual(self.result(id), "approve")
+            self.assertEqual([note["value"] for note in self.notes("decided", id)], ['"approve"'] * 2)
+
     def test_a_dead_job_keeps_a_signal_for_its_retry(self) -> None:
         self.start_worker()
         id = self.add(["until", "fixed", [["throw", "fatal", "a bad release"]]], GO)
@@ -164,7 +135,7 @@ class PythonWaits(Scenario):
         scripts: dict[str, list[Any]] = {
             "isn't committed yet": [["spawn", []], ["join", "children"]],
             stranger: [value([stranger]), ["join", "children"]],
-            "duplicate step": [["step", "go", []], GO],
+            "already used that name": [["step", "go", []], GO],
             "is inside step `outer`": [["step", "outer", [GO]]],
         }
         for error, script in scripts.items():
@@ -197,8 +168,31 @@ class PythonWaits(Scenario):
         self.assertEqual(len(self.query("SELECT id FROM jobs WHERE type = 'work'")), len(FAULTS))
 
 
+class ThreadWaits(Scenario):
+    def test_a_wait_in_another_thread_is_an_error_instead_of_a_stall(self) -> None:
+        self.start_worker()
+        self.assertIn("thread", self.error(self.add(["together", [], [GO]])))
+
+
 class AsyncioWaits(PythonWaits):
     language: Language = "asyncio"
+
+    def test_concurrent_waits_all_get_their_signal(self) -> None:
+        self.start_worker()
+        id = self.add(["together", [["signal", "a", None]], [["signal", "b", None]]])
+        self.suspended(id)
+        for name in "ba":
+            self.daemon.client.send_signal(id, name, name)
+        self.assertCountEqual(self.result(id), ["a", "b"])
+
+    def test_a_wait_lets_a_running_step_finish(self) -> None:
+        self.start_worker()
+        id = self.add(["together", [step("slow", ["wait", "slow"], step("nested"))], [GO]])
+        wait_until("the wait has begun", lambda: bool(self.query("SELECT 1 FROM jobs__steps WHERE name = 'go'")))
+        self.adapter.open("slow")
+        self.suspended(id)
+        self.daemon.client.send_signal(id, "go")
+        self.assertEqual((self.outcomes(id), self.runs(id)), (["snoozed", "completed"], {"slow": 1, "nested": 1}))
 
     def test_parallel_sleeps_begin_together(self) -> None:
         self.start_worker()

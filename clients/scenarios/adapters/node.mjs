@@ -1,9 +1,10 @@
 // The adapter for the Node client, as described in ../README.md.
 
+import { stat } from 'node:fs/promises'
 import { createRequire } from 'node:module'
 import { createInterface } from 'node:readline'
 
-import { Client, Fatal, Worker } from '../../node/src/index.js'
+import { Client, Fatal, Retry, StepFailed, Worker } from '../../node/src/index.js'
 
 const NATIVE = {
   $instant: (text) => new Date(text),
@@ -18,10 +19,42 @@ const NATIVE = {
 }
 
 class Declined extends Error {
-  constructor(message) {
-    super(message)
-    this.code = 51
+  name = 'Declined'
+  code = 51
+  status = 402
+}
+
+const ERRORS = {
+  error: (message) => new Error(message),
+  fatal: (message) => new Fatal(message),
+  declined: (message) => new Declined(message),
+  retry: (after) => new Retry('later', { after }),
+  falsy: () => undefined,
+}
+
+/** Returns a function that runs at most `slots` tasks at once, as p-limit does. */
+function limiter(slots) {
+  const waiting = []
+  let free = slots
+  return async (task) => {
+    if (free > 0) free--
+    else await new Promise((resolve) => waiting.push(resolve))
+    try {
+      return await task()
+    } finally {
+      if (waiting.length > 0) waiting.shift()()
+      else free++
+    }
   }
+}
+
+let idleTimer
+
+/** Behaves like a query through a module-level pool, which closes an idle connection after a while. */
+async function query() {
+  clearTimeout(idleTimer)
+  await stat('.')
+  idleTimer = setTimeout(() => {}, 86_400_000)
 }
 
 const gates = new Map()
@@ -103,29 +136,39 @@ const commands = {
 async function run(job, script, interrupted = 0) {
   let value
   const actions = {
-    step: async (name, inner) => (value = await job.step(name, (count) => run(job, inner, count))),
+    async step(name, inner, tries) {
+      value = await job.step(name, (count) => run(job, inner, count), { tries: tries ?? undefined })
+    },
+    limited(slots, ...scripts) {
+      const limit = limiter(slots)
+      return Promise.all(scripts.map((inner) => limit(() => run(job, inner))))
+    },
     together: async (...scripts) => (value = await Promise.all(scripts.map((inner) => run(job, inner)))),
     catch: async (inner) => (value = await run(job, inner).catch(() => value)),
     catch_all: (inner) => actions.catch(inner),
     try: (inner, recovery) =>
       run(job, inner).catch(async (error) => {
-        if (!(error instanceof Declined)) throw error
+        if (!(error instanceof StepFailed)) throw error
         await run(job, recovery)
-        value = [error.message, error.code]
+        value = [error.step, error.name, error.message, error.code, error.status]
       }),
     on_error: (inner, cleanup) =>
       run(job, inner).catch(async (error) => {
         await run(job, cleanup)
         throw error
       }),
-    finally: (inner, cleanup) => run(job, inner).finally(() => run(job, cleanup)),
+    wrap: (inner) => run(job, inner).catch((cause) => Promise.reject(new Error('wrapped', { cause }))),
     race: async (...waits) => (value = await Promise.race(waits.map((wait) => run(job, [wait]).then(() => wait[1])))),
     until: (name, inner) => gate(name).signal.aborted || run(job, inner),
+    if_open: (name, then, otherwise) => run(job, gate(name).signal.aborted ? then : otherwise),
+    patched: async (id, then, otherwise) => run(job, (await job.patched(id)) ? then : otherwise),
+    query,
     sleep: (name, duration) => job.sleep(name, duration),
     signal: async (name, timeout) => (value = await job.waitForSignal(name, { timeout: timeout ?? undefined })),
     spawn: (...scripts) => void (value = scripts.map((script) => job.enqueue('work', { script }))),
     join: async (name) => (value = await job.waitForJobs(name, value)),
     first_attempt: async (inner) => job.attempt === 1 && (value = await run(job, inner)),
+    first_try: (inner) => interrupted === 0 && run(job, inner),
     wait: (name) => aborted(gate(name).signal),
     wait_for_cancellation: () => aborted(job.signal),
     value: (text) => void (value = native(text)),
@@ -134,7 +177,7 @@ async function run(job, script, interrupted = 0) {
     log: (line) => job.log(line),
     enqueue: (type) => job.enqueue(type, { parent: job.id }),
     throw(kind, message) {
-      throw kind === 'falsy' ? undefined : new { error: Error, fatal: Fatal, declined: Declined }[kind](message)
+      throw ERRORS[kind](message)
     },
     hang(how) {
       if (how === 'blocking') Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0)

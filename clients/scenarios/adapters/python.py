@@ -3,11 +3,12 @@
 import asyncio
 import json
 import logging
+import os
 import sqlite3
 import sys
 import threading
 from collections.abc import Callable
-from concurrent.futures import Future, ThreadPoolExecutor, wait
+from concurrent.futures import Future, ThreadPoolExecutor
 from contextlib import closing, suppress
 from dataclasses import asdict
 from datetime import date, datetime
@@ -16,7 +17,19 @@ from functools import partial
 from typing import Any
 from uuid import UUID
 
-from jobq_client import AsyncClient, AsyncRunningJob, Client, Enqueued, Fatal, JobKey, RunningJob, Worker, waits
+from jobq_client import (
+    AsyncClient,
+    AsyncRunningJob,
+    Client,
+    Enqueued,
+    Fatal,
+    JobKey,
+    Retry,
+    RunningJob,
+    StepFailed,
+    Worker,
+    waits,
+)
 
 IS_ASYNC = sys.argv[1:] == ["asyncio"]
 
@@ -41,9 +54,8 @@ class FalsyError(Exception):
 
 
 class Declined(Exception):
-    def __init__(self, message: str) -> None:
-        super().__init__(message)
-        self.code = 51
+    code = 51
+    status = 402
 
 
 def emit(**event: object) -> None:
@@ -147,40 +159,47 @@ def run(job: RunningJob, script: list[Any] | None = None) -> object:
     value: Any = None
     for action in job.payload["script"] if script is None else script:
         match action:
-            case ["step", name, inner]:
-                value = job.step(name, partial(run, job, inner))
+            case ["step", name, inner, *tries]:
+                value = job.step(name, partial(run, job, inner), tries=tries[0] if tries else None)
             case ["sleep", name, duration]:
                 job.sleep(name, duration)
             case ["signal", name, timeout]:
                 value = job.wait_for_signal(name, timeout)
             case ["join", name]:
                 value = list(map(asdict, job.wait_for_jobs(name, value)))
-            case ["together", *scripts]:
-                threads = ThreadPoolExecutor()
-                futures = [threads.submit(run, job, inner) for inner in scripts]
-                value = [future.result() for future in wait(futures, return_when="FIRST_EXCEPTION").done]
+            case ["together", own, *others]:
+                with ThreadPoolExecutor() as threads:
+                    futures = [threads.submit(run, job, inner) for inner in others]
+                    value = [run(job, own), *(future.result() for future in futures)]
             case ["catch" | "catch_all" as kind, inner]:
                 with suppress(Exception if kind == "catch" else BaseException):
                     value = run(job, inner)
             case ["try", inner, recovery]:
                 try:
                     run(job, inner)
-                except Declined as error:
+                except StepFailed as error:
                     run(job, recovery)
-                    value = [str(error), error.code]
+                    value = [error.step, error.name, error.message, error.code, error.status]
             case ["on_error", inner, cleanup]:
                 try:
                     run(job, inner)
                 except Exception:
                     run(job, cleanup)
                     raise
-            case ["finally", inner, cleanup]:
+            case ["wrap", inner]:
                 try:
                     run(job, inner)
-                finally:
-                    run(job, cleanup)
+                except StepFailed as error:
+                    raise RuntimeError("wrapped") from error
             case ["until", name, inner]:
                 if not gate(name).done():
+                    run(job, inner)
+            case ["if_open", name, then, otherwise]:
+                run(job, then if gate(name).done() else otherwise)
+            case ["patched", id, then, otherwise]:
+                run(job, then if job.patched(id) else otherwise)
+            case ["first_try", inner]:
+                if job.interrupted == 0:
                     run(job, inner)
             case ["race", *candidates]:
                 kinds: dict[str, Any] = {"sleep": waits.sleep, "signal": waits.signal}
@@ -202,8 +221,13 @@ async def run_async(job: AsyncRunningJob, script: list[Any] | None = None) -> ob
     value: Any = None
     for action in job.payload["script"] if script is None else script:
         match action:
-            case ["step", name, inner]:
-                value = await job.step(name, partial(run_async, job, inner))
+            case ["step", name, inner, *tries]:
+                value = await job.step(name, partial(run_async, job, inner), tries=tries[0] if tries else None)
+            case ["limited", count, *scripts]:
+                slots = asyncio.Semaphore(count)
+                await asyncio.gather(*(run_limited(job, inner, slots) for inner in scripts))
+            case ["query"]:
+                await query()
             case ["sleep", name, duration]:
                 await job.sleep(name, duration)
             case ["signal", name, timeout]:
@@ -218,22 +242,29 @@ async def run_async(job: AsyncRunningJob, script: list[Any] | None = None) -> ob
             case ["try", inner, recovery]:
                 try:
                     await run_async(job, inner)
-                except Declined as error:
+                except StepFailed as error:
                     await run_async(job, recovery)
-                    value = [str(error), error.code]
+                    value = [error.step, error.name, error.message, error.code, error.status]
             case ["on_error", inner, cleanup]:
                 try:
                     await run_async(job, inner)
                 except Exception:
                     await run_async(job, cleanup)
                     raise
-            case ["finally", inner, cleanup]:
+            case ["wrap", inner]:
                 try:
                     await run_async(job, inner)
-                finally:
-                    await run_async(job, cleanup)
+                except StepFailed as error:
+                    raise RuntimeError("wrapped") from error
             case ["until", name, inner]:
                 if not gate(name).done():
+                    await run_async(job, inner)
+            case ["if_open", name, then, otherwise]:
+                await run_async(job, then if gate(name).done() else otherwise)
+            case ["patched", id, then, otherwise]:
+                await run_async(job, then if await job.patched(id) else otherwise)
+            case ["first_try", inner]:
+                if job.interrupted == 0:
                     await run_async(job, inner)
             case ["race", *candidates]:
                 tasks = [asyncio.create_task(run_async(job, [each]), name=each[1]) for each in candidates]
@@ -254,6 +285,17 @@ async def run_async(job: AsyncRunningJob, script: list[Any] | None = None) -> ob
     return value
 
 
+async def run_limited(job: AsyncRunningJob, script: list[Any], slots: asyncio.Semaphore) -> None:
+    async with slots:
+        await run_async(job, script)
+
+
+async def query() -> None:
+    """Behaves like a query through a module-level pool, which closes an idle connection after a while."""
+    await asyncio.to_thread(os.stat, ".")
+    asyncio.get_running_loop().call_later(86_400, lambda: None)
+
+
 def act(job: RunningJob | AsyncRunningJob, action: list[Any], value: object) -> object:
     """Performs an action that is the same in both kinds of handler."""
     match action:
@@ -271,6 +313,8 @@ def act(job: RunningJob | AsyncRunningJob, action: list[Any], value: object) -> 
             return [job.enqueue("work", {"script": script}) for script in scripts]
         case ["throw", "falsy"]:
             raise FalsyError
+        case ["throw", "retry", after]:
+            raise Retry("later", after=after)
         case ["throw", kind, message]:
             raise {"error": RuntimeError, "fatal": Fatal, "declined": Declined}[kind](message)
         case ["hang", "blocking"]:

@@ -3,11 +3,12 @@ import type { Context } from 'jobq'
 export async function handle(_: unknown, ctx: Context) {
   const ran: string[] = []
   let failure
+  const charge = () => {
+    ran.push('card')
+    throw new RangeError('declined')
+  }
   try {
-    await ctx.step('card', () => {
-      ran.push('card')
-      throw new RangeError('declined')
-    })
+    await ctx.step('card', charge, { tries: 1 })
   } catch (error) {
     failure = String(error)
   }
