@@ -1,4 +1,4 @@
-//! Workflows take the path that their code says, and an operator can repair them. `tests/replay/` generates many more.
+//! Workflows follow the five rules, and an operator can repair them. `tests/replay/` generates many more.
 
 use jobq_harness::eventually;
 use serde_json::{Value, json};
@@ -21,25 +21,40 @@ const CHILD: &str = "import { fatal } from 'jobq'
 /// Returns a project in which the handler of `flow` has this `body`.
 fn flow(body: &str) -> TestProject {
     let project = project(SETTINGS);
-    let source = format!("import {{ fatal }} from 'jobq'\nexport async function handle(payload, ctx) {{\n{body}\n}}\n");
-    project.script("flow.js", &source).script("child.js", CHILD);
+    project.script("flow.js", &source(body)).script("child.js", CHILD);
     project
 }
 
+fn source(body: &str) -> String {
+    format!("import {{ StepFailed, fatal }} from 'jobq'\nexport async function handle(payload, ctx) {{\n{body}\n}}\n")
+}
+
+/// Replaces the handler of `flow`, and waits until the daemon runs it. A job without a payload returns `version`.
+fn redeploy(project: &TestProject, version: &str, body: &str) {
+    let body = format!("if (Object.keys(payload).length === 0) return '{version}'\n{body}");
+    project.script("flow.js", &source(&body));
+    project.await_result("flow", version);
+}
+
+/// Waits until a job is dead, and returns its error.
+fn error(project: &TestProject, id: &str) -> String {
+    project.await_status(id, "dead")["error"].as_str().unwrap().to_owned()
+}
+
 #[track_caller]
-fn run(project: &TestProject, args: &[&str]) -> String {
+pub(super) fn run(project: &TestProject, args: &[&str]) -> String {
     let output = project.jobq(args);
     assert_eq!(output.code, 0, "{output:?}");
     output.stdout
 }
 
-fn result(project: &TestProject, id: &str) -> Value {
+pub(super) fn result(project: &TestProject, id: &str) -> Value {
     let job = project.await_status(id, "completed");
     serde_json::from_str(job["result"].as_str().unwrap()).unwrap_or_else(|_| job["result"].clone())
 }
 
 /// Returns the name and the state of each step.
-fn steps(job: &Value) -> Vec<String> {
+pub(super) fn steps(job: &Value) -> Vec<String> {
     let describe = |step: &Value| format!("{} {}", step["name"].as_str().unwrap(), step["state"].as_str().unwrap());
     job["steps"].as_array().unwrap().iter().map(describe).collect()
 }
@@ -49,18 +64,143 @@ fn follow_ups(project: &TestProject, id: &str) -> Vec<String> {
     job["follow_ups"].as_array().unwrap().iter().map(|job| job["id"].as_str().unwrap().to_owned()).collect()
 }
 
-/// `card` fails only the first time that it runs.
+const SAGA: &str = "
+    const ship = (earlierTries) => {
+      if (earlierTries < payload.failures) throw new RangeError('no such address')
+    }
+    await ctx.step('charge', () => {})
+    try {
+      await ctx.step('ship', ship, { tries: 2 })
+    } catch (error) {
+      if (payload.refunds) await ctx.step('refund', () => {})
+      throw error
+    }";
+
+#[test]
+fn a_saga_refunds_only_a_final_failure_and_a_plain_retry_does_not_ship_then() {
+    let project = flow(SAGA);
+    let _daemon = project.daemon();
+    let flaky = project.enqueue("flow", r#"{"failures": 1, "refunds": true}"#, &[]);
+    assert_eq!(steps(&project.await_status(&flaky, "completed")), ["charge finished", "ship finished"]);
+
+    let id = project.enqueue("flow", r#"{"failures": 2, "refunds": true}"#, &[]);
+    assert!(error(&project, &id).contains("step `ship` failed: RangeError: no such address"));
+    for flags in [&[][..], &["--from", "refund"][..]] {
+        run(&project, &[&["retry", &id, "--payload", r#"{"failures": 0, "refunds": true}"#], flags].concat());
+        assert_eq!(steps(&project.await_status(&id, "dead")), ["charge finished", "ship failed", "refund finished"]);
+    }
+}
+
+#[test]
+fn a_job_that_died_of_a_step_completes_after_a_fix_and_a_plain_retry() {
+    let project = flow(SAGA);
+    let _daemon = project.daemon();
+    let id = project.enqueue("flow", r#"{"failures": 2}"#, &[]);
+    project.await_status(&id, "dead");
+    run(&project, &["retry", &id, "--payload", r#"{"failures": 0}"#]);
+    assert_eq!(steps(&project.await_status(&id, "completed")), ["charge finished", "ship finished"]);
+}
+
+#[test]
+fn steps_behind_a_limiter_are_not_repeated_because_others_fail() {
+    let project = flow(
+        "const items = Array.from({ length: 100 }, (_, item) => item)
+         let runs = 0
+         async function drain() {
+           while (items.length > 0) {
+             const item = items.shift()
+             const send = (earlierTries) => {
+               if (item % 20 === 7 && earlierTries === 0) throw new Error('reset')
+               return earlierTries + 1
+             }
+             const count = await ctx.stepN('item', item, send)
+             runs += count
+           }
+         }
+         await Promise.all([drain(), drain(), drain(), drain(), drain()])
+         await ctx.sleep('replay', '50ms')
+         return runs",
+    );
+    let _daemon = project.daemon();
+    let id = project.enqueue("flow", "{}", &["--max-attempts", "2"]);
+    assert_eq!(result(&project, &id), 105);
+    assert_eq!(project.show(&id)["attempts"], 1);
+}
+
+const EXPENSE: &str = "
+    if (payload.amount > LIMIT && !(await ctx.waitForSignal('approved'))) return 'rejected'
+    return ctx.step('pay', () => 'paid')";
+
+#[test]
+fn a_job_that_has_left_its_history_continues_once_the_old_code_is_restored() {
+    let old = EXPENSE.replace("LIMIT", "100");
+    let project = flow(&old);
+    let _daemon = project.daemon();
+    let id = project.enqueue("flow", r#"{"amount": 500}"#, &[]);
+    project.await_wait(&id, "approved");
+
+    let new = EXPENSE.replace("LIMIT", "1000");
+    redeploy(&project, "new", &new);
+    run(&project, &["signal", &id, "approved", "false"]);
+    let error = error(&project, &id);
+    assert!(error.contains("the replay has left its history") && error.contains("`approved`"), "{error}");
+
+    redeploy(&project, "restored", &old);
+    run(&project, &["retry", &id]);
+    assert_eq!(result(&project, &id), "rejected");
+}
+
+#[test]
+fn a_patch_changes_only_the_jobs_that_have_not_passed_it() {
+    let project = flow(
+        "const name = payload.isDeployed && (await ctx.patched('v2')) ? 'new' : 'old'
+         await ctx.step(name, () => {})
+         await ctx.waitForSignal('go')
+         return name",
+    );
+    let _daemon = project.daemon();
+    let deployed = r#"{"isDeployed": true}"#;
+    for (payload, expected) in [("{}", "old"), (deployed, "new")] {
+        let id = project.enqueue("flow", payload, &[]);
+        project.await_wait(&id, "go");
+        run(&project, &["edit", &id, "--payload", deployed]);
+        run(&project, &["signal", &id, "go"]);
+        assert_eq!(result(&project, &id), expected);
+    }
+}
+
+#[test]
+fn a_value_that_is_too_large_does_not_take_the_catch_branch() {
+    let project = flow("await ctx.step('card', () => 'x'.repeat(600_000)).catch(() => ctx.step('invoice', () => {}))");
+    let _daemon = project.daemon();
+    let job = project.await_status(&project.enqueue("flow", "{}", &["--max-attempts", "3"]), "dead");
+    assert!(job["attempts"] == 1 && steps(&job).len() == 1, "{job}");
+}
+
+#[test]
+fn a_timer_is_fatal_beside_a_wait_but_not_inside_a_step() {
+    let project = flow(
+        "const day = () => new Promise((resolve) => setTimeout(resolve, 864e5))
+         // A pool leaves such a timer, to close an idle connection.
+         await ctx.step('query', () => void day())
+         if (payload.races) await Promise.race([ctx.waitForSignal('approve'), day()])
+         return 'done'",
+    );
+    assert_eq!(project.attempt("flow.js", "{}").result(), "done");
+    let error = project.attempt("flow.js", r#"{"races": true}"#).error("failed");
+    assert!(error.contains("timer") && error.contains("`approve`"), "{error}");
+}
+
 const PAYMENT: &str = "
-    class Declined extends Error {}
-    const charge = (earlier) => {
-      if (earlier === 0 && !payload.works) throw new Declined('no funds')
+    const charge = () => {
+      if (!payload.works) throw Object.assign(new RangeError('no funds'), { code: 51 })
       return 'charged'
     }
     let paid
     try {
       paid = await ctx.step('card', charge)
     } catch (error) {
-      paid = [await ctx.step('invoice', () => 'invoiced'), error instanceof Declined, error.message]
+      paid = [await ctx.step('invoice', () => 'invoiced'), error instanceof StepFailed, `${error.name} ${error.code}`]
     }
     await ctx.sleep('cool-off', '14d')
     return paid";
@@ -72,12 +212,12 @@ fn a_caught_failure_is_replayed_when_an_operator_wakes_the_job() {
     let id = project.enqueue("flow", "{}", &[]);
     project.await_wait(&id, "cool-off");
     run(&project, &["edit", &id, "--in", "0s"]);
-    assert_eq!(result(&project, &id), json!(["invoiced", true, "no funds"]));
+    assert_eq!(result(&project, &id), json!(["invoiced", true, "RangeError 51"]));
     assert_eq!(steps(&project.show(&id)), ["card failed", "invoice finished", "cool-off finished"]);
 
     // The dashboard displays the end of an id.
     let shown = run(&project, &["show", &id[id.len() - 8..]]);
-    assert!(shown.contains("caught") && shown.contains(" elapsed, ") && !shown.contains("snoozed"), "{shown}");
+    assert!(shown.contains("no funds") && shown.contains(" elapsed, ") && !shown.contains("snoozed"), "{shown}");
 }
 
 #[test]
@@ -91,19 +231,6 @@ fn retrying_from_a_step_clears_its_failure() {
     run(&project, &["retry", &id, "--from", "card"]);
     let job = project.await_wait(&id, "cool-off");
     assert_eq!(steps(&job), ["card finished", "cool-off waiting"]);
-}
-
-#[test]
-fn a_failure_that_is_rethrown_after_a_sleep_is_retried() {
-    let project = flow(
-        "try {
-           return await ctx.step('card', (earlier) => earlier > 0 ? 'charged' : Promise.reject(new Error('no funds')))
-         } finally {
-           await ctx.sleep('back-off', '10ms')
-         }",
-    );
-    let _daemon = project.daemon();
-    assert_eq!(result(&project, &project.enqueue("flow", "{}", &["--max-attempts", "2"])), "charged");
 }
 
 #[test]
@@ -143,97 +270,6 @@ fn parallel_sleeps_begin_together_and_do_not_interrupt_a_step() {
     steps.sort();
     assert_eq!(steps, ["a waiting", "b waiting", "slow finished"]);
     assert_eq!(job["attempts_log"].as_array().unwrap().len(), 1);
-}
-
-#[test]
-fn the_timeout_of_a_branch_that_has_lost_does_not_hold_up_the_job() {
-    let project = flow(
-        "const approval = (name) => Promise.race([ctx.waitForSignal(name), new Promise((end) => setTimeout(end, 864e5))])
-         const slow = ctx.step('slow', () => new Promise((resolve) => setTimeout(resolve, 100)))
-         return Promise.race([approval('early'), slow.then(() => approval('late')), ctx.step('fast', () => 'fast')])",
-    );
-    assert_eq!(project.attempt("flow.js", "{}").result(), "fast");
-}
-
-#[test]
-fn the_timeout_of_an_abort_signal_ends_a_wait_after_a_suspension() {
-    let project = flow(
-        "const deadline = AbortSignal.timeout(864e5)
-         const expired = new Promise((resolve) => deadline.addEventListener('abort', () => resolve(deadline.reason.name)))
-         const decision = await Promise.race([ctx.waitForSignal('approve'), expired])
-         await ctx.waitForSignal('end')
-         return decision",
-    );
-    let _daemon = project.daemon();
-    let id = project.enqueue("flow", "{}", &[]);
-    project.await_wait(&id, "approve");
-    run(&project, &["edit", &id, "--in", "0s"]);
-    project.await_wait(&id, "end");
-    run(&project, &["signal", &id, "approve"]);
-    run(&project, &["signal", &id, "end"]);
-    assert_eq!(result(&project, &id), "TimeoutError");
-}
-
-#[test]
-fn branches_that_overtake_each_other_keep_their_own_timers() {
-    let project = flow(
-        "let isReplay = true
-         await ctx.step('first', () => { isReplay = false })
-         async function ask(name, ms, isSlow) {
-           await new Promise(setImmediate)
-           if (isSlow) await new Promise(setImmediate)
-           await Promise.race([new Promise((resolve) => setTimeout(resolve, ms)), ctx.waitForSignal(name)])
-           return name
-         }
-         const expired = await Promise.race([ask('short', 20, isReplay), ask('long', 864e5, !isReplay)])
-         await ctx.waitForSignal('end')
-         return expired",
-    );
-    let _daemon = project.daemon();
-    let id = project.enqueue("flow", "{}", &[]);
-    project.await_wait(&id, "end");
-    run(&project, &["signal", &id, "end"]);
-    assert_eq!(result(&project, &id), "short");
-}
-
-#[test]
-fn an_interval_that_begins_steps_beats_a_wait() {
-    let project = flow(
-        "const sent = []
-         const done = new Promise((resolve) => {
-           const limiter = setInterval(async () => {
-             if (sent.length < 3) return ctx.stepN('send', sent.push(sent.length), () => {})
-             clearInterval(limiter)
-             resolve(sent)
-           }, 50)
-         })
-         const deadline = ctx.sleep('deadline', '1d')
-         const first = await Promise.race([done, deadline])
-         // p-timeout does this.
-         return deadline.cancel ?? first",
-    );
-    assert_eq!(project.attempt("flow.js", "{}").result(), json!([0, 1, 2]));
-}
-
-#[test]
-fn a_replayed_error_keeps_its_response_and_says_what_it_has_lost() {
-    let project = flow(
-        "const response = new Response('', { status: 429, headers: { 'retry-after': '3', cookie: 'a' } })
-         const fields = { response, apiKey: 'hunter2', rows: Array(5000).fill(0), reason: AbortSignal.abort().reason }
-         const error = await ctx.step('call', () => Promise.reject(Object.assign(new Error('no'), fields))).catch((e) => e)
-         await ctx.waitForSignal('go')
-         console.log(error)
-         const { status, headers } = error.response
-         const uses = [() => error.rows.length, () => error.apiKey === '', () => headers.get('cookie')]
-         const lost = uses.map((use) => Promise.resolve().then(use).catch(({ message }) => message.split(' ')[0]))
-         return [status, headers.get('retry-after'), error.reason.name, await Promise.all(lost)]",
-    );
-    let _daemon = project.daemon();
-    let id = project.enqueue("flow", "{}", &[]);
-    project.await_wait(&id, "go");
-    run(&project, &["signal", &id, "go"]);
-    let lost = ["`error.rows`", "`error.apiKey`", "`error.response.headers.cookie`"];
-    assert_eq!(result(&project, &id), json!([429, "3", "AbortError", lost]));
 }
 
 const FAN_OUT: &str = "
@@ -357,7 +393,6 @@ fn a_retry_cannot_start_inside_a_stored_step() {
         "const work = () => new Promise((resolve) => setTimeout(resolve, 5, ctx.attempt))
         const first = await ctx.step('first', work)
         const inner = await ctx.step('outer', async () => {
-          await ctx.sleep('nap', '1ms')
           return await ctx.step('inner', work)
         })
         if (ctx.attempt === 1) throw fatal('wrong address')
@@ -367,10 +402,8 @@ fn a_retry_cannot_start_inside_a_stored_step() {
     let id = project.enqueue("flow", "{}", &[]);
     let dead = project.await_status(&id, "dead");
 
-    for nested in ["inner", "nap"] {
-        let refused = project.jobq(&["retry", &id, "--from", nested]);
-        assert!(refused.code != 0 && refused.stderr.contains("retry from step `outer` instead"), "{refused:?}");
-    }
+    let refused = project.jobq(&["retry", &id, "--from", "inner"]);
+    assert!(refused.code != 0 && refused.stderr.contains("retry from step `outer` instead"), "{refused:?}");
     assert_eq!(steps(&project.show(&id)), steps(&dead));
 
     run(&project, &["retry", &id, "--from", "outer"]);
@@ -417,56 +450,4 @@ fn why_suggests_a_retry_that_is_accepted() {
     let why = project.jobq(&["why", &id]).stdout;
     assert!(why.contains("the failure of `card`") && why.contains("--from pay` (which has to repeat"), "{why}");
     run(&project, &["retry", &id, "--from", "pay"]);
-}
-
-/// Returns a project whose step beats a timer. Only the replay runs `delay` first, and only its timer is short.
-fn charge_in_time(delay: &str) -> TestProject {
-    flow(&format!(
-        "const timers = []
-         const sleep = (ms) => new Promise((resolve) => timers.push(setTimeout(resolve, ms, 'expired')))
-         const isReplay = ctx.attempt > 1
-         async function charge() {{
-           if (isReplay) {delay}
-           return ctx.step('charge', () => 'charged')
-         }}
-         const winner = await Promise.race([sleep(isReplay ? 50 : 86_400_000), Promise.resolve().then(charge)])
-         timers.forEach((timer) => clearTimeout(timer))
-         if (!isReplay) throw new Error('try again')
-         return winner"
-    ))
-}
-
-#[test]
-fn a_timer_stays_the_loser_if_the_replay_is_slower() {
-    let project = charge_in_time("await sleep(200)");
-    let _daemon = project.daemon();
-    assert_eq!(result(&project, &project.enqueue("flow", "{}", &["--max-attempts", "2"])), "charged");
-}
-
-#[test]
-fn a_replay_fails_instead_of_letting_the_losing_timer_win() {
-    let project = charge_in_time("await sleep(86_400_000)");
-    let _daemon = project.daemon();
-    let job = project.await_status(&project.enqueue("flow", "{}", &["--max-attempts", "2"]), "dead");
-    assert!(job["error"].as_str().unwrap().contains("before the handler had reached step `charge`"), "{job}");
-}
-
-/// A heartbeat, for example, beats less often in a replay. Waiting for each of its timers would exceed the job's timeout.
-#[test]
-fn a_replay_does_not_wait_for_stored_timers_that_it_does_not_set() {
-    let project = flow(
-        "const isReplay = ctx.attempt > 1
-         const deadline = setTimeout(() => {}, 86_400_000)
-         for (let item = 0; item < 20; item++) {
-           const beaten = Promise.withResolvers()
-           const working = ctx.step(`item-${item}`, () => beaten.promise)
-           if (!isReplay) setTimeout(beaten.resolve, 1)
-           await working
-         }
-         clearTimeout(deadline)
-         if (!isReplay) throw new Error('try again')
-         return 'done'",
-    );
-    let _daemon = project.daemon();
-    assert_eq!(result(&project, &project.enqueue("flow", "{}", &["--max-attempts", "2"])), "done");
 }

@@ -9,5 +9,5 @@ mod local_time;
 mod packages;
 mod sqlite;
 mod support;
-mod timers;
 mod top_level;
+mod workflows;
