@@ -115,17 +115,18 @@ class AsyncioReplay(PythonReplay):
         id = self.add(["race", GO, ["sleep", "deadline", "3d"]], ["query"], step("record"))
         self.daemon.client.send_signal(id, "go")
         self.start_worker()
-        self.assertRegex(self.error(id), "in(to|side)? a step")
-        self.assertEqual(self.runs(id), {})
-
-    def test_io_that_resumes_a_suspended_handler_makes_the_job_dead(self) -> None:
-        self.start_worker()
-        id = self.add(["together", [GO], [["wait", "response"], step("pay")]])
-        self.suspended(id)
-        self.adapter.open("response")
-        self.assertRegex(self.error(id), "in(to|side)? a step")
+        self.assertIn("move that code into a step", self.error(id))
         self.assertEqual(self.runs(id), {})
 
 
 class NodeReplay(AsyncioReplay):
     language = "node"
+
+    def test_io_that_resumes_a_suspended_handler_makes_the_job_dead(self) -> None:
+        # The asyncio worker sees such I/O, and refuses to suspend the job.
+        self.start_worker()
+        id = self.add(["together", [GO], [["wait", "response"], step("pay")]])
+        self.suspended(id)
+        self.adapter.open("response")
+        self.assertIn("move that code into a step", self.error(id))
+        self.assertEqual(self.runs(id), {})

@@ -20,8 +20,8 @@ MAX_ATTEMPTS = 100
 DELAY_MS = 300
 
 LEFT_HISTORY = "the replay has left its history"
-RACED_WITH_IO = r"(?s)outside (of )?(a |any )?steps?.* (into|inside|in) a step"
-NOT_AWAITED = r"await"
+RACED_WITH_IO = "move that code into a step"
+NOT_AWAITED = r"`unawaited\d+` (isn't|wasn't) awaited"
 
 # The error with which each twist may end.
 REFUSALS = {
