@@ -61,9 +61,12 @@ class Process:
         self.command = command
         self.home = home
         self.environment = os.environ | environment
+        # From `time.monotonic`.
+        self.started_at: list[float] = []
         self.start()
 
     def start(self) -> None:
+        self.started_at.append(time.monotonic())
         with open(self.home / f"{self.name}.log", "a") as log:
             self.process = subprocess.Popen(self.command, cwd=self.home, env=self.environment, stdout=log, stderr=log)
 

@@ -87,12 +87,12 @@ class EffectServer(http.server.ThreadingHTTPServer):
         return len(self.worlds) - 1
 
     def answer(self, number: int, action: str, arguments: dict) -> object:
+        world = self.worlds[number]
+        world.active_at = time.monotonic()
         if action == "pause":
             # Work outside steps takes longer in some attempts than in others.
             return time.sleep(random.choice([0, 0.02, 0.2]))
         with self.lock:
-            world = self.worlds[number]
-            world.active_at = time.monotonic()
             if action == "start":
                 return world.start()
             self.effect_count += 1

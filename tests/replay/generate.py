@@ -52,6 +52,9 @@ class Twist(enum.StrEnum):
     UNAWAITED = "unawaited"
 
 
+CHANGES = (Twist.PATCHED, Twist.DEPLOYMENT, Twist.READ)
+
+
 @dataclass(frozen=True)
 class Program:
     workflow: dict
@@ -84,10 +87,13 @@ class Generator:
         twist = self.random.choices(list(Twist), weights=[50, 14, 10, 8, 4, 11, 3])[0]
         self.add_twist(workflow, twist)
 
+        if twist in CHANGES or self.chance(0.3):
+            # This suspends the job, so that its whole history is replayed.
+            parts.append(self.named("sleep", ms=100))
         if self.chance(0.1):
             # Nothing is pending after the first step, so this pause keeps the rules.
             parts[:1] = [self.plain_step(["ok"]), self.pause(parts[0])]
-        return Program(workflow, twist, old_attempts=self.random.choice([0, 1, 1, 2, 2, 3]))
+        return Program(workflow, twist, old_attempts=self.random.choice([0, 1, 1, 1, 2, 2]))
 
     def add_twist(self, workflow: dict, twist: Twist) -> None:
         is_at_top = twist == Twist.UNAWAITED or self.chance(0.3)
