@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use jobq_queue::policy::wait::{self, Candidate};
+use jobq_queue::policy::wait::{self, Candidate, Relation};
 use jobq_queue::{FinishedJob, Id, Signal, Status, Timestamp, TypeSet, WaitOutcome};
 use jobq_sandbox::{FinalStatus, StepError};
 use serde::Deserialize;
@@ -137,8 +137,7 @@ impl Outcomes {
                 status: job.map_or(Status::Pending, JobOutcome::status),
                 completed_at: None,
                 size: 0,
-                is_child: children.contains(id),
-                is_dependency: parent.is_some(),
+                relation: Relation::of(children.contains(id), None, parent.is_some()),
                 is_dependent: false,
                 job_type: parent.unwrap_or_default(),
             };
