@@ -55,6 +55,8 @@ async def drain() -> None:
     """Returns when no callback is ready and no task can be waiting for an HTTP response."""
     await run_ready_callbacks()
     while other_tasks() and http_connection.has_open_request():
+        # Otherwise a request that its task has given up on would count as unsent data.
+        loop._selector._selector.expect_data()
         connection.turn(seconds_to_next_timer())
         await run_ready_callbacks()
 

@@ -30,11 +30,15 @@ class Poll:
             turn(0)
         if (ready := self._ready()) or seconds == 0:
             return ready
+        self.expect_data()
+        wait_until(self._ready, deadline_after(seconds))
+        return self._ready()
+
+    def expect_data(self) -> None:
+        """Tells the sockets that are being read that the application is about to wait for them."""
         for descriptor, events in self._interests.items():
             if events & POLLIN and descriptor in endpoints:
                 endpoints[descriptor].expect_data(None)
-        wait_until(self._ready, deadline_after(seconds))
-        return self._ready()
 
     def _ready(self) -> list[tuple[int, int]]:
         return [
