@@ -64,9 +64,10 @@ fn follow_ups(project: &TestProject, id: &str) -> Vec<String> {
     job["follow_ups"].as_array().unwrap().iter().map(|job| job["id"].as_str().unwrap().to_owned()).collect()
 }
 
+/// `ship` works after a manual retry.
 const SAGA: &str = "
     const ship = (earlierTries) => {
-      if (earlierTries < payload.failures) throw new RangeError('no such address')
+      if (ctx.attempt === 1 && earlierTries < payload.failures) throw new RangeError('no such address')
     }
     await ctx.step('charge', () => {})
     try {
@@ -86,7 +87,7 @@ fn a_saga_refunds_only_a_final_failure_and_a_plain_retry_does_not_ship_then() {
     let id = project.enqueue("flow", r#"{"failures": 2, "refunds": true}"#, &[]);
     assert!(error(&project, &id).contains("step `ship` failed: RangeError: no such address"));
     for flags in [&[][..], &["--from", "refund"][..]] {
-        run(&project, &[&["retry", &id, "--payload", r#"{"failures": 0, "refunds": true}"#], flags].concat());
+        run(&project, &[&["retry", &id], flags].concat());
         assert_eq!(steps(&project.await_status(&id, "dead")), ["charge finished", "ship failed", "refund finished"]);
     }
 }
@@ -97,7 +98,7 @@ fn a_job_that_died_of_a_step_completes_after_a_fix_and_a_plain_retry() {
     let _daemon = project.daemon();
     let id = project.enqueue("flow", r#"{"failures": 2}"#, &[]);
     project.await_status(&id, "dead");
-    run(&project, &["retry", &id, "--payload", r#"{"failures": 0}"#]);
+    run(&project, &["retry", &id]);
     assert_eq!(steps(&project.await_status(&id, "completed")), ["charge finished", "ship finished"]);
 }
 
@@ -448,6 +449,6 @@ fn why_suggests_a_retry_that_is_accepted() {
     project.await_status(&id, "dead");
 
     let why = project.jobq(&["why", &id]).stdout;
-    assert!(why.contains("the failure of `card`") && why.contains("--from pay` (which has to repeat"), "{why}");
+    assert!(why.contains("`card` stays failed") && why.contains("--from pay` (which has to repeat"), "{why}");
     run(&project, &["retry", &id, "--from", "pay"]);
 }

@@ -18,7 +18,7 @@ fn a_plain_retry_repeats_a_failed_step_unless_the_order_was_refunded() {
     let project = flow(
         "
         def ship():
-            if not payload.get('is_fixed'):
+            if ctx.attempt == 1:
                 raise ValueError('no such address')
         ctx.step('charge', lambda: 1)
         try:
@@ -35,8 +35,7 @@ fn a_plain_retry_repeats_a_failed_step_unless_the_order_was_refunded() {
         let id = project.enqueue("a", &json!({ "refunds": refunds }).to_string(), &[]);
         let job = project.await_status(&id, "dead");
         assert!(job["error"].as_str().unwrap().contains("step `ship` failed: ValueError: no such address"), "{job}");
-        let fixed = json!({ "refunds": refunds, "is_fixed": true }).to_string();
-        run(&project, &["retry", &id, "--payload", &fixed]);
+        run(&project, &["retry", &id]);
         assert_eq!(steps(&project.await_status(&id, status)), expected);
     }
 }
@@ -66,7 +65,7 @@ fn a_replay_that_skips_its_race_stops_until_the_race_is_back() {
     let project = flow(
         "
         decision = 'approve'
-        if not payload.get('is_trusted'):
+        if not payload.get('is_trusted') or ctx.attempt > 1:
             tasks = [asyncio.create_task(ctx.wait_for_signal(name), name=name) for name in ('approve', 'reject')]
             tasks.append(asyncio.create_task(ctx.sleep('deadline', '3d'), name='expire'))
             done, _ = await asyncio.wait(tasks, return_when=asyncio.FIRST_COMPLETED)
@@ -82,7 +81,7 @@ fn a_replay_that_skips_its_race_stops_until_the_race_is_back() {
     assert!(job["error"].as_str().unwrap().contains("the replay has left its history"), "{job}");
 
     run(&project, &["signal", &id, "approve"]);
-    run(&project, &["retry", &id, "--payload", "{}"]);
+    run(&project, &["retry", &id]);
     assert_eq!(result(&project, &id), "reject");
 }
 
