@@ -29,7 +29,7 @@ def value(described: object) -> list[str]:
 
 
 def step(name: str, *script: list[Any], tries: int | None = None) -> list[Any]:
-    """A step that notes each of its runs."""
+    """Returns a step that emits a note each time it runs."""
     return ["step", name, [["note", name], *script], tries]
 
 

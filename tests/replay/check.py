@@ -1,7 +1,7 @@
 """Compares a finished run with the reference interpreter.
 
-A program that keeps the rules must be right. One that breaks a rule must be right for as long as it runs, and may end
-with the error for that rule.
+A program that follows the rules must match the reference. One that breaks a rule must match it for as long as it runs,
+and may end with the error for that rule.
 """
 
 import itertools
@@ -204,7 +204,7 @@ class Checker:
             yield f"a manual retry didn't try `{name}` again"
 
     def wrong_tries(self, name: str, node: dict) -> Iterator[str]:
-        """Rule 2: follows every state that the step could be in, because a crash leaves open what was stored."""
+        """Rule 2: tracks every state that the step could be in, because after a crash it is unknown what was stored."""
         allowed = node["tries"] or (1 if node["is_once"] else MAX_ATTEMPTS)
         runs = sorted((each for each in self.run.effects if each.step == name), key=lambda each: each.start)
         outcomes = [run.outcome for run in runs]

@@ -19,7 +19,7 @@ HANDLERS = pathlib.Path(__file__).resolve().parent / "handlers"
 # A handler exits with this status when the effect server tells it to crash.
 CRASH_STATUS = 70
 
-# The limit for failed attempts ends a job that has left its history.
+# The limit on failed attempts ends a job that has left its history.
 SETTINGS = f"""
 [worker]
 concurrency = 8

@@ -50,7 +50,7 @@ class World:
     active_at: float = field(default_factory=time.monotonic)
 
     def start(self) -> dict:
-        """Stands for the deployed code, and for a value that the handler reads outside steps."""
+        """Simulates the deployed code, and a value that the handler reads outside steps."""
         self.starts += 1
         if self.program.twist == Twist.READ:
             is_changed = random.random() < 0.5

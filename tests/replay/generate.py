@@ -35,7 +35,7 @@ NODE_FIELDS = ("body", "catch", "old", "new")
 
 
 class Twist(enum.StrEnum):
-    """What a workflow does that is unusual. Each has at most one twist, so that an error has only one explanation."""
+    """An unusual feature of a workflow. A workflow has at most one twist, so that an error has only one explanation."""
 
     NONE = "none"
     # A redeployment replaces a part, and asks `patched` whether to use the new one.
@@ -158,7 +158,7 @@ class Generator:
         return self.plain_step(verdicts, self.random.choice([None, needed]))
 
     def failing_step(self) -> dict:
-        """Returns a step that fails for good. Most would succeed in their next run, if they wrongly got one."""
+        """Returns a step whose failure is final. Most such steps would succeed if they were wrongly tried again."""
         if self.chance(0.3):
             return self.plain_step(self.random.choice([["fatal", "ok"], ["error", "fatal", "ok"], ["fatal"]]))
         if self.chance(0.15):

@@ -1,4 +1,4 @@
-"""What a workflow means: it runs straight through, without storage, suspensions or crashes.
+"""The reference interpreter, which runs a workflow straight through, without storage, suspensions or crashes.
 
 A *path* is the list of what a handler has seen, as `[name, outcome]`. The steps inside a step have a path of their own.
 Timing decides which pending step or wait ends next, so the interpreter takes that from the path that it checks.

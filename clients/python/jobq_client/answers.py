@@ -4,7 +4,7 @@ from .duration import Duration, seconds
 
 
 class Retry(Exception):
-    """Fails the attempt or, inside a step, that try. The next one follows `after`, by default the type's backoff."""
+    """Fails the attempt or, inside a step, the try. The retry waits for `after`, or else for the type's backoff."""
 
     def __init__(self, message: str = "", *, after: Duration | None = None) -> None:
         super().__init__(message)

@@ -62,7 +62,7 @@ class LibraryTest(DaemonTest):
                 return await engine.dispose()
             if job.payload == "plain":
                 return await query()
-            # These are more steps than the pool has connections.
+            # There are more steps than the pool has connections.
             steps = [job.step(f"query {number}", query) for number in range(20)]
             await asyncio.gather(job.sleep("nap", "1s"), *steps)
             return await job.step("last", query)

@@ -138,7 +138,7 @@ class WorkflowTest(DaemonTest):
             self.assertEqual(self.result(id), name)
 
     def test_the_value_of_a_step_is_still_sent_after_the_timeout(self) -> None:
-        """The daemon accepts it if its own database was down."""
+        """The daemon accepts a late value if its own database was down."""
 
         async def send_unless_down(transport: Transport, method: str, path: str, *args: Any, **options: Any) -> Any:
             if "step/finish" in path:

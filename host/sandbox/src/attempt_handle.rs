@@ -61,7 +61,7 @@ struct Pauses {
     holders: usize,
     /// When the current pause begins, which may still be in the future.
     current: Option<Instant>,
-    /// The most that all pauses together add to the timeout.
+    /// The maximum time that all pauses together can add to the timeout.
     limit: Duration,
 }
 

@@ -32,7 +32,7 @@ export class Batcher {
   /** @type {Call<Result>[]} */
   #waiting = []
   #inFlight = 0
-  /** A batch serves many callers, so a worker must not take it for I/O of the handler that happened to start it. */
+  /** A batch serves many callers, so a worker must not treat it as I/O of the handler that happened to start it. */
   #scope = new AsyncResource('JobqBatcher')
 
   /** @param {(calls: Call<Result>[]) => Promise<void>} send settles each call, or throws to reject them all */

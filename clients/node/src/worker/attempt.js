@@ -31,7 +31,7 @@ const MAX_ERROR_LENGTH = 4000
 /** Milliseconds until a job that was handed back runs again. */
 const REQUEUE_DELAY = 100
 
-/** The reasons for the end of an attempt after which its handler still has until its timeout. */
+/** If an attempt ends for one of these reasons, its handler may still run until its timeout. */
 const KEEP_DEADLINE = ['cancelled', 'suspended', 'failed']
 
 /** A claimed job with its lease. Times are in terms of `performance.now()`. */

@@ -1,7 +1,7 @@
 // Keeps a job from being suspended during an HTTP request that its handler has sent outside steps.
 //
-// A worker notices other I/O when it resumes the handler, even after a suspension. A request usually has `job.signal`,
-// so the suspension would cancel it, and the job would sleep without an error.
+// A worker notices other I/O when that I/O resumes the handler, even after a suspension. A request usually has
+// `job.signal`, so the suspension would cancel it, and the job would sleep without an error.
 
 import { subscribe } from 'node:diagnostics_channel'
 

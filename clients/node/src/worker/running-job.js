@@ -97,8 +97,8 @@ export class RunningJob {
   }
 
   /**
-   * Returns whether the job takes the new branch of a change to its workflow. That is false if earlier attempts went
-   * past this place without the call. Every call with the same `id` in a job has the same answer.
+   * Returns whether the job takes the new branch of a change to its workflow. The result is `false` if an earlier
+   * attempt passed this point without making the call. Within a job, every call with the same `id` has the same answer.
    * @param {string} id
    * @returns {Promise<boolean>}
    */

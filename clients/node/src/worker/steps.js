@@ -14,7 +14,7 @@ export class Steps {
   #attempt
   /** The steps whose outcomes earlier attempts have stored. @type {Set<string>} */
   #stored = new Set()
-  /** The daemon remembers no answer of `patched` that is false. @type {Map<string, boolean>} */
+  /** The answers of `patched`, cached because the daemon stores only `true`. @type {Map<string, boolean>} */
   #patches = new Map()
   /** The jobs that the latest try of each step has enqueued. @type {Map<string, FollowUp[]>} */
   #jobsOfSteps = new Map()
@@ -115,7 +115,7 @@ export class Steps {
   }
 
   /**
-   * A replay needs no check, and so needn't send a list that grows with every step.
+   * The daemon doesn't check a replayed step, so its request can omit this list, which grows with every step.
    * @param {string} name
    */
   #reachedUnlessStored(name) {

@@ -17,7 +17,7 @@ from .attempt import Attempt
 from .base_job import BaseRunningJob
 from .reporter import Reporter
 
-# Seconds before the timeout at which a job stops waiting for leftover tasks, so that it can still report them.
+# How many seconds before its timeout a job stops waiting for leftover tasks, so that it can still report them.
 REPORT_MARGIN = 1
 
 
@@ -39,7 +39,7 @@ class AsyncRunningJob(BaseRunningJob[P]):
     ) -> Coroutine[Any, Any, Any]:
         """Like `RunningJob.step`, but must be awaited. If `work` returns an awaitable, that is awaited.
 
-        The work runs in a task of its own. Cancelling the task that awaits the step cancels it.
+        The work runs in a task of its own. Cancelling the task that awaits the step cancels the work.
         """
         return self._workflow.async_step(name, work, once=False, tries=tries)
 

@@ -141,7 +141,7 @@ class DaemonHost:
             raise Fatal(f"step `{step}` can't be stored: {error}") from None
 
     def raise_unnoticed(self, run: Try) -> None:
-        """The threads of a `def` handler aren't watched."""
+        """Does nothing, because the threads of a `def` handler aren't watched."""
 
     def leftover_tasks(self) -> list[asyncio.Future[Any]]:
         return []
@@ -153,7 +153,7 @@ class DaemonHost:
         return threading.get_ident() == self._attempt.thread
 
     def _unwinding(self) -> BaseException:
-        """Returns what the handler gets once its attempt is over."""
+        """Returns the exception that the handler gets once its attempt is over."""
         return Suspended(f"the attempt is over: {self._attempt.cancel_reason or 'refused'}")
 
     async def _request(self, request: Coroutine[Any, Any, T]) -> T:

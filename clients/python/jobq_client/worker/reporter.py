@@ -144,7 +144,7 @@ class Reporter:
         return answer
 
     async def _finish_step(self, attempt: Attempt, body: bytes, parse: Callable[[bytes | None], T]) -> T:
-        """The request outlives the timeout, because the daemon still accepts it after an outage of its database."""
+        """Sends a step's value, even after the timeout, because the daemon still accepts it after a database outage."""
         request = asyncio.create_task(self.post(attempt, "step/finish", body, parse))
         self._finishing.add(request)
         request.add_done_callback(self._forget_finish)
@@ -205,7 +205,7 @@ class Reporter:
 
 
 def _has_ended_attempt(error: dict[str, Any] | None) -> bool:
-    """If the daemon refuses a completion by the rules of workflows, it has ended the attempt itself."""
+    """Whether the attempt has ended. The daemon ends it itself if a completion breaks a rule for workflows."""
     if error is None:
         return True
     if error.get("code") != "step_refused":
@@ -215,7 +215,7 @@ def _has_ended_attempt(error: dict[str, Any] | None) -> bool:
 
 
 def _is_over(attempt: Attempt) -> bool:
-    """A stopping worker still has to hand the job back, and an aborted attempt has to say so."""
+    """Whether nothing is left to report. A stopping worker must still hand the job back, and an abort must be sent."""
     return attempt.cancel_reason not in (None, "stopping") and not attempt.is_aborted
 
 

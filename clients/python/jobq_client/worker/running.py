@@ -30,7 +30,7 @@ class RunningJob(BaseRunningJob[P]):
         `datetime` comes back as a string. Jobs that `work` enqueues are added together with the value.
 
         If `work` raises, the step is tried again after the job type's backoff, until it raises `Fatal` or has used its
-        `tries`, by default the job's `max_attempts`. Only then does the step raise, and always `StepFailed`.
+        `tries`, by default the job's `max_attempts`. Only then does the step raise, and it always raises `StepFailed`.
 
         The job is dead if `work` isn't callable, if this attempt has already used `name`, or if the value can't be
         stored. Raises `DatabaseLocked`, which fails the attempt, if a transaction keeps holding SQLite's write lock.
@@ -40,15 +40,15 @@ class RunningJob(BaseRunningJob[P]):
     def step_once(self, name: str, work: Callable[[], object], *, tries: int = 1) -> Any:
         """Like `step`, for effects that must not be repeated: the job is dead if an earlier try was interrupted.
 
-        Allow more `tries` only if `work` has had no effect when it raises. It can't contain other steps.
+        Allow more `tries` only if `work` has had no effect when it raises. The step can't contain other steps.
         """
         return self._workflow.step(name, work, once=True, tries=tries)
 
     def patched(self, id: str) -> bool:
         """Whether this job takes the new branch of a change to its workflow.
 
-        That is false if earlier attempts went past this place without the call, and true otherwise. Every call with the
-        same `id` in a job has the same answer.
+        The result is false if an earlier attempt passed this point without making the call, and true otherwise. Within
+        a job, every call with the same `id` has the same answer.
         """
         return self._workflow.patched(id)
 

@@ -16,7 +16,7 @@ _checking: ContextVar["TaskChecks | None"] = ContextVar("checking", default=None
 
 
 class TaskChecks:
-    """Checks the tasks and the calls in threads that the application starts. A library's may serve a pool forever."""
+    """Checks the application's tasks and calls in threads. It skips a library's, which may serve a pool forever."""
 
     def __init__(self, is_library: IsLibrary) -> None:
         self._is_library = is_library
@@ -37,7 +37,7 @@ class TaskChecks:
         self._futures.clear()
 
     def add(self, future: asyncio.Future[Any], is_work: bool) -> None:
-        """`is_work` is false for a future that only passes on the outcome of others."""
+        """Tracks `future`. `is_work` is false for a future that only passes on the outcome of others."""
         if self._is_closed or not leftovers.is_applications(future, self._is_library):
             return
         run = self._futures[future] = current_try.get()

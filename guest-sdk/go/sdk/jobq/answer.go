@@ -21,8 +21,8 @@ const (
 	KindSnooze
 )
 
-// Answer is an error that says what happens to the job. It may be wrapped in other errors. Inside a step, it does to
-// that step's try what it would do to the attempt.
+// Answer is an error that says what happens to the job. It may be wrapped in other errors. Inside a step, it applies to
+// the step's current try instead of the attempt.
 type Answer struct {
 	Kind    Kind
 	Message string
@@ -58,8 +58,8 @@ func Snooze(delay time.Duration) error {
 	return Answer{Kind: KindSnooze, After: delay}
 }
 
-// AnswerOf returns what an error means for the job. A *StepFailed is fatal, unless it is wrapped. An Answer or HTTPError
-// in the chain determines the outcome, and any other error is retried.
+// AnswerOf returns what an error means for the job. A *StepFailed is fatal, unless it is wrapped. An Answer or
+// HTTPError in the chain determines the outcome, and any other error is retried.
 func AnswerOf(err error) Answer {
 	if _, ok := err.(*StepFailed); ok {
 		return Answer{Kind: KindFatal, Message: err.Error()}

@@ -11,16 +11,16 @@ type call struct {
 	// parent is the step that contains the call, or empty.
 	parent  string
 	options stepOptions
-	// waits holds the waits of a call for waits, or the backoff of a step.
+	// waits holds the waits that the handler passed, or the backoff of a step.
 	waits []Wait
 
-	// isReported says that the host knows that the handler has reached the call.
+	// isReported is true once the host has been told that the handler has reached the call.
 	isReported bool
 	// turn is the position of the call's outcome in the history, starting at 1. It is 0 if there is nothing to replay.
 	turn int
-	// lastTry is how the work of a step has returned.
+	// lastTry is the result of the step's latest try.
 	lastTry try
-	// reply is what the caller gets next, through replies.
+	// reply is the next value that the caller receives from replies.
 	reply   reply
 	replies chan reply
 }

@@ -41,8 +41,8 @@ func NewContext(job Job, host Host) *Context {
 
 var _ context.Context = (*Context)(nil)
 
-// Settle reports that the handler has returned, and waits for the steps that are still running. Attempt and the bindings
-// call it; handlers don't.
+// Settle reports that the handler has returned, and waits for the steps that are still running. Attempt and the
+// bindings call it; handlers don't.
 func (ctx *Context) Settle() { ctx.scheduler.end() }
 
 // Job returns the job.

@@ -17,7 +17,7 @@ import (
 // It keeps the steps of the job, so that another Attempt resumes where the previous one ended. A step that fails
 // ends the attempt with a snooze for its backoff, which is one second, and the next Attempt tries it again.
 type Fake struct {
-	// JobInfo is the job. Its MaxAttempts, 3 by default, is also how often a step is tried.
+	// JobInfo is the job. Its MaxAttempts, 3 by default, is also the default number of tries of a step.
 	JobInfo Job
 	// Clock is the current time; by default, it is real. A snooze advances it.
 	Clock     time.Time
@@ -59,8 +59,8 @@ var ErrCrash = errors.New("the attempt crashed, as the test asked for")
 
 // Attempt runs the next attempt of the job.
 //
-// A wait, a refusal or a crash ends the attempt whatever the handler does, and nothing is recorded after it. Unlike on the
-// real host, deferred calls still run, so that they release the locks that the next attempt needs.
+// A wait, a refusal or a crash ends the attempt whatever the handler does, and nothing is recorded after it. Unlike on
+// the real host, deferred calls still run, so that they release the locks that the next attempt needs.
 func Attempt[P, R any](fake *Fake, handle func(*Context, P) (R, error), payload P) (R, error) {
 	type outcome struct {
 		result   R

@@ -6,7 +6,7 @@ import (
 	"time"
 )
 
-// lookInterval is the pause between two looks at the goroutines. It only saves processor time.
+// lookInterval is the pause between two checks of the goroutines. Its only purpose is to save processor time.
 const lookInterval = 50 * time.Microsecond
 
 // fakeGoroutines watches the goroutines of one attempt. Unlike in the sandbox, they run in parallel, and share the

@@ -19,7 +19,8 @@ type fakeHost struct {
 	maxAttempts uint32
 	// reached holds the names that this attempt has reached.
 	reached map[string]bool
-	// used holds the names that it can't use again: its running steps, and the steps and waits that it has seen end.
+	// used holds the names that this attempt can't use again: its running steps, and the steps and waits that it has
+	// seen end.
 	used map[string]bool
 	// postponed holds the steps whose next try has to wait for the next attempt, because they contain steps.
 	postponed map[string]bool

@@ -33,7 +33,7 @@ type fakeStep struct {
 	isFollowed bool
 }
 
-// RetryJob does to the steps what `jobq retry` does: the next attempt tries a failed step again, unless another step or
+// RetryJob changes the steps as `jobq retry` does: the next attempt tries a failed step again, unless another step or
 // wait has begun since it failed.
 func (fake *Fake) RetryJob() {
 	fake.mutex.Lock()

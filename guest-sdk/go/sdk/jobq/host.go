@@ -49,9 +49,10 @@ type Host interface {
 	BeginStep(name, parent string, isOnce bool) StepState
 	// FinishStep stores the value of a step.
 	FinishStep(name string, value []byte)
-	// FailStep stores that a try has failed, and returns the stored failure if it is final. Zero tries mean the default.
+	// FailStep stores that a try has failed, and returns the stored failure if it is final. If tries is 0, the default
+	// applies.
 	FailStep(name string, failure StepFailure, retry Answer, tries uint32) *StepFailure
-	// StepHistory returns the steps and waits that earlier attempts have ended, in that order.
+	// StepHistory returns the steps and waits that ended in earlier attempts, in the order in which they ended.
 	StepHistory() []string
 	// ReachSteps reports steps and waits that the handler has reached.
 	ReachSteps(names []string)

@@ -10,8 +10,9 @@ import (
 // scheduler makes the host's calls for the steps and waits of all goroutines. This file has its life cycle; turns.go
 // decides what happens next.
 //
-// It acts only while every goroutine is blocked, and hands over one outcome at a time. What the handler has reached then
-// depends only on the outcomes so far, so a replay that gets them in the same order reaches the same steps.
+// The scheduler acts only while every goroutine is blocked, and hands over one outcome at a time. The steps that the
+// handler has reached then depend only on the outcomes so far, so a replay that gets those outcomes in the same order
+// reaches the same steps.
 type scheduler struct {
 	host Host
 	// changed has a value if a goroutine has changed something since dispatch last looked.
@@ -21,11 +22,11 @@ type scheduler struct {
 
 	mutex sync.Mutex
 	calls calls
-	// dispatched is closed when dispatch exits. It is nil while that isn't running.
+	// dispatched is closed when dispatch exits. It is nil while dispatch isn't running.
 	dispatched chan struct{}
 	// turns maps the names in the history to their positions, starting at 1. It is nil until the first call.
 	turns map[string]int
-	// nextPoll is when the host is to be asked about the waits again.
+	// nextPoll is when to ask the host about the waits again.
 	nextPoll time.Time
 	// isAtRest says that the handler has finished reacting to its last outcome.
 	isAtRest bool
@@ -57,7 +58,8 @@ func (s *scheduler) submit(c *call) reply {
 	return s.await(c)
 }
 
-// checkCause refuses a call that no outcome has led to while another is pending. A replay would reach it at another time.
+// checkCause refuses a call if something other than an outcome led to it while another call is pending. A replay would
+// reach such a call at a different time.
 func (s *scheduler) checkCause(c *call) {
 	pending := s.calls.firstInside("")
 	if s.isAtRest && pending != nil && !s.hasEnded {
@@ -67,7 +69,7 @@ func (s *scheduler) checkCause(c *call) {
 	}
 }
 
-// endTry reports how the work of a step has returned. The reply is the step's outcome, or its next try.
+// endTry reports the result of a try. The reply is the step's outcome, or its next try.
 func (s *scheduler) endTry(c *call, ended try) reply {
 	s.change(func() {
 		c.lastTry = ended

@@ -7,14 +7,15 @@ import (
 )
 
 // Step runs a durable step. It returns the value that an earlier attempt stored under this name, or else calls run and
-// stores its result as JSON. Every attempt, also the first, gets the value that is parsed from that JSON.
+// stores its result as JSON. Every attempt, including the first, gets the value that is parsed from that JSON.
 //
-// If run fails, the step is tried again after the backoff of the job's type. Meanwhile, the steps of other goroutines go
-// on; if there are none, the attempt ends as it does in Context.Sleep. The failure is final once run has returned a fatal
-// error, or has used the step's Tries. Only then does Step return an error, which is always a *StepFailed.
+// If run fails, the step is tried again after the backoff of the job's type. Meanwhile, the steps of other goroutines
+// continue; if there are none, the attempt ends as it does in Context.Sleep. The failure is final once run has returned
+// a fatal error, or the step has used all its Tries. Only then does Step return an error, which is always a
+// *StepFailed.
 //
-// If the name or the value is refused, or the stored value isn't a T, Step doesn't return, and the job is dead. A panic in
-// run fails the attempt, and can't be recovered outside run.
+// If the name or the value is refused, or the stored value isn't a T, Step doesn't return, and the job is dead. A panic
+// in run fails the attempt, and can't be recovered outside run.
 //
 // Steps may run in several goroutines. They return one at a time, and in the same order in every attempt. While one is
 // pending, other goroutines must keep their timers and I/O inside steps.
@@ -45,8 +46,9 @@ func (ctx *Context) StepKey(name string) string {
 	return ctx.job.ID + ":" + name
 }
 
-// Patched reports whether this job takes the new branch of a change to its workflow. That is false if an earlier attempt
-// went past this place before the call was added. Every call with the same id in a job has the same answer.
+// Patched reports whether this job takes the new branch of a change to its workflow. It returns false if an earlier
+// attempt passed this point before the call was added. Within a job, every call with the same id returns the same
+// answer.
 //
 // Remove the call and the old branch once no unfinished job takes that branch.
 func (ctx *Context) Patched(id string) bool {
@@ -56,8 +58,8 @@ func (ctx *Context) Patched(id string) bool {
 // A StepOption changes how a step is tried.
 type StepOption func(*stepOptions)
 
-// Tries sets after how many failed tries the failure of a step is final. Zero means the job's MaxAttempts, which is the
-// default except for StepOnce.
+// Tries sets how many tries may fail before the failure of a step is final. Zero means the job's MaxAttempts, which is
+// the default except for StepOnce.
 func Tries(tries uint32) StepOption {
 	return func(options *stepOptions) { options.tries = tries }
 }
@@ -74,7 +76,7 @@ func (options stepOptions) with(changes []StepOption) stepOptions {
 	return options
 }
 
-// A try is how the work of a step has returned: with a value as JSON, or with a failure and what that asks for.
+// A try is the result of one run of a step's work: a value as JSON, or a failure and the retry that it asks for.
 type try struct {
 	value   []byte
 	failure *StepFailure
@@ -131,8 +133,8 @@ func (ctx *Context) failedTry(step string, err error) try {
 	return try{failure: &failure, retry: retry}
 }
 
-// crash repeats a panic on a goroutine where nothing can recover it. A handler that went on after a step without an
-// outcome would take another path in its replay.
+// crash repeats a panic on a goroutine where nothing can recover it. A handler that continued after a step without an
+// outcome would take a different path in its replay.
 func crash(value any) {
 	message := fmt.Sprintf("%v\n\n%s", value, debug.Stack())
 	go func() { panic(message) }()

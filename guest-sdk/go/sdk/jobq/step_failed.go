@@ -12,18 +12,19 @@ import (
 // StepFailed is the error of a step that has failed and won't be tried again. It holds what jobq has stored about the
 // last try's error, so it is the same in every attempt. It doesn't wrap that error.
 //
-// If you return it as it is, the step around it fails at once, and so does the job. An error that wraps it is ordinary,
-// and is retried.
+// If you return a StepFailed unchanged, the enclosing step fails at once, and so does the job. An error that wraps it
+// is an ordinary error, and is retried.
 type StepFailed struct {
 	// Step is the name of the step.
 	Step string
 	// Name is the name of the error's type, such as "PathError". It is empty if the type isn't exported, or is an Answer.
 	Name string
-	// Message is cut to 1 KiB, and has no secrets.
+	// Message is the error's message, cut to 1 KiB. It contains no secrets.
 	Message string
 	// Code is what a method `Code() string` or `Code() int` in the error's chain returned, or empty.
 	Code string
-	// Status is the HTTP status of an error of CheckStatus, or what a method `StatusCode() int` in the chain returned, or 0.
+	// Status is the HTTP status of an error of CheckStatus, or what a method `StatusCode() int` in the chain returned,
+	// or 0.
 	Status int
 }
 
@@ -65,7 +66,7 @@ func nameOf(err error) string {
 	return errorType.Name()
 }
 
-// codeOf returns JSON text, or "".
+// codeOf returns the error's code as JSON text, or "" if it has none.
 func codeOf(err error) string {
 	var withText interface{ Code() string }
 	if errors.As(err, &withText) {

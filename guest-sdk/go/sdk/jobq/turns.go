@@ -5,7 +5,7 @@ import (
 	"time"
 )
 
-// takeTurn does the most urgent thing, and reports whether there was one. The caller holds the mutex.
+// takeTurn performs the most urgent action, and reports whether there was one. The caller holds the mutex.
 func (s *scheduler) takeTurn() bool {
 	s.reportNewCalls()
 	s.dropOrphans()
@@ -15,14 +15,15 @@ func (s *scheduler) takeTurn() bool {
 	} else if c := s.calls.earliestRecorded(); c != nil {
 		s.replay(c)
 	} else if c := s.calls.firstInnermost(succeeded); c != nil {
-		// The next step may block the only thread for long, and a crash meanwhile must not repeat this one.
+		// The next step may block the only thread for a long time, and a crash meanwhile must not repeat this step.
 		s.storeValue(c)
 	} else if s.isPollDue() {
 		s.poll(s.calls.all(waiting))
 	} else if c := s.calls.first(due); c != nil {
 		s.begin(c)
 	} else if c := s.calls.firstInnermost(failed); c != nil {
-		// A failure is stored after the other steps have begun, or `jobq retry` would take them for reactions to it.
+		// A failure is stored after the other steps have begun. Otherwise `jobq retry` would treat those steps as
+		// reactions to the failure.
 		s.storeFailure(c)
 	} else if c := s.calls.first(stored); c != nil {
 		s.handOver(c)
@@ -75,8 +76,8 @@ func (s *scheduler) earliestTurn(names []string) int {
 	return earliest
 }
 
-// dropOrphans drops the calls whose handler or step has returned, so they never return. A try that has begun is still
-// stored.
+// dropOrphans drops the calls whose handler or enclosing step has returned, so those calls never return. The result of
+// a try that has begun is still stored.
 func (s *scheduler) dropOrphans() {
 	for _, c := range slices.Clone(s.calls) {
 		isOrphan := s.hasEnded
@@ -150,7 +151,7 @@ func (s *scheduler) suspend(waiters calls) {
 	s.endWait(waiters, s.host.AwaitWaits(waitsOf(waiters)))
 }
 
-// endWait gives an outcome, whose index counts the waits of all the waiters, to the one that it belongs to.
+// endWait gives an outcome to the waiter that it belongs to. The outcome's index counts the waits of all waiters.
 func (s *scheduler) endWait(waiters calls, outcome WaitOutcome) {
 	for _, c := range waiters {
 		if outcome.Index >= len(c.waits) {

@@ -10,13 +10,13 @@ import (
 // is dead, because a retry would see the same timeout.
 var ErrSignalTimeout = Fatal("timed out waiting for signal")
 
-// Sleep waits durably, without occupying a worker. The time counts from the first attempt that gets here.
+// Sleep waits durably, without occupying a worker. The duration counts from the first attempt that gets here.
 //
-// Until it has passed, Sleep doesn't return. Once no goroutine has a step to run, the host ends the attempt as snoozed,
-// and the next attempt starts from the top. Deferred calls don't run, and recover has no effect. After that time, Sleep
-// returns ctx.Err().
+// Sleep doesn't return until the duration has passed. Once no goroutine has a step to run, the host ends the attempt as
+// snoozed, and the next attempt starts from the top. Deferred calls don't run, and recover has no effect. Once the
+// duration has passed, Sleep returns ctx.Err().
 //
-// Steps and waits share their names. A wait inside a step makes the job dead.
+// Steps and waits share one namespace. A wait inside a step makes the job dead.
 func (ctx *Context) Sleep(name string, duration time.Duration) error {
 	ctx.wait([]Wait{After(name, duration)})
 	return ctx.Err()
@@ -120,7 +120,7 @@ const (
 	WaitSignal
 	// WaitJobs is a wait for other jobs.
 	WaitJobs
-	// WaitBackoff is the wait for the next try of a step. Only the SDK makes one.
+	// WaitBackoff is the wait for the next try of a step. Only the SDK creates such waits.
 	WaitBackoff
 )
 

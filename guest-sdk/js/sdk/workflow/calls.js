@@ -73,7 +73,7 @@ export class Step extends Call {
   /** The try that has begun, and whose outcome isn't stored yet. @type {Try | undefined} */
   currentTry
   isInBackoff = false
-  /** The work gets the caller's context, such as its trace, although the scheduler starts it. */
+  /** Gives the work the caller's context, such as its trace, even though the scheduler starts the work. */
   context = new AsyncResource('JobqStep')
 
   /**

@@ -45,10 +45,10 @@
  */
 
 /**
- * The event loop, which knows the handler's own code from other code.
+ * The event loop, which can distinguish the handler's own code from other code.
  *
  * The handler's code is its function, and the promise reactions, ticks, immediates and referenced timers that this code
- * sets up. A callback of a connection isn't, because a pool shares its connections between steps and between jobs.
+ * sets up. A connection's callbacks don't count, because a pool shares its connections between steps and between jobs.
  * @typedef {object} Loop
  * @property {<T>(callback: () => T) => T} runStep calls the work of a step, which isn't the handler's code
  * @property {<T>(callback: () => T) => T} runAside calls code that is neither the handler's nor a step's

@@ -1,7 +1,7 @@
 // Node's event loop as a workflow sees it, for workers and for the fake host. environment.js describes the interface.
 //
 // `AsyncLocalStorage` can't tell whose code is running, because a connection passes on the context of whoever opened
-// it. So this marks asynchronous resources itself, and leaves out those of I/O.
+// it. This module therefore marks asynchronous resources itself, and leaves out I/O resources.
 
 import { AsyncResource, createHook, executionAsyncResource } from 'node:async_hooks'
 import { promiseHooks } from 'node:v8'
@@ -16,7 +16,7 @@ const OWNER = Symbol('jobq.owner')
 /** The resources that continue the code which has created them, as every `AsyncResource` does. */
 const CONTINUATIONS = new Set(['PROMISE', 'TickObject', 'Immediate', 'Timeout'])
 
-/** Enough for the frames of Node and the SDK, and a few of the handler's. */
+/** A stack depth that covers the frames of Node and the SDK, and a few of the handler's. */
 const MAX_FRAMES = 16
 
 /** A frame that contains one of these isn't the handler's. */
@@ -84,7 +84,7 @@ export class NodeLoop {
   }
 
   findTimer() {
-    // Cleaning up may take timers, and nothing races with them any more.
+    // Cleanup code may need timers, and nothing races with them any more.
     if (this.#unwoundAt !== Infinity) return undefined
     this.#pruneTimers()
     for (const [timer, place] of this.#timers) {
@@ -142,8 +142,8 @@ export class NodeLoop {
   }
 
   /**
-   * Unwinding also rejects branches that the handler would have awaited later, or never. As unhandled rejections, they
-   * would end the process.
+   * Unwinding also rejects branches that the handler would have awaited later, or never. This hook keeps them from
+   * ending the process as unhandled rejections.
    * @param {Promise<unknown>} promise
    */
   static #onSettled(promise) {

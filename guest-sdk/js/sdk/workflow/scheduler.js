@@ -71,7 +71,7 @@ export class Scheduler {
     return find(this.#tries, (stepTry) => !stepTry.hasEnded)
   }
 
-  /** Returns a step of the handler that has never had its chance to begin, if there is one. */
+  /** Returns a step that the handler has called but that never began, if there is one. */
   findSkipped() {
     return find(this.#ready.values(), (step) => !(step.scope instanceof Try) && !this.#history?.has(step.name))
   }
@@ -88,7 +88,7 @@ export class Scheduler {
     })
   }
 
-  /** Makes no more calls to the host. */
+  /** Stops the scheduler from making further calls to the host. */
   stop() {
     this.#isStopped = true
     this.#endPause()
@@ -106,7 +106,7 @@ export class Scheduler {
     try {
       this.#history ??= new Set(await this.#host.history())
       while (true) {
-        // The handler reacts to the previous action, and the I/O of running steps gets its share of the time.
+        // Let the handler react to the previous action, and let the I/O of running steps make progress.
         await setImmediate()
         const action = this.#isStopped ? undefined : this.#nextAction(this.#history)
         if (action === undefined) break
@@ -138,7 +138,7 @@ export class Scheduler {
     const waits = [...this.#waiting.values()].filter((wait) => !wait.scope.isEnding())
     if (waits.length > 0) {
       if (ready === undefined && !isWorking && !this.#loop.isBusy()) return () => this.#ask(waits, true)
-      // This comes before the steps, because a long series of them would otherwise keep a wait from winning.
+      // Waits are polled before steps begin, or a long series of steps would keep a wait from winning.
       if (performance.now() >= this.#pollAt) return () => this.#ask(waits, false)
     }
     if (ready !== undefined) return () => this.#begin(ready)
@@ -223,7 +223,7 @@ export class Scheduler {
   }
 
   /**
-   * Ends a try, and abandons the calls inside it. They are rejected, because they may hold the slots of a limiter.
+   * Ends a try, and abandons the calls inside it. Those calls are rejected, because they may hold a limiter's slots.
    * @param {Try} stepTry
    */
   #close(stepTry) {
@@ -247,7 +247,7 @@ export class Scheduler {
   /** @param {Wait | Step} wait */
   #addWait(wait) {
     this.#waiting.set(wait.name, wait)
-    // The duration of a wait counts from when the host first hears of it.
+    // The duration of a wait counts from when it is first sent to the host.
     this.#pollAt = 0
   }
 

@@ -44,7 +44,7 @@ export class Turns {
     this.#loop.afterMicrotasks(() => this.#close())
   }
 
-  /** Called when the handler calls a step or a wait. Only then does the stack show where it is. */
+  /** Called when the handler calls a step or a wait. Only then does the stack show the handler's location. */
   noticeCall() {
     // Watching starts only here, so that a handler without steps doesn't pay for it.
     this.#loop.onResume((isCleanup) => (isCleanup ? this.open() : this.#noticeCode()))

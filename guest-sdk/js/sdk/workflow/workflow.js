@@ -25,7 +25,7 @@ export class Workflow {
   #named = new Map()
   /** The waits that the handler has called since its latest step. @type {Wait[]} */
   #newWaits = []
-  /** Set once the attempt is over, with what every call is rejected. @type {{ error: unknown } | undefined} */
+  /** Set once the attempt is over. Every call is then rejected with `error`. @type {{ error: unknown } | undefined} */
   #stopped
   /** A step or wait that was pending when the job was suspended. @type {string | undefined} */
   #suspendedFor
@@ -106,7 +106,7 @@ export class Workflow {
 
   /**
    * Called when the handler has returned or thrown. Resolves once the running steps are stored. Rejects if the attempt
-   * has ended in another way, whatever the handler has made of that.
+   * has ended in another way, even if the handler caught that error.
    * @param {boolean} hasReturned
    */
   async end(hasReturned) {
@@ -116,7 +116,7 @@ export class Workflow {
     if (unawaited !== undefined) this.abort(mistakes.notAwaited(unawaited.name, 'the handler returned'))
     if (this.#stopped) throw this.#stopped.error
 
-    // The loser of a race can't be told from a step in a function that nothing awaits, so this isn't an error.
+    // The loser of a race looks the same as a step in a function that nothing awaits, so this is only a warning.
     const skipped = hasReturned ? this.#scheduler.findSkipped() : undefined
     if (skipped !== undefined) this.#host.warn(mistakes.skipped(skipped.name))
   }
@@ -170,7 +170,8 @@ export class Workflow {
   }
 
   /**
-   * A worker can't see all I/O, so it may suspend a job whose handler awaits some. That shows when the I/O ends.
+   * A worker can't see all I/O, so it may suspend a job whose handler is awaiting I/O. The worker finds out only when
+   * the I/O ends.
    * @param {string} message
    */
   #abortEvenIfSuspended(message) {
@@ -219,7 +220,8 @@ export class Workflow {
   }
 
   /**
-   * Refuses a wait that the handler has gone past. It has until the end of this turn to combine the wait with the step.
+   * Refuses a wait that the handler has passed without awaiting it. The handler has until the end of this turn to
+   * combine the wait with the step.
    * @param {string} step
    */
   #requireAwaitedWaits(step) {

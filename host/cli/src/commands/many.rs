@@ -175,7 +175,7 @@ async fn change_by_id(change: &Change, ids: &[Id], queue: &Queue, format: Format
     Ok(code)
 }
 
-/// Says so if the retry of a job won't run one of its failed steps again.
+/// Prints a warning if retrying a job won't run one of its failed steps again.
 async fn warn_of_kept_failure(typed: &Id, queue: &Queue) -> anyhow::Result<()> {
     // The job may have run and been deleted since.
     let Ok(id) = job_id(&*queue.store, typed).await else { return Ok(()) };

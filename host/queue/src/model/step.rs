@@ -9,9 +9,9 @@ use crate::{Digest, Id, Lease, NewJob, Timestamp, WaitKind};
 pub struct StepRecord {
     /// The step's name, unique within the job.
     pub name: String,
-    /// The step that contains it. An empty name means that a replay needn't reach it.
+    /// The step that contains this one. An empty name means that a replay needn't reach this step.
     pub parent: Option<String>,
-    /// The number of tries that have begun, except those that snoozed or that a manual retry has given back.
+    /// The number of tries that have begun, except those that snoozed or that a manual retry has reset.
     pub begun: u32,
     /// The number of the latest attempt that began the step.
     pub attempt: u32,
@@ -75,11 +75,11 @@ impl StepRecord {
 /// A step of a job, with its value.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct StoredStep {
-    /// Everything but the outcome.
+    /// The step's record, which holds everything except its outcome.
     pub record: StepRecord,
     /// The step's value, once it is finished.
     pub value: Option<Vec<u8>>,
-    /// The [details](StepFail::details) of its error.
+    /// The [details](StepFail::details) of the step's error.
     pub details: Option<String>,
 }
 
@@ -94,7 +94,7 @@ pub struct StepBegin {
     pub digest: Option<Digest>,
     /// Name of the step.
     pub name: String,
-    /// The step that [contains](StepRecord::parent) it.
+    /// The step that [contains](StepRecord::parent) this one.
     pub parent: Option<String>,
     /// The step's position among the job's steps. It is used only if no attempt has begun the step before.
     pub position: u32,
@@ -112,9 +112,9 @@ pub struct StepFinish {
     /// Jobs to enqueue in the same transaction, unless the step was already finished. A follow-up with the running
     /// job's own type and unique key takes over that key, and waits until the running job has finished.
     pub follow_ups: Vec<NewJob>,
-    /// The jobs whose ids the handler was given instead of new ones, because they held the unique keys of jobs that it
-    /// enqueued in the step. This [relates](crate::policy::wait::Relation) them to the running job, so never set it
-    /// from untrusted input.
+    /// The jobs that already held the unique keys of jobs that the handler enqueued in the step. The handler was given
+    /// their ids instead of new ones. This field [relates](crate::policy::wait::Relation) them to the running job, so
+    /// never set it from untrusted input.
     pub holders: Vec<Id>,
 }
 
@@ -125,9 +125,9 @@ pub struct StepFail {
     pub lease: Lease,
     /// Name of the step.
     pub name: String,
-    /// The error, for operators.
+    /// The error message that operators see.
     pub error: String,
-    /// The error in the form in which later attempts get it. The queue doesn't interpret it.
+    /// The error in the form in which later attempts receive it. The queue doesn't interpret it.
     pub details: String,
     /// Whether and when the step is tried again.
     pub next: NextTry,
@@ -135,10 +135,10 @@ pub struct StepFail {
     pub group_hold: Option<Duration>,
 }
 
-/// What follows a try that has failed.
+/// What happens after a try has failed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum NextTry {
-    /// Another try after this delay, of at most 366 days.
+    /// The step is tried again after this delay, which is at most 366 days.
     After(Duration),
     /// Like `After`, but the try isn't counted. The delay is at least 100 ms.
     Snooze(Duration),

@@ -49,7 +49,7 @@ pub enum WaitCondition {
     },
     /// The end of the jobs with these ids, in the order in which to return them. May contain repeats.
     Jobs(Vec<Id>),
-    /// The next try of the step with the wait's name. Its end isn't stored.
+    /// A wait for the next try of the step that has the same name. The end of this wait isn't stored.
     Backoff,
 }
 

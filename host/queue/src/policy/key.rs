@@ -29,8 +29,8 @@ pub fn holds(status: Status, unique_until: Option<Timestamp>, now: Timestamp) ->
     }
 }
 
-/// Returns the names of those `unread` signals of a holder that pass to the job that takes over its key. That job keeps
-/// the signals that it has `received` itself, and gets no more than [`Signal::MAX_PER_JOB`] in all.
+/// Returns the names of the holder's `unread` signals that pass to the job that takes over its key. That job keeps the
+/// signals that it has `received` itself, and gets no more than [`Signal::MAX_PER_JOB`] in total.
 pub fn inherited_signals(mut unread: Vec<String>, received: &[String]) -> Vec<String> {
     unread.retain(|name| !received.contains(name));
     unread.sort();

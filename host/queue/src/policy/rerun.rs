@@ -1,9 +1,9 @@
 //! Decides which steps a manual retry runs again.
 //!
-//! It gives a failed step new tries, unless the handler has acted on the failure: an order that has been refunded
-//! must not be shipped after all. An operator can override that by naming a step to start from.
+//! A manual retry gives a failed step new tries, unless the handler has acted on the failure: an order that has been
+//! refunded must not be shipped after all. An operator can override that by naming a step to start from.
 //!
-//! Every `steps` here must be sorted by position.
+//! Every `steps` argument in this module must be sorted by position.
 
 use crate::{Retried, StepRecord};
 
@@ -44,7 +44,7 @@ const fn is_uncaught_failure(step: &StepRecord) -> bool {
     step.has_failed() && !step.is_caught
 }
 
-/// Returns the steps around `step`, the innermost first.
+/// Returns the steps that enclose `step`, the innermost first.
 fn ancestors<'a>(steps: &'a [StepRecord], step: &'a StepRecord) -> impl Iterator<Item = &'a StepRecord> {
     // A parent begins before its child. Requiring that also rules out a cycle.
     let parent = |child: &&StepRecord| {

@@ -129,7 +129,7 @@ pub enum Event {
     Snooze,
     /// A worker that is shutting down returns the job to the queue.
     Requeue,
-    /// An external worker finds a fatal mistake in a handler whose job it has just suspended.
+    /// An external worker finds that a handler has broken a rule, just after the worker has suspended its job.
     Abort,
     /// The job is cancelled on request.
     Cancel,

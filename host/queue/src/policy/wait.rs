@@ -65,7 +65,7 @@ pub struct StoredWait {
     pub value: Option<Vec<u8>>,
     /// The place of the outcome in the order in which the handler received outcomes.
     pub turn: Option<u32>,
-    /// Whether it is the backoff of a step that contains steps, and that has failed in the running attempt.
+    /// Whether this wait is the backoff of a step that contains other steps and has failed in the running attempt.
     pub needs_replay: bool,
 }
 
@@ -169,22 +169,22 @@ pub fn races<'a>(waits: impl Iterator<Item = &'a [Id]>, candidates: &HashMap<Id,
 /// How a job is related to the job that asks to wait for it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Relation {
-    /// The waiting job enqueued it, and may read its result.
+    /// The waiting job enqueued this job, and may read its result.
     Child,
-    /// It is a [`Holder`](Self::Holder) and the child of another job of the waiting job's type. The same handler chose
-    /// its payload, so the waiting job may read its result.
+    /// This job is a [`Holder`](Self::Holder) and the child of another job of the waiting job's type. The same handler
+    /// chose its payload, so the waiting job may read its result.
     SharedChild,
-    /// It held the unique key of a job that the waiting job enqueued in a step. Keys can be guessed, so reading its
-    /// result takes a grant.
+    /// This job held the unique key of a job that the waiting job enqueued in a step. Keys can be guessed, so reading
+    /// its result requires a grant.
     Holder,
-    /// The waiting job was enqueued to run after it. Reading its result takes a grant.
+    /// The waiting job was enqueued to run after this job. Reading its result requires a grant.
     Dependency,
-    /// The waiting job may not wait for it.
+    /// The waiting job may not wait for this job.
     Unrelated,
 }
 
 impl Relation {
-    /// Returns the closest relation that applies. `by_key` is the one that a taken key has created, if any.
+    /// Returns the closest relation that applies. `by_key` is the relation that a taken key has created, if any.
     pub const fn of(is_child: bool, by_key: Option<Self>, is_dependency: bool) -> Self {
         match by_key {
             _ if is_child => Self::Child,

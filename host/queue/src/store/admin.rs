@@ -14,11 +14,11 @@ use crate::{
 /// unfinished job is waiting for is never among them.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum Cascade {
-    /// The unfinished jobs that its handler is waiting for, if the job that enqueued them was cancelled while it waited
-    /// for them too.
+    /// The unfinished jobs that the cancelled job's handler is waiting for, provided that the job that enqueued them
+    /// was cancelled while it was waiting for them too.
     #[default]
     Awaited,
-    /// Those jobs, and all unfinished jobs that its handler has enqueued.
+    /// The awaited jobs, and all unfinished jobs that the cancelled job's handler has enqueued.
     Children,
 }
 

@@ -85,7 +85,7 @@ pub trait Executor: Send + Sync + 'static {
     /// Begins a try of a step of a running job. Does nothing if the step is settled, its backoff isn't over, or this
     /// attempt has already begun the try.
     ///
-    /// If the step is new, the earlier failures beside it are [caught](crate::StepRecord::is_caught) from then on.
+    /// If the step is new, earlier failures with the same parent are marked as [caught](crate::StepRecord::is_caught).
     async fn begin_step(&self, step: StepBegin) -> Result<StepWrite, StoreError>;
 
     /// Stores the value of a begun step and extends the lease. An existing outcome is never overwritten.

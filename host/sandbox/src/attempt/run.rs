@@ -214,7 +214,7 @@ impl Sandbox {
     }
 }
 
-/// Checks that a handler that has returned has reached every recorded step. Those may have yet to be loaded.
+/// Checks that a handler that has returned has reached every recorded step. This may have to load the steps first.
 async fn check_replay(steps: &mut StepGate, handle: &AttemptHandle) -> Result<(), GuestOutcome> {
     tokio::select! {
         biased;

@@ -50,7 +50,7 @@ pub(crate) struct Host {
     pub(crate) output: Arc<Output>,
     pub(crate) follow_ups: FollowUpGate,
     pub(crate) steps: StepGate,
-    /// The handler's result, if the guest has reported it before it has finished its other work.
+    /// The handler's result, if the guest reported it before finishing its other work.
     pub(crate) returned: Option<String>,
     /// The frames that the engine of a script last reported.
     pub(crate) script_frames: String,

@@ -12,8 +12,8 @@ use super::steps::{StepError, StepFailure, StepLimits, StepRetry, StepState, Ste
 /// A [`Steps`] store for one attempt that keeps steps in memory.
 ///
 /// Sleeps follow this host's clock. Nothing sends signals or finishes jobs, so other waits are only over if their
-/// outcome is already stored. There is no retry policy: a failure is final unless it names a delay, and the step is then
-/// due in the next attempt.
+/// outcome is already stored. There is no retry policy: a failure is final unless it names a delay, and the step is
+/// then due in the next attempt.
 #[derive(Debug, Default)]
 pub struct MemorySteps(Mutex<State>);
 
@@ -22,13 +22,13 @@ pub struct MemorySteps(Mutex<State>);
 pub struct MemoryStep {
     /// The name of the step.
     pub name: String,
-    /// The step that contains it.
+    /// The step that contains this one.
     pub parent: Option<String>,
-    /// Whether it is a sleep, or a wait for a signal or for jobs.
+    /// Whether this is a sleep, or a wait for a signal or for jobs.
     pub is_wait: bool,
     /// How many tries have begun, except those that snoozed.
     pub begun: u32,
-    /// How many of those have failed.
+    /// How many of those tries have failed.
     pub failures: u32,
     /// The value, once the step has finished.
     pub value: Option<Vec<u8>>,
@@ -41,7 +41,7 @@ pub struct MemoryStep {
 }
 
 impl MemoryStep {
-    /// Gives a step that has failed for good its tries back, as a manual retry does.
+    /// Resets the tries of a step whose failure is final, as a manual retry does.
     pub fn reopen(&mut self) {
         self.begun = self.begun.saturating_sub(self.failures);
         self.failures = 0;

@@ -1,6 +1,6 @@
 //! Checks that an attempt retraces the steps and waits that earlier attempts have recorded (I28).
 //!
-//! This module knows only names. Whether the handler's variables are the same again is invisible to the host.
+//! This module knows only names. The host can't see whether the handler's variables have the same values as before.
 
 use std::collections::BTreeMap;
 
@@ -14,11 +14,11 @@ const NAMED: usize = 3;
 pub struct RecordedStep {
     /// The name of the step or wait.
     pub name: String,
-    /// The step that contains it, or [`Replay::OPTIONAL`].
+    /// The step that contains this one, or [`Replay::OPTIONAL`].
     pub parent: Option<String>,
-    /// Whether it is a sleep, or a wait for a signal or for jobs.
+    /// Whether this is a sleep, or a wait for a signal or for jobs.
     pub is_wait: bool,
-    /// Whether it has a value or a final failure.
+    /// Whether the step or wait has a value or a final failure.
     pub is_settled: bool,
     /// The place of its outcome in the order in which the handler received outcomes. Version 0.2.0 didn't store one for
     /// every outcome.
@@ -27,14 +27,15 @@ pub struct RecordedStep {
     pub was_interrupted: bool,
 }
 
-/// The answer to whether a job takes the new branch of a change.
+/// Whether a job takes the new branch of a change to its workflow.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Patch {
-    /// It does, because an earlier attempt did.
+    /// The job takes the new branch, because an earlier attempt did.
     Recorded,
-    /// It does, because no attempt has gone past this place. The caller must record the [marker](Replay::marker).
+    /// The job takes the new branch, because no attempt has passed this point. The caller must record the
+    /// [marker](Replay::marker).
     New,
-    /// It doesn't, because an earlier attempt went past this place.
+    /// The job takes the old branch, because an earlier attempt passed this point.
     Missed,
 }
 
@@ -44,7 +45,7 @@ pub struct Replay {
     recorded: Vec<RecordedStep>,
     /// The index in `recorded` of each name.
     indexes: BTreeMap<String, usize>,
-    /// The indexes of the steps that haven't been reached, by the step that contains them.
+    /// The indexes of the steps that haven't been reached, grouped by the step that contains them.
     unreached: BTreeMap<Option<String>, Vec<usize>>,
 }
 
@@ -84,7 +85,7 @@ impl Replay {
         }
     }
 
-    /// Reaches a step, and checks that it may be replayed or run.
+    /// Marks a step as reached, and checks that it may be replayed or run.
     ///
     /// # Errors
     ///
@@ -107,7 +108,7 @@ impl Replay {
         Ok(())
     }
 
-    /// Reaches `waits`, and checks that the handler may wait for the first of them.
+    /// Marks `waits` as reached, and checks that the handler may wait for the first of them.
     ///
     /// # Errors
     ///

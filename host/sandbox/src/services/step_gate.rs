@@ -15,7 +15,7 @@ use crate::grants::secrets::Secrets;
 ///
 /// # Errors
 ///
-/// If a call is refused, it returns the outcome with which the attempt must end. The handler must not get to see it.
+/// A refused call returns the outcome with which the attempt must end. The handler must never see that outcome.
 pub struct StepGate {
     steps: Arc<dyn Steps>,
     secrets: Secrets,
@@ -58,7 +58,7 @@ impl StepGate {
         self.try_finish(name, value).await.map_err(|error| self.refusal(error, "step", name))
     }
 
-    /// Stores that a try of the open step `name` has failed. If that is final, returns the failure as it was stored.
+    /// Stores that a try of the open step `name` has failed. If the failure is final, returns it as it was stored.
     pub async fn fail(
         &mut self,
         name: &str,
@@ -74,7 +74,7 @@ impl StepGate {
         self.try_wait(waits, mode).await.map_err(|error| self.refusal(error, "wait", &Wait::names(waits)))
     }
 
-    /// Returns whether the job takes the new branch of the change `id`. `parent` is the open step that asks, if any.
+    /// Returns whether the job takes the new branch of the change `id`. `parent` is the enclosing open step, if any.
     pub async fn patched(&mut self, id: &str, parent: Option<&str>) -> Result<bool, GuestOutcome> {
         self.try_patched(id, parent).await.map_err(|error| self.refusal(error, "patch", id))
     }

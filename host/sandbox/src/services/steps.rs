@@ -85,7 +85,7 @@ impl StepLimits {
 pub struct Begin<'a> {
     /// The name of the step.
     pub name: &'a str,
-    /// The running step that contains it.
+    /// The running step that contains this one.
     pub parent: Option<&'a str>,
     /// Whether the step must not run again after it was interrupted.
     pub is_once: bool,
@@ -162,10 +162,10 @@ pub enum StepRetry {
     Never,
 }
 
-/// Why a call about a step was refused. Each ends the attempt, as [`of`](Self::of) decides.
+/// Why a step call was refused. Every refusal ends the attempt, with the outcome that [`of`](Self::of) returns.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum StepError {
-    /// The handler has gone on without reaching steps that an earlier attempt recorded.
+    /// The handler has continued without reaching steps that an earlier attempt recorded.
     #[error(
         "the replay has left its history: the handler {action} without reaching {names}. If its code has changed, \
          restore it, and guard the change with `patched`. If its path depends on the time, a random value or a query, \
@@ -174,9 +174,9 @@ pub enum StepError {
     Missed {
         /// What the handler did instead, such as `returned`.
         action: String,
-        /// The first few steps that it has missed, quoted.
+        /// The quoted names of the first few steps that the handler has missed.
         names: String,
-        /// The name of the first of them.
+        /// The name of the first missed step.
         first: String,
     },
     /// The handler has used a recorded name for something else, which is described here.
@@ -203,7 +203,7 @@ pub enum StepError {
     /// The step to finish or fail hasn't begun, or has already ended.
     #[error("it isn't running")]
     NotOpen,
-    /// The step that is said to contain this one hasn't begun, or has already ended.
+    /// The step that was named as this step's parent hasn't begun, or has already ended.
     #[error("the step around it isn't running; await everything that a step starts")]
     ParentNotOpen,
     /// The attempt no longer owns its job. Nothing was stored.
@@ -227,8 +227,8 @@ impl StepError {
         }
     }
 
-    /// Returns how the attempt ends after this error about the job's history as a whole. It is retried, because a
-    /// deployment may be rolled back meanwhile.
+    /// Returns how the attempt ends after this error about the job's history as a whole. The job is retried, because
+    /// the deployment may be rolled back in the meantime.
     pub fn of_job(self) -> GuestOutcome {
         GuestOutcome::failed(self.to_string())
     }
@@ -263,7 +263,7 @@ pub enum WaitFor {
     },
     /// The end of the jobs with these ids.
     Jobs(Vec<String>),
-    /// The next try of the step with the wait's name.
+    /// A wait for the next try of the step that has the same name.
     Backoff,
 }
 
@@ -315,8 +315,8 @@ pub trait Steps: Send + Sync {
     /// Fails if all values together are too large, or the lease is lost.
     async fn finish(&self, name: &str, value: Vec<u8>) -> Result<(), StepError>;
 
-    /// Durably stores that a try of an open step has failed, and returns whether that is final. `tries` is how often the
-    /// step may fail, by default as often as the job.
+    /// Durably stores that a try of an open step has failed, and returns whether the failure is final. `tries` is how
+    /// many tries may fail, and defaults to the job's maximum number of attempts.
     ///
     /// # Errors
     ///

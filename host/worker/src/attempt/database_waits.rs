@@ -1,8 +1,8 @@
 //! Keeps a database outage from using up an attempt's timeout, which would repeat a step that has already run.
 //!
-//! An outage can't be recognised by its errors, because a call to a locked or silent database just takes long. Nor can
-//! all calls be free, because a guest could then outlive its timeout by making them in a loop. So every call counts,
-//! but only up to a fixed share of the timeout.
+//! An outage can't be recognised by its errors, because a call to a locked or unresponsive database is merely slow.
+//! Calls can't be exempt from the timeout either, because a guest could then outlive it by making them in a loop. So
+//! every call counts, but only up to a fixed share of the timeout.
 
 use std::sync::Arc;
 use std::time::{Duration, Instant};
@@ -18,7 +18,8 @@ pub(crate) struct DatabaseWaits {
     handle: Arc<AttemptHandle>,
     /// How much of one wait counts against the timeout.
     counted: Duration,
-    /// The most that is added to the timeout. It ends the attempt of a handler that waits for its own transaction.
+    /// The maximum time that is added to the timeout. Without this limit, a handler that waits for its own transaction
+    /// would never time out.
     limit: Duration,
 }
 

@@ -12,13 +12,13 @@ pub struct FailedTry {
     pub retry: StepRetry,
     /// How many earlier tries have failed.
     pub earlier_failures: u32,
-    /// How many tries may fail: the step's own limit, or else the job's. `None` leaves it to the job's type.
+    /// How many tries may fail: the step's own limit, or else the job's. If `None`, the job type's limit applies.
     pub limit: Option<u32>,
 }
 
 impl FailedTry {
-    /// Applies the type's retry policy to the step, as if it were a job. `chance` sets the jitter of the delay, and must
-    /// be uniformly random between 0 and 1.
+    /// Applies the type's retry policy to the step, as if it were a job. `chance` sets the jitter of the delay, and
+    /// must be uniformly random between 0 and 1.
     pub fn next(self, type_options: &JobTypeOptions, chance: f64) -> NextTry {
         let asked = match self.retry {
             StepRetry::Never => return NextTry::Never,

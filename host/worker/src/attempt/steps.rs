@@ -30,7 +30,7 @@ pub(crate) struct JobSteps {
     id: Id,
     lease: Lease,
     attempt: u32,
-    /// The job's own limit of attempts.
+    /// The job's own maximum number of attempts.
     max_attempts: Option<u32>,
     digest: Option<Digest>,
     type_options: Arc<JobTypeOptions>,

@@ -34,7 +34,7 @@ pub enum StepRequestError {
 /// The result of a request that may be refused, before the refusal has ended the attempt.
 pub(super) type Checked<T> = Result<T, Obstacle>;
 
-/// Why a request can't go on.
+/// Why a request can't proceed.
 #[derive(Debug, thiserror::Error)]
 pub(super) enum Obstacle {
     #[error(transparent)]
@@ -45,12 +45,12 @@ pub(super) enum Obstacle {
 
 /// The calls that an external worker makes for its handler's steps. It can safely repeat any of them.
 ///
-/// `reached` has the names of the steps and waits that the handler has reached in this attempt.
+/// `reached` lists the names of the steps and waits that the handler has reached in this attempt.
 ///
 /// # Errors
 ///
-/// Each fails if the lease is over, or the store fails. If the handler has left its history, a name or value is invalid,
-/// or a limit is exceeded, the call also ends the attempt, so that a handler can't ignore that.
+/// Each call fails if the lease is over or the store fails. If the handler has left its history, a name or value is
+/// invalid, or a limit is exceeded, the call also ends the attempt, so that the handler can't ignore the error.
 #[expect(clippy::missing_errors_doc, reason = "the errors are documented once, above")]
 impl ExternalWorkers {
     /// Begins a try of a step, or returns its outcome.
@@ -78,8 +78,8 @@ impl ExternalWorkers {
         self.end_if_refused(lease, &job, finished, "step", name).await
     }
 
-    /// Stores that a try of a step has failed. If that is final, returns the failure as it was stored. `tries` is how
-    /// often the step may fail, by default as often as the job.
+    /// Stores that a try of a step has failed. If the failure is final, returns it as it was stored. `tries` is how
+    /// many tries may fail, and defaults to the job's maximum number of attempts.
     pub async fn fail_step(
         &self,
         lease: &Lease,
@@ -99,7 +99,7 @@ impl ExternalWorkers {
         Ok(replay(&self.step_records(&job).await?, lease, &[]).history())
     }
 
-    /// Returns whether the job takes the new branch of the change `id`. `parent` is the running step that asks, if any.
+    /// Returns whether the job takes the new branch of the change `id`. `parent` is the enclosing step, if any.
     pub async fn patched(
         &self,
         lease: &Lease,
@@ -114,8 +114,8 @@ impl ExternalWorkers {
 
     /// Makes the job dead, even if this attempt has just suspended it.
     ///
-    /// A worker may find a fatal mistake only then, because it can't see that its handler is waiting for I/O until that
-    /// I/O resumes the handler.
+    /// A worker may learn that a rule was broken only after the suspension, because it can't see that its handler is
+    /// waiting for I/O until that I/O resumes the handler.
     pub async fn abort(&self, lease: &Lease, error: String) -> Result<Reported, StoreError> {
         if self.state(lease).await? != LeaseState::Ended(Outcome::Snoozed) {
             return self.report(lease, Report::Fatal(error)).await;
@@ -145,7 +145,7 @@ impl ExternalWorkers {
             // The try has already begun if the worker is repeating a request whose response was lost.
             earlier_tries = record.begun.saturating_sub(u32::from(is_of_this_attempt && record.is_open()));
             if let Some(outcome) = outcome(stored) {
-                // A worker never resends `begin` for a step that it has ended, so this is a second one with that name.
+                // A worker never resends `begin` for a step that it has ended, so this is a second step with that name.
                 return if is_of_this_attempt { Err(StepError::Duplicate.into()) } else { Ok(outcome) };
             }
         }
@@ -307,7 +307,8 @@ impl ExternalWorkers {
     }
 }
 
-/// Returns how far the attempt with this `lease` has replayed `records`. It has also reached those that it has written.
+/// Returns how far the attempt with this `lease` has replayed `records`. Records that the attempt has written count as
+/// reached.
 pub(super) fn replay(records: &[StepRecord], lease: &Lease, reached: &[String]) -> Replay {
     let mut replay = Replay::new(records.iter().map(|step| recorded(step, Some(lease.token))).collect());
     let written = records.iter().filter(|step| step.lease == lease.token).map(|step| &step.name);

@@ -1,7 +1,7 @@
 //! The steps and waits of native handlers.
 //!
-//! They run one at a time. Nothing here can tell when concurrent futures have all come to rest, so a replay couldn't
-//! hand them their outcomes in the recorded order.
+//! Steps and waits run one at a time. This module can't tell when concurrent futures are all blocked, so a replay
+//! couldn't give them their outcomes in the recorded order.
 
 use std::time::Duration;
 
@@ -17,16 +17,17 @@ use super::native::{JobError, NativeJob, OWNER};
 
 /// Steps and waits, whose outcomes outlive the attempt. Their names are unique within a job.
 ///
-/// Await each before you begin the next, or the job is dead. A call doesn't return if it suspends the job or if it is
-/// refused, for example because the handler has left its history. The attempt then ends, and the handler is dropped.
+/// Await each step or wait before you begin the next, or the job is dead. A call doesn't return if it suspends the job
+/// or if it is refused, for example because the handler has left its history. The attempt then ends, and the handler is
+/// dropped.
 impl NativeJob {
     /// Returns the value that an earlier attempt stored under this name, or else calls `run` and stores its result.
     ///
     /// If the process dies after `run` takes effect but before its result is stored, a later attempt calls `run` again.
     /// Send the [`step_key`](Self::step_key) to external services so that they can detect the duplicate.
     ///
-    /// If `run` fails, the job is suspended for its type's backoff, and the step is tried again, as often as the job
-    /// may be attempted.
+    /// If `run` fails, the job is suspended for its type's backoff, and the step is tried again. The step has as many
+    /// tries as the job has attempts.
     ///
     /// # Errors
     ///
@@ -40,8 +41,8 @@ impl NativeJob {
         self.steps.step(name, false, async { run().await.map_err(Into::into) }).await
     }
 
-    /// Like [`step`](Self::step), for an effect that must not happen twice. It has one try, and if an earlier attempt
-    /// was interrupted in it, the job is dead.
+    /// Like [`step`](Self::step), but for an effect that must not happen twice. The step has one try, and if that try
+    /// is interrupted, the job is dead.
     ///
     /// # Errors
     ///
@@ -60,8 +61,8 @@ impl NativeJob {
         format!("{}:{name}", self.call.id)
     }
 
-    /// Returns whether this job takes the new branch of the change `id` to its workflow. That is false if an earlier
-    /// attempt went past this place without the call.
+    /// Returns whether this job takes the new branch of the change `id` to its workflow. The result is `false` if an
+    /// earlier attempt passed this point without making the call.
     pub async fn patched(&self, id: &str) -> bool {
         let parent = current_step();
         let patched = self.steps.gate.lock().await.patched(id, parent.as_deref()).await;
@@ -93,8 +94,8 @@ impl NativeJob {
 
     /// Waits until other jobs have finished, without holding a slot, and returns them in the order of `ids`.
     ///
-    /// Each must have been enqueued by a finished step of this job, or be a dependency whose type is in
-    /// [`read_results`](crate::JobTypeOptions::read_results). Otherwise, the job is dead.
+    /// Each job must have been enqueued by a finished step of this job, or be a dependency whose type is in
+    /// [`read_results`](crate::JobTypeOptions::read_results). Otherwise, this job is dead.
     pub async fn wait_for_jobs(&self, name: &str, ids: &[String]) -> Vec<AwaitedJob> {
         match self.wait(name, WaitFor::Jobs(ids.to_vec())).await {
             WaitOutcome::Jobs(jobs) => jobs,
@@ -102,8 +103,8 @@ impl NativeJob {
         }
     }
 
-    /// Waits until the first of several waits is over, without holding a slot. Later attempts get the same one. The
-    /// others keep running, and may be passed to a later call. A wait can't be inside a step.
+    /// Waits until the first of several waits is over, without holding a slot. Later attempts get the same winner. The
+    /// other waits keep running, and may be passed to a later call. A wait can't be inside a step.
     pub async fn wait_for_first(&self, waits: &[Wait]) -> FirstWait {
         self.steps.enter(&Wait::names(waits), None).await;
         let first = self.steps.wait(waits).await;

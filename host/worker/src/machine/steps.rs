@@ -20,7 +20,7 @@ struct Known {
     position: u32,
     /// How many tries have begun.
     begun: u32,
-    /// How many of them have failed.
+    /// How many tries have failed.
     failures: u32,
     /// The outcome that an earlier attempt stored, until this attempt asks for it.
     outcome: Option<StepState>,

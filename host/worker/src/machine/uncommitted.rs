@@ -13,7 +13,7 @@ pub struct Uncommitted {
     /// How many steps have begun.
     begun: u64,
     jobs: Vec<Entry>,
-    /// The jobs that held the keys of follow-ups, each with what would have committed the follow-up.
+    /// The jobs that held the keys of follow-ups, each with the transaction that would have committed the follow-up.
     holders: Vec<(Id, Commits)>,
 }
 

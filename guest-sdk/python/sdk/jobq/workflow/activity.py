@@ -1,4 +1,4 @@
-"""What an async handler does outside its steps: its tasks, timers and calls in threads, and who resumes it.
+"""Tracks what an async handler does outside its steps: its tasks, timers and calls in threads, and what resumes it.
 
 `loop_watch.py` reports these events. Nothing here changes when or whether a callback runs.
 """
@@ -15,7 +15,7 @@ from weakref import WeakSet
 from .busy import is_busy
 from .frames import IsLibrary, frames_of, place_of
 
-# The activity of the attempt that has started the running code, also inside steps.
+# The activity of the attempt that started the running code, including code inside steps.
 current_activity: ContextVar["Activity | None"] = ContextVar("current_activity", default=None)
 
 UNKNOWN_PLACE = "an unknown line"
@@ -40,7 +40,7 @@ class Timer:
 
 class Activity:
     def __init__(self, is_library: IsLibrary, on_resumed: Callable[[Callable[[], str]], None]) -> None:
-        """`on_resumed` is called before a task goes on for an outside reason. Its argument returns the task's place."""
+        """`on_resumed` is called before an outside event resumes a task. Its argument returns the task's place."""
         self.is_open = False
         """Whether the handler has been called, and hasn't ended."""
         self.is_reacting = False
@@ -134,7 +134,7 @@ class Activity:
         return place_of(frames_of(task), self._is_library) or self._tasks.get(task, UNKNOWN_PLACE)
 
     def _calling_place(self) -> str:
-        """A task such as `asyncio.sleep(1)` has none of the application's code, so its creator stands in."""
+        """Returns the calling code's place or, in a task without application code, the place that created the task."""
         if place := place_of(_frames_of_callback(), self._is_library):
             return place
         task = asyncio.current_task() if asyncio._get_running_loop() else None

@@ -1,11 +1,11 @@
-"""Tells a task that is blocked on I/O from one that waits for steps, waits or other tasks."""
+"""Distinguishes a task that is blocked on I/O from one that waits for steps, waits or other tasks."""
 
 import asyncio
 from typing import Any
 
 from .frames import IsLibrary, frames_of, is_plumbing, module_of
 
-# The modules in which a task waits for other tasks, and not for the world outside.
+# The modules in which a task waits for other tasks rather than for I/O.
 _COORDINATION = ("asyncio.futures", "asyncio.locks", "asyncio.queues", "asyncio.taskgroups", "asyncio.tasks")
 
 
@@ -23,6 +23,6 @@ def is_busy(task: asyncio.Future[Any], is_library: IsLibrary) -> bool:
 
 
 def _is_from_thread(future: object) -> bool:
-    """Whether `asyncio.wrap_future` has made `future`."""
+    """Whether `future` was created by `asyncio.wrap_future`."""
     callbacks = getattr(future, "_callbacks", None) or []
     return any(getattr(callback, "__name__", "") == "_call_check_cancel" for callback, _ in callbacks)

@@ -18,7 +18,7 @@ def leaves_of(error: BaseException) -> Iterator[BaseException]:
 
 
 def text_of(error: BaseException) -> str:
-    """An exception's `__str__` can raise, which must not replace the exception itself."""
+    """Returns the exception's text, or "" if its `__str__` raises, so that the original exception isn't replaced."""
     try:
         return str(error)
     except Exception:

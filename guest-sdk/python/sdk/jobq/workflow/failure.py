@@ -67,7 +67,7 @@ def _status_of(error: BaseException) -> int | None:
 
 
 def _attribute(owner: object, name: str) -> object:
-    """A property can raise anything, which must not replace the step's own error."""
+    """Returns the attribute, or `None` if reading it raises, so that the step's own error isn't replaced."""
     try:
         return getattr(owner, name)
     except Exception:
@@ -75,5 +75,5 @@ def _attribute(owner: object, name: str) -> object:
 
 
 def _storable(text: str) -> str:
-    """The host doesn't accept lone surrogates."""
+    """Truncates `text` and replaces lone surrogates, which the host doesn't accept."""
     return text[:MAX_TEXT].encode(errors="replace").decode()

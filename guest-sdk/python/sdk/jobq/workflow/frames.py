@@ -1,4 +1,4 @@
-"""Where a task is, so that an error can point at the application's code."""
+"""Finds where a task is in the source, so that an error can point at the application's code."""
 
 import gc
 from collections.abc import Callable, Iterable
@@ -35,7 +35,7 @@ def frames_of(task: Any) -> list[FrameType]:
         frames.append(frame)
         coroutine = _first_attribute(coroutine, "cr_await", "gi_yieldfrom", "ag_await")
         if type(coroutine).__name__.startswith("async_generator_a"):
-            # What `async for` and `async with` await has no attribute for its generator.
+            # The object that `async for` and `async with` await has no attribute for its generator.
             coroutine = next(each for each in gc.get_referents(coroutine) if isinstance(each, AsyncGeneratorType))
     return frames[::-1]
 

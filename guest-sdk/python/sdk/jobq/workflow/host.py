@@ -19,7 +19,7 @@ class Host(Protocol):
     async def history(self) -> list[str]: ...
 
     async def begin(self, step: Step) -> Try | Outcome | None:
-        """Returns `None` if the next try isn't due yet."""
+        """Begins a try of a step, or returns its outcome. Returns `None` if the next try isn't due yet."""
 
     async def finish(self, run: Try, value: str) -> None: ...
 

@@ -1,6 +1,6 @@
 """An attempt's record of its steps and waits. It doesn't know whether the handler is async.
 
-Whatever goes wrong here ends the attempt, even if the handler catches it.
+Any error in this module ends the attempt, even if the handler catches it.
 """
 
 from collections.abc import Awaitable, Callable, Iterator
@@ -19,14 +19,14 @@ class Journal:
     def __init__(self, host: Host, on_stop: Callable[[BaseException], None]) -> None:
         self.host = host
         self.error: BaseException | None = None
-        """What has ended the attempt before its handler."""
+        """The error that ended the attempt before the handler finished, if any."""
         self.running: list[Try] = []
         self._on_stop = on_stop
         self._names: set[str] = set()
         self._patches: dict[str, bool] = {}
 
     def stop(self, error: BaseException) -> BaseException:
-        """Ends the attempt with `error`, unless it has already ended. Returns what it has ended with."""
+        """Ends the attempt with `error`, unless it has already ended. Returns the error that ended it."""
         if self.error is None:
             self.error = error
         self._on_stop(error)
@@ -53,7 +53,7 @@ class Journal:
         self.host.reach(name)
 
     def release(self, name: str) -> None:
-        """Lets the handler make a wait again that has lost a race or was cancelled."""
+        """Lets the handler repeat a wait that has lost a race or was cancelled."""
         self._names.discard(name)
 
     async def history(self) -> list[str]:
@@ -64,7 +64,7 @@ class Journal:
 
     @contextmanager
     def working(self, run: Try) -> Iterator[None]:
-        """Covers the work of a try, and keeps the exception that it raises."""
+        """Wraps the work of a try, and records any exception that the work raises."""
         token = current_try.set(run)
         self.running.append(run)
         try:

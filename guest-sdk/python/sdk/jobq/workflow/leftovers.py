@@ -9,7 +9,7 @@ from .errors import leaves_of
 from .frames import IsLibrary, is_plumbing
 from .step import Try, enclosing
 
-# Seconds that the tasks of stored steps get to end after the handler has failed.
+# How many seconds the tasks of stored steps have to finish after the handler has failed.
 GRACE = 5
 
 # A chain of causes may contain itself.
@@ -35,13 +35,13 @@ def is_unretrieved(future: asyncio.Future[Any]) -> bool:
 
 
 def is_failure(error: object) -> bool:
-    """Cancellation isn't one, and asyncio raises the other two from the loop itself."""
+    """Whether `error` is a failure. Cancellation isn't, and the loop itself raises the other two ignored types."""
     ignored = (asyncio.CancelledError, SystemExit, KeyboardInterrupt)
     return isinstance(error, BaseException) and not isinstance(error, ignored)
 
 
 def exception_of(future: asyncio.Future[Any]) -> BaseException | None:
-    """Unlike `future.exception()`, this doesn't count as retrieving the exception."""
+    """Returns the future's exception without marking it as retrieved, as `future.exception()` would."""
     return future._exception
 
 

@@ -1,4 +1,4 @@
-"""Makes an event loop report to the activity of the calling code, because asyncio doesn't say what belongs to whom."""
+"""Makes an event loop report to the calling code's `Activity`, because asyncio doesn't track who owns a callback."""
 
 from collections.abc import Callable
 from contextvars import Context

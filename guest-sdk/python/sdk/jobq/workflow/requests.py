@@ -21,7 +21,7 @@ S = TypeVar("S", Step, Wait, Patch)
 
 @dataclass(eq=False)
 class Request(Generic[S]):
-    """A task wants the next try of a step, the end of a wait, or the answer for a patch."""
+    """A task's request for the next try of a step, the end of a wait, or the answer for a patch."""
 
     subject: S
     parent: Try | None

@@ -20,7 +20,7 @@ from .wait import NotOver, Wait
 
 
 class Scheduler:
-    """Its methods must be called on the handler's event loop."""
+    """Schedules the async steps and waits of an attempt. Its methods must be called on the handler's event loop."""
 
     def __init__(self, journal: Journal, activity: Activity, before_step: Callable[[], None]) -> None:
         self._journal = journal
@@ -154,7 +154,7 @@ class Scheduler:
             self._history = {name: position for position, name in enumerate(names)}
 
     async def _advance(self) -> None:
-        """Does the first thing that applies. The handler has no ready callback."""
+        """Performs the first action that applies. It is called only when the handler has no ready callback."""
         if patch := _first_awaited(self._patches):
             await self._hand_over(patch, await self._journal.patched(patch.subject.name, patch.parent))
         elif stored := self._take_earliest_stored():
@@ -164,7 +164,8 @@ class Scheduler:
         elif self._waits and self._can_suspend():
             await self._suspend()
         elif self._waits and time.monotonic() >= self._poll_at:
-            # This precedes the steps, or else a series of quick ones would keep a wait from ever starting or winning.
+            # Waits are polled before steps begin, or a series of quick steps would keep a wait from starting or
+            # winning.
             await self._poll(list(self._waits))
         elif step := _first_awaited(self._unbegun):
             await self._begin(step)
@@ -212,7 +213,7 @@ class Scheduler:
             await self._hand_over(requests[answer.index], answer)
 
     def _can_suspend(self) -> bool:
-        """A step that only waits for the backoff of a nested step doesn't keep the job from being suspended."""
+        """Whether the job can be suspended. A step that only waits for a nested step's backoff doesn't prevent that."""
         if self._unbegun:
             return False
         blocked = {run for request in self._waits for run in enclosing(request.parent)}

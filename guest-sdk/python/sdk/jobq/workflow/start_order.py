@@ -1,7 +1,7 @@
 """Makes `asyncio.as_completed` start its coroutines in the order in which they are given.
 
-By itself it goes by their addresses, which differ between attempts. Behind a semaphore, a replay would then reach other
-steps than the recorded ones.
+By default, it orders them by their addresses, which differ between attempts. Behind a semaphore, a replay would then
+reach different steps from the recorded ones.
 """
 
 import asyncio
@@ -15,7 +15,7 @@ from .activity import current_activity
 
 
 def start_in_order() -> None:
-    """Wraps `as_completed` once, also in the modules that have already imported it."""
+    """Wraps `as_completed` once, including in the modules that have already imported it."""
     original = asyncio.as_completed
     if hasattr(original, "__wrapped__"):
         return

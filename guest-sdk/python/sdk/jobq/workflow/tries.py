@@ -29,7 +29,7 @@ class Tries:
         self._working[request] = run, task
 
     def cancel(self, request: Request[Step]) -> None:
-        """Cancels the work, if it is still running. A value that it returns nevertheless is stored."""
+        """Cancels the work, if it is still running. If the work returns a value anyway, that value is stored."""
         if request in self._working:
             run, task = self._working[request]
             run.is_cancelled = True

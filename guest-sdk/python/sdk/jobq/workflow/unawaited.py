@@ -17,9 +17,10 @@ class Unawaited:
         return coroutine
 
     def first(self, is_final: bool) -> str | None:
-        """Returns the name of one that hasn't been awaited, closed or cancelled.
+        """Returns the name of a step or wait that hasn't been awaited, closed or cancelled.
 
-        A task that has yet to start counts as awaiting its coroutine, unless the handler has returned: `is_final`.
+        A task that hasn't started counts as awaiting its coroutine, unless `is_final` says that the handler has
+        returned.
         """
         for coroutine, name in list(self._names.items()):
             if inspect.getcoroutinestate(coroutine) != inspect.CORO_CREATED:

@@ -17,7 +17,7 @@ from .wait import FirstWait, Wait
 
 T = TypeVar("T")
 
-# The most tries that the host's 32 bits can count.
+# The maximum number of tries, which the host stores in 32 bits.
 MAX_TRIES = 2**32 - 1
 
 
@@ -35,7 +35,7 @@ class Workflow:
 
     @property
     def error(self) -> BaseException | None:
-        """What has ended the attempt, whatever the handler has done afterwards."""
+        """The error that ended the attempt, regardless of what the handler did afterwards."""
         return self._journal.error
 
     def raise_if_stopped(self) -> None:
@@ -46,7 +46,7 @@ class Workflow:
 
     @contextmanager
     def watching(self) -> Iterator[None]:
-        """Covers the call of the handler. What it starts on an event loop counts as part of this attempt."""
+        """Wraps the call of the handler. Whatever the handler starts on an event loop belongs to this attempt."""
         self._activity.is_open = True
         token = current_activity.set(self._activity)
         try:
@@ -181,7 +181,7 @@ class Workflow:
         return parent
 
     def _check_blocking(self, name: str, parent: Try | None) -> None:
-        """A blocking call can't let anything else run before it suspends the job."""
+        """Checks that a blocking call is allowed. Such a call lets nothing else run before it suspends the job."""
         self._check_not_ended(parent)
         if rival := self._scheduler.rival_of(parent):
             raise self._journal.abort(
@@ -209,7 +209,7 @@ class Workflow:
             self._journal.abort(mixing.was_resumed(place(), name))
 
     def _unwind(self, error: BaseException) -> None:
-        """Cancels the handler only once, so that its `finally` clauses can await. An `Exception` is just raised."""
+        """Cancels the handler only once, so that its `finally` clauses can await. An `Exception` doesn't cancel it."""
         if not self._host.is_handler_thread():
             return
         self._activity.close()

@@ -32,15 +32,15 @@ struct Document {
 #[serde(deny_unknown_fields)]
 struct Step {
     name: String,
-    /// The step that contains it.
+    /// The step that contains this one.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     parent: Option<String>,
-    /// Whether it is a sleep, or a wait for a signal or for jobs.
+    /// Whether this is a sleep, or a wait for a signal or for jobs.
     #[serde(default, skip_serializing_if = "is_default")]
     is_wait: bool,
     /// How many tries have begun.
     begun: u32,
-    /// How many of them have failed.
+    /// How many tries have failed.
     #[serde(default, skip_serializing_if = "is_default")]
     failures: u32,
     /// A result that is JSON, kept byte for byte.
@@ -164,7 +164,7 @@ pub(super) fn resume(path: &Path, new: LocalJob) -> Result<LocalJob, Failure> {
     })
 }
 
-/// If the step that began last has failed for good, reopens it and the steps around it, as a manual retry would.
+/// If the step that began last has a final failure, reopens it and its enclosing steps, as a manual retry would.
 fn reopen_last_failure(steps: &mut [MemoryStep]) {
     let mut next = steps.last().map(|step| step.name.clone());
     for step in steps.iter_mut().rev() {

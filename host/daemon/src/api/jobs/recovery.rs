@@ -5,7 +5,7 @@ use jobq_queue::policy::rerun::{is_reopened, starting_point};
 
 use crate::api::format::cell::cell;
 
-/// Returns a warning if a plain retry keeps a failure among the `steps` of the job `id`, which must be safe to print.
+/// Returns a warning if a plain retry would keep a failure among the job's `steps`. `id` must be safe to print.
 pub fn kept_failure(id: &str, steps: &[StepRecord]) -> Option<String> {
     let step = steps.iter().rfind(|step| step.has_failed() && step.is_caught)?;
     let name = cell(&step.name, 128);
@@ -57,7 +57,7 @@ struct ExpiredRace<'a> {
     sleep: &'a StepRecord,
 }
 
-/// Returns the job's last waits, if they are such a race.
+/// Returns the job's last waits, if they form an [`ExpiredRace`].
 fn expired_race(steps: &[StepRecord]) -> Option<ExpiredRace<'_>> {
     let last = steps.iter().rfind(|step| step.is_wait())?;
     let race = || steps.iter().filter(|step| step.is_wait() && step.begun_at == last.begun_at);
@@ -69,8 +69,8 @@ fn expired_race(steps: &[StepRecord]) -> Option<ExpiredRace<'_>> {
     Some(ExpiredRace { first: race().next()?, sleep })
 }
 
-/// Returns a step's name for a suggested command. The user may paste the command into a shell, and the handler chose the
-/// name, so it is included only if it is safe without quoting.
+/// Returns a step's name for a suggested command. The user may paste the command into a shell, and the handler chose
+/// the name, so it is included only if it is safe without quoting.
 pub(super) fn argument(name: &str) -> &str {
     let is_word = !name.starts_with('-') && name.chars().all(|c| c.is_ascii_alphanumeric() || "-_.:".contains(c));
     if is_word { name } else { "NAME" }

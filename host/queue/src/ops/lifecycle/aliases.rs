@@ -11,7 +11,8 @@ use crate::policy::wait::Relation;
 use crate::sql::{AnyText, Result, Row, Sql, Tx, sql};
 use crate::{Enqueued, Id, JobRef, StepFinish};
 
-/// Finds the jobs with the ids `$2`. `creator` is the job that enqueued each, if it has the same type as the job `$1`.
+/// Finds the jobs with the ids `$2`. `creator` is the job that enqueued each one, if that job has the same type as the
+/// job `$1`.
 const HOLDERS: Sql = sql!(
     r#"
     SELECT job.id,
@@ -24,14 +25,14 @@ const STORE: Sql = sql!(r#"UPDATE "jobs__steps" SET aliases = $3 WHERE seq = $1 
 
 const OF_JOB: Sql = sql!(r#"SELECT aliases FROM "jobs__steps" WHERE seq = $1 AND aliases IS NOT NULL"#);
 
-/// What the column `aliases` has for each id that the handler was given.
+/// The entry in the column `aliases` for each id that the handler was given.
 #[derive(Serialize, Deserialize)]
 #[serde(untagged)]
 enum Holder {
     /// The holder's id.
     Plain(String),
-    /// The id of a holder that a job of the same type as the step's job has enqueued, and that job's id. The creator is
-    /// stored because it may be deleted before the wait is over.
+    /// The ids of the holder and of the job that enqueued it, if that creator has the same type as the step's job. The
+    /// creator is stored because it may be deleted before the wait is over.
     Shared { id: String, creator: String },
 }
 
@@ -70,7 +71,7 @@ pub(super) async fn store(tx: &dyn Tx, step: &StepFinish, enqueued: &[Enqueued])
     tx.execute(STORE, &[&job, &AnyText(&step.name), &json]).await.map(drop)
 }
 
-/// What all steps of a job have recorded.
+/// The aliases that all the steps of a job have recorded.
 #[derive(Default)]
 pub(super) struct Aliases {
     holders: HashMap<Id, Id>,

@@ -110,10 +110,10 @@ macro_rules! select_cancellable {
     };
 }
 
-/// A condition that holds if a cancellation may reach `job`, which no unfinished job may be waiting for.
+/// A condition that holds if a cancellation may spread to `job`. No unfinished job may be waiting for `job`.
 ///
-/// It must be unfinished, or have been cancelled because of one of its own parents. Cancelling it again overwrites
-/// `cancelled_by`, so that retrying that parent won't revive it.
+/// The job must also be unfinished, or have been cancelled because of one of its own parents. Cancelling it again
+/// overwrites `cancelled_by`, so that retrying that parent won't revive it.
 macro_rules! is_cancellable {
     () => {
         r#" (job.completed_at IS NULL OR job.cancelled_by = 'parent') AND NOT EXISTS (

@@ -113,7 +113,8 @@ pub(crate) async fn completed(tx: &dyn Tx, receipts: &[&Receipt]) -> Result<()> 
     drop_steps(tx, receipts).await
 }
 
-/// This comes last in a completion, because the steps show which signals pass to the next holder of the job's key.
+/// Deletes the steps of completed jobs if their receipts ask for that. This must come last in a completion, because the
+/// steps show which signals pass to the next holder of the job's key.
 async fn drop_steps(tx: &dyn Tx, receipts: &[&Receipt]) -> Result<()> {
     for receipt in receipts.iter().filter(|receipt| receipt.drops_steps) {
         steps::delete_all(tx, receipt.lease.job).await?;

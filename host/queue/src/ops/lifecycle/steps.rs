@@ -129,7 +129,8 @@ pub(crate) async fn begin(tx: &dyn Tx, step: &StepBegin) -> Result<StepWrite> {
     Ok(StepWrite::Done)
 }
 
-/// Marks the failures inside the step `parent` as caught, if the step or wait `name` is about to begin for the first time.
+/// Marks the failures inside the step `parent` as caught, if the step or wait `name` is about to begin for the first
+/// time.
 pub(super) async fn catch_failures(tx: &dyn Tx, job: JobRef, parent: Option<&str>, name: &str) -> Result<()> {
     tx.execute(CATCH, &[&job, &parent.map(AnyText), &AnyText(name)]).await.map(drop)
 }
@@ -158,7 +159,7 @@ pub(crate) async fn fail(tx: &dyn Tx, step: &StepFail) -> Result<StepWrite> {
     Ok(StepWrite::Done)
 }
 
-/// Returns the reply to a request that ends a step that isn't open.
+/// Returns the reply to a request to end a step that isn't open.
 async fn already_ended(tx: &dyn Tx, job: JobRef, name: &str) -> Result<StepWrite> {
     Ok(if tx.exists(EXISTS, &[&job, &AnyText(name)]).await? { StepWrite::Done } else { StepWrite::NotBegun })
 }

@@ -1,4 +1,4 @@
-//! Reads a job's waits for operators, and reopens failed steps and waits when they retry the job.
+//! Reads a job's waits for operators, and reopens failed steps and waits when an operator retries the job.
 
 use std::collections::BTreeMap;
 
@@ -27,7 +27,7 @@ const JOBS: Sql = sql!(
     r#"SELECT id, type, status, substr(error, 1, CAST($2::bigint AS integer)) AS error FROM "jobs" WHERE id = ANY ($1)"#
 );
 
-/// Gives a step its failed tries back, and makes the next one due.
+/// Resets a step's failed tries, and makes its next try due.
 const REOPEN_STEP: Sql = sql!(
     r#"
     UPDATE "jobs__steps" SET finished_at = NULL, turn = NULL, begun = begun - failures, failures = 0, lease = 0,

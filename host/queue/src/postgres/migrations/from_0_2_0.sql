@@ -75,8 +75,8 @@ BEGIN
 END $$;
 
 -- Remove `trial` and `steps`, because a deployment with an unknown setting doesn't load. The digest is only an
--- identifier, so it can stay the same. The patterns also remove the comma before the key or, if there is none, the comma
--- after its value.
+-- identifier, so it can stay the same. The patterns also remove the comma before the key or, if there is none, the
+-- comma after its value.
 UPDATE "jobs__deployments" SET settings = regexp_replace(settings, ',"trial":[{][^}]*[}]|"trial":[{][^}]*[}],?', '')
 WHERE settings ~ '"trial":[{]';
 UPDATE "jobs__deployments"
@@ -104,7 +104,7 @@ WHERE waits_for = 'sleep' AND substr(name, 1, 6) = 'timer:'
       WHERE earlier.seq = step.seq AND earlier.position < step.position AND earlier.waits_for IS NULL
         AND (earlier.finished_at IS NULL OR earlier.finished_at >= step.begun_at));
 
--- A failure now stays if any step or wait began after it, even if the handler has rethrown it.
+-- A failure is now kept if any step or wait began after it, even if the handler has rethrown it.
 UPDATE "jobs__steps" AS step SET caught_by = (
     SELECT name FROM "jobs__steps" AS later
     WHERE later.seq = step.seq AND later.position > step.position AND later.begun_at >= step.finished_at

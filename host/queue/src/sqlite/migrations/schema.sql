@@ -209,8 +209,8 @@ CREATE TABLE "jobs__steps" (
   failures    INTEGER NOT NULL DEFAULT 0,
   -- A JSON array with the ids of the jobs that the step waits for.
   awaited     TEXT,
-  -- A JSON object. For each job that the step enqueued but whose unique key was taken, it has the id of the key's holder,
-  -- and that of the holder's creator if that has the same type as the step's job.
+  -- A JSON object. For each job that the step enqueued but whose unique key was taken, it has the id of the key's
+  -- holder, and that of the holder's creator if that has the same type as the step's job.
   aliases     TEXT,
   -- The step that contains this one. Empty: a replay needn't reach it.
   parent_step TEXT,

@@ -293,7 +293,7 @@ impl Oracle {
         Ok(all)
     }
 
-    /// Returns whether the creator of `child` was cancelled while it waited for it, and nobody still waits for it.
+    /// Returns whether the creator of `child` was cancelled while waiting for it, and no other job still waits for it.
     fn is_abandoned(&self, child: &Job) -> bool {
         let waiters = || self.jobs.iter().filter(|job| self.known[&job.id].waits.awaited.contains(&child.id));
         waiters().all(|job| job.status.is_terminal())

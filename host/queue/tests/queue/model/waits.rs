@@ -60,7 +60,7 @@ impl Waits {
         Ok(())
     }
 
-    /// Moves the signals that the job hasn't read to the job that has taken over its key, unless that has their names.
+    /// Moves the job's unread signals to the job that has taken over its key, except those whose names `next` has.
     pub(super) fn hand_over(&mut self, next: &mut Self) {
         self.is_uncertain |= next.is_uncertain;
         next.is_uncertain |= self.is_uncertain;
