@@ -224,6 +224,11 @@ impl TestProject {
         serde_json::from_str(self.await_status(id, "completed")["result"].as_str().unwrap()).unwrap()
     }
 
+    /// Waits until a job is dead, and returns its error.
+    pub(crate) fn await_death(&self, id: &str) -> String {
+        self.await_status(id, "dead")["error"].as_str().unwrap().to_owned()
+    }
+
     /// Runs a command, and asserts its exit code and a part of its stderr.
     #[track_caller]
     pub(crate) fn assert_exit(&self, args: &[&str], code: i32, message: &str) {

@@ -25,8 +25,7 @@ fn the_next_run_gets_the_results_of_the_first() {
     let first = run(&project, PAYLOAD, &[]);
     assert_eq!((first.code, first.stdout.as_str()), (0, "[\"new\",\"ok\",\"new\",\"ok\"]\n"), "{first:?}");
     let before = file(&project);
-    let steps =
-        json!([{ "name": "a", "begun": 1, "value": { "id": 7 } }, { "name": "b", "begun": 1, "text": "plain" }]);
+    let steps = json!([{ "name": "a", "begun": 1, "value": { "id": 7 }, "turn": 1 }, { "name": "b", "begun": 1, "text": "plain", "turn": 2 }]);
     assert_eq!((&before["steps"], &before["attempts"]), (&steps, &json!(1)));
     let payload = r#"[{"op":"begin","name":"a"},{"op":"begin","name":"b"}]"#;
     let second = run(&project, payload, &["-o", "json"]);
@@ -37,10 +36,7 @@ fn the_next_run_gets_the_results_of_the_first() {
 
 #[test]
 fn a_simulated_crash_falls_before_or_after_the_result_is_stored() {
-    for (flag, next) in [
-        ("--crash-after", "[\"interrupted 1\",\"ok\",\"new\",\"ok\"]\n"),
-        ("--crash-after-finish", "[\"{\\\"id\\\": 7}\""),
-    ] {
+    for (flag, next) in [("--crash-after", r#"["interrupted 1"]"#), ("--crash-after-finish", r#"["{\"id\": 7}"]"#)] {
         let project = TestProject::new("");
         let crashed = run(&project, PAYLOAD, &[flag, "a"]);
         assert_eq!((crashed.code, crashed.stdout.as_str()), (75, ""), "{crashed:?}");
@@ -49,7 +45,7 @@ fn a_simulated_crash_falls_before_or_after_the_result_is_stored() {
             "{crashed:?}"
         );
         assert_eq!(file(&project)["steps"].as_array().unwrap().len(), 1);
-        let again = run(&project, PAYLOAD, &[]);
+        let again = run(&project, r#"[{"op":"begin","name":"a"}]"#, &[]);
         assert!(again.code == 0 && again.stdout.starts_with(next), "{again:?}");
     }
 }

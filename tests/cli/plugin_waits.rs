@@ -69,8 +69,8 @@ fn the_rules_of_the_daemon_apply() {
     let foreign = r#"[{"op": "join", "name": "all", "ids": ["x"]}]"#;
     let uncommitted = r#"[{"op": "enqueue", "type": "mail", "payload": 1}, {"op": "join", "name": "all"}]"#;
     for (payload, flags, expected) in [
-        (foreign, &[][..], "invalid: job `x` is not a child"),
-        (foreign, &["--awaited", "all=[{}]"], "invalid: job `x` is not a child"),
+        (foreign, &[][..], "was refused: job `x` is not a child"),
+        (foreign, &["--awaited", "all=[{}]"], "was refused: job `x` is not a child"),
         (foreign, &["--awaited", r#"all=[{"parent": "other"}]"#], "`read_results`"),
         (foreign, &["--awaited", r#"all=[{"parent": "mail"}]"#], "completed"),
         (uncommitted, &["--awaited", "all=[{}]"], "isn't committed yet"),
@@ -78,7 +78,8 @@ fn the_rules_of_the_daemon_apply() {
         (r#"[{"op": "join", "name": "all", "ids": []}]"#, &[], "[]"),
         (r#"[{"op": "signal", "name": "go"}]"#, &["--timed-out", "go"], "has no timeout"),
     ] {
-        let found = last(&run(&project, payload, flags));
+        let output = run(&project, payload, flags);
+        let found = if output.code == 0 { last(&output) } else { output.stderr };
         assert!(found.contains(expected), "{flags:?}: {found}");
     }
 }

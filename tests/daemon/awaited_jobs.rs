@@ -107,16 +107,18 @@ fn the_result_of_a_parent_needs_a_grant_that_a_reload_can_add() {
     let project = project();
     let mut daemon = project.daemon();
     let parent = project.enqueue("echo", r#"{"n": 1}"#, &[]);
-    let read =
-        |flags: &[&str]| project.await_operations(&start(&project, &[join_ids(&[&parent, &parent])], flags)).remove(0);
-    let refused = read(&["--after", &parent]);
-    assert!(refused.starts_with("invalid: ") && refused.contains("read_results"), "{refused}");
+    let read = |flags: &[&str]| start(&project, &[join_ids(&[&parent, &parent])], flags);
+    let refused = project.await_death(&read(&["--after", &parent]));
+    assert!(refused.contains("read_results"), "{refused}");
 
     project.configure(&format!("{SETTINGS}read_results = ['echo']"));
     daemon.signal("HUP");
     daemon.await_line("settings reloaded; changed: type `steps`");
-    assert_eq!(column(&read(&["--after", &parent]), "result"), [r#"{"n": 1}"#; 2]);
-    assert!(read(&[]).starts_with("invalid: "), "the grant only applies to parents");
+    assert_eq!(column(&project.await_operations(&read(&["--after", &parent]))[0], "result"), [r#"{"n": 1}"#; 2]);
+    assert!(
+        project.await_death(&read(&[])).contains("not a child or a dependency"),
+        "the grant only applies to parents"
+    );
 }
 
 #[test]
@@ -147,9 +149,9 @@ fn other_jobs_cannot_be_awaited_and_the_refusal_stores_nothing() {
         (vec![held, join()], &holder),
         (vec![enqueue(None), join()], "commit"),
     ] {
-        let ops = [ops, vec![json!({ "op": "begin", "name": "all" })]].concat();
-        let results = project.await_operations(&start(&project, &ops, &[]));
-        let [.., refusal, begun] = &results[..] else { panic!("{results:?}") };
-        assert!(refusal.starts_with("invalid: ") && refusal.contains(message) && begun == "new", "{results:?}");
+        let id = start(&project, &ops, &[]);
+        let refusal = project.await_death(&id);
+        assert!(refusal.starts_with("wait `all` was refused") && refusal.contains(message), "{refusal}");
+        assert!(project.show(&id)["steps"].as_array().unwrap().iter().all(|step| step["name"] != "all"));
     }
 }

@@ -110,9 +110,13 @@ fn it_can_wait_for_a_job_of_an_earlier_step_but_not_for_one_that_does_not_exist_
 fn a_job_that_never_completes_cannot_fill_the_queue() {
     let project = project("follow_ups = { max_pending = 3 }");
     let _daemon = project.daemon();
-    let forget = |name: &str| json!({ "op": "forget", "name": name });
-    let forever = json!([step("a", &[mail("a")]), forget("a"), forget("sleep"), { "op": "snooze", "name": "sleep" }]);
-    project.enqueue("steps", &forever.to_string(), &[]);
+    let mut operations = Vec::new();
+    for name in ["a", "b", "c", "d"] {
+        operations.push(step(name, &[mail(name)]));
+        operations.push(json!({ "op": "snooze", "name": format!("after {name}") }));
+    }
+    operations.push(json!({ "op": "signal", "name": "never" }));
+    project.enqueue("steps", &json!(operations).to_string(), &[]);
     let denied = "SELECT count(*) FROM jobs__logs WHERE message LIKE '%`follow_ups.max_pending` allows (3)%'";
     eventually("a job to be denied", || (project.count(denied) > 0).then_some(()));
 }

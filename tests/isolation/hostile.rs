@@ -203,7 +203,10 @@ attacks! {
         "(local.set $a (call $monotonic-clock.subscribe-duration [0L]))",
         "(call $pollable.block [a])",
     )));
-    step_churn: is_preempted(&handler("", &forever("", "(call $steps.start ['a'] [0]) (call $steps.forget ['a'] [0])")));
+    polled_signal: is_preempted(&handler("", &forever(
+        "(i32.store [64] [0x100000]) (i32.store [68] [1]) (i32.store8 [72] [1])",
+        "(call $workflow.poll-waits [64] [1] [0])",
+    )));
     empty_buffers: ends(HARMLESS, &program("", &returns("(call $fd_write [1] [0x900000] [0x20000] [0])", 28)));
     stack_overflow: ends(["trapped:", "call stack exhausted"], &program("(func $f (call $f))", "(call $f)"));
 }
@@ -217,7 +220,6 @@ attacks! {
     searches_for_secrets: is_preempted_with(SECRET, &handler("", &forever("", "
         (call $log.write [3] [0x100000] [0x800000])
         (call $context.progress [1] [0x100000] [0x800000])
-        (call $steps.start [0x100000] [0x800000] [0])
         (call $queue.enqueue [0x100000] [0x800000] ['{}'] [0] [0] [0] [0L] [0] [0] [0] [0] [0] [0])
         (call $queue.enqueue ['unserved'] [0x100000] [0x800000] [0] [0] [0] [0L] [0] [0] [0] [0] [0] [0])")));
     denied_lookups: is_preempted(&handler("", &forever(

@@ -236,7 +236,7 @@ class Checker:
         """Whether the attempt may have ended without storing this run, in a step that may then run again."""
         if following is not None and following.start == run.start:
             return False
-        if node["is_once"] and not self.run.target.endswith("worker"):
+        if node["is_once"] and self.run.target != "node-worker":
             return False
         if run.attempt in self.run.crashes:
             return True

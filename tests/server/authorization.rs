@@ -9,12 +9,13 @@ use self::Expected::{Allowed, Refused};
 use super::client::{Response, Served, token};
 
 /// The restricted callers may all use `target`, and none of them may use `hidden`. No worker serves either type.
+/// The tests leave some attempts running, which must not be handed out again.
 fn settings(server: &str) -> String {
     let operator = token("operator", "'enqueue', 'operate'");
     let app = token("app", "'enqueue'");
     let worker = token("worker", "'enqueue', 'work', 'operate'");
     format!(
-        "[queue]\nmax_payload = 2000\n[server]\n{server}\n\
+        "[worker]\nlease = '1h'\n[defaults]\ntimeout = '1h'\n[queue]\nmax_payload = 2000\n[server]\n{server}\n\
          {operator}{app}types = ['target']\n{worker}types = ['target', 'source']\n\
          [jobs.target]\nhandler = 'external'\n[jobs.hidden]\nhandler = 'external'\n[jobs.source]\nhandler = 'external'\n\
          [jobs.follow]\nenqueue = ['target']\n[jobs.steps]\nenqueue = ['target']\n"
@@ -285,9 +286,10 @@ fn whoever_replaces_a_child_takes_it_from_its_waiting_parent() {
         project.await_wait(&parent, "all");
 
         queue.create(caller, &json!({ "type": "target", "payload": 2, "key": key, "replace": true })).unwrap();
-        let results = project.await_operations(&parent);
-        assert!(results[1].starts_with("invalid: ") && results[1].contains("replaced"), "{caller:?}: {results:?}");
-        let child = project.show(&results[0]);
+        let refusal = project.await_death(&parent);
+        assert!(refusal.contains("replaced"), "{caller:?}: {refusal}");
+        let listed = project.jobq(&["list", "--type", "target", "--key", &key, "-o", "ndjson"]).stdout;
+        let child = project.show(serde_json::from_str::<Value>(&listed).unwrap()["id"].as_str().unwrap());
         assert_eq!((&child["status"], &child["enqueued_by"]), (&json!("pending"), &Value::Null), "{caller:?}");
     }
 }

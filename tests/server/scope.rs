@@ -115,7 +115,7 @@ const ATTEMPTS: &[(&str, &str, u16)] = &[
     ("POST /v1/work/step/abort", r#"{"lease": "{lease}", "error": ""}"#, 403),
     ("POST /v1/work/step/history", r#"{"lease": "{lease}"}"#, 403),
     ("POST /v1/work/step/wait-for-first", r#"{"lease": "{lease}", "waits": [{"name": "a"}]}"#, 403),
-    ("POST /v1/work/step/wait-for-first", r#"{"lease": "{own}", "waits": [{"name": "a", "ids": ["{id}"]}]}"#, 409),
+    ("POST /v1/work/step/wait-for-first", r#"{"lease": "{waiting}", "waits": [{"name": "a", "ids": ["{id}"]}]}"#, 409),
     ("POST /v1/work/fail", r#"{"lease": "{lease}", "error": ""}"#, 403),
     ("POST /v1/work/snooze", r#"{"lease": "{lease}", "for_ms": 1}"#, 403),
     ("POST /v1/work/complete", r#"{"lease": "{lease}"}"#, 403),
@@ -155,6 +155,7 @@ fn no_route_shows_or_changes_another_type() {
     served.send_as("root", "POST", "/v1/work/fail", &failure.to_string());
     let (running, lease) = run(&served, "root", "hidden");
     let (_, own) = run(&served, "limited", "mine");
+    let (_, waiting) = run(&served, "limited", "mine");
     let id = add(&served, "root", &json!({ "type": "hidden", "key": "k" }));
     let child = add(&served, "root", &json!({ "type": "mine", "after": [id] }));
     let fingerprint = text(&get(&served, "root", "/v1/dead")["groups"][0]["fingerprint"]);
@@ -164,6 +165,7 @@ fn no_route_shows_or_changes_another_type() {
         ("{child}", &child),
         ("{lease}", &lease),
         ("{own}", &own),
+        ("{waiting}", &waiting),
         ("{fingerprint}", &fingerprint),
         ("{type}", "hidden"),
         ("{name}", "leap"),

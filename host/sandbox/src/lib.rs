@@ -61,6 +61,6 @@ pub use self::services::memory_steps::{MemoryStep, MemorySteps};
 pub use self::services::replay::{Patch, RecordedStep, Replay};
 pub use self::services::step_gate::StepGate;
 pub use self::services::steps::{
-    Begin, StepError, StepFailure, StepLimits, StepRetry, StepState, Steps, Wait, WaitFor, WaitMode, Waited,
+    Begin, Refusal, StepError, StepFailure, StepLimits, StepRetry, StepState, Steps, Wait, WaitFor, WaitMode, Waited,
 };
 pub use self::services::waits::{AwaitedJob, FinalStatus, FirstWait, WaitOutcome};

@@ -12,8 +12,7 @@ async def run(job):
         fatal=jobq_client.Fatal,
         retry_after=lambda message, seconds: jobq_client.Retry(message, after=seconds),
         snooze=jobq_client.Snooze,
-        # Workers have no `step_once`.
-        step_once=lambda name, work: job.step(name, work, tries=1),
+        step_once=job.step_once,
         log=job.log,
     )
     return await Run(job.payload, job, sdk).to_end()

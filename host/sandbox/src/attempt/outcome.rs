@@ -22,6 +22,7 @@ use crate::limits::{COMPONENT_HANDLES_FACTOR, Limits, host_shortage};
 use crate::output::denials::place_of;
 use crate::output::stdout_file::StdoutFailed;
 use crate::output::{Output, Stdout};
+use crate::services::steps::Refusal;
 
 // wasmtime 48 has no public error types for these two limits, so their messages are matched instead. No upstream report
 // is known. Match on the types once they are exported.
@@ -123,10 +124,11 @@ impl From<EarlyReturn> for GuestReturn {
     }
 }
 
-/// Raised by a step call that the host refuses, to end the attempt with this outcome. A guest can't catch it.
-#[derive(Debug, thiserror::Error)]
-#[error("the host refused a step")]
-pub(crate) struct Refused(pub(crate) GuestOutcome);
+impl From<Refusal> for GuestOutcome {
+    fn from(Refusal { message, is_fatal }: Refusal) -> Self {
+        if is_fatal { Self::Fatal(message) } else { Self::failed(message) }
+    }
+}
 
 impl Interrupt {
     /// Returns the outcome of an attempt that was interrupted while the host, rather than the guest, was waiting for
@@ -298,8 +300,8 @@ impl EndedAttempt<'_> {
                 Interrupt::Deadline => self.timed_out(),
             };
         }
-        if let Some(Refused(outcome)) = error.downcast_ref() {
-            return outcome.clone();
+        if let Some(refusal) = error.downcast_ref::<Refusal>() {
+            return refusal.clone().into();
         }
         if let Some(&I32Exit(status)) = error.downcast_ref() {
             return match self.kind {

@@ -218,7 +218,7 @@ impl Sandbox {
 async fn check_replay(steps: &mut StepGate, handle: &AttemptHandle) -> Result<(), GuestOutcome> {
     tokio::select! {
         biased;
-        checked = steps.complete() => checked,
+        checked = steps.complete() => checked.map_err(GuestOutcome::from),
         () = handle.wait_for_stop() => Err(GuestOutcome::Stopped),
     }
 }

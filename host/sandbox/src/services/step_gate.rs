@@ -5,10 +5,9 @@ use std::sync::Arc;
 
 use super::replay::{Patch, Replay};
 use super::steps::{
-    Begin, StepError, StepFailure, StepLimits, StepRetry, StepState, Steps, Wait, WaitFor, WaitMode, Waited,
+    Begin, Refusal, StepError, StepFailure, StepLimits, StepRetry, StepState, Steps, Wait, WaitFor, WaitMode, Waited,
 };
 use super::waits::FirstWait;
-use crate::GuestOutcome;
 use crate::grants::secrets::Secrets;
 
 /// Validates the step calls of one attempt before passing them to [`Steps`].
@@ -49,12 +48,12 @@ impl StepGate {
     }
 
     /// Begins a try of a step, or returns its outcome.
-    pub async fn begin(&mut self, step: Begin<'_>) -> Result<StepState, GuestOutcome> {
+    pub async fn begin(&mut self, step: Begin<'_>) -> Result<StepState, Refusal> {
         self.try_begin(step).await.map_err(|error| self.refusal(error, "step", step.name))
     }
 
     /// Stores `value` as the result of the open step `name`.
-    pub async fn finish(&mut self, name: &str, value: Vec<u8>) -> Result<(), GuestOutcome> {
+    pub async fn finish(&mut self, name: &str, value: Vec<u8>) -> Result<(), Refusal> {
         self.try_finish(name, value).await.map_err(|error| self.refusal(error, "step", name))
     }
 
@@ -65,30 +64,30 @@ impl StepGate {
         failure: StepFailure,
         retry: StepRetry,
         tries: Option<u32>,
-    ) -> Result<Option<StepFailure>, GuestOutcome> {
+    ) -> Result<Option<StepFailure>, Refusal> {
         self.try_fail(name, failure, retry, tries).await.map_err(|error| self.refusal(error, "step", name))
     }
 
     /// Returns the first of `waits` that is over. The others may be passed again.
-    pub async fn wait(&mut self, waits: &[Wait], mode: WaitMode) -> Result<Waited<FirstWait>, GuestOutcome> {
+    pub async fn wait(&mut self, waits: &[Wait], mode: WaitMode) -> Result<Waited<FirstWait>, Refusal> {
         self.try_wait(waits, mode).await.map_err(|error| self.refusal(error, "wait", &Wait::names(waits)))
     }
 
     /// Returns whether the job takes the new branch of the change `id`. `parent` is the enclosing open step, if any.
-    pub async fn patched(&mut self, id: &str, parent: Option<&str>) -> Result<bool, GuestOutcome> {
+    pub async fn patched(&mut self, id: &str, parent: Option<&str>) -> Result<bool, Refusal> {
         self.try_patched(id, parent).await.map_err(|error| self.refusal(error, "patch", id))
     }
 
     /// Checks that the handler, which has returned a result, has reached every recorded step.
-    pub async fn complete(&mut self) -> Result<(), GuestOutcome> {
+    pub async fn complete(&mut self) -> Result<(), Refusal> {
         self.replay().await.and_then(|replay| replay.complete()).map_err(StepError::of_job)
     }
 
-    pub(crate) async fn history(&mut self) -> Result<Vec<String>, GuestOutcome> {
+    pub(crate) async fn history(&mut self) -> Result<Vec<String>, Refusal> {
         Ok(self.replay().await.map_err(StepError::of_job)?.history())
     }
 
-    pub(crate) async fn reach(&mut self, names: &[String]) -> Result<(), GuestOutcome> {
+    pub(crate) async fn reach(&mut self, names: &[String]) -> Result<(), Refusal> {
         let replay = self.replay().await.map_err(StepError::of_job)?;
         for name in names {
             replay.reach(name);
@@ -97,7 +96,7 @@ impl StepGate {
     }
 
     /// Ends a pending sleep now, if the store [skips sleeps](Steps::skips_sleeps). Returns whether it did.
-    pub(crate) async fn skip_sleep(&mut self, name: &str) -> Result<bool, GuestOutcome> {
+    pub(crate) async fn skip_sleep(&mut self, name: &str) -> Result<bool, Refusal> {
         if !self.steps.skips_sleeps() {
             return Ok(false);
         }
@@ -216,7 +215,7 @@ impl StepGate {
     }
 
     /// Converts an error about the step, wait or patch `name`, which may be invalid or contain a secret.
-    fn refusal(&self, error: StepError, kind: &str, name: &str) -> GuestOutcome {
+    fn refusal(&self, error: StepError, kind: &str, name: &str) -> Refusal {
         let (name, _) = self.secrets.redact_truncated(name.to_owned(), StepLimits::NAME);
         error.of(kind, &name)
     }

@@ -7,7 +7,6 @@ use async_trait::async_trait;
 use serde::{Deserialize, Serialize};
 
 use super::replay::RecordedStep;
-use crate::GuestOutcome;
 
 /// Limits of the steps of one job.
 #[derive(Clone, Copy, Debug)]
@@ -216,21 +215,38 @@ pub enum StepError {
 
 impl StepError {
     /// Returns how the attempt ends after this error about the step, wait or patch `name`. `kind` says which it is.
-    pub fn of(self, kind: &str, name: &str) -> GuestOutcome {
+    pub fn of(self, kind: &str, name: &str) -> Refusal {
         match self {
             Self::Missed { .. } | Self::Diverged(_) | Self::LeaseLost => self.of_job(),
-            Self::Interrupted => GuestOutcome::Fatal(format!(
+            Self::Interrupted => Refusal::fatal(format!(
                 "step `{name}` was interrupted in an earlier attempt, may have had its effects, and must not be \
                  repeated; if it had none, `jobq retry ID --from {name}` runs it again"
             )),
-            _ => GuestOutcome::Fatal(format!("{kind} `{name}` was refused: {self}")),
+            _ => Refusal::fatal(format!("{kind} `{name}` was refused: {self}")),
         }
     }
 
     /// Returns how the attempt ends after this error about the job's history as a whole. The job is retried, because
     /// the deployment may be rolled back in the meantime.
-    pub fn of_job(self) -> GuestOutcome {
-        GuestOutcome::failed(self.to_string())
+    pub fn of_job(self) -> Refusal {
+        Refusal { message: self.to_string(), is_fatal: false }
+    }
+}
+
+/// How a refused call ends its attempt. The handler can't catch it.
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+#[error("{message}")]
+pub struct Refusal {
+    /// The job's error.
+    pub message: String,
+    /// Whether the job is dead. Otherwise, it is retried as usual.
+    pub is_fatal: bool,
+}
+
+impl Refusal {
+    /// Creates a refusal that makes the job dead.
+    pub const fn fatal(message: String) -> Self {
+        Self { message, is_fatal: true }
     }
 }
 

@@ -7,7 +7,7 @@ use jobq_queue::{
     AttemptWrite, HeldJob, Lease, LeaseState, NewJob, NextTry, Outcome, StepBegin, StepFinish, StepRecord, StepWrite,
     StoreError, StoredStep,
 };
-use jobq_sandbox::{Begin, GuestOutcome, Patch, Replay, StepError, StepFailure, StepLimits, StepRetry, StepState};
+use jobq_sandbox::{Begin, Patch, Refusal, Replay, StepError, StepFailure, StepLimits, StepRetry, StepState};
 
 use super::attempts::end;
 use super::workers::{ExternalWorkers, LeaseEndReason, Report, Reported, cut, in_trace_of};
@@ -15,7 +15,7 @@ use crate::JobTypeOptions;
 use crate::attempt::record::with_follow_ups;
 use crate::attempt::step_retry::FailedTry;
 use crate::attempt::steps::written;
-use crate::machine::steps::{StepCache, outcome, recorded};
+use crate::machine::steps::{StepCache, outcome, replay};
 
 /// Why a request about a step wrote nothing.
 #[derive(Debug, thiserror::Error)]
@@ -268,23 +268,15 @@ impl ExternalWorkers {
             }
             Err(Obstacle::Step(error)) => error,
         };
-        let outcome = error.of(kind, &cut(name.to_owned(), StepLimits::NAME));
-        Err(StepRequestError::Refused(self.refuse(lease, job, outcome).await?))
+        let refusal = error.of(kind, &cut(name.to_owned(), StepLimits::NAME));
+        Err(StepRequestError::Refused(self.refuse(lease, job, refusal).await?))
     }
 
-    /// Ends the attempt with the `outcome` of a refusal, and returns its error.
-    pub(super) async fn refuse(
-        &self,
-        lease: &Lease,
-        job: &HeldJob,
-        outcome: GuestOutcome,
-    ) -> Result<String, StoreError> {
-        let error = match &outcome {
-            GuestOutcome::Failed { message, .. } | GuestOutcome::Fatal(message) => message.clone(),
-            _ => String::new(),
-        };
-        end(&self.pool, lease, job, outcome, &[]).await?;
-        Ok(error)
+    /// Ends the attempt with a refusal, and returns its message.
+    pub(super) async fn refuse(&self, lease: &Lease, job: &HeldJob, refusal: Refusal) -> Result<String, StoreError> {
+        let message = refusal.message.clone();
+        end(&self.pool, lease, job, refusal.into(), &[]).await?;
+        Ok(message)
     }
 
     pub(super) async fn held_job(&self, lease: &Lease) -> Result<HeldJob, StepRequestError> {
@@ -305,17 +297,6 @@ impl ExternalWorkers {
     pub(super) async fn step_records(&self, job: &HeldJob) -> Result<Vec<StepRecord>, StoreError> {
         if job.has_steps { self.pool.store.steps(&job.id).await } else { Ok(Vec::new()) }
     }
-}
-
-/// Returns how far the attempt with this `lease` has replayed `records`. Records that the attempt has written count as
-/// reached.
-pub(super) fn replay(records: &[StepRecord], lease: &Lease, reached: &[String]) -> Replay {
-    let mut replay = Replay::new(records.iter().map(|step| recorded(step, Some(lease.token))).collect());
-    let written = records.iter().filter(|step| step.lease == lease.token).map(|step| &step.name);
-    for name in written.chain(reached) {
-        replay.reach(name);
-    }
-    replay
 }
 
 fn check_parent(records: &[StepRecord], lease: &Lease, parent: Option<&str>) -> Result<(), StepError> {

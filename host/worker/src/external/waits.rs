@@ -8,11 +8,11 @@ use std::time::Duration;
 use jobq_queue::{HeldJob, Lease, LeaseState, Outcome, StepWait};
 use jobq_sandbox::{FirstWait, StepLimits, Wait, WaitMode, Waited};
 
-use super::steps::{Checked, StepRequestError, replay};
+use super::steps::{Checked, StepRequestError};
 use super::workers::{ExternalWorkers, LeaseEndReason, Report, Reported};
 use crate::JobTypeOptions;
 use crate::attempt::wait;
-use crate::machine::steps::StepCache;
+use crate::machine::steps::{StepCache, replay};
 
 impl ExternalWorkers {
     /// Returns the first of `waits` that is over. If none is and `mode` says so, ends the attempt as snoozed. The call

@@ -16,8 +16,8 @@ use tokio::sync::watch;
 
 use super::attempts::end;
 use super::claims::{ExternalClaims, ExternalJob, Wanted};
-use super::steps::replay;
 use crate::attempt::outbox::inherit_trace;
+use crate::machine::steps::replay;
 use crate::state::PoolState;
 use crate::{JobTypeOptions, WorkerOptions};
 

@@ -6,8 +6,8 @@
 use std::time::Duration;
 
 use jobq_sandbox::{
-    AwaitedJob, Begin, FirstWait, GuestOutcome, Owner, StepFailure, StepGate, StepRetry, StepState, Wait, WaitFor,
-    WaitMode, WaitOutcome, Waited,
+    AwaitedJob, Begin, FirstWait, GuestOutcome, Owner, Refusal, StepFailure, StepGate, StepRetry, StepState, Wait,
+    WaitFor, WaitMode, WaitOutcome, Waited,
 };
 use serde::Serialize;
 use serde::de::DeserializeOwned;
@@ -135,7 +135,7 @@ impl NativeSteps {
     pub(super) async fn complete(&self, result: String) -> GuestOutcome {
         match self.gate.lock().await.complete().await {
             Ok(()) => GuestOutcome::Completed(result),
-            Err(outcome) => outcome,
+            Err(refusal) => refusal.into(),
         }
     }
 
@@ -235,10 +235,10 @@ impl NativeSteps {
     }
 
     /// Returns the value of `result`, or else ends the attempt with its error.
-    async fn or_end<T>(&self, result: Result<T, GuestOutcome>) -> T {
+    async fn or_end<T>(&self, result: Result<T, Refusal>) -> T {
         match result {
             Ok(value) => value,
-            Err(outcome) => self.end_attempt(outcome).await,
+            Err(refusal) => self.end_attempt(refusal.into()).await,
         }
     }
 
@@ -258,6 +258,6 @@ fn current_step() -> Option<String> {
     }
 }
 
-fn unfit(name: &str, error: &serde_json::Error) -> GuestOutcome {
-    GuestOutcome::Fatal(format!("the value of step `{name}`: {error}"))
+fn unfit(name: &str, error: &serde_json::Error) -> Refusal {
+    Refusal::fatal(format!("the value of step `{name}`: {error}"))
 }

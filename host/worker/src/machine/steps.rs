@@ -2,8 +2,8 @@
 
 use std::collections::BTreeMap;
 
-use jobq_queue::{StepRecord, StoredStep};
-use jobq_sandbox::{RecordedStep, StepError, StepFailure, StepLimits, StepState, Wait};
+use jobq_queue::{Lease, NextTry, StepRecord, StoredStep};
+use jobq_sandbox::{RecordedStep, Replay, StepError, StepFailure, StepLimits, StepState, Wait};
 
 /// The steps of a job, as its running attempt knows them. Only that attempt may change them.
 #[derive(Debug, Default)]
@@ -147,9 +147,9 @@ impl StepCache {
     }
 
     /// Records that the store has written the end of a try without a value.
-    pub(crate) fn failed(&mut self, name: &str, next: jobq_queue::NextTry) {
+    pub(crate) fn failed(&mut self, name: &str, next: NextTry) {
         let Some(step) = self.steps.get_mut(name) else { return };
-        if matches!(next, jobq_queue::NextTry::Snooze(_)) {
+        if matches!(next, NextTry::Snooze(_)) {
             step.begun -= 1;
         } else {
             step.failures += 1;
@@ -173,6 +173,17 @@ pub(crate) fn recorded(step: &StepRecord, running: Option<i64>) -> RecordedStep 
     }
 }
 
+/// Returns how far the attempt with this `lease` has replayed `records`. Records that the attempt has written count as
+/// reached.
+pub(crate) fn replay(records: &[StepRecord], lease: &Lease, reached: &[String]) -> Replay {
+    let mut replay = Replay::new(records.iter().map(|step| recorded(step, Some(lease.token))).collect());
+    let written = records.iter().filter(|step| step.lease == lease.token).map(|step| &step.name);
+    for name in written.chain(reached) {
+        replay.reach(name);
+    }
+    replay
+}
+
 /// Returns the value or the final failure of a step, or `None` if it isn't settled.
 pub fn outcome(StoredStep { record, value, details }: StoredStep) -> Option<StepState> {
     if let Some(value) = value {
@@ -190,8 +201,6 @@ pub fn outcome(StoredStep { record, value, details }: StoredStep) -> Option<Step
 #[cfg(test)]
 mod tests {
     use std::time::Duration;
-
-    use jobq_queue::NextTry;
 
     use super::*;
 

@@ -6,7 +6,7 @@
 use std::collections::HashMap;
 
 use super::target::Target;
-use super::{holders, steps, successors};
+use super::{holders, successors};
 use crate::policy::key::{inherited_signals, is_signal_ambiguous};
 use crate::policy::wait::Inbox;
 use crate::sql::{AnyText, Result, Row, Sql, Tx, column, sql};
@@ -134,7 +134,7 @@ pub(super) async fn inherit(tx: &dyn Tx, old: &[JobRef], new: &[JobRef]) -> Resu
 /// Moves the signals that the finished `holder` hasn't read to `next`, which has just taken over its key. The caller
 /// must have locked both, and must not have deleted the holder's steps, which show what it has read.
 pub(super) async fn pass_unread(tx: &dyn Tx, holder: JobRef, next: JobRef) -> Result<()> {
-    let unread = tx.all(UNREAD, &[&holder], steps::name).await?;
+    let unread = tx.all(UNREAD, &[&holder], |row| Ok(row.any_text("name")?.unwrap_or_default())).await?;
     if unread.is_empty() {
         return Ok(());
     }
