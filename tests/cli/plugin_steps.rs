@@ -73,3 +73,16 @@ fn a_file_that_is_no_file_of_steps_is_refused_and_kept() {
     fs::write(project.path("cases.ndjson"), "[]\n").unwrap();
     assert_eq!(run(&project, "@cases.ndjson", &[]).code, 2, "it is for one job");
 }
+
+#[test]
+fn a_failing_step_snoozes_the_run_until_it_has_used_its_tries() {
+    let failing = r#"[{"op": "step", "name": "ship", "ops": [{"op": "throw"}]}]"#;
+    for (flags, last_line) in [
+        (&[][..], "snoozed after "),
+        (&["--max-attempts", "1"], "failed permanently after "),
+        (&["--skip-sleeps"], "failed permanently after "),
+    ] {
+        let output = run(&TestProject::new(""), failing, flags);
+        assert!(output.stderr.contains(last_line), "{flags:?}: {output:?}");
+    }
+}

@@ -180,7 +180,7 @@ fn a_backoff_suspends_the_job_until_an_operator_ends_it() {
     let id = project.enqueue("steps", &json!([flaky("a", 1)]).to_string(), &[]);
     eventually("the backoff", || (project.show(&id)["wait"]["kind"] == "backoff").then_some(()));
     let why = project.jobq(&["why", &id]).stdout;
-    assert!(why.contains("the next try of the step `a`"), "{why}");
+    assert!(why.contains("(Error: as it was asked to)") && why.contains("the next try of the step `a`"), "{why}");
     assert_eq!(project.jobq(&["edit", &id, "--in", "0s"]).code, 0);
     assert_eq!(results(&project.await_status(&id, "completed")), ["after 1 tries"]);
     daemon.stop();

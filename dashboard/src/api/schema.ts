@@ -65,22 +65,18 @@ export interface components {
             /** @description Up to 100 of them, in the same order. */
             listed: components["schemas"]["AwaitedJob"][];
         };
-        /** @description What earlier attempts recorded for a step. */
+        /** @description The state of a step that the handler has reached. */
         BegunWorkStep: {
             /**
-             * @description The failure that an earlier attempt has moved past, or `null` if there is none. If there is one, the step must
-             *     not run again, but fail in the same way.
-             */
-            failure: components["schemas"]["ReplayedFailure"] | null;
-            /**
              * Format: uint32
-             * @description The number of attempts that began the step without finishing it. Their side effects may have happened.
+             * @description If the step is `open`, how many earlier tries failed or were interrupted. Their side effects may have happened.
              */
-            interrupted: number;
-            /**
-             * @description The value that an earlier attempt stored, as JSON text, or `null` if there is none. If there is a value, the
-             *     step must not run again.
-             */
+            earlier_tries: number;
+            /** @description The stored failure; `null` unless the step has `failed`. */
+            failure: components["schemas"]["WorkStepFailure"] | null;
+            /** @description `open`: run the step. `finished` or `failed`: use its outcome. `backoff`: wait for that, and then begin again. */
+            state: string;
+            /** @description The stored value as JSON text; `null` unless the step is `finished`. */
             value: string | null;
         };
         /** @description Queue activity during one interval. */
@@ -198,6 +194,11 @@ export interface components {
         Completion: {
             /** @description The `lease` of the claimed job. */
             lease: components["schemas"]["WorkLease"];
+            /**
+             * @description The names of all steps and waits that the handler has reached in this attempt.
+             * @default []
+             */
+            reached: string[];
             /**
              * @description Any JSON value, stored byte for byte, up to the type's `max_result` limit. Defaults to `null`.
              * @default null
@@ -561,24 +562,34 @@ export interface components {
             /** @description One result per job. */
             jobs: components["schemas"]["EnqueuedJob"][];
         };
-        /** @description The failure of a step. */
+        /** @description A try of a step that has failed. It can have at most one of `fatal`, `retry_in_ms` and `snooze_ms`. */
         FailedWorkStep: {
+            /** @description The error. */
+            failure: components["schemas"]["WorkStepFailure"];
             /**
-             * @description Any text that the worker needs in order to rebuild the error. It is dropped if it exceeds 8 KiB.
-             * @default
+             * @description Whether the failure is final even if the step has tries left. Defaults to `false`.
+             * @default false
              */
-            details: string;
-            /** @description The message, for operators. It is cut to 1 KiB. */
-            error: string;
+            fatal: boolean;
             /** @description The `lease` of the claimed job. */
             lease: components["schemas"]["WorkLease"];
             /** @description The name of a step that this attempt has begun. */
             name: string;
             /**
-             * @description Whether the outcome becomes part of the job's step history. Defaults to `false`.
-             * @default false
+             * Format: uint64
+             * @description The delay before the next try. Defaults to the type's backoff.
              */
-            ordered: boolean;
+            retry_in_ms?: number | null;
+            /**
+             * Format: uint64
+             * @description Like `retry_in_ms`, but this try isn't counted.
+             */
+            snooze_ms?: number | null;
+            /**
+             * Format: uint32
+             * @description How often the step may fail. Defaults to the job's `max_attempts`.
+             */
+            tries?: number | null;
         };
         /** @description How an awaited job ended. */
         FinishedJob: {
@@ -599,11 +610,6 @@ export interface components {
             lease: components["schemas"]["WorkLease"];
             /** @description The name of a step that this attempt has begun. */
             name: string;
-            /**
-             * @description Whether the outcome becomes part of the job's step history. Defaults to `false`.
-             * @default false
-             */
-            ordered: boolean;
             /**
              * @description Any JSON value, at most 512 KiB. Defaults to `null`.
              * @default null
@@ -1210,6 +1216,11 @@ export interface components {
              */
             value: unknown;
         };
+        /** @description Which branch of a change a job takes. */
+        PatchedWork: {
+            /** @description `false` if an earlier attempt went past this place without asking. Remember it for the rest of the attempt. */
+            patched: boolean;
+        };
         /** @description A pause of one job type or of all types. */
         Pause: {
             /** @description When the pause began. */
@@ -1347,15 +1358,6 @@ export interface components {
             ended: components["schemas"]["EndedLease"][];
             /** @description The leases that were extended by `lease_ms`. */
             held: components["schemas"]["WorkLease"][];
-        };
-        /** @description A failure of a step that the handler has moved past. */
-        ReplayedFailure: {
-            /** @description The step or wait with which the handler went on. */
-            caught_by: string;
-            /** @description The `details` that were stored; empty if there were none, or they were too large. */
-            details: string;
-            /** @description The `error` that was stored. */
-            error: string;
         };
         /** @description Which version to restore. */
         Restore: {
@@ -1636,27 +1638,27 @@ export interface components {
             attempt: number;
             /**
              * Format: uint32
-             * @description The number of attempts that began it.
+             * @description The number of its tries.
              */
             attempts: number;
             /** @description When the step began. */
             begun_at: components["schemas"]["Instant"];
-            /** @description Whether the handler has moved past the failure, so that later attempts get it without running the step. */
+            /** @description Whether another step or wait began after its failure, so that a plain retry doesn't run it again. */
             caught: boolean;
             /** @description The SHA-256 of the plugin file that began it. */
             digest: string | null;
-            /** @description Why it failed; `null` unless its state is `failed`. */
+            /** @description Why its latest try failed; `null` unless it has failed or is in a backoff. */
             error: string | null;
             /**
              * Format: uint32
-             * @description The number of those attempts in which it failed. For a wait, the number of jobs that it found dead or cancelled.
+             * @description The number of those tries that failed. For a wait, the number of jobs that it found dead or cancelled.
              */
             failures: number;
             /** @description When the step finished, failed or timed out; `null` if it hasn't. */
             finished_at: components["schemas"]["Instant"] | null;
             /**
              * Format: uint32
-             * @description The number of those attempts that ended while it was running.
+             * @description The number of those tries whose attempt ended while they were running.
              */
             interrupted: number;
             /** @description The jobs that it waits for or has waited for; `null` unless it is a wait for jobs. */
@@ -1678,13 +1680,13 @@ export interface components {
              *     first is `interrupted`, and a wait that the handler no longer needs is `abandoned`.
              */
             state: string;
-            /** @description When a sleep ends, or a wait for a signal times out. */
+            /** @description When a sleep or a backoff ends, or a wait for a signal times out. */
             until: components["schemas"]["Instant"] | null;
             /**
-             * @description What it waits for; `null` if it runs the handler's code.
+             * @description What it waits for. For a step that runs the handler's code, `backoff` between two tries, and otherwise `null`.
              * @enum {string|null}
              */
-            waits_for: "sleep" | "signal" | "jobs" | null;
+            waits_for: "sleep" | "signal" | "jobs" | "backoff" | null;
         };
         /** @description The value that a step has stored. */
         StepValue: {
@@ -1811,7 +1813,7 @@ export interface components {
             /** @description When it last went into service. */
             since: components["schemas"]["Instant"];
         };
-        /** @description A sleep, a signal or other jobs that a handler is waiting for. */
+        /** @description A sleep, a signal, other jobs or the next try of a step that a handler is waiting for. */
         Wait: {
             /** @description Up to 100 of the unfinished jobs. */
             jobs: components["schemas"]["JobLink"][];
@@ -1819,7 +1821,7 @@ export interface components {
              * @description What it is waiting for.
              * @enum {string}
              */
-            kind: "sleep" | "signal" | "jobs";
+            kind: "sleep" | "signal" | "jobs" | "backoff";
             /** @description The name of the step, which is also the name of an awaited signal. */
             name: string;
             /** @description When the wait began. */
@@ -1834,7 +1836,7 @@ export interface components {
              * @description How many of them haven't finished; `null` unless it is a wait for jobs.
              */
             unfinished: number | null;
-            /** @description When the sleep ends or the wait for a signal times out; `null` if it has no timeout, or is a wait for jobs. */
+            /** @description When the sleep or backoff ends, or the wait for a signal times out; `null` if there is no such time. */
             until: components["schemas"]["Instant"] | null;
         };
         /** @enum {string} */
@@ -1856,6 +1858,13 @@ export interface components {
             /** @description When the reason will stop applying, if that is known. */
             until: components["schemas"]["Instant"] | null;
         };
+        /** @description A mistake that no retry can fix. */
+        WorkAbort: {
+            /** @description The error message. */
+            error: string;
+            /** @description The `lease` of the claimed job. */
+            lease: components["schemas"]["WorkLease"];
+        };
         /** @description A report that an attempt has failed. */
         WorkFailure: {
             /** @description The error message, which may include a stack trace. */
@@ -1872,7 +1881,7 @@ export interface components {
         };
         /** @description The order in which a job's steps have ended. */
         WorkHistory: {
-            /** @description The names of the waits and the `ordered` steps whose outcomes are replayed, the earliest first. */
+            /** @description The names of the steps and waits that have an outcome, the earliest first. */
             names: string[];
         };
         /** @description Names a running job. */
@@ -1946,6 +1955,20 @@ export interface components {
             /** @description The lines to append. They are stored up to the type's `max_log` limit. */
             lines: components["schemas"]["WorkLine"][];
         };
+        /** @description A change to a workflow. */
+        WorkPatch: {
+            /** @description Identifies the change, in at most 122 bytes. */
+            id: string;
+            /** @description The `lease` of the claimed job. */
+            lease: components["schemas"]["WorkLease"];
+            /** @description The running step that asks, if any. */
+            parent?: string | null;
+            /**
+             * @description The names of all steps and waits that the handler has reached in this attempt.
+             * @default []
+             */
+            reached: string[];
+        };
         /** @description A progress report for an attempt. */
         WorkProgress: {
             /** @description The `lease` of the claimed job. */
@@ -1964,6 +1987,12 @@ export interface components {
             enqueue?: components["schemas"]["NewJob"][];
             /** @description The `lease` of the claimed job. */
             lease: components["schemas"]["WorkLease"];
+            /**
+             * @description The names of all steps and waits that the handler has reached in this attempt. If one that is recorded is
+             *     missing, the attempt fails instead.
+             * @default []
+             */
+            reached: string[];
             /**
              * @description Any JSON value, stored byte for byte, up to the type's `max_result` limit. Defaults to `null`.
              * @default null
@@ -1985,15 +2014,57 @@ export interface components {
             /** @description The `lease` of the claimed job. */
             lease: components["schemas"]["WorkLease"];
         };
-        /** @description Names a step of a running job. */
+        /** @description A step of a running job. */
         WorkStep: {
             /** @description The `lease` of the claimed job. */
             lease: components["schemas"]["WorkLease"];
             /** @description The name of the step, 1 to 128 bytes and unique within the job. */
             name: string;
+            /**
+             * @description If `true` and an earlier try was interrupted, the job is dead. Defaults to `false`.
+             * @default false
+             */
+            once: boolean;
+            /** @description The running step that contains it, if any. */
+            parent?: string | null;
+            /**
+             * @description The names of all steps and waits that the handler has reached in this attempt.
+             * @default []
+             */
+            reached: string[];
         };
-        /** @description A sleep if it has `for_ms`, a wait for jobs if it has `ids`, and otherwise a wait for the signal `name`. */
+        /** @description Why a step failed. */
+        WorkStepFailure: {
+            /** @description The error's code: a string or a number. Anything else is dropped, and so is a code of more than 128 bytes. */
+            code: unknown;
+            /** @description The error's message. It is cut to 1 KiB. */
+            message: string;
+            /**
+             * @description The class or kind of the error, such as `TypeError`. It is cut to 128 bytes. Defaults to an empty string.
+             * @default
+             */
+            name: string;
+            /**
+             * Format: uint16
+             * @description The status of the HTTP response that caused the error.
+             */
+            status: number | null;
+        };
+        /** @description What follows a try that has failed. */
+        WorkStepVerdict: {
+            /** @description The failure as it was stored, if it is final. If it is `null`, wait for the step's backoff, and begin it again. */
+            failure: components["schemas"]["WorkStepFailure"] | null;
+        };
+        /**
+         * @description A sleep if it has `for_ms`, a wait for jobs if it has `ids`, a step's backoff if it has `backoff`, and otherwise a
+         *     wait for the signal `name`.
+         */
         WorkWait: {
+            /**
+             * @description Whether to wait for the next try of the step `name`. Defaults to `false`.
+             * @default false
+             */
+            backoff: boolean;
             /**
              * Format: uint64
              * @description How long to sleep, counted from the first request with this name.
@@ -2021,6 +2092,11 @@ export interface components {
              * @default false
              */
             poll: boolean;
+            /**
+             * @description The names of all steps and waits that the handler has reached in this attempt.
+             * @default []
+             */
+            reached: string[];
             /** @description The waits, with distinct names and at most 10,000 ids in all. */
             waits: components["schemas"]["WorkWait"][];
         };
@@ -2113,6 +2189,7 @@ export type NewDeployment = components['schemas']['NewDeployment'];
 export type NewJob = components['schemas']['NewJob'];
 export type NewSchedule = components['schemas']['NewSchedule'];
 export type NewSignal = components['schemas']['NewSignal'];
+export type PatchedWork = components['schemas']['PatchedWork'];
 export type Pause = components['schemas']['Pause'];
 export type PauseOptions = components['schemas']['PauseOptions'];
 export type Plugin = components['schemas']['Plugin'];
@@ -2123,7 +2200,6 @@ export type Rates = components['schemas']['Rates'];
 export type Relative = components['schemas']['Relative'];
 export type Renewal = components['schemas']['Renewal'];
 export type Renewed = components['schemas']['Renewed'];
-export type ReplayedFailure = components['schemas']['ReplayedFailure'];
 export type Restore = components['schemas']['Restore'];
 export type RetriedJobs = components['schemas']['RetriedJobs'];
 export type RetryOptions = components['schemas']['RetryOptions'];
@@ -2148,6 +2224,7 @@ export type Version = components['schemas']['Version'];
 export type Wait = components['schemas']['Wait'];
 export type WaitingFor = components['schemas']['WaitingFor'];
 export type Why = components['schemas']['Why'];
+export type WorkAbort = components['schemas']['WorkAbort'];
 export type WorkFailure = components['schemas']['WorkFailure'];
 export type WorkHistory = components['schemas']['WorkHistory'];
 export type WorkHistoryRequest = components['schemas']['WorkHistoryRequest'];
@@ -2156,11 +2233,14 @@ export type WorkJobs = components['schemas']['WorkJobs'];
 export type WorkLease = components['schemas']['WorkLease'];
 export type WorkLine = components['schemas']['WorkLine'];
 export type WorkLog = components['schemas']['WorkLog'];
+export type WorkPatch = components['schemas']['WorkPatch'];
 export type WorkProgress = components['schemas']['WorkProgress'];
 export type WorkResult = components['schemas']['WorkResult'];
 export type WorkResults = components['schemas']['WorkResults'];
 export type WorkSnooze = components['schemas']['WorkSnooze'];
 export type WorkStep = components['schemas']['WorkStep'];
+export type WorkStepFailure = components['schemas']['WorkStepFailure'];
+export type WorkStepVerdict = components['schemas']['WorkStepVerdict'];
 export type WorkWait = components['schemas']['WorkWait'];
 export type WorkWaits = components['schemas']['WorkWaits'];
 export type Worker = components['schemas']['Worker'];

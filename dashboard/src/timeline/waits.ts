@@ -34,14 +34,16 @@ export function mainWait(job: JobDetails): Step | undefined {
 }
 
 /** Returns whether `step` is a sleep or is in a backoff, both of which a new due time can end. */
-export function isTimed(step: Step): boolean {
+function isTimed(step: Step): boolean {
   return step.waits_for === 'sleep' || step.waits_for === 'backoff';
 }
 
-/** Returns the sleep or backoff that a new due time ends, which is the first to end of those that began last. */
+/** Returns what a new due time ends: a backoff or, if there is none, the first to end of the sleeps that began last. */
 export function nextSleep({ wait, steps }: JobDetails): Step | undefined {
   if (!wait) return undefined;
   const sleeps = steps.filter((step) => step.state === 'waiting' && isTimed(step));
+  const backoff = sleeps.find((step) => step.waits_for === 'backoff');
+  if (backoff) return backoff;
   return sleeps.sort((a, b) => Date.parse(b.begun_at) - Date.parse(a.begun_at) || Date.parse(a.until ?? '') - Date.parse(b.until ?? ''))[0];
 }
 

@@ -41,6 +41,15 @@ test('a patch applies only to jobs that have not gone past it', async () => {
   assert.deepEqual([fresh.last, fresh.effects], [true, ['check', 'charge', 'ship']])
 })
 
+test('a patch that is not awaited is fatal before the next step', async () => {
+  async function handle(ctx, step) {
+    if (ctx.patched('fraud')) await step('check')
+  }
+  const { last, effects } = await attempts(handle)
+  assert.match(last, /`fraud` wasn't awaited before step `check`/)
+  assert.deepEqual(effects, [])
+})
+
 test('a race keeps its winner when the losers end later', async () => {
   async function handle(ctx) {
     const names = ['approve', 'reject']

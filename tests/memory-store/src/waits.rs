@@ -310,19 +310,24 @@ impl Row {
         self.steps.iter().filter(|step| step.record.wait.is_some()).filter(is_open)
     }
 
-    /// Makes the first of the sleeps and all the backoffs that suspended the job end at `time`.
+    /// Makes the backoffs that suspended the job end at `time` or, if there are none, the first of its sleeps.
     pub(crate) fn move_sleep(&mut self, time: Timestamp) {
+        let mut has_backoff = false;
+        for Step { record, .. } in &mut self.steps {
+            if record.wait == Some(WaitKind::Backoff) && record.lease == self.job.lease {
+                record.deadline = Some(time);
+                has_backoff = true;
+            }
+        }
+        if has_backoff {
+            return;
+        }
         let sleeps = self.open_waits().map(|step| &step.record).filter(|step| step.wait == Some(WaitKind::Sleep));
         let next = sleeps.min_by_key(|step| (Reverse(step.begun_at), step.deadline, &step.name));
         if let Some(name) = next.map(|step| step.name.clone())
             && let Some(step) = self.step_mut(&name)
         {
             step.record.deadline = Some(time);
-        }
-        for Step { record, .. } in &mut self.steps {
-            if record.wait == Some(WaitKind::Backoff) && record.lease == self.job.lease {
-                record.deadline = Some(time);
-            }
         }
     }
 

@@ -23,7 +23,7 @@ export class Workflow {
   #handler = new Scope()
   /** The latest step or wait of each name. @type {Map<string, Call>} */
   #named = new Map()
-  /** The waits that the handler has called since its latest step. @type {Wait[]} */
+  /** The waits and patches that the handler has called since its latest step. @type {Call[]} */
   #newWaits = []
   /** Set once the attempt is over. Every call is then rejected with `error`. @type {{ error: unknown } | undefined} */
   #stopped
@@ -79,7 +79,9 @@ export class Workflow {
    * @returns {Promise<boolean>}
    */
   patched(id) {
-    return this.#add(new Patch(id, this.#currentScope()))
+    const patch = new Patch(id, this.#currentScope())
+    if (patch.scope === this.#handler) this.#newWaits.push(patch)
+    return this.#add(patch)
   }
 
   /**

@@ -168,7 +168,8 @@ pub enum StepError {
     #[error(
         "the replay has left its history: the handler {action} without reaching {names}. If its code has changed, \
          restore it, and guard the change with `patched`. If its path depends on the time, a random value or a query, \
-         get that from a step. `jobq retry ID --from {first}` discards that step and all later ones"
+         get that from a step. `jobq retry ID --from {first}` discards that step and all later ones, so their \
+         work may be repeated"
     )]
     Missed {
         /// What the handler did instead, such as `returned`.

@@ -133,7 +133,15 @@ impl Setup<'_> {
         let job_type = self.job_type.clone();
         let job_types = Arc::clone(&self.job_types);
         let outcomes = self.outcomes.with(&job.outcomes);
-        let collector = Collector::new(job_type, job_types, job, Arc::clone(&handle), self.skips_sleeps, outcomes);
+        let collector = Collector::new(
+            job_type,
+            job_types,
+            job,
+            Arc::clone(&handle),
+            self.skips_sleeps,
+            outcomes,
+            self.max_attempts,
+        );
         let collector = Arc::new(collector);
         let plugin = self.version.plugin();
         let grants = &self.grants;

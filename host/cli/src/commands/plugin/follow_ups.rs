@@ -41,6 +41,8 @@ pub(super) struct Collector {
     handle: Arc<AttemptHandle>,
     skips_sleeps: bool,
     outcomes: Outcomes,
+    /// The job's own limit of attempts, which is also the default for the tries of its steps.
+    max_attempts: Option<u32>,
     /// The simulated crash, once it has happened.
     crashed: Mutex<Option<Crash>>,
     /// The name and the condition of the wait that suspended the job, if there was one.
@@ -57,6 +59,7 @@ impl Collector {
         handle: Arc<AttemptHandle>,
         skips_sleeps: bool,
         outcomes: Outcomes,
+        max_attempts: Option<u32>,
     ) -> Self {
         Self {
             caller: Caller::Guest(Guest { job: Id::stored(&job.id), job_type: parent.clone() }),
@@ -67,6 +70,7 @@ impl Collector {
             handle,
             skips_sleeps,
             outcomes,
+            max_attempts,
             crashed: Mutex::default(),
             suspended_by: Mutex::default(),
             uncommitted: Mutex::default(),
@@ -105,6 +109,12 @@ impl Collector {
         authorize(&self.caller, &job, &facts, &self.job_types)?;
         totals.count(&job);
         Ok(job)
+    }
+
+    /// Returns whether `wait` is a backoff that ends at once. A step that contains steps needs a new attempt instead.
+    fn skips_backoff(&self, Wait { name, condition }: &Wait) -> bool {
+        let is_parent = || self.job.steps.steps().iter().any(|step| step.parent.as_ref() == Some(name));
+        self.skips_sleeps && *condition == WaitFor::Backoff && !is_parent()
     }
 
     fn outcome(&self, name: &str, condition: &WaitFor) -> Result<Option<WaitOutcome>, StepError> {
@@ -196,7 +206,8 @@ impl Steps for Collector {
     ) -> Result<bool, StepError> {
         self.crash_at(Crash::AfterEffect(name.to_owned())).await;
 
-        let failed = FailedTry { retry, earlier_failures: self.job.steps.failures(name), limit: tries };
+        let failed =
+            FailedTry { retry, earlier_failures: self.job.steps.failures(name), limit: tries.or(self.max_attempts) };
         let retry = match failed.next(self.job_types.of(self.parent.as_str()), 0.5) {
             NextTry::After(delay) => StepRetry::After(delay),
             NextTry::Snooze(delay) => StepRetry::Snooze(delay),
@@ -220,6 +231,12 @@ impl Steps for Collector {
                 self.finish(name, value.clone()).await?;
                 return Ok(Waited::Done((index, value)));
             }
+        }
+
+        if mode == WaitMode::Suspend
+            && let Some(index) = waits.iter().position(|wait| self.skips_backoff(wait))
+        {
+            return Ok(Waited::Done((index, WaitOutcome::Elapsed(0).to_value())));
         }
 
         let needs_flag = waits.iter().find(|wait| !matches!(wait.condition, WaitFor::Sleep(_) | WaitFor::Backoff));

@@ -84,7 +84,7 @@ pub(crate) struct Args {
     /// With `--job`, allow the network access and file writes that the settings grant
     #[arg(long, requires = "job")]
     live: bool,
-    /// Return from durable sleeps immediately instead of snoozing
+    /// End durable sleeps and the backoffs of steps immediately instead of snoozing
     #[arg(long)]
     skip_sleeps: bool,
     #[command(flatten)]

@@ -99,8 +99,8 @@ impl Wait {
 /// Everything that a suspended job is waiting for. It runs again as soon as any of these waits is over.
 #[derive(Clone, Debug)]
 pub struct Suspension {
-    /// One of the waits that began last, because older ones have usually lost a race. It is the first for a signal or
-    /// for jobs or, if there is none, the sleep that ends first.
+    /// A backoff, if there is one. Otherwise, one of the waits that began last, because older ones have usually lost a
+    /// race: the first for a signal or for jobs, or else the sleep that ends first.
     pub main: Wait,
     others: Vec<Wait>,
 }
@@ -119,7 +119,7 @@ impl Suspension {
         let mut current: Vec<_> = waits.current.iter().collect();
         current.sort_by_key(|wait| {
             let wake_up = if wait.kind == jobq_queue::WaitKind::Sleep { wait.deadline } else { None };
-            (Reverse(wait.since), wake_up)
+            (wait.kind != jobq_queue::WaitKind::Backoff, Reverse(wait.since), wake_up)
         });
         let mut all = current.into_iter().map(|wait| Wait::new(wait, waits.jobs_of(&wait.name)));
         Some(Self { main: all.next()?, others: all.collect() })

@@ -113,7 +113,7 @@ pub(in crate::server) const WHY: &str = "\
 | `completed`, `dead`, `cancelled` | has finished |
 | `running`, `starting` | is running, or has been claimed |
 | `parents` | is waiting for its dependencies |
-| `sleep`, `signal`, `jobs` | is suspended until a sleep ends, a signal arrives, or other jobs finish |
+| `sleep`, `signal`, `jobs`, `backoff` | is suspended until a sleep ends, a signal arrives, other jobs finish, or the next try of a step is due |
 | `not_due`, `retry` | is scheduled for later, or is waiting for a retry |
 | `paused`, `type_limit`, `group_limit` | is of a paused type, or its type or group is throttled |
 | `group_held` | is in a group that a `retry_after` has put on hold |

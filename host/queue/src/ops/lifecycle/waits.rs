@@ -276,10 +276,13 @@ pub(super) async fn snoozed(tx: &dyn Tx, lease: &Lease) -> Result<()> {
     tx.execute(SKIP_SNOOZE, &[&lease.job, &lease.token]).await.map(drop)
 }
 
-/// If `job` is asleep, makes its next sleep and all its backoffs end at `time`. The caller must have locked `job`.
+/// If `job` is asleep, makes its backoffs, or else its next sleep, end at `time`. The caller must have locked `job`.
 pub(super) async fn move_sleep(tx: &dyn Tx, job: JobRef, time: Timestamp) -> Result<()> {
-    tx.execute(MOVE_SLEEP, &[&job, &time]).await?;
-    tx.execute(MOVE_BACKOFFS, &[&job, &time]).await.map(drop)
+    // A sleep beside a backoff is often the step's deadline, which must not expire because the step is tried early.
+    if tx.execute(MOVE_BACKOFFS, &[&job, &time]).await? == 0 {
+        tx.execute(MOVE_SLEEP, &[&job, &time]).await?;
+    }
+    Ok(())
 }
 
 /// pending → dead, for a job that the attempt with this lease has suspended.

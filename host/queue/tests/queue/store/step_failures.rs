@@ -9,7 +9,7 @@ use jobq_queue::{
 
 use super::signals::first_of;
 use super::steps::{begin, begun, finish};
-use super::{HOUR, Queue, failure, policies, receipt};
+use super::{DAY, HOUR, Queue, failure, policies, receipt};
 
 async fn fail(queue: &Queue, job: &Claimed, name: &str, next: NextTry) {
     let lease = job.lease.clone();
@@ -90,15 +90,17 @@ async fn a_snoozed_try_is_not_counted() {
 }
 
 #[test]
-async fn an_operator_can_end_a_backoff() {
+async fn an_operator_can_end_a_backoff_without_ending_its_deadline() {
     let (queue, clock) = Queue::with_clock();
     let job = declined(&queue, NextTry::After(HOUR)).await;
-    assert_eq!(await_backoff(&queue, &job, true).await, WaitReply::Suspend(HOUR));
+    let race = first_of(&job, vec![("card", WaitCondition::Backoff), ("deadline", WaitCondition::Sleep(DAY))]);
+    assert_eq!(queue.store.wait(race).await.unwrap(), WaitReply::Suspend(HOUR));
     queue.store.snooze(receipt(&job), HOUR).await.unwrap();
     assert_eq!(queue.store.waits(&job.id).await.unwrap().current[0].kind, WaitKind::Backoff);
 
     queue.store.edit(&job.id, Edit { due: Some(jobq_queue::Due::At(clock.now())), ..Edit::default() }).await.unwrap();
     assert_eq!(begin(&queue, &queue.claim(1).await[0], "card", 0).await, StepWrite::Done);
+    assert_eq!(step(&queue, &job, "deadline").await.deadline, Some(clock.now().after(DAY)));
 }
 
 #[test]

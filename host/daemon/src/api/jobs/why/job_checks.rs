@@ -88,12 +88,19 @@ pub(super) fn set_aside(Facts { now, obstacle, .. }: &Facts) -> Option<Reason> {
 }
 
 /// Returns a reason if the job's handler is asleep, or waiting for a signal or for the results of other jobs.
-pub(super) fn wait(Facts { now, job, wait, .. }: &Facts) -> Option<Reason> {
+pub(super) fn wait(Facts { now, job, wait, steps, .. }: &Facts) -> Option<Reason> {
     let waiting = wait.as_ref()?;
     let id = cell(job.id.as_str(), 255);
     let waits = format!("it is waiting for {}", waiting.describe(*now));
     let reason = match (waiting.main.kind, waiting.main.jobs.first()) {
-        (WaitKind::Backoff, _) => Reason::new("backoff", format!("{waits}: `jobq edit {id} --in 0s` tries it now")),
+        (WaitKind::Backoff, _) => {
+            let step = steps.iter().find(|step| step.name == waiting.main.name);
+            let error = first_line(step.and_then(|step| step.error.as_deref()).unwrap_or_default(), MAX_ERROR);
+            Reason::new(
+                "backoff",
+                format!("a step has failed ({error}), so {waits}: `jobq edit {id} --in 0s` tries it now"),
+            )
+        }
         (WaitKind::Sleep, _) => Reason::new("sleep", format!("{waits}: `jobq edit {id} --in 0s` wakes it now")),
         (WaitKind::Signal, _) => {
             Reason::new("signal", format!("{waits}: `jobq signal {id} {}` sends it", argument(&waiting.main.name)))
