@@ -124,6 +124,8 @@ class Checker:
             reference = self.follow("", ending.path, ending.choices)
             if not reference.has_ended or reference.failed_step:
                 yield f"the job has completed after {ending.path}"
+            if self.twist == Twist.UNAWAITED:
+                yield "the job has completed without its sleep"
         elif ending.path is not None:
             failed_step = self.follow("", ending.path, ending.choices).failed_step
             if f"step `{failed_step}` failed" not in ending.error and not is_refusal(ending.error):

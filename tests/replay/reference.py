@@ -210,5 +210,5 @@ class Interpreter:
         self.expect(name, branch, lambda outcome: outcome == "expired" and node["ms"] < DAY_MS, expire)
         self.start(node["body"], body, end)
 
-    def start_unawaited(self, _node: dict, _name: str, _branch: Branch, _done: Done) -> None:
-        """Rule 5: the run doesn't get past this."""
+    def start_unawaited(self, node: dict, _name: str, branch: Branch, done: Done) -> None:
+        self.start(node["body"], branch, done)
