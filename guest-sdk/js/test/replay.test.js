@@ -45,7 +45,7 @@ test('a patch that is not awaited is fatal before the next step', async () => {
   async function handle(ctx, step) {
     if (ctx.patched('fraud')) await step('check')
   }
-  const { last, effects } = await attempts(handle)
+  const { last, effects } = await attempts(handle, {})
   assert.match(last, /`fraud` wasn't awaited before step `check`/)
   assert.deepEqual(effects, [])
 })
