@@ -59,12 +59,13 @@ async fn a_job_completes_only_with_a_whole_response() {
         (json!({ "then": "drop" }), "without finishing the response body"),
         (json!({ "then": "leak" }), "without finishing the response body"),
         (json!({ "body": "short", "headers": { "content-length": "100" } }), "without finishing the response body"),
-        (json!({ "body": "12345678", "times": 200_000 }), "1600000 bytes, more than `max_result`"),
     ] {
         let outcome = run(payload).await;
         assert!(matches!(&outcome, GuestOutcome::Failed { message, .. } if message.contains(expected)), "{outcome:?}");
     }
     assert!(matches!(run(json!({ "then": "panic" })).await, GuestOutcome::Trapped(_)));
+    let too_large = run(json!({ "body": "12345678", "times": 200_000 })).await;
+    assert!(matches!(&too_large, GuestOutcome::Fatal(message) if message.contains("`max_result`")), "{too_large:?}");
 }
 
 #[test]

@@ -94,11 +94,11 @@ async fn a_million_empty_lines_do_not_fill_the_host() {
 }
 
 #[test]
-async fn a_result_over_the_limit_is_a_descriptive_failure() {
+async fn a_result_over_the_limit_is_fatal() {
     let mut run = Run::guest("big_result", r#"{"bytes":100001}"#);
     run.limits.max_result = 100_000;
     let (report, _) = run.beside_a_neighbour().await;
-    let GuestOutcome::Failed { message, after: None } = &report.outcome else { panic!("{report:?}") };
+    let GuestOutcome::Fatal(message) = &report.outcome else { panic!("{report:?}") };
     assert_eq!(message, "the result is 100001 bytes, more than `max_result` allows (97.7 KiB)");
 }
 
@@ -111,9 +111,9 @@ async fn a_result_at_the_limit_completes() {
 }
 
 #[test]
-async fn a_result_over_the_copy_limit_is_a_descriptive_failure() {
+async fn a_result_over_the_copy_limit_is_fatal() {
     let (report, _) = Run::guest("big_result", r#"{"bytes":40000000}"#).memory(256 << 20).beside_a_neighbour().await;
-    let GuestOutcome::Failed { message, after: None } = &report.outcome else { panic!("{report:?}") };
+    let GuestOutcome::Fatal(message) = &report.outcome else { panic!("{report:?}") };
     assert!(message.contains("far larger than `max_result` allows (1.0 MiB)"), "{message}");
 }
 
