@@ -104,6 +104,15 @@ test('cleanup with I/O, timers and steps does not make a suspended job dead', as
   }
 })
 
+test('a loop that catches its own suspension does not block the process', async (t) => {
+  let isOver = false
+  start(t, async (job) => {
+    for (let round = 0; !isOver; round++) await job.waitForSignal(`go ${round}`).catch(() => {})
+  })
+  await suspended((await client.enqueue('work')).id)
+  isOver = true
+})
+
 test('a finished request outside steps does not disturb the next step', async (t) => {
   const url = await serve(t, (request, response) => {
     response.write('first')

@@ -27,11 +27,24 @@ test('I/O that resumes the handler beside a wait is fatal, even if that wait has
   for (const handle of [
     (ctx) => Promise.race([request(), ctx.sleep('nap', '1d')]),
     (ctx) => decided(ctx).then(request),
+    async (ctx) => {
+      const nap = ctx.sleep('nap', '1d')
+      await Promise.race([request(), nap])
+      await nap
+    },
   ]) {
     const { tags, last } = await attempts(handle, OPTIONS)
     assert.deepEqual(tags, ['fatal'])
     assert.match(last, /resumed the handler while `nap` was pending/)
   }
+})
+
+test('a report that is sent in the background does not resume the handler', async () => {
+  async function handle(ctx) {
+    const report = request().then((response) => response.status)
+    await ctx.step('refund', () => report)
+  }
+  assert.deepEqual((await attempts(handle, OPTIONS)).tags, ['completed'])
 })
 
 test('the error shows the step that the resumed handler goes on to, which does not run', async () => {
@@ -48,7 +61,7 @@ test("a step's work must not resume the handler", async () => {
   async function handle(ctx) {
     let begin
     const begun = new Promise((resolve) => (begin = resolve))
-    await Promise.all([ctx.step('a', begin), begun])
+    await Promise.race([ctx.step('a', begin), begun])
   }
   assert.match((await attempts(handle, {})).last, /resumed the handler while `a` was pending/)
 })

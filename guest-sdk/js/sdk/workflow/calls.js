@@ -26,6 +26,8 @@ class WatchedPromise extends Promise {
 export class Call {
   /** Whether anything has awaited the promise, or combined it with others. */
   isAwaited = false
+  /** Called whenever that happens. */
+  onAwait = () => {}
   /** @type {(value: unknown) => void} */
   #resolve = () => {}
   /** @type {(error: unknown) => void} */
@@ -44,7 +46,10 @@ export class Call {
     })
     // A step may fail while the handler is still awaiting another one. That isn't an unhandled rejection.
     promise.catch(() => {})
-    promise.onAwait = () => (this.isAwaited = true)
+    promise.onAwait = () => {
+      this.isAwaited = true
+      this.onAwait()
+    }
     /** @type {Promise<any>} */
     this.promise = promise
   }

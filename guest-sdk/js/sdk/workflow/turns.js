@@ -1,7 +1,9 @@
 // Enforces that steps and waits race only with each other.
 //
 // The handler runs in turns. A turn begins when the handler gets an outcome, and lasts until its promise reactions have
-// run. While a step or wait is pending, nothing else may begin a turn, because a replay couldn't repeat its timing.
+// run. While a step or wait is pending, nothing else may advance the workflow, because a replay couldn't repeat its
+// timing. Other turns do begin, for example when a library sends an error report. Such a turn is refused as soon as it
+// calls or awaits a step or wait, or ends the handler.
 
 import * as mistakes from './mistakes.js'
 
@@ -12,6 +14,7 @@ export class Turns {
   #pendingName
   #abort
   #isOpen = false
+  #isSuspended = false
   /** The step or wait that was pending when something else began this turn. @type {string | undefined} */
   #overtaken
   /** The call whose outcome the handler got last. @type {string | undefined} */
@@ -52,6 +55,16 @@ export class Turns {
     if (this.#overtaken !== undefined) this.#refuseTurn(this.#overtaken, this.#loop.currentFrames())
   }
 
+  /** Called when the handler awaits a step or wait, or ends. */
+  noticeProgress() {
+    if (this.#overtaken !== undefined) this.#refuseTurn(this.#overtaken, [])
+  }
+
+  /** Called when the job is suspended. The handler has been unwound, so no later turn can show what it would do. */
+  noticeSuspension() {
+    this.#isSuspended = true
+  }
+
   #noticeCode() {
     if (this.#isOpen) return
     this.#overtaken = this.#pendingName()
@@ -60,8 +73,9 @@ export class Turns {
 
   #close() {
     this.#isOpen = false
-    if (this.#overtaken !== undefined) this.#refuseTurn(this.#overtaken, [])
-    else this.#checkTimers()
+    if (this.#isSuspended) this.noticeProgress()
+    this.#overtaken = undefined
+    this.#checkTimers()
   }
 
   /** Refuses a timer that could begin a turn. A suspension would lose it, so it can't be left to fire. */

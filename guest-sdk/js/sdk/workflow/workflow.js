@@ -1,6 +1,7 @@
 // The steps and waits of one attempt. This file checks the handler's calls, and the scheduler answers them.
 
 import { AsyncLocalStorage } from 'node:async_hooks'
+import { setImmediate } from 'node:timers'
 import { Call, Patch, Step, Wait } from './calls.js'
 import * as mistakes from './mistakes.js'
 import { Scheduler } from './scheduler.js'
@@ -112,6 +113,7 @@ export class Workflow {
    * @param {boolean} hasReturned
    */
   async end(hasReturned) {
+    this.#turns.noticeProgress()
     this.#handler.hasEnded = true
     const unawaited = hasReturned ? this.#handler.findUnawaited() : undefined
     await this.#scheduler.drain()
@@ -136,6 +138,7 @@ export class Workflow {
    * @param {unknown} error
    */
   suspend(error) {
+    this.#turns.noticeSuspension()
     if (!this.#stopped) this.#suspendedFor = this.#handler.findPending()?.name
     this.stop(error)
   }
@@ -189,13 +192,15 @@ export class Workflow {
   /** @param {Call} call */
   #add(call) {
     const { name, scope } = call
-    if (scope === this.#handler && !this.#stopped) this.#turns.noticeCall()
+    if (scope === this.#handler && !this.#stopped) {
+      this.#turns.noticeCall()
+      call.onAwait = () => this.#turns.noticeProgress()
+    }
     this.#checkName(call)
     scope.add(call)
 
     if (this.#stopped) {
-      this.#loop.unwind()
-      call.reject(this.#stopped.error)
+      this.#rejectLater(call, this.#stopped.error)
     } else if (scope instanceof Try && scope.isClosed) {
       call.reject(this.#dialect.misuse(mistakes.outlived(name, scope.step.name)))
     } else {
@@ -203,6 +208,17 @@ export class Workflow {
       if (!scope.hasEnded) this.#scheduler.add(call)
     }
     return call.promise
+  }
+
+  /**
+   * Rejects a call of an attempt that is over. The event loop runs first, or a handler that catches every error and
+   * calls again would block all other jobs of its process.
+   * @param {Call} call
+   * @param {unknown} error
+   */
+  #rejectLater(call, error) {
+    this.#loop.unwind()
+    this.#loop.runAside(() => setImmediate(() => call.reject(error)))
   }
 
   /** @param {Call} call */
