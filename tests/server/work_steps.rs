@@ -93,6 +93,25 @@ fn a_worker_that_leaves_its_history_loses_the_attempt() {
 }
 
 #[test]
+fn a_step_does_not_finish_without_the_steps_that_began_inside_it() {
+    let served = Served::external("[defaults]\nbackoff = { base = \"1ms\", max = \"1ms\", jitter = 0.0 }\n");
+    served.add(&json!({}));
+    let begin_outer = || {
+        let lease = served.lease();
+        served.report("step/begin", &lease, &json!({ "name": "outer" })).json();
+        lease
+    };
+    let lease = begin_outer();
+    served.report("step/begin", &lease, &json!({ "name": "inner", "parent": "outer" })).json();
+    served.done("fail", &lease, &json!({ "error": "crashed" }));
+
+    let refused = served.report("step/finish", &begin_outer(), &json!({ "name": "outer" }));
+    let problem = refused.problem(409, "step_refused");
+    assert!(problem["detail"].as_str().unwrap().contains("without reaching `inner`"), "{problem}");
+    served.done("step/finish", &begin_outer(), &json!({ "name": "outer", "reached": ["inner"] }));
+}
+
+#[test]
 fn a_misused_step_makes_the_job_dead() {
     for (request, body) in [
         ("step/begin", json!({ "name": "charge" })),

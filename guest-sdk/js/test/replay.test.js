@@ -91,6 +91,18 @@ test('a replay need not reach the steps inside a finished step', async () => {
   assert.deepEqual((await attempts(handle, {}, {})).effects, ['inner', 'charge', 'ship'])
 })
 
+test('a step does not finish without the steps that an earlier try began inside it', async () => {
+  let isDeployed = false
+  async function work(ctx) {
+    if (isDeployed) return
+    isDeployed = true
+    await ctx.step('inner', () => Promise.reject(new Error('try again')))
+  }
+  const options = { backoff: '1h', startedAt: new Date(0) }
+  const { last } = await attempts((ctx) => ctx.step('outer', () => work(ctx)), options, {})
+  assert.match(last, /finished `outer` without reaching `inner`/)
+})
+
 test('a wait can win against an endless series of steps', async () => {
   async function handle(ctx, step) {
     const series = async () => {

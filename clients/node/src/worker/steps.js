@@ -66,7 +66,7 @@ export class Steps {
   /** @type {Host['finish']} */
   async finish(name, json) {
     const jobs = this.#jobsOfSteps.get(name) ?? []
-    const fields = `"name":${JSON.stringify(name)},"value":${json},"enqueue":${jsonArray(jobs)}`
+    const fields = `${members({ name, reached: this.reached })},"value":${json},"enqueue":${jsonArray(jobs)}`
     // After a database outage the daemon accepts a late value, which keeps the step from running again.
     const request = this.#attempt.request('step/finish', fields, { outlastsTimeout: true })
     await this.#explainErrors(request, `step \`${name}\` has run, but its value can't be stored`)

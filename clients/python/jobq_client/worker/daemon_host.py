@@ -99,7 +99,12 @@ class DaemonHost:
 
     async def finish(self, run: Try, value: str) -> None:
         jobs = self.follow_ups.take(run)
-        fields = {"name": run.step.name, "value": msgspec.Raw(value), "enqueue": msgspec.Raw(json_array(jobs))}
+        fields = {
+            "name": run.step.name,
+            "value": msgspec.Raw(value),
+            "enqueue": msgspec.Raw(json_array(jobs)),
+            "reached": self.reached,
+        }
         await self._post("finish", f"step `{run.step.name}`", fields, no_content)
         self.follow_ups.mark_committed(jobs)
 

@@ -274,6 +274,7 @@ enum host_step_state host_step_begin(const char *name, const char *parent, bool 
 
 void host_step_finish(const char *name, const char *value) {
     struct step *step = find(name);
+    check_history(step);
     crash_at(fake.crash_in, name);
     if (strlen(value) > MAX_STEP_VALUE)
         refuse(name, jobq_print("it would store more than %d bytes", MAX_STEP_VALUE));

@@ -72,6 +72,7 @@ func (host *fakeHost) BeginStep(name, parent string, isOnce bool) StepState {
 
 func (host *fakeHost) FinishStep(name string, value []byte) {
 	defer host.lock()()
+	host.checkHistory(name)
 	if len(value) > maxStepValue {
 		host.refuse(name, "it would store more than %d bytes", maxStepValue)
 	}

@@ -72,6 +72,7 @@ export class FakeStore {
   }
 
   finish(name, json) {
+    this.checkRetraced(`finished \`${name}\``, name)
     if (Buffer.byteLength(json) > MAX_VALUE_BYTES) {
       this.#refuse('step', name, `it would store more than ${MAX_VALUE_BYTES} bytes`)
     }

@@ -101,6 +101,7 @@ class FakeHost:
 
     async def finish(self, run: Try, value: str) -> None:
         name = run.step.name
+        self.check_history(parent=name)
         if len(value.encode()) > MAX_VALUE:
             raise self._refuse(name, f"it would store more than {MAX_VALUE} bytes")
         self._crash_before(name)

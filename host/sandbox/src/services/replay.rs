@@ -129,6 +129,15 @@ impl Replay {
         }
     }
 
+    /// Checks that the step `name` may store its value.
+    ///
+    /// # Errors
+    ///
+    /// Fails if its work has missed a step that an earlier try began inside it.
+    pub fn finish(&self, name: &str) -> Result<(), StepError> {
+        self.check_caught_up(Some(name), &format!("finished step `{name}`"))
+    }
+
     /// Checks that the job may complete.
     ///
     /// # Errors
@@ -225,6 +234,8 @@ mod tests {
         replay.begin(Begin::of("outer")).unwrap();
         replay.begin(Begin::of("beside")).unwrap();
         assert_eq!(first_missed(replay.begin(Begin { parent: Some("outer"), ..Begin::of("b") })), "a");
+        assert_eq!(first_missed(replay.finish("outer")), "a");
+        replay.finish("beside").unwrap();
     }
 
     #[test]

@@ -131,6 +131,7 @@ impl StepGate {
         self.check_open(name)?;
         StepLimits::check_value(&value)?;
         self.check_text("value", &value)?;
+        self.replay().await?.finish(name)?;
         self.steps.finish(name, value).await?;
         self.names.insert(name.to_owned(), Usage::Settled);
         Ok(())

@@ -167,9 +167,9 @@ pub enum StepError {
     /// The handler has continued without reaching steps that an earlier attempt recorded.
     #[error(
         "the replay has left its history: the handler {action} without reaching {names}. If its code has changed, \
-         restore it, and guard the change with `patched`. If its path depends on the time, a random value or a query, \
-         get that from a step. `jobq retry ID --from {first}` discards that step and all later ones, so their \
-         work may be repeated"
+         restore it, and guard the change with `patched`. If its path depends on the time, a random value, a query or \
+         the order of a set, get that from a step. `jobq retry ID --from {first}` discards that step and all later \
+         ones, so their work may be repeated"
     )]
     Missed {
         /// What the handler did instead, such as `returned`.

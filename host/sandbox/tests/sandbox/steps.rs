@@ -70,6 +70,14 @@ async fn a_replay_that_leaves_its_history_fails_before_it_records_anything() {
 }
 
 #[test]
+async fn a_step_does_not_finish_without_the_steps_that_began_inside_it() {
+    let job = &mut job();
+    results(job, json!([begin("outer"), { "op": "begin", "name": "inner", "parent": "outer" }])).await;
+    let skipping = json!([begin("outer"), finish("outer", "1")]);
+    assert_diverges(job, skipping, "finished step `outer` without reaching `inner`").await;
+}
+
+#[test]
 async fn a_patch_applies_only_to_jobs_that_have_not_gone_past_it() {
     let patched = |id| json!({ "op": "patched", "id": id });
     let job = &mut job();

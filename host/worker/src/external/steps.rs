@@ -72,9 +72,10 @@ impl ExternalWorkers {
         name: &str,
         value: String,
         follow_ups: Vec<NewJob>,
+        reached: &[String],
     ) -> Result<(), StepRequestError> {
         let job = self.held_job(lease).await?;
-        let finished = self.try_finish(lease, &job, name, value, follow_ups).await;
+        let finished = self.try_finish(lease, &job, name, value, follow_ups, reached).await;
         self.end_if_refused(lease, &job, finished, "step", name).await
     }
 
@@ -166,12 +167,16 @@ impl ExternalWorkers {
         name: &str,
         value: String,
         follow_ups: Vec<NewJob>,
+        reached: &[String],
     ) -> Checked<()> {
         StepLimits::check_value(value.as_bytes())?;
         let records = self.step_records(job).await?;
         let is_repeated = records.iter().any(|step| step.name == name && step.is_settled());
-        if !is_repeated && value.len() > StepCache::without_outcomes(&records).room() {
-            return Err(StepError::TotalTooLarge.into());
+        if !is_repeated {
+            replay(&records, lease, reached).finish(name)?;
+            if value.len() > StepCache::without_outcomes(&records).room() {
+                return Err(StepError::TotalTooLarge.into());
+            }
         }
         let follow_ups = in_trace_of(job, follow_ups);
         let value = value.into_bytes();

@@ -112,6 +112,7 @@ impl FakeSteps {
 
     /// Stores the value of a step or wait. Returns the simulated crash, if the test asked for one here.
     pub(super) fn finish(&mut self, name: &str, value: String) -> Result<Option<Crash>> {
+        self.check_history(Some(name))?;
         if value.len() > MAX_VALUE {
             return Err(fatal(format!("step `{name}` would store more than {MAX_VALUE} bytes")));
         }

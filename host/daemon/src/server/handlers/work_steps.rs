@@ -126,6 +126,9 @@ pub(crate) struct FinishBody {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(with = "Vec<JobFields>")]
     enqueue: Option<Box<RawValue>>,
+    /// The names of all steps and waits that the handler has reached in this attempt.
+    #[serde(default)]
+    reached: Vec<String>,
 }
 
 /// Returns the maximum size in bytes of a request that finishes a step. This is the size limit for the step's value,
@@ -138,12 +141,12 @@ pub(crate) fn max_finish(settings: &Settings) -> usize {
 pub(crate) async fn finish(
     State(app): State<Arc<App>>,
     client: Client,
-    JsonBody(FinishBody { lease, name, value, enqueue }): JsonBody<FinishBody>,
+    JsonBody(FinishBody { lease, name, value, enqueue, reached }): JsonBody<FinishBody>,
 ) -> Result<NoContent, Problem> {
     let lease = lease.authorize(&app, &client).await?;
     let value = json_text(value);
     let Admitted { jobs, room: _room } = follow_ups(enqueue.as_deref(), &lease, Some(&name), &app, &client).await?;
-    app.external.finish_step(&lease, &name, value, jobs).await?;
+    app.external.finish_step(&lease, &name, value, jobs, &reached).await?;
     Ok(NoContent)
 }
 
