@@ -188,9 +188,12 @@ fn no_route_shows_or_changes_another_type() {
     for path in ["/v1/jobs/count", "/v1/jobs/count?key=k"] {
         assert_eq!(get(&served, "limited", path)["count"], 0, "{path}");
     }
-    let has_failures = |token| get(&served, token, "/v1/history").to_string().contains(r#""failed":1"#);
-    eventually("the failure to be counted", || has_failures("root").then_some(()));
-    assert!(!has_failures("limited"));
+    let failures = |token| -> u64 {
+        let history = get(&served, token, "/v1/history");
+        history["buckets"].as_array().unwrap().iter().map(|bucket| bucket["failed"].as_u64().unwrap()).sum()
+    };
+    eventually("both failures to be counted", || (failures("root") == 2).then_some(()));
+    assert_eq!(failures("limited"), 1, "only its refused wait");
 }
 
 #[test]
