@@ -58,9 +58,10 @@ pub use self::script::variables::Variables;
 pub use self::services::Services;
 pub use self::services::follow_ups::{FollowUp, FollowUpError, FollowUps, Owner};
 pub use self::services::memory_steps::{MemoryStep, MemorySteps};
-pub use self::services::replay::{Patch, RecordedStep, Replay};
+pub use self::services::replay::{Patch, Replay};
 pub use self::services::step_gate::StepGate;
 pub use self::services::steps::{
-    Begin, Refusal, StepError, StepFailure, StepLimits, StepRetry, StepState, Steps, Wait, WaitFor, WaitMode, Waited,
+    Begin, RecordedStep, Refusal, StepError, StepFailure, StepLimits, StepRetry, StepState, Steps, Wait, WaitFor,
+    WaitMode, Waited,
 };
 pub use self::services::waits::{AwaitedJob, FinalStatus, FirstWait, WaitOutcome};

@@ -6,8 +6,9 @@ use std::time::{Duration, SystemTime, UNIX_EPOCH};
 use async_trait::async_trait;
 use parking_lot::Mutex;
 
-use super::replay::RecordedStep;
-use super::steps::{StepError, StepFailure, StepLimits, StepRetry, StepState, Steps, Wait, WaitFor, WaitMode, Waited};
+use super::steps::{
+    RecordedStep, StepError, StepFailure, StepLimits, StepRetry, StepState, Steps, Wait, WaitFor, WaitMode, Waited,
+};
 
 /// A [`Steps`] store for one attempt that keeps steps in memory.
 ///

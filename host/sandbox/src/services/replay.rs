@@ -4,28 +4,10 @@
 
 use std::collections::BTreeMap;
 
-use super::steps::{Begin, StepError, Wait, WaitFor};
+use super::steps::{Begin, RecordedStep, StepError, Wait, WaitFor};
 
 /// The maximum number of missed steps that an error names.
 const NAMED: usize = 3;
-
-/// A step or wait that has been recorded for a job.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct RecordedStep {
-    /// The name of the step or wait.
-    pub name: String,
-    /// The step that contains this one, or [`Replay::OPTIONAL`].
-    pub parent: Option<String>,
-    /// Whether this is a sleep, or a wait for a signal or for jobs.
-    pub is_wait: bool,
-    /// Whether the step or wait has a value or a final failure.
-    pub is_settled: bool,
-    /// The place of its outcome in the order in which the handler received outcomes. Version 0.2.0 didn't store one for
-    /// every outcome.
-    pub turn: Option<u32>,
-    /// Whether a try of the step neither finished nor failed.
-    pub was_interrupted: bool,
-}
 
 /// Whether a job takes the new branch of a change to its workflow.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

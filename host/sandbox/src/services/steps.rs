@@ -6,8 +6,6 @@ use std::time::Duration;
 use async_trait::async_trait;
 use serde::{Deserialize, Serialize};
 
-use super::replay::RecordedStep;
-
 /// Limits of the steps of one job.
 #[derive(Clone, Copy, Debug)]
 pub struct StepLimits;
@@ -305,6 +303,24 @@ pub enum Waited<T = (usize, Vec<u8>)> {
     Done(T),
     /// No wait is over. To suspend the job, snooze it for this long; the queue runs it again when a wait is over.
     Suspend(Duration),
+}
+
+/// A step or wait that has been recorded for a job.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct RecordedStep {
+    /// The name of the step or wait.
+    pub name: String,
+    /// The step that contains this one, or [`Replay::OPTIONAL`](crate::Replay::OPTIONAL).
+    pub parent: Option<String>,
+    /// Whether this is a sleep, or a wait for a signal or for jobs.
+    pub is_wait: bool,
+    /// Whether the step or wait has a value or a final failure.
+    pub is_settled: bool,
+    /// The place of its outcome in the order in which the handler received outcomes. Version 0.2.0 didn't store one for
+    /// every outcome.
+    pub turn: Option<u32>,
+    /// Whether a try of the step neither finished nor failed.
+    pub was_interrupted: bool,
 }
 
 /// Stores the steps of one job. The caller has already validated the names, and checked the [replay](crate::Replay).

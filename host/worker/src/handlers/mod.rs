@@ -4,7 +4,9 @@
 //! [`NativeHandlers`](crate::NativeHandlers).
 
 pub(crate) mod deployed;
+pub(crate) mod job_error;
 pub(crate) mod native;
+pub(crate) mod native_job;
 mod native_steps;
 
 use std::sync::Arc;

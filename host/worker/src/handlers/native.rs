@@ -7,106 +7,18 @@ use std::collections::HashMap;
 use std::fmt;
 use std::pin::Pin;
 use std::sync::Arc;
-use std::time::{Duration, Instant, SystemTime};
+use std::time::Instant;
 
 use async_trait::async_trait;
 use jobq_queue::{Digest, PluginReport, Timestamp};
-use jobq_sandbox::{
-    AttemptHandle, AttemptReport, Call, FollowUp, FollowUpError, FollowUps, Grants, GuestOutcome, Limits, Line, Owner,
-    Services, Source, StepGate,
-};
+use jobq_sandbox::{AttemptHandle, AttemptReport, Call, Grants, GuestOutcome, Limits, Owner, Services, StepGate};
 use tokio::sync::{mpsc, watch};
 
-use super::native_steps::NativeSteps;
+use super::job_error::JobError;
+use super::native_job::NativeJob;
+use super::native_steps::{NativeSteps, OWNER};
 use super::{Handler, Handlers};
 use crate::attempt::end::timed_out;
-
-tokio::task_local! {
-    /// The step or attempt that the running future belongs to. The jobs that it enqueues are committed when that step
-    /// finishes or that attempt completes.
-    pub(super) static OWNER: Owner;
-}
-
-/// Why a handler didn't complete its job. The `?` operator converts any error into [`Retry`](Self::Retry).
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub enum JobError {
-    /// The attempt failed. The job is retried after its type's backoff.
-    Retry(String),
-    /// The attempt failed. The job is retried after this delay.
-    RetryAfter(Duration, String),
-    /// The job failed permanently, and is dead immediately.
-    Fatal(String),
-    /// The job runs again after this delay. The attempt doesn't count as a failure or towards the limit.
-    Snooze(Duration),
-}
-
-impl From<JobError> for GuestOutcome {
-    fn from(error: JobError) -> Self {
-        match error {
-            JobError::Retry(message) => Self::Failed { message, after: None },
-            JobError::RetryAfter(delay, message) => Self::Failed { message, after: Some(delay) },
-            JobError::Fatal(message) => Self::Fatal(message),
-            JobError::Snooze(delay) => Self::Snoozed(delay),
-        }
-    }
-}
-
-impl<E: std::error::Error> From<E> for JobError {
-    fn from(error: E) -> Self {
-        let mut message = error.to_string();
-        let mut source = error.source();
-        while let Some(cause) = source {
-            message = format!("{message}: {cause}");
-            source = cause.source();
-        }
-        Self::Retry(message)
-    }
-}
-
-/// The argument of a handler function, which represents one attempt of one job.
-pub struct NativeJob {
-    /// The job's id, type, payload and attempt number.
-    pub call: Call,
-    handle: Arc<AttemptHandle>,
-    follow_ups: Arc<dyn FollowUps>,
-    pub(super) steps: Arc<NativeSteps>,
-    deadline: Instant,
-}
-
-impl NativeJob {
-    /// Adds a line to the log of the attempt.
-    pub fn log(&self, message: impl Into<String>) {
-        let message = message.into();
-        self.handle.push(Line { time: SystemTime::now(), source: Source::Log, level: Some("info"), message });
-    }
-
-    /// Reports progress as a percentage from 0 to 100, with a short message.
-    pub fn progress(&self, percent: u8, message: impl Into<String>) {
-        self.handle.report(percent.min(100), message.into());
-    }
-
-    /// Returns whether the job has been cancelled.
-    pub fn is_cancelled(&self) -> bool {
-        self.handle.is_cancelled()
-    }
-
-    /// Returns the time left before the attempt is stopped.
-    pub fn remaining(&self) -> Duration {
-        self.handle.remaining(self.deadline)
-    }
-
-    /// Enqueues a job and returns its id.
-    ///
-    /// Inside a [step](Self::step), the job is committed when that step finishes. Otherwise it is committed when this
-    /// attempt completes. A task that the handler has spawned doesn't know its step, so [`Owner::Innermost`] applies.
-    ///
-    /// # Errors
-    ///
-    /// Fails if the job is invalid.
-    pub async fn enqueue(&self, job: FollowUp) -> Result<String, FollowUpError> {
-        self.follow_ups.enqueue(job, OWNER.try_with(Owner::clone).unwrap_or(Owner::Innermost)).await
-    }
-}
 
 type FunctionResult = Pin<Box<dyn Future<Output = Result<String, JobError>> + Send>>;
 type Function = Arc<dyn Fn(NativeJob) -> FunctionResult + Send + Sync>;

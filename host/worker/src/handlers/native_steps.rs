@@ -6,115 +6,19 @@
 use std::time::Duration;
 
 use jobq_sandbox::{
-    AwaitedJob, Begin, FirstWait, GuestOutcome, Owner, Refusal, StepFailure, StepGate, StepRetry, StepState, Wait,
-    WaitFor, WaitMode, WaitOutcome, Waited,
+    Begin, FirstWait, GuestOutcome, Owner, Refusal, StepFailure, StepGate, StepRetry, StepState, Wait, WaitFor,
+    WaitMode, Waited,
 };
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 use tokio::sync::{Mutex, mpsc};
 
-use super::native::{JobError, NativeJob, OWNER};
+use super::job_error::JobError;
 
-/// Steps and waits, whose outcomes outlive the attempt. Their names are unique within a job.
-///
-/// Await each step or wait before you begin the next, or the job is dead. A call doesn't return if it suspends the job
-/// or if it is refused, for example because the handler has left its history. The attempt then ends, and the handler is
-/// dropped.
-impl NativeJob {
-    /// Returns the value that an earlier attempt stored under this name, or else calls `run` and stores its result.
-    ///
-    /// If the process dies after `run` takes effect but before its result is stored, a later attempt calls `run` again.
-    /// Send the [`step_key`](Self::step_key) to external services so that they can detect the duplicate.
-    ///
-    /// If `run` fails, the job is suspended for its type's backoff, and the step is tried again. The step has as many
-    /// tries as the job has attempts.
-    ///
-    /// # Errors
-    ///
-    /// Returns [`JobError::Fatal`] with the stored message once `run` has failed fatally or has used its tries.
-    pub async fn step<T, E, F>(&self, name: &str, run: impl FnOnce() -> F) -> Result<T, JobError>
-    where
-        T: Serialize + DeserializeOwned,
-        E: Into<JobError>,
-        F: Future<Output = Result<T, E>>,
-    {
-        self.steps.step(name, false, async { run().await.map_err(Into::into) }).await
-    }
-
-    /// Like [`step`](Self::step), but for an effect that must not happen twice. The step has one try, and if that try
-    /// is interrupted, the job is dead.
-    ///
-    /// # Errors
-    ///
-    /// Fails like [`step`](Self::step).
-    pub async fn step_once<T, E, F>(&self, name: &str, run: impl FnOnce() -> F) -> Result<T, JobError>
-    where
-        T: Serialize + DeserializeOwned,
-        E: Into<JobError>,
-        F: Future<Output = Result<T, E>>,
-    {
-        self.steps.step(name, true, async { run().await.map_err(Into::into) }).await
-    }
-
-    /// Returns an idempotency key for this step. It is the same in every attempt, and unique to this job.
-    pub fn step_key(&self, name: &str) -> String {
-        format!("{}:{name}", self.call.id)
-    }
-
-    /// Returns whether this job takes the new branch of the change `id` to its workflow. The result is `false` if an
-    /// earlier attempt passed this point without making the call.
-    pub async fn patched(&self, id: &str) -> bool {
-        let parent = current_step();
-        let patched = self.steps.gate.lock().await.patched(id, parent.as_deref()).await;
-        self.steps.or_end(patched).await
-    }
-
-    /// Sleeps without holding a slot. `duration` counts from the first attempt that reaches this call.
-    pub async fn sleep(&self, name: &str, duration: Duration) {
-        self.wait(name, WaitFor::Sleep(duration)).await;
-    }
-
-    /// Waits for the signal `name` without holding a slot. Returns its value, or `None` if the wait timed out.
-    ///
-    /// `timeout` counts from the first attempt that reaches this call. Without one, the job waits indefinitely.
-    ///
-    /// # Errors
-    ///
-    /// Returns [`JobError::Fatal`] if the value isn't a `T`.
-    pub async fn wait_for_signal<T: DeserializeOwned>(
-        &self,
-        name: &str,
-        timeout: Option<Duration>,
-    ) -> Result<Option<T>, JobError> {
-        let WaitOutcome::Signal(json) = self.wait(name, WaitFor::Signal { timeout }).await else { return Ok(None) };
-        serde_json::from_str(&json)
-            .map(Some)
-            .map_err(|error| JobError::Fatal(format!("the value of signal `{name}`: {error}")))
-    }
-
-    /// Waits until other jobs have finished, without holding a slot, and returns them in the order of `ids`.
-    ///
-    /// Each job must have been enqueued by a finished step of this job, or be a dependency whose type is in
-    /// [`read_results`](crate::JobTypeOptions::read_results). Otherwise, this job is dead.
-    pub async fn wait_for_jobs(&self, name: &str, ids: &[String]) -> Vec<AwaitedJob> {
-        match self.wait(name, WaitFor::Jobs(ids.to_vec())).await {
-            WaitOutcome::Jobs(jobs) => jobs,
-            _ => Vec::new(),
-        }
-    }
-
-    /// Waits until the first of several waits is over, without holding a slot. Later attempts get the same winner. The
-    /// other waits keep running, and may be passed to a later call. A wait can't be inside a step.
-    pub async fn wait_for_first(&self, waits: &[Wait]) -> FirstWait {
-        self.steps.enter(&Wait::names(waits), None).await;
-        let first = self.steps.wait(waits).await;
-        self.steps.leave();
-        first
-    }
-
-    async fn wait(&self, name: &str, condition: WaitFor) -> WaitOutcome {
-        self.wait_for_first(&[Wait { name: name.to_owned(), condition }]).await.outcome
-    }
+tokio::task_local! {
+    /// The step or attempt that the running future belongs to. The jobs that it enqueues are committed when that step
+    /// finishes or that attempt completes.
+    pub(super) static OWNER: Owner;
 }
 
 /// The steps of one attempt of a native handler.
@@ -139,7 +43,20 @@ impl NativeSteps {
         }
     }
 
-    async fn step<T: Serialize + DeserializeOwned>(
+    pub(super) async fn patched(&self, id: &str) -> bool {
+        let parent = current_step();
+        let patched = self.gate.lock().await.patched(id, parent.as_deref()).await;
+        self.or_end(patched).await
+    }
+
+    pub(super) async fn wait_for_first(&self, waits: &[Wait]) -> FirstWait {
+        self.enter(&Wait::names(waits), None).await;
+        let first = self.wait(waits).await;
+        self.leave();
+        first
+    }
+
+    pub(super) async fn step<T: Serialize + DeserializeOwned>(
         &self,
         name: &str,
         is_once: bool,

@@ -30,5 +30,6 @@ pub(crate) mod signals;
 pub(crate) mod steps;
 mod successors;
 mod target;
+mod unread_signals;
 pub(crate) mod wait_state;
 pub(crate) mod waits;

@@ -7,9 +7,9 @@ use std::collections::HashMap;
 
 use super::target::Target;
 use super::{holders, successors};
-use crate::policy::key::{inherited_signals, is_signal_ambiguous};
+use crate::policy::key::is_signal_ambiguous;
 use crate::policy::wait::Inbox;
-use crate::sql::{AnyText, Result, Row, Sql, Tx, column, sql};
+use crate::sql::{AnyText, Result, Row, Sql, Tx, sql};
 use crate::{Delivery, Id, JobRef, JobType, Key, Recipient, Signal, SignalRecord, Timestamp};
 
 /// Reads the facts that decide whether the job `$1` accepts a signal named `$2`. `count` is how many signals the job
@@ -46,15 +46,6 @@ const INHERIT: Sql = sql!(
     UPDATE "jobs__signals" {sqlite: SET seq = $2 WHERE seq = $1}
     {postgres: SET seq = moved.new FROM unnest($1::bigint[], $2::bigint[]) AS moved (old, new) WHERE seq = moved.old}"#
 );
-
-/// Lists the signals of the job `$1` that no wait has returned to its handler.
-const UNREAD: Sql = sql!(
-    r#"
-    SELECT name FROM "jobs__signals" AS signal WHERE seq = $1 AND NOT EXISTS (
-        SELECT 1 FROM "jobs__steps" WHERE seq = $1 AND name = signal.name AND waits_for = 'signal' AND finished_at IS NOT NULL)"#
-);
-
-const MOVE: Sql = sql!(r#"UPDATE "jobs__signals" SET seq = $2 WHERE seq = $1 AND name = ANY ($3)"#);
 
 /// Lists the signals of the job with the id `$1`, with the first `$2` characters of each value.
 const OF_JOB: Sql = sql!(
@@ -129,18 +120,6 @@ pub(super) async fn times(tx: &dyn Tx, job: JobRef) -> Result<HashMap<String, Ti
 /// Moves the signals of each superseded job in `old` to its successor in `new`.
 pub(super) async fn inherit(tx: &dyn Tx, old: &[JobRef], new: &[JobRef]) -> Result<()> {
     tx.execute(INHERIT, &[&old, &new]).await.map(drop)
-}
-
-/// Moves the signals that the finished `holder` hasn't read to `next`, which has just taken over its key. The caller
-/// must have locked both, and must not have deleted the holder's steps, which show what it has read.
-pub(super) async fn pass_unread(tx: &dyn Tx, holder: JobRef, next: JobRef) -> Result<()> {
-    let unread = tx.all(UNREAD, &[&holder], |row| Ok(row.any_text("name")?.unwrap_or_default())).await?;
-    if unread.is_empty() {
-        return Ok(());
-    }
-    let received: Vec<String> = times(tx, next).await?.into_keys().collect();
-    let names = inherited_signals(unread, &received);
-    tx.execute(MOVE, &[&holder, &next, &column(&names, |name| AnyText(name))]).await.map(drop)
 }
 
 pub(super) async fn of_job(tx: &dyn Tx, id: &Id) -> Result<Vec<SignalRecord>> {

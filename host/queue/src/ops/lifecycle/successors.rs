@@ -4,7 +4,7 @@
 //! `unique_key` in the transaction that finishes the holder, or that cancels the successor. If an application has
 //! finished the holder with an `UPDATE`, the key moves when the successor is released.
 
-use super::signals;
+use super::unread_signals;
 use crate::sql::{LocalFuture, Result, Row, Sql, Tx, column, sql};
 use crate::{Id, JobRef, Key};
 
@@ -77,7 +77,7 @@ pub(super) async fn pass_keys(tx: &dyn Tx, jobs: &[JobRef]) -> Result<()> {
 /// Passes the unread signals of `job`, which this transaction has completed, to the follow-up that has taken its key.
 pub(super) async fn pass_signals_to_follow_up(tx: &dyn Tx, job: JobRef) -> Result<()> {
     match tx.first(NEXT_HOLDER, &[&job], |row| row.get("seq")).await? {
-        Some(next) => signals::pass_unread(tx, job, next).await,
+        Some(next) => unread_signals::pass(tx, job, next).await,
         None => Ok(()),
     }
 }
@@ -101,7 +101,7 @@ pub(super) async fn take_key_unless_held(tx: &dyn Tx, successor: JobRef) -> Resu
 async fn pass_key(tx: &dyn Tx, holder: JobRef, successor: JobRef) -> Result<()> {
     if tx.execute(TAKE_KEY, &[&successor]).await? > 0 {
         tx.execute(END_HOLD, &[&holder]).await?;
-        signals::pass_unread(tx, holder, successor).await?;
+        unread_signals::pass(tx, holder, successor).await?;
     }
     Ok(())
 }
