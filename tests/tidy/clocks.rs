@@ -3,7 +3,7 @@
 use super::sources;
 
 /// The files below `host/` that may read the wall clock of the host, because they don't compare it with a stored time.
-const ALLOWED: [&str; 15] = [
+const ALLOWED: [&str; 16] = [
     // These stand in for the database's clock, or compare the two clocks.
     "queue/src/model/value/timestamp.rs",
     "queue/src/postgres/db/session.rs",
@@ -18,6 +18,7 @@ const ALLOWED: [&str; 15] = [
     "cli/src/print/log.rs",
     "worker/src/attempt/log.rs",
     "worker/src/handlers/native.rs",
+    "worker/src/handlers/native_job.rs",
     "worker/src/telemetry/",
     // These check a certificate, reject dates in a thousand years, or need a number that differs after a restart.
     "daemon/src/server/mod.rs",
