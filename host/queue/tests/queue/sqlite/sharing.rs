@@ -172,14 +172,18 @@ async fn the_log_is_checkpointed_after_a_long_read_transaction() {
 async fn a_large_log_is_not_written_back_by_the_thread_that_renews_leases() {
     needs_linux("/proc");
     let file = File::new();
+    let earlier = writers();
     let store = file.store();
     store.enqueue(vec![job("work")]).await.unwrap();
+    let mut started = writers();
+    started.retain(|thread, _| !earlier.contains_key(thread));
     let claimed = store.claim(claim("work", 1)).await.unwrap().jobs.remove(0);
     let reader = reader(&file);
     let other = file.external();
     enqueue_megabytes(&store, 100).await;
-    // Other tests have writer threads too, but this store's has written the most.
-    let (writer, before) = writers().into_iter().max_by_key(|(_, written)| *written).unwrap();
+    // Another test may have opened a store at the same moment, but this store's writer has written the most.
+    let candidates = writers().into_iter().filter(|(thread, _)| started.contains_key(thread));
+    let (writer, before) = candidates.max_by_key(|(_, written)| *written).unwrap();
     reader.execute_batch("COMMIT").unwrap();
     let renewals = async {
         while pages_left(&other) > 1000 {
