@@ -611,6 +611,11 @@ export interface components {
             /** @description The name of a step that this attempt has begun. */
             name: string;
             /**
+             * @description The names of all steps and waits that the handler has reached in this attempt.
+             * @default []
+             */
+            reached: string[];
+            /**
              * @description Any JSON value, at most 512 KiB. Defaults to `null`.
              * @default null
              */
