@@ -4,11 +4,12 @@ import asyncio
 from typing import Any
 
 import aiohttp
+import anyio
 import httpx
 from sqlalchemy import create_engine, text
 from sqlalchemy.ext.asyncio import create_async_engine
 
-from jobq_client import AsyncRunningJob, RunningJob, StepFailed
+from jobq_client import AsyncRunningJob, Retry, RunningJob, StepFailed
 
 from .daemon import DaemonTest
 from .postgres import postgres
@@ -51,6 +52,22 @@ class LibraryTest(DaemonTest):
         self.start(handler)
         self.result("open")
         self.result("close")
+
+    def test_a_step_is_retried_inside_a_task_group_of_anyio(self) -> None:
+        tries: list[str] = []
+
+        async def work() -> None:
+            tries.append("try")
+            if len(tries) == 1:
+                raise Retry("busy", after=0.05)
+
+        async def handler(job: AsyncRunningJob) -> None:
+            async with anyio.create_task_group() as group:
+                group.start_soon(lambda: job.step("flaky", work, tries=2))
+
+        self.start(handler)
+        self.result()
+        self.assertEqual(len(tries), 2)
 
     def test_async_jobs_share_a_pool_of_sqlalchemy(self) -> None:
         async def query() -> Any:

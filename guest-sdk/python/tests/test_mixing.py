@@ -13,7 +13,8 @@ from jobq import Fatal
 DAY = 86_400
 
 library = {"__name__": "client", "asyncio": asyncio}
-exec(compile("async def get():\n    await asyncio.Event().wait()", "/site-packages/client.py", "exec"), library)
+for source in ("async def get(): await asyncio.Event().wait()", "async def join(task): return await task"):
+    exec(compile(source, "/site-packages/client.py", "exec"), library)
 
 
 class RefusalTest(WorkflowTest):
@@ -103,6 +104,12 @@ class RefusalTest(WorkflowTest):
 
 
 class ToleranceTest(WorkflowTest):
+    def test_a_step_is_retried_while_a_library_waits_for_it(self):
+        async def handle(_, ctx):
+            return await library["join"](asyncio.create_task(self.step(ctx, "flaky", OSError())))
+
+        self.assertEqual(self.attempt(handle), "flaky")
+
     def test_timers_and_threads_are_fine_between_steps(self):
         async def handle(_, ctx):
             await self.step(ctx, "a")

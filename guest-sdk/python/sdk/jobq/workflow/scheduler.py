@@ -223,7 +223,10 @@ class Scheduler:
         """Suspends the job, unless a wait is already over."""
         requests = list(self._waits)
         waits = [request.subject for request in requests]
-        if place := self._activity.pending_io():
+        # The handler didn't ask for a backoff, so one must not make it fatal that a task merely looks busy. A backoff
+        # always wakes the job, and the replay repeats any I/O.
+        has_backoff = any(wait.backoff for wait in waits)
+        if not has_backoff and (place := self._activity.pending_io()):
             raise self._journal.abort(mixing.io_is_pending(place, waits[0].name))
         answer = await self._journal.wait_for_first(waits)
         await self._hand_over(requests[answer.index], answer)
