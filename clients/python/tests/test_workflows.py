@@ -263,6 +263,10 @@ class WorkflowTest(DaemonTest):
         self.start(handler)
         self.assert_dead_at_once(self.client.enqueue("work").id, "can't be suspended for `go`.*test_workflows.py")
 
+    def test_a_step_that_runs_only_once_cannot_contain_steps(self) -> None:
+        self.start(lambda job: job.step_once("pay", lambda: job.step("inner", int)))
+        self.assert_dead_at_once(self.client.enqueue("work").id, "`inner` is inside step `pay`, which runs only once")
+
     def test_a_wait_that_is_not_awaited_stops_the_job_before_its_next_step(self) -> None:
         async def handler(job: AsyncRunningJob) -> None:
             job.wait_for_signal("approve")  # type: ignore[unused-coroutine]

@@ -81,8 +81,6 @@ class FakeHost:
 
     async def begin(self, step: Step) -> Try | Outcome | None:
         self._check_name(step.name)
-        if step.parent is not None and step.parent.step.once:
-            raise self._refuse(step.name, "a step that runs only once can't contain steps")
         if step.name in self._store.values:
             return Outcome(json.dumps(self._store.values[step.name]))
         record = self._store._records.get(step.name) or Record(name_of(step.parent))

@@ -161,6 +161,10 @@ class Workflow:
             raise self._journal.abort(f"step `{name}` got a {type(work).__name__} value; {remedy}")
         if tries is not None and not (isinstance(tries, int) and 1 <= tries <= MAX_TRIES):
             raise self._journal.abort(f"step `{name}` can't have {tries!r} tries; pass a whole number from 1")
+        if parent is not None and parent.step.once:
+            # A backoff of the inner step would suspend the job, and so interrupt the outer one.
+            problem = f"step `{name}` is inside step `{parent.step.name}`, which runs only once"
+            raise self._journal.abort(f"{problem}; move it out")
         self._journal.reach(name, parent)
         return Step(name, work, parent, once, tries)
 
