@@ -176,9 +176,12 @@ fn each_step_has_its_own_tries_which_do_not_count_against_the_job() {
 #[test]
 fn a_backoff_suspends_the_job_until_an_operator_ends_it() {
     let project = project("backoff = { base = \"1h\", max = \"1h\" }");
-    let daemon = project.daemon();
+    let mut daemon = project.daemon();
     let id = project.enqueue("steps", &json!([flaky("a", 1)]).to_string(), &[]);
+    let line = daemon.await_line(&format!("step failed, retry scheduled job={id}"));
+    assert!(line.contains("step=\"a\"") && line.contains("Error: as it was asked to"), "{line}");
     eventually("the backoff", || (project.show(&id)["wait"]["kind"] == "backoff").then_some(()));
+    project.assert_exit(&["retry", &id], 4, &format!("`jobq why {id}` shows"));
     let why = project.jobq(&["why", &id]).stdout;
     assert!(why.contains("(Error: as it was asked to)") && why.contains("the next try of the step `a`"), "{why}");
     assert_eq!(project.jobq(&["edit", &id, "--in", "0s"]).code, 0);

@@ -5,7 +5,7 @@ use std::time::Instant;
 
 use async_trait::async_trait;
 use jobq_queue::{
-    Claimed, Digest, Id, Lease, NextTry, StepBegin, StepFinish, StepWait, StepWrite, StoreError, WaitCondition,
+    Claimed, Digest, Id, JobType, Lease, NextTry, StepBegin, StepFinish, StepWait, StepWrite, StoreError, WaitCondition,
 };
 use jobq_sandbox::{
     RecordedStep, StepError, StepFailure, StepRetry, StepState, Steps, Wait, WaitFor, WaitMode, Waited,
@@ -28,6 +28,7 @@ pub(crate) struct JobSteps {
     outbox: Arc<Outbox>,
     database_waits: DatabaseWaits,
     id: Id,
+    job_type: JobType,
     lease: Lease,
     attempt: u32,
     /// The job's own maximum number of attempts.
@@ -53,6 +54,7 @@ impl JobSteps {
             outbox,
             database_waits,
             id: job.id.clone(),
+            job_type: job.job_type.clone(),
             lease: job.lease.clone(),
             attempt: job.attempt,
             max_attempts: job.max_attempts,
@@ -166,6 +168,7 @@ impl Steps for JobSteps {
         let failed = FailedTry { retry, earlier_failures: cache.failures(name), limit: tries.or(self.max_attempts) };
         let request = failed.request(&self.lease, name, &failure, &self.type_options);
         written(self.retried("store a step", || self.pool.store.fail_step(request.clone())).await?)?;
+        self.pool.events.step_failed(&self.id, &self.job_type, &request);
         cache.failed(name, request.next);
         self.outbox.jobs().failed(name);
         Ok(request.next == NextTry::Never)

@@ -210,9 +210,9 @@ impl ExternalWorkers {
         }
         let failed = FailedTry { retry, earlier_failures: stored.record.failures, limit: tries.or(job.max_attempts) };
         let request = failed.request(lease, name, &failure, &JobTypeOptions::of_attempt(job));
-        let is_final = request.next == NextTry::Never;
-        written(self.pool.store.fail_step(request).await?)?;
-        Ok(if is_final { Some(failure) } else { None })
+        written(self.pool.store.fail_step(request.clone()).await?)?;
+        self.pool.events.step_failed(&job.id, &job.job_type, &request);
+        Ok(if request.next == NextTry::Never { Some(failure) } else { None })
     }
 
     async fn try_patched(

@@ -1,4 +1,5 @@
-//! Logs job events: failed attempts, deaths, snoozes, requeues, rescues, deletions, and what a shutdown is waiting for.
+//! Logs job events: failed attempts and steps, deaths, snoozes, requeues, rescues, deletions, and what a shutdown is
+//! waiting for.
 //!
 //! Text from handlers is reduced to one short line without control characters, and secrets have already been redacted
 //! from it. Similar events are rate-limited per type; see [`LogLimit`].
@@ -9,8 +10,8 @@ use std::sync::{Arc, OnceLock};
 use std::time::{Duration, Instant};
 
 use jobq_queue::{
-    AttemptFailure, Claimed, Digest, Id, JobRef, JobType, Lease, Next, Outcome, Pruned, Receipt, Rescued, Status,
-    Timestamp, snooze_delay,
+    AttemptFailure, Claimed, Digest, Id, JobRef, JobType, Lease, Next, NextTry, Outcome, Pruned, Receipt, Rescued,
+    Status, StepFail, Timestamp, snooze_delay,
 };
 use parking_lot::{Mutex, MutexGuard};
 use tokio::sync::{Notify, broadcast};
@@ -102,6 +103,7 @@ const KEPT_FAILURES: usize = 256;
 enum Kind {
     Dead,
     Retry,
+    StepRetry,
     Snoozed,
     Expired,
     Rescued,
@@ -176,6 +178,19 @@ impl JobEvents {
             AttemptEnd::Requeue => {
                 tracing::info!(job = %id(), "type" = %job_type, attempt, trace_id, "running job stopped and requeued");
             }
+        }
+    }
+
+    /// Logs a failed try that the store has recorded, if the step will be tried again. A final failure is the handler's
+    /// to report.
+    pub(crate) fn step_failed(&self, job: &Id, job_type: &JobType, failed: &StepFail) {
+        let NextTry::After(delay) = failed.next else { return };
+        if tracing::enabled!(Level::INFO) && self.admit(Kind::StepRetry, job_type) {
+            let id = one_line(job.as_str());
+            let step = one_line(&failed.name);
+            let retry_at = Timestamp::now().after(delay);
+            let error = one_line(&failed.error);
+            tracing::info!(job = %id, "type" = %job_type, step, %retry_at, error, "step failed, retry scheduled");
         }
     }
 
@@ -258,6 +273,12 @@ impl JobEvents {
                     tracing::info!(
                         jobs, "type" = %job_type,
                         "{jobs} more attempts of `{job_type}` failed in the last second"
+                    );
+                }
+                Kind::StepRetry => {
+                    tracing::info!(
+                        jobs, "type" = %job_type,
+                        "{jobs} more steps of `{job_type}` failed in the last second"
                     );
                 }
                 Kind::Expired => {

@@ -302,7 +302,12 @@ fn previous_status(retried: Retried, id: &Id, steps: &DropSteps, may_read: bool)
         Retried::NotFound => Err(no_such_job(id).into()),
         Retried::Forbidden(status) => {
             let failure = Failure::new(Code::Conflict, format!("job {id} is {status} and cannot be retried"));
-            Err(failure.hint("only failed, dead and cancelled jobs can be retried").into())
+            let hint = if status == Status::Pending {
+                format!("`jobq why {id}` shows what it is waiting for, and how to run it now")
+            } else {
+                "only failed, dead and cancelled jobs can be retried".to_owned()
+            };
+            Err(failure.hint(hint).into())
         }
         Retried::KeyTaken(_) if !may_read => {
             let failure = Failure::new(Code::Conflict, format!("the key of job {id} is held by another job"));
