@@ -104,6 +104,16 @@ fn a_timeout_refuses_a_late_signal_and_is_replayed_by_a_retry() {
 }
 
 #[test]
+fn a_job_that_died_after_a_timeout_says_how_to_wait_again() {
+    let project = project();
+    let _daemon = project.daemon();
+    let id = start(&project, &[wait("go", Some(1)), json!({ "op": "abort", "message": "expired" })], &[]);
+    project.await_status(&id, "dead");
+    let message = why(&project, &id)["message"].to_string();
+    assert!(message.contains(&format!("`go` stays timed out; `jobq retry {id} --from go` waits again")), "{message}");
+}
+
+#[test]
 fn a_deadline_that_passes_while_no_daemon_runs_refuses_a_signal() {
     let project = project();
     let id = start(&project, &[wait("go", Some(3_600_000))], &[]);

@@ -1,8 +1,9 @@
 //! Explains what a manual retry does with a job's steps.
 
-use jobq_queue::StepRecord;
 use jobq_queue::policy::rerun::{is_reopened, starting_point};
+use jobq_queue::{SignalRecord, StepRecord};
 
+use super::waits::has_timed_out;
 use crate::api::format::cell::cell;
 
 /// Returns a warning if a plain retry would keep a failure among the job's `steps`. `id` must be safe to print.
@@ -14,7 +15,7 @@ pub fn kept_failure(id: &str, steps: &[StepRecord]) -> Option<String> {
 }
 
 /// Says how to run a dead or cancelled job again. `id` is already safe to print.
-pub(super) fn recovery(id: &str, steps: &[StepRecord]) -> String {
+pub(super) fn recovery(id: &str, steps: &[StepRecord], signals: &[SignalRecord]) -> String {
     let from = |step: &StepRecord| retry_from(id, steps, step);
     let waits = || steps.iter().filter(|step| step.is_wait() && step.has_failed());
     let repair = |step: &StepRecord| {
@@ -34,6 +35,12 @@ pub(super) fn recovery(id: &str, steps: &[StepRecord]) -> String {
             "`jobq retry {id}` runs it again, but `{name}` would win its race again; {} repeats the race",
             from(first)
         );
+    }
+    if let Some(last) = steps.last()
+        && has_timed_out(last, signals)
+    {
+        let name = cell(&last.name, 128);
+        return format!("`jobq retry {id}` runs it again, but `{name}` stays timed out; {} waits again", from(last));
     }
     match kept_failure(id, steps) {
         None => format!("`jobq retry {id}` runs it again"),

@@ -6,7 +6,7 @@ use jobq_queue::{Job, Status, StepRecord, Timestamp, Waits};
 use schemars::JsonSchema;
 use serde::Serialize;
 
-use super::waits::{AwaitedJobs, WaitKind};
+use super::waits::{AwaitedJobs, WaitKind, has_timed_out};
 use crate::api::format::instant::Instant;
 
 /// A durable step, sleep or wait. Its outcome is stored, so that a later attempt doesn't repeat the work.
@@ -56,12 +56,10 @@ impl Step {
 
     fn new(job: &Job, step: StepRecord, waits: &Waits, is_suspended: bool) -> Self {
         let running = if job.status == Status::Running { Some(job.lease) } else { None };
-        let is_signal = step.wait == Some(jobq_queue::WaitKind::Signal);
-        let has_signal = waits.signals.iter().any(|signal| signal.name == step.name);
         let is_needed = !job.status.is_terminal() && (!is_suspended || suspends(&step, job));
         let state = match (step.finished_at, step.wait) {
             (Some(_), _) if step.error.is_some() => "failed",
-            (Some(_), _) if is_signal && !has_signal => "timed_out",
+            (Some(_), _) if has_timed_out(&step, &waits.signals) => "timed_out",
             (Some(_), _) => "finished",
             (None, Some(_)) if is_needed => "waiting",
             (None, Some(_)) => "abandoned",

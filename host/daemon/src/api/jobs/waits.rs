@@ -2,7 +2,7 @@
 
 use std::cmp::Reverse;
 
-use jobq_queue::{AwaitedLink, Id, Inspector, SignalRecord, StoreError, Timestamp, Waits};
+use jobq_queue::{AwaitedLink, Id, Inspector, SignalRecord, StepRecord, StoreError, Timestamp, Waits};
 use jobq_sandbox::StepLimits;
 use schemars::JsonSchema;
 use serde::Serialize;
@@ -94,6 +94,12 @@ impl Wait {
             (WaitKind::Signal, Some(until)) => format!("{} until {}", self.subject(), when::both(until.0, now)),
         }
     }
+}
+
+/// Returns whether `step` is a wait for a signal that has timed out. `signals` are those of its job.
+pub(super) fn has_timed_out(step: &StepRecord, signals: &[SignalRecord]) -> bool {
+    let is_signal = step.wait == Some(jobq_queue::WaitKind::Signal);
+    is_signal && step.is_settled() && signals.iter().all(|signal| signal.name != step.name)
 }
 
 /// Everything that a suspended job is waiting for. It runs again as soon as any of these waits is over.

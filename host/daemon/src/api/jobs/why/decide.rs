@@ -92,6 +92,7 @@ mod tests {
             parents: Vec::new(),
             wait: None,
             steps: Vec::new(),
+            signals: Vec::new(),
             obstacle: None,
             daemons: vec![daemon],
             concurrency: None,

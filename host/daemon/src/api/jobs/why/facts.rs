@@ -2,7 +2,9 @@
 
 use std::num::NonZeroU32;
 
-use jobq_queue::{Daemon, Filter, Id, Job, JobSummary, Obstacle, Relative, Status, StepRecord, Store, Timestamp};
+use jobq_queue::{
+    Daemon, Filter, Id, Job, JobSummary, Obstacle, Relative, SignalRecord, Status, StepRecord, Store, Timestamp,
+};
 
 use crate::api::RequestError;
 use crate::api::fleet::daemons;
@@ -28,6 +30,7 @@ pub(super) struct Facts {
     /// What the job's handler is waiting for.
     pub(super) wait: Option<Suspension>,
     pub(super) steps: Vec<StepRecord>,
+    pub(super) signals: Vec<SignalRecord>,
     /// The pause, limit or other obstacle that makes claims skip the job, if there is one.
     pub(super) obstacle: Option<Obstacle>,
     pub(super) daemons: Vec<Daemon>,
@@ -47,7 +50,7 @@ impl Facts {
         let job = store.find(id).await?.ok_or_else(|| no_such_job(id))?;
         let parents = store.relatives(id).await?.parents;
         let obstacle = store.obstacle(id).await?;
-        let wait = Suspension::read(store, id).await?;
+        let waits = store.waits(id).await?;
         let steps = store.steps(id).await?;
         let concurrency = settings.worker.job_types.of(&job.job_type).concurrency;
         let pattern = settings.worker.job_types.ceiling_of(&job.job_type).map(|(pattern, _)| pattern.to_string());
@@ -63,8 +66,9 @@ impl Facts {
             now: store.now(),
             job,
             parents,
-            wait,
+            wait: Suspension::of(&waits),
             steps,
+            signals: waits.signals,
             obstacle,
             daemons,
             concurrency,

@@ -15,7 +15,7 @@ use crate::api::jobs::waits::WaitKind;
 
 /// Returns a reason if the job has finished, is running, or has been claimed but not yet started.
 pub(super) fn state(facts: &Facts) -> Option<Reason> {
-    let Facts { now, job, steps, .. } = facts;
+    let Facts { now, job, steps, signals, .. } = facts;
     let ended = job.completed_at.map_or(String::new(), |at| format!(" {}", when::relative(at, *now)));
     let error = job.error.as_deref().map_or(String::new(), |error| format!(" ({})", first_line(error, MAX_ERROR)));
     let worker = cell(job.worker.as_deref().unwrap_or("a daemon"), 80);
@@ -23,14 +23,14 @@ pub(super) fn state(facts: &Facts) -> Option<Reason> {
 
     Some(match job.status {
         Status::Completed => Reason::new("completed", format!("it completed{ended}")),
-        Status::Dead => Reason::new("dead", format!("it died{ended}{error}: {}", recovery(&id, steps))),
+        Status::Dead => Reason::new("dead", format!("it died{ended}{error}: {}", recovery(&id, steps, signals))),
         Status::Cancelled => {
             let remedy = match job.cancelled_by {
                 Some(CancelledBy::Parent) => {
                     format!(": retry that parent, or run this job without it: `jobq retry {id}`")
                 }
                 Some(CancelledBy::Replacement | CancelledBy::Queue) => String::new(),
-                _ => format!(": {}", recovery(&id, steps)),
+                _ => format!(": {}", recovery(&id, steps, signals)),
             };
             Reason::new("cancelled", format!("it was cancelled{ended}{error}{remedy}"))
         }
