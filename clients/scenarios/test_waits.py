@@ -135,7 +135,7 @@ class PythonWaits(Scenario):
         scripts: dict[str, list[Any]] = {
             "isn't committed yet": [["spawn", []], ["join", "children"]],
             stranger: [value([stranger]), ["join", "children"]],
-            "duplicate step": [["step", "go", []], GO],
+            "give each step and wait its own": [["step", "go", []], GO],
             "is inside step `outer`": [["step", "outer", [GO]]],
         }
         for error, script in scripts.items():
