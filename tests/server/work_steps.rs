@@ -152,6 +152,21 @@ fn a_worker_can_abort_a_job_that_it_has_suspended() {
 }
 
 #[test]
+fn an_abort_is_not_lost_if_it_races_with_the_suspension() {
+    let served = Served::external("");
+    let wait = json!({ "waits": [{ "name": "go" }] });
+    for _ in 0..50 {
+        let id = served.add(&json!({}));
+        let lease = served.lease();
+        std::thread::scope(|scope| {
+            scope.spawn(|| served.report("step/wait-for-first", &lease, &wait));
+            served.done("step/abort", &lease, &json!({ "error": "a query resumed it" }));
+        });
+        assert_eq!(served.job(&id)["status"], "dead");
+    }
+}
+
+#[test]
 fn a_claim_says_whether_there_are_steps_to_replay() {
     let served = Served::external("[defaults]\nbackoff = { base = \"0s\", max = \"0s\" }\n");
     served.add(&json!({}));

@@ -118,8 +118,10 @@ impl ExternalWorkers {
     /// A worker may learn that a rule was broken only after the suspension, because it can't see that its handler is
     /// waiting for I/O until that I/O resumes the handler.
     pub async fn abort(&self, lease: &Lease, error: String) -> Result<Reported, StoreError> {
+        // The report comes first, because a suspension could commit between a check of the lease and the report.
+        let reported = self.report(lease, Report::Fatal(error.clone())).await?;
         if self.state(lease).await? != LeaseState::Ended(Outcome::Snoozed) {
-            return self.report(lease, Report::Fatal(error)).await;
+            return Ok(reported);
         }
         let error = cut(error, StepLimits::MESSAGE * 4);
         Ok(match self.pool.store.abort_suspended(lease.clone(), error).await? {
