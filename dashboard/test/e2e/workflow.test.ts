@@ -53,9 +53,10 @@ test('a workflow that catches a failure, sleeps and races is one attempt', async
   await expect(page.locator('.times')).toHaveText(/^\d\S+ elapsed \d\S+ working$/);
 
   const messages = page.getByRole('log').locator('p > span:last-child').filter({ visible: true });
-  await expect(messages).toHaveText(['checking out', 'asking', 'approved']);
+  const failure = /^step `card` failed: Error: card declined/;
+  await expect(messages).toHaveText(['checking out', failure, 'asking', 'approved']);
   await page.getByText('2 lines repeated by a replay').click();
-  await expect(messages).toHaveText(['checking out', 'asking', 'checking out', 'asking', 'approved']);
+  await expect(messages).toHaveText(['checking out', failure, 'asking', 'checking out', 'asking', 'approved']);
 });
 
 test('a step in a backoff shows its error, and can be tried at once', async ({ page, start }) => {
@@ -92,7 +93,7 @@ test('one dead child among 120 marks its wait, and is listed first', async ({ pa
     else await daemon.post('/v1/work/complete', { lease: child.lease });
   }
   const resumed = await daemon.claim();
-  await daemon.post('/v1/work/step/wait-for-first', { lease: resumed.lease, waits: [{ name: 'sent', ids }] });
+  await daemon.post('/v1/work/step/wait-for-first', { lease: resumed.lease, waits: [{ name: 'sent', ids }], reached: ['start'] });
   await daemon.post('/v1/work/fail', { lease: resumed.lease, error: 'a mail bounced', retry: false });
 
   await page.goto(`${daemon.url}/#/jobs/${id}`);
