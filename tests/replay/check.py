@@ -148,8 +148,18 @@ class Checker:
                     yield f"`{effect.step}` went on after {effect.path}"
             elif not reference.awaits(effect.step):
                 yield f"`{effect.step}` ran, although nothing awaits it after {effect.path}"
-            elif effect.is_late:
+            elif effect.is_late and not self.may_have_begun_in_time(effect):
                 yield f"`{effect.step}` began after the end of `{effect.scope or 'the handler'}`"
+
+    def may_have_begun_in_time(self, effect: Effect) -> bool:
+        """Whether the enclosing step's own I/O may have ended it while the daemon was recording this step's begin.
+
+        The Node worker then runs the step, because it would otherwise count as interrupted. It begins one at a time.
+        """
+        if self.run.target != "node-worker" or not effect.scope:
+            return False
+        siblings = [each for each in self.run.effects if each.scope == effect.scope and each.start == effect.start]
+        return sum(each.is_late for each in siblings) == 1
 
     def sightings_in(self, scope: str, is_after_retry: bool) -> list[Sighting]:
         """Returns the sightings with the shortest path first."""
