@@ -152,9 +152,10 @@ class Checker:
                 yield f"`{effect.step}` began after the end of `{effect.scope or 'the handler'}`"
 
     def may_have_begun_in_time(self, effect: Effect) -> bool:
-        """Whether the enclosing step's own I/O may have ended it while the daemon was recording this step's begin.
+        """Whether the outer step's own I/O may have ended that step while the daemon was recording this one's begin.
 
-        The Node worker then runs the step, because it would otherwise count as interrupted. It begins one at a time.
+        The Node worker then runs the inner step, which would otherwise count as interrupted. The worker begins one step
+        at a time.
         """
         if self.run.target != "node-worker" or not effect.scope:
             return False

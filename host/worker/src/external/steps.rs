@@ -118,7 +118,7 @@ impl ExternalWorkers {
     /// A worker may learn that a rule was broken only after the suspension, because it can't see that its handler is
     /// waiting for I/O until that I/O resumes the handler.
     pub async fn abort(&self, lease: &Lease, error: String) -> Result<Reported, StoreError> {
-        // The report comes first, because a suspension could commit between a check of the lease and the report.
+        // Report before checking the lease. Otherwise a suspension could commit between the check and the report.
         let reported = self.report(lease, Report::Fatal(error.clone())).await?;
         if self.state(lease).await? != LeaseState::Ended(Outcome::Snoozed) {
             return Ok(reported);

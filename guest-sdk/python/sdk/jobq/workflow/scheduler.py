@@ -223,8 +223,8 @@ class Scheduler:
         """Suspends the job, unless a wait is already over."""
         requests = list(self._waits)
         waits = [request.subject for request in requests]
-        # The handler didn't ask for a backoff, so one must not make it fatal that a task merely looks busy. A backoff
-        # always wakes the job, and the replay repeats any I/O.
+        # The handler didn't ask for a backoff, so the job must not die just because a task looks busy during one. A
+        # backoff always wakes the job, and the replay repeats any I/O.
         has_backoff = any(wait.backoff for wait in waits)
         if not has_backoff and (place := self._activity.pending_io()):
             raise self._journal.abort(mixing.io_is_pending(place, waits[0].name))
