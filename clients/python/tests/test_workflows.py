@@ -263,6 +263,22 @@ class WorkflowTest(DaemonTest):
         self.start(handler)
         self.assert_dead_at_once(self.client.enqueue("work").id, "can't be suspended for `go`.*test_workflows.py")
 
+    def test_the_losers_of_a_race_may_fail_although_nothing_cancels_them(self) -> None:
+        async def handler(job: AsyncRunningJob) -> str:
+            step = job.step("slow", lambda: throw(Retry(after=0.05)), tries=2)
+            racers = [job.sleep("deadline", 0), job.wait_for_signal("reject", "50ms"), step]
+            tasks: list[asyncio.Task[Any]] = [asyncio.create_task(racer) for racer in racers]
+            if job.payload == "wait":
+                await asyncio.wait(tasks, return_when=asyncio.FIRST_COMPLETED)
+            else:
+                await next(iter(asyncio.as_completed(tasks)))
+            await asyncio.wait(tasks)
+            return "done"
+
+        self.start(handler)
+        for race in ("wait", "as_completed"):
+            self.assertEqual(self.result(self.client.enqueue("work", race).id), "done")
+
     def test_a_step_that_runs_only_once_cannot_contain_steps(self) -> None:
         self.start(lambda job: job.step_once("pay", lambda: job.step("inner", int)))
         self.assert_dead_at_once(self.client.enqueue("work").id, "`inner` is inside step `pay`, which runs only once")

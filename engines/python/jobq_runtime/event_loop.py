@@ -8,8 +8,8 @@ import time
 from collections.abc import Awaitable
 from typing import Any
 
+from jobq.workflow.combinators import adapt_combinators
 from jobq.workflow.loop_watch import watch_loop
-from jobq.workflow.start_order import start_in_order
 from jobq.workflow.workflow import Workflow
 
 from . import futures, stored_steps
@@ -90,4 +90,4 @@ def install() -> None:
     asyncio.BaseEventLoop.__init__ = initialize_and_watch
     futures.install()
     # Otherwise every attempt would search all modules for it.
-    start_in_order()
+    adapt_combinators()

@@ -13,8 +13,17 @@ from jobq import Fatal
 DAY = 86_400
 
 library = {"__name__": "client", "asyncio": asyncio}
-for source in ("async def get(): await asyncio.Event().wait()", "async def join(task): return await task"):
-    exec(compile(source, "/site-packages/client.py", "exec"), library)
+LIBRARY_SOURCE = """
+async def get():
+    await asyncio.Event().wait()
+
+async def get_first():
+    await asyncio.wait([asyncio.Future()])
+
+async def join(task):
+    return await task
+"""
+exec(compile(LIBRARY_SOURCE, "/site-packages/client.py", "exec"), library)
 
 
 class RefusalTest(WorkflowTest):
@@ -87,7 +96,7 @@ class RefusalTest(WorkflowTest):
             async for row in rows():
                 return row
 
-        for start in (library["get"], first_row, lambda: asyncio.StreamReader().read(1)):
+        for start in (library["get"], library["get_first"], first_row, lambda: asyncio.StreamReader().read(1)):
 
             async def handle(_, ctx):
                 await race(start(), ctx.sleep("deadline", "3d"))

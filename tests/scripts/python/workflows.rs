@@ -86,6 +86,22 @@ fn a_replay_that_skips_its_race_stops_until_the_race_is_back() {
 }
 
 #[test]
+fn the_losers_of_a_race_may_fail_although_nothing_cancels_them() {
+    let project = flow(
+        "
+        async def work():
+            raise ConnectionError('reset')
+        rejection = ctx.wait_for_signal('reject', timeout='50ms')
+        racers = [ctx.sleep('deadline', 0), rejection, ctx.step('slow', work, tries=2)]
+        _, losers = await asyncio.wait(map(asyncio.create_task, racers), return_when=asyncio.FIRST_COMPLETED)
+        await asyncio.wait(losers)
+        return 'done'",
+    );
+    let _daemon = project.daemon();
+    assert_eq!(result(&project, &project.enqueue("a", "{}", &[])), "done");
+}
+
+#[test]
 fn a_timer_is_fatal_beside_a_wait_but_not_inside_a_step() {
     let project = flow(
         "

@@ -6,7 +6,14 @@ from typing import Any
 from .frames import IsLibrary, frames_of, is_plumbing, module_of
 
 # The modules in which a task waits for other tasks rather than for I/O.
-_COORDINATION = ("asyncio.futures", "asyncio.locks", "asyncio.queues", "asyncio.taskgroups", "asyncio.tasks")
+_COORDINATION = (
+    "asyncio.futures",
+    "asyncio.locks",
+    "asyncio.queues",
+    "asyncio.taskgroups",
+    "asyncio.tasks",
+    f"{__package__}.combinators",
+)
 
 
 def is_busy(task: asyncio.Future[Any], is_library: IsLibrary) -> bool:
@@ -15,10 +22,8 @@ def is_busy(task: asyncio.Future[Any], is_library: IsLibrary) -> bool:
         return True
     for frame in frames_of(task):
         module = module_of(frame)
-        if not module.startswith("asyncio."):
-            return is_library(frame) and not is_plumbing(frame)
         if module not in _COORDINATION:
-            return True
+            return module.startswith("asyncio.") or (is_library(frame) and not is_plumbing(frame))
     return False
 
 

@@ -5,7 +5,7 @@ from contextvars import Context
 from typing import Any
 
 from .activity import Activity, Timer, current_activity
-from .start_order import start_in_order
+from .combinators import adapt_combinators
 from .step import current_try
 
 
@@ -16,7 +16,7 @@ def watch_loop(loop: Any) -> None:
     loop.call_at = _reporting_timers(loop, loop.call_at)
     loop.call_later = _reporting_timers(loop, loop.call_later)
     loop.run_in_executor = _reporting_calls(loop.run_in_executor)
-    start_in_order()
+    adapt_combinators()
 
 
 def _reporting_callbacks(call_soon: Callable[..., Any]) -> Callable[..., Any]:

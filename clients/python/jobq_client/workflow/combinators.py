@@ -1,0 +1,1 @@
+../../../../guest-sdk/python/sdk/jobq/workflow/combinators.py
