@@ -11,7 +11,9 @@ pub fn kept_failure(id: &str, steps: &[StepRecord]) -> Option<String> {
     let step = steps.iter().rfind(|step| step.has_failed() && step.is_caught)?;
     let name = cell(&step.name, 128);
     let command = retry_from(id, steps, step);
-    Some(format!("`{name}` stays failed, because a later step or wait may have acted on that; {command} runs it again"))
+    Some(format!(
+        "`{name}` stays failed, because a later step or wait may have acted on that; {command} tries that step again"
+    ))
 }
 
 /// Says how to run a dead or cancelled job again. `id` is already safe to print.
