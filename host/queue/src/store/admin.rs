@@ -48,7 +48,8 @@ pub trait Admin: Send + Sync + 'static {
     /// Makes a failed, dead or cancelled job pending and due now, with at least one attempt left.
     ///
     /// `policies` supplies the attempt limit for jobs without their own. `steps` are deleted in the same transaction.
-    /// A wait that found a job dead or cancelled is [reopened](crate::policy::wait::reopened).
+    /// A failed step, or a wait that found a job dead or cancelled, may be
+    /// [reopened](crate::policy::rerun::is_reopened).
     async fn retry(&self, id: &Id, policies: Arc<RetryPolicies>, steps: DropSteps) -> Result<Retried, StoreError>;
 
     /// Like [`retry`](Self::retry), for several jobs in one transaction. If `ids` has both a parent and its child, the
