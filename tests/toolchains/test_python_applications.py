@@ -1,6 +1,7 @@
 """Bundles the handlers of Python applications, with `jobq plugin build` and `jobq dev`."""
 
 import re
+import shutil
 import sys
 import zipfile
 
@@ -21,6 +22,9 @@ class PythonApplication(Application):
     def depend_on(self, *requirements: str, more: str = "") -> None:
         manifest = f'{PYPI.empty_manifest}requires-python = ">=3.11"\ndependencies = {list(requirements)}\n{more}'
         self.write({"pyproject.toml": manifest})
+
+    def declare(self, *patterns: str) -> None:
+        self.depend_on(more=f"[tool.jobq]\ndata = {list(patterns)}\n")
 
     def add_package(self, name: str, source: str) -> None:
         """Makes a local package the only dependency."""
@@ -55,12 +59,11 @@ class TestModules:
         assert app.plugins() == ["a.pyz", "b.pyz"]
         assert app.result("a") == [19, "%", 1, "jobs.a"]
 
-    def test_editing_one_handler_leaves_the_others_alone(self, app):
-        app.write({"jobs/first.py": returning("1"), "jobs/second.py": returning("2")})
+    def test_a_handler_can_import_another_by_a_computed_name(self, app):
+        app.write({"jobs/first.py": "import importlib\n" + returning("importlib.import_module('jobs.sec' + 'ond').RATE")})
+        app.write({"jobs/second.py": "RATE = 19\n" + returning("2")})
         app.build()
-        app.write({"jobs/second.py": returning("3")})
-        assert "plugins/first.pyz is up to date" in app.build().stdout
-        assert app.result("second") == 3
+        assert app.result("first") == 19
 
     def test_a_module_that_hides_a_standard_one(self, app):
         app.write({"queue.py": "", "jobs/a.py": returning("1")})
@@ -79,56 +82,148 @@ class TestModules:
 
 
 class TestFiles:
-    def test_private_files_are_left_out(self, app):
-        private = [".env", "prod.env", "db.sqlite3", "tls.key", "token", "ignored.json", "out/report", ".venv/a.py", "env/a.py"]
-        private += ["id_rsa", "server.PEM", "prod.env.bak", "jobq.prod.toml", "local.py"]
-        app.write({".git/info/exclude": "local.py"})
-        (app.dir / "link.txt").symlink_to(".env")
-        app.write(dict.fromkeys([*private, "env/pyvenv.cfg", "rates.db"], "0123456789"))
-        settings = '[jobs.a]\nsecrets.TOKEN = { file = "token" }\ndirs = [{ host = "out", guest = "/out", write = true }]'
-        app.write({".gitignore": "ignored.json\n!rates.db\n!jobq.toml", "jobq.toml": settings, "jobs/a.py": returning("1")})
-        app.build()
-        app.build()
-        assert app.bundled_files("a") == ["jobs/a.py", "pyproject.toml", "rates.db"]
+    @pytest.fixture(autouse=True)
+    def handler(self, app):
+        app.write({"jobs/a.py": returning("1")})
 
-    def test_a_secret_is_left_out_under_any_name(self, app):
-        settings = '[jobs.a]\nsecrets.TOKEN = { file = "token" }'
-        app.write({"token": "0123456789", "jobq.toml": settings, "jobs/a.py": returning("1")})
+    def test_only_declared_data_is_packed(self, app):
+        app.write({"service-account.json": "", "shop/vat.py": "", "shop/rates.json": ""})
+        app.build()
+        assert app.bundled_files("a") == ["jobs/a.py", "shop/vat.py"]
+
+    @pytest.mark.parametrize(
+        "pattern, expected",
+        [
+            ("*.db", ["a.db"]),
+            ("**/*.db", ["a.db", "data/b.db", "data/old/c.db"]),
+            ("data/*", ["data/b.db", "data/ca.pem"]),
+            ("./data", ["data/b.db", "data/ca.pem", "data/old/c.db"]),
+        ],
+    )
+    def test_patterns(self, app, pattern, expected):
+        app.write(dict.fromkeys(["a.db", "data/b.db", "data/ca.pem", "data/old/c.db"], ""))
+        app.declare(pattern)
+        app.build()
+        assert app.bundled_files("a") == [*expected, "jobs/a.py"]
+
+    @pytest.mark.parametrize("is_repository", [False, True])
+    def test_what_no_pattern_matches(self, app, is_repository):
+        if is_repository:
+            app.execute("git", "init")
+        hidden = [".env", ".tools/a.py", "data/.token"]
+        ignored = ["local.py", "raw/a.csv", "data/b.csv", "data/deep/c.csv"]
+        others = ["token", "tls.key", "out/report", "tools/pyvenv.cfg", "tools/a.py", "__pycache__/local.pyc"]
+        app.write(dict.fromkeys([*hidden, *ignored, *others, "data/a.csv", "venv/a.py"], "0123456789"))
+        app.write({".gitignore": "local.py\nraw/\n*.csv", "data/.gitignore": "!a.csv", "tls.crt": ""})
+        settings = '[server]\ntls = { cert = "tls.crt", key = "tls.key" }\n[jobs.a]\nsecrets.TOKEN = { file = "token" }\n'
+        app.write({"jobq.toml": settings + 'dirs = [{ host = "out", guest = "/out", write = true }]'})
         # A hard link gives the file a second name, as `Token` would on a case-insensitive file system.
         (app.dir / "alias").hardlink_to(app.dir / "token")
+        for number, target in enumerate([*hidden, *ignored, *others, "raw", ".tools"]):
+            (app.dir / f"link{number}").symlink_to(target)
+        app.declare("**")
         app.build()
-        assert app.bundled_files("a") == ["jobs/a.py", "pyproject.toml"]
+        # The second build finds the first one's output.
+        app.build()
+        names = zipfile.ZipFile(app.dir / "plugins/a.pyz").namelist()
+        assert "app/__pycache__/local.pyc" not in names
+        assert app.bundled_files("a") == ["data/a.csv", "jobs/a.py", "pyproject.toml", "tls.crt", "venv/a.py"]
+
+    def test_a_link_is_followed_only_within_the_application(self, app, tmp_path_factory):
+        outside = tmp_path_factory.mktemp("outside")
+        (outside / "key.py").touch()
+        app.write({"shared/a.txt": "", "data/b.txt": ""})
+        links = {"inside": "../shared", "outside": outside, "key": outside / "key.py", "loop": "loop", "up": "..", "none": "missing"}
+        for name, target in links.items():
+            (app.dir / "data" / name).symlink_to(target)
+        app.declare("data")
+        assert "links out of the application: data/key, data/outside/\n" in app.build().stderr
+        assert app.bundled_files("a") == ["data/b.txt", "data/inside/a.txt", "jobs/a.py"]
+
+    def test_git_decides_what_is_ignored(self, app):
+        app.write(dict.fromkeys(["data/excluded", "data/personal", "data/forced", "data/nested/a", "data/nested/b"], ""))
+        app.execute("git", "init")
+        app.execute("git", "init", "data/nested")
+        app.write({".git/info/exclude": "excluded\nforced", ".personal": "personal", "data/nested/.git/info/exclude": "b"})
+        app.execute("git", "config", "core.excludesFile", app.dir / ".personal")
+        app.execute("git", "add", "--force", "data/forced")
+        app.declare("data")
+        app.build()
+        assert app.bundled_files("a") == ["data/forced", "data/nested/a", "jobs/a.py"]
+
+    @pytest.mark.parametrize("rule, expected", [("/shop/local.py", []), ("shop/", ["local.py"])])
+    def test_the_rules_of_the_repository_apply_unless_they_ignore_the_application(self, app, monkeypatch, rule, expected):
+        app.execute("git", "init")
+        app.write({".gitignore": rule})
+        shop = PythonApplication(app.jobq, PYPI, app.dir / "shop")
+        shop.write({"local.py": "", "jobs/a.py": returning("1")})
+        # Git sets this for the hooks of a linked working tree.
+        monkeypatch.setenv("GIT_DIR", str(app.dir / ".git"))
+        shop.build()
+        assert shop.bundled_files("a") == ["jobs/a.py", *expected]
+
+    def test_only_a_repository_needs_git(self, app, monkeypatch, tmp_path_factory):
+        programs = tmp_path_factory.mktemp("bin")
+        (programs / "python3").symlink_to(sys.executable)
+        git = shutil.which("git")
+        monkeypatch.setenv("PATH", str(programs))
+        app.build()
+        app.execute(git, "init")
+        assert "install Git" in app.build_error()
+
+    def test_every_build_summarises_the_files(self, app):
+        app.write({".gitignore": "b.csv", "data/a.csv": "", "data/b.csv": "", "service-account.json": ""})
+        app.write({f"docs/{number}.md": "" for number in range(11)})
+        app.declare("data")
+        for _ in range(2):
+            summary = app.build().stderr
+            assert "data files in the bundles: data/a.csv\n" in summary
+            assert "of pyproject.toml: docs/ (11 paths), pyproject.toml, service-account.json\n" in summary
+            assert "ignored by Git: data/b.csv\n" in summary
+
+    @pytest.mark.parametrize("pattern", ["missing/*", ".env", "ignored.json", "token", "../*"])
+    def test_a_pattern_must_match_a_file_that_can_be_packed(self, app, pattern):
+        app.write({".env": "", "ignored.json": "", ".gitignore": "ignored.json", "token": "0123456789"})
+        app.write({"jobq.toml": '[jobs.a]\nsecrets.TOKEN = { file = "token" }'})
+        app.declare(pattern)
+        assert f"`{pattern}` in `tool.jobq.data` matches no file" in app.build_error()
+
+    @pytest.mark.parametrize("table", ["data = 'a'", "data = ['']", "data = [1]", "date = []"])
+    def test_a_malformed_declaration(self, app, table):
+        app.depend_on(more=f"[tool.jobq]\n{table}")
+        assert "takes only `data`, a list of patterns" in app.build_error()
+
+    def test_an_ignored_handler(self, app):
+        app.write({".gitignore": "a.py"})
+        assert "jobs/a.py can't be bundled" in app.build_error()
+
+    def test_the_application_is_not_packed_as_a_dependency(self, app):
+        app.add_package("plugin", "")
+        backend = '[build-system]\nrequires = ["flit-core"]\nbuild-backend = "flit_core.buildapi"\n'
+        app.depend_on("plugin", more=f'description = ""\n{backend}[tool.uv.sources]\nplugin = {{ path = "vendor" }}\n')
+        manifest = (app.dir / "vendor/pyproject.toml").read_text()
+        app.write({"vendor/pyproject.toml": manifest.replace("[build", f'dependencies = ["app @ {app.dir.as_uri()}"]\n[build')})
+        app.write({"app/__init__.py": "", "app/service-account.json": "", "jobs/a.py": "import app, plugin\n" + returning("1")})
+        app.build()
+        names = zipfile.ZipFile(app.dir / "plugins/a.pyz").namelist()
+        assert [name.partition("-")[0] for name in names if name.startswith("packages/")] == ["packages/plugin"]
+
+    def test_a_local_package_cannot_bring_in_a_secret(self, app):
+        app.add_package("local", "")
+        (app.dir / "vendor/local.py").unlink()
+        app.write({"vendor/local/__init__.py": "", "vendor/local/token": "0123456789"})
+        app.write({"jobq.toml": '[jobs.a]\nsecrets.TOKEN = { file = "vendor/local/token" }'})
+        assert "local/token in the package local is a secret" in app.build_error()
 
     def test_concurrent_builds(self, app):
-        app.write({"jobs/a.py": returning("1")})
         app.build_concurrently()
         assert app.result("a") == 1
-
-    def test_a_build_names_the_files_that_it_starts_to_omit(self, app):
-        app.write({".gitignore": "b.csv\nraw/", "data/a.csv": "", "data/b.csv": "", "raw/c": "", "jobs/a.py": returning("1")})
-        assert "handlers won't see data/b.csv, raw/." in app.build().stderr
-        assert "won't see" not in app.build().stderr
-        app.write({"data/x.log": ""})
-        assert "handlers won't see data/x.log." in app.build().stderr
-        app.write({".env": ""})
-        assert "handlers won't see .env." in app.build().stderr
-        app.write({f"data/{number}.log": "" for number in range(11)})
-        assert "and 1 more, which .jobq/python/omitted.json lists." in app.build().stderr
-        assert "data/9.log" in (app.dir / ".jobq/python/omitted.json").read_text()
-
-    @pytest.mark.parametrize("rule, expected", [("credentials.json", []), ("shop/", ["credentials.json"])])
-    def test_the_rules_of_the_repository_apply_unless_they_ignore_the_application(self, jobq, tmp_path, rule, expected):
-        (tmp_path / ".git").mkdir()
-        (tmp_path / ".gitignore").write_text(rule)
-        app = PythonApplication(jobq, PYPI, tmp_path / "shop")
-        app.write({"credentials.json": "", "jobs/a.py": returning("1")})
-        app.build()
-        assert app.bundled_files("a") == [*expected, "jobs/a.py", "pyproject.toml"]
 
     def test_a_bundled_database_can_be_read_but_not_written(self, app):
         app.execute(sys.executable, "-c", "import sqlite3; sqlite3.connect('rates').executescript('create table t (x); insert into t values (19)')")
         query = "import sqlite3\n" + returning("sqlite3.connect('rates').execute({!r}).fetchall()")
         app.write({"jobs/a.py": query.format("select x from t"), "jobs/b.py": query.format("delete from t")})
+        app.declare("rates")
         app.build()
         assert app.result("a") == [[19]]
         assert "readonly" in app.attempt("b")["error"]
@@ -219,12 +314,16 @@ class TestSdkPackage:
         """Follows docs/guides/pypi.md."""
         guide = (REPO / "docs/guides/pypi.md").read_text()
         blocks = re.findall(r"^```(?:toml|python)\n(.*?)^```", guide, re.M | re.S)
-        manifest, *sources = blocks
+        manifest, handler, shared, manifest_with_data, test = blocks
         app.write({"pyproject.toml": manifest})
         assert ".jobq/python-sdk" in app.execute(app.jobq, "plugin", "new", "invoice", "--lang", "python").stderr
-        app.write(dict(zip(["jobs/invoice.py", "shop/vat.py", "test_invoice.py"], sources, strict=True)))
+        app.write({"jobs/invoice.py": handler, "shop/vat.py": shared, "test_invoice.py": test})
         app.build()
         assert app.execute(app.jobq, "plugin", "run", "plugins/invoice.pyz", '{"cents": 5000}').stdout == '"VAT: 950 cents"\n'
+
+        app.write({"pyproject.toml": manifest_with_data, "templates/mail.html": "", "shop/rates.json": ""})
+        app.build()
+        assert {"templates/mail.html", "shop/rates.json"} <= set(app.bundled_files("invoice"))
 
         app.execute("git", "init")
         untracked = app.execute("git", "ls-files", "--others", "--exclude-standard", ".jobq").stdout
@@ -248,3 +347,17 @@ class TestDev:
             app.write({"shop.py": "import missing"})
             wait_for_log(app, dev, "No module named 'missing'")
             assert enqueue(app, "a") == 2
+
+    # The watcher skips databases, unless they are bundled.
+    @pytest.mark.parametrize("file", ["rates.txt", "rates.db"])
+    def test_a_data_file_changes(self, app, file):
+        app.write({"jobs/a.py": returning(f"open({file!r}).read()"), file: "old"})
+        app.declare(file)
+        app.build()
+        with app.dev() as dev:
+            # Once the watcher has rebuilt for this edit, only the data file can cause another build.
+            wait_for_log(app, dev, "data files in the bundles")
+            app.write({"jobs/a.py": returning(f"open({file!r}).read().upper()")})
+            wait_for_result(app, dev, "a", "OLD")
+            app.write({file: "new"})
+            wait_for_result(app, dev, "a", "NEW")

@@ -41,14 +41,14 @@ def build(arguments: argparse.Namespace) -> list[dict]:
     with (application.state_dir / "lock").open("w") as lock:
         fcntl.flock(lock, fcntl.LOCK_EX)
         compiler = Compiler(arguments.jobq, arguments.code_cache)
-        private = [*arguments.private, *project_files.named_in_settings(arguments.settings)]
-        files = project_files.read(application, handlers, private)
+        secrets = project_files.named_in_settings(arguments.settings)
+        files = project_files.read(application, handlers, [*arguments.private, *secrets])
         files |= compiler.compile_project(files, application.state_dir / "bytecode.zip")
-        packages = dependencies.install(application, compiler)
+        packages = dependencies.install(application, compiler, secrets)
 
         reports = []
         for handler in handlers:
-            content = bundle.create(handler, bundle.without_other_handlers(files, handler, handlers), packages)
+            content = bundle.create(handler, files, packages)
             reports.append(plugin_dir.stage(application, handler, content))
         return reports
 

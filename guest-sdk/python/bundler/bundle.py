@@ -12,7 +12,6 @@ Each Python file has its bytecode in `__pycache__`. The same input always gives 
 
 import io
 import json
-import re
 import zipfile
 from pathlib import Path, PurePosixPath
 from typing import NamedTuple
@@ -70,23 +69,3 @@ def source_of(bundle: Path) -> str | None:
 def bytecode_path(source: str) -> str:
     path = PurePosixPath(source)
     return str(path.parent / f"__pycache__/{path.stem}.cpython-314.pyc")
-
-
-def without_other_handlers(files: dict[str, bytes], handler: Handler, handlers: list[Handler]) -> dict[str, bytes]:
-    """Leaves out the handlers that this one can't import, so that editing one doesn't replace every bundle.
-
-    Any mention of a handler's name in the remaining sources counts as an import, because Python has many ways to import.
-    """
-    others = [other for other in handlers if other != handler]
-    while True:
-        omitted = {path for other in others for path in (other.file, bytecode_path(other.file))}
-        kept = {path: content for path, content in files.items() if path not in omitted}
-        sources = [content for path, content in kept.items() if path.endswith(".py")]
-        mentioned = [other for other in others if any(mentions(source, other.name) for source in sources)]
-        if not mentioned:
-            return kept
-        others = [other for other in others if other not in mentioned]
-
-
-def mentions(source: bytes, name: str) -> bool:
-    return name.encode() in source and re.search(rb"\b%s\b" % re.escape(name.encode()), source) is not None

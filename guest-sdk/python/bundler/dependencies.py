@@ -3,10 +3,12 @@
 import hashlib
 import importlib.metadata
 import json
+import os
 import subprocess
 import sys
 import tempfile
 from pathlib import Path, PurePosixPath
+from urllib.parse import unquote, urlsplit
 
 import bundle
 import native_code
@@ -25,19 +27,18 @@ ARCHIVES = Path(__file__).with_name("archives")
 # The engine has the SDK, and the package `jobq` is the daemon's executable.
 NEVER_BUNDLED = {"jobq", "jobq-sdk"}
 
-OMITTED_SUFFIXES = {".pxd", ".pyx", ".so"}
 # These have paths of the build machine, or times.
 OMITTED_NAMES = {"direct_url.json", "uv_build.json", "uv_cache.json"}
 
 
-def install(application: Application, compiler: Compiler) -> bundle.Packages:
+def install(application: Application, compiler: Compiler, secrets: list[Path]) -> bundle.Packages:
     """Also prints notes about the dependencies that will differ from the application's own."""
     lock_file = versions.find_lock_file(application.root)
     key = hashlib.sha256(application.manifest.read_bytes() + (lock_file.read_bytes() if lock_file else b"")).hexdigest()
     record_file = application.state_dir / "dependencies.json"
     record = json.loads(record_file.read_text()) if record_file.exists() else {}
     if not is_current(record, key):
-        record = {"key": key, **resolve(application, lock_file, compiler)}
+        record = {"key": key, **resolve(application, lock_file, compiler, secrets)}
         partial = record_file.with_suffix(".partial")
         partial.write_text(json.dumps(record))
         partial.replace(record_file)
@@ -54,7 +55,7 @@ def is_current(record: dict, key: str) -> bool:
     return all(Path(archive).parent == ARCHIVES and Path(archive).exists() for archive in record["archives"])
 
 
-def resolve(application: Application, lock_file: Path | None, compiler: Compiler) -> dict:
+def resolve(application: Application, lock_file: Path | None, compiler: Compiler, secrets: list[Path]) -> dict:
     with tempfile.TemporaryDirectory() as scratch:
         target = Path(scratch, "packages")
         if has_dependencies(read_toml(application.manifest)):
@@ -63,13 +64,18 @@ def resolve(application: Application, lock_file: Path | None, compiler: Compiler
             constraints.write_text("\n".join(versions.constraints(lock_file)))
             run_uv(application, constraints, target)
         found = {canonicalize_name(each.name): each for each in importlib.metadata.distributions(path=[str(target)])}
-        installed = {name: found[name] for name in sorted(found) if name not in NEVER_BUNDLED}
+        # A dependency may require the application, whose wheel could have files that it doesn't declare.
+        omitted = NEVER_BUNDLED | {name for name, each in found.items() if local_path(each) == application.root}
+        installed = {name: found[name] for name in sorted(found) if name not in omitted}
+        local = [distribution for distribution in installed.values() if local_path(distribution)]
+        for distribution in local:
+            check_has_no_secret(distribution, secrets)
 
         left_out = native_code.find(installed)
         differences = versions.differences(lock_file, {name: each.version for name, each in installed.items()})
         return {
             "archives": [str(archive) for archive in archives_of(list(installed.values()), compiler)],
-            "has_local_package": any(is_local(distribution) for distribution in installed.values()),
+            "has_local_package": bool(local),
             "left_out": left_out,
             "notes": notes(left_out, differences, lock_file),
         }
@@ -106,8 +112,18 @@ def local_package_names(manifest: dict) -> list[str]:
     return names + [each.partition("@")[0].partition("[")[0].strip() for each in requirements if "file:" in each]
 
 
-def is_local(distribution: importlib.metadata.Distribution) -> bool:
-    return json.loads(distribution.read_text("direct_url.json") or "{}").get("url", "").startswith("file:")
+def local_path(distribution: importlib.metadata.Distribution) -> Path | None:
+    """Returns the directory or file that a package was installed from, or None if it was downloaded."""
+    url = urlsplit(json.loads(distribution.read_text("direct_url.json") or "{}").get("url", ""))
+    return Path(unquote(url.path)).resolve() if url.scheme == "file" else None
+
+
+def check_has_no_secret(distribution: importlib.metadata.Distribution, secrets: list[Path]) -> None:
+    """Compares contents, because a package's build backend chooses its files and copies them."""
+    contents = {secret.read_bytes() for secret in secrets if secret.is_file() and os.access(secret, os.R_OK)}
+    for path, content in read_files(distribution).items():
+        if content and content in contents:
+            raise BuildError(f"{path} in the package {distribution.name} is a secret of jobq.toml: move it out of the package")
 
 
 def notes(left_out: dict[str, str], differences: list[str], lock_file: Path | None) -> list[str]:
@@ -155,5 +171,5 @@ def read_files(distribution: importlib.metadata.Distribution) -> dict[str, bytes
 
 def is_needed(file: PurePosixPath) -> bool:
     is_script = file.parts[0] in ("bin", "..")
-    is_native = file.suffix in OMITTED_SUFFIXES or (".so." in file.name and file.parent.name.endswith(".libs"))
+    is_native = file.suffix == ".so" or (".so." in file.name and file.parent.name.endswith(".libs"))
     return not (is_script or is_native or file.name in OMITTED_NAMES)

@@ -1,119 +1,156 @@
-"""Chooses the files of an application that its bundles contain."""
+"""Chooses the files of an application that its bundles contain: its .py files, and the data files that it declares."""
 
 import json
 import os
 import sys
+from collections import Counter, defaultdict
 from collections.abc import Iterator
 from pathlib import Path
-from typing import NamedTuple
 
 from application import Application, Handler
 from errors import BuildError, read_toml
-from pathspec import GitIgnoreSpec
-
-# Files that no handler needs, whatever a .gitignore says.
-TOOLING = GitIgnoreSpec.from_lines(
-    [".git", ".gitignore", ".jobq/", "__pycache__/", ".*_cache/", "node_modules/", "jobq*.toml", "jobq.db*"]
-)
-
-# Files that are likely to be secret, stale or changing. A .gitignore takes precedence, so `!name` includes one.
-EXCLUDED = GitIgnoreSpec.from_lines(
-    [
-        *(".*", "*.env", "*.env.*", "id_rsa*", "id_ecdsa*", "id_ed25519*"),
-        *("*.[Kk][Ee][Yy]", "*.[Pp][Ee][Mm]", "*.[Pp]12", "*.[Pp][Ff][Xx]"),
-        *("*.pyc", "*.wasm", "*~", "*.log", "nohup.out"),
-        *("*.db", "*.db-*", "*.sqlite", "*.sqlite-*", "*.sqlite3", "*.sqlite3-*"),
-    ]
-)
+from ignored import is_ignored
+from pathspec import PathSpec
 
 # In bytes. Every bundle has its own copy of the files, and a daemon keeps its bundles in memory.
 MAX_SIZE = 64 << 20
 
-# The most omitted paths that a note names.
+# A longer list of paths is summarised by directory.
 MAX_LISTED = 10
-
-Rules = list[tuple[Path, GitIgnoreSpec]]
-
-
-class Choice(NamedTuple):
-    files: list[Path]
-    # The files and directories that are left out only because of their names.
-    omitted: list[Path]
 
 
 def read(application: Application, handlers: list[Handler], private: list[Path]) -> dict[str, bytes]:
     """Returns the contents of the files, by their paths relative to the application."""
     root = application.root
-    files, omitted = choose(root, private)
-    note_omissions(application, omitted)
-    if sum(file.stat().st_size for file in files) > MAX_SIZE:
-        largest = max(files, key=lambda file: file.stat().st_size).relative_to(root)
+    tree = Tree(root, private)
+    matches = {pattern: matching(pattern, tree.files) for pattern in declared_patterns(application.manifest)}
+    sources = {name for name in tree.files if name.endswith(".py")}
+    data = set().union(*matches.values()) - sources
+    packed = sorted(sources | data)
+    undeclared = set(tree.files).difference(packed)
+    summarise(data, {"not in `tool.jobq.data` of pyproject.toml": undeclared, **tree.omitted})
+
+    for handler in handlers:
+        if handler.file not in sources:
+            raise BuildError(f"{handler.file} can't be bundled; the note above says why")
+    for pattern, names in matches.items():
+        if not names:
+            raise BuildError(
+                f"`{pattern}` in `tool.jobq.data` matches no file that can be bundled: correct it or remove it. "
+                "To give a handler a hidden, ignored or secret file, use `secrets` or `dirs` in jobq.toml"
+            )
+    check_size(root, packed)
+
+    # `jobq dev` watches these files, whatever their names.
+    (application.state_dir / "packed.json").write_text(json.dumps(packed))
+    return {name: (root / name).read_bytes() for name in packed}
+
+
+def declared_patterns(manifest: Path) -> list[str]:
+    match read_toml(manifest).get("tool", {}).get("jobq"):
+        case None:
+            return []
+        case {"data": list(patterns), **others} if not others and all(isinstance(each, str) and each for each in patterns):
+            return patterns
+    raise BuildError('`[tool.jobq]` in pyproject.toml takes only `data`, a list of patterns such as ["templates/*.html"]')
+
+
+def matching(pattern: str, names: list[str]) -> set[str]:
+    # Without the slash, `*.json` would match in every directory, as it does in a .gitignore.
+    anchored = "/" + pattern.removeprefix("./")
+    try:
+        return set(PathSpec.from_lines("gitignore", [anchored]).match_files(names))
+    except ValueError:
+        raise BuildError(f"`{pattern}` in `tool.jobq.data` isn't a valid pattern") from None
+
+
+def check_size(root: Path, names: list[str]) -> None:
+    sizes = {name: (root / name).stat().st_size for name in names}
+    if sum(sizes.values()) > MAX_SIZE:
         raise BuildError(
-            f"the application has more than {MAX_SIZE >> 20} MiB of files to bundle; the largest is {largest}. "
-            "List large data in .gitignore, and grant its directory with `dirs` in jobq.toml"
+            f"the application has more than {MAX_SIZE >> 20} MiB of files to bundle; the largest is {max(sizes, key=sizes.get)}. "
+            "Remove large data from `tool.jobq.data`, and grant its directory with `dirs` in jobq.toml"
         )
 
-    contents = {file.relative_to(root).as_posix(): file.read_bytes() for file in files}
-    for handler in handlers:
-        if handler.file not in contents:
-            raise BuildError(f"{handler.file} can't be bundled, because Git ignores it or handlers may write to it")
-    return contents
+
+def summarise(data: set[str], omitted: dict[str, set[str]]) -> None:
+    print(f"note: data files in the bundles: {listed(data) or 'none'}", file=sys.stderr)
+    print("note: left out of the bundles:", file=sys.stderr)
+    for reason, names in omitted.items():
+        if names:
+            print(f"  {reason}: {listed(names)}", file=sys.stderr)
 
 
-def note_omissions(application: Application, omitted: list[Path]) -> None:
-    """Names the paths that the last build didn't omit. A handler that lists their directory would silently skip them."""
-    record = application.state_dir / "omitted.json"
-    known = set(json.loads(record.read_text())) if record.exists() else set()
-    paths = [path.relative_to(application.root).as_posix() + "/" * path.is_dir() for path in omitted]
-    if new := [path for path in paths if path not in known]:
-        listed = ", ".join(new[:MAX_LISTED])
-        if len(new) > MAX_LISTED:
-            listed += f" and {len(new) - MAX_LISTED} more, which {record.relative_to(application.root)} lists"
-        remedy = "To bundle one of these paths, remove its rule from .gitignore, or add `!PATH`"
-        print(f"note: handlers won't see {listed}. {remedy}", file=sys.stderr)
-    partial = record.with_suffix(".partial")
-    partial.write_text(json.dumps(paths, indent=2))
-    partial.replace(record)
+def listed(names: set[str]) -> str:
+    if len(names) <= MAX_LISTED:
+        return ", ".join(sorted(names))
+    counts = Counter(name.partition("/")[0] for name in names)
+    entries = set()
+    for name in names:
+        top = name.partition("/")[0]
+        entries.add(name if counts[top] == 1 else f"{top}/ ({counts[top]} paths)")
+    return ", ".join(sorted(entries))
 
 
-def choose(root: Path, private: list[Path]) -> Choice:
-    """Chooses among the files below `root`, without those in `private`."""
-    hidden = identities(private) - identities([root, *root.resolve().parents])
-    files = []
-    omitted = []
-    outer_rules = [(root, EXCLUDED), *inherited_rules(root)]
-    top_rules = outer_rules + rules_of(root)
+class Tree:
+    """The paths below an application's directory, relative to it."""
 
-    def walk(directory: Path, rules: Rules, ancestors: set[Path]) -> None:
-        rules = rules + rules_of(directory)
-        ancestors = ancestors | {directory.resolve()}
+    def __init__(self, root: Path, private: list[Path]) -> None:
+        # The files that a bundle may contain.
+        self.files: list[str] = []
+        # The other files and directories, by the reason.
+        self.omitted: dict[str, set[str]] = defaultdict(set)
+        self._root = root
+        self._private = {identity(path) for path in private if path.exists()}
+        self._walk(root, "", {root})
+
+    def _walk(self, directory: Path, prefix: str, ancestors: set[Path]) -> None:
         for path in sorted(directory.iterdir()):
+            # This is a broken link.
+            if not path.exists():
+                continue
+            name = prefix + path.name + ("/" if path.is_dir() else "")
             target = path.resolve()
-            is_tooling = is_ignored(path, [(root, TOOLING)]) or os.path.exists(path / "pyvenv.cfg")
-            # The walk has already checked the parents, unless a link leads elsewhere.
-            unchecked = [target, *target.parents] if path.is_symlink() else [target]
-            is_private = not hidden.isdisjoint(identities(unchecked))
-            if is_tooling or is_private or target in ancestors:
-                continue
-            if is_ignored(path, rules):
-                omitted.append(path)
-                continue
-            # A link doesn't make an omitted file acceptable.
-            if path.is_symlink() and is_ignored(target if target.is_relative_to(root) else root / target.name, top_rules):
-                continue
-            if path.is_dir():
-                walk(path, rules, ancestors)
+            reason = self._reason_to_omit(path)
+            if reason is None and path.is_symlink():
+                reason = self._reason_to_omit_target(target)
+
+            if reason is not None:
+                self.omitted[reason].add(name)
             elif path.is_file():
-                files.append(path)
+                self.files.append(name)
+            elif path.is_dir() and target not in ancestors:
+                self._walk(target, name, ancestors | {target})
 
-    walk(root, outer_rules, set())
-    return Choice(files, omitted)
+    def _reason_to_omit(self, path: Path) -> str | None:
+        if path.name.startswith("."):
+            return "hidden"
+        # A bundle has its own bytecode there, and Python's could be that of an ignored file.
+        if path.name == "__pycache__":
+            return "bytecode"
+        if identity(path) in self._private:
+            return "jobq's settings, secrets and output"
+        if os.path.exists(path / "pyvenv.cfg"):
+            return "virtual environments"
+        if is_ignored(path, self._root):
+            return "ignored by Git"
+        return None
+
+    def _reason_to_omit_target(self, target: Path) -> str | None:
+        if not target.is_relative_to(self._root):
+            return "links out of the application"
+        path = self._root
+        for part in target.relative_to(self._root).parts:
+            path /= part
+            if reason := self._reason_to_omit(path):
+                return reason
+        return None
 
 
-def identities(paths: list[Path]) -> set[tuple[int, int]]:
-    """Returns the device and inode of each path that exists. Paths can't be compared if the file system ignores case."""
-    found = [path.stat() for path in paths if os.path.exists(path)]
-    return {(status.st_dev, status.st_ino) for status in found}
+def identity(path: Path) -> tuple[int, int]:
+    """Returns the device and inode. Paths can't be compared if the file system ignores case."""
+    status = path.stat()
+    return status.st_dev, status.st_ino
 
 
 def named_in_settings(settings_file: Path | None) -> list[Path]:
@@ -125,35 +162,10 @@ def named_in_settings(settings_file: Path | None) -> list[Path]:
 
 def secret_files(settings: object) -> Iterator[str]:
     match settings:
-        case {"file": str(path)}:
+        case {"file": str(path)} | {"cert": str(), "key": str(path)}:
             yield path
         case dict():
             yield from secret_files(list(settings.values()))
         case list():
             for each in settings:
                 yield from secret_files(each)
-
-
-def rules_of(directory: Path) -> Rules:
-    files = [file for file in (directory / ".git/info/exclude", directory / ".gitignore") if file.is_file()]
-    return [(directory, GitIgnoreSpec.from_lines(file.read_text(encoding="utf-8").splitlines())) for file in files]
-
-
-def inherited_rules(project: Path) -> Rules:
-    """The rules of the directories above the project in its Git repository, unless they ignore the whole project."""
-    rules: Rules = []
-    directory = project
-    while not (directory / ".git").exists():
-        if directory == directory.parent:
-            return []
-        directory = directory.parent
-        rules = rules_of(directory) + rules
-    return [] if is_ignored(project / "pyproject.toml", rules) else rules
-
-
-def is_ignored(path: Path, rules: Rules) -> bool:
-    for directory, spec in reversed(rules):
-        verdict = spec.check_file(path.relative_to(directory).as_posix() + "/" * path.is_dir()).include
-        if verdict is not None:
-            return verdict
-    return False

@@ -10,7 +10,7 @@ use std::{fs, io};
 
 use walkdir::{DirEntry, WalkDir};
 
-use super::is_generated;
+use super::{STATE_DIR, is_generated};
 
 /// Directories at the top of a project that hold build output or installed packages.
 const IGNORED_DIRS: [&str; 3] = ["build", "venv", "zig-out"];
@@ -24,6 +24,10 @@ const DATABASE_EXTENSIONS: [&str; 3] = [".db", ".sqlite", ".sqlite3"];
 /// Lock files, which are ignored because a build may rewrite them. A new dependency is still noticed, because it also
 /// changes the project's manifest.
 const IGNORED_FILES: [&str; 2] = ["Cargo.lock", "package-lock.json"];
+
+/// The list of the files in a Python application's bundles, relative to [`STATE_DIR`].
+/// `guest-sdk/python/bundler/project_files.py` writes it.
+const PACKED_FILES: &str = "python/packed.json";
 
 /// A snapshot of the files that a build may depend on.
 #[derive(Debug, PartialEq, Eq)]
@@ -52,7 +56,7 @@ impl Sources {
             entry.depth() == 0 || !(is_ignored(entry) || outputs.iter().any(|output| output == entry.path()))
         };
         let files = WalkDir::new(dir).follow_links(true).into_iter().filter_entry(is_source).flatten();
-        let paths = files.map(DirEntry::into_path);
+        let paths = files.map(DirEntry::into_path).chain(packed_files(dir));
 
         // This command's stdout or stderr may be redirected to a file in the project. Such a file is skipped, because
         // every message would otherwise count as an edit.
@@ -76,6 +80,13 @@ impl Sources {
         let paths = self.0.keys().chain(earlier.0.keys());
         paths.filter(|path| self.0.get(*path) != earlier.0.get(*path)).map(PathBuf::as_path)
     }
+}
+
+/// Returns the files that the last build bundled. They are sources whatever their names, such as `rates.db`.
+fn packed_files(dir: &Path) -> Vec<PathBuf> {
+    let Ok(list) = fs::read(dir.join(STATE_DIR).join(PACKED_FILES)) else { return Vec::new() };
+    let names: Vec<String> = serde_json::from_slice(&list).unwrap_or_default();
+    names.iter().map(|name| dir.join(name)).collect()
 }
 
 fn is_ignored(entry: &DirEntry) -> bool {
