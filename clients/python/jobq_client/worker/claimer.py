@@ -17,6 +17,7 @@ from ..http.backoff import delays
 from ..http.transport import MAX_WAIT, Endpoint, Transport, json_as, new_session
 from .attempt import Claimed
 from .reporter import is_transient
+from .sockets import new_socket
 
 log = logging.getLogger("jobq")
 
@@ -101,6 +102,6 @@ class Claimer:
         return []
 
     def _new_socket(self, address: aiohttp.AddrInfoType) -> socket.socket:
-        sock = socket.socket(*address[:3])
+        sock = new_socket(address)
         self._sockets.add(sock)
         return sock
