@@ -32,7 +32,7 @@ import { readUsage } from './usage.js'
  * @typedef {object} ClientOptions
  * @property {string | URL} [url] the daemon's URL; default: `JOBQ_URL`, or else http://127.0.0.1:7440
  * @property {string} [token] default: `JOBQ_TOKEN`
- * @property {Duration} [timeout] the timeout for each call, including retries; default: 10 s
+ * @property {Duration} [timeout] the timeout for each call, including retries; default: 30 s
  * @property {string} [table] for `connection`: `queue.table` in jobq.toml; default: `jobs`
  * @property {string} [schema] for a `connection` to PostgreSQL: `queue.schema` in jobq.toml; default: `jobq`
  */
@@ -70,7 +70,7 @@ export class Client {
     for (const each of [options, moreOptions]) {
       checkOptions('a client', each, ['url', 'token', 'timeout', 'table', 'schema'])
     }
-    const { url, token, timeout = '10s', table = 'jobs', schema = 'jobq' } = { ...options, ...moreOptions }
+    const { url, token, timeout = '30s', table = 'jobs', schema = 'jobq' } = { ...options, ...moreOptions }
     this.#queue = { table, schema }
     for (const [option, name] of Object.entries(this.#queue)) {
       if (typeof name === 'string' && /^\w{1,48}$/.test(name)) continue

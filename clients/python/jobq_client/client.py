@@ -35,7 +35,7 @@ class BaseClient:
         url: str | None = None,
         *,
         token: str | None = None,
-        timeout: Duration = 10,
+        timeout: Duration = 30,
         table: str = "jobs",
         schema: str = "jobq",
     ) -> None:
