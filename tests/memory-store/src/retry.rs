@@ -1,7 +1,7 @@
 //! Retries jobs on an operator's request.
 
 use jobq_queue::model::manual_change::retry_detail;
-use jobq_queue::{BulkResult, DropSteps, Event, Id, JobRef, Retried, RetryPolicies, Status, Timestamp};
+use jobq_queue::{BulkResult, CancelledBy, DropSteps, Event, Id, JobRef, Retried, RetryPolicies, Status, Timestamp};
 
 use crate::table::Table;
 
@@ -27,6 +27,10 @@ impl Table {
                 result.gone += 1;
                 continue;
             }
+            if self.is_replaced(*job) {
+                result.key_taken += 1;
+                continue;
+            }
             match self.retry_one(*job, policies, steps, now) {
                 Retried::From(_) => result.moved += 1,
                 Retried::KeyTaken(_) => result.key_taken += 1,
@@ -35,6 +39,16 @@ impl Table {
             }
         }
         result
+    }
+
+    /// Returns whether `job` has finished, and a newer job with its key has taken its place.
+    fn is_replaced(&self, job: JobRef) -> bool {
+        let Some(row) = self.rows.get(&job) else { return false };
+        let mut children = self.dependencies.children_of(job).filter_map(|child| self.rows.get(&child));
+        let has_successor =
+            children.any(|child| child.job.job_type == row.job.job_type && child.job.key == row.job.key);
+        let is_superseded = row.job.cancelled_by == Some(CancelledBy::Replacement);
+        row.job.status.is_terminal() && row.job.key.is_some() && (is_superseded || has_successor)
     }
 
     fn retry_one(&mut self, job: JobRef, policies: &RetryPolicies, steps: &DropSteps, now: Timestamp) -> Retried {

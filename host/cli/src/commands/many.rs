@@ -118,7 +118,10 @@ impl Selector {
         drop(line);
 
         if sum.key_taken > 0 {
-            print_stderr(format!("skipped {}: another job holds the key", jobs(sum.key_taken)));
+            print_stderr(format!(
+                "skipped {}: another job holds the key, or has replaced the job",
+                jobs(sum.key_taken)
+            ));
         }
         if sum.no_step > 0 {
             print_stderr(format!("skipped {}: no such step, or a retry might not reach it", jobs(sum.no_step)));

@@ -418,7 +418,7 @@ pub enum ChangedJobs {
 pub struct RetriedJobs {
     /// The number of jobs retried.
     retried: usize,
-    /// The number of jobs skipped because another job holds their unique key.
+    /// The number of jobs skipped because another job holds their unique key, or has replaced them.
     key_taken: usize,
     /// The number of jobs skipped because they don't have the given step, or might not reach it.
     no_step: usize,

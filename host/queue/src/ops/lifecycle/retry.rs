@@ -1,7 +1,7 @@
 //! Manual retry: failed, dead, cancelled → pending.
 
 use super::target::Target;
-use super::{awaited, changes, dependencies, holders, steps, wait_state};
+use super::{awaited, changes, dependencies, holders, steps, successors, wait_state};
 use crate::model::manual_change::retry_detail;
 use crate::ops::set_aside;
 use crate::policy::rerun;
@@ -36,7 +36,13 @@ pub(crate) async fn many(
 ) -> Result<BulkResult> {
     let mut result = BulkResult::default();
     for &job in jobs {
-        match retry(tx, Target::selected(tx, job, from).await?, policies, steps).await? {
+        let target = Target::selected(tx, job, from).await?;
+        // A replaced job would take the key from its successor, and run with an outdated payload.
+        if target.is_some() && successors::is_replaced(tx, job).await? {
+            result.key_taken += 1;
+            continue;
+        }
+        match retry(tx, target, policies, steps).await? {
             Retried::From(_) => result.moved += 1,
             Retried::KeyTaken(_) => result.key_taken += 1,
             Retried::NoStep(_) | Retried::HiddenBy(_) => result.no_step += 1,

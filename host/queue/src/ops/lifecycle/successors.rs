@@ -50,11 +50,26 @@ const NEXT_HOLDER: Sql = sql!(
       AND unique_key IS NOT NULL AND status IN ('pending', 'running', 'failed')"#
 );
 
+/// Returns a row if the job `$1` has finished, and was cancelled in favour of a new job or has a successor.
+const IS_REPLACED: Sql = sql!(
+    r#"
+    SELECT 1 FROM "jobs" AS job WHERE seq = $1 AND completed_at IS NOT NULL AND unique_key IS NOT NULL
+      AND (cancelled_by = 'replacement' OR EXISTS (
+          SELECT 1 FROM "jobs__after" AS after CROSS JOIN "jobs" AS successor
+          WHERE after.parent = job.seq AND successor.seq = after.seq
+            AND successor.type = job.type AND coalesce(successor.unique_key, successor.next_key) = job.unique_key))"#
+);
+
 const END_HOLD: Sql = sql!(r#"UPDATE "jobs" SET unique_until = NULL WHERE seq = $1 AND status = 'completed'"#);
 
 /// Returns the job that waits to take over `key`.
 pub(super) async fn of_key(tx: &dyn Tx, job_type: &str, key: &str) -> Result<Option<Id>> {
     tx.first(OF_KEY, &[&job_type, &key], |row| row.get("id")).await
+}
+
+/// Returns whether `job` has finished, and a newer job with its key has taken its place.
+pub(super) async fn is_replaced(tx: &dyn Tx, job: JobRef) -> Result<bool> {
+    tx.exists(IS_REPLACED, &[&job]).await
 }
 
 /// Makes each job, which was inserted without a key, the successor for the key next to it. The caller must have locked

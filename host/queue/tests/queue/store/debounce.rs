@@ -3,7 +3,8 @@
 use std::time::Duration;
 
 use jobq_queue::{
-    CancelledBy, Dependency, DropSteps, Due, Enqueued, Id, NewJob, Next, OnDuplicate, Payload, Status, Timestamp,
+    CancelledBy, Dependency, DropSteps, Due, Enqueued, Filter, Id, NewJob, Next, OnDuplicate, Payload, Status,
+    Timestamp,
 };
 
 use super::{DAY, HOUR, Queue, failure, job, job_type, keyed, policies, receipt, steps};
@@ -186,4 +187,26 @@ async fn a_key_is_free_once_its_time_is_over_or_its_job_is_dead() {
     }
     queue.store.retry(&last.unwrap(), policies(), DropSteps::None).await.unwrap();
     assert!(matches!(enqueue(&queue, keyed("k")).await, Enqueued::Duplicate(_)));
+}
+
+#[test]
+async fn a_bulk_retry_revives_the_successor_instead_of_the_job_that_it_replaced() {
+    for has_failed in [true, false] {
+        let queue = Queue::fresh();
+        let holder = queue.add(keyed("k")).await;
+        let claimed = queue.claim(1).await.remove(0);
+        if has_failed {
+            queue.store.fail(receipt(&claimed), failure(Next::Retry(DAY))).await.unwrap();
+        }
+        let successor = queue.add(replacing("2", HOUR)).await;
+        for id in [&successor, &holder] {
+            queue.store.cancel(id).await.unwrap();
+        }
+
+        let mut jobs = queue.store.select(Filter { limit: 9, ..Filter::default() }).await.unwrap().jobs;
+        jobs.sort();
+        let result = queue.store.retry_many(jobs, vec![Status::Cancelled], policies(), DropSteps::None).await.unwrap();
+        assert_eq!((result.moved, result.key_taken), (1, 1));
+        assert_eq!(queue.claim(9).await.remove(0).id, successor);
+    }
 }
