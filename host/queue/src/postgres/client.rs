@@ -13,7 +13,8 @@ use super::url::PostgresUrl;
 /// Fails if the server can't be reached, isn't trusted, or refuses the role.
 pub async fn connect(url: &PostgresUrl) -> Result<Client, OpenError> {
     let server = url.server();
-    let (client, connection) = server.config.connect(server.tls.connector()?).await.map_err(Error::from)?;
+    let (client, connection) =
+        server.config_with_password().connect(server.tls.connector()?).await.map_err(Error::from)?;
     tokio::spawn(connection);
     Ok(client)
 }

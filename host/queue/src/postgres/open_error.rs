@@ -125,7 +125,7 @@ impl From<Error> for OpenError {
         match error {
             error if error.is_forbidden() => Self::NotAllowed(text),
             error if error.is_untrusted() => Self::Untrusted(text),
-            error if error.is_connection_lost() => Self::Unreachable(text),
+            error if error.is_connection_lost() && !error.is_wrong_password() => Self::Unreachable(text),
             error => Self::Postgres(error.hint().map_or(text.clone(), |hint| format!("{text}\nhint: {hint}"))),
         }
     }

@@ -27,7 +27,7 @@ use crate::ops::retention::delete;
 use crate::sql::{Tx, column};
 use crate::{
     Activities, AttemptWrite, ChangeCursor, Claim, Claims, Deleted, Enqueued, JobRef, LongPoll, ManualClock, NewJob,
-    OpenMode, Overview, Pruned, Receipt, Retention, Status, Storage, Store, StoreError, Timestamp,
+    OpenMode, Overview, Pruned, Receipt, RetentionByType, Status, Storage, Store, StoreError, Timestamp,
 };
 
 /// An enqueue of more jobs than this gets a connection of its own. It then doesn't delay claims and completions, and the
@@ -61,12 +61,13 @@ impl PostgresStore {
         let (readers, calls) = Readers::new();
         let (watch, changes) = ChangeWatcher::new();
         let key = SessionKey::random();
-        let session_key = if options.url.is_pooled() { None } else { Some(key) };
         let workers = Workers::within(options.worker_files.clone().unwrap_or_default(), options.worker_prefix());
         let url = options.url.clone();
         let manual_clock = options.clock.clone();
-        let (thread, now) = Thread::start(options, mode, key, inbox, calls, changes).map_err(|error| error.at(&url))?;
-        let server_clock = ServerClock::new(now, Instant::now());
+        let (thread, opened) =
+            Thread::start(options, mode, key, inbox, calls, changes).map_err(|error| error.at(&url))?;
+        let session_key = if opened.is_pooled { None } else { Some(key) };
+        let server_clock = ServerClock::new(opened.now, Instant::now());
         Ok(Self {
             writer,
             readers,
@@ -162,9 +163,10 @@ impl Engine for PostgresStore {
         self.writer.write(BatchOrder::First, (jobs, from), delete).await
     }
 
-    async fn delete_old_jobs(&self, retention: Retention, limit: usize) -> Result<Pruned, StoreError> {
-        let from = self.prune.lock().resume(retention);
-        let (pruned, cursor) = self.readers.write(async move |db| prune::prune(db, limit, from).await).await?;
+    async fn delete_old_jobs(&self, retention: RetentionByType, limit: usize) -> Result<Pruned, StoreError> {
+        let from = self.prune.lock().resume(&retention);
+        let (pruned, cursor) =
+            self.readers.write(async move |db| prune::prune(db, &retention, limit, from).await).await?;
         *self.prune.lock() = cursor;
         if !pruned.more {
             self.readers.write(upkeep::run).await?;

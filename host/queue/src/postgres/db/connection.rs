@@ -17,7 +17,7 @@ use tokio_postgres::{AsyncMessage, Client, CopyInSink, Row, SimpleQueryMessage, 
 
 use super::copy_text::ColumnKind;
 use super::error::{Error, Result};
-use super::handshake::{self, Transport};
+use super::handshake::{self, Connected, Transport};
 use super::session_key::SessionKey;
 use super::watchdog::Watchdog;
 use crate::postgres::options::PostgresOptions;
@@ -110,10 +110,9 @@ impl Connection {
     /// Connects to the server. With a `listener`, the connection also receives other daemons' notifications, unless it
     /// goes through a connection pooler. Must be called in a `LocalSet`.
     pub(crate) async fn open(options: &PostgresOptions, listener: Option<Rc<Listener>>) -> Result<Self> {
-        let server = options.url.server();
-        let (client, transport) = handshake::connect(options).await?;
+        let Connected { client, transport, is_pooled } = handshake::connect(options).await?;
         let session_key = match &listener {
-            Some(listener) if !server.is_pooled => Some(listener.session_key),
+            Some(listener) if !is_pooled => Some(listener.session_key),
             _ => None,
         };
         let close = Rc::<Notify>::default();
@@ -124,9 +123,9 @@ impl Connection {
         if options.durability == Durability::Normal {
             settings.push("synchronous_commit = off");
         }
-        let set = if server.is_pooled { "SET LOCAL" } else { "SET" };
+        let set = if is_pooled { "SET LOCAL" } else { "SET" };
         let mut setup: String = settings.iter().map(|setting| format!("; {set} {setting}")).collect();
-        setup.push_str(&format!("; {}", watchdog.identify_session()));
+        setup.push_str(&format!("; {}", watchdog.identify_session(is_pooled)));
 
         let mut connection = Self {
             client,
@@ -138,7 +137,7 @@ impl Connection {
             close,
             watchdog,
         };
-        if server.is_pooled {
+        if is_pooled {
             connection.prelude = Some(setup);
         } else {
             connection.batch(&setup).await?;
@@ -155,6 +154,11 @@ impl Connection {
 
     pub(crate) const fn manual_clock(&self) -> Option<&ManualClock> {
         self.clock.as_ref()
+    }
+
+    /// Returns whether the connection goes through a pooler, and so may keep nothing in its session.
+    pub(crate) const fn is_pooled(&self) -> bool {
+        self.prelude.is_some()
     }
 
     pub(crate) fn is_closed(&self) -> bool {
@@ -268,7 +272,7 @@ impl Connection {
             Some(self.response(self.client.prepare(&self.names.put_into(&text))).await?)
         };
         let statement = Rc::new(Prepared { statement, params, uses_now });
-        if self.prelude.is_none() {
+        if !self.is_pooled() {
             self.statements.borrow_mut().insert(key, statement.clone());
         }
         Ok(statement)

@@ -80,7 +80,8 @@ impl Error {
         *error.code() == SqlState::UNIQUE_VIOLATION && error.constraint().is_some_and(|name| name.ends_with("_pkey"))
     }
 
-    /// Returns whether the connection is unusable, because it is lost or the server is read-only.
+    /// Returns whether the connection is unusable, because it is lost, the server is read-only, or the password is being
+    /// changed.
     pub(crate) fn is_connection_lost(&self) -> bool {
         let Self::Database(error) = self else { return matches!(self, Self::Timeout(_)) };
         match error.code() {
@@ -88,6 +89,7 @@ impl Error {
                 let shutdown = [SqlState::ADMIN_SHUTDOWN, SqlState::CRASH_SHUTDOWN, SqlState::CANNOT_CONNECT_NOW];
                 code.code().starts_with("08")
                     || self.is_read_only()
+                    || self.is_wrong_password()
                     || *code == SqlState::TOO_MANY_CONNECTIONS
                     || shutdown.contains(code)
             }
@@ -98,6 +100,11 @@ impl Error {
     /// Returns whether the server is read-only, as a former primary is after a failover.
     pub(crate) fn is_read_only(&self) -> bool {
         matches!(self, Self::Database(error) if error.code() == Some(&SqlState::READ_ONLY_SQL_TRANSACTION))
+    }
+
+    /// Returns whether the server has refused the password.
+    pub(crate) fn is_wrong_password(&self) -> bool {
+        matches!(self, Self::Database(error) if error.code() == Some(&SqlState::INVALID_PASSWORD))
     }
 
     /// Returns whether the role lacks a privilege.

@@ -6,6 +6,7 @@ pub(crate) mod copy_text;
 pub(crate) mod error;
 mod handshake;
 pub(crate) mod link;
+mod pooler;
 pub(crate) mod privileges;
 pub(crate) mod sequences;
 pub(crate) mod session;

@@ -40,8 +40,9 @@ pub fn missing_privileges(options: &PostgresOptions) -> Result<Vec<String>, Open
     let ask = async {
         let db = Connection::open(options, None).await?;
         db.begin("BEGIN READ ONLY").await?;
-        let missing = db.query(MISSING, &[]).await?;
-        Ok(missing.iter().map(|row| row.get(0)).collect())
+        let missing = db.query(MISSING, &[]).await?.iter().map(|row| row.get(0)).collect();
+        db.roll_back().await;
+        Ok(missing)
     };
     LocalSet::new().block_on(&runtime, ask).map_err(|error: OpenError| error.at(&options.url))
 }

@@ -15,7 +15,7 @@ use tokio::time::{Instant, sleep_until, timeout};
 use tokio_postgres::{Client, SimpleQueryMessage};
 
 use super::error::Result;
-use super::handshake;
+use super::handshake::{self, Connected};
 use crate::postgres::options::PostgresOptions;
 
 /// The first key of the advisory lock that identifies a connection's session. The second key is random.
@@ -56,9 +56,8 @@ impl Watchdog {
 
     /// Returns the statement that lets the watchdog find the session that runs it. It returns no rows. Behind a pooler,
     /// each transaction must run it.
-    pub(super) fn identify_session(&self) -> String {
-        let lock =
-            if self.options.url.is_pooled() { "pg_advisory_xact_lock_shared" } else { "pg_advisory_lock_shared" };
+    pub(super) fn identify_session(&self, is_pooled: bool) -> String {
+        let lock = if is_pooled { "pg_advisory_xact_lock_shared" } else { "pg_advisory_lock_shared" };
         format!("SELECT 1 WHERE {lock}({LOCK_CLASS}, {}) IS NULL", self.key)
     }
 
@@ -102,7 +101,7 @@ impl Watchdog {
 
     /// Runs [`Self::end_if_silent`] on a new connection. Returns `false` if that connection doesn't respond either.
     async fn probe(&self, quiet_since: Instant) -> Result<bool> {
-        let (client, transport) = handshake::connect(&self.options).await?;
+        let Connected { client, transport, .. } = handshake::connect(&self.options).await?;
         let probe = timeout(self.options.silence_timeout * 4, self.end_if_silent(&client, quiet_since));
         match select(pin!(probe), transport).await {
             Either::Left((Ok(is_silent), _)) => is_silent,

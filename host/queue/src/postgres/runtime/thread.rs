@@ -37,8 +37,15 @@ const MAX_TABLE_NAME_LEN: usize = 40;
 /// A handle to the store's thread. It holds `None` once `join` has been called.
 pub(crate) struct Thread(Mutex<Option<JoinHandle<()>>>);
 
+/// What the store's first connection has found out.
+pub(crate) struct Opened {
+    /// The time by the server's clock.
+    pub(crate) now: Timestamp,
+    pub(crate) is_pooled: bool,
+}
+
 impl Thread {
-    /// Opens the queue and starts the tasks. Blocks until the queue is open, and also returns the server's time.
+    /// Opens the queue and starts the tasks. Blocks until the queue is open.
     pub(crate) fn start(
         options: PostgresOptions,
         mode: OpenMode,
@@ -46,7 +53,7 @@ impl Thread {
         inbox: Inbox,
         calls: tokio::sync::mpsc::UnboundedReceiver<super::readers::Call>,
         changes: Changes,
-    ) -> Result<(Self, Timestamp), OpenError> {
+    ) -> Result<(Self, Opened), OpenError> {
         if options.table.as_str().len() > MAX_TABLE_NAME_LEN {
             return Err(OpenError::LongName { table: options.table, max: MAX_TABLE_NAME_LEN });
         }
@@ -71,7 +78,7 @@ impl Thread {
                 }
                 let changes = Rc::new(changes);
                 let watch = changes.clone().watch(options.clone(), outage.clone(), session_key, is_standby).await?;
-                let now = read_clock(&connection).await?;
+                let opened = Opened { now: read_clock(&connection).await?, is_pooled: connection.is_pooled() };
                 let link = Link::new(options.clone(), outage.clone(), Some(connection));
                 let shared = Rc::<Shared>::default();
                 let is_read_only = mode == OpenMode::ReadOnly;
@@ -81,10 +88,10 @@ impl Thread {
                     WriterTask { inbox, link, changes: changes.clone(), shared, side_lane, is_read_only },
                     watch,
                     changes,
-                    now,
+                    opened,
                 ))
             };
-            let (writer, watch, changes, now) = match tasks.await {
+            let (writer, watch, changes, opened) = match tasks.await {
                 Ok(tasks) => tasks,
                 Err(error) => {
                     _ = report.send(Err(error));
@@ -92,7 +99,7 @@ impl Thread {
                 }
             };
             // Sending can't fail, because `start` is waiting for the report.
-            _ = report.send(Ok(now));
+            _ = report.send(Ok(opened));
             let calls: Calls = Rc::new(tokio::sync::Mutex::new(calls));
             let reader =
                 |_| Reader::new(Link::new(options.clone(), outage.clone(), None), changes.clone()).run(calls.clone());
@@ -109,7 +116,7 @@ impl Thread {
             .name("jobq-postgres".to_owned())
             .spawn(move || LocalSet::new().block_on(&runtime, run()))?;
         match opened.recv() {
-            Ok(opened) => opened.map(|now| (Self(Mutex::new(Some(thread))), now)),
+            Ok(opened) => opened.map(|opened| (Self(Mutex::new(Some(thread))), opened)),
             Err(_) => Err(OpenError::Io(std::io::Error::other("its thread panicked"))),
         }
     }

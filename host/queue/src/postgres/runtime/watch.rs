@@ -150,8 +150,6 @@ impl Changes {
                 changes.changed();
             }
         };
-        // Behind a pooler or on a standby, no notifications arrive.
-        let is_deaf = options.url.is_pooled() || is_standby;
         // Other processes can tell that this daemon is alive only while the listening connection is open, so it must be
         // reopened promptly. `ended` therefore requests a poll, and the poll reconnects.
         let listener =
@@ -197,15 +195,16 @@ impl Changes {
                         if !previous.ptr_eq(&listening) {
                             self.changed();
                         }
-                        self::last(&connection).await
+                        let found = self::last(&connection).await;
+                        // Behind a pooler or on a standby, no notifications arrive. There is then no way to tell
+                        // whether another daemon has written, so every poll counts as a change.
+                        if found.is_ok() && (connection.is_pooled() || is_standby) {
+                            self.changed();
+                        }
+                        found
                     }
                     Err(error) => Err(error),
                 };
-                // Without notifications, there is no way to tell whether another daemon has written, so every poll
-                // counts as a change.
-                if is_deaf && found.is_ok() {
-                    self.changed();
-                }
                 let mut has_advanced = false;
                 if let Ok(found) = found {
                     has_advanced = found != last;

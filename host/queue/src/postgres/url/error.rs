@@ -1,6 +1,6 @@
 //! Why a connection URL was refused.
 
-/// Why a URL can't be used. Never repeats any of its text, because any part of a malformed URL could be the password.
+/// Why a URL can't be used. Never repeats text that could be part of the password.
 #[derive(Clone, Debug, thiserror::Error, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum PostgresUrlError {
@@ -10,6 +10,12 @@ pub enum PostgresUrlError {
     /// It is malformed or ambiguous.
     #[error("{0}; in a user name or password, write @ : / ? & = as %40 %3A %2F %3F %26 %3D")]
     Syntax(String),
+    /// libpq has no such option. It isn't ignored, because it may be a misspelling of one that protects the connection.
+    #[error(
+        "`{0}` is not an option of PostgreSQL's own client, libpq; if it is meant for another library, remove it from \
+         jobq's URL"
+    )]
+    UnknownOption(String),
     /// There is no such TLS mode.
     #[error("sslmode or PGSSLMODE must be disable, prefer, require, verify-ca or verify-full")]
     SslMode,

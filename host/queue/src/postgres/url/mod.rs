@@ -31,22 +31,41 @@ const DEFAULTS: [(&str, &str); 5] = [
     ("tcp_user_timeout", "10"),
 ];
 
-/// `postgres://user:password@host:port/database?option=value`, with the options of libpq, and `pgbouncer=true` for a
-/// pooler in transaction mode. `Debug` and `Display` omit the password and the options.
+/// `postgres://user:password@host:port/database?option=value`, with the options of libpq. `pgbouncer=true` says that
+/// it leads to a connection pooler, which is otherwise detected. `Debug` and `Display` omit the password and the options.
 #[derive(Clone, PartialEq, Eq)]
 pub struct PostgresUrl {
     shown: String,
     server: Arc<Server>,
 }
 
-/// The connection settings that result from a URL, the environment and the password file.
+/// The connection settings that result from a URL and the environment.
 #[derive(PartialEq, Eq)]
 pub(super) struct Server {
     pub(super) config: Config,
     pub(super) tls: Tls,
-    /// Whether each transaction may use a different session, as with PgBouncer in transaction mode.
-    pub(super) is_pooled: bool,
+    /// Whether the URL has `pgbouncer=true`.
+    pub(super) is_declared_pooled: bool,
+    settings: Settings,
     password_file: Option<PathBuf>,
+}
+
+impl Server {
+    /// Returns the settings for a new connection. The password file is read each time, so that it can be rotated.
+    pub(super) fn config_with_password(&self) -> Config {
+        let mut config = self.config.clone();
+        if let Ok(Some(password)) = self.password_in_file() {
+            config.password(password);
+        }
+        config
+    }
+
+    fn password_in_file(&self) -> Result<Option<String>, PostgresUrlError> {
+        match &self.password_file {
+            Some(file) if self.config.get_password().is_none() => self.settings.password_in(file),
+            _ => Ok(None),
+        }
+    }
 }
 
 impl PostgresUrl {
@@ -62,8 +81,8 @@ impl PostgresUrl {
 
     fn with_environment(url: &str, variable: impl Fn(&str) -> Option<String>) -> Result<Self, PostgresUrlError> {
         let variable = |name: &str| variable(name).filter(|value| !value.is_empty());
-        let Parts { shown, options } = Parts::of(url)?;
-        let mut settings = Settings::gather(options, variable)?;
+        let Parts { shown, options, may_have_stray_password } = Parts::of(url)?;
+        let mut settings = Settings::gather(options, may_have_stray_password, variable)?;
         settings.add_defaults();
         let home = variable("HOME").map(PathBuf::from);
         let tls = settings.tls(home.as_deref())?;
@@ -72,12 +91,13 @@ impl PostgresUrl {
         let password_file = settings.path("passfile").or_else(|| Some(home?.join(".pgpass")));
         if config.get_password().is_none()
             && let Some(file) = &password_file
-            && let Some(password) = settings.password_in(file)?
         {
-            config.password(password);
+            passfile::warn_if_ignored(file);
         }
-        let is_pooled = settings.get("pgbouncer") == Some("true");
-        Ok(Self { shown, server: Arc::new(Server { config, tls, is_pooled, password_file }) })
+        let is_declared_pooled = settings.get("pgbouncer") == Some("true");
+        let server = Server { config, tls, is_declared_pooled, settings, password_file };
+        server.password_in_file()?;
+        Ok(Self { shown, server: Arc::new(server) })
     }
 
     /// Returns the file from `sslrootcert` or `PGSSLROOTCERT`, or `None` if the system's certificate authorities are
@@ -93,23 +113,19 @@ impl PostgresUrl {
         self.server.password_file.as_deref().into_iter().chain(key)
     }
 
-    /// Returns whether the URL points to a connection pooler, such as PgBouncer, that may give each transaction a
-    /// different session.
-    pub(super) fn is_pooled(&self) -> bool {
-        self.server.is_pooled
-    }
-
     pub(super) fn server(&self) -> &Server {
         &self.server
     }
 }
 
 /// The value of each connection option that is set, keyed by its name in [`OPTIONS`].
+#[derive(PartialEq, Eq)]
 struct Settings(BTreeMap<&'static str, String>);
 
 impl Settings {
     fn gather(
         mut in_url: BTreeMap<String, String>,
+        may_have_stray_password: bool,
         variable: impl Fn(&str) -> Option<String>,
     ) -> Result<Self, PostgresUrlError> {
         let mut settings = BTreeMap::new();
@@ -121,9 +137,11 @@ impl Settings {
             }
             settings.insert(option, value);
         }
-        if !in_url.is_empty() {
-            // The error omits the option's name, which could be the rest of a password that contains `&`.
-            return Err(PostgresUrlError::Syntax("the URL has an unknown or malformed option".to_owned()));
+        if let Some(option) = in_url.into_keys().next() {
+            if may_have_stray_password {
+                return Err(PostgresUrlError::Syntax("the URL has an unknown or malformed option".to_owned()));
+            }
+            return Err(PostgresUrlError::UnknownOption(option));
         }
         Ok(Self(settings))
     }
@@ -344,9 +362,32 @@ mod tests {
         std::fs::write(&file, "a:*:*:*:one\nb:*:*:*:one\nc:*:*:*:two\n").unwrap();
         let variable = format!("PGPASSFILE={}", file.path().display());
         let server = |hosts: &str| parse(&format!("postgres://{hosts}/app"), &variable).map(|url| url.server);
-        assert_eq!(server("a,b").unwrap().config.get_password(), Some(&b"one"[..]));
+        assert_eq!(server("a,b").unwrap().config_with_password().get_password(), Some(&b"one"[..]));
         for hosts in ["a,c", "a,unlisted", "unlisted,a"] {
             assert_eq!(server(hosts).err(), Some(PostgresUrlError::PasswordPerHost), "{hosts}");
+        }
+    }
+
+    #[test]
+    fn the_urls_of_hosted_providers_are_accepted_or_explained() {
+        for accepted in [
+            "postgresql://ana:pw@ep-1-pooler.neon.example/app?sslmode=require&channel_binding=require",
+            "postgresql://ana:pw@ep-1.neon.example/app?sslmode=require&options=endpoint%3Dep-1",
+            "postgresql://postgres.ref:pw@pooler.supabase.example:6543/postgres?pgbouncer=true",
+            "postgresql://ana%40server:pw@server.azure.example/app?sslmode=require",
+            "postgresql://ana:pw@/app?host=/cloudsql/project:region:instance",
+            "postgresql://ana:pw@db.example/app?sslmode=verify-full&sslrootcert=system&sslnegotiation=direct",
+        ] {
+            parse(accepted, "").unwrap();
+        }
+        for (query, option) in [
+            ("sslmode=require&supa=base-pooler.x", "supa"),
+            ("pgbouncer=true&connection_limit=1", "connection_limit"),
+            ("schema=public", "schema"),
+            ("sslmod=verify-full", "sslmod"),
+        ] {
+            let error = parse(&format!("postgres://ana:pw@db/app?{query}"), "").unwrap_err();
+            assert_eq!(error, PostgresUrlError::UnknownOption(option.to_owned()));
         }
     }
 

@@ -9,16 +9,23 @@ pub(super) type Login<'a> = [&'a str; 4];
 
 /// Returns the password for the first of `logins` that has one. Like libpq, ignores a file that others can access.
 pub(super) fn find(file: &Path, logins: &[Login<'_>]) -> Option<String> {
-    let metadata = fs::metadata(file).ok().filter(fs::Metadata::is_file)?;
-    if metadata.permissions().mode() & 0o077 != 0 {
+    fs::metadata(file).ok().filter(|metadata| metadata.is_file() && is_private(metadata))?;
+    let text = String::from_utf8_lossy(&fs::read(file).ok()?).into_owned();
+    logins.iter().find_map(|login| text.lines().find_map(|line| password(line, login)))
+}
+
+/// Logs a warning if [`find`] ignores the file because others can access it.
+pub(super) fn warn_if_ignored(file: &Path) {
+    if fs::metadata(file).is_ok_and(|metadata| metadata.is_file() && !is_private(&metadata)) {
         tracing::warn!(
             "the password file `{}` is ignored, because others can access it: run `chmod 600` on it",
             file.display()
         );
-        return None;
     }
-    let text = String::from_utf8_lossy(&fs::read(file).ok()?).into_owned();
-    logins.iter().find_map(|login| text.lines().find_map(|line| password(line, login)))
+}
+
+fn is_private(file: &fs::Metadata) -> bool {
+    file.permissions().mode() & 0o077 == 0
 }
 
 fn password(mut line: &str, login: &Login<'_>) -> Option<String> {

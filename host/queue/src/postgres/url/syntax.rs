@@ -14,6 +14,9 @@ pub(super) struct Parts {
     /// The percent-decoded options, keyed by libpq's names. They include `host`, `port`, `user`, `password` and
     /// `dbname`.
     pub(super) options: BTreeMap<String, String>,
+    /// Whether the name of an option could be the rest of a password with an unescaped character, and so mustn't be
+    /// shown.
+    pub(super) may_have_stray_password: bool,
 }
 
 impl Parts {
@@ -24,6 +27,7 @@ impl Parts {
         let (login, at, rest) = rest.split_once('@').map_or(("", "", rest), |(login, rest)| (login, "@", rest));
         let (user, password) = login.split_once(':').unwrap_or((login, ""));
         let (location, query) = rest.split_once('?').unwrap_or((rest, ""));
+        let may_have_stray_password = query.contains('@') || decode(query).to_ascii_lowercase().contains("pass");
         let query = query.split('&').filter(|option| !option.is_empty());
         let query = query.map(|option| option.split_once('=').unwrap_or((option, "")));
         let has_password = |text: &str| decode(text).to_ascii_lowercase().contains("password=");
@@ -49,7 +53,7 @@ impl Parts {
             _ => !value.is_empty(),
         });
         let options = given.chain(query).map(|(name, value)| (decode(name), decode(value))).collect();
-        Ok(Self { shown: format!("{scheme}://{user}{at}{location}"), options })
+        Ok(Self { shown: format!("{scheme}://{user}{at}{location}"), options, may_have_stray_password })
     }
 }
 
