@@ -44,6 +44,7 @@ fn a_setting_beyond_the_ceiling_is_refused_with_its_key_and_its_bound() {
         ("read_results", json!(["acme2.a"]), "acme.*"),
         ("dirs", json!([{ "host": "/", "guest": "/host" }]), "operator"),
         ("secrets", json!({ "API_KEY": { "env": "JOBQ_SECRET_KEY" } }), "operator"),
+        ("private_hosts", json!(["db.example.com"]), "operator"),
         ("plugin", json!("other.wasm"), "operator"),
         ("handler", json!("external"), "operator"),
         ("priority", json!(100), "operator"),

@@ -36,7 +36,7 @@ pub use self::engine::crash_handler::{install_crash_handler, on_crash};
 pub use self::engine::error::EngineError;
 pub use self::engine::{Sandbox, SandboxOptions, wasmtime_version};
 pub use self::grants::header::{SecretHeader, SecretHeaderError};
-pub use self::grants::origin::{HttpGrant, HttpProxy, OriginError};
+pub use self::grants::origin::{HttpGrant, HttpProxy, OriginError, PrivateHost};
 pub use self::grants::secrets::{LOG_BOUNDS, MAX_SECRET_LEN, MIN_SECRET_LEN, Secret, Secrets};
 pub use self::grants::tcp::{TcpGrant, TcpGrantError};
 pub use self::grants::{DirGrant, Grants};

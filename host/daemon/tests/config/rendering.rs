@@ -140,7 +140,8 @@ fn grants(rule: &JobTypeOptions) -> Vec<String> {
     });
     let http = grants.http.iter().map(|grant| format!("requests to {grant}"));
     let tcp = grants.tcp.iter().map(|grant| format!("connections to {grant}"));
+    let private = grants.private_hosts.iter().map(|name| format!("any address of {name}"));
     let enqueue = grants.enqueue.iter().map(|name| format!("enqueues {name}"));
     let read_results = rule.read_results.iter().map(|name| format!("reads the results of {name}"));
-    env.chain(dirs).chain(http).chain(tcp).chain(enqueue).chain(read_results).collect()
+    env.chain(dirs).chain(http).chain(tcp).chain(private).chain(enqueue).chain(read_results).collect()
 }

@@ -11,7 +11,7 @@ use std::net::SocketAddr;
 use std::path::PathBuf;
 
 use self::header::SecretHeader;
-use self::origin::HttpGrant;
+use self::origin::{HttpGrant, PrivateHost};
 use self::secrets::Secrets;
 use self::tcp::TcpGrant;
 
@@ -33,6 +33,8 @@ pub struct Grants {
     pub headers: Vec<SecretHeader>,
     /// The hosts and ports that the guest may connect to over TCP.
     pub tcp: Vec<TcpGrant>,
+    /// The names in [`http`](Self::http) and [`tcp`](Self::tcp) that may resolve to any address, even a private one.
+    pub private_hosts: Vec<PrivateHost>,
     /// The job types that the guest may enqueue as follow-ups, or patterns such as `acme.*`.
     /// [`FollowUps`](crate::FollowUps) enforces this.
     pub enqueue: BTreeSet<String>,

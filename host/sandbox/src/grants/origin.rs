@@ -119,6 +119,30 @@ impl fmt::Display for Host {
     }
 }
 
+/// The exact name of an internal service, which the operator trusts wherever it resolves to.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct PrivateHost(Host);
+
+impl PrivateHost {
+    /// Parses a host name. Returns `None` for anything else, such as an address or a wildcard.
+    pub fn parse(text: &str) -> Option<Self> {
+        match Host::parse(text) {
+            Ok(name @ Host::Name(_)) => Some(Self(name)),
+            Ok(Host::Address(_)) | Err(_) => None,
+        }
+    }
+
+    pub(crate) fn is(&self, host: &Host) -> bool {
+        self.0 == *host
+    }
+}
+
+impl fmt::Display for PrivateHost {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        self.0.fmt(f)
+    }
+}
+
 fn is_label(label: &str) -> bool {
     (1..=63).contains(&label.len())
         && label.bytes().all(|byte| byte.is_ascii_alphanumeric() || matches!(byte, b'-' | b'_'))

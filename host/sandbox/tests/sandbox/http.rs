@@ -232,11 +232,9 @@ async fn a_name_that_resolves_to_loopback_is_refused_until_the_address_is_grante
     {
         resolves(name, &[&[address]]);
         let grant = format!("http://{name}:{port}");
-        let parsed = HttpGrant::parse(&grant).expect("a grant");
         let (error, log) = refused(json!({"url": grant}), &[&grant]).await;
         assert!(error.contains("DestinationIpProhibited"), "{error}");
-        assert!(log.contains("a loopback address, which needs a grant of its own"), "{log}");
-        assert!(log.contains(&format!("`http = [\"{parsed}\", \"http://")), "{log}");
+        assert!(log.contains(&format!("a loopback address; to trust the name, it needs \"{name}\"")), "{log}");
         assert_eq!(server.connections(), 0);
     }
 }

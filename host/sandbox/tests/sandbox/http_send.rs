@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use async_trait::async_trait;
 use jobq_harness::ReservedPort;
-use jobq_sandbox::{GuestOutcome, HttpGrant, NetworkOptions, Resolver, Secret, SystemResolver};
+use jobq_sandbox::{GuestOutcome, HttpGrant, NetworkOptions, PrivateHost, Resolver, Secret, SystemResolver};
 use serde_json::{Value, json};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::sync::mpsc::unbounded_channel;
@@ -296,8 +296,34 @@ async fn of_a_thousand_addresses_only_the_permitted_ones_are_tried() {
     let name = format!("http://thousand.test:{port}");
     let address = server.http();
     let denied = response(json!({"url": name}), &[&name]).await;
-    assert_failed(&denied, "denied", "a loopback address, which needs a grant of its own");
+    assert_failed(
+        &denied,
+        "denied",
+        "a loopback address; to trust the name, it needs \"thousand.test\" in `private_hosts`",
+    );
     assert_eq!(response(json!({"url": name}), &[&name, &address]).await["body"], "reached");
+}
+
+#[test]
+async fn a_private_host_is_reached_at_any_address_but_only_with_a_grant_of_its_name() {
+    let server = Server::responding(ok("reached")).await;
+    let port = server.address.port();
+    for name in ["wiki.corp.test", "other.corp.test"] {
+        resolves(name, &[&[Ipv4Addr::LOCALHOST.into()]]);
+    }
+    for (granted, host, is_reached) in [
+        ("wiki.corp.test", "wiki.corp.test", true),
+        ("*.corp.test", "wiki.corp.test", true),
+        ("*.corp.test", "other.corp.test", false),
+        ("wiki.corp.test", "127.0.0.1", false),
+        ("other.corp.test", "wiki.corp.test", false),
+        ("*", "wiki.corp.test", false),
+    ] {
+        let mut run =
+            sending(json!([{ "url": format!("http://{host}:{port}") }]), &[&format!("http://{granted}:{port}")]);
+        run.grants.private_hosts = vec![PrivateHost::parse("Wiki.corp.test").unwrap()];
+        assert_eq!(responses(&run).await[0]["body"] == "reached", is_reached, "{host} with {granted}");
+    }
 }
 
 #[test]

@@ -116,7 +116,7 @@ async fn everything_else_is_denied_with_the_line_to_add() {
         (connect(format!("[::1]:{port}")), vec![], "access-denied", format!("`tcp = [\"[::1]:{port}\"]`")),
         (connect(named.clone()), vec![], "access-denied of the lookup", "`tcp = [\"granted.test:PORT\"]`".into()),
         // These names are granted, but resolve to this machine or to a cloud's metadata address.
-        (connect(named.clone()), vec![named.clone()], "access-denied of the lookup", format!("\"127.0.0.1:{port}\"]`")),
+        (connect(named.clone()), vec![named.clone()], "access-denied of the lookup", "in `private_hosts`".into()),
         (
             connect("metadata.test:80".into()),
             vec!["metadata.test:80".into()],

@@ -13,7 +13,8 @@ use crate::config::source::span::{Origin, Source};
 use crate::config::source::tree;
 
 /// The keys of `[jobs.NAME]` that only the operator may set, besides those of the ceiling itself.
-const RESERVED: &[&str] = &["dirs", "secrets", "handler", "plugin", "digest", "priority", "disk_reserve", "stdout"];
+const RESERVED: &[&str] =
+    &["dirs", "secrets", "private_hosts", "handler", "plugin", "digest", "priority", "disk_reserve", "stdout"];
 
 /// The most [lookups](jobq_sandbox::Command::lookups) in `args` and `stdin`. The host does them outside the guest's
 /// limits.

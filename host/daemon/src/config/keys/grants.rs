@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 
 use jobq_queue::{TypePattern, TypeSet};
-use jobq_sandbox::{DirGrant, Grants, TcpGrant};
+use jobq_sandbox::{DirGrant, Grants, PrivateHost, TcpGrant};
 use serde_json::json;
 
 use super::http_grants;
@@ -23,6 +23,7 @@ pub(crate) fn read(section: &mut Section<'_, '_>, name: &TypePattern, base: &Pat
     section.key("dirs", dirs(base), &mut grants.dirs);
     let (http, headers) = section.optional("http", http_grants::kind(name, base)).unwrap_or_default();
     section.key("tcp", tcp_peers(), &mut grants.tcp);
+    section.key("private_hosts", kind::list("a list such as [\"db\"]", private_host()), &mut grants.private_hosts);
     section.key("enqueue", job_types().map(|types| names(&types)), &mut grants.enqueue);
     (Grants { http, ..grants }, headers)
 }
@@ -175,6 +176,17 @@ fn tcp_peer<'k>() -> Kind<'k, TcpGrant> {
         TcpGrant::parse(text).map_err(|error| {
             let what = format!("names `{}`, which is not a host and port", shown(text));
             setting.problem(&what, "expected host:port or host:port/tls").with_help(error.to_string())
+        })
+    })
+}
+
+fn private_host<'k>() -> Kind<'k, PrivateHost> {
+    Kind::new(json!({ "type": "string", "pattern": "^[A-Za-z0-9_.-]+$" }), |setting| {
+        let text = setting.text("a string such as \"db\"")?;
+        PrivateHost::parse(text).ok_or_else(|| {
+            let what = format!("names `{}`, which is not a host name", shown(text));
+            let help = "leave out the scheme and the port; an address needs only its grant in `http` or `tcp`";
+            setting.problem(&what, "expected an exact name, without a wildcard").with_help(help)
         })
     })
 }

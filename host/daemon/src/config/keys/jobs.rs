@@ -49,6 +49,7 @@ const FOR_PLUGINS: &[&str] = &[
     "secrets",
     "http",
     "tcp",
+    "private_hosts",
     "enqueue",
     "args",
     "stdin",

@@ -12,10 +12,10 @@ use super::errors::{Failure, SendError};
 use crate::grants::Grants;
 use crate::grants::address::reserved;
 use crate::grants::header::SecretHeader;
-use crate::grants::origin::{Host, HttpGrant, Origin};
+use crate::grants::origin::{Host, HttpGrant, Origin, PrivateHost};
 use crate::imports::open_connections::OpenConnections;
 use crate::output::Output;
-use crate::output::denials::table_of;
+use crate::output::denials::{private_address, table_of};
 use crate::output::warnings::Warnings;
 
 /// The grants, limits and warnings that the requests of one attempt share.
@@ -23,6 +23,7 @@ pub(super) struct HttpPolicy {
     granted: Vec<HttpGrant>,
     /// See [`Grants::http_ceiling`].
     ceiling: Option<Vec<HttpGrant>>,
+    private_hosts: Vec<PrivateHost>,
     pub(super) headers: Vec<SecretHeader>,
     /// The maximum size of a response body, in bytes.
     pub(super) max_response: usize,
@@ -54,6 +55,7 @@ impl HttpPolicy {
         Self {
             granted,
             ceiling: grants.http_ceiling.clone(),
+            private_hosts: grants.private_hosts.clone(),
             headers,
             max_response,
             original_deadline: deadline,
@@ -83,12 +85,14 @@ impl HttpPolicy {
     }
 
     /// Whether a request to `origin` may connect to `address`, which its name resolved to. The address must be public,
-    /// or have a grant of its own.
+    /// or have a grant of its own, unless the name is a private host.
     ///
     /// If only the `*` grant allows the name, the address must be public even if it has a grant of its own, because
     /// anyone could point such a name at that address.
     pub(super) fn permits(&self, origin: &Origin, address: IpAddr) -> bool {
-        reserved(address).is_none() || (self.is_granted_by_name(origin) && self.allows(&at(origin, address)))
+        let is_trusted =
+            self.private_hosts.iter().any(|name| name.is(&origin.host)) || self.allows(&at(origin, address));
+        reserved(address).is_none() || (self.is_granted_by_name(origin) && is_trusted)
     }
 
     /// Whether a grant other than `*` allows `origin`.
@@ -112,11 +116,8 @@ impl HttpPolicy {
     /// Denies a request to a granted host name because it resolves to `address`, which isn't public, and logs why.
     pub(super) fn refuse_reserved(&self, origin: &Origin, address: IpAddr) -> SendError {
         let what = reserved(address).unwrap_or_default();
-        let address = at(origin, address);
-        let host = &address.host;
-        let line = self.setting_with(&address);
         let reason = if self.is_granted_by_name(origin) {
-            format!("its name resolves to {host}, {what}, which needs a grant of its own: it needs {line}")
+            private_address(&origin.host, address, &self.job_type, self.ceiling.is_some())
         } else {
             // Don't put the resolved address in the message. With the `*` grant, the guest can request any name, and
             // could use the addresses in these messages to map the internal network.

@@ -52,7 +52,7 @@ impl SocketGate {
             max_transfer: limits.max_transfer,
             transferred: AtomicUsize::new(0),
         };
-        let policy = TcpPolicy::new(grants.tcp.clone(), job_type.to_owned(), grants.is_deployed());
+        let policy = TcpPolicy::new(grants, job_type.to_owned());
         Self { policy, shared: Arc::new(shared), open: Arc::default(), opened: 0 }
     }
 

@@ -2,10 +2,11 @@
 
 use std::net::{IpAddr, SocketAddr};
 
+use crate::Grants;
 use crate::grants::address::reserved;
-use crate::grants::origin::Host;
+use crate::grants::origin::{Host, PrivateHost};
 use crate::grants::tcp::TcpGrant;
-use crate::output::denials::place_of;
+use crate::output::denials::{place_of, private_address};
 
 /// The maximum number of resolved addresses to remember. Without a limit, repeated lookups could fill the host's
 /// memory.
@@ -15,6 +16,7 @@ const MAX_FOUND: usize = 256;
 /// errors are messages for the attempt's log.
 pub(super) struct TcpPolicy {
     granted: Vec<TcpGrant>,
+    private_hosts: Vec<PrivateHost>,
     pub(super) job_type: String,
     is_deployed: bool,
     /// Each granted host name that has been looked up, paired with each of its addresses that the guest may connect to.
@@ -23,8 +25,14 @@ pub(super) struct TcpPolicy {
 }
 
 impl TcpPolicy {
-    pub(super) fn new(granted: Vec<TcpGrant>, job_type: String, is_deployed: bool) -> Self {
-        Self { granted, job_type, is_deployed, found: Vec::new() }
+    pub(super) fn new(grants: &Grants, job_type: String) -> Self {
+        Self {
+            granted: grants.tcp.clone(),
+            private_hosts: grants.private_hosts.clone(),
+            job_type,
+            is_deployed: grants.is_deployed(),
+            found: Vec::new(),
+        }
     }
 
     /// Fails unless a grant has the host `name`, with any port.
@@ -109,20 +117,16 @@ impl TcpPolicy {
     }
 
     /// Whether the name in `grant` may resolve to `address`. The address must be public, have a grant of its own, or be
-    /// a loopback address of `localhost`.
+    /// a loopback address of `localhost`, unless the name is a private host.
     fn permits(&self, grant: &TcpGrant, address: IpAddr) -> bool {
         let is_local = grant.host.is_localhost() && address.is_loopback();
-        is_local || reserved(address).is_none() || self.granted.contains(&grant.at(address))
+        let is_private_host = self.private_hosts.iter().any(|name| name.is(&grant.host));
+        is_local || is_private_host || reserved(address).is_none() || self.granted.contains(&grant.at(address))
     }
 
     fn reserved(&self, grant: &TcpGrant, address: IpAddr) -> String {
-        let what = reserved(address).unwrap_or_default();
-        let wanted = grant.at(address);
-        let needs = self.setting_with(&wanted);
-        format!(
-            "denied a connection to {grant}: its name resolves to {}, {what}, which needs a grant of its own: it needs {needs}",
-            wanted.host
-        )
+        let reason = private_address(&grant.host, address, &self.job_type, self.is_deployed);
+        format!("denied a connection to {grant}: {reason}")
     }
 
     fn setting_with(&self, wanted: impl ToString) -> String {
@@ -138,7 +142,7 @@ mod tests {
 
     fn policy(granted: &[&str]) -> TcpPolicy {
         let granted = granted.iter().map(|text| TcpGrant::parse(text).expect("a grant"));
-        TcpPolicy::new(granted.collect(), "report".to_owned(), false)
+        TcpPolicy::new(&Grants { tcp: granted.collect(), ..Grants::default() }, "report".to_owned())
     }
 
     fn host(text: &str) -> Host {
@@ -151,6 +155,19 @@ mod tests {
 
     fn peer(policy: &TcpPolicy, address: &str) -> Result<String, String> {
         policy.peer(address.parse().expect("an address")).map(|grant| grant.to_string())
+    }
+
+    #[test]
+    fn a_private_host_may_resolve_to_any_address_but_only_for_its_own_port() {
+        let mut policy = policy(&["db:5432", "cache:6379"]);
+        policy.private_hosts.extend(PrivateHost::parse("db"));
+        let address = ip("172.18.0.7");
+        assert!(policy.peer((address, 5432).into()).is_err(), "the name hasn't led there yet");
+        policy.add(&host("db"), vec![address]).expect("a private host");
+        assert!(policy.peer((address, 5432).into()).is_ok());
+        assert!(policy.peer((address, 6379).into()).is_err());
+        let denial = policy.add(&host("cache"), vec![address]).expect_err("no private host");
+        assert!(denial.contains("\"cache\" in `private_hosts` under `[jobs.report]`"), "{denial}");
     }
 
     #[test]
@@ -176,7 +193,7 @@ mod tests {
         let mut lone = policy(&["db.example:5432"]);
         let refused = lone.add(&host("db.example"), vec![ip("10.0.0.5"), ip("169.254.169.254")]).unwrap_err();
         assert!(refused.contains("resolves to 10.0.0.5, a private address"), "{refused}");
-        assert!(refused.contains("`tcp = [\"db.example:5432\", \"10.0.0.5:5432\"]`"), "{refused}");
+        assert!(refused.contains("needs \"db.example\" in `private_hosts`"), "{refused}");
         assert!(peer(&lone, "10.0.0.5:5432").is_err());
         assert_eq!(lone.add(&host("db.example"), vec![ip("127.0.0.1"), ip("8.8.8.8")]), Ok(vec![ip("8.8.8.8")]));
 

@@ -7,11 +7,15 @@ mod access;
 mod probe;
 mod reason;
 
+use std::net::IpAddr;
+
 pub(crate) use self::access::Access;
 use self::reason::Reason;
 use super::Output;
 use crate::attempt::call::Kind;
 use crate::grants::Grants;
+use crate::grants::address::reserved;
+use crate::grants::origin::Host;
 use crate::grants::secrets::Secrets;
 use crate::guest_path;
 use crate::imports::files::open_dir::OpenDir;
@@ -155,6 +159,16 @@ impl Denials {
             ));
         }
     }
+}
+
+/// Explains why a granted `name` may not resolve to `address`, which isn't public, and what would allow it.
+pub(crate) fn private_address(name: &Host, address: IpAddr, job_type: &str, is_deployed: bool) -> String {
+    let what = reserved(address).unwrap_or_default();
+    let table = if is_deployed { "its ceiling".to_owned() } else { format!("`{}`", table_of(job_type)) };
+    format!(
+        "its name resolves to {address}, {what}; to trust the name, it needs \"{name}\" in `private_hosts` under {table} \
+         in jobq.toml"
+    )
 }
 
 /// Returns where to raise a limit or add a grant of a job type, such as ``under `[jobs.resize]` in jobq.toml``.
