@@ -37,10 +37,10 @@ pub use self::model::manual_change::{Edit, Edited, ManualChange};
 pub use self::model::new_job::{Dependency, Due, NewJob, OnDuplicate, Priority};
 pub use self::model::pause::{Obstacle, Pause, PauseScope, TypeState, TypeStates};
 pub use self::model::request::{KeyedResponse, RequestKey};
-pub use self::model::retention::{Pruned, Retention};
+pub use self::model::retention::{Lifetime, Pruned, Retention, RetentionByType};
 pub use self::model::rules::{AttemptRules, ExternalRules, RulesByType, RunningAttempt, TypeRules, attempt_timeout};
 pub use self::model::schedule::{
-    NewSchedule, Schedule, ScheduleChanges, ScheduleRefusal, ScheduleSpec, Schedules, Tick, Ticked,
+    DueSchedules, NewSchedule, Schedule, ScheduleChanges, ScheduleRefusal, ScheduleSpec, Schedules, Tick, Ticked,
 };
 pub use self::model::search::{Search, SearchError};
 pub use self::model::settings_report::{Remedy, SettingsProblem, SettingsReport};

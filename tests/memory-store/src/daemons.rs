@@ -10,6 +10,7 @@ use jobq_queue::{Crash, CrashRecorder, Daemon, DaemonRequests, JobRef, Lease, Ti
 pub(crate) struct Daemons {
     announced: BTreeMap<String, Daemon>,
     requested_reloads: BTreeMap<String, u64>,
+    shared_revisions: BTreeMap<String, u64>,
     /// The attempts that each registered worker has started and not ended.
     started: BTreeMap<WorkerName, BTreeSet<(JobRef, i64)>>,
     crashes: BTreeMap<WorkerName, Arc<OnceLock<Crash>>>,
@@ -52,7 +53,18 @@ impl Daemons {
         DaemonRequests {
             is_paused: self.announced.get(worker.as_str()).is_some_and(|daemon| daemon.paused_at.is_some()),
             reloads: self.requested_reloads.get(worker.as_str()).copied().unwrap_or(0),
+            shared_revision: self.shared_revisions.get(worker.as_str()).copied().unwrap_or(0),
         }
+    }
+
+    pub(crate) fn revise_shared_settings(&mut self) {
+        for worker in self.announced.keys() {
+            *self.shared_revisions.entry(worker.clone()).or_default() += 1;
+        }
+    }
+
+    pub(crate) fn running(&self, now: Timestamp) -> Vec<Daemon> {
+        self.announced.values().filter(|daemon| daemon.is_running(now)).cloned().collect()
     }
 
     pub(crate) fn register(&mut self, worker: &WorkerName) {
@@ -90,6 +102,8 @@ impl Daemons {
     pub(crate) fn retire(&mut self, worker: &WorkerName) {
         self.announced.remove(worker.as_str());
         self.requested_reloads.remove(worker.as_str());
+        self.shared_revisions.remove(worker.as_str());
+        self.revise_shared_settings();
         self.started.remove(worker);
         self.crashes.remove(worker);
     }

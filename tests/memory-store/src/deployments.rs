@@ -8,6 +8,13 @@ use jobq_queue::{
 use crate::table::Table;
 
 impl Table {
+    pub(crate) fn newest_secrets(&self) -> Option<(JobType, Vec<u8>)> {
+        let all = self.deployed.values().flatten().map(|(deployment, _)| deployment);
+        let with_secrets = all.filter(|deployment| !deployment.spec.secret_names.is_empty());
+        let newest = with_secrets.max_by_key(|it| (it.deployed_at, &it.version.job_type, it.version.number))?;
+        Some((newest.version.job_type.clone(), newest.spec.sealed_secrets.clone()))
+    }
+
     pub(crate) fn deploy(&mut self, deployment: NewDeployment, now: Timestamp) -> Deployed {
         let NewDeployment { job_type, spec, code, replaces, quota } = deployment;
         let newest = self.deployments(&job_type).into_iter().next().map(|newest| newest.version);

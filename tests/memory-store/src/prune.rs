@@ -1,13 +1,13 @@
 //! Deletes finished jobs that are older than their retention.
 
 use jobq_queue::policy::key::holds;
-use jobq_queue::{Activities, JobRef, Pruned, Retention, Selected, Status, Timestamp, Usage};
+use jobq_queue::{Activities, JobRef, Pruned, RetentionByType, Selected, Status, Timestamp, Usage};
 
 use crate::table::Table;
 
 impl Table {
     /// Deletes at most `limit` finished jobs that are older than their retention.
-    pub fn prune(&mut self, retention: &Retention, limit: usize, now: Timestamp) -> Pruned {
+    pub fn prune(&mut self, retention: &RetentionByType, limit: usize, now: Timestamp) -> Pruned {
         self.fold_activity(now);
         let old: Vec<JobRef> = self.old(retention, now).take(limit).collect();
         for job in &old {
@@ -17,7 +17,7 @@ impl Table {
     }
 
     /// Returns the jobs that [`prune`](Self::prune) would delete if it had no limit.
-    pub fn prunable(&self, retention: &Retention, now: Timestamp) -> Selected {
+    pub fn prunable(&self, retention: &RetentionByType, now: Timestamp) -> Selected {
         self.selected(self.old(retention, now).collect())
     }
 
@@ -28,19 +28,20 @@ impl Table {
         self.old_usage.retain(|usage| usage.day >= now.before(Usage::KEPT));
     }
 
-    fn old(&self, retention: &Retention, now: Timestamp) -> impl Iterator<Item = JobRef> {
-        let kept = [
-            (Status::Completed, retention.completed),
-            (Status::Cancelled, retention.cancelled),
-            (Status::Dead, retention.dead),
-        ];
-        kept.into_iter()
-            .filter_map(move |(status, kept)| Some((status, now.before(kept?))))
-            .flat_map(move |(status, horizon)| {
+    fn old(&self, retention: &RetentionByType, now: Timestamp) -> impl Iterator<Item = JobRef> {
+        let is_old = move |job: &JobRef| {
+            let job = &self.rows[job].job;
+            let kept = retention.of(&job.job_type).of(job.status);
+            kept.is_some_and(|kept| job.completed_at <= Some(now.before(kept)))
+        };
+        [Status::Completed, Status::Cancelled, Status::Dead]
+            .into_iter()
+            .flat_map(move |status| {
                 let first = (status, None, JobRef::from_seq(i64::MIN));
-                let last = (status, Some(horizon), JobRef::from_seq(i64::MAX));
+                let last = (status, Some(now), JobRef::from_seq(i64::MAX));
                 self.indexes.ended.range(first..=last).map(|(.., job)| *job)
             })
+            .filter(is_old)
             .filter(|job| !self.is_awaited(*job) && !self.is_revivable(*job) && !self.is_readable(*job))
             .filter(move |job| {
                 let job = &self.rows[job].job;

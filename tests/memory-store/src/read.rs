@@ -90,10 +90,12 @@ impl Table {
 
     pub(crate) fn waiting_types(&self, now: Timestamp) -> WaitingTypes {
         let has_changed_parents = !self.dependencies.changed.is_empty();
-        let mut waiting = WaitingTypes { now, due_at: BTreeMap::new(), has_changed_parents };
+        let mut waiting = WaitingTypes { now, due: BTreeSet::new(), next_due_at: None, has_changed_parents };
         for job in self.jobs().filter(|job| job.status.is_waiting() && !job.blocked) {
-            if let Ok(job_type) = JobType::parse(&job.job_type) {
-                waiting.add(job_type, job.scheduled_at);
+            if job.scheduled_at <= now {
+                waiting.due.extend(JobType::parse(&job.job_type).ok());
+            } else {
+                waiting.add_later(job.scheduled_at);
             }
         }
         waiting

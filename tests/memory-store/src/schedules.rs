@@ -1,8 +1,8 @@
 //! Stores schedules and enqueues their occurrences.
 
 use jobq_queue::{
-    NewSchedule, Schedule, ScheduleChanges, ScheduleRefusal, ScheduleSpec, Schedules, StoreError, Tick, Ticked,
-    Timestamp, TypeSet,
+    Daemon, DueSchedules, NewSchedule, Schedule, ScheduleChanges, ScheduleRefusal, ScheduleSpec, Schedules, StoreError,
+    Tick, Ticked, Timestamp, TypeSet,
 };
 
 use crate::table::Table;
@@ -13,11 +13,16 @@ impl Table {
         Schedules { now, all: self.schedules.values().cloned().collect() }
     }
 
-    /// Adds, updates and deletes configured schedules so that they match `specs`. Schedules named in `keep` aren't
-    /// deleted.
-    pub fn set_schedules(&mut self, specs: Vec<ScheduleSpec>, keep: &[String]) -> ScheduleChanges {
+    pub(crate) fn due_schedules(&self, now: Timestamp) -> DueSchedules {
+        let unpaused = self.schedules.values().filter(|schedule| schedule.paused_at.is_none()).cloned();
+        let (due, later): (Vec<_>, Vec<_>) = unpaused.partition(|schedule| schedule.next_at <= Some(now));
+        DueSchedules { now, due, next_at: later.iter().filter_map(|schedule| schedule.next_at).min() }
+    }
+
+    /// Adds or updates the configured schedules `specs`, and deletes those named in `remove` unless they are paused.
+    pub fn set_schedules(&mut self, specs: Vec<ScheduleSpec>, remove: &[String]) -> ScheduleChanges {
         let old: Vec<Schedule> = self.schedules.values().cloned().collect();
-        let changes = ScheduleChanges::between(&old, &specs, keep);
+        let changes = ScheduleChanges::between(&old, &specs, remove);
         self.schedules.retain(|name, _| !changes.removed.contains(name));
         for spec in specs.into_iter().filter(|spec| changes.include(&spec.name)) {
             let name = spec.name.clone();
@@ -27,10 +32,10 @@ impl Table {
         changes
     }
 
-    pub(crate) fn put_schedule(&mut self, new: NewSchedule) -> Result<bool, ScheduleRefusal> {
+    pub(crate) fn put_schedule(&mut self, new: NewSchedule, daemons: &[Daemon]) -> Result<bool, ScheduleRefusal> {
         let old = self.schedules.get(&new.spec.name);
         if let Some(old) = old {
-            old.check_owner(new.types.as_ref())?;
+            old.check_owner(new.types.as_ref(), daemons)?;
         }
         if let Some(quota) = new.quota_to_check(old) {
             let count =
@@ -43,9 +48,14 @@ impl Table {
         Ok(self.schedules.insert(schedule.spec.name.clone(), schedule).is_none())
     }
 
-    pub(crate) fn delete_schedule(&mut self, name: &str, types: Option<&TypeSet>) -> Result<bool, ScheduleRefusal> {
+    pub(crate) fn delete_schedule(
+        &mut self,
+        name: &str,
+        types: Option<&TypeSet>,
+        daemons: &[Daemon],
+    ) -> Result<bool, ScheduleRefusal> {
         let Some(old) = self.schedules.get(name) else { return Ok(false) };
-        old.check_owner(types)?;
+        old.check_owner(types, daemons)?;
         self.schedules.remove(name);
         Ok(true)
     }

@@ -8,15 +8,15 @@ use async_trait::async_trait;
 use jobq_queue::{
     Activities, Admin, AttemptFailure, AttemptPage, AttemptWrite, BulkResult, Cancelled, Cascade, ChangeCursor, Claim,
     Claims, Counts, CrashRecorder, Daemon, DaemonRequests, Deleted, Delivery, Dependency, Deployed, DeployedVersion,
-    Deployment, Deployments, Digest, DropSteps, Edit, Edited, Enqueued, Executor, Expired, ExternalAttempt, Filter,
-    Fleet, HookAdvance, Id, Inspector, Job, JobLink, JobRef, JobSummary, JobType, KeyedResponse, Lease, LeaseState,
-    LogCursor, LogPage, LongPoll, Maintenance, ManualChange, Monitor, NewDeployment, NewJob, NewSchedule, Obstacle,
-    Outlook, Overview, Page, Pause, PauseScope, Payload, PendingHookEvents, Producer, Progress, Pruned, Receipt,
-    Recipient, Relatives, RequestKey, Rescued, Resolved, Retention, Retried, RetryPolicies, RunningAttempt, Schedule,
-    ScheduleChanges, ScheduleRefusal, ScheduleSpec, Scheduler, Schedules, Selected, Signal, StaleLease, Status,
-    StepBegin, StepFail, StepFinish, StepRecord, StepWait, StepWrite, Store, StoreError, StoredStep, Tick, Ticked,
-    Timestamp, TypeLimits, TypeOverview, TypePattern, TypeSet, TypeStates, Usage, VersionRecord, WaitReply,
-    WaitingTypes, Waits, WorkerName,
+    Deployment, Deployments, Digest, DropSteps, DueSchedules, Edit, Edited, Enqueued, Executor, Expired,
+    ExternalAttempt, Filter, Fleet, HookAdvance, Id, Inspector, Job, JobLink, JobRef, JobSummary, JobType,
+    KeyedResponse, Lease, LeaseState, Lifetime, LogCursor, LogPage, LongPoll, Maintenance, ManualChange, Monitor,
+    NewDeployment, NewJob, NewSchedule, Obstacle, Outlook, Overview, Page, Pause, PauseScope, Payload,
+    PendingHookEvents, Producer, Progress, Pruned, Receipt, Recipient, Relatives, RequestKey, Rescued, Resolved,
+    RetentionByType, Retried, RetryPolicies, RunningAttempt, Schedule, ScheduleChanges, ScheduleRefusal, ScheduleSpec,
+    Scheduler, Schedules, Selected, Signal, StaleLease, Status, StepBegin, StepFail, StepFinish, StepRecord, StepWait,
+    StepWrite, Store, StoreError, StoredStep, Tick, Ticked, Timestamp, TypeLimits, TypeOverview, TypePattern, TypeSet,
+    TypeStates, Usage, VersionRecord, WaitReply, WaitingTypes, Waits, WorkerName,
 };
 use parking_lot::{Mutex, MutexGuard};
 use tokio::sync::watch;
@@ -483,9 +483,23 @@ impl Scheduler for MemoryStore {
         self.with_state(|state, now| state.table.schedules(now))
     }
 
-    async fn set_schedules(&self, specs: Vec<ScheduleSpec>, keep: Vec<String>) -> Result<ScheduleChanges, StoreError> {
+    async fn due_schedules(&self) -> Result<DueSchedules, StoreError> {
+        self.with_state(|state, now| state.table.due_schedules(now))
+    }
+
+    async fn set_schedules(
+        &self,
+        specs: Vec<ScheduleSpec>,
+        remove: Vec<String>,
+    ) -> Result<ScheduleChanges, StoreError> {
         let changed = |changes: &ScheduleChanges| !changes.is_empty();
-        self.write_if(changed, |state, _| state.table.set_schedules(specs, &keep))
+        self.write_if(changed, |state, _| {
+            let changes = state.table.set_schedules(specs, &remove);
+            if !changes.is_empty() {
+                state.daemons.revise_shared_settings();
+            }
+            changes
+        })
     }
 
     async fn schedule(&self, name: &str) -> Result<Option<Schedule>, StoreError> {
@@ -493,7 +507,7 @@ impl Scheduler for MemoryStore {
     }
 
     async fn put_schedule(&self, schedule: NewSchedule) -> Result<Result<bool, ScheduleRefusal>, StoreError> {
-        self.write(|state, _| state.table.put_schedule(schedule))
+        self.write(|state, now| state.table.put_schedule(schedule, &state.daemons.running(now)))
     }
 
     async fn delete_schedule(
@@ -501,7 +515,7 @@ impl Scheduler for MemoryStore {
         name: &str,
         types: Option<TypeSet>,
     ) -> Result<Result<bool, ScheduleRefusal>, StoreError> {
-        self.write(|state, _| state.table.delete_schedule(name, types.as_ref()))
+        self.write(|state, now| state.table.delete_schedule(name, types.as_ref(), &state.daemons.running(now)))
     }
 
     async fn tick(&self, tick: Tick) -> Result<Ticked, StoreError> {
@@ -545,7 +559,7 @@ impl Maintenance for MemoryStore {
         self.write_if(changed, |state, now| state.table.expire(&start_within, limit, now))
     }
 
-    async fn prune(&self, retention: Retention, limit: usize) -> Result<Pruned, StoreError> {
+    async fn prune(&self, retention: RetentionByType, limit: usize) -> Result<Pruned, StoreError> {
         self.write_if(
             |pruned: &Pruned| pruned.deleted > 0,
             |state, now| {
@@ -555,12 +569,26 @@ impl Maintenance for MemoryStore {
         )
     }
 
-    async fn prunable(&self, retention: Retention) -> Result<Selected, StoreError> {
+    async fn prunable(&self, retention: RetentionByType) -> Result<Selected, StoreError> {
         self.with_state(|state, now| state.table.prunable(&retention, now))
     }
 
     async fn set_limits(&self, limits: Vec<(JobType, TypeLimits)>) -> Result<(), StoreError> {
-        self.write(|state, now| state.table.set_limits(&limits, now))
+        self.write(|state, now| {
+            state.table.set_limits(&limits, now);
+            state.daemons.revise_shared_settings();
+        })
+    }
+
+    async fn lifetimes(&self) -> Result<BTreeMap<TypePattern, Lifetime>, StoreError> {
+        self.with_state(|state, _| state.table.lifetimes.clone())
+    }
+
+    async fn set_lifetimes(&self, lifetimes: BTreeMap<TypePattern, Lifetime>) -> Result<(), StoreError> {
+        self.write(|state, _| {
+            state.table.lifetimes.extend(lifetimes);
+            state.daemons.revise_shared_settings();
+        })
     }
 
     async fn record_backlog(&self, backlog: Vec<TypeOverview>) -> Result<(), StoreError> {
@@ -639,6 +667,10 @@ impl Deployments for MemoryStore {
 
     async fn deployed_types(&self, pattern: TypePattern) -> Result<Vec<DeployedVersion>, StoreError> {
         self.with_state(|state, _| state.table.deployed_types(&pattern))
+    }
+
+    async fn newest_secrets(&self) -> Result<Option<(JobType, Vec<u8>)>, StoreError> {
+        self.with_state(|state, _| state.table.newest_secrets())
     }
 
     async fn deployed_code(&self, job_type: JobType, digest: Digest) -> Result<Option<Vec<u8>>, StoreError> {

@@ -5,8 +5,8 @@ use std::collections::BTreeMap;
 use jobq_queue::model::stats::activity::Tally;
 use jobq_queue::policy::round_robin::Cursor;
 use jobq_queue::{
-    AttemptRecord, Deployment, Digest, Id, Job, JobRef, JobType, Lease, LogLine, Pause, Resolved, Schedule, Status,
-    Timestamp, TypeLimits, Usage,
+    AttemptRecord, Deployment, Digest, Id, Job, JobRef, JobType, Lease, Lifetime, LogLine, Pause, Resolved, Schedule,
+    Status, Timestamp, TypeLimits, TypePattern, Usage,
 };
 
 use crate::dependencies::Dependencies;
@@ -29,6 +29,7 @@ pub struct Table {
     pub(crate) pauses: BTreeMap<String, Pause>,
     /// The limits by job type. A type without limits has no entry.
     pub(crate) limits: BTreeMap<String, TypeLimits>,
+    pub(crate) lifetimes: BTreeMap<TypePattern, Lifetime>,
     /// The state of each rate limit, by type and group. The group is `None` for the limit of the whole type.
     ///
     /// The value is the limit's theoretical arrival time in microseconds, and the time at which that was last updated.

@@ -9,7 +9,7 @@ use crate::liveness::workers::Workers;
 use crate::sql::{self, Tx};
 use crate::{
     Activities, AttemptWrite, ChangeCursor, Claim, Claims, Deleted, Enqueued, JobRef, LongPoll, NewJob, Overview,
-    Pruned, Receipt, Retention, Status, Storage, StoreError, Timestamp,
+    Pruned, Receipt, RetentionByType, Status, Storage, StoreError, Timestamp,
 };
 
 /// The position of a write within a batch of writes that share a transaction. Writes run in the order of the variants.
@@ -108,7 +108,7 @@ pub(crate) trait Engine: Send + Sync + 'static {
     async fn delete_jobs(&self, jobs: Vec<JobRef>, from: Vec<Status>) -> Result<Deleted, StoreError>;
 
     /// Deletes up to `limit` finished jobs for [`Maintenance::prune`](crate::Maintenance::prune).
-    async fn delete_old_jobs(&self, retention: Retention, limit: usize) -> Result<Pruned, StoreError>;
+    async fn delete_old_jobs(&self, retention: RetentionByType, limit: usize) -> Result<Pruned, StoreError>;
 
     async fn erase_deleted(&self);
 

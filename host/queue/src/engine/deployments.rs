@@ -30,6 +30,10 @@ impl<E: Engine> Deployments for E {
         self.read(async move |tx| deployments::newest(tx, &pattern).await).await
     }
 
+    async fn newest_secrets(&self) -> Result<Option<(JobType, Vec<u8>)>, StoreError> {
+        self.read(deployments::newest_secrets).await
+    }
+
     async fn deployed_code(&self, job_type: JobType, digest: Digest) -> Result<Option<Vec<u8>>, StoreError> {
         self.read(async move |tx| deployments::code(tx, &job_type, digest).await).await
     }

@@ -6,6 +6,7 @@ use tokio::task::spawn_blocking;
 use super::backend::{BatchOrder, Engine};
 use crate::ops::fleet::{daemons, versions};
 use crate::ops::lifecycle::rescue;
+use crate::sql::Tx;
 use crate::{Daemon, DaemonRequests, Digest, Fleet, JobType, StoreError, VersionRecord, WorkerName};
 
 #[async_trait]
@@ -28,9 +29,11 @@ impl<E: Engine> Fleet for E {
         self.write(BatchOrder::First, async move |tx| daemons::announce(tx, &daemon, session_key).await).await
     }
 
-    async fn announce_again(&self, daemon: Daemon) -> Result<(), StoreError> {
+    async fn announce_again(&self, daemon: Daemon, previous: Daemon) -> Result<(), StoreError> {
         let session_key = self.session_key();
-        self.write_unnoticed(async move |tx| daemons::announce(tx, &daemon, session_key).await).await
+        let is_unchanged = previous == Daemon { seen_at: previous.seen_at, ..daemon.clone() };
+        let write = async move |tx: &dyn Tx| daemons::announce_again(tx, &daemon, &previous, session_key).await;
+        if is_unchanged { self.write_unnoticed(write).await } else { self.write(BatchOrder::First, write).await }
     }
 
     async fn retire(&self, worker: &WorkerName) -> Result<(), StoreError> {

@@ -12,17 +12,17 @@ use tokio::task::spawn_blocking;
 
 use super::backend::{BatchOrder, Engine};
 use crate::ops::dispatch::types;
-use crate::ops::fleet::incidents;
+use crate::ops::fleet::{daemons, incidents};
 use crate::ops::lifecycle::expire;
 use crate::ops::lifecycle::requests;
 use crate::ops::lifecycle::rescue::{self, Evidence};
 use crate::ops::lifecycle::running;
-use crate::ops::retention::old;
+use crate::ops::retention::{lifetimes, old};
 use crate::ops::set_aside;
 use crate::sql::Tx;
 use crate::{
-    Expired, HookAdvance, JobType, Maintenance, PendingHookEvents, Pruned, Rescued, Retention, RunningAttempt,
-    Selected, StoreError, Timestamp, TypeLimits, TypeOverview,
+    Expired, HookAdvance, JobType, Lifetime, Maintenance, PendingHookEvents, Pruned, Rescued, RetentionByType,
+    RunningAttempt, Selected, StoreError, Timestamp, TypeLimits, TypeOverview, TypePattern,
 };
 
 #[async_trait]
@@ -75,7 +75,7 @@ impl<E: Engine> Maintenance for E {
         self.write(BatchOrder::First, expire).await
     }
 
-    async fn prune(&self, retention: Retention, limit: usize) -> Result<Pruned, StoreError> {
+    async fn prune(&self, retention: RetentionByType, limit: usize) -> Result<Pruned, StoreError> {
         let mut pruned = self.delete_old_jobs(retention, limit).await?;
         if self.read(requests::has_old).await? {
             pruned.more |= self.write(BatchOrder::First, async move |tx| requests::delete_old(tx, limit).await).await?;
@@ -83,8 +83,8 @@ impl<E: Engine> Maintenance for E {
         Ok(pruned)
     }
 
-    async fn prunable(&self, retention: Retention) -> Result<Selected, StoreError> {
-        self.read(async move |tx| old::prunable(tx, retention).await).await
+    async fn prunable(&self, retention: RetentionByType) -> Result<Selected, StoreError> {
+        self.read(async move |tx| old::prunable(tx, &retention).await).await
     }
 
     async fn set_limits(&self, limits: Vec<(JobType, TypeLimits)>) -> Result<(), StoreError> {
@@ -92,7 +92,19 @@ impl<E: Engine> Maintenance for E {
         if self.read(async move |tx| types::has_limits(tx, &wanted).await).await? {
             return Ok(());
         }
-        self.write(BatchOrder::First, async move |tx| types::set_limits(tx, &limits).await).await
+        let write = async move |tx: &dyn Tx| {
+            types::set_limits(tx, &limits).await?;
+            daemons::revise_shared_settings(tx).await
+        };
+        self.write(BatchOrder::First, write).await
+    }
+
+    async fn lifetimes(&self) -> Result<BTreeMap<TypePattern, Lifetime>, StoreError> {
+        self.read(lifetimes::all).await
+    }
+
+    async fn set_lifetimes(&self, new: BTreeMap<TypePattern, Lifetime>) -> Result<(), StoreError> {
+        self.write(BatchOrder::First, async move |tx| lifetimes::set(tx, &new).await).await
     }
 
     async fn index_tags(&self, tags: Vec<String>) -> Result<(), StoreError> {

@@ -5,8 +5,8 @@ use async_trait::async_trait;
 use super::backend::{BatchOrder, Engine};
 use crate::ops::fleet::schedules;
 use crate::{
-    NewSchedule, Schedule, ScheduleChanges, ScheduleRefusal, ScheduleSpec, Scheduler, Schedules, StoreError, Tick,
-    Ticked, TypeSet,
+    DueSchedules, NewSchedule, Schedule, ScheduleChanges, ScheduleRefusal, ScheduleSpec, Scheduler, Schedules,
+    StoreError, Tick, Ticked, TypeSet,
 };
 
 #[async_trait]
@@ -15,12 +15,20 @@ impl<E: Engine> Scheduler for E {
         self.read(schedules::all).await
     }
 
-    async fn set_schedules(&self, specs: Vec<ScheduleSpec>, keep: Vec<String>) -> Result<ScheduleChanges, StoreError> {
+    async fn due_schedules(&self) -> Result<DueSchedules, StoreError> {
+        self.read(schedules::due).await
+    }
+
+    async fn set_schedules(
+        &self,
+        specs: Vec<ScheduleSpec>,
+        remove: Vec<String>,
+    ) -> Result<ScheduleChanges, StoreError> {
         let stored = self.schedules().await?.all;
-        if ScheduleChanges::between(&stored, &specs, &keep).is_empty() {
+        if ScheduleChanges::between(&stored, &specs, &remove).is_empty() {
             return Ok(ScheduleChanges::default());
         }
-        self.write(BatchOrder::First, async move |tx| schedules::set(tx, &specs, &keep).await).await
+        self.write(BatchOrder::First, async move |tx| schedules::set(tx, &specs, &remove).await).await
     }
 
     async fn schedule(&self, name: &str) -> Result<Option<Schedule>, StoreError> {

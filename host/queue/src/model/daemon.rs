@@ -40,15 +40,22 @@ impl Daemon {
 
     /// How long a daemon can go without reporting before it is assumed to have been killed without deregistering.
     pub const FORGOTTEN: Duration = Duration::from_secs(86_400);
+
+    /// Returns whether the daemon has reported within [`SILENT`](Self::SILENT).
+    pub fn is_running(&self, now: Timestamp) -> bool {
+        now.since(self.seen_at) < Self::SILENT
+    }
 }
 
-/// What operators have asked of a daemon.
+/// What operators and other daemons have asked of a daemon.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct DaemonRequests {
     /// Whether the daemon should claim no jobs.
     pub is_paused: bool,
     /// The number of the latest request to reload its settings, or 0.
     pub reloads: u64,
+    /// Changes whenever a daemon stops, or writes configured schedules, limits or lifetimes.
+    pub shared_revision: u64,
 }
 
 /// A daemon's report about an external worker.

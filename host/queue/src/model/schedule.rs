@@ -1,6 +1,6 @@
 //! Stored schedules, which say what to enqueue and when. The worker computes the actual times.
 
-use crate::{Enqueued, NewJob, PatternQuota, Timestamp, TypeSet};
+use crate::{Daemon, Enqueued, NewJob, PatternQuota, Timestamp, TypeSet};
 
 /// What a schedule enqueues, and when. The fields aren't validated, because any program may write them.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -68,16 +68,18 @@ impl Schedule {
         schedule
     }
 
-    /// Checks that an application that is limited to `types` may change or delete this schedule.
+    /// Checks that an application that is limited to `types` may change or delete this schedule. One that isn't
+    /// limited may take over a configured schedule that none of the running `daemons` defines.
     ///
     /// # Errors
     ///
     /// Fails if the schedule belongs to another type, or to the settings.
-    pub fn check_owner(&self, types: Option<&TypeSet>) -> Result<(), ScheduleRefusal> {
+    pub fn check_owner(&self, types: Option<&TypeSet>, daemons: &[Daemon]) -> Result<(), ScheduleRefusal> {
         if types.is_some_and(|types| !types.contains(&self.spec.job_type)) {
             return Err(ScheduleRefusal::OtherType);
         }
-        if self.is_from_settings {
+        let is_defined = daemons.iter().any(|daemon| daemon.schedules.contains(&self.spec.name));
+        if self.is_from_settings && (is_defined || types.is_some()) {
             return Err(ScheduleRefusal::FromSettings);
         }
         Ok(())
@@ -130,6 +132,17 @@ pub struct Schedules {
     pub all: Vec<Schedule>,
 }
 
+/// The schedules that need a daemon's attention.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct DueSchedules {
+    /// The store's clock.
+    pub now: Timestamp,
+    /// The schedules that aren't paused, and whose next occurrence is due or hasn't been computed.
+    pub due: Vec<Schedule>,
+    /// The earliest next occurrence of the other schedules that aren't paused.
+    pub next_at: Option<Timestamp>,
+}
+
 /// Advances a schedule past the occurrences that are due.
 #[derive(Clone, Debug)]
 pub struct Tick {
@@ -166,8 +179,9 @@ pub struct ScheduleChanges {
 
 impl ScheduleChanges {
     /// Compares the queue's schedules with the configured ones. A schedule that an application inserted is ignored,
-    /// unless a configured schedule has the same name. Schedules named in `keep` aren't removed.
-    pub fn between(queue: &[Schedule], settings: &[ScheduleSpec], keep: &[String]) -> Self {
+    /// unless a configured schedule has the same name. A schedule named in `remove` is kept while it is paused, so that
+    /// the pause still holds if the schedule returns.
+    pub fn between(queue: &[Schedule], settings: &[ScheduleSpec], remove: &[String]) -> Self {
         let mut changes = Self::default();
         for spec in settings {
             match queue.iter().find(|schedule| schedule.spec.name == spec.name) {
@@ -180,7 +194,7 @@ impl ScheduleChanges {
         for old in queue {
             let name = &old.spec.name;
             let is_configured = settings.iter().any(|spec| spec.name == *name);
-            if old.is_from_settings && !is_configured && !keep.contains(name) {
+            if old.is_from_settings && !is_configured && remove.contains(name) && old.paused_at.is_none() {
                 changes.removed.push(name.clone());
             }
         }

@@ -2,9 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 
-use crate::Retention;
-
-/// The outcome of a daemon's latest reload, and the settings that other daemons must respect.
+/// The outcome of a daemon's latest reload, and what other daemons must know about its settings.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
 pub struct SettingsReport {
@@ -14,8 +12,10 @@ pub struct SettingsReport {
     pub changes: Vec<String>,
     /// Why saved settings aren't in effect. Empty if they all are.
     pub problems: Vec<SettingsProblem>,
-    /// How long the daemon keeps finished jobs. No other daemon deletes them sooner. Set by the worker pool.
-    pub retention: Option<Retention>,
+    /// When the daemon last loaded its settings, in milliseconds since 1970 by the store's clock. Set by the worker pool.
+    pub loaded_at_ms: i64,
+    /// The job types whose limits the daemon's settings define, even if only as unlimited. Set by the worker pool.
+    pub limited_types: Vec<String>,
 }
 
 /// A reason why saved settings aren't in effect.

@@ -1,6 +1,6 @@
 //! Which job types have work, for a worker that serves too many types to name them all in each claim.
 
-use std::collections::BTreeMap;
+use std::collections::BTreeSet;
 
 use crate::{JobType, Timestamp};
 
@@ -9,17 +9,17 @@ use crate::{JobType, Timestamp};
 pub struct WaitingTypes {
     /// The time by the store's clock.
     pub now: Timestamp,
-    /// Each type that has a waiting job which isn't blocked by a parent, and a time before which none of them is due.
-    /// Any time up to [`now`](Self::now) means that a job may be due.
-    pub due_at: BTreeMap<JobType, Timestamp>,
+    /// The types that may have a due job which isn't blocked by a parent.
+    pub due: BTreeSet<JobType>,
+    /// A later time before which no other type has a due job, or `None` if none of them has a job to wait for.
+    pub next_due_at: Option<Timestamp>,
     /// Whether jobs may be blocked by parents that have finished. Any claim releases them.
     pub has_changed_parents: bool,
 }
 
 impl WaitingTypes {
-    /// Notes a job of `job_type` that is due at `at`.
-    pub fn add(&mut self, job_type: JobType, at: Timestamp) {
-        let earliest = self.due_at.entry(job_type).or_insert(at);
-        *earliest = at.min(*earliest);
+    /// Notes a job that is due at `at`, which is after [`now`](Self::now).
+    pub fn add_later(&mut self, at: Timestamp) {
+        self.next_due_at = Some(self.next_due_at.map_or(at, |earliest| earliest.min(at)));
     }
 }

@@ -23,7 +23,7 @@ use crate::sqlite::files::export::Export;
 use crate::{OpenMode, sqlite};
 
 /// The tables to move. The status of daemons isn't moved, nor are the counts that can be recomputed from the jobs.
-const TABLES: [&str; 20] = [
+const TABLES: [&str; 21] = [
     "jobs",
     "jobs__attempts",
     "jobs__logs",
@@ -32,6 +32,7 @@ const TABLES: [&str; 20] = [
     "jobs__changes",
     "jobs__after",
     "jobs__types",
+    "jobs__lifetimes",
     "jobs__rates",
     "jobs__holds",
     "jobs__schedules",

@@ -20,7 +20,7 @@ mod url;
 pub use self::client::connect;
 pub use self::db::privileges::missing_privileges;
 pub use self::import::{ImportError, import};
-pub use self::migrations::schema;
+pub use self::migrations::{check_tables, schema};
 pub use self::open_error::OpenError;
 pub use self::options::PostgresOptions;
 pub use self::store::PostgresStore;

@@ -6,22 +6,33 @@ use crate::model::retention::PruneCursor;
 use crate::ops::retention::deletion::Deletion;
 use crate::ops::retention::old;
 use crate::sql::{Sql, Tx, sql};
-use crate::{JobRef, Pruned};
+use crate::{JobRef, Pruned, RetentionByType};
+
+/// Locks those of the jobs `$1` that had finished by `$2`, and so haven't been retried since they were found. Several
+/// daemons may prune at once, so each skips the rows that another has locked.
+const LOCK: Sql = sql!(r#"SELECT seq FROM "jobs" WHERE seq = ANY($1) AND completed_at <= $2 FOR UPDATE SKIP LOCKED"#);
 
 const DELETE: Sql = sql!(r#"DELETE FROM "jobs" WHERE seq = ANY($1)"#);
 
 /// Deletes up to `limit` old jobs, starting at `cursor`, and returns the cursor for the next call. Some old jobs can't
 /// be deleted, and without a cursor every call would begin by trying them again.
-pub(super) async fn prune(db: &Session, limit: usize, mut cursor: PruneCursor) -> Result<(Pruned, PruneCursor)> {
+pub(super) async fn prune(
+    db: &Session,
+    retention: &RetentionByType,
+    limit: usize,
+    mut cursor: PruneCursor,
+) -> Result<(Pruned, PruneCursor)> {
     let mut deletion = Deletion::default();
     let more = loop {
         let capacity = limit - deletion.deleted.len();
-        let mut found = old::next(db, &mut cursor, capacity.saturating_add(1)).await?;
+        let mut found = old::next(db, retention, &mut cursor, capacity.saturating_add(1)).await?;
         let is_done = found.is_empty();
         let more = found.len() > capacity;
         found.truncate(capacity);
-        cursor.last = found.last().copied().or(cursor.last);
-        let unneeded = deletion.prunable(db, &found.into_iter().map(|(_, job)| job).collect::<Vec<_>>()).await?;
+        cursor.last = found.last().map(|candidate| candidate.position).or(cursor.last);
+        let finished_by = cursor.last.map(|(completed_at, _)| completed_at);
+        let locked = <dyn Tx>::all(db, LOCK, &[&old::rows(&found), &finished_by], |row| row.get("seq")).await?;
+        let unneeded = deletion.prunable(db, &locked).await?;
         delete(db, &unneeded, &mut deletion).await?;
         if is_done || more {
             break more;

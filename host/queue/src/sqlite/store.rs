@@ -29,7 +29,7 @@ use crate::ops::query::counts;
 use crate::ops::retention::delete;
 use crate::{
     Activities, AttemptWrite, ChangeCursor, Claim, Claims, Deleted, Enqueued, JobRef, LongPoll, ManualClock, NewJob,
-    Overview, Pruned, Receipt, Retention, Status, Storage, Store, StoreError, Timestamp,
+    Overview, Pruned, Receipt, RetentionByType, Status, Storage, Store, StoreError, Timestamp,
 };
 
 /// A queue in a SQLite file. It can be shared between tasks, and must be used inside a tokio runtime.
@@ -199,8 +199,8 @@ impl Engine for SqliteStore {
         self.writer.write(BatchOrder::First, (jobs, from), delete).await
     }
 
-    async fn delete_old_jobs(&self, retention: Retention, limit: usize) -> Result<Pruned, StoreError> {
-        let request = Prune { limit, from: self.cleaner.prune().resume(retention) };
+    async fn delete_old_jobs(&self, retention: RetentionByType, limit: usize) -> Result<Pruned, StoreError> {
+        let request = Prune { from: self.cleaner.prune().resume(&retention), retention, limit };
         let (mut pruned, cursor) =
             self.writer.precheck_then_write(BatchOrder::First, request, prune::precheck, prune::prune).await?;
         self.cleaner.set_prune(cursor);
@@ -257,7 +257,13 @@ impl Engine for SqliteStore {
         let writes = self.writer.times();
         let failed_writes = self.writer.failed_writes();
         let files = Arc::clone(&self.files);
-        self.readers.read(move |_| Ok(Storage { writes, failed_writes, ..files.sizes() })).await
+        let measure = move |db: &Session<'_>| {
+            let sizes = files.sizes();
+            let used = vacuum::used_bytes(db)?;
+            let room = sizes.free.map(|free| free.saturating_add(sizes.database).saturating_sub(used));
+            Ok(Storage { writes, failed_writes, room, ..sizes })
+        };
+        self.readers.read(measure).await
     }
 }
 

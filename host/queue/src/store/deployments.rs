@@ -23,6 +23,9 @@ pub trait Deployments: Send + Sync + 'static {
     /// Returns the newest version of each deployed type that matches `pattern`, sorted by type.
     async fn deployed_types(&self, pattern: TypePattern) -> Result<Vec<DeployedVersion>, StoreError>;
 
+    /// Returns the [sealed secrets](crate::DeploymentSpec::sealed_secrets) that were stored last, with their type.
+    async fn newest_secrets(&self) -> Result<Option<(JobType, Vec<u8>)>, StoreError>;
+
     /// Returns the code of a version, or `None` if the version is no longer stored.
     async fn deployed_code(&self, job_type: JobType, digest: Digest) -> Result<Option<Vec<u8>>, StoreError>;
 }

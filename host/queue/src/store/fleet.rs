@@ -16,9 +16,10 @@ pub trait Fleet: Send + Sync + 'static {
     /// Publishes a daemon's status and the types that it serves, replacing its previous report.
     async fn announce(&self, daemon: Daemon) -> Result<(), StoreError>;
 
-    /// Like [`announce`](Self::announce), for an unchanged report. Where the backend supports it, this doesn't wake
-    /// processes that are waiting for changes.
-    async fn announce_again(&self, daemon: Daemon) -> Result<(), StoreError> {
+    /// Like [`announce`](Self::announce), but writes only what differs from the `previous` report. If nothing does, and
+    /// the backend supports it, this doesn't wake processes that are waiting for changes.
+    async fn announce_again(&self, daemon: Daemon, previous: Daemon) -> Result<(), StoreError> {
+        _ = previous;
         self.announce(daemon).await
     }
 

@@ -6,8 +6,8 @@ use std::time::Duration;
 use async_trait::async_trait;
 
 use crate::{
-    Expired, HookAdvance, JobType, PendingHookEvents, Pruned, Rescued, Retention, RunningAttempt, Selected, StoreError,
-    Timestamp, TypeLimits, TypeOverview,
+    Expired, HookAdvance, JobType, Lifetime, PendingHookEvents, Pruned, Rescued, RetentionByType, RunningAttempt,
+    Selected, StoreError, Timestamp, TypeLimits, TypeOverview, TypePattern,
 };
 
 /// Keeps the queue healthy. Any number of daemons may call these methods concurrently.
@@ -37,13 +37,20 @@ pub trait Maintenance: Send + Sync + 'static {
     /// Deletes up to `limit` finished jobs that are past their retention, with their related rows.
     ///
     /// May return early to avoid blocking other calls. The next call resumes where this one stopped.
-    async fn prune(&self, retention: Retention, limit: usize) -> Result<Pruned, StoreError>;
+    async fn prune(&self, retention: RetentionByType, limit: usize) -> Result<Pruned, StoreError>;
 
     /// Returns the jobs that [`prune`](Self::prune) would delete now if it had no limit.
-    async fn prunable(&self, retention: Retention) -> Result<Selected, StoreError>;
+    async fn prunable(&self, retention: RetentionByType) -> Result<Selected, StoreError>;
 
     /// Replaces the limits of these types for all daemons. Lowering a limit doesn't stop running jobs.
     async fn set_limits(&self, limits: Vec<(JobType, TypeLimits)>) -> Result<(), StoreError>;
+
+    /// Returns the lifetimes that daemons have stored for the types that they serve.
+    async fn lifetimes(&self) -> Result<BTreeMap<TypePattern, Lifetime>, StoreError>;
+
+    /// Replaces the lifetimes of these types. The store only keeps them: daemons pass them to
+    /// [`expire`](Self::expire) and [`prune`](Self::prune).
+    async fn set_lifetimes(&self, lifetimes: BTreeMap<TypePattern, Lifetime>) -> Result<(), StoreError>;
 
     /// Indexes these tags and drops the indexes of all others. May take seconds with millions of jobs.
     async fn index_tags(&self, tags: Vec<String>) -> Result<(), StoreError> {

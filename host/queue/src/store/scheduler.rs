@@ -3,7 +3,8 @@
 use async_trait::async_trait;
 
 use crate::{
-    NewSchedule, Schedule, ScheduleChanges, ScheduleRefusal, ScheduleSpec, Schedules, StoreError, Tick, Ticked, TypeSet,
+    DueSchedules, NewSchedule, Schedule, ScheduleChanges, ScheduleRefusal, ScheduleSpec, Schedules, StoreError, Tick,
+    Ticked, TypeSet,
 };
 
 /// Stores schedules and enqueues their occurrences.
@@ -12,12 +13,15 @@ pub trait Scheduler: Send + Sync + 'static {
     /// Returns all schedules and the store's current time.
     async fn schedules(&self) -> Result<Schedules, StoreError>;
 
-    /// Adds, updates and deletes configured schedules so that they match `specs`. Schedules named in `keep` aren't
-    /// deleted.
+    /// Returns only the schedules that need a [`tick`](Self::tick), and when the next one will.
+    async fn due_schedules(&self) -> Result<DueSchedules, StoreError>;
+
+    /// Adds or updates the configured schedules `specs`, and deletes those named in `remove` unless they are paused.
     ///
     /// Schedules added through SQL are kept unless `specs` has one with the same name. If a schedule's timing has
     /// changed, its next occurrence is recomputed.
-    async fn set_schedules(&self, specs: Vec<ScheduleSpec>, keep: Vec<String>) -> Result<ScheduleChanges, StoreError>;
+    async fn set_schedules(&self, specs: Vec<ScheduleSpec>, remove: Vec<String>)
+    -> Result<ScheduleChanges, StoreError>;
 
     /// Returns the schedule with this name.
     async fn schedule(&self, name: &str) -> Result<Option<Schedule>, StoreError>;

@@ -298,7 +298,8 @@ async fn other_jobs_are_deleted() {
             let mut deleted = 0;
             let mut obstacles = BTreeSet::new();
             loop {
-                let pruned = store.prune(Retention { cancelled: Some(HOUR), ..Retention::default() }, 9).await.unwrap();
+                let pruned =
+                    store.prune(Retention { cancelled: Some(HOUR), ..Retention::default() }.into(), 9).await.unwrap();
                 deleted += pruned.deleted;
                 obstacles.extend(pruned.obstacles);
                 if !pruned.more {

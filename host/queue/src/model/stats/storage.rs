@@ -11,6 +11,9 @@ pub struct Storage {
     pub log: u64,
     /// The space available to this user on the database's disk, in bytes, or `None` if it is unknown.
     pub free: Option<u64>,
+    /// How many more bytes the database can hold: `free`, plus its free pages, minus what the next checkpoint adds to the
+    /// file. `None` if it is unknown.
+    pub room: Option<u64>,
     /// The total size of that disk in bytes; `None` if it is unknown.
     pub capacity: Option<u64>,
     /// How long the write transactions of this process took.

@@ -8,5 +8,5 @@ pub(crate) mod gates;
 pub(crate) mod groups;
 pub(crate) mod obstacle;
 pub(crate) mod rates;
-mod type_claim;
+pub(crate) mod type_claim;
 pub(crate) mod types;

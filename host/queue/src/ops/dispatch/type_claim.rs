@@ -15,7 +15,7 @@ use crate::{Claim, Claimed, Exhausted, JobRef, JobType, Timestamp, Want};
 
 /// How long a worker waits before it claims again, if locked rows may hide due jobs. Nothing announces that a lock has
 /// been released.
-const LOCKED_DELAY: Duration = Duration::from_millis(250);
+pub(crate) const LOCKED_DELAY: Duration = Duration::from_millis(250);
 
 pub(super) struct TypeClaim<B: ClaimBackend> {
     /// How many more jobs the type may take, after its limits have been applied.

@@ -15,6 +15,11 @@ const ANNOUNCE: Sql = sql!(
         settings = $9 {postgres: , session_key = $10}"#
 );
 
+/// Updates the parts of a report that change while jobs run.
+const UPDATE: Sql = sql!(
+    r#"UPDATE "jobs__daemons" SET seen_at = $now, busy = $2, failure = $3, external_workers = $4 WHERE worker = $1"#
+);
+
 const ADD_PLUGINS: Sql = sql!(
     r#"
     INSERT INTO "jobs__plugins" (worker, type, file, state, digest, reason, since, attempts)
@@ -30,6 +35,10 @@ const REMOVE: Sql = sql!(r#"DELETE FROM "jobs__daemons" WHERE worker = $1"#);
 
 const REMOVE_PLUGINS: Sql = sql!(r#"DELETE FROM "jobs__plugins" WHERE worker = $1"#);
 
+const REMOVE_SOME_PLUGINS: Sql = sql!(r#"DELETE FROM "jobs__plugins" WHERE worker = $1 AND type = ANY ($2)"#);
+
+const REVISE: Sql = sql!(r#"UPDATE "jobs__daemons" SET shared_revision = shared_revision + 1"#);
+
 const SET_PAUSED: Sql = sql!(
     r#"
     UPDATE "jobs__daemons" SET paused_at = CASE WHEN $2 THEN coalesce(paused_at, $now) END WHERE worker = $1"#
@@ -40,8 +49,10 @@ const REQUEST_RELOAD: Sql = sql!(
     UPDATE "jobs__daemons" SET requested_reloads = requested_reloads + 1 WHERE worker = $1 RETURNING requested_reloads"#
 );
 
-const REQUESTS: Sql =
-    sql!(r#"SELECT paused_at IS NOT NULL AS is_paused, requested_reloads FROM "jobs__daemons" WHERE worker = $1"#);
+const REQUESTS: Sql = sql!(
+    r#"
+    SELECT paused_at IS NOT NULL AS is_paused, requested_reloads, shared_revision FROM "jobs__daemons" WHERE worker = $1"#
+);
 
 /// Lists the daemons' reports. On PostgreSQL it omits the daemons that have lost their session, because they have died
 /// or are still reconnecting. A live session holds an advisory lock, whose `objid` is the daemon's `session_key` and
@@ -64,10 +75,7 @@ const PLUGINS: Sql = sql!(
 /// Stores a daemon's report, and removes the reports of daemons that have long been silent. `session_key` identifies
 /// the lock that the daemon's PostgreSQL session holds.
 pub(crate) async fn announce(tx: &dyn Tx, daemon: &Daemon, session_key: Option<i64>) -> Result<()> {
-    for silent in tx.all(SILENT, &[&tx.now().before(Daemon::FORGOTTEN)], |row| row.get::<String>("worker")).await? {
-        retire(tx, &silent).await?;
-    }
-
+    forget_silent(tx).await?;
     let Daemon { worker, pid, started_at, slots, busy, plugins, .. } = daemon;
     let failure = daemon.failure.as_deref().map(AnyText);
     let schedules = daemon.schedules.join(" ");
@@ -78,8 +86,50 @@ pub(crate) async fn announce(tx: &dyn Tx, daemon: &Daemon, session_key: Option<i
     tx.execute(ANNOUNCE, row).await?;
 
     tx.execute(REMOVE_PLUGINS, &[worker]).await?;
+    add_plugins(tx, worker, &Vec::from_iter(plugins)).await
+}
+
+/// Like [`announce`], but skips what hasn't changed since the `previous` report, so that a busy daemon's traffic doesn't
+/// grow with its types and schedules.
+pub(crate) async fn announce_again(
+    tx: &dyn Tx,
+    daemon: &Daemon,
+    previous: &Daemon,
+    session_key: Option<i64>,
+) -> Result<()> {
+    let Daemon { worker, slots, busy, schedules, settings, .. } = daemon;
+    let has_same_settings =
+        *slots == previous.slots && *schedules == previous.schedules && *settings == previous.settings;
+    let failure = daemon.failure.as_deref().map(AnyText);
+    let external = encode_workers(&daemon.external_workers);
+    if !has_same_settings || tx.execute(UPDATE, &[worker, busy, &failure, &external]).await? == 0 {
+        return announce(tx, daemon, session_key).await;
+    }
+    forget_silent(tx).await?;
+
+    let outdated = difference(&previous.plugins, &daemon.plugins);
+    let new = difference(&daemon.plugins, &previous.plugins);
+    let types: Vec<&str> = outdated.iter().chain(&new).map(|plugin| plugin.job_type.as_str()).collect();
+    tx.execute(REMOVE_SOME_PLUGINS, &[worker, &types]).await?;
+    add_plugins(tx, worker, &new).await
+}
+
+/// Returns the `plugins` that aren't among the `others`.
+fn difference<'p>(plugins: &'p [PluginReport], others: &[PluginReport]) -> Vec<&'p PluginReport> {
+    let others: BTreeMap<&str, &PluginReport> = others.iter().map(|other| (other.job_type.as_str(), other)).collect();
+    plugins.iter().filter(|plugin| others.get(plugin.job_type.as_str()) != Some(plugin)).collect()
+}
+
+async fn forget_silent(tx: &dyn Tx) -> Result<()> {
+    for silent in tx.all(SILENT, &[&tx.now().before(Daemon::FORGOTTEN)], |row| row.get::<String>("worker")).await? {
+        retire(tx, &silent).await?;
+    }
+    Ok(())
+}
+
+async fn add_plugins(tx: &dyn Tx, worker: &str, plugins: &[&PluginReport]) -> Result<()> {
     let rows: Params<'_> = &[
-        worker,
+        &worker,
         &column(plugins, |plugin| &plugin.job_type),
         &column(plugins, |plugin| &plugin.file),
         &column(plugins, |plugin| &plugin.state),
@@ -93,7 +143,13 @@ pub(crate) async fn announce(tx: &dyn Tx, daemon: &Daemon, session_key: Option<i
 
 pub(crate) async fn retire(tx: &dyn Tx, worker: &str) -> Result<()> {
     tx.execute(REMOVE, &[&worker]).await?;
-    tx.execute(REMOVE_PLUGINS, &[&worker]).await.map(drop)
+    tx.execute(REMOVE_PLUGINS, &[&worker]).await?;
+    revise_shared_settings(tx).await
+}
+
+/// Tells every daemon to compare its settings with the stored schedules, limits and lifetimes again.
+pub(crate) async fn revise_shared_settings(tx: &dyn Tx) -> Result<()> {
+    tx.execute(REVISE, &[]).await.map(drop)
 }
 
 /// Pauses or resumes a daemon. Returns `false` if no daemon of that name has stored a report.
@@ -107,8 +163,13 @@ pub(crate) async fn request_reload(tx: &dyn Tx, worker: &WorkerName) -> Result<O
 }
 
 pub(crate) async fn requests(tx: &dyn Tx, worker: &WorkerName) -> Result<DaemonRequests> {
-    let read =
-        |row: &dyn Row| Ok(DaemonRequests { is_paused: row.get("is_paused")?, reloads: row.get("requested_reloads")? });
+    let read = |row: &dyn Row| {
+        Ok(DaemonRequests {
+            is_paused: row.get("is_paused")?,
+            reloads: row.get("requested_reloads")?,
+            shared_revision: row.get("shared_revision")?,
+        })
+    };
     Ok(tx.first(REQUESTS, &[worker], read).await?.unwrap_or_default())
 }
 

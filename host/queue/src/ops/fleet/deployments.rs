@@ -31,6 +31,14 @@ const COUNT_TYPES: Sql = sql!(
        FROM (SELECT DISTINCT type FROM "jobs__deployments" WHERE type >= $1 AND type < $2) AS named"#
 );
 
+const NEWEST_SECRETS: Sql = sql!(
+    r#"
+    SELECT type, sealed_secrets FROM "jobs__deployments" AS version
+    WHERE secret_names <> ''
+      AND deployed_at = (SELECT max(deployed_at) FROM "jobs__deployments" AS version WHERE secret_names <> '')
+    LIMIT 1"#
+);
+
 const CODE: Sql = sql!(r#"SELECT code FROM "jobs__deployments" WHERE type = $1 AND digest = $2 LIMIT 1"#);
 
 const INSERT: Sql = sql!(
@@ -118,6 +126,14 @@ pub(crate) async fn newest(tx: &dyn Tx, pattern: &TypePattern) -> Result<Vec<Dep
     };
     let range = pattern.range();
     Ok(tx.all(NEWEST, &[&range.start, &range.end], read).await?.into_iter().flatten().collect())
+}
+
+pub(crate) async fn newest_secrets(tx: &dyn Tx) -> Result<Option<(JobType, Vec<u8>)>> {
+    let read = |row: &dyn Row| {
+        let Ok(job_type) = JobType::parse(&row.get::<String>("type")?) else { return Ok(None) };
+        Ok(Some((job_type, row.get("sealed_secrets")?)))
+    };
+    Ok(tx.first(NEWEST_SECRETS, &[], read).await?.flatten())
 }
 
 pub(crate) async fn code(tx: &dyn Tx, job_type: &JobType, digest: Digest) -> Result<Option<Vec<u8>>> {

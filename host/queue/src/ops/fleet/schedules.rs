@@ -1,8 +1,12 @@
 //! Stores schedules. Advancing a schedule and enqueueing its jobs share a transaction.
 
+use super::daemons;
 use crate::ops::lifecycle::enqueue;
 use crate::sql::{AnyText, Result, Row, Sql, Tx, sql};
-use crate::{NewSchedule, Schedule, ScheduleChanges, ScheduleRefusal, ScheduleSpec, Schedules, Tick, Ticked, TypeSet};
+use crate::{
+    DueSchedules, NewSchedule, Schedule, ScheduleChanges, ScheduleRefusal, ScheduleSpec, Schedules, Tick, Ticked,
+    TypeSet,
+};
 
 macro_rules! select {
     ($rest:literal) => {
@@ -16,6 +20,11 @@ macro_rules! select {
 }
 
 const ALL: Sql = sql!(select!("ORDER BY name"));
+
+const DUE: Sql = sql!(select!("WHERE paused_at IS NULL AND (next_at IS NULL OR next_at <= $now) ORDER BY name"));
+
+const NEXT: Sql =
+    sql!(r#"SELECT min(next_at) AS next_at FROM "jobs__schedules" WHERE paused_at IS NULL AND next_at > $now"#);
 
 const NAMED: Sql = sql!(select!("WHERE name = $1"));
 
@@ -58,6 +67,12 @@ pub(crate) async fn all(tx: &dyn Tx) -> Result<Schedules> {
     Ok(Schedules { now: tx.now(), all: tx.all(ALL, &[], read).await? })
 }
 
+pub(crate) async fn due(tx: &dyn Tx) -> Result<DueSchedules> {
+    let due = tx.all(DUE, &[], read).await?;
+    let next_at = tx.first(NEXT, &[], |row| row.get("next_at")).await?.flatten();
+    Ok(DueSchedules { now: tx.now(), due, next_at })
+}
+
 fn read(row: &dyn Row) -> Result<Schedule> {
     Ok(Schedule {
         spec: ScheduleSpec {
@@ -79,14 +94,15 @@ fn read(row: &dyn Row) -> Result<Schedule> {
     })
 }
 
-/// Makes the schedules that come from the settings match `specs`. The schedules named in `keep` aren't removed.
-pub(crate) async fn set(tx: &dyn Tx, specs: &[ScheduleSpec], keep: &[String]) -> Result<ScheduleChanges> {
+/// Writes the configured schedules `specs`, and deletes those named in `remove`.
+pub(crate) async fn set(tx: &dyn Tx, specs: &[ScheduleSpec], remove: &[String]) -> Result<ScheduleChanges> {
     tx.execute(LOCK, &[]).await?;
-    let changes = ScheduleChanges::between(&all(tx).await?.all, specs, keep);
+    let changes = ScheduleChanges::between(&all(tx).await?.all, specs, remove);
     for spec in specs.iter().filter(|spec| changes.include(&spec.name)) {
         write(tx, spec, "toml").await?;
     }
     tx.execute(REMOVE, &[&changes.removed]).await?;
+    daemons::revise_shared_settings(tx).await?;
     Ok(changes)
 }
 
@@ -98,7 +114,7 @@ pub(crate) async fn put(tx: &dyn Tx, new: &NewSchedule) -> Result<Result<bool, S
     tx.execute(LOCK, &[]).await?;
     let old = find(tx, &new.spec.name).await?;
     if let Some(old) = &old
-        && let Err(refusal) = old.check_owner(new.types.as_ref())
+        && let Err(refusal) = check_owner(tx, old, new.types.as_ref()).await?
     {
         return Ok(Err(refusal));
     }
@@ -116,11 +132,17 @@ pub(crate) async fn put(tx: &dyn Tx, new: &NewSchedule) -> Result<Result<bool, S
 pub(crate) async fn delete(tx: &dyn Tx, name: &str, types: Option<&TypeSet>) -> Result<Result<bool, ScheduleRefusal>> {
     tx.execute(LOCK, &[]).await?;
     let Some(old) = find(tx, name).await? else { return Ok(Ok(false)) };
-    if let Err(refusal) = old.check_owner(types) {
+    if let Err(refusal) = check_owner(tx, &old, types).await? {
         return Ok(Err(refusal));
     }
     tx.execute(REMOVE, &[&vec![name]]).await?;
     Ok(Ok(true))
+}
+
+async fn check_owner(tx: &dyn Tx, schedule: &Schedule, types: Option<&TypeSet>) -> Result<Result<(), ScheduleRefusal>> {
+    let mut daemons = if schedule.is_from_settings { daemons::all(tx).await? } else { Vec::new() };
+    daemons.retain(|daemon| daemon.is_running(tx.now()));
+    Ok(schedule.check_owner(types, &daemons))
 }
 
 async fn write(tx: &dyn Tx, spec: &ScheduleSpec, source: &str) -> Result<()> {

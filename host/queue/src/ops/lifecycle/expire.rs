@@ -7,6 +7,7 @@ use std::time::Duration;
 
 use super::{children, dependencies, fence};
 use crate::ops::indexes::from_index;
+use crate::ops::query::waiting::{self, FEW_TYPES};
 use crate::ops::set_aside::{self, not_set_aside};
 use crate::sql::{Result, Row, Sql, Tx, sql};
 use crate::{AttemptWrite, CancelledBy, Expired, JobRef, JobType, Lease, Priority};
@@ -66,7 +67,12 @@ pub(crate) async fn overdue(
 ) -> Result<Vec<JobRef>> {
     let read = |row: &dyn Row| row.get::<JobRef>("seq");
     let mut found = tx.all(BY_OWN_DEADLINE, &[&limit], read).await?;
-    for (job_type, within) in start_within {
+    let mut start_within = start_within.clone();
+    if start_within.len() > FEW_TYPES {
+        let due = waiting::types(tx).await?.due;
+        start_within.retain(|job_type, _| due.contains(job_type));
+    }
+    for (job_type, within) in &start_within {
         let due_before = tx.now().before(*within);
         let mut priority = i64::from(Priority::MAX) + 1;
         while found.len() < limit

@@ -3,16 +3,21 @@
 //! The indexes of waiting jobs begin with the type. The queries seek from one type to the next, which is known as a
 //! loose index scan, so their cost depends neither on the number of jobs nor on the types that have none.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
 use crate::ops::dispatch::deferred::TOLERATED;
 use crate::ops::indexes::from_index;
 use crate::sql::{Result, Row, Sql, Tx, sql};
 use crate::{JobType, TypePattern, WaitingTypes};
 
-/// Selects the type and due time of the first job of each type in `$index`, whose order after the type is `$order`.
+/// A caller that has more types than this should first ask which of them are [due](types). Naming them all would make
+/// its traffic grow with their number.
+pub(crate) const FEW_TYPES: usize = 8;
+
+/// Selects each type that has a due job in `$index`, whose order after the type is `$order`. One more row, whose type is
+/// NULL, has the earliest due time of the other jobs that were seen.
 ///
-/// If that job isn't due, one further on may be. `$next_of_type` is an expression that finds the next candidate after
+/// If a type's first job isn't due, one further on may be. `$next_of_type` is an expression that finds the next candidate after
 /// the job `head`, or NULL. A type with more than `$1` candidates that aren't due is reported as due, which bounds the
 /// search and leads to a claim that defers them.
 ///
@@ -31,8 +36,8 @@ macro_rules! first_of_each_type {
             concat!("AND type > head.type ORDER BY type, ", $order, " LIMIT 1)),"),
             r#" head.type, head.scheduled_at, CASE WHEN head.type = last_type THEN seen + 1 ELSE 1 END
                 FROM heads JOIN "jobs" AS head ON head.seq = found)
-            SELECT last_type AS type, CASE WHEN seen > $1 THEN $now ELSE due_at END AS due_at
-            FROM heads WHERE seen > 0"#
+            SELECT CASE WHEN seen > $1 OR due_at <= $now THEN last_type END AS type, min(due_at) AS due_at
+            FROM heads WHERE seen > 0 GROUP BY 1"#
         )
     };
 }
@@ -98,14 +103,15 @@ macro_rules! names_in {
 const NAMES: [Sql; 4] = [names_in!(claim), names_in!(grouped), names_in!(deferred), names_in!(blocked)];
 
 pub(crate) async fn types(tx: &dyn Tx) -> Result<WaitingTypes> {
-    let read_type = |row: &dyn Row| row.get::<String>("type").map(|name| JobType::parse(&name).ok());
     let has_changed_parents = tx.exists(HAS_CHANGED_PARENTS, &[]).await?;
-    let mut waiting = WaitingTypes { now: tx.now(), due_at: BTreeMap::new(), has_changed_parents };
+    let mut waiting = WaitingTypes { now: tx.now(), due: BTreeSet::new(), next_due_at: None, has_changed_parents };
 
+    let read = |row: &dyn Row| Ok((row.get::<Option<String>>("type")?, row.get("due_at")?));
     for sql in FIRST_JOBS {
-        for (job_type, due_at) in tx.all(sql, &[&TOLERATED], |row| Ok((read_type(row)?, row.get("due_at")?))).await? {
-            if let Some(job_type) = job_type {
-                waiting.add(job_type, due_at);
+        for (name, due_at) in tx.all(sql, &[&TOLERATED], read).await? {
+            match name {
+                Some(name) => waiting.due.extend(JobType::parse(&name).ok()),
+                None => waiting.add_later(due_at),
             }
         }
     }

@@ -2,4 +2,5 @@
 
 pub(crate) mod delete;
 pub(crate) mod deletion;
+pub(crate) mod lifetimes;
 pub(crate) mod old;

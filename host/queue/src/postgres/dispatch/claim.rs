@@ -8,14 +8,16 @@ use std::collections::HashMap;
 use super::{lease, scan};
 use crate::ops::dispatch::backend::{ClaimBackend, Pick, Scan, Survey};
 use crate::ops::dispatch::claim as planner;
+use crate::ops::dispatch::type_claim::LOCKED_DELAY;
 use crate::ops::indexes::from_index;
 use crate::ops::locks;
+use crate::ops::query::waiting::{self, FEW_TYPES};
 use crate::ops::set_aside::not_set_aside;
 use crate::policy::round_robin::Cursor;
 use crate::postgres::db::error;
 use crate::postgres::db::session::Session;
 use crate::sql::{Result, Sql, Tx, sql};
-use crate::{Claim, Claimed, Claims, JobRef, JobType, Timestamp, Want};
+use crate::{Claim, Claimed, Claims, Exhausted, JobRef, JobType, Timestamp, Want};
 
 /// Checks for everything that gives a claim extra work, in one round trip. `$1` is the current time, and `$2` lists the
 /// job types that the claim wants. The columns are:
@@ -45,8 +47,32 @@ const SURVEY: Sql = sql!(
     r#"AND type = wanted.type COLLATE "C" ORDER BY scheduled_at LIMIT 1) FROM unnest($2::text[]) AS wanted (type))"#
 );
 
-/// Leases the due jobs that `claim` asks for, by running [`planner::claim`] with PostgreSQL's statements.
+/// Leases the due jobs that `claim` asks for. Of many types, only those that have a due job are named to the server.
 pub(crate) async fn claim(db: &Session, claim: &Claim) -> error::Result<Claims> {
+    if claim.wants.len() <= FEW_TYPES {
+        return plan(db, claim).await;
+    }
+    let mut waiting = waiting::types(db).await?;
+    let (wants, mut idle): (Vec<Want>, Vec<Want>) =
+        claim.wants.iter().cloned().partition(|want| waiting.due.contains(&want.job_type));
+    let mut claims = plan(db, &Claim { wants, ..claim.clone() }).await?;
+
+    if waiting.has_changed_parents {
+        // The claim has released children, which may be of any type.
+        waiting = waiting::types(db).await?;
+        idle.retain(|want| !waiting.due.contains(&want.job_type));
+    }
+    if waiting.has_changed_parents {
+        waiting.add_later(db.now().after(LOCKED_DELAY));
+    }
+    for want in idle {
+        claims.exhausted.push(Exhausted::until(&want.job_type, waiting.next_due_at, db.now(), false));
+    }
+    Ok(claims)
+}
+
+/// Runs [`planner::claim`] with PostgreSQL's statements.
+async fn plan(db: &Session, claim: &Claim) -> error::Result<Claims> {
     let backend = PostgresClaim { db, is_locked: false, wanted: WantedTypes::default() };
     Ok(planner::claim(backend, claim).await?)
 }

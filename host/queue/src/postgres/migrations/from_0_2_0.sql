@@ -121,5 +121,18 @@ ALTER TABLE "jobs__versions" DROP COLUMN state, DROP COLUMN since, DROP COLUMN b
 
 ALTER TABLE "jobs" DROP COLUMN untrusted;
 
+ALTER TABLE "jobs__daemons" ADD COLUMN shared_revision bigint NOT NULL DEFAULT 0;
+
+CREATE TABLE "jobs__lifetimes" (
+  type            text COLLATE "C" PRIMARY KEY,       -- a job type, or a pattern of deployed types
+  start_within_ms bigint,
+  completed_ms    bigint,
+  cancelled_ms    bigint,
+  dead_ms         bigint
+);
+
+-- This combination is now refused. It ran one of the missed occurrences, as `last` does.
+UPDATE "jobs__schedules" SET missed = 'last' WHERE missed = 'all' AND overlap = 'skip';
+
 -- 0.2.0 enforced this constraint, but had declared it NOT VALID.
 ALTER TABLE "jobs" VALIDATE CONSTRAINT "type must have 1 to 64 of the characters A-Z a-z 0-9 _ . -";

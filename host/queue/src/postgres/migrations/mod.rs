@@ -1,5 +1,7 @@
 //! Creates or migrates a queue's tables. Any number of daemons may try at once.
 
+use tokio::task::LocalSet;
+
 use super::db::connection::{Connection, Names};
 use super::open_error::OpenError;
 use super::options::PostgresOptions;
@@ -83,6 +85,9 @@ const BEGIN_SCRIPT: &str = "BEGIN ISOLATION LEVEL READ COMMITTED;\nSET LOCAL sea
 /// are.
 const LOSSY_ENCODING: &str = "SELECT getdatabaseencoding() WHERE getdatabaseencoding() NOT IN ('UTF8', 'SQL_ASCII')";
 
+/// Returns whether the role may migrate the queue.
+const IS_OWNER: &str = r#"SELECT pg_has_role(relowner, 'USAGE') FROM pg_class WHERE oid = '"jobs"'::regclass"#;
+
 /// Takes an advisory lock that keeps other processes from migrating until the transaction ends.
 ///
 /// The lock has two keys. The first is an arbitrary constant that tells it apart from other advisory locks. The second
@@ -107,6 +112,27 @@ pub fn schema(options: &PostgresOptions) -> String {
 
     let names = Names { schema: options.schema.clone(), table: options.table.clone() };
     names.put_into(&format!("{BEGIN_SCRIPT}{PREPARE}{body}COMMIT;\n"))
+}
+
+/// Checks that a daemon could use, upgrade or create the queue's tables, without changing them. This function blocks.
+///
+/// # Errors
+///
+/// Fails as opening the queue would.
+pub fn check_tables(options: &PostgresOptions) -> Result<(), OpenError> {
+    let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
+    let check = async {
+        let db = Connection::open(options, None).await?;
+        if db.text("SELECT pg_is_in_recovery()").await?.as_deref() == Some("t") {
+            return Err(OpenError::Standby);
+        }
+        match migrate(&db, OpenMode::ReadOnly).await {
+            Err(OpenError::Older { .. }) if db.text(IS_OWNER).await?.as_deref() == Some("t") => Ok(()),
+            Err(OpenError::NoTable { .. }) => Ok(()),
+            checked => checked,
+        }
+    };
+    LocalSet::new().block_on(&runtime, check).map_err(|error| error.at(&options.url))
 }
 
 /// Creates or migrates the queue's tables. Takes a lock only if there is something to do.

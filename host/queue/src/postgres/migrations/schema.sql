@@ -358,6 +358,16 @@ CREATE TABLE "jobs__types" (
   key_rate_burst  bigint CHECK (key_rate_burst > 0)
 );
 
+-- The `start_within` and the retention of the last daemon that served each type, which every daemon applies to its jobs.
+-- NULL means no limit.
+CREATE TABLE "jobs__lifetimes" (
+  type            text COLLATE "C" PRIMARY KEY,       -- a job type, or a pattern of deployed types
+  start_within_ms bigint,
+  completed_ms    bigint,
+  cancelled_ms    bigint,
+  dead_ms         bigint
+);
+
 -- How much of each rate limit is used up. A row whose arrival time has passed is equivalent to no row.
 CREATE TABLE "jobs__rates" (
   type       text COLLATE "C" NOT NULL,
@@ -435,7 +445,8 @@ CREATE TABLE "jobs__daemons" (
   schedules        text NOT NULL DEFAULT '',          -- the names of the schedules in its settings
   external_workers text NOT NULL DEFAULT '[]',        -- JSON: the external workers that recently asked it for jobs
   requested_reloads bigint NOT NULL DEFAULT 0,        -- how many reloads have been requested from it
-  settings         text NOT NULL DEFAULT '{}'         -- JSON: the outcome of its latest reload
+  settings         text NOT NULL DEFAULT '{}',        -- JSON: the outcome of its latest reload
+  shared_revision  bigint NOT NULL DEFAULT 0          -- grows when a daemon stops, or writes settings that daemons share
 );
 
 CREATE TABLE "jobs__plugins" (

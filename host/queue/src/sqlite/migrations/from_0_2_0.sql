@@ -73,6 +73,19 @@ WHERE caught_by IS NULL AND failures > 0 AND (error IS NOT NULL OR waits_for IS 
 UPDATE "jobs__steps" SET waits_for = 'backoff', deadline = finished_at, finished_at = NULL, turn = NULL, failures = 0, lease = 0
 WHERE error IS NOT NULL AND caught_by IS NULL;
 
+ALTER TABLE "jobs__daemons" ADD COLUMN shared_revision INTEGER NOT NULL DEFAULT 0;
+
+CREATE TABLE "jobs__lifetimes" (
+  type            TEXT PRIMARY KEY,                   -- a job type, or a pattern of deployed types
+  start_within_ms INTEGER,
+  completed_ms    INTEGER,
+  cancelled_ms    INTEGER,
+  dead_ms         INTEGER
+) STRICT, WITHOUT ROWID;
+
+-- This combination is now refused. It ran one of the missed occurrences, as `last` does.
+UPDATE "jobs__schedules" SET missed = 'last' WHERE missed = 'all' AND overlap = 'skip';
+
 -- Renaming or dropping a column makes SQLite check every view and trigger in the file. An application's view may use an
 -- extension that jobq hasn't loaded, and writable_schema makes SQLite skip such a view instead of failing.
 PRAGMA writable_schema = ON;

@@ -334,6 +334,16 @@ CREATE TABLE "jobs__types" (
   key_rate_burst  INTEGER CHECK (key_rate_burst > 0)
 ) STRICT, WITHOUT ROWID;
 
+-- The `start_within` and the retention of the last daemon that served each type, which every daemon applies to its jobs.
+-- NULL means no limit.
+CREATE TABLE "jobs__lifetimes" (
+  type            TEXT PRIMARY KEY,                   -- a job type, or a pattern of deployed types
+  start_within_ms INTEGER,
+  completed_ms    INTEGER,
+  cancelled_ms    INTEGER,
+  dead_ms         INTEGER
+) STRICT, WITHOUT ROWID;
+
 -- How much of each rate limit is used up. A row whose arrival time has passed is equivalent to no row.
 CREATE TABLE "jobs__rates" (
   type       TEXT NOT NULL,
@@ -410,7 +420,8 @@ CREATE TABLE "jobs__daemons" (
   schedules  TEXT NOT NULL DEFAULT '',                -- the names of the schedules in its settings
   external_workers TEXT NOT NULL DEFAULT '[]',        -- JSON: the external workers that recently asked it for jobs
   requested_reloads INTEGER NOT NULL DEFAULT 0,       -- how many reloads have been requested from it
-  settings   TEXT NOT NULL DEFAULT '{}'               -- JSON: the outcome of its latest reload
+  settings   TEXT NOT NULL DEFAULT '{}',              -- JSON: the outcome of its latest reload
+  shared_revision INTEGER NOT NULL DEFAULT 0          -- grows when a daemon stops, or writes settings that daemons share
 ) STRICT, WITHOUT ROWID;
 
 CREATE TABLE "jobs__plugins" (

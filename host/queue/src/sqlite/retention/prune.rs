@@ -17,7 +17,7 @@ use crate::sql::{Sql, sql};
 use crate::sqlite::db::error;
 use crate::sqlite::db::session::Session;
 use crate::sqlite::db::tx::block_on;
-use crate::{JobRef, Pruned};
+use crate::{JobRef, Pruned, RetentionByType};
 
 const DELETE: Sql = sql!(r#"DELETE FROM "jobs" WHERE seq = ?1"#);
 
@@ -30,8 +30,9 @@ const RECOUNT_INTERVAL: Duration = Duration::from_secs(3600);
 /// How many expired jobs `prune` reads with one query.
 const STRIDE: usize = 100;
 
-#[derive(Clone, Copy, Debug)]
+#[derive(Clone, Debug)]
 pub(crate) struct Prune {
+    pub(crate) retention: RetentionByType,
     pub(crate) limit: usize,
     /// Where the previous call stopped.
     pub(crate) from: PruneCursor,
@@ -44,7 +45,7 @@ pub(crate) fn prune(db: &Session<'_>, prune: &Prune) -> Result<(Pruned, PruneCur
     let mut deletion = Deletion::default();
     let mut cursor = prune.from;
     let more = 'scan: loop {
-        let rows = block_on(old::next(db, &mut cursor, STRIDE))?;
+        let rows = block_on(old::next(db, &prune.retention, &mut cursor, STRIDE))?;
         if rows.is_empty() {
             break false;
         }
@@ -52,9 +53,11 @@ pub(crate) fn prune(db: &Session<'_>, prune: &Prune) -> Result<(Pruned, PruneCur
             if deletion.deleted.len() >= prune.limit || (cursor != prune.from && started.elapsed() >= SLICE) {
                 break 'scan true;
             }
-            cursor.last = Some(row);
-            let unneeded = block_on(deletion.prunable(db, &[row.1]))?;
-            delete(db, &referrers, &unneeded, &mut deletion)?;
+            cursor.last = Some(row.position);
+            if row.is_old {
+                let unneeded = block_on(deletion.prunable(db, &[row.position.1]))?;
+                delete(db, &referrers, &unneeded, &mut deletion)?;
+            }
         }
     };
     let pruned = Pruned { deleted: deletion.deleted.len(), more, obstacles: deletion.obstacles };
@@ -65,7 +68,7 @@ pub(crate) fn prune(db: &Session<'_>, prune: &Prune) -> Result<(Pruned, PruneCur
 /// the empty result that `prune` would give. Returns `None` if `prune` has to run.
 pub(crate) fn precheck(db: &Session<'_>, prune: &Prune) -> Result<Option<(Pruned, PruneCursor)>> {
     let mut cursor = prune.from;
-    let nothing = block_on(old::next(db, &mut cursor, 1))?.is_empty();
+    let nothing = block_on(old::next(db, &prune.retention, &mut cursor, 1))?.is_empty();
     if nothing { Ok(Some((Pruned::default(), PruneCursor::default()))) } else { Ok(None) }
 }
 

@@ -10,6 +10,10 @@ const PAGES: Sql = sql!(
 FROM pragma_auto_vacuum, pragma_freelist_count, pragma_page_count"
 );
 
+const USED_BYTES: Sql = sql!(
+    "SELECT (page_count - freelist_count) * page_size FROM pragma_page_count, pragma_freelist_count, pragma_page_size"
+);
+
 /// Frees less than a megabyte, which takes a few milliseconds.
 const VACUUM: Sql = sql!("PRAGMA incremental_vacuum(200)");
 
@@ -35,4 +39,9 @@ pub(crate) fn is_needed(db: &Session<'_>) -> Result<bool> {
 pub(crate) fn vacuum(db: &Session<'_>) -> Result<()> {
     // The pragma frees one page for each row that is read from it.
     db.all(VACUUM, [], |_| Ok(())).map(drop)
+}
+
+/// Returns the size of the pages that are in use, including those that only the write-ahead log has so far.
+pub(crate) fn used_bytes(db: &Session<'_>) -> Result<u64> {
+    Ok(db.first(USED_BYTES, [], |row| row.get::<_, i64>(0))?.unwrap_or(0).unsigned_abs())
 }

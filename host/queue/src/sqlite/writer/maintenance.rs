@@ -74,6 +74,20 @@ impl<'c> Maintenance<'c> {
         }
     }
 
+    /// Checkpoints the log, however small it is, so that the next transaction reuses its space instead of extending it.
+    /// Call this when the disk is full.
+    pub(crate) fn recycle_log(&self, session: &Session<'_>) {
+        let now = Instant::now();
+        if self.check_file(session, now).is_ok()
+            && self.files.check().is_ok()
+            && let Ok(size) = session.first(Sql(CHECKPOINT), [], WalSize::read)
+        {
+            self.size.set(size);
+            // The next run of the maintenance reports an error that persists.
+            _ = self.check_file(session, now);
+        }
+    }
+
     fn check_and_checkpoint(&self, session: &Session<'_>, now: Instant) -> Result<()> {
         self.check_file(session, now)?;
         self.check_last_seq(session)?;

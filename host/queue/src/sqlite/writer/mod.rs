@@ -248,6 +248,9 @@ impl<'c> WriterLoop<'c> {
             if !batch.is_empty() {
                 self.yield_to_other_writers(&mut batch);
                 let committed = self.write(&mut batch);
+                if matches!(committed, Err(StoreError::Full(_))) {
+                    self.maintenance.recycle_log(&self.session);
+                }
                 Replies { batch, committed }.send(self.shared.runtime.get());
             }
             // Skip maintenance when closing. `maintenance::close` then decides whether to checkpoint, and doesn't if

@@ -183,8 +183,8 @@ impl Run {
             }
             Operation::SetSchedules(minutes, keeps_first) => {
                 let specs = SCHEDULES.into_iter().zip(minutes).filter_map(|(name, every)| Some(schedule(name, every?)));
-                let keep = keeps_first.then(|| SCHEDULES[0].to_owned()).into_iter().collect();
-                self.note(&store.set_schedules(specs.collect(), keep).await?);
+                let remove = SCHEDULES.into_iter().skip(usize::from(keeps_first)).map(str::to_owned).collect();
+                self.note(&store.set_schedules(specs.collect(), remove).await?);
             }
             Operation::PauseSchedule { name, is_paused: true } => {
                 self.note(&store.pause_schedule(SCHEDULES[name]).await?)
@@ -535,10 +535,10 @@ impl Run {
     async fn prune(&mut self, minutes: [Option<u32>; 3]) -> Checked<Fact> {
         let [completed, cancelled, dead] = minutes.map(|minutes| minutes.map(|minutes| minutes * MINUTE));
         let retention = Retention { completed, cancelled, dead };
-        self.note(&self.store.prunable(retention).await?);
+        self.note(&self.store.prunable(retention.into()).await?);
         let mut deleted_in_pass = 0;
         loop {
-            let pruned = self.store.prune(retention, 3).await?;
+            let pruned = self.store.prune(retention.into(), 3).await?;
             deleted_in_pass += pruned.deleted;
             if !pruned.more && std::mem::take(&mut deleted_in_pass) == 0 {
                 return Ok(Fact::Pruned(retention));

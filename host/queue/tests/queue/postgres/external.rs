@@ -82,10 +82,10 @@ async fn whoever_deletes_jobs_deletes_what_belongs_to_them_and_the_count_stays_r
     // The stored count of completed jobs only includes jobs that completed a while ago.
     let age = "UPDATE queue.jobs SET completed_at = completed_at - interval '1 hour'";
     client.batch_execute(&sql(&options, age)).await.unwrap();
-    store.prune(Retention::default(), 9).await.unwrap();
+    store.prune(Retention::default().into(), 9).await.unwrap();
     client.batch_execute(&sql(&options, "DELETE FROM queue.jobs WHERE seq <= 2")).await.unwrap();
     assert_eq!(store.counts().await.unwrap()[&Status::Completed], 3);
-    store.prune(Retention::default(), 9).await.unwrap();
+    store.prune(Retention::default().into(), 9).await.unwrap();
     assert_eq!(store.counts().await.unwrap()[&Status::Completed], 3);
     for table in ["attempts", "logs"] {
         let count = sql(&options, &format!("SELECT count(DISTINCT seq) FROM queue.jobs__{table}"));
@@ -105,7 +105,7 @@ async fn jobs_that_an_application_refers_to_are_kept_and_the_others_deleted() {
             store.complete(receipt(&claimed), "done".into(), vec![]).await.unwrap();
         }
         let all = Retention { completed: Some(Duration::ZERO), ..Retention::default() };
-        let pruned = store.prune(all, 99).await.unwrap();
+        let pruned = store.prune(all.into(), 99).await.unwrap();
         assert_eq!((pruned.deleted, pruned.more), (7, false));
         assert!(pruned.obstacles.first().unwrap().contains("table `orders` refers to them"), "{pruned:?}");
         assert_eq!(store.counts().await.unwrap()[&Status::Completed], 2);

@@ -111,7 +111,7 @@ pub(super) async fn run_every_operation(store: &PostgresStore) {
     deploy_and_schedule_a_type(store).await;
     store.rescue(EXPIRED, 9).await.unwrap();
     store.expire([(job_type("late"), HOUR)].into(), 9).await.unwrap();
-    store.prune(Retention { completed: Some(HOUR), ..Retention::default() }, 9).await.unwrap();
+    store.prune(Retention { completed: Some(HOUR), ..Retention::default() }.into(), 9).await.unwrap();
     store.pause(PauseScope::Type(job_type("work")), None, None).await.unwrap();
     store.types().await.unwrap();
     store.resume(PauseScope::Type(job_type("work"))).await.unwrap();

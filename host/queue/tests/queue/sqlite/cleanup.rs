@@ -24,7 +24,7 @@ async fn completed(file: &File, count: usize) -> std::sync::Arc<jobq_queue::sqli
 async fn prune_all(store: &impl Store) -> Pruned {
     let mut all = Pruned::default();
     loop {
-        let pruned = store.prune(ALL, 2).await.unwrap();
+        let pruned = store.prune(ALL.into(), 2).await.unwrap();
         all.deleted += pruned.deleted;
         all.obstacles.extend(pruned.obstacles);
         if !pruned.more {
@@ -81,13 +81,13 @@ async fn a_call_is_short_and_the_next_continues_after_jobs_that_are_kept() {
          INSERT INTO orders SELECT seq FROM jobs WHERE seq <= {ROWS} / 2"
     );
     file.external().execute_batch(&fill).unwrap();
-    let first = store.prune(ALL, usize::MAX).await.unwrap();
+    let first = store.prune(ALL.into(), usize::MAX).await.unwrap();
     assert!(first.more && first.deleted < ROWS / 2, "{first:?}");
     let mut deleted = first.deleted;
     let mut more = true;
     let mut calls = 1;
     while more {
-        let pruned = store.prune(ALL, usize::MAX).await.unwrap();
+        let pruned = store.prune(ALL.into(), usize::MAX).await.unwrap();
         deleted += pruned.deleted;
         more = pruned.more;
         calls += 1;
@@ -124,7 +124,7 @@ async fn rows_of_a_replaced_job_are_deleted_later() {
     file.external().execute(replace, []).unwrap();
     assert_eq!((count(&file, "jobs__attempts"), count(&file, "jobs__logs")), (3, 4));
     let keep = Retention::default();
-    store.prune(keep, 9).await.unwrap();
+    store.prune(keep.into(), 9).await.unwrap();
     assert_eq!((count(&file, "jobs__attempts"), count(&file, "jobs__logs")), (2, 2));
     assert_eq!(count(&file, "jobs__logs WHERE seq IN (1, 4)"), 0);
 }
@@ -142,7 +142,7 @@ async fn the_orphan_scan_takes_one_slice_at_a_time_and_starts_over() {
         external.execute(leave, [orphan]).unwrap();
         let mut calls = 0;
         while count(&file, "jobs__attempts") > 5000 {
-            store.prune(Retention::default(), 9).await.unwrap();
+            store.prune(Retention::default().into(), 9).await.unwrap();
             calls += 1;
             assert!(calls < 10, "{orphan} is never found");
         }

@@ -18,7 +18,7 @@ async fn completed(store: &SqliteStore) -> u64 {
 
 /// Lets the store bring its counts up to date.
 async fn run_upkeep(store: &SqliteStore) {
-    while store.prune(Retention::default(), 1).await.unwrap().more {}
+    while store.prune(Retention::default().into(), 1).await.unwrap().more {}
 }
 
 /// Inserts `count` jobs that completed 1, 2, 3 ... milliseconds after the time `after`.
@@ -52,7 +52,7 @@ async fn completed_jobs_are_counted_whoever_inserts_and_deletes_them() {
     store.complete(receipt(&claimed), String::new(), vec![]).await.unwrap();
     assert_eq!(completed(&store).await, 30_201);
     let all = Retention { completed: Some(Duration::ZERO), ..Retention::default() };
-    while store.prune(all, 1_000).await.unwrap().more {}
+    while store.prune(all.into(), 1_000).await.unwrap().more {}
     assert_eq!(completed(&store).await, 0);
 }
 

@@ -390,6 +390,7 @@ fn every_table_is_strict() {
             "jobs__holds",
             "jobs__hooks",
             "jobs__incidents",
+            "jobs__lifetimes",
             "jobs__logs",
             "jobs__plugins",
             "jobs__rates",

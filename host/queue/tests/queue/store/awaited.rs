@@ -211,7 +211,7 @@ async fn retention_keeps_children_until_their_creator_completes() {
     let prune = async || {
         clock.set(clock.now().after(Duration::from_secs(1)));
         let retention = Retention { completed: Some(Duration::ZERO), cancelled: None, dead: None };
-        queue.store.prune(retention, 99).await.unwrap().deleted
+        queue.store.prune(retention.into(), 99).await.unwrap().deleted
     };
     assert_eq!(prune().await, 0, "the wait hasn't begun yet");
     queue.store.fail(receipt(&parent), failure(Next::Dead)).await.unwrap();

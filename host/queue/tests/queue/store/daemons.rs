@@ -1,12 +1,16 @@
 //! The status reports that daemons publish.
 
 use jobq_queue::{
-    Daemon, ExternalWorker, PluginReport, Remedy, SettingsProblem, SettingsReport, Timestamp, WorkerName,
+    Daemon, ExternalWorker, Lifetime, PluginReport, Remedy, SettingsProblem, SettingsReport, Timestamp, TypeLimits,
+    WorkerName,
 };
 
-use super::{Queue, is_since};
+use super::limits::max_running;
+use super::schedules::spec;
+use super::type_patterns::pattern;
+use super::{Queue, is_since, job_type};
 
-fn daemon(worker: &str) -> Daemon {
+pub(super) fn daemon(worker: &str) -> Daemon {
     Daemon {
         worker: worker.into(),
         pid: 42,
@@ -17,7 +21,8 @@ fn daemon(worker: &str) -> Daemon {
         paused_at: None,
         settings: SettingsReport {
             finished_reloads: 1,
-            retention: Some(jobq_queue::Retention::default()),
+            loaded_at_ms: 1_700_000_000_002,
+            limited_types: vec!["a".into()],
             changes: vec!["[worker]".into()],
             problems: vec![SettingsProblem { remedy: Remedy::Fix, job_type: None, message: "a \0 b".into() }],
         },
@@ -58,6 +63,53 @@ async fn a_report_replaces_the_previous_one() {
     let expected = [changed, daemon("two")];
     let without_instant = seen.into_iter().map(|daemon| Daemon { seen_at: Timestamp::from_millis(0), ..daemon });
     assert_eq!(without_instant.collect::<Vec<_>>(), expected);
+}
+
+#[test]
+async fn a_report_is_complete_if_only_its_differences_are_written() {
+    let queue = Queue::fresh();
+    let mut previous = daemon("one");
+    queue.store.announce(previous.clone()).await.unwrap();
+    let changes: [fn(&mut Daemon); 6] = [
+        |_| {},
+        |daemon| daemon.busy = 0,
+        |daemon| daemon.plugins = vec![PluginReport { attempts: 8, ..plugin("b") }, plugin("c")],
+        |daemon| daemon.schedules.clear(),
+        |daemon| daemon.settings.finished_reloads = 2,
+        // The report of a daemon that was frozen for long has been removed.
+        |daemon| daemon.worker = "forgotten".into(),
+    ];
+    for change in changes {
+        let mut next = previous.clone();
+        change(&mut next);
+        queue.store.announce_again(next.clone(), previous).await.unwrap();
+        let stored = queue.store.daemons().await.unwrap().remove(0);
+        assert_eq!(Daemon { seen_at: next.seen_at, ..stored }, next);
+        previous = next;
+    }
+}
+
+#[test]
+async fn a_daemon_learns_that_another_has_stopped_or_written_shared_settings() {
+    let queue = Queue::fresh();
+    for worker in ["one", "two"] {
+        queue.store.announce(daemon(worker)).await.unwrap();
+    }
+    let mut seen = 0;
+    let mut has_changed = async || {
+        let revision = queue.store.daemon_requests(&WorkerName::new("one")).await.unwrap().shared_revision;
+        std::mem::replace(&mut seen, revision) != revision
+    };
+    assert!(!has_changed().await);
+    queue.store.set_schedules(vec![spec("a")], vec![]).await.unwrap();
+    assert!(has_changed().await);
+    let limits = TypeLimits { total: max_running(1), ..TypeLimits::default() };
+    queue.store.set_limits(vec![(job_type("a"), limits)]).await.unwrap();
+    assert!(has_changed().await);
+    queue.store.set_lifetimes([(pattern("a"), Lifetime::default())].into()).await.unwrap();
+    assert!(has_changed().await);
+    queue.store.retire(&WorkerName::new("two")).await.unwrap();
+    assert!(has_changed().await);
 }
 
 #[test]

@@ -10,7 +10,7 @@ use tokio::task::JoinSet;
 
 use super::limits::max_running;
 use super::type_patterns::{pattern, quota};
-use super::{Queue, job, job_type};
+use super::{HOUR, Queue, job, job_type};
 
 /// Returns the first deployment of a type. Its digest is filled with `byte`, and its code contains it.
 pub(crate) fn deployment(name: &str, byte: u8) -> NewDeployment {
@@ -216,4 +216,16 @@ async fn undeploying_deletes_versions_and_limits_but_keeps_jobs_and_pauses() {
     assert_eq!(states["work"].limits, TypeLimits::default());
     assert!(states["work"].pause.is_some());
     assert_eq!(states["other"].limits, limits);
+}
+
+#[test]
+async fn the_newest_secrets_are_those_of_the_last_version_that_has_any() {
+    let (queue, clock) = Queue::with_clock();
+    assert_eq!(queue.store.newest_secrets().await.unwrap(), None);
+    for deployment in [with_secrets("b", 1), with_secrets("a", 2), deployment("c", 3)] {
+        clock.set(clock.now().after(HOUR));
+        queue.store.deploy(deployment).await.unwrap();
+    }
+    let expected = (job_type("a"), with_secrets("a", 2).spec.sealed_secrets);
+    assert_eq!(queue.store.newest_secrets().await.unwrap(), Some(expected));
 }

@@ -130,8 +130,8 @@ async fn retention_keeps_a_completed_job_while_it_holds_its_key() {
     let (queue, clock) = Queue::with_clock();
     let holder = queue.completed_holder().await;
     let retention = Retention { completed: Some(Duration::ZERO), cancelled: None, dead: None };
-    assert_eq!(queue.store.prune(retention, 9).await.unwrap().deleted, 0);
+    assert_eq!(queue.store.prune(retention.into(), 9).await.unwrap().deleted, 0);
     assert_eq!(queue.enqueue_key().await, Enqueued::Duplicate(holder));
     clock.set(clock.now().after(HOUR));
-    assert_eq!(queue.store.prune(retention, 9).await.unwrap().deleted, 1);
+    assert_eq!(queue.store.prune(retention.into(), 9).await.unwrap().deleted, 1);
 }

@@ -2,8 +2,9 @@
 
 use std::time::Duration;
 
-use jobq_queue::{Id, LogCursor, NewJob, Pruned, Retention, Status};
+use jobq_queue::{Id, Lifetime, LogCursor, NewJob, Pruned, Retention, RetentionByType, Status};
 
+use super::type_patterns::pattern;
 use super::{HOUR, Queue, job, receipt};
 
 impl Queue {
@@ -11,7 +12,7 @@ impl Queue {
     pub(crate) async fn prune(&self, retention: Retention, limit: usize) -> Pruned {
         let mut all = Pruned { more: true, ..Pruned::default() };
         while all.more && all.deleted < limit {
-            let pruned = self.store.prune(retention, limit - all.deleted).await.unwrap();
+            let pruned = self.store.prune(retention.into(), limit - all.deleted).await.unwrap();
             all.deleted += pruned.deleted;
             all.more = pruned.more;
             all.obstacles.extend(pruned.obstacles);
@@ -25,6 +26,28 @@ fn deleted(count: usize) -> Pruned {
 }
 
 const NONE: Retention = Retention { completed: None, cancelled: None, dead: None };
+
+#[test]
+async fn each_type_has_the_retention_that_is_stored_for_it_or_its_pattern() {
+    let queue = Queue::fresh();
+    let kept_for = |completed| Lifetime { start_within: Some(HOUR), retention: Retention { completed, ..NONE } };
+    let at_once = kept_for(Some(Duration::ZERO));
+    queue.store.set_lifetimes([(pattern("long"), at_once), (pattern("acme.*"), kept_for(None))].into()).await.unwrap();
+    let later = [(pattern("long"), kept_for(Some(HOUR))), (pattern("acme.short"), at_once)];
+    queue.store.set_lifetimes(later.into()).await.unwrap();
+    let lifetimes = queue.store.lifetimes().await.unwrap();
+    assert_eq!((lifetimes.len(), lifetimes["long"]), (3, kept_for(Some(HOUR))));
+
+    for name in ["long", "long", "acme.a", "acme.short", "never-served"] {
+        queue.in_state_of_type(name, Status::Completed).await;
+    }
+    let retention = RetentionByType::new(at_once.retention, &lifetimes);
+    assert_eq!(queue.store.prunable(retention.clone()).await.unwrap().jobs.len(), 2);
+    while queue.store.prune(retention.clone(), 1).await.unwrap().more {}
+    let mut left: Vec<String> = queue.all().await.into_iter().map(|job| job.job_type).collect();
+    left.sort();
+    assert_eq!(left, ["acme.a", "long", "long"]);
+}
 
 #[test]
 async fn each_state_has_its_own_retention() {
@@ -80,7 +103,7 @@ async fn the_oldest_are_deleted_first_in_small_batches() {
     let left: Vec<Id> = queue.all().await.into_iter().rev().map(|job| job.id).collect();
     assert_eq!(left, ids[2..]);
     assert_eq!(queue.prune(all, 9).await, deleted(3));
-    assert_eq!(queue.store.prune(all, 0).await.unwrap().deleted, 0);
+    assert_eq!(queue.store.prune(all.into(), 0).await.unwrap().deleted, 0);
 }
 
 #[test]

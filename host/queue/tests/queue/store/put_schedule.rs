@@ -2,10 +2,11 @@
 
 use std::sync::Arc;
 
-use jobq_queue::{NewSchedule, Schedule, ScheduleRefusal, ScheduleSpec, Store, TypeSet};
+use jobq_queue::{Daemon, NewSchedule, Schedule, ScheduleRefusal, ScheduleSpec, Store, TypeSet, WorkerName};
 use tokio::task::JoinSet;
 
 use super::Queue;
+use super::daemons::daemon;
 use super::schedules::{slot, spec, tick};
 use super::type_patterns::{pattern, quota};
 
@@ -76,12 +77,19 @@ async fn the_settings_and_applications_keep_their_own_schedules() {
     queue.store.set_schedules(vec![spec("settings")], vec![]).await.unwrap();
     assert!(!queue.schedule("application").await.is_from_settings);
 
+    queue.store.announce(Daemon { schedules: vec!["settings".into()], ..daemon("one") }).await.unwrap();
     let before = queue.schedule("settings").await;
     assert_eq!(queue.put(new_schedule("settings", "mail")).await, Err(ScheduleRefusal::FromSettings));
     assert_eq!(queue.store.delete_schedule("settings", None).await.unwrap(), Err(ScheduleRefusal::FromSettings));
     let by_rival = queue.store.delete_schedule("settings", only("rival.*")).await.unwrap();
     assert_eq!(by_rival, Err(ScheduleRefusal::OtherType), "the refusal must not reveal where it is defined");
     assert_eq!(queue.schedule("settings").await, before);
+
+    // Once no running daemon defines it, the operator may delete it, but a customer still may not.
+    queue.store.retire(&WorkerName::new("one")).await.unwrap();
+    let by_customer = queue.store.delete_schedule("settings", only("work")).await.unwrap();
+    assert_eq!(by_customer, Err(ScheduleRefusal::FromSettings));
+    assert_eq!(queue.store.delete_schedule("settings", None).await.unwrap(), Ok(true));
 }
 
 #[test]

@@ -46,7 +46,7 @@ async fn a_response_is_kept_for_seven_days() {
     queue.store.enqueue_once(request(1, 1), vec![job("work")]).await.unwrap();
     for (passed, is_kept) in [(RequestKey::RETENTION, true), (HOUR, false)] {
         clock.set(clock.now().after(passed));
-        queue.store.prune(Retention::default(), 9).await.unwrap();
+        queue.store.prune(Retention::default().into(), 9).await.unwrap();
         assert_eq!(queue.store.replay(request(1, 1)).await.unwrap().is_some(), is_kept);
     }
 }

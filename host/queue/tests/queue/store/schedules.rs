@@ -49,13 +49,36 @@ async fn two() -> Queue {
 async fn the_settings_add_change_and_remove_schedules() {
     let queue = two().await;
     let changed = ScheduleSpec { payload: "[1]".into(), ..spec("a") };
-    let changes = queue.store.set_schedules(vec![changed.clone(), spec("c")], vec![]).await.unwrap();
+    let changes = queue.store.set_schedules(vec![changed.clone(), spec("c")], vec!["b".into()]).await.unwrap();
     let names = |name: &str| vec![name.to_owned()];
     assert_eq!(changes, ScheduleChanges { added: names("c"), changed: names("a"), removed: names("b") });
     let all = queue.store.schedules().await.unwrap().all;
     assert_eq!(all.iter().map(|schedule| &schedule.spec).collect::<Vec<_>>(), [&changed, &spec("c")]);
     assert!(all.iter().all(|schedule| schedule.is_from_settings));
     assert!(queue.store.set_schedules(vec![changed, spec("c")], vec![]).await.unwrap().is_empty());
+}
+
+#[test]
+async fn a_paused_schedule_is_not_removed() {
+    let queue = two().await;
+    queue.store.pause_schedule("a").await.unwrap();
+    let changes = queue.store.set_schedules(vec![], vec!["a".into(), "b".into()]).await.unwrap();
+    assert_eq!(changes.removed, ["b"]);
+    assert!(schedule(&queue, "a").await.paused_at.is_some());
+}
+
+#[test]
+async fn only_due_and_new_schedules_need_attention() {
+    let queue = two().await;
+    queue.store.set_schedules(["new", "later", "last"].map(spec).to_vec(), vec![]).await.unwrap();
+    queue.store.pause_schedule("b").await.unwrap();
+    let later = slot(1_000_000_000);
+    for (name, next_at) in [("later", later), ("last", later.after(HOUR))] {
+        queue.store.tick(tick(&schedule(&queue, name).await, next_at, vec![])).await.unwrap();
+    }
+    let found = queue.store.due_schedules().await.unwrap();
+    assert_eq!(found.due.iter().map(|schedule| &schedule.spec.name).collect::<Vec<_>>(), ["a", "new"]);
+    assert_eq!(found.next_at, Some(later));
 }
 
 #[test]
@@ -98,7 +121,7 @@ async fn nothing_is_enqueued_for_a_schedule_that_was_paused_changed_or_removed()
     let a = schedule(&queue, "a").await;
     let b = schedule(&queue, "b").await;
     queue.store.pause_schedule("a").await.unwrap();
-    queue.store.set_schedules(vec![spec("a")], vec![]).await.unwrap();
+    queue.store.set_schedules(vec![spec("a")], vec!["b".into()]).await.unwrap();
     for seen in [&a, &b] {
         let ticked = queue.store.tick(tick(seen, slot(2), vec![job("work")])).await.unwrap();
         assert_eq!(ticked, Ticked::Outdated);

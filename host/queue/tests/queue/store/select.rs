@@ -77,7 +77,7 @@ async fn prunable_matches_what_prune_deletes() {
     ] {
         let queue = Queue::fresh();
         queue.other_jobs().await;
-        let outcome = queue.store.prunable(retention).await.unwrap();
+        let outcome = queue.store.prunable(retention.into()).await.unwrap();
         let before = queue.all().await.len();
         queue.prune(retention, usize::MAX).await;
         assert_eq!(before - queue.all().await.len(), outcome.jobs.len());

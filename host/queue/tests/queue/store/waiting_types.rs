@@ -3,12 +3,14 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use jobq_queue::{Claim, Dependency, Due, Group, Id, NewJob, Next, Priority, Status, Timestamp};
+use jobq_queue::{Claim, Dependency, Due, Group, Id, NewJob, Next, Priority, Status};
 
 use super::type_patterns::pattern;
-use super::{DAY, HOUR, Queue, claim, failure, job, receipt};
+use super::{DAY, HOUR, Queue, claim, failure, job, job_type, next_in, receipt, want};
 
 const NOW: Duration = Duration::ZERO;
+
+const LATER: &str = "later";
 
 fn waiting(name: &str, priority: Priority, group: Option<&str>, delay: Duration) -> NewJob {
     let group = group.map(|group| Group::parse(group).unwrap());
@@ -20,11 +22,13 @@ fn blocked(name: &str, parent: &Id) -> NewJob {
 }
 
 impl Queue {
-    /// Returns how long until each type may have a due job.
+    /// Returns the types that may have a due job. If there is none, returns how long until one may, as [`LATER`].
     async fn delays(&self) -> BTreeMap<String, Duration> {
         let waiting = self.store.waiting_types().await.unwrap();
-        let delay = |due_at: Timestamp| due_at.since(waiting.now);
-        waiting.due_at.iter().map(|(job_type, due_at)| (job_type.to_string(), delay(*due_at))).collect()
+        match waiting.next_due_at {
+            Some(at) if waiting.due.is_empty() => delays([(LATER, at.since(waiting.now))]),
+            _ => waiting.due.iter().map(|job_type| (job_type.to_string(), NOW)).collect(),
+        }
     }
 }
 
@@ -61,18 +65,15 @@ async fn a_type_is_due_with_its_earliest_job_of_any_priority_or_group() {
         waiting("priorities-due", Priority::MIN, None, NOW),
     ];
     queue.store.enqueue(jobs).await.unwrap();
-    let expected = |passed: Duration| {
-        delays([
-            ("groups", HOUR.saturating_sub(passed)),
-            ("groups-due", NOW),
-            ("mixed", 2 * HOUR - passed),
-            ("priorities", 3 * HOUR - passed),
-            ("priorities-due", NOW),
-        ])
-    };
-    assert_eq!(queue.delays().await, expected(NOW));
-    clock.set(clock.now().after(2 * HOUR));
-    assert_eq!(queue.delays().await, expected(2 * HOUR));
+    let mut due = vec!["groups-due", "priorities-due"];
+    for next in ["groups", "mixed", "priorities"] {
+        let waiting = queue.store.waiting_types().await.unwrap();
+        assert_eq!(waiting.due, due.iter().map(|name| job_type(name)).collect());
+        assert_eq!(waiting.next_due_at, Some(clock.now().after(HOUR)), "{next}");
+        clock.set(clock.now().after(HOUR));
+        due.push(next);
+    }
+    assert_eq!(queue.delays().await.len(), due.len());
 }
 
 #[test]
@@ -83,7 +84,7 @@ async fn a_job_that_is_retried_or_snoozed_is_not_due_before_its_time() {
         let claimed = queue.claim(2).await;
         queue.store.snooze(receipt(&claimed[0]), DAY).await.unwrap();
         queue.store.fail(receipt(&claimed[1]), failure(Next::Retry(HOUR))).await.unwrap();
-        assert_eq!(queue.delays().await, delays([("work", HOUR)]), "{group:?}");
+        assert_eq!(queue.delays().await, delays([(LATER, HOUR)]), "{group:?}");
     }
 }
 
@@ -98,7 +99,7 @@ async fn a_due_job_is_found_behind_any_number_of_future_ones() {
     let due = vec![waiting("groups", 0, Some("z"), NOW), waiting("priorities", 0, None, NOW)];
     queue.store.enqueue(due).await.unwrap();
     queue.add(waiting("work", 0, Some("a"), HOUR)).await;
-    assert_eq!(queue.delays().await, delays([("groups", NOW), ("priorities", NOW), ("work", HOUR)]));
+    assert_eq!(queue.delays().await, delays([("groups", NOW), ("priorities", NOW)]));
 }
 
 #[test]
@@ -107,7 +108,7 @@ async fn a_type_with_many_future_groups_is_not_due_once_a_claim_has_seen_them() 
     let future = (0..40).map(|number| waiting("work", 0, Some(&number.to_string()), HOUR));
     queue.store.enqueue(future.collect()).await.unwrap();
     assert!(queue.claim(1).await.is_empty());
-    assert_eq!(queue.delays().await, delays([("work", HOUR)]));
+    assert_eq!(queue.delays().await, delays([(LATER, HOUR)]));
 }
 
 #[test]
@@ -148,4 +149,33 @@ async fn waiting_jobs_of_every_kind_are_counted_up_to_the_limit() {
     }
     let types = queue.store.types_with_waiting_jobs(pattern("acme.*")).await.unwrap();
     assert_eq!(Vec::from_iter(types), ["acme.a", "acme.b", "acme.c", "acme.d", "acme.e"]);
+}
+
+/// PostgreSQL isn't told about the types that have nothing due, which must make no difference.
+#[test]
+async fn a_claim_for_many_types_finds_due_jobs_and_children_and_knows_when_to_return() {
+    let (queue, clock) = Queue::with_clock();
+    let many = || Claim { wants: (0..50).map(|number| want(&format!("t{number}"), 9)).collect(), ..claim("t0", 9) };
+    let parent = job("t1");
+    let jobs = vec![parent.clone(), blocked("t2", &parent.id), waiting("t3", 0, Some("a"), HOUR), job("unwanted")];
+    queue.store.enqueue(jobs).await.unwrap();
+
+    let claims = queue.store.claim(many()).await.unwrap();
+    assert_eq!((claims.jobs.len(), claims.exhausted.len()), (1, 50));
+    assert_eq!(next_in(&claims, "t3"), Ok(Some(HOUR)));
+
+    queue.store.complete(receipt(&claims.jobs[0]), String::new(), vec![]).await.unwrap();
+    let mut claims = queue.store.claim(many()).await.unwrap();
+    if next_in(&claims, "t2").is_err() {
+        claims = queue.store.claim(many()).await.unwrap();
+    }
+    assert_eq!(claims.jobs[0].job_type.as_str(), "t2");
+
+    clock.set(clock.now().after(HOUR));
+    assert_eq!(queue.store.claim(many()).await.unwrap().jobs[0].job_type.as_str(), "t3");
+
+    queue.add(job("t4")).await;
+    clock.set(clock.now().after(DAY));
+    let start_within = many().wants.into_iter().map(|want| (want.job_type, HOUR)).collect();
+    assert_eq!(queue.store.expire(start_within, 9).await.unwrap().len(), 1);
 }

@@ -1,0 +1,45 @@
+//! Stores how long the jobs of each type may wait and are kept.
+
+use std::collections::BTreeMap;
+
+use crate::ops::fleet::daemons;
+use crate::sql::{Params, Result, Row, Sql, Tx, column, sql};
+use crate::{Lifetime, Retention, TypePattern};
+
+const ALL: Sql = sql!(r#"SELECT type, start_within_ms, completed_ms, cancelled_ms, dead_ms FROM "jobs__lifetimes""#);
+
+const SET: Sql = sql!(
+    r#"
+    INSERT INTO "jobs__lifetimes" (type, start_within_ms, completed_ms, cancelled_ms, dead_ms)
+    {sqlite: VALUES ($1, $2, $3, $4, $5)}
+    {postgres: SELECT * FROM unnest($1::text[], $2::bigint[], $3::bigint[], $4::bigint[], $5::bigint[])}
+    ON CONFLICT (type) DO UPDATE SET start_within_ms = excluded.start_within_ms, completed_ms = excluded.completed_ms,
+        cancelled_ms = excluded.cancelled_ms, dead_ms = excluded.dead_ms"#
+);
+
+/// Returns all lifetimes, except for rows to which another program has given an invalid type.
+pub(crate) async fn all(tx: &dyn Tx) -> Result<BTreeMap<TypePattern, Lifetime>> {
+    let read = |row: &dyn Row| {
+        let Ok(types) = TypePattern::parse(&row.get::<String>("type")?) else { return Ok(None) };
+        let retention = Retention {
+            completed: row.get("completed_ms")?,
+            cancelled: row.get("cancelled_ms")?,
+            dead: row.get("dead_ms")?,
+        };
+        Ok(Some((types, Lifetime { start_within: row.get("start_within_ms")?, retention })))
+    };
+    Ok(tx.all(ALL, &[], read).await?.into_iter().flatten().collect())
+}
+
+pub(crate) async fn set(tx: &dyn Tx, lifetimes: &BTreeMap<TypePattern, Lifetime>) -> Result<()> {
+    let lifetimes = Vec::from_iter(lifetimes);
+    let rows: Params<'_> = &[
+        &column(&lifetimes, |(types, _)| types.as_str()),
+        &column(&lifetimes, |(_, lifetime)| lifetime.start_within),
+        &column(&lifetimes, |(_, lifetime)| lifetime.retention.completed),
+        &column(&lifetimes, |(_, lifetime)| lifetime.retention.cancelled),
+        &column(&lifetimes, |(_, lifetime)| lifetime.retention.dead),
+    ];
+    tx.execute(SET, rows).await?;
+    daemons::revise_shared_settings(tx).await
+}
