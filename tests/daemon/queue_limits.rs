@@ -47,14 +47,13 @@ fn a_reload_changes_the_limits_and_reports_it() {
     let project = TestProject::new("[jobs.echo]\nmax_running = 3\nper_group = { rate = \"5/1m\" }\n");
     project.plugin("echo", "echo");
     let mut daemon = project.daemon();
-    daemon
-        .await_line("`echo` has new limits on this queue: max_running 3, per group rate 5/1m (previously: no limits)");
+    daemon.await_line("`echo` has new limits on this queue: max_running 3, per group rate 5/1m");
     let output = project.jobq(&["enqueue", "echo"]);
     assert!(output.stderr.contains("the job has no `--group`"), "{output:?}");
     await_completed(&project, 1);
     project.configure("[jobs.echo]\nrate = \"2/1h\"\n");
     daemon.signal("HUP");
-    daemon.await_line("(previously: max_running 3, per group rate 5/1m)");
+    daemon.await_line("new limits on this queue: rate 2/1h");
     bulk(&project, 5, r#"{"type": "echo"}"#);
     await_completed(&project, 3);
     assert_eq!(project.count("SELECT count(*) FROM jobs WHERE status = 'pending'"), 3);
@@ -62,7 +61,7 @@ fn a_reload_changes_the_limits_and_reports_it() {
 }
 
 #[test]
-fn a_daemon_without_the_settings_removes_no_limit_of_a_running_daemon() {
+fn a_daemon_without_the_settings_removes_no_limit() {
     let project = TestProject::new("[jobs.echo]\nmax_running = 3\n");
     project.plugin("echo", "echo");
     let mut owner = project.daemon_without_auto_reload();
@@ -75,6 +74,9 @@ fn a_daemon_without_the_settings_removes_no_limit_of_a_running_daemon() {
     assert_eq!(project.count(limited), 1);
 
     owner.stop();
+    project.assert_exit(&["run", "--drain"], 0, "add an empty [jobs.echo]");
+    assert_eq!(project.count(limited), 1);
+    project.configure("[jobs.echo]");
     assert_eq!(project.jobq(&["run", "--drain"]).code, 0);
     assert_eq!(project.count(limited), 0);
 }

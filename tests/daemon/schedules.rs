@@ -6,6 +6,7 @@ use jobq_harness::eventually;
 use serde_json::Value;
 
 use crate::project::{Daemon, TestProject};
+use crate::server::client::Served;
 
 const SECONDLY: &str = "[schedules.tick]\ntype = \"echo\"\nevery = \"1s\"\n";
 
@@ -148,27 +149,15 @@ fn a_daemon_leaves_the_schedules_of_others_alone() {
     let before = count("jobs__schedules");
     assert_eq!(project.jobq(&["run", "--drain"]).code, 0);
     assert_eq!((count("jobs__schedules"), count("jobs")), (before, 0), "a drain neither deletes nor serves them");
-    let _last = project.daemon();
-    await_count("jobs__schedules", 1);
-    assert_eq!(count(paused), 1);
+    let served = Served::start(project);
+    assert_eq!(served.send("DELETE", "/v1/schedules/other", &[], "").status, 204);
+    assert_eq!(served.project.count(&format!("SELECT count(*) FROM {paused}")), 1);
 }
 
 #[test]
-fn a_slot_that_is_due_soon_survives_another_daemon_starting_first() {
-    let project = TestProject::new("[schedules.hourly]\ntype = 'echo'\nevery = '1h'\n");
-    project.plugin("echo", "echo");
-    assert_eq!(project.jobq(&["run", "--drain"]).code, 0);
-    let soon = project.instant(jiff::Timestamp::now().as_millisecond() + 1_800_000);
-    project.execute(&format!("UPDATE jobs__schedules SET next_at = {soon}"));
-
-    project.configure("[schedules.other]\ntype = 'echo'\nevery = '1h'\n");
-    let mut other = project.daemon();
-    other.await_line("configured schedules added: other");
-    assert_eq!(
-        project.count(&format!("SELECT count(*) FROM jobs__schedules WHERE name = 'hourly' AND next_at = {soon}")),
-        1
-    );
-    other.stop();
+fn a_schedule_cannot_both_catch_up_on_every_slot_and_skip_overlapping_ones() {
+    let project = TestProject::new(&format!("{SECONDLY}missed = 'all'\noverlap = 'skip'\n"));
+    project.assert_exit(&["run", "--drain"], 2, "set `max_running = 1`");
 }
 
 #[test]

@@ -77,25 +77,3 @@ fn a_stop_after_a_reload_uses_the_new_grace_period() {
     daemon.await_line("running attempts have 2h to finish");
     assert!(daemon.await_end().success());
 }
-
-#[test]
-fn no_daemon_deletes_a_job_that_a_running_one_would_keep() {
-    let project = TestProject::new("[retention]\ncompleted = \"off\"\n");
-    let keeper = project.daemon_without_auto_reload();
-    assert_eq!(project.reload().code, 0);
-    let add = |status: &str| {
-        project.execute(&format!("INSERT INTO jobs (type, status, completed_at) VALUES ('a', '{status}', 1000)"));
-    };
-    add("completed");
-
-    project.configure("");
-    add("dead");
-    // Neither daemon keeps the dead job, and a prune reaches completed jobs before dead ones.
-    let other = project.daemon();
-    eventually("the dead job to go", || {
-        (project.count("SELECT count(*) FROM jobs WHERE status = 'dead'") == 0).then_some(())
-    });
-    assert_eq!(project.count("SELECT count(*) FROM jobs"), 1);
-    other.stop();
-    keeper.stop();
-}

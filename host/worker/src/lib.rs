@@ -48,6 +48,7 @@ pub use self::pool::final_flush::final_flush;
 pub use self::pool::health::Health;
 pub use self::pool::{Pool, Setup, Waker};
 pub use self::schedule::{CronExpression, ExpressionError, Missed, Overlap, Plan, PlanError, Recurrence};
+pub use self::state::is_on_this_host;
 pub use self::state::reloads::Reloads;
 pub use self::telemetry::events::{EndedAttempt, FailedAttempt, Failures};
 pub use self::telemetry::spans::{AttemptSpan, AttemptTracer};

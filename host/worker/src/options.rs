@@ -26,13 +26,11 @@ pub struct WorkerOptions {
     pub lease: Duration,
     /// How long running attempts may continue after a request to stop. Default 25 s.
     pub shutdown_grace: Duration,
-    /// How long finished jobs are kept.
+    /// How long the finished jobs of the pool's types are kept, and those of types that no pool has ever served.
     pub retention: Retention,
     /// The configured schedules. The pool enqueues their jobs, and those of schedules that were added through SQL. With
     /// `None`, it leaves the stored schedules unchanged and enqueues jobs for all of them.
     pub schedules: Option<Vec<ScheduleSpec>>,
-    /// Whether to keep configured schedules that no running daemon has in its settings. Default `false`.
-    pub keeps_schedules: bool,
     /// The hooks to notify when something goes wrong. Default: none.
     pub hooks: Vec<HookOptions>,
     /// The options of the job types.
@@ -51,7 +49,6 @@ impl Default for WorkerOptions {
             shutdown_grace: Duration::from_secs(25),
             retention: Retention::default(),
             schedules: None,
-            keeps_schedules: false,
             hooks: Vec::new(),
             job_types: JobTypes::default(),
         }

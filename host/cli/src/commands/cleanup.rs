@@ -4,7 +4,10 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
-use jobq_queue::{OpenMode, Retention, Status, Store, StoreError};
+use jobq_daemon::api::fleet::external::is_external;
+use jobq_daemon::config::Settings;
+use jobq_queue::{OpenMode, Retention, RetentionByType, Status, Store, StoreError};
+use jobq_sandbox::plugins::PluginTypes;
 
 use super::many;
 use crate::args::parse;
@@ -26,6 +29,8 @@ const ENDED: &[Status] = &[Status::Completed, Status::Cancelled, Status::Dead];
 pub(crate) const HELP: &str = "\
 The daemon deletes old jobs automatically, according to the `[retention]`
 settings. Use this command to delete them now, or to apply a different age.
+Without `--older-than`, a type that only other daemons serve keeps their
+retention.
 
 On a nearly full disk, jobs are deleted in smaller batches. About 100 KiB of
 free space is enough.
@@ -62,30 +67,52 @@ impl Args {
     }
 }
 
+/// Returns the retention of each type, as a daemon with these `settings` would apply it.
+async fn retention_by_type(args: &Args, settings: &Settings, store: &dyn Store) -> anyhow::Result<RetentionByType> {
+    let files = PluginTypes::read(&settings.plugins);
+    let is_served = |name: &str| {
+        let has_handler = files.serving(name).is_ok() || settings.worker.job_types.ceilings.contains_key(name);
+        (has_handler && settings.worker.types.includes(name)) || is_external(name, settings)
+    };
+    let mut lifetimes = store.lifetimes().await?;
+    for (types, lifetime) in &mut lifetimes {
+        let kept = if is_served(types.as_str()) { settings.worker.retention } else { lifetime.retention };
+        lifetime.retention = args.retention(kept);
+    }
+    Ok(RetentionByType::new(args.retention(settings.worker.retention), &lifetimes))
+}
+
 pub(crate) fn run(args: &Args, context: &Context) -> anyhow::Result<Code> {
     let settings = context.settings()?;
-    let retention = args.retention(settings.worker.retention);
     let open = || context.open(&settings, OpenMode::Existing);
     if args.dry_run {
         let store = context.open_to_read(&settings)?;
-        let prunable = context.block_on(async { Ok(store.prunable(retention).await?) })?;
+        let prunable = context.block_on(async {
+            let retention = retention_by_type(args, &settings, &*store).await?;
+            Ok(store.prunable(retention).await?)
+        })?;
         return many::report_dry_run("delete", &prunable, context);
     }
 
-    let deleted = context.block_on(delete(open, retention))?;
+    let deleted = context.block_on(delete(open, args, &settings))?;
     output::one(context.format(), &serde_json::json!({ "deleted": deleted }), || format!("deleted {deleted} jobs"))?;
     Ok(Code::Ok)
 }
 
-async fn delete(open: impl Fn() -> anyhow::Result<Arc<dyn Store>>, retention: Retention) -> anyhow::Result<usize> {
+async fn delete(
+    open: impl Fn() -> anyhow::Result<Arc<dyn Store>>,
+    args: &Args,
+    settings: &Settings,
+) -> anyhow::Result<usize> {
     let mut store = open()?;
+    let retention = retention_by_type(args, settings, &*store).await?;
     let mut line = LiveLine::on_stderr();
     let mut deleted = 0;
     let mut obstacles = BTreeSet::new();
     let mut batch = BATCH;
     let mut deleted_since_open = 0;
     loop {
-        let pruned = match store.prune(retention, batch).await {
+        let pruned = match store.prune(retention.clone(), batch).await {
             // The disk is full, and the deletions so far may have filled the write-ahead log. Closing the store
             // checkpoints the log, so that the next batch can reuse its space.
             Err(StoreError::Full(_)) if deleted_since_open > 0 => {

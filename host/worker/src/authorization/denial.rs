@@ -80,8 +80,18 @@ pub enum Denial {
         guest: JobType,
     },
     /// The database's disk is too full for a guest's jobs.
-    #[error("less than half of `disk_reserve` is free on the database's disk; free some space")]
+    #[error("the database's disk is almost full, and has used up most of its `disk_reserve`; free some space")]
     DiskFull,
+    /// The database's disk is too full for the jobs of a client or of the command line.
+    #[error(
+        "the database's disk is too full for new jobs: it has {free} free, and must keep {reserve} as `disk_reserve`"
+    )]
+    DiskReserve {
+        /// The free space, such as `12 MiB`.
+        free: String,
+        /// The value of `disk_reserve`.
+        reserve: String,
+    },
     /// A parent doesn't exist, or the caller may not name it.
     #[error("there is no job `{0}` to wait for")]
     NoParent(Id),
@@ -108,6 +118,9 @@ impl Denial {
                 Some(format!("add it to `types` in [server.tokens.{token}] of jobq.toml"))
             }
             Self::FinishedParent(..) => Some("retry it first, or use `--after-settled`".to_owned()),
+            Self::DiskReserve { .. } => {
+                Some("free some space, for example with `jobq cleanup --older-than 1d`".to_owned())
+            }
             Self::NotDeployed(_) => Some("check its name, or deploy it first".to_owned()),
             _ => None,
         }

@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, HashMap};
 
-use jobq_queue::{Id, Job, JobType, NewJob, Status};
+use jobq_queue::{Id, Job, JobType, NewJob, Status, Storage};
 
 /// The facts about one new job. The default describes an empty queue and a caller that has created nothing.
 #[derive(Debug, Default)]
@@ -42,10 +42,17 @@ impl From<Job> for Parent {
 /// The space on a disk.
 #[derive(Clone, Copy, Debug)]
 pub struct DiskSpace {
-    /// The free space, in bytes.
+    /// The free space, including the database's free pages, in bytes.
     pub free: u64,
     /// The size of the disk, in bytes.
     pub total: u64,
+}
+
+impl DiskSpace {
+    /// Returns the space for a database, unless its disk is unknown.
+    pub fn of(storage: &Storage) -> Option<Self> {
+        Some(Self { free: storage.room?, total: storage.capacity.filter(|total| *total > 0)? })
+    }
 }
 
 /// Counts of what a request or an attempt has created, whether or not it is committed yet.

@@ -16,6 +16,7 @@ mod denial;
 mod facts;
 
 use jobq_queue::{Dependency, JobType, NewJob, Priority, Status};
+use jobq_sandbox::DiskReserve;
 
 pub use self::backlog::backlog_limit;
 pub use self::caller::{Caller, Guest, Rights, Token};
@@ -108,12 +109,10 @@ fn check_room(
     facts: &Facts,
     job_types: &JobTypes,
 ) -> Result<(), Denial> {
-    // `disk_reserve` is the free space that guests must leave on the disk. Follow-ups are refused only when less than
-    // half of that is free, so that a guest that fills the disk right up to the reserve doesn't stop other jobs from
-    // enqueuing.
-    let reserve = job_types.of(guest.as_str()).limits.disk_reserve;
+    // Follow-ups may use the reserve, so that accepted work can finish. Only the last of it is kept for results and
+    // deletions, because a handler could otherwise make the disk too full to recover.
     if let Some(disk) = &facts.disk
-        && disk.free < reserve.bytes(disk.total) / 2
+        && disk.free < last_reserve(job_types.of(guest.as_str()).limits.disk_reserve, disk)
     {
         return Err(Denial::DiskFull);
     }
@@ -123,6 +122,11 @@ fn check_room(
         return Err(Denial::over_limit(format!("another waiting `{}` job", job.job_type), "max_pending", max, guest));
     }
     Ok(())
+}
+
+/// Returns the bytes that even follow-ups must leave free: a quarter of the reserve, or of the default if that is less.
+fn last_reserve(reserve: DiskReserve, disk: &DiskSpace) -> u64 {
+    reserve.bytes(disk.total).min(DiskReserve::Auto.bytes(disk.total)) / 4
 }
 
 /// Checks that the caller may name a parent, and that the parent doesn't keep the job from ever starting.

@@ -171,18 +171,15 @@ impl Activation {
         options: &WorkerOptions,
     ) -> (BTreeMap<JobType, TypePattern>, Option<Duration>) {
         let mut due = BTreeMap::new();
-        let mut delays = Vec::new();
-        for (job_type, due_at) in &waiting.due_at {
+        for job_type in &waiting.due {
             let name = job_type.as_str();
             let Some((pattern, _)) = options.job_types.ceiling_of(name) else { continue };
-            if *due_at > waiting.now {
-                delays.push(due_at.since(waiting.now));
-            } else if options.runs(name) && !self.loader.has_file(name) {
+            if options.runs(name) && !self.loader.has_file(name) {
                 due.insert(job_type.clone(), pattern.clone());
             }
         }
         // A jump of the clock can make a job due early, so don't rely on a long delay.
-        (due, delays.into_iter().min().map(|delay| delay.min(60 * MAX_PAUSE)))
+        (due, waiting.next_due_at.map(|at| at.since(waiting.now).min(60 * MAX_PAUSE)))
     }
 
     fn recheck_unusable(&mut self, now: Instant) {

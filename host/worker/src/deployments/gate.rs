@@ -6,7 +6,7 @@ use jobq_queue::{JobType, StoreError};
 use thiserror::Error;
 
 use super::backlog::Room;
-use crate::authorization::Denial;
+use crate::authorization::{Denial, DiskSpace};
 use crate::state::PoolState;
 
 /// A pool's view of the deployed types, for code that enqueues or deploys. Cheap to clone.
@@ -25,6 +25,11 @@ pub enum GateError {
 }
 
 impl DeploymentGate {
+    /// Returns a recent measurement of the database's disk, if the backend can measure it.
+    pub async fn disk(&self) -> Option<DiskSpace> {
+        self.0.follow_ups.disk(&*self.0.store).await
+    }
+
     /// Returns whether a deployment or a plugin file exists for `job_type`.
     ///
     /// # Errors

@@ -234,11 +234,11 @@ impl ExternalClaims {
         let permit = self.in_progress.clone().acquire_many_owned(jobs).await.map_err(|_| StoreError::Closed)?;
         let (reply, reply_rx) = oneshot::channel();
         let pool = self.pool.clone();
-        // The claim runs in its own task. If the worker hangs up meanwhile, the task still finishes and unclaims the
-        // jobs.
-        tokio::spawn(async move {
+        // The claim runs in its own task. If the worker hangs up meanwhile, or the daemon begins to stop, the task still
+        // finishes and unclaims the jobs.
+        self.pool.attempts.spawn(async move {
             let _permit = permit;
-            reply.send(grant(pool, claim).await)
+            drop(reply.send(grant(pool, claim).await));
         });
         let (granted, claims, handover) = reply_rx.await.unwrap_or(Err(StoreError::Closed)).inspect_err(|error| {
             self.pool.health.give_up_if_fatal(error);

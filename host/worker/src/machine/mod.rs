@@ -5,7 +5,6 @@
 
 pub(crate) mod active_types;
 pub(crate) mod clock_jump;
-pub(crate) mod declared_schedules;
 pub(crate) mod dispatch;
 pub(crate) mod drain;
 pub(crate) mod external_isolation;
@@ -19,6 +18,7 @@ pub(crate) mod prefetch;
 pub(crate) mod retention;
 pub(crate) mod schedule;
 pub(crate) mod share;
+pub(crate) mod shared_settings;
 pub(crate) mod shutdown;
 pub(crate) mod steps;
 pub(crate) mod uncommitted;

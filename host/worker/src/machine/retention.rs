@@ -14,6 +14,10 @@ const ROUND: Duration = Duration::from_secs(60);
 /// The pause between two batches of a round, so that other writers get their turn.
 const PAUSE: Duration = Duration::from_millis(20);
 
+/// Each batch that deletes nothing delays the next round by this much. Every round reads the jobs that only other types'
+/// shorter retention makes look old, and there may be millions.
+const EMPTY_BATCH_DELAY: Duration = Duration::from_secs(1);
+
 /// For this long after the clock has jumped forward, each round deletes only one batch.
 const CLOCK_JUMP_COOLDOWN: Duration = Duration::from_secs(3600);
 
@@ -24,12 +28,14 @@ pub(crate) struct Retention {
     next: Instant,
     /// Set after the clock has jumped forward. Until this instant, each round deletes only one batch.
     cautious_until: Option<Instant>,
+    /// How many batches of this round have deleted nothing, without being the last.
+    empty_batches: u32,
 }
 
 impl Retention {
     /// Creates a timer whose first batch is due at once.
     pub(crate) fn new(wall: SystemTime, now: Instant) -> Self {
-        Self { clock: ClockJumpDetector::new(wall, now), next: now, cautious_until: None }
+        Self { clock: ClockJumpDetector::new(wall, now), next: now, cautious_until: None, empty_batches: 0 }
     }
 
     /// When to ask [`may_delete`](Self::may_delete) again.
@@ -46,10 +52,25 @@ impl Retention {
         now >= self.next
     }
 
-    /// Schedules the next batch after a deletion. `more` says whether old jobs are left.
-    pub(crate) fn deleted(&mut self, more: bool, now: Instant) {
-        let is_cautious = self.cautious_until.is_some_and(|until| now < until);
-        self.next = now + if more && !is_cautious { PAUSE } else { ROUND };
+    /// Makes a round due, because the retention periods have changed.
+    pub(crate) fn periods_changed(&mut self, now: Instant) {
+        if !self.is_cautious(now) {
+            self.next = now;
+        }
+    }
+
+    /// Schedules the next batch after one that has deleted `jobs`. `more` says whether old jobs may be left.
+    pub(crate) fn deleted(&mut self, jobs: usize, more: bool, now: Instant) {
+        if more && !self.is_cautious(now) {
+            self.empty_batches += u32::from(jobs == 0);
+            self.next = now + PAUSE;
+        } else {
+            self.next = now + ROUND + EMPTY_BATCH_DELAY * std::mem::take(&mut self.empty_batches);
+        }
+    }
+
+    fn is_cautious(&self, now: Instant) -> bool {
+        self.cautious_until.is_some_and(|until| now < until)
     }
 }
 
@@ -65,12 +86,24 @@ mod tests {
         let start = Instant::now();
         let mut retention = Retention::new(wall, start);
         assert!(retention.may_delete(LEASE, wall, start));
-        retention.deleted(true, start);
+        retention.deleted(1, true, start);
         assert_eq!(retention.next(), start + PAUSE);
         assert!(!retention.may_delete(LEASE, wall, start));
         assert!(retention.may_delete(LEASE, wall + PAUSE, start + PAUSE));
-        retention.deleted(false, start + PAUSE);
+        retention.deleted(1, false, start + PAUSE);
         assert_eq!(retention.next(), start + PAUSE + ROUND);
+    }
+
+    #[test]
+    fn batches_that_delete_nothing_delay_the_next_round() {
+        let start = Instant::now();
+        let mut retention = Retention::new(SystemTime::now(), start);
+        for more in [true, true, false] {
+            retention.deleted(0, more, start);
+        }
+        assert_eq!(retention.next(), start + ROUND + 2 * EMPTY_BATCH_DELAY);
+        retention.deleted(0, false, start);
+        assert_eq!(retention.next(), start + ROUND);
     }
 
     #[test]
@@ -82,9 +115,9 @@ mod tests {
         assert!(!retention.may_delete(LEASE, wall, start));
         assert_eq!(retention.next(), start + LEASE);
         assert!(retention.may_delete(LEASE, wall + LEASE, start + LEASE));
-        retention.deleted(true, start + LEASE);
+        retention.deleted(1, true, start + LEASE);
         assert_eq!(retention.next(), start + LEASE + ROUND);
-        retention.deleted(true, start + CLOCK_JUMP_COOLDOWN);
+        retention.deleted(1, true, start + CLOCK_JUMP_COOLDOWN);
         assert_eq!(retention.next(), start + CLOCK_JUMP_COOLDOWN + PAUSE);
     }
 }

@@ -9,7 +9,9 @@ use tokio::time::{sleep, timeout_at};
 
 use super::repeated_error::RepeatedError;
 use crate::WorkerOptions;
+use crate::machine::shared_settings::{limited_types, served_types};
 use crate::state::PoolState;
+use crate::state::shared_settings::Announced;
 
 /// How often to check whether the status has changed, while the queue is in use.
 const INTERVAL: Duration = Duration::from_secs(5);
@@ -30,7 +32,8 @@ pub(crate) async fn publish(
 ) {
     let mut last_warning = None;
     let mut errors = RepeatedError::default();
-    let mut published = None;
+    let mut published: Option<(Daemon, Instant)> = None;
+    let mut load = Load { options: options.borrow().clone(), at: started_at };
     let mut changes = pool.handlers.changes();
     let mut settings_report = pool.reloads.report();
     let mut written = pool.wakeups.watch_writes();
@@ -51,18 +54,25 @@ pub(crate) async fn publish(
             Err(_) => published = None,
         }
 
-        let daemon = current_status(&pool, &options.borrow_and_update().clone(), started_at);
-        if let Some(update) = update_for(published.as_ref(), &daemon, Instant::now()) {
-            let announced = match update {
-                Update::Change => pool.store.announce(daemon.clone()).await,
-                Update::Refresh => pool.store.announce_again(daemon.clone()).await,
+        let current = options.borrow_and_update().clone();
+        if !Arc::ptr_eq(&current, &load.options) {
+            load = Load { options: current, at: pool.store.now() };
+        }
+        let daemon = current_status(&pool, &load, started_at);
+        if is_due(published.as_ref(), &daemon, Instant::now()) {
+            let announced = match published.take() {
+                Some((previous, _)) => pool.store.announce_again(daemon.clone(), previous).await,
+                None => pool.store.announce(daemon.clone()).await,
             };
-            published = if announced.is_ok() { Some((daemon, Instant::now())) } else { None };
             match announced {
-                Ok(()) => errors.succeeded(),
+                Ok(()) => {
+                    published = Some((daemon.clone(), Instant::now()));
+                    errors.succeeded();
+                }
                 Err(error) => errors.failed(&pool, "publish the status of this daemon", &error),
             }
         }
+        pass_on(&pool, Announced { options: load.options.clone(), report: daemon });
 
         // External workers come and go without writing to the queue, so a daemon with external types checks at every
         // interval.
@@ -75,7 +85,8 @@ pub(crate) async fn publish(
         tokio::select! {
             _ = changes.changed() => {}
             () = pool.health.changed() => {}
-            Ok(()) = options.changed() => {}
+            // New settings take effect only once they have been announced, so they don't wait.
+            Ok(()) = options.changed() => continue,
             Ok(()) = settings_report.changed() => {}
             () = next_check(&mut written, refresh_at) => continue,
         }
@@ -96,24 +107,36 @@ async fn next_check(written: &mut watch::Receiver<()>, refresh_at: Option<Instan
     _ = timeout_at(refresh_at.into(), after_a_write).await;
 }
 
-/// Why a status is written.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Update {
-    Change,
-    /// The status is unchanged, and is written to show that the daemon is alive.
-    Refresh,
+/// The daemon's settings, and when it loaded them.
+struct Load {
+    options: Arc<WorkerOptions>,
+    at: Timestamp,
 }
 
-/// Returns why `daemon` has to be written, if it does. `published` is the last status that was written, and when.
-fn update_for(published: Option<&(Daemon, Instant)>, daemon: &Daemon, now: Instant) -> Option<Update> {
-    let Some((last, published_at)) = published else { return Some(Update::Change) };
-    if *last != (Daemon { seen_at: last.seen_at, ..daemon.clone() }) {
-        return Some(Update::Change);
+/// Returns whether `daemon` has to be written. `published` is the last status that was written, and when.
+fn is_due(published: Option<&(Daemon, Instant)>, daemon: &Daemon, now: Instant) -> bool {
+    let Some((last, published_at)) = published else { return true };
+    *last != (Daemon { seen_at: last.seen_at, ..daemon.clone() }) || now - *published_at >= REFRESH
+}
+
+/// Has the shared settings written, if the settings or the served types have changed.
+fn pass_on(pool: &PoolState, new: Announced) {
+    let is_same = |old: &Announced| {
+        Arc::ptr_eq(&old.options, &new.options) && served_types(&old.report).eq(served_types(&new.report))
+    };
+    if !pool.shared.announced.borrow().as_ref().is_some_and(is_same) {
+        pool.shared.announced.send_replace(Some(new));
     }
-    if now - *published_at >= REFRESH { Some(Update::Refresh) } else { None }
 }
 
-fn current_status(pool: &PoolState, options: &WorkerOptions, started_at: Timestamp) -> Daemon {
+fn current_status(pool: &PoolState, load: &Load, started_at: Timestamp) -> Daemon {
+    let options = &*load.options;
+    // This is read before the plugins, so that a finished reload is never reported with their earlier states.
+    let settings = SettingsReport {
+        loaded_at_ms: load.at.as_millis(),
+        limited_types: limited_types(options).map(ToString::to_string).collect(),
+        ..pool.reloads.report().borrow().clone()
+    };
     let mut plugins = pool.handlers.report();
     plugins.retain(|plugin| {
         options.types.includes(&plugin.job_type) && !options.job_types.of(&plugin.job_type).is_external
@@ -135,7 +158,7 @@ fn current_status(pool: &PoolState, options: &WorkerOptions, started_at: Timesta
         schedules: options.schedules.iter().flatten().map(|spec| spec.name.clone()).collect(),
         plugins,
         external_workers: pool.demand.workers_to_publish(pool.store.now()),
-        settings: SettingsReport { retention: Some(options.retention), ..pool.reloads.report().borrow().clone() },
+        settings,
     }
 }
 
@@ -190,11 +213,11 @@ mod tests {
             schedules: Vec::new(),
             plugins: Vec::new(),
         };
-        assert_eq!(update_for(None, &daemon(0, now), start), Some(Update::Change));
+        assert!(is_due(None, &daemon(0, now), start));
         let published = (daemon(0, now), start);
         let later = now.after(INTERVAL);
-        assert_eq!(update_for(Some(&published), &daemon(0, later), start + INTERVAL), None);
-        assert_eq!(update_for(Some(&published), &daemon(1, later), start + INTERVAL), Some(Update::Change));
-        assert_eq!(update_for(Some(&published), &daemon(0, later), start + REFRESH), Some(Update::Refresh));
+        assert!(!is_due(Some(&published), &daemon(0, later), start + INTERVAL));
+        assert!(is_due(Some(&published), &daemon(1, later), start + INTERVAL));
+        assert!(is_due(Some(&published), &daemon(0, later), start + REFRESH));
     }
 }

@@ -104,7 +104,7 @@ async fn outlook(pool: &PoolState) -> Outlook {
     if !pool.leases().all().is_empty() {
         return Outlook::Running;
     }
-    let of_types = if pool.job_types.load().start_within().is_empty() { Outlook::Idle } else { Outlook::Deadlines };
+    let of_types = if pool.shared.start_within().is_empty() { Outlook::Idle } else { Outlook::Deadlines };
     pool.store.outlook().await.map_or(Outlook::Running, |of_jobs| of_jobs.max(of_types))
 }
 

@@ -9,6 +9,6 @@ pub(crate) mod reaper;
 pub(crate) mod repeated_error;
 pub(crate) mod requests;
 pub(crate) mod scheduler;
-pub(crate) mod type_limits;
+pub(crate) mod shared_settings;
 pub(crate) mod versions;
 mod writes;

@@ -15,7 +15,7 @@ const BATCH: usize = 200;
 ///
 /// Returns any error from the store, after logging it.
 pub(crate) async fn expire(pool: &PoolState) -> Result<(), StoreError> {
-    let start_within = pool.job_types.load().start_within();
+    let start_within = pool.shared.start_within();
     loop {
         let expired = pool.store.expire(start_within.clone(), BATCH).await;
         let expired = expired

@@ -8,6 +8,7 @@ use tokio::time::Instant;
 
 use super::writes::Writes;
 use crate::state::PoolState;
+use crate::state::reloads::replace_if_different;
 
 /// The minimum time between two polls, however often the queue is written to.
 const COOLDOWN: Duration = Duration::from_millis(500);
@@ -20,6 +21,7 @@ pub(crate) async fn watch(pool: Arc<PoolState>) {
             Ok(requests) => {
                 set_paused(&pool, requests.is_paused);
                 pool.reloads.set_requested(requests.reloads);
+                replace_if_different(&pool.shared.revision, requests.shared_revision);
             }
             // An error that isn't fatal is ignored, because the next write to the queue causes another poll.
             Err(error) => pool.health.give_up_if_fatal(&error),

@@ -1,4 +1,4 @@
-//! Enqueues scheduled jobs, and writes the configured schedules to the queue.
+//! Enqueues scheduled jobs.
 //!
 //! Several daemons may serve a schedule. [`Scheduler::tick`](jobq_queue::Scheduler::tick) lets only the first one
 //! enqueue an occurrence.
@@ -6,14 +6,12 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use jobq_queue::{Due, Enqueued, NewJob, Schedule, ScheduleChanges, ScheduleSpec, Schedules, StoreError, Tick, Ticked};
-use tokio::sync::watch;
+use jobq_queue::{Due, DueSchedules, Enqueued, NewJob, Schedule, Schedules, StoreError, Tick, Ticked, Timestamp};
 use tokio::task::JoinSet;
 use tokio::time::Instant;
 
 use super::repeated_error::RepeatedError;
 use super::writes::Writes;
-use crate::machine::declared_schedules::{is_any_missing, is_served, to_keep};
 use crate::machine::schedule::{Decision, DueOccurrences, decide};
 use crate::state::PoolState;
 use crate::{DeploymentGate, GateError, Room, WorkerOptions};
@@ -27,14 +25,16 @@ const COOLDOWN: Duration = Duration::from_secs(1);
 const MAX_POLL_INTERVAL: Duration = Duration::from_secs(60);
 
 /// Enqueues scheduled jobs until the task is cancelled.
-pub(crate) async fn run(pool: Arc<PoolState>, mut options: watch::Receiver<Arc<WorkerOptions>>) {
-    let mut last_written = None;
+pub(crate) async fn run(pool: Arc<PoolState>) {
+    let mut settings = pool.shared.written.subscribe();
+    let mut last_poll = None;
     let mut writes = Writes::of(&pool);
     let mut errors = RepeatedError::default();
+    pool.shared.first_written().await;
     loop {
         let polled_at = Instant::now();
-        let settings = options.borrow_and_update().clone();
-        let next = match poll(&pool, &mut last_written, &settings).await {
+        let Some(written) = settings.borrow_and_update().clone() else { return };
+        let next = match poll(&pool, &mut last_poll, &written.options).await {
             Ok(pause) => {
                 errors.succeeded();
                 pool.lifecycle.set_schedules_ready();
@@ -42,63 +42,46 @@ pub(crate) async fn run(pool: Arc<PoolState>, mut options: watch::Receiver<Arc<W
             }
             Err(error) => {
                 errors.failed(&pool, "enqueue scheduled jobs", &error);
+                last_poll = None;
                 Instant::now() + COOLDOWN
             }
         };
         tokio::select! {
             () = tokio::time::sleep_until(next) => {}
             () = writes.next(polled_at + COOLDOWN) => {}
-            Ok(()) = options.changed() => {}
+            _ = settings.changed() => {}
         }
     }
 }
 
-/// Returns the queue's schedules. The configured schedules are written first if one is missing from the queue, or if
-/// they differ from `last_written`.
-async fn synchronise(
-    pool: &PoolState,
-    last_written: &mut Option<Vec<ScheduleSpec>>,
-    options: &WorkerOptions,
-) -> Result<Schedules, StoreError> {
-    let schedules = pool.store.schedules().await?;
-    let Some(specs) = &options.schedules else { return Ok(schedules) };
-    let are_new = last_written.as_ref() != Some(specs);
-    if !are_new && !is_any_missing(&schedules.all, specs) {
-        return Ok(schedules);
+/// Returns the schedules that need attention. These are all of them at first and after the clock has been set back,
+/// because a stored occurrence may then lie too far ahead. `last_poll` is the time by the store's clock.
+async fn read(pool: &PoolState, last_poll: &mut Option<Timestamp>) -> Result<DueSchedules, StoreError> {
+    let due = pool.store.due_schedules().await?;
+    if last_poll.replace(due.now).is_some_and(|last_poll| last_poll <= due.now) {
+        return Ok(due);
     }
-    let keep = if are_new && !options.keeps_schedules {
-        let mut others = pool.store.daemons().await?;
-        others.retain(|daemon| daemon.worker != pool.worker.as_str());
-        let keep = to_keep(&schedules.all, last_written.as_deref().unwrap_or_default(), &others, schedules.now);
-        for schedule in schedules.all.iter().filter(|schedule| !is_served(schedule, Some(specs))) {
-            let name = &schedule.spec.name;
-            if keep.contains(name) && !others.iter().any(|daemon| daemon.schedules.contains(name)) {
-                tracing::warn!(
-                    "schedule `{name}` enqueues nothing, because no running daemon defines it; it is kept in case its \
-                     daemon returns. To remove it, delete its row from the schedules table"
-                );
-            }
-        }
-        keep
-    } else {
-        schedules.all.into_iter().map(|schedule| schedule.spec.name).collect()
-    };
-    log_changes(&pool.store.set_schedules(specs.clone(), keep).await?);
-    *last_written = Some(specs.clone());
-    pool.store.schedules().await
+    let Schedules { now, all } = pool.store.schedules().await?;
+    Ok(DueSchedules { now, due: all, next_at: None })
+}
+
+/// Returns whether this daemon enqueues the jobs of `schedule`. Every daemon serves the schedules of applications, but
+/// only the configured ones that it defines itself.
+fn is_served(schedule: &Schedule, options: &WorkerOptions) -> bool {
+    let Some(specs) = &options.schedules else { return true };
+    !schedule.is_from_settings || specs.iter().any(|spec| spec.name == schedule.spec.name)
 }
 
 /// Enqueues the jobs that are due, and returns the time until the next poll.
 async fn poll(
     pool: &Arc<PoolState>,
-    last_written: &mut Option<Vec<ScheduleSpec>>,
+    last_poll: &mut Option<Timestamp>,
     options: &WorkerOptions,
 ) -> Result<Duration, StoreError> {
-    let Schedules { now, mut all } = synchronise(pool, last_written, options).await?;
-    all.retain(|schedule| is_served(schedule, options.schedules.as_deref()));
-    let mut pause = MAX_POLL_INTERVAL;
+    let DueSchedules { now, due, next_at } = read(pool, last_poll).await?;
+    let mut pause = next_at.map_or(MAX_POLL_INTERVAL, |next_at| next_at.since(now).min(MAX_POLL_INTERVAL));
     let mut ticks = JoinSet::new();
-    for schedule in all {
+    for schedule in due.into_iter().filter(|schedule| is_served(schedule, options)) {
         let next_at = match decide(&schedule, now) {
             Decision::Wait(next_at) => next_at,
             Decision::Tick(due) => {
@@ -193,13 +176,4 @@ async fn record_error(pool: &PoolState, name: &str, error: &str) -> Result<(), S
         tracing::warn!("schedule `{name}` enqueues nothing: {error}");
     }
     Ok(())
-}
-
-fn log_changes(changes: &ScheduleChanges) {
-    let ScheduleChanges { added, changed, removed } = changes;
-    for (what, names) in [("added", added), ("changed", changed), ("removed", removed)] {
-        if !names.is_empty() {
-            tracing::info!("configured schedules {what}: {}", names.join(", "));
-        }
-    }
 }

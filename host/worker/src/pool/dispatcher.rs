@@ -18,7 +18,6 @@ use crate::attempt::{record, run};
 use crate::machine::dispatch::{Action, Capacity, Dispatch, Event, PatternShare, PollIntervals};
 use crate::machine::drain::{Drain, DrainAction};
 use crate::machine::share::default_share;
-use crate::maintenance::type_limits;
 use crate::state::PoolState;
 use crate::state::wakeups::DispatcherMessage;
 
@@ -90,9 +89,8 @@ impl Dispatcher {
         }
 
         stopping.run_until_cancelled(pool.lifecycle.recovered()).await;
-        let options = self.options.borrow().clone();
         // The limits must be in the queue before the first claim, which could otherwise exceed them.
-        stopping.run_until_cancelled(type_limits::publish(&pool, &options, None)).await;
+        stopping.run_until_cancelled(pool.shared.first_written()).await;
 
         let mut messages = Vec::new();
         loop {

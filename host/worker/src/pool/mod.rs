@@ -9,7 +9,6 @@ use std::time::{Duration, Instant};
 
 use jobq_queue::{ChangeCursor, Store, StoreError};
 use tokio::sync::{broadcast, mpsc, watch};
-use tokio::task::JoinHandle;
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::{AbortOnDropHandle, TaskTracker};
 
@@ -21,7 +20,7 @@ use crate::external::workers::ExternalWorkers;
 use crate::machine::shutdown::{Action, DEREGISTER_TIMEOUT, Event, Shutdown};
 use crate::maintenance::repeated_error::RepeatedError;
 use crate::maintenance::{
-    cleaner, daemon_status, heartbeat, hooks, oldest_due, reaper, requests, scheduler, type_limits, versions,
+    cleaner, daemon_status, heartbeat, hooks, oldest_due, reaper, requests, scheduler, shared_settings, versions,
 };
 use crate::state::PoolState;
 use crate::telemetry::events;
@@ -50,10 +49,8 @@ pub struct Setup {
 pub struct Pool {
     state: Arc<PoolState>,
     options: watch::Sender<Arc<WorkerOptions>>,
-    /// The latest options whose type limits have been written to the queue.
-    limits_written: watch::Receiver<Arc<WorkerOptions>>,
     stopping: CancellationToken,
-    dispatcher: JoinHandle<()>,
+    dispatcher: TaskTracker,
     background: TaskTracker,
     background_stop: CancellationToken,
 }
@@ -76,7 +73,6 @@ impl Pool {
         let (dispatcher, inbox) = mpsc::unbounded_channel();
         let state = Arc::new(PoolState::new(store, handlers, options.job_types.clone(), dispatcher, tracer));
         let (options, current) = watch::channel(Arc::new(options));
-        let (limits_written_sender, limits_written) = watch::channel(current.borrow().clone());
         let stopping = CancellationToken::new();
         let background_stop = CancellationToken::new();
         let background = TaskTracker::new();
@@ -87,8 +83,8 @@ impl Pool {
             background.spawn(background_stop.clone().run_until_cancelled_owned(fail_on_panic(state.clone(), task)));
         };
         spawn(Box::pin(heartbeat::run(state.clone(), current.clone())));
-        spawn(Box::pin(cleaner::run(state.clone(), current.clone())));
-        spawn(Box::pin(scheduler::run(state.clone(), current.clone())));
+        spawn(Box::pin(cleaner::run(state.clone())));
+        spawn(Box::pin(scheduler::run(state.clone())));
         spawn(Box::pin(daemon_status::publish(state.clone(), current.clone(), started_at)));
         spawn(Box::pin(versions::record(state.clone())));
         spawn(Box::pin(activation::run(state.clone(), current.clone())));
@@ -97,11 +93,13 @@ impl Pool {
         spawn(Box::pin(hooks::run(state.clone(), current.clone(), due_ages)));
         spawn(Box::pin(events::report_suppressed(state.events.clone())));
         spawn(Box::pin(watch_for_changes(state.clone(), current.clone())));
-        spawn(Box::pin(type_limits::watch(state.clone(), current.clone(), limits_written_sender)));
+        spawn(Box::pin(shared_settings::run(state.clone())));
 
-        let dispatcher = Dispatcher::new(state.clone(), current);
-        let dispatcher = tokio::spawn(fail_on_panic(state.clone(), dispatcher.run(inbox, stopping.clone())));
-        Self { state, options, limits_written, stopping, dispatcher, background, background_stop }
+        let dispatch = Dispatcher::new(state.clone(), current).run(inbox, stopping.clone());
+        let dispatcher = TaskTracker::new();
+        dispatcher.spawn(fail_on_panic(state.clone(), dispatch));
+        dispatcher.close();
+        Self { state, options, stopping, dispatcher, background, background_stop }
     }
 
     /// Returns this daemon's name in the `worker` column.
@@ -187,11 +185,13 @@ impl Pool {
         self.options.send_replace(Arc::new(options));
     }
 
-    /// Waits until the concurrency and rate limits of the current settings are in the queue, where claims obey them.
-    pub fn limits_written(&self) -> impl Future<Output = ()> + Send + use<> {
+    /// Waits until the schedules and limits of the current settings are in the queue, where all daemons obey them.
+    pub fn settings_written(&self) -> impl Future<Output = ()> + Send + use<> {
         let current = self.options.borrow().clone();
-        let mut written = self.limits_written.clone();
-        async move { _ = written.wait_for(|options| Arc::ptr_eq(options, &current)).await }
+        let mut written = self.state.shared.written.subscribe();
+        async move {
+            _ = written.wait_for(|written| written.as_ref().is_some_and(|it| Arc::ptr_eq(&it.options, &current))).await;
+        }
     }
 
     /// Stops claiming, unclaims jobs that have not started, and waits for running attempts. Those that have not ended
@@ -199,42 +199,26 @@ impl Pool {
     ///
     /// Returns within the grace period plus one second, whatever the guests do.
     pub async fn stop(self, force: CancellationToken) {
+        let grace_end = self.finish_attempts(force.clone()).await;
+        self.retire(grace_end, &force).await;
+    }
+
+    /// Does the first half of [`stop`](Self::stop), during which the pool can still be reconfigured and serves the
+    /// attempts of external workers. Returns the end of the grace period. Call [`retire`](Self::retire) next.
+    pub fn finish_attempts(&self, force: CancellationToken) -> impl Future<Output = Instant> + Send + use<> {
         let grace = self.options.borrow().shutdown_grace;
         let now = Instant::now();
-        let mut machine = Shutdown::begin(grace, now);
         self.stopping.cancel();
+        let ended = end_attempts(self.state.clone(), self.dispatcher.clone(), Shutdown::begin(grace, now), force);
+        async move {
+            ended.await;
+            now + grace
+        }
+    }
+
+    /// Does the second half of [`stop`](Self::stop): ends the background tasks, and removes the daemon's status.
+    pub async fn retire(self, grace_end: Instant, force: &CancellationToken) {
         let state = &self.state;
-        let _reports = AbortOnDropHandle::new(tokio::spawn(events::report_waiting(state.events.clone())));
-
-        let all_ended = async {
-            _ = self.dispatcher.await;
-            state.attempts.all_ended().await;
-        };
-        tokio::pin!(all_ended);
-        let mut is_forced = false;
-        while let Some(wake_at) = machine.wake_at() {
-            let event = tokio::select! {
-                biased;
-                () = &mut all_ended => Event::AllEnded,
-                () = force.cancelled(), if !is_forced => {
-                    is_forced = true;
-                    Event::ForceStop
-                }
-                () = tokio::time::sleep_until(wake_at.into()) => Event::Tick,
-            };
-            if machine.on(event, Instant::now()) == Action::StopGuests {
-                state.events.stopping_guests(is_forced);
-                for handle in state.leases().close() {
-                    handle.stop();
-                }
-            }
-        }
-
-        let left = state.attempts.unfinished();
-        if left > 0 {
-            tracing::warn!("outcomes that could not be stored: {left}; these jobs will run again");
-        }
-
         self.background_stop.cancel();
         self.background.close();
         self.background.wait().await;
@@ -243,10 +227,43 @@ impl Pool {
             retired = state.store.retire(&state.worker) => if let Err(error) = retired {
                 tracing::warn!("cannot remove the status of this daemon: {error}");
             },
-            () = final_flush(now + grace, &force, DEREGISTER_TIMEOUT) => {
+            () = final_flush(grace_end, force, DEREGISTER_TIMEOUT) => {
                 tracing::warn!("timed out while removing the status of this daemon");
             }
         }
+    }
+}
+
+/// Waits for the `dispatcher` and the attempts to end, and stops the guests when `machine` says so.
+async fn end_attempts(state: Arc<PoolState>, dispatcher: TaskTracker, mut machine: Shutdown, force: CancellationToken) {
+    let _reports = AbortOnDropHandle::new(tokio::spawn(events::report_waiting(state.events.clone())));
+    let all_ended = async {
+        dispatcher.wait().await;
+        state.attempts.all_ended().await;
+    };
+    tokio::pin!(all_ended);
+    let mut is_forced = false;
+    while let Some(wake_at) = machine.wake_at() {
+        let event = tokio::select! {
+            biased;
+            () = &mut all_ended => Event::AllEnded,
+            () = force.cancelled(), if !is_forced => {
+                is_forced = true;
+                Event::ForceStop
+            }
+            () = tokio::time::sleep_until(wake_at.into()) => Event::Tick,
+        };
+        if machine.on(event, Instant::now()) == Action::StopGuests {
+            state.events.stopping_guests(is_forced);
+            for handle in state.leases().close() {
+                handle.stop();
+            }
+        }
+    }
+
+    let left = state.attempts.unfinished();
+    if left > 0 {
+        tracing::warn!("outcomes that could not be stored: {left}; these jobs will run again");
     }
 }
 

@@ -84,6 +84,12 @@ pub enum PlanError {
     /// It has neither a cron expression nor an interval, or has both.
     #[error("expected either cron or every_ms")]
     Times,
+    /// Missed occurrences are enqueued together, so all but the first would be skipped.
+    #[error(
+        "missed = \"all\" can't be combined with overlap = \"skip\", which would skip all but one of the missed \
+         occurrences; to run them one at a time, allow the overlap and set `max_running = 1` for the type"
+    )]
+    MissedAndOverlap,
     /// The cron expression is invalid.
     #[error("cron `{0}`: {1}")]
     Cron(String, ExpressionError),
@@ -136,13 +142,18 @@ impl Plan {
             (None, Some(every_ms)) => Recurrence::Every(millis("every_ms", every_ms, &Self::EVERY)?),
             _ => return Err(PlanError::Times),
         };
+        let missed = word("missed", &spec.missed, Missed::WORDS)?;
+        let overlap = word("overlap", &spec.overlap, Overlap::WORDS)?;
+        if missed == Missed::All && overlap == Overlap::Skip {
+            return Err(PlanError::MissedAndOverlap);
+        }
         Ok(Self {
             name: spec.name.clone(),
             job_type: JobType::parse(&spec.job_type)?,
             payload: Payload::parse(spec.payload.clone(), usize::MAX)?,
             recurrence,
-            missed: word("missed", &spec.missed, Missed::WORDS)?,
-            overlap: word("overlap", &spec.overlap, Overlap::WORDS)?,
+            missed,
+            overlap,
             jitter: millis("jitter_ms", spec.jitter_ms, &Self::JITTER)?,
         })
     }

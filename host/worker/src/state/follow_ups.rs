@@ -35,8 +35,7 @@ impl FollowUpGate {
 
     /// Returns a recent measurement of the database's disk, if the backend can measure it.
     pub(crate) async fn disk(&self, store: &dyn Store) -> Option<DiskSpace> {
-        let space = |storage: &Storage| Some(DiskSpace { free: storage.free?, total: storage.capacity? });
-        self.storage.read(store.storage(), space).await
+        self.storage.read(store.storage(), DiskSpace::of).await
     }
 
     /// Waits until `follow_ups` may be written. Keep the result until the write has ended.

@@ -8,6 +8,7 @@ mod health;
 pub(crate) mod in_flight;
 mod lifecycle;
 pub(crate) mod reloads;
+pub(crate) mod shared_settings;
 pub(crate) mod wakeups;
 
 use std::sync::Arc;
@@ -24,6 +25,7 @@ use self::follow_ups::FollowUpGate;
 use self::health::PoolHealth;
 use self::lifecycle::Lifecycle;
 use self::reloads::Reloads;
+use self::shared_settings::SharedSettings;
 use self::wakeups::{DispatcherMessage, Wakeups};
 use crate::deployments::active::DeployedTypes;
 use crate::deployments::backlog::Backlogs;
@@ -49,6 +51,7 @@ pub(crate) struct PoolState {
     pub(crate) demand: Demand,
     pub(crate) lifecycle: Lifecycle,
     pub(crate) reloads: Reloads,
+    pub(crate) shared: SharedSettings,
     pub(crate) wakeups: Wakeups,
     pub(crate) health: PoolHealth,
     pub(crate) events: Arc<JobEvents>,
@@ -76,6 +79,7 @@ impl PoolState {
             demand: Demand::default(),
             lifecycle: Lifecycle::default(),
             reloads: Reloads::default(),
+            shared: SharedSettings::default(),
             wakeups: Wakeups::new(dispatcher),
             health: PoolHealth::default(),
             events: Arc::default(),
@@ -90,6 +94,14 @@ impl PoolState {
 }
 
 fn worker_name() -> String {
-    let host = rustix::system::uname().nodename().to_string_lossy().into_owned();
-    format!("{host}-{}-{:08x}", std::process::id(), fastrand::u32(..))
+    format!("{}-{}-{:08x}", host_name(), std::process::id(), fastrand::u32(..))
+}
+
+/// Returns whether the daemon with this name in the `worker` column runs on this host.
+pub fn is_on_this_host(worker: &str) -> bool {
+    worker.rsplitn(3, '-').nth(2) == Some(&host_name())
+}
+
+fn host_name() -> String {
+    rustix::system::uname().nodename().to_string_lossy().into_owned()
 }

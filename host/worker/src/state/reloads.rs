@@ -44,7 +44,7 @@ impl Reloads {
     }
 }
 
-fn replace_if_different<T: PartialEq>(sender: &watch::Sender<T>, value: T) {
+pub(crate) fn replace_if_different<T: PartialEq>(sender: &watch::Sender<T>, value: T) {
     if *sender.borrow() != value {
         sender.send_replace(value);
     }

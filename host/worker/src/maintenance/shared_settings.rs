@@ -1,0 +1,117 @@
+//! Writes this daemon's schedules, limits and lifetimes to the queue, where they apply to all daemons.
+//! [`Member::plan`] decides which.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+use std::time::Duration;
+
+use jobq_queue::{JobType, Lifetime, RetentionByType, ScheduleChanges, StoreError, TypePattern};
+
+use super::repeated_error::RepeatedError;
+use crate::WorkerOptions;
+use crate::machine::shared_settings::{Member, Plan, Stored};
+use crate::retry::retry_transient;
+use crate::state::PoolState;
+use crate::state::shared_settings::{Announced, Written};
+
+/// How often a daemon that is overruled checks whether the other daemon has died, which nothing announces.
+const OVERRULED_INTERVAL: Duration = Duration::from_secs(10);
+
+/// Compares the settings with the queue's whenever either changes or a daemon stops, until the task is cancelled.
+pub(crate) async fn run(pool: Arc<PoolState>) {
+    let mut announcements = pool.shared.announced.subscribe();
+    let mut revisions = pool.shared.revision.subscribe();
+    let mut previous: Option<Arc<WorkerOptions>> = None;
+    let mut logged = BTreeSet::new();
+    loop {
+        let mut is_overruled = false;
+        revisions.mark_unchanged();
+        let announced = announcements.borrow_and_update().clone();
+        if let Some(announced) = announced {
+            let mut errors = RepeatedError::default();
+            let report = |error: &StoreError| errors.failed(&pool, "write schedules and limits to the queue", error);
+            let result = retry_transient(|| reconcile(&pool, &announced, previous.as_deref()), report).await;
+            let Ok((plan, lifetimes)) = result else { return pool.health.give_up() };
+
+            for warning in plan.warnings.difference(&logged) {
+                tracing::warn!("{warning}");
+            }
+            logged = plan.warnings;
+            is_overruled = plan.is_overruled;
+            previous = Some(announced.options.clone());
+            pool.shared.written.send_replace(Some(written(announced.options, &lifetimes)));
+            pool.wakeups.wake_heartbeat();
+        }
+
+        tokio::select! {
+            _ = announcements.changed() => {}
+            _ = revisions.changed() => {}
+            () = tokio::time::sleep(OVERRULED_INTERVAL), if is_overruled => {}
+        }
+    }
+}
+
+/// Writes what this daemon decides. Returns what that was, and the lifetimes that are now stored.
+async fn reconcile(
+    pool: &PoolState,
+    announced: &Announced,
+    previous: Option<&WorkerOptions>,
+) -> Result<(Plan, BTreeMap<TypePattern, Lifetime>), StoreError> {
+    // The daemons are read last. Whoever has written the stored settings has announced itself before, and is included.
+    let stored = Stored {
+        schedules: pool.store.schedules().await?.all,
+        types: pool.store.types().await?,
+        lifetimes: pool.store.lifetimes().await?,
+    };
+    let mut others = pool.store.daemons().await?;
+    others.retain(|daemon| daemon.worker != pool.worker.as_str() && daemon.is_running(pool.store.now()));
+    let plan =
+        Member { report: &announced.report, options: &announced.options, previous, others: &others }.plan(&stored);
+
+    match write(pool, &plan).await {
+        // Only a constraint or a trigger of the application does this, and it mustn't stop the jobs.
+        Err(error @ StoreError::Refused(_)) => tracing::error!("cannot write schedules and limits: {error}"),
+        written => written?,
+    }
+    let mut lifetimes = stored.lifetimes;
+    lifetimes.extend(plan.lifetimes.clone());
+    Ok((plan, lifetimes))
+}
+
+async fn write(pool: &PoolState, plan: &Plan) -> Result<(), StoreError> {
+    if !plan.limits.is_empty() {
+        pool.store.set_limits(plan.limits.clone()).await?;
+    }
+    for (job_type, limits) in &plan.limits {
+        tracing::info!("`{job_type}` has new limits on this queue: {limits}");
+    }
+    if !plan.lifetimes.is_empty() {
+        pool.store.set_lifetimes(plan.lifetimes.clone()).await?;
+    }
+    if !plan.schedules.is_empty() || !plan.removed_schedules.is_empty() {
+        log_changes(&pool.store.set_schedules(plan.schedules.clone(), plan.removed_schedules.clone()).await?);
+    }
+    Ok(())
+}
+
+/// Applies the stored `lifetimes` to their types, and `options` to the types that no daemon has ever served.
+fn written(options: Arc<WorkerOptions>, lifetimes: &BTreeMap<TypePattern, Lifetime>) -> Written {
+    let mut start_within = options.job_types.start_within();
+    for (types, lifetime) in lifetimes {
+        let Ok(job_type) = JobType::parse(types.as_str()) else { continue };
+        match lifetime.start_within {
+            Some(within) => start_within.insert(job_type, within),
+            None => start_within.remove(&job_type),
+        };
+    }
+    Written { retention: RetentionByType::new(options.retention, lifetimes), start_within, options }
+}
+
+fn log_changes(changes: &ScheduleChanges) {
+    let ScheduleChanges { added, changed, removed } = changes;
+    for (what, names) in [("added", added), ("changed", changed), ("removed", removed)] {
+        if !names.is_empty() {
+            tracing::info!("configured schedules {what}: {}", names.join(", "));
+        }
+    }
+}

@@ -1,0 +1,49 @@
+//! Passes the settings that daemons share between the tasks of a pool.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use std::time::Duration;
+
+use jobq_queue::{Daemon, JobType, RetentionByType};
+use tokio::sync::watch;
+
+use crate::WorkerOptions;
+
+/// The stages through which new settings go. Each is `None` until the pool's first settings have reached it.
+#[derive(Default)]
+pub(crate) struct SharedSettings {
+    /// A daemon announces its settings before it writes them, or the others would take them for a leftover.
+    pub(crate) announced: watch::Sender<Option<Announced>>,
+    pub(crate) written: watch::Sender<Option<Written>>,
+    /// The latest [`shared_revision`](jobq_queue::DaemonRequests::shared_revision).
+    pub(crate) revision: watch::Sender<u64>,
+}
+
+/// Settings that the other daemons know about.
+#[derive(Clone)]
+pub(crate) struct Announced {
+    pub(crate) options: Arc<WorkerOptions>,
+    pub(crate) report: Daemon,
+}
+
+/// Settings that are in the queue, as far as no other daemon overrules them.
+#[derive(Clone)]
+pub(crate) struct Written {
+    pub(crate) options: Arc<WorkerOptions>,
+    /// The retention of the last daemon that served each type, or else this daemon's.
+    pub(crate) retention: RetentionByType,
+    /// Likewise for `start_within`.
+    pub(crate) start_within: BTreeMap<JobType, Duration>,
+}
+
+impl SharedSettings {
+    /// Waits until the pool's first settings are in the queue.
+    pub(crate) async fn first_written(&self) {
+        _ = self.written.subscribe().wait_for(Option::is_some).await;
+    }
+
+    /// Returns how long after its due time a job may start, for each type that has a limit.
+    pub(crate) fn start_within(&self) -> BTreeMap<JobType, Duration> {
+        self.written.borrow().as_ref().map(|written| written.start_within.clone()).unwrap_or_default()
+    }
+}
