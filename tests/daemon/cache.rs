@@ -8,7 +8,7 @@ use std::process::Command;
 use jobq_harness::{guest, skip};
 use serde_json::Value;
 
-use crate::project::{CommandOutput, JOBQ, TestProject};
+use crate::project::{CommandOutput, JOBQ, STARTED, TestProject};
 
 /// The variables from which jobq finds a user's directories.
 const USER_VARIABLES: [&str; 4] = ["HOME", "STATE_DIRECTORY", "XDG_CACHE_HOME", "XDG_STATE_HOME"];
@@ -161,21 +161,21 @@ fn the_cache_stays_within_its_size_and_every_plugin_still_serves() {
 }
 
 #[test]
-fn the_cache_leaves_the_disk_reserve() {
+fn the_cache_leaves_twice_the_disk_reserve() {
     // In another user's namespace, the parents of the cache have an unknown owner, so jobq wouldn't use it.
     if !rustix::process::geteuid().is_root() {
         skip("needs root");
     }
-    let project = project_with("[plugins]\ncache_dir = 'disk/cache'\n[defaults]\ndisk_reserve = '20MiB'\n");
+    let project = project_with("[plugins]\ncache_dir = 'disk/cache'\n[defaults]\ndisk_reserve = '10MiB'\n");
     let mut command = project.with_tmpfs("size=40m,mode=0700", JOBQ);
     command.arg("run");
     let mut daemon = project.start(command);
-    daemon.await_line("ready");
+    daemon.await_line(STARTED);
     for number in 0..2 {
         project.plugin_bytes(&format!("p{number}"), &sparse_program(number));
         daemon.await_line(&format!("`p{number}.wasm` serves"));
     }
-    daemon.await_line("less than `disk_reserve` would be left");
+    daemon.await_line("less than twice `disk_reserve` would be left");
     let cache = format!("/proc/{}/cwd/disk/cache", daemon.pid());
     assert_eq!(code_files(Path::new(&cache)).len(), 1);
     daemon.stop();

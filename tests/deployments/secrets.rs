@@ -5,6 +5,7 @@ use std::fs;
 use serde_json::{Value, json};
 
 use super::support::{KEY, result_of, returning, start, with};
+use crate::server::client::Served;
 
 const VALUE: &str = "correct horse battery";
 const NEW_KEY: &str = "2222222222222222222222222222222222222222222222222222222222222222";
@@ -72,6 +73,26 @@ fn without_the_key_secrets_are_refused_and_jobs_wait() {
 
     let served = served.restart(KEY);
     assert_eq!(result_of(&served.project.await_status(&id, "completed")), "21 0");
+}
+
+#[test]
+fn with_the_wrong_key_a_daemon_is_not_ready_and_stores_no_secret() {
+    let served = start("");
+    served.deploy("acme.a", &measuring(json!({ "ONE": VALUE })));
+    let check = |served: &Served, key| served.project.command(&["check"]).env("JOBQ_SECRET_KEY", key).output().unwrap();
+    assert_eq!(check(&served, KEY).status.code(), Some(0));
+    assert_eq!(check(&served, NEW_KEY).status.code(), Some(5));
+
+    let mut served = served.restart(NEW_KEY);
+    served.await_readyz("JOBQ_SECRET_KEY doesn't open");
+    served.daemon.await_line("if the key is lost, run `jobq deployment delete acme.a`");
+    for job_type in ["acme.a", "acme.b"] {
+        served.try_deploy(job_type, &measuring(json!({ "ONE": VALUE }))).problem(409, "no_secret_key");
+    }
+
+    assert_eq!(served.acme("DELETE", "/v1/types/acme.a", &Value::Null).status, 204);
+    served.await_readyz("ok");
+    served.deploy("acme.a", &measuring(json!({ "ONE": VALUE })));
 }
 
 #[test]

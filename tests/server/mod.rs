@@ -15,6 +15,7 @@ mod locked;
 mod metrics;
 mod mixed_settings;
 mod openapi;
+mod readiness;
 mod reads;
 mod responses;
 mod scope;

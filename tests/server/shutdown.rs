@@ -4,9 +4,11 @@ use std::io::Write;
 use std::time::Duration;
 
 use jobq_harness::eventually;
-use serde_json::Value;
+use serde_json::{Value, json};
 
 use super::client::Served;
+
+const DRAINING: &str = "[worker]\nshutdown_grace = '1h'\n[jobs.remote]\nhandler = 'external'\n";
 
 #[test]
 fn clients_that_hang_do_not_delay_the_end() {
@@ -21,8 +23,11 @@ fn clients_that_hang_do_not_delay_the_end() {
 }
 
 #[test]
-fn a_daemon_that_stops_takes_no_new_jobs_but_responds() {
-    let mut served = Served::with("[worker]\nshutdown_grace = \"1h\"\n", &["sleep"]);
+fn a_daemon_that_stops_claims_nothing_but_serves_everything_else() {
+    let mut served = Served::with(DRAINING, &["sleep"]);
+    let claim = r#"{"types": ["remote"]}"#;
+    served.project.enqueue("remote", "{}", &[]);
+    let lease = served.post("/v1/work/claim", claim).json()["jobs"][0]["lease"].clone();
     let id = served.project.enqueue("sleep", r#"{"ms": 25000}"#, &[]);
     served.project.await_status(&id, "running");
     let healthy = served.health();
@@ -32,9 +37,15 @@ fn a_daemon_that_stops_takes_no_new_jobs_but_responds() {
     let unhealthy = served.health();
     assert_eq!((unhealthy.code, unhealthy.stdout.as_str()), (1, ""));
     assert!(unhealthy.stderr.ends_with("is not ready: the daemon is stopping\n"), "{unhealthy:?}");
-    let refused = served.post("/v1/jobs", r#"{"type": "sleep"}"#);
-    refused.problem(503, "unavailable");
-    assert!(refused.header("retry-after").is_some());
+
+    let added = served.post("/v1/jobs", r#"{"type": "remote"}"#);
+    assert_eq!(added.status, 201);
+    served.post("/v1/work/claim", claim).problem(503, "unavailable");
+    assert_eq!(served.post("/v1/work/renew", &json!({ "leases": [lease] }).to_string()).json()["ended"], json!([]));
+    assert!(served.post("/v1/work/complete", &json!({ "lease": lease }).to_string()).status < 300);
+    assert!(served.post("/v1/signals", &json!({ "id": id, "name": "go" }).to_string()).status < 300);
+    served.project.configure(&format!("{DRAINING}[jobs.another]\nhandler = 'external'\n"));
+    assert_eq!(served.project.reload().code, 0);
     assert_eq!(served.send("GET", "/readyz", &[], "").status, 503);
     assert_eq!(served.send("GET", "/livez", &[], "").status, 200);
     assert_eq!(served.get(&format!("/v1/jobs/{id}"))["status"], "running");

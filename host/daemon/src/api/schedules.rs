@@ -10,6 +10,7 @@ use serde::Serialize;
 
 use super::format::cell::cell;
 use super::format::instant::Instant;
+use super::jobs::disk_reserve;
 use super::{Code, Failure, RequestError};
 use crate::config::{Settings, suggest};
 
@@ -132,7 +133,8 @@ pub async fn run_now(store: &dyn Store, name: &str, settings: &Settings) -> Resu
     let plan = Plan::of(&schedule.spec)
         .map_err(|error| Failure::new(Code::Conflict, format!("schedule `{name}` cannot be used: {error}")))?;
     let priority = settings.worker.job_types.of(plan.job_type().as_str()).priority;
-    let job = plan.job(Due::In(Duration::ZERO), priority);
-    let result = store.enqueue(vec![job]).await?.pop();
+    let jobs = vec![plan.job(Due::In(Duration::ZERO), priority)];
+    disk_reserve::measure_and_check(store, &jobs, settings).await?;
+    let result = store.enqueue(jobs).await?.pop();
     Ok(result.ok_or(StoreError::Closed)?)
 }

@@ -64,6 +64,9 @@ pub fn check_valid_parts(
         findings.problems.push(problem.with_help(help));
     }
     settings.notes = findings.notes;
+    if let Some(limit) = environment.memory_limit {
+        settings.fit_concurrency(limit);
+    }
     problem::sort(&mut findings.problems);
     Ok((settings, findings.problems))
 }
@@ -126,7 +129,8 @@ impl Reader<'_> {
         let queue = self.section("queue", |section| tables::queue(section, base));
         let mut worker = WorkerOptions::default();
         let mut auto_reload = true;
-        self.section("worker", |section| tables::worker(section, &mut worker, &mut auto_reload));
+        let concurrency = self.section("worker", |section| tables::worker(section, &mut worker, &mut auto_reload));
+        worker.concurrency = concurrency.unwrap_or(worker.concurrency);
         let tables::Plugins { dir, max_loaded, mut cache, compile_limits, wasm_extensions } =
             self.section("plugins", |section| tables::plugins(section, base, user_dirs));
         let proxy = self.section("http", tables::http);
@@ -168,6 +172,7 @@ impl Reader<'_> {
             file: None,
             queue,
             worker,
+            is_concurrency_auto: concurrency.is_none(),
             auto_reload,
             plugins,
             max_loaded,

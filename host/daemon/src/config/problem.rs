@@ -33,7 +33,8 @@ pub enum Scope {
 }
 
 impl Problem {
-    pub(super) fn new(message: impl Into<String>) -> Self {
+    /// Creates a problem that points to no line.
+    pub fn new(message: impl Into<String>) -> Self {
         Self {
             message: printable(&message.into()).into(),
             span: None,

@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ffi::OsString;
+use std::num::NonZeroU32;
 use std::path::PathBuf;
 use std::sync::Arc;
 
@@ -12,7 +13,11 @@ use jobq_worker::JobTypeOptions;
 use super::keys::database::Database;
 use super::keys::secrets::SecretSource;
 use super::keys::server::Server;
+use super::kind::size_text;
 use super::problem::{ConfigError, Findings, Problem};
+
+/// The memory that a daemon needs besides that of its guests, in bytes. See "Size memory" in `docs/guides/systemd.md`.
+const BASE_MEMORY: u64 = 200_000_000;
 
 /// Everything that `jobq.toml` and the variables set, with defaults for the rest.
 #[derive(Clone, Debug, PartialEq)]
@@ -23,6 +28,8 @@ pub struct Settings {
     pub queue: Queue,
     /// How jobs are run: concurrency, polling, leases, retention, and the options of each type.
     pub worker: jobq_worker::WorkerOptions,
+    /// Whether `worker.concurrency` is `"auto"`.
+    pub is_concurrency_auto: bool,
     /// Whether a daemon reloads the settings when they are saved. Default: `true`.
     pub auto_reload: bool,
     /// Where the handlers are, and which type uses which.
@@ -104,6 +111,23 @@ impl Settings {
         self.highest(|limits| limits.memory)
     }
 
+    /// Lowers an automatic concurrency to the attempts that fit in `limit` bytes of memory, but to no less than one.
+    pub(super) fn fit_concurrency(&mut self, limit: u64) {
+        let per_slot = self.max_memory() as u64;
+        let fitting = limit.saturating_sub(BASE_MEMORY) / per_slot.max(1);
+        let slots = NonZeroU32::new(u32::try_from(fitting).unwrap_or(u32::MAX)).unwrap_or(NonZeroU32::MIN);
+        let wanted = self.worker.concurrency;
+        if self.is_concurrency_auto && slots < wanted {
+            self.worker.concurrency = slots;
+            self.notes.push(format!(
+                "`worker.concurrency` is {slots} instead of {wanted}, because the container's memory limit is {} and an \
+                 attempt may use {}",
+                size_text(limit),
+                size_text(per_slot)
+            ));
+        }
+    }
+
     fn max_table_elements(&self) -> usize {
         self.highest(|limits| limits.max_table_elements)
     }
@@ -126,6 +150,7 @@ impl Settings {
     ///
     /// Lowering memory or concurrency needs no restart, because it fits into the existing pool.
     pub fn needs_restart(&self, new: &Self) -> Vec<&'static str> {
+        let is_still_auto = self.is_concurrency_auto && new.is_concurrency_auto;
         [
             ("queue.database", self.queue.database != new.queue.database),
             ("queue.schema", self.queue.schema != new.queue.schema),
@@ -140,7 +165,7 @@ impl Settings {
             ("plugins.wasm_extensions", self.wasm_extensions != new.wasm_extensions),
             ("http.proxy", self.proxy != new.proxy),
             ("server.listen", self.server.listen != new.server.listen),
-            ("worker.concurrency", self.worker.concurrency < new.worker.concurrency),
+            ("worker.concurrency", self.worker.concurrency < new.worker.concurrency && !is_still_auto),
             ("memory", self.max_memory() < new.max_memory()),
             ("max_table_elements", self.max_table_elements() < new.max_table_elements()),
         ]

@@ -14,7 +14,7 @@ use tokio::net::{TcpListener, TcpSocket};
 
 use crate::config::Settings;
 use crate::deployments::Loader;
-use crate::server::{Certificate, Server, Setup};
+use crate::server::{Certificate, Server, Setup, Startup};
 
 /// The delay between attempts to start the server.
 const RETRY_DELAY: Duration = Duration::from_secs(2);
@@ -33,6 +33,7 @@ pub(crate) struct Http {
     plugins: Arc<Registry>,
     deployments: Arc<Loader>,
     sandbox: Arc<Sandbox>,
+    startup: Startup,
     server: Option<Server>,
     /// Why the last try to start failed. It is kept so that the same error is logged only once.
     obstacle: Option<String>,
@@ -45,8 +46,9 @@ impl Http {
         plugins: Arc<Registry>,
         deployments: Arc<Loader>,
         sandbox: Arc<Sandbox>,
+        startup: Startup,
     ) -> Self {
-        Self { address, plugins, deployments, sandbox, server: None, obstacle: None }
+        Self { address, plugins, deployments, sandbox, startup, server: None, obstacle: None }
     }
 
     /// Waits until it is time to retry [`start`](Self::start). Never completes if the server is running or disabled.
@@ -63,7 +65,17 @@ impl Http {
         if self.server.is_some() {
             return;
         }
-        match serve(address, settings, store, pool, self.plugins.clone(), self.deployments.clone()).await {
+        match serve(
+            address,
+            settings,
+            store,
+            pool,
+            self.plugins.clone(),
+            self.deployments.clone(),
+            self.startup.clone(),
+        )
+        .await
+        {
             Ok(server) => {
                 if self.obstacle.take().is_some() {
                     tracing::info!("the dashboard and the HTTP API are now available at {}", server.url());
@@ -109,7 +121,7 @@ impl Http {
         self.sandbox.set_unauthenticated_api(if is_hidden { address } else { None });
     }
 
-    /// Makes the server reject changes and fail readiness checks.
+    /// Makes the server refuse claims and fail readiness checks.
     pub(crate) fn begin_shutdown(&self) {
         if let Some(server) = &self.server {
             server.begin_shutdown();
@@ -133,6 +145,7 @@ async fn serve(
     pool: &Pool,
     plugins: Arc<Registry>,
     deployments: Arc<Loader>,
+    startup: Startup,
 ) -> Result<Server, String> {
     let certificate = settings.server.tls.as_ref().map(Certificate::load).transpose();
     let certificate = certificate.map_err(|error| format!("{error}; {}", error.hint()))?;
@@ -161,6 +174,7 @@ async fn serve(
         plugins,
         deployments,
         gate: pool.deployment_gate(),
+        startup,
     };
     Server::start(listener, certificate, setup).map_err(|error| error.to_string())
 }

@@ -2,10 +2,11 @@
 
 mod http;
 mod start;
+mod startup_check;
 
 use std::num::NonZeroU32;
 use std::sync::Arc;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use jobq_queue::{Store, StoreError};
 use jobq_sandbox::plugins::{Approvals, Compiler, Registry, State, UploadLoader};
@@ -29,8 +30,7 @@ const CLOSE_TIMEOUT: Duration = Duration::from_millis(200);
 pub struct DaemonOptions {
     /// Where plugins are compiled.
     pub compiler: Compiler,
-    /// Whether the daemon only runs the due jobs, as in `jobq run --drain`. It then serves no HTTP and deletes no
-    /// schedules.
+    /// Whether the daemon only runs the due jobs, as in `jobq run --drain`. It then serves no HTTP.
     pub is_one_off: bool,
     /// Where to report each attempt once its outcome is recorded, as `jobq dev` needs.
     pub ended_attempts: Option<broadcast::Sender<EndedAttempt>>,
@@ -39,7 +39,6 @@ pub struct DaemonOptions {
 /// A running daemon. Its owner must keep polling [`supervise`](Self::supervise). It handles no signals: the owner calls
 /// [`reload`](Self::reload) and [`stop`](Self::stop).
 pub struct Daemon {
-    is_one_off: bool,
     /// The number of slots in the sandbox, which a reload can't raise.
     slots: NonZeroU32,
     settings: Settings,
@@ -51,6 +50,7 @@ pub struct Daemon {
     exporter: Option<SpanExporter>,
     deployments: Arc<Loader>,
     reloader: AbortOnDropHandle<()>,
+    _startup_check: Option<AbortOnDropHandle<()>>,
     reload_signal: Arc<Notify>,
     updates: mpsc::Receiver<Update>,
 }
@@ -79,7 +79,7 @@ impl Daemon {
         let pool = Pool::start(Setup {
             store: store.clone(),
             handlers: Arc::new(handlers.with_deployments(deployments.clone())),
-            options: WorkerOptions { keeps_schedules: options.is_one_off, ..settings.worker.clone() },
+            options: settings.worker.clone(),
             #[cfg(feature = "otlp")]
             tracer: exporter.as_ref().map(SpanExporter::tracer),
             #[cfg(not(feature = "otlp"))]
@@ -100,10 +100,12 @@ impl Daemon {
         let reloader = AbortOnDropHandle::new(pool.health().spawn(Reloader::new(startup, links).run()));
 
         let address = if options.is_one_off { None } else { settings.server.listen };
-        let mut http = Http::at(address, registry.clone(), deployments.clone(), sandbox);
+        let (startup, check) = startup_check::begin(store.clone(), registry.clone(), deployments.clone());
+        let startup_check =
+            if options.is_one_off { None } else { Some(AbortOnDropHandle::new(pool.health().spawn(check))) };
+        let mut http = Http::at(address, registry.clone(), deployments.clone(), sandbox, startup);
         http.start(&settings, &store, &pool).await;
         Ok(Self {
-            is_one_off: options.is_one_off,
             slots: settings.worker.concurrency,
             settings,
             store,
@@ -114,6 +116,7 @@ impl Daemon {
             exporter,
             deployments,
             reloader,
+            _startup_check: startup_check,
             reload_signal,
             updates,
         })
@@ -182,7 +185,7 @@ impl Daemon {
         }
         let concurrency = new.worker.concurrency.min(self.slots);
         self.deployments.reconfigure(new.clone());
-        self.pool.reconfigure(WorkerOptions { concurrency, keeps_schedules: self.is_one_off, ..new.worker.clone() });
+        self.pool.reconfigure(WorkerOptions { concurrency, ..new.worker.clone() });
 
         let mut certificate_error = None;
         match self.http.reconfigure(&new) {
@@ -193,24 +196,30 @@ impl Daemon {
             }
         }
         self.settings = new;
-        Applied { changes, certificate_error, limits_written: Box::pin(self.pool.limits_written()) }
+        Applied { changes, certificate_error, written: Box::pin(self.pool.settings_written()) }
     }
 
-    /// Stops the daemon and closes the store. The HTTP API refuses new jobs as soon as this is called.
+    /// Stops the daemon and closes the store. It claims no more jobs and is no longer ready, but does everything else
+    /// until its attempts have ended.
     ///
     /// Running attempts get `worker.shutdown_grace` to finish, and are requeued after that. Cancelling `force` ends the
     /// grace period early.
-    pub fn stop(self, force: CancellationToken) -> impl Future<Output = ()> {
+    pub fn stop(mut self, force: CancellationToken) -> impl Future<Output = ()> {
         self.http.begin_shutdown();
-        drop(self.reloader);
-        let grace_end = Instant::now() + self.settings.worker.shutdown_grace;
+        let finished = self.pool.finish_attempts(force.clone());
         async move {
-            self.pool.stop(force.clone()).await;
+            tokio::pin!(finished);
+            let grace_end = tokio::select! {
+                grace_end = &mut finished => grace_end,
+                _ = self.supervise() => finished.await,
+            };
+            drop(self.reloader);
+            let reads = self.http.stop().await;
+            self.pool.retire(grace_end, &force).await;
             #[cfg(feature = "otlp")]
             if let Some(exporter) = self.exporter {
                 exporter.stop().await;
             }
-            let reads = self.http.stop().await;
             let close = async {
                 if let Some(reads) = reads {
                     reads.close().await;

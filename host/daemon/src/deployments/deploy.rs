@@ -175,6 +175,10 @@ impl Loader {
 
         let before = newest.map(|newest| &newest.spec);
         let (secrets, sealed_secrets) = self.secrets(job_type, &draft.secrets, before)?;
+        // Secrets that are stored under the wrong key would be unreadable to the other daemons.
+        if !sealed_secrets.is_empty() && self.keys.problem(&*self.store, &settings).await?.is_some() {
+            return Err(DeployError::WrongSecretKey);
+        }
         let spec = spec_of(draft, secrets.names(), sealed_secrets);
 
         let mut resolved = Resolved::of(job_type, &spec, &settings)?;

@@ -151,6 +151,15 @@ impl Loader {
         }
     }
 
+    /// Returns the settings in effect.
+    pub(crate) fn settings(&self) -> Arc<Settings> {
+        self.settings.load_full()
+    }
+
+    pub(crate) const fn keys(&self) -> &SecretKeys {
+        &self.keys
+    }
+
     /// Applies new settings. Call this before the pool gets them, because that makes it load its types again.
     pub(crate) fn reconfigure(&self, settings: Settings) {
         self.settings.store(Arc::new(settings));

@@ -12,5 +12,4 @@ mod secrets;
 
 pub(crate) use self::error::DeployError;
 pub(crate) use self::loader::Loader;
-pub use self::secret_keys::SecretKeyError;
-pub(crate) use self::secret_keys::SecretKeys;
+pub use self::secret_keys::{SecretKeyError, SecretKeys};

@@ -5,12 +5,13 @@
 
 use std::ffi::OsString;
 
-use jobq_queue::JobType;
+use jobq_queue::{JobType, Store, StoreError};
 use ring::aead::{Aad, CHACHA20_POLY1305, LessSafeKey, NONCE_LEN, Nonce, UnboundKey};
 use ring::rand::{SecureRandom, SystemRandom};
 use thiserror::Error;
 
 use super::error::DeployError;
+use crate::config::Settings;
 
 /// The error for an invalid `JOBQ_SECRET_KEY`. It doesn't quote the value.
 #[derive(Debug, Error)]
@@ -20,11 +21,15 @@ use super::error::DeployError;
 pub struct SecretKeyError;
 
 /// The daemon's keys. The first one encrypts, and any of them decrypts, so that a key can be replaced.
-pub(crate) struct SecretKeys(Vec<LessSafeKey>);
+pub struct SecretKeys(Vec<LessSafeKey>);
 
 impl SecretKeys {
     /// Reads the keys from `JOBQ_SECRET_KEY`. There are none if it is unset or empty.
-    pub(crate) fn of_environment() -> Result<Self, SecretKeyError> {
+    ///
+    /// # Errors
+    ///
+    /// Fails if the variable holds anything else.
+    pub fn of_environment() -> Result<Self, SecretKeyError> {
         Self::parse(std::env::var_os("JOBQ_SECRET_KEY").unwrap_or_default())
     }
 
@@ -36,6 +41,24 @@ impl SecretKeys {
             keys.push(LessSafeKey::new(UnboundKey::new(&CHACHA20_POLY1305, &bytes).map_err(|_| SecretKeyError)?));
         }
         Ok(Self(keys))
+    }
+
+    /// Explains why the keys don't open the most recently stored secrets, if they don't. A daemon whose `settings` have
+    /// no ceiling runs no deployments, and needs no key.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the store does.
+    pub async fn problem(&self, store: &dyn Store, settings: &Settings) -> Result<Option<String>, StoreError> {
+        if settings.worker.job_types.ceilings.is_empty() {
+            return Ok(None);
+        }
+        let Some((job_type, sealed)) = store.newest_secrets().await? else { return Ok(None) };
+        let Err(error) = self.open(&job_type, &sealed) else { return Ok(None) };
+        Ok(Some(format!(
+            "the secrets of `{job_type}` can't be opened: {error}; set it as on the other daemons or, if the key is lost, \
+             run `jobq deployment delete {job_type}`"
+        )))
     }
 
     pub(super) fn seal(&self, job_type: &JobType, mut text: Vec<u8>) -> Result<Vec<u8>, DeployError> {

@@ -2,11 +2,11 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use futures_util::future::BoxFuture;
 use jobq_queue::{JobType, Remedy, SettingsProblem, SettingsReport};
-use jobq_sandbox::plugins::{Approval, Registry};
+use jobq_sandbox::plugins::{Approval, Registry, State};
 use jobq_worker::Reloads;
 use parking_lot::Mutex;
 use tokio::sync::{Notify, mpsc, oneshot};
@@ -25,9 +25,9 @@ use crate::preflight;
 /// How often the files are checked even without an event, because not every file system sends events.
 const CHECK_INTERVAL: Duration = Duration::from_secs(5);
 
-/// How long new plugins wait for their types' limits to reach the queue. If the database is down for longer, reloads
+/// How long a reload waits for its schedules and limits to reach the queue. If the database is down for longer, reloads
 /// must still go on.
-const LIMITS_TIMEOUT: Duration = Duration::from_secs(5);
+const WRITE_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// How long attempts wait for a settings file that is being saved, so that a job that is enqueued right after the save
 /// gets the new settings.
@@ -45,8 +45,8 @@ pub(crate) struct Applied {
     pub(crate) changes: Vec<String>,
     /// Why the HTTP API keeps its previous certificate, if it does.
     pub(crate) certificate_error: Option<String>,
-    /// Completes once claims obey the new concurrency and rate limits.
-    pub(crate) limits_written: BoxFuture<'static, ()>,
+    /// Completes once the new schedules and limits are in the queue.
+    pub(crate) written: BoxFuture<'static, ()>,
 }
 
 /// The parts of a daemon that a [`Reloader`] talks to.
@@ -58,9 +58,8 @@ pub(crate) struct Links {
     pub(crate) updates: mpsc::Sender<Update>,
 }
 
-/// An operator's request to reload, until all accepted settings are in effect.
+/// An operator's request to reload, until its settings and plugins are in effect or have failed.
 struct Request {
-    at: Instant,
     /// The number of the latest request through the queue. A signal has no number of its own.
     number: u64,
     changes: Vec<String>,
@@ -134,9 +133,10 @@ impl Reloader {
                 self.accept(saved, Trigger::Saved).await;
             }
             let approvals = self.approvals(candidates, &poll.writing);
+            let was_loading = self.is_loading();
             self.switch(approvals).await;
             self.pause_starts_during_save(&poll.writing);
-            self.finish_request();
+            self.finish_request(was_loading);
             self.publish();
 
             let is_quiet = matches!(poll.writing, Writing::Nothing);
@@ -168,15 +168,29 @@ impl Reloader {
     }
 
     async fn begin_request(&mut self, number: u64) {
-        let request =
-            self.open_request.get_or_insert_with(|| Request { at: Instant::now(), number, changes: Vec::new() });
+        let request = self.open_request.get_or_insert_with(|| Request { number, changes: Vec::new() });
         request.number = number;
         let saved = self.with_files(Files::read_now).await;
         self.accept(saved, Trigger::Requested).await;
+        // This scans the directory, so that every file that was saved before the request counts as loading.
+        self.links.registry.upgrades().await;
     }
 
-    fn finish_request(&mut self) {
-        if self.postponed.is_empty()
+    /// Returns whether the file of a type that this daemon serves is loading.
+    fn is_loading(&self) -> bool {
+        let is_served = |job_type: &str| self.accepted.worker.types.includes(job_type);
+        self.links
+            .registry
+            .entries()
+            .iter()
+            .any(|(job_type, entry)| entry.state == State::Compiling && is_served(job_type))
+    }
+
+    /// Finishes the open request, unless a file is loading. If one `was_loading` before the last switch, that switch may
+    /// have postponed settings that can now take effect. The registry has announced the change, so another one follows.
+    fn finish_request(&mut self, was_loading: bool) {
+        if !was_loading
+            && !self.is_loading()
             && let Some(request) = self.open_request.take()
         {
             if request.changes.is_empty() && self.rejections.iter().all(|problem| problem.remedy != Remedy::Fix) {
@@ -230,10 +244,9 @@ impl Reloader {
         approvals.retain(|(job_type, approval)| candidates.get(job_type) == Some(&approval.candidate));
         let mut is_replacing_plugin = false;
         for (job_type, _) in approvals.iter().filter(|(_, approval)| approval.objection.is_none()) {
-            is_replacing_plugin |= upgrades.remove(job_type).is_some();
+            is_replacing_plugin |= upgrades.remove(job_type);
         }
-        let requested_at = self.open_request.as_ref().map(|request| request.at);
-        let postponed = switch::postponed(&self.in_effect, &self.accepted, &upgrades, requested_at, Instant::now());
+        let postponed = switch::postponed(&self.in_effect, &self.accepted, &upgrades);
         let has_news = self.is_newly_accepted || postponed != self.postponed;
         self.is_newly_accepted = false;
         self.postponed = postponed;
@@ -271,8 +284,8 @@ impl Reloader {
         if let Some(request) = &mut self.open_request {
             request.changes.extend(applied.changes);
         }
-        if has_new_limits {
-            _ = tokio::time::timeout(LIMITS_TIMEOUT, applied.limits_written).await;
+        if has_new_limits || self.open_request.is_some() {
+            _ = tokio::time::timeout(WRITE_TIMEOUT, applied.written).await;
         }
     }
 
@@ -316,15 +329,13 @@ impl Reloader {
         problems.extend(self.certificate_error.clone().map(|message| plan::of_file(Remedy::Fix, message)));
         problems.extend(plan::restarts(&self.started_with, &self.accepted));
         for job_type in &self.postponed {
-            let message = format!(
-                "type `{job_type}` keeps its previous settings until its new plugin serves, or you run `jobq reload`"
-            );
-            problems.push(SettingsProblem { remedy: Remedy::Reload, job_type: Some(job_type.to_string()), message });
+            let message = format!("type `{job_type}` keeps its previous settings until its new plugin serves");
+            problems.push(SettingsProblem { remedy: Remedy::Fix, job_type: Some(job_type.to_string()), message });
         }
         let finished = self.finished_request.as_ref();
         let finished_reloads = finished.map_or(0, |request| request.number);
         let changes = finished.map(|request| request.changes.clone()).unwrap_or_default();
-        self.links.reloads.publish(SettingsReport { finished_reloads, changes, problems, retention: None });
+        self.links.reloads.publish(SettingsReport { finished_reloads, changes, problems, ..SettingsReport::default() });
     }
 
     /// Runs `work` on another thread, because an unresponsive file system may block forever.

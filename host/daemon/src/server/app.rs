@@ -38,7 +38,11 @@ pub(crate) struct Setup {
     pub(crate) deployments: Arc<Loader>,
     /// Admits the jobs of types that have a ceiling.
     pub(crate) gate: DeploymentGate,
+    pub(crate) startup: Startup,
 }
+
+/// What a starting daemon still waits for, or `None` once it has been ready.
+pub(crate) type Startup = watch::Receiver<Option<&'static str>>;
 
 /// The state that all request handlers share.
 pub(super) struct App {
@@ -49,8 +53,11 @@ pub(super) struct App {
     settings: watch::Sender<Arc<Settings>>,
     /// The daemon's name in the `worker` column.
     pub(super) worker: String,
-    /// Cancelled when the daemon begins to stop.
+    pub(super) startup: Startup,
+    /// Cancelled when the daemon begins to stop. It then claims no jobs for external workers either.
     pub(super) stopping: CancellationToken,
+    /// Cancelled when the server stops, which ends long polls and streams.
+    pub(super) closing: CancellationToken,
     /// Wakes long polls and streams when the queue changes.
     pub(super) notifier: ChangeNotifier,
     /// The number of jobs in each state. It is cached because counting millions of completed jobs is slow.
@@ -77,14 +84,17 @@ pub(super) struct App {
 
 impl App {
     pub(super) fn new(setup: Setup) -> Self {
-        let Setup { store, reads, settings, worker, failures, health, external, plugins, deployments, gate } = setup;
+        let Setup { store, reads, settings, worker, failures, health, external, plugins, deployments, gate, startup } =
+            setup;
         Self {
             notifier: ChangeNotifier::start(store.clone(), &health),
             store,
             reads,
             settings: watch::Sender::new(Arc::new(settings)),
             worker,
+            startup,
             stopping: CancellationToken::new(),
+            closing: CancellationToken::new(),
             counts: Cached::default(),
             dead: Cached::default(),
             capacity: Capacity::default(),

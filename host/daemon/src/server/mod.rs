@@ -26,11 +26,10 @@ use arc_swap::ArcSwapOption;
 use jobq_queue::{Store, Timestamp};
 use tokio::net::TcpListener;
 use tokio::task::JoinHandle;
-use tokio_util::sync::CancellationToken;
 use tokio_util::task::AbortOnDropHandle;
 
 use self::app::App;
-pub(crate) use self::app::Setup;
+pub(crate) use self::app::{Setup, Startup};
 use self::transport::connections;
 pub use self::transport::tls::Certificate;
 use crate::config::Settings;
@@ -40,7 +39,6 @@ pub(crate) struct Server {
     address: SocketAddr,
     /// The certificate for new connections, or `None` for plain HTTP. A reload can replace it.
     tls: Arc<ArcSwapOption<Certificate>>,
-    stop: CancellationToken,
     accepting: JoinHandle<()>,
     _announcing: AbortOnDropHandle<()>,
 }
@@ -58,11 +56,10 @@ impl Server {
         }
         let tls = Arc::new(ArcSwapOption::new(certificate.map(Arc::new)));
         let app = Arc::new(App::new(setup));
-        let stop = CancellationToken::new();
         let router = routes::router(app.clone());
-        let accepting = app.health.spawn(connections::accept(listener, tls.clone(), router, stop.clone()));
+        let accepting = app.health.spawn(connections::accept(listener, tls.clone(), router, app.closing.clone()));
         let announcing = AbortOnDropHandle::new(app.health.spawn(announcer::run(app.clone())));
-        Ok(Self { app, address, tls, stop, accepting, _announcing: announcing })
+        Ok(Self { app, address, tls, accepting, _announcing: announcing })
     }
 
     pub(crate) fn address(&self) -> SocketAddr {
@@ -92,7 +89,7 @@ impl Server {
         Ok(if is_new { Some(certificate) } else { None })
     }
 
-    /// Starts rejecting requests that change the queue, and failing readiness checks. Also ends long polls and streams.
+    /// Starts failing readiness checks, and refusing the claims of external workers. Everything else is still served.
     pub(crate) fn begin_shutdown(&self) {
         self.app.stopping.cancel();
     }
@@ -101,7 +98,7 @@ impl Server {
     /// for reads, which the caller must close.
     pub(crate) async fn stop(self) -> Arc<dyn Store> {
         self.begin_shutdown();
-        self.stop.cancel();
+        self.app.closing.cancel();
         _ = self.accepting.await;
         self.app.reads.clone()
     }

@@ -101,7 +101,7 @@ impl Problem {
         Self { retry_after: Some(seconds), ..problem }
     }
 
-    /// The request would exceed `max_pending`. The client may retry after `seconds`.
+    /// The request would exceed `max_pending` or `disk_reserve`. The client may retry after `seconds`.
     pub(super) fn too_many_requests(detail: impl Into<String>, seconds: u32) -> Self {
         let problem = Self::new(StatusCode::TOO_MANY_REQUESTS, "too_many_requests", detail);
         Self { retry_after: Some(seconds), ..problem }

@@ -19,12 +19,3 @@ pub struct Approval {
     /// Why the candidate may not serve yet, or `None` if it may. A later approval replaces this one.
     pub objection: Option<String>,
 }
-
-/// Why a type is still served by another version than the one in its file.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Upgrade {
-    /// The file is being written or loaded, or is waiting for approval.
-    Loading,
-    /// The file doesn't load, or has been objected to.
-    Stalled,
-}

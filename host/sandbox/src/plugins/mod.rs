@@ -23,7 +23,7 @@ mod upload;
 mod version;
 mod watch;
 
-pub use self::approval::{Approval, Approvals, Upgrade};
+pub use self::approval::{Approval, Approvals};
 pub use self::cache::{Cache, CacheOptions};
 pub use self::compiler::child::compile_as_child;
 pub use self::compiler::precompiled::Precompiled;

@@ -59,7 +59,7 @@ impl From<&Daemon> for DaemonObject {
 pub async fn running(store: &dyn Store) -> Result<Vec<Daemon>, StoreError> {
     let mut daemons = store.daemons().await?;
     let now = store.now();
-    daemons.retain(|daemon| now.since(daemon.seen_at) < Daemon::SILENT);
+    daemons.retain(|daemon| daemon.is_running(now));
     Ok(daemons)
 }
 

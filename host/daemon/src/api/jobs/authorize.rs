@@ -53,6 +53,7 @@ impl From<Denial> for Failure {
         let code = match denial {
             Denial::FinishedParent(..) => Code::Conflict,
             Denial::NotDeployed(_) => Code::NotFound,
+            Denial::DiskReserve { .. } => Code::Conflict,
             _ => Code::Usage,
         };
         let failure = Self::new(code, denial.to_string());

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use jiff::tz::TimeZone;
 use jobq_queue::{JobType, Payload, ScheduleSpec};
-use jobq_worker::{CronExpression, Missed, Overlap, Plan};
+use jobq_worker::{CronExpression, Missed, Overlap, Plan, PlanError};
 use serde_json::{Value as Json, json};
 
 use crate::config::credentials::redact;
@@ -38,10 +38,17 @@ pub(crate) fn read(schedules: Option<&Value>, max_payload: usize, findings: &mut
         let spec = read_one(&mut section, &entry.key, max_payload);
         read.keys = section.close();
         check_type_and_times(entry, findings);
-        if let Some(spec) = spec
-            && Plan::of(&spec).is_ok()
-        {
-            read.specs.push(spec);
+        let Some(spec) = spec else { continue };
+        match Plan::of(&spec) {
+            Ok(_) => read.specs.push(spec),
+            Err(error @ PlanError::MissedAndOverlap) => {
+                let message = format!("`{}` cannot be used", subtable_path("schedules", &entry.key));
+                findings
+                    .problems
+                    .push(Problem::new(message).at(&entry.key_span, "this schedule").with_help(error.to_string()));
+            }
+            // Every other mistake has been reported at its key.
+            Err(_) => {}
         }
     }
     read

@@ -1,5 +1,6 @@
 //! The tables that apply to the whole daemon: `[queue]`, `[worker]`, `[plugins]`, `[http]` and `[retention]`.
 
+use std::num::NonZeroU32;
 use std::ops::RangeInclusive;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
@@ -7,7 +8,7 @@ use std::time::Duration;
 use jobq_queue::{Durability, JobType, Retention, TableName, Tags};
 use jobq_sandbox::plugins::{CacheOptions, CompileLimits};
 use jobq_sandbox::{HttpProxy, OriginError};
-use jobq_worker::{ServedTypes, WorkerOptions, auto_concurrency};
+use jobq_worker::{ServedTypes, WorkerOptions};
 use serde_json::json;
 
 use super::database::{Database, database};
@@ -99,10 +100,16 @@ fn indexed_tags<'k>() -> Kind<'k, Vec<String>> {
     })
 }
 
-/// Reads `[worker]`: how much runs at once, and how the daemon polls for work.
-pub(crate) fn worker(section: &mut Section<'_, '_>, options: &mut WorkerOptions, auto_reload: &mut bool) {
-    let slots = concurrency("a number of attempts, or \"auto\"").or_word("auto", auto_concurrency());
-    section.key("concurrency", slots.help("\"auto\" is 4 per core"), &mut options.concurrency);
+/// Reads `[worker]`: how much runs at once, and how the daemon polls for work. Returns the concurrency,
+/// unless it is `"auto"`.
+pub(crate) fn worker(
+    section: &mut Section<'_, '_>,
+    options: &mut WorkerOptions,
+    auto_reload: &mut bool,
+) -> Option<NonZeroU32> {
+    let slots = concurrency("a number of attempts, or \"auto\"").map(Some).or_word("auto", None);
+    let mut concurrency = None;
+    section.key("concurrency", slots.help("\"auto\" is 4 per core"), &mut concurrency);
     section.key("types", served_types(), &mut options.types);
     let min = &mut options.poll_interval;
     let max = &mut options.max_poll_interval;
@@ -113,6 +120,7 @@ pub(crate) fn worker(section: &mut Section<'_, '_>, options: &mut WorkerOptions,
     let grace = duration(GRACE, options.shutdown_grace).help("\"0s\" stops running attempts immediately");
     section.key("shutdown_grace", grace, &mut options.shutdown_grace);
     section.key("auto_reload", kind::switch(*auto_reload), auto_reload);
+    concurrency
 }
 
 pub(crate) fn served_types<'k>() -> Kind<'k, ServedTypes> {

@@ -8,11 +8,12 @@ use super::user_dirs::UserDirs;
 use crate::config::problem::{Findings, Problem};
 use crate::config::suggest;
 
-/// The environment variables whose names start with `JOBQ_`, and the user's directories.
+/// The environment variables whose names start with `JOBQ_`, the user's directories, and the memory limit.
 #[derive(Clone, Default, PartialEq, Eq)]
 pub struct Environment {
     variables: Vec<(String, String)>,
     pub(crate) user_dirs: UserDirs,
+    pub(crate) memory_limit: Option<u64>,
 }
 
 impl Environment {
@@ -30,6 +31,12 @@ impl Environment {
     #[must_use]
     pub fn with_user_dirs(self, user_dirs: UserDirs) -> Self {
         Self { user_dirs, ..self }
+    }
+
+    /// Sets the memory limit of the process's container, in bytes, which caps `concurrency = "auto"`.
+    #[must_use]
+    pub fn with_memory_limit(self, memory_limit: Option<u64>) -> Self {
+        Self { memory_limit, ..self }
     }
 
     /// Overrides the keys in `root` that the variables name. `sections` are the names of the valid top-level tables.
@@ -76,7 +83,7 @@ impl FromIterator<(String, String)> for Environment {
     fn from_iter<I: IntoIterator<Item = (String, String)>>(variables: I) -> Self {
         let mut ours: Vec<_> = variables.into_iter().filter(|(name, _)| name.starts_with("JOBQ_")).collect();
         ours.sort();
-        Self { variables: ours, user_dirs: UserDirs::default() }
+        Self { variables: ours, ..Self::default() }
     }
 }
 

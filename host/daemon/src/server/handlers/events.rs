@@ -92,7 +92,7 @@ impl EventStream {
     /// Waits for the next chunk of the response. Also returns `self` if more chunks can follow. Returns `None` when the
     /// daemon stops.
     async fn next(mut self) -> Option<(Bytes, Option<Self>)> {
-        let stopping = self.app.stopping.clone();
+        let closing = self.app.closing.clone();
         let next_chunk = async {
             match &mut self.source {
                 Source::Feed(reader) => Chunk { text: reader.next().await, is_last: false },
@@ -102,7 +102,7 @@ impl EventStream {
         let chunk = tokio::select! {
             chunk = next_chunk => chunk,
             () = tokio::time::sleep(ALIVE) => Chunk { text: COMMENT, is_last: false },
-            () = stopping.cancelled() => return None,
+            () = closing.cancelled() => return None,
         };
         let rest = if chunk.is_last { None } else { Some(self) };
         Some((chunk.text, rest))

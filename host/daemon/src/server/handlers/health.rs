@@ -15,8 +15,8 @@ pub(crate) async fn livez() -> String {
     "ok\n".to_owned()
 }
 
-/// Reports whether the daemon is ready: its claims and writes succeed, the plugins are loaded, and it is neither
-/// stopping nor paused.
+/// Reports whether the daemon is ready: it has loaded its handlers since it started, its claims and writes succeed,
+/// and it is neither stopping nor paused.
 pub(crate) async fn readyz(State(app): State<Arc<App>>) -> Result<String, (StatusCode, String)> {
     match obstacle(&app).await {
         None => Ok("ok\n".to_owned()),
@@ -52,10 +52,7 @@ async fn obstacle(app: &App) -> Option<&'static str> {
     if app.reads.now().since(own.seen_at) >= Daemon::SILENT {
         return Some("the daemon has not written to the database recently");
     }
-    if own.plugins.iter().any(|plugin| plugin.state == "compiling" && plugin.digest.is_none()) {
-        return Some("a plugin is being compiled");
-    }
-    None
+    *app.startup.borrow()
 }
 
 const fn describe(error: &StoreError) -> &'static str {

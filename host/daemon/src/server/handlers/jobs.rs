@@ -205,7 +205,7 @@ async fn ended(app: &App, id: &Id) {
         }
         tokio::select! {
             changed = notifier.changed() => if changed.is_err() { return },
-            () = app.stopping.cancelled() => return,
+            () = app.closing.cancelled() => return,
         }
     }
 }

@@ -32,10 +32,10 @@ cross-site, or the `Host` isn't allowed. |
 | `key_conflict` | 409 | The `Idempotency-Key` was used with a different body. |
 | `too_large` | 413 | The body or a signal's value is too large, or there are too many jobs. |
 | `unsupported_media_type` | 415 | The `Content-Type` is wrong. |
-| `too_many_requests` | 429 | The jobs would exceed `server.max_pending`. |
+| `too_many_requests` | 429 | The jobs would exceed `server.max_pending`, or leave less than `disk_reserve` free. |
 | `internal` | 500 | An unexpected error occurred, usually in the database. |
 | `database_locked` | 503 | The `lock_timeout` expired. Nothing was enqueued, and the request won't be carried out later. |
-| `unavailable` | 503 | The daemon is stopping, the database is unavailable or full, or too many long polls or unread responses are open. |
+| `unavailable` | 503 | The database is unavailable or full, the daemon is stopping or paused and accepts no claims, or too many long polls or unread responses are open. |
 
 ## Request limits
 

@@ -24,24 +24,17 @@ use crate::server::problem::Problem;
 const CONTENT_POLICY: &str = "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self' data:; \
      connect-src 'self'; base-uri 'none'; form-action 'none'; frame-ancestors 'none'";
 
-/// The `Retry-After` of a stopping daemon, in seconds. By then, a new daemon may have taken its place.
-const STOPPED: u32 = 5;
-
 /// The header in which a browser says whether a request is same-origin or cross-site. Scripts can't forge it.
 pub(crate) const FETCH_SITE: HeaderName = HeaderName::from_static("sec-fetch-site");
 
 const RESOURCE_POLICY: HeaderName = HeaderName::from_static("cross-origin-resource-policy");
 
-/// Rejects cross-site requests, identifies the client, and adds browser security headers. While the daemon is stopping,
-/// also rejects requests that change the queue.
+/// Rejects cross-site requests, identifies the client, and adds browser security headers.
 pub(crate) async fn guard(State(app): State<Arc<App>>, mut request: Request, next: Next) -> Response {
     let settings = app.settings();
     let client = Client::of(request.headers(), request.extensions().get(), &settings.server.tokens);
     request.extensions_mut().insert(client);
     let mut response = match check(request.method(), request.uri(), request.headers(), &settings.server.hosts) {
-        Ok(()) if app.stopping.is_cancelled() && !request.method().is_safe() => {
-            Problem::unavailable("the daemon is stopping", STOPPED).into_response()
-        }
         Ok(()) => next.run(request).await,
         Err(problem) => problem.into_response(),
     };

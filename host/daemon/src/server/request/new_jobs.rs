@@ -10,6 +10,7 @@ use jobq_worker::{GateError, Room};
 use crate::api::Failure;
 use crate::api::jobs::authorize::{AuthorizeError, authorize_all};
 use crate::api::jobs::bulk::BulkError;
+use crate::api::jobs::disk_reserve;
 use crate::server::app::App;
 use crate::server::limits::backlog::Reservation;
 use crate::server::problem::Problem;
@@ -33,6 +34,9 @@ pub(crate) struct Rooms<'a> {
 pub(crate) async fn admit<'a>(app: &'a App, caller: &Caller, jobs: Vec<NewJob>) -> Result<Admitted<'a>, Problem> {
     let settings = app.settings();
     authorize_all(caller, &jobs, &*app.reads, &settings).await?;
+    if matches!(caller, Caller::Client(_)) && settings.queue.database.file().is_some() {
+        disk_reserve::check(app.gate.disk().await, &jobs, &settings)?;
+    }
     let mut room = None;
     if caller.rights().is_bound_by_max_pending
         && let Some(limit) = settings.server.max_pending
@@ -86,6 +90,7 @@ impl From<Denial> for Problem {
         match &denial {
             Denial::TypeOfToken { .. } => Self::forbidden(detail).hint(denial.hint().unwrap_or_default()),
             Denial::OverCeiling { .. } => Self::new(StatusCode::FORBIDDEN, "over_ceiling", detail),
+            Denial::DiskReserve { .. } => Self::too_many_requests(detail, 60).hint(denial.hint().unwrap_or_default()),
             Denial::PatternFull { .. } => {
                 Self::too_many_requests(detail, 5).hint("try again later, or with fewer jobs")
             }

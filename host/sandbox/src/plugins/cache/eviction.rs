@@ -1,4 +1,4 @@
-//! Keeps the cache within its size limit, and `disk_reserve` free, by deleting the least recently used entries.
+//! Keeps the cache within its size limit, and twice `disk_reserve` free, by deleting the least recently used entries.
 //!
 //! The modification time of an entry is that of its last use.
 
@@ -25,7 +25,7 @@ const TEMPORARY_KEPT: Duration = Duration::from_secs(60);
 pub(crate) enum NotStored {
     #[error("the plugins in use fill the cache's {}; raise `plugins.cache_size`", ByteSize::b(*.0))]
     Full(u64),
-    #[error("less than `disk_reserve` would be left on the cache's disk; free some space")]
+    #[error("less than twice `disk_reserve` would be left on the cache's disk; free some space")]
     Reserve,
     #[error(transparent)]
     Io(#[from] io::Error),
@@ -84,11 +84,13 @@ pub(super) fn free_above_reserve(dir: &Path, options: &CacheOptions) -> u64 {
 
 /// Returns the free bytes of the cache's disk, and how many of them must stay free. A file system that reports no size,
 /// as some FUSE mounts do, is treated as having unlimited space.
+///
+/// The cache leaves twice the reserve. It often shares a disk with the database, which refuses new jobs at the reserve.
 fn free_and_reserve(dir: &Path, options: &CacheOptions) -> (u64, u64) {
     match statvfs(dir) {
         Ok(disk) if disk.f_blocks > 0 => {
             let capacity = disk.f_blocks.saturating_mul(disk.f_frsize);
-            (disk.f_bavail.saturating_mul(disk.f_frsize), options.disk_reserve.bytes(capacity))
+            (disk.f_bavail.saturating_mul(disk.f_frsize), options.disk_reserve.bytes(capacity).saturating_mul(2))
         }
         _ => (u64::MAX, 0),
     }

@@ -136,6 +136,8 @@ impl RegistryThread {
                 }
             }
             Some(Ok(fingerprint)) if state.fingerprint.as_ref() != Some(fingerprint) => {
+                state.set(State::Compiling);
+                state.load = None;
                 let unchanged = matches!(known.get(&name), Some(Ok(earlier)) if earlier == fingerprint);
                 if !unchanged && !fingerprint.is_unchanged_for(DEBOUNCE) {
                     return false;
@@ -145,7 +147,6 @@ impl RegistryThread {
                     return false;
                 }
                 state.fingerprint = Some(fingerprint.clone());
-                state.set(State::Compiling);
                 let ticket = self.loader.request(name, options);
                 state.load = Some(Load { _ticket: ticket, started: Instant::now(), next_report: LONG_COMPILATION });
             }

@@ -17,7 +17,7 @@ use tokio::sync::{oneshot, watch};
 
 use self::state::RegistryThread;
 use self::thread::Message;
-use super::approval::{Approval, Approvals, Upgrade};
+use super::approval::{Approval, Approvals};
 use super::cache::Cache;
 use super::compiler::Compiler;
 use super::entry::{Entry, Table};
@@ -166,7 +166,7 @@ impl Registry {
     }
 
     /// Scans the directory, and returns the types that an earlier version serves because their file can't serve yet.
-    pub async fn upgrades(&self) -> BTreeMap<String, Upgrade> {
+    pub async fn upgrades(&self) -> BTreeSet<String> {
         let (reply, response) = oneshot::channel();
         _ = self.messages.send(Message::ListUpgrades(reply));
         response.await.unwrap_or_default()

@@ -1,11 +1,11 @@
 //! Decides which of its loaded versions serves each job type, and publishes the result.
 
-use std::collections::BTreeMap;
+use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::SystemTime;
 
 use super::state::{RegistryThread, TypeSource, unit_of};
-use crate::plugins::approval::{Approvals, Upgrade};
+use crate::plugins::approval::Approvals;
 use crate::plugins::entry::{Entry, Table, differs, log_change};
 use crate::plugins::pin::pin_refusal;
 use crate::plugins::state::State;
@@ -93,9 +93,9 @@ impl RegistryThread {
     }
 
     /// Returns the types that an earlier version still serves, because their current file can't serve yet.
-    pub(super) fn upgrades(&self) -> BTreeMap<String, Upgrade> {
+    pub(super) fn upgrades(&self) -> BTreeSet<String> {
         let table = self.table.load();
-        let mut upgrades = BTreeMap::new();
+        let mut upgrades = BTreeSet::new();
         for (name, wanted) in &self.types {
             let Some(entry) = table.get(name) else { continue };
             let Some(version) = &entry.version else { continue };
@@ -107,11 +107,8 @@ impl RegistryThread {
                 continue;
             }
 
-            let loaded = self.units.get(&unit_of(&wanted.source)).and_then(|unit| unit.fingerprint.as_ref());
-            if loaded != Some(fingerprint) || entry.state == State::Compiling {
-                upgrades.insert(name.clone(), Upgrade::Loading);
-            } else if matches!(entry.state, State::Broken(_) | State::Held(_)) {
-                upgrades.insert(name.clone(), Upgrade::Stalled);
+            if matches!(entry.state, State::Compiling | State::Broken(_) | State::Held(_)) {
+                upgrades.insert(name.clone());
             }
         }
         upgrades

@@ -1,6 +1,6 @@
 //! The loop of the registry's thread, which handles messages, scans and publishes.
 
-use std::collections::BTreeMap;
+use std::collections::BTreeSet;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::mpsc::{self, RecvTimeoutError};
 use std::time::{Duration, Instant};
@@ -9,7 +9,7 @@ use tokio::sync::oneshot;
 
 use super::loading::DEBOUNCE;
 use super::state::RegistryThread;
-use crate::plugins::approval::{Approval, Upgrade};
+use crate::plugins::approval::Approval;
 use crate::plugins::loader::Loaded;
 use crate::plugins::options::PluginOptions;
 use crate::plugins::state::State;
@@ -26,7 +26,7 @@ pub(super) enum Message {
     Loaded(Box<Loaded>),
     Reconfigure(Box<PluginOptions>),
     Approve(Vec<(String, Approval)>, oneshot::Sender<()>),
-    ListUpgrades(oneshot::Sender<BTreeMap<String, Upgrade>>),
+    ListUpgrades(oneshot::Sender<BTreeSet<String>>),
     Stop,
 }
 
