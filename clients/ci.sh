@@ -25,7 +25,7 @@ need_venv clients "$(<python/requirements-dev.txt)"
 if [[ $* == --unit ]]; then
   # These tests spend much of their time waiting, so both languages run in parallel.
   status=0
-  (cd python && "$tools/bin/python" -m unittest tests.test_{async,batching,client,payloads,testing,worker,workflows}) &
+  (cd python && "$tools/bin/python" -m unittest tests.test_{async,batching,client,orphans,payloads,testing,worker,workflows}) &
   (cd node && node --test --test-concurrency=3 --test-reporter=spec tests/{client,json,races,testing,worker,workflow}.test.js) ||
     status=$?
   # No unit test covers the retries of an enqueue, so the gate also runs this one scenario.

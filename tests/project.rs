@@ -18,6 +18,9 @@ use tempfile::TempDir;
 /// The path of the binary under test.
 pub(crate) const JOBQ: &str = env!("CARGO_BIN_EXE_jobq");
 
+/// A part of the line that a daemon prints when it has started.
+pub(crate) const STARTED: &str = "slots, plugins in";
+
 /// The directory that holds what the tests share, in place of the user's own directories.
 const SHARED: &str = env!("CARGO_TARGET_TMPDIR");
 
@@ -270,10 +273,10 @@ impl TestProject {
         }
     }
 
-    /// Starts a daemon and waits until it is ready.
+    /// Starts a daemon and waits until it is running.
     pub(crate) fn daemon(&self) -> Daemon {
         let mut daemon = self.spawn();
-        daemon.await_line("ready");
+        daemon.await_line(STARTED);
         daemon
     }
 
@@ -282,10 +285,10 @@ impl TestProject {
         self.daemon_with(&[("JOBQ_WORKER__AUTO_RELOAD", "false")])
     }
 
-    /// Starts a daemon with these variables in its environment, and waits until it is ready.
+    /// Starts a daemon with these variables in its environment, and waits until it is running.
     pub(crate) fn daemon_with(&self, variables: &[(&str, &str)]) -> Daemon {
         let mut daemon = self.spawn_with(variables);
-        daemon.await_line("ready");
+        daemon.await_line(STARTED);
         daemon
     }
 

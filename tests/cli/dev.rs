@@ -13,7 +13,7 @@ fn start(project: &TestProject, args: &[&str]) -> Daemon {
     // The variable keeps jobq from asking rustup for a WASI target.
     command.env("CARGO_UNSTABLE_BUILD_STD", "std");
     let mut dev = project.start(command);
-    dev.await_line("jobq is ready");
+    dev.await_line("jobq is running");
     dev
 }
 
@@ -30,7 +30,7 @@ fn scripts_need_no_node_and_each_attempt_is_printed() {
     let mut command = project.command(&["dev"]);
     command.env("PATH", "");
     let mut dev = project.start(command);
-    dev.await_line("jobq is ready");
+    dev.await_line("jobq is running");
 
     let id = project.enqueue("luck", r#"{"fails": false}"#, &[]);
     dev.await_line("  result: \"lucky\"");

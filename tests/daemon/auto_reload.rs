@@ -207,6 +207,10 @@ fn the_old_plugin_keeps_its_grants_while_the_new_one_does_not_load() {
     project.await_settings_problem("until its new plugin serves");
     assert!(run(&project).contains("red"));
 
+    project.assert_exit(&["reload"], 5, "");
+    assert!(run(&project).contains("red"));
+
+    project.plugin("a", "env");
     assert_eq!(project.reload().code, 0);
     assert!(run(&project).contains("blue"));
     daemon.stop();
@@ -237,6 +241,7 @@ fn without_automatic_reloads_a_changed_type_and_its_plugin_wait_for_a_request() 
 #[test]
 fn reload_reports_each_daemon_and_exits_with_the_worst_result() {
     let project = TestProject::new("[worker]\nauto_reload = false\n");
+    project.plugin("a", "echo");
     let daemons = [project.daemon(), project.daemon()];
     let results = |settings: &str| {
         project.configure(&format!("[worker]\nauto_reload = false\n{settings}"));
@@ -252,7 +257,7 @@ fn reload_reports_each_daemon_and_exits_with_the_worst_result() {
     for (settings, expected, text) in [
         ("lease = 'long'", 2, "jobq.toml:3: `worker.lease`"),
         ("lease = = 1", 2, "jobq.toml:3: invalid TOML"),
-        ("[jobs.a]\nfuel = 'much'", 2, "type `a` is out of service"),
+        ("[jobs.a]\nfuel = 'much'", 2, "type `a` keeps its previous settings"),
         ("concurrency = 9999", 4, "`worker.concurrency` has changed"),
     ] {
         let (code, reloaded) = results(settings);

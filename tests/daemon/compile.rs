@@ -9,7 +9,7 @@ use jobq::plugins::{Cache, CacheOptions, CompileError, CompileLimits, Compiler, 
 use jobq::sandbox::{Metering, Sandbox, SandboxOptions};
 use jobq_harness::{eventually, guest, needs_linux};
 
-use crate::project::TestProject;
+use crate::project::{STARTED, TestProject};
 
 /// Enough functions to keep the compiler busy until the test is done with it.
 const MANY: u32 = 100_000;
@@ -111,7 +111,7 @@ fn a_daemon_never_compiles_with_an_executable_that_replaced_its_own() {
     let mut command = project.prepare(Command::new(&copy));
     command.arg("run");
     let mut daemon = project.start(command);
-    daemon.await_line("ready");
+    daemon.await_line(STARTED);
 
     // An identical copy is accepted. On macOS, every `cargo run` replaces the executable with one.
     assert!(Command::new("cp").arg("-p").arg(&copy).arg(project.path("same")).status().unwrap().success());

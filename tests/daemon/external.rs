@@ -4,7 +4,7 @@ use std::time::{Duration, Instant};
 
 use jobq_harness::eventually;
 
-use crate::project::TestProject;
+use crate::project::{STARTED, TestProject};
 
 #[test]
 fn a_plain_insert_is_a_complete_enqueue() {
@@ -200,7 +200,7 @@ fn a_start_that_waits_for_another_process_reports_it() {
         let mut daemon = project.spawn();
         daemon.await_line("waiting for another process that holds the database");
         drop(external);
-        daemon.await_line("ready");
+        daemon.await_line(STARTED);
         daemon.stop();
     }
 }

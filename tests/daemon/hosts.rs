@@ -207,7 +207,7 @@ fn a_daemon_waits_for_a_server_that_starts_later() {
     let mut daemon = project.spawn();
     daemon.await_line("retrying until it is reachable");
     server.command("start");
-    daemon.await_line("jobq is ready");
+    daemon.await_line("jobq is running");
     daemon.stop();
 }
 

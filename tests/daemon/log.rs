@@ -71,7 +71,7 @@ fn json_is_an_object_a_line() {
     let dead = lines.iter().find(|line| line["message"] == "job is dead").unwrap();
     let expected = (&"WARN".into(), &Value::from(id), &Value::from("answers"), &Value::from("no such account"));
     assert_eq!((&dead["level"], &dead["job"], &dead["type"], &dead["error"]), expected);
-    assert!(lines.iter().any(|line| line["message"].as_str().unwrap().contains("is ready")), "{log}");
+    assert!(lines.iter().any(|line| line["message"].as_str().unwrap().contains("is running")), "{log}");
 
     project.configure("[worker]\nleese = \"15s\"\n");
     let run = project.command(&["run"]).env("JOBQ_LOG_FORMAT", "json").stderr(Stdio::piped()).output().unwrap();

@@ -15,8 +15,11 @@ mod hooks;
 mod host_panic;
 mod hosts;
 mod http;
+mod in_effect;
 mod limits;
 mod log;
+#[cfg(not(feature = "portable"))]
+mod memory_limit;
 #[cfg(feature = "otlp")]
 mod otlp;
 mod pause;
@@ -28,6 +31,8 @@ mod reload;
 mod schedules;
 mod secrets;
 mod settings;
+mod shared_server;
+mod shared_settings;
 mod shipped;
 mod shortage;
 mod shutdown;

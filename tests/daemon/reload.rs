@@ -212,7 +212,7 @@ fn waiting_for_a_plugin_that_does_not_load_reports_it() {
     project.plugin_bytes("junk", b"not a plugin");
     let daemon = project.daemon();
     project.await_plugin("junk", "broken");
-    let output = project.jobq(&["enqueue", "junk", "{}", "--wait=200ms"]);
+    let output = project.jobq(&["wait", &project.enqueue("junk", "{}", &[]), "--timeout", "200ms"]);
     assert_eq!(output.code, 124, "{output:?}");
     assert!(
         output.stderr.contains("no running daemon can load the plugin of `junk`: `jobq plugin list`"),

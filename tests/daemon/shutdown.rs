@@ -4,7 +4,7 @@ use std::time::{Duration, Instant};
 
 use jobq_harness::{eventually, needs_linux};
 
-use crate::project::TestProject;
+use crate::project::{STARTED, TestProject};
 
 fn assert_requeued(project: &TestProject, spinning: i64) {
     assert_eq!(project.count("SELECT count(*) FROM jobs WHERE status = 'running'"), 0);
@@ -93,7 +93,7 @@ fn a_signal_during_startup_stops_the_daemon() {
     daemon.signal("HUP");
     daemon.signal("TERM");
     assert!(daemon.await_end().success(), "a signal that nobody listened to has ended it");
-    assert!(!daemon.log().contains("ready"), "the signals came when it had started");
+    assert!(!daemon.log().contains(STARTED), "the signals came when it had started");
 }
 
 /// Returns a program that loops forever. Its debug information has so many lines that finding the current one is slow.

@@ -24,7 +24,7 @@ class Daemon:
         with open(self.dir / "daemon.log", "w") as log:
             self.process = subprocess.Popen([self.jobq, "run"], cwd=self.dir, env=self.env, stdout=log, stderr=log)
         try:
-            self.wait_for_log("jobq is ready")
+            self.wait_for_log("jobq is running")
         except BaseException:
             self.process.kill()
             raise

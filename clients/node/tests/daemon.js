@@ -96,7 +96,7 @@ export class Daemon {
       for (const stream of [child.stdout, child.stderr]) {
         stream.on('data', (chunk) => {
           log += chunk
-          if (log.includes('jobq is ready')) resolve(undefined)
+          if (log.includes('jobq is running')) resolve(undefined)
         })
       }
       child.on('error', reject)

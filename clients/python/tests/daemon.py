@@ -86,7 +86,7 @@ class Daemon:
             text = log.read_text()[begin:]
             if self.process.poll() is not None:
                 raise AssertionError(f"the daemon has ended:\n{text}")
-            return "jobq is ready" in text
+            return "jobq is running" in text
 
         wait_until("the daemon is ready", is_ready)
 

@@ -49,7 +49,7 @@ async fn main() -> Result<(), Box<dyn std::error::Error>> {
 
     // Delete finished jobs. A retention of zero deletes all of them immediately.
     let age = Some(Duration::ZERO);
-    let pruned = store.prune(Retention { completed: age, cancelled: age, dead: age }, 500).await?;
+    let pruned = store.prune(Retention { completed: age, cancelled: age, dead: age }.into(), 500).await?;
     println!("deleted {} old jobs", pruned.deleted);
     store.close().await;
     Ok(())

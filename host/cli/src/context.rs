@@ -13,9 +13,9 @@ use jobq_queue::{JobType, OpenError, OpenMode, Store, TypePattern};
 use parking_lot::Mutex;
 
 use crate::args::parse;
-use crate::endpoint;
 use crate::exit::{Code, Failure};
 use crate::print::output::{self, Format};
+use crate::{endpoint, sys};
 
 /// How long a command waits for another process to release the database lock.
 const TIMEOUT: Duration = Duration::from_secs(30);
@@ -91,7 +91,7 @@ impl Context {
     /// Loads the settings for a command that only needs the database. A problem only causes a warning, unless it leaves
     /// it uncertain which queue to use.
     pub(crate) fn queue_settings(&self) -> anyhow::Result<Settings> {
-        let (settings, problems) = config::load_for_queue(&self.location(), &Environment::of_process())?;
+        let (settings, problems) = config::load_for_queue(&self.location(), &environment())?;
         warn(&problems);
         Ok(settings)
     }
@@ -109,14 +109,14 @@ impl Context {
 
     /// Like [`queue_settings`](Self::queue_settings), without the warnings.
     pub(crate) fn queue_settings_quietly(&self) -> anyhow::Result<Settings> {
-        let (settings, _) = config::load_for_queue(&self.location(), &Environment::of_process())?;
+        let (settings, _) = config::load_for_queue(&self.location(), &environment())?;
         Ok(settings)
     }
 
     /// Loads the settings, using defaults in place of invalid values, and also returns the problems. Fails only if the
     /// file can't be read at all.
     pub(crate) fn load_valid_parts(&self) -> Result<(Settings, Vec<Problem>), ConfigError> {
-        config::load_valid_parts(&self.location(), &Environment::of_process())
+        config::load_valid_parts(&self.location(), &environment())
     }
 
     /// Loads the settings and resolves the secrets of one job type, so that its handler can run. Problems in other
@@ -142,9 +142,9 @@ impl Context {
     }
 
     /// Returns the names of the deployed job types. A queue that can't be opened or read has none: the caller reports
-    /// that when it needs the queue.
+    /// that when it needs the queue. This never migrates the queue.
     pub(crate) fn deployed_types(&self, settings: &Settings) -> BTreeSet<String> {
-        let Ok(store) = self.open_to_read(settings) else { return BTreeSet::new() };
+        let Ok(store) = self.try_open(settings, OpenMode::ReadOnly) else { return BTreeSet::new() };
         let deployed = self.block_on(async { Ok(store.deployed_types(TypePattern::any()).await?) });
         deployed.unwrap_or_default().iter().map(|version| version.job_type.to_string()).collect()
     }
@@ -173,6 +173,11 @@ impl Context {
         runtime.shutdown_background();
         done
     }
+}
+
+/// Returns what the settings of this process depend on, besides their file.
+pub(crate) fn environment() -> Environment {
+    Environment::of_process().with_memory_limit(sys::cgroup_memory_limit())
 }
 
 /// Prints a warning for each of the first few `problems`.

@@ -144,7 +144,7 @@ impl Server {
         }
         self.command("pool");
         let directory = encode(&self.directory.join("pool").to_string_lossy());
-        format!("postgres://jobq@{directory}:6432/postgres?pgbouncer=true")
+        format!("postgres://jobq@{directory}:6432/postgres")
     }
 
     /// Starts the server anew with TLS, on a port of 127.0.0.1.

@@ -9,12 +9,13 @@ use jobq_daemon::api::RequestError;
 use jobq_daemon::api::fleet::daemons;
 use jobq_daemon::api::fleet::known_types::KnownTypes;
 use jobq_daemon::api::jobs::authorize::authorize_all;
+use jobq_daemon::api::jobs::disk_reserve;
 use jobq_daemon::api::jobs::new_job::{EnqueuedObject, JobFields, ManyJobs};
 use jobq_daemon::config::Settings;
 use jobq_queue::{Enqueued, NewJob, OpenMode, Priority, Quota, Store, TraceParent};
 use jobq_worker::authorization::Caller;
 
-use super::wait;
+use super::enqueue_wait;
 use crate::args::input::{read_file, read_payload};
 use crate::args::parse;
 use crate::context::Context;
@@ -25,8 +26,8 @@ use crate::print::{output, render};
 
 /// The text that follows the options in `--help`.
 pub(crate) const HELP: &str = "\
-Prints the id of each job. With `--wait`, the exit codes are the same as for
-`jobq wait`.
+Prints the id of each job. With `--wait`, the exit codes are those of
+`jobq wait`, and 5 if the job's handler doesn't load.
 
 With `--bulk`, either all of the jobs are enqueued or none are. Each line is a
 JSON object with a `type` and any of `payload`, `priority`, `at`, `in`,
@@ -151,11 +152,16 @@ pub(crate) fn run(args: Args, context: &Context) -> anyhow::Result<Code> {
     }
 
     let key = job.key.clone();
+    let job_type = job.job_type.clone();
     let store = open(&settings, context)?;
     context.block_on(async {
         job.after = fields.find_parents(&*store).await?;
         let jobs = vec![job];
         authorize_all(&Caller::CommandLine, &jobs, &*store, &settings).await.map_err(RequestError::from)?;
+        disk_reserve::measure_and_check(&*store, &jobs, &settings).await?;
+        if args.wait.is_some() {
+            enqueue_wait::note_newer_file(&*store, &job_type, &settings).await?;
+        }
         let results = store.enqueue(jobs).await?;
         let result = results.into_iter().next().context("the store returned no result")?;
         match (&result, &key) {
@@ -170,7 +176,8 @@ pub(crate) fn run(args: Args, context: &Context) -> anyhow::Result<Code> {
 
         if let Some(Wait { timeout }) = args.wait {
             print_stderr(result.id());
-            return wait::await_end(&*store, vec![result.id().clone()], timeout, context.format()).await;
+            return enqueue_wait::await_end(&*store, result.id(), &job_type, timeout, &settings, context.format())
+                .await;
         }
         output::one(context.format(), &EnqueuedObject::from(&result), || result.id().to_string())?;
         Ok(Code::Ok)
@@ -229,7 +236,7 @@ fn open(settings: &Settings, context: &Context) -> anyhow::Result<Arc<dyn Store>
             let message =
                 format!("`jobq enqueue` doesn't use JOBQ_URL, but writes to `{database}`, which has no queue");
             let hint = "send the job with a client or `POST /v1/jobs`; to use a queue here, unset JOBQ_URL, \
-                        or wait until `jobq run` is ready";
+                        or wait until `jobq run` has started";
             return Err(Failure::new(Code::NotFound, message).hint(hint).into());
         }
         opened => opened?,
@@ -276,6 +283,7 @@ fn bulk(file: &Path, settings: &Settings, force: bool, context: &Context) -> any
     let store = open(settings, context)?;
     let results = context.block_on(async {
         authorize_all(&Caller::CommandLine, &jobs, &*store, settings).await.map_err(RequestError::from)?;
+        disk_reserve::measure_and_check(&*store, &jobs, settings).await?;
         Ok(store.enqueue(jobs).await?)
     })?;
 

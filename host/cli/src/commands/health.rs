@@ -26,9 +26,9 @@ use crate::print::output;
 
 /// The text that follows the options in `--help`.
 pub(crate) const HELP: &str = "\
-Prints `ready` and exits with 0 if the daemon can write to the database, has
-loaded its plugins and isn't shutting down. Otherwise, prints the reason and
-exits with 1.
+Prints `ready` and exits with 0 if the daemon can write to the database, isn't
+paused or shutting down, and has loaded the handlers that it started with.
+Otherwise, prints the reason and exits with 1.
 
 The command connects to the address in `server.listen`, and times out after 5
 seconds.

@@ -3,7 +3,6 @@
 use std::time::Duration;
 
 use anyhow::Context as _;
-use jobq_daemon::config::Environment;
 use jobq_daemon::{Daemon, DaemonOptions, StartupSettings, open_queue, preflight};
 use jobq_queue::{Monitor, Status};
 use jobq_sandbox::plugins::{Entry, State};
@@ -11,14 +10,14 @@ use tokio::runtime::Runtime;
 use tokio::signal::unix::{Signal, SignalKind, signal};
 use tokio_util::sync::CancellationToken;
 
-use crate::context::Context;
+use crate::context::{self, Context};
 use crate::exit::{Code, Failure};
 use crate::print::attempts::print_attempts;
 use crate::print::log::LogArgs;
 use crate::print::output;
 use crate::{compiler, systemd};
 
-/// The maximum number of types that the ready message lists.
+/// The maximum number of types that the start message lists.
 const LISTED_TYPES: usize = 20;
 
 /// A period that covers every future due time, because a job can be delayed by at most 1,000 years.
@@ -28,6 +27,7 @@ const FOREVER: Duration = Duration::from_secs(1100 * 366 * 86_400);
 pub(crate) const HELP: &str = "\
 SIGTERM or SIGINT stops the daemon gracefully: running attempts have
 `worker.shutdown_grace` to finish, and a second signal stops them immediately.
+Meanwhile, the daemon claims no jobs, but still serves its HTTP API.
 
 The daemon reloads its settings and secret files when they are saved, unless
 `worker.auto_reload` is off. SIGHUP does the same as `jobq reload`.
@@ -122,7 +122,7 @@ async fn serve(role: &Role, mut signals: Signals, context: &Context) -> anyhow::
     };
     let options = DaemonOptions { compiler: compiler::child_process(settings), is_one_off, ended_attempts };
     let mut daemon = Daemon::start(startup, store.clone(), options).await?;
-    log_ready(&daemon);
+    log_start(&daemon);
     tokio::spawn(systemd::supervise(daemon.health()));
 
     let end = run_to_end(&mut daemon, role, &mut signals).await;
@@ -228,14 +228,14 @@ async fn describe_remaining(store: &dyn Monitor) -> Result<Vec<String>, jobq_que
 /// stop signal arrives first.
 async fn load_settings(context: &Context, signals: &mut Signals) -> Option<anyhow::Result<StartupSettings>> {
     let location = context.location();
-    let reading = tokio::task::spawn_blocking(|| StartupSettings::load(location, Environment::of_process()));
+    let reading = tokio::task::spawn_blocking(|| StartupSettings::load(location, context::environment()));
     tokio::select! {
         read = reading => Some(read.context("reading the settings failed").and_then(|settings| Ok(settings?))),
         () = signals.stop() => None,
     }
 }
 
-fn log_ready(daemon: &Daemon) {
+fn log_start(daemon: &Daemon) {
     let settings = daemon.settings();
     let entries = daemon.registry().entries();
     let served = entries.iter().filter(|(name, _)| settings.worker.runs(name));
@@ -256,7 +256,7 @@ fn log_ready(daemon: &Daemon) {
 
     let dashboard = daemon.url().map_or(String::new(), |url| format!("; dashboard at {url}"));
     output::print_stderr(format!(
-        "jobq is ready: database {}, {} slots, plugins in {}; serves {types}{dashboard}",
+        "jobq is running: database {}, {} slots, plugins in {}; serves {types}{dashboard}",
         settings.queue.database,
         settings.worker.concurrency,
         settings.plugins.dir.display(),

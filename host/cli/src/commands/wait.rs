@@ -20,10 +20,10 @@ use crate::print::output::Format;
 use crate::print::terminal::LiveLine;
 
 /// How often to check the queue for changes if the store doesn't receive change notifications.
-const POLL: Duration = Duration::from_millis(20);
+pub(super) const POLL: Duration = Duration::from_millis(20);
 
 /// How often to check the queue for changes if the store does receive change notifications, in case one is missed.
-const MAX_POLL: Duration = Duration::from_secs(1);
+pub(super) const MAX_POLL: Duration = Duration::from_secs(1);
 
 const REDRAW_INTERVAL: Duration = Duration::from_millis(100);
 

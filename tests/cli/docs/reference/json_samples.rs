@@ -98,7 +98,9 @@ fn reload() -> Vec<Example> {
     });
     daemon.stop();
     reloaded["worker"] = json!("web-1-4711-5f3a9c2e");
-    let note = "One object for each daemon. `problems` is a list of [SettingsProblem](http.md#settingsproblem).";
+    let note = "One object for each daemon. `problems` is a list of [SettingsProblem](http.md#settingsproblem). \
+                `handlers` lists the files that have gone into service or aren't in service, each with its `type`, \
+                `file` and `state`, the `digest` that serves the type, and the `reason` for a failure.";
     vec![example(&["reload"], reloaded, note)]
 }
 

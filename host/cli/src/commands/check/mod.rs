@@ -8,12 +8,12 @@ use std::collections::{BTreeMap, BTreeSet};
 use jobq_daemon::api::fleet::external::is_external;
 use jobq_daemon::api::format::when;
 use jobq_daemon::api::schedules;
-use jobq_daemon::config;
 use jobq_daemon::config::{Database, Problem, RenderStyle, Settings, Written};
 use jobq_daemon::preflight::{
     HELP_WITH_PLUGIN, Unserved, may_be_served, missing_directories, unserved, unused_plugins,
 };
-use jobq_queue::{ScheduleSpec, Timestamp};
+use jobq_daemon::{SecretKeys, config};
+use jobq_queue::{OpenMode, ScheduleSpec, Timestamp};
 use jobq_sandbox::plugins::{Cache, PluginTypes, Source, Version, load_file, pin_refusal};
 use jobq_sandbox::{Kind, Plugin};
 use jobq_worker::Plan;
@@ -155,7 +155,9 @@ fn check(args: &Args, context: &Context) -> anyhow::Result<Findings> {
     let found = if args.settings_only {
         Findings { notes: settings.notes.clone(), ..Findings::default() }
     } else {
-        inspect(with_secrets.as_ref().unwrap_or(&settings), &context.deployed_types(&settings))?
+        let mut found = inspect(with_secrets.as_ref().unwrap_or(&settings), &context.deployed_types(&settings))?;
+        found.problems.extend(secret_key_problem(&settings, context).map(Problem::new));
+        found
     };
 
     let mut unusable = Vec::new();
@@ -167,6 +169,17 @@ fn check(args: &Args, context: &Context) -> anyhow::Result<Findings> {
     let has_invalid_settings = !invalid.is_empty() || !unusable.is_empty();
     let problems = [invalid, found.problems, unusable].concat();
     Ok(Findings { problems, has_invalid_settings, ..found })
+}
+
+/// Explains why a daemon with this environment couldn't use `JOBQ_SECRET_KEY`. A queue that can't be read is reported
+/// elsewhere.
+fn secret_key_problem(settings: &Settings, context: &Context) -> Option<String> {
+    let keys = match SecretKeys::of_environment() {
+        Ok(keys) => keys,
+        Err(error) => return Some(error.to_string()),
+    };
+    let store = context.open(settings, OpenMode::ReadOnly).ok()?;
+    context.block_on(async { Ok(keys.problem(&*store, settings).await?) }).ok()?
 }
 
 /// Checks the settings against this machine and its plugin files. `deployed` names the types whose code is in the
@@ -328,20 +341,17 @@ fn check_fit(name: &str, settings: &Settings, plugin: &Plugin, written: &Written
 
     let elements = plugin.minimum_table();
     if elements > options.limits.max_table_elements as u64 {
-        let note = format!(
-            "type `{name}` starts with a table that exceeds its limit, so every attempt ends as out_of_memory; add \
-             `max_table_elements = {elements}`"
-        );
-        findings.notes.push(written.note(&["jobs", name], &note));
+        let message = format!("type `{name}` starts with a table that exceeds its limit");
+        let help = format!("add `max_table_elements = {elements}`");
+        findings.problems.push(written.problem(&["jobs", name], message, "every attempt ends as out_of_memory", &help));
     }
 
     let minimum = plugin.minimum_memory();
     if minimum > options.limits.memory as u64 {
-        let minimum = minimum.div_ceil(1 << 20);
-        let note = format!(
-            "type `{name}` starts with {minimum} MiB of memory, more than its limit: every attempt ends as out_of_memory"
-        );
-        findings.notes.push(written.note(&["jobs", name], &note));
+        let message =
+            format!("type `{name}` starts with {} MiB of memory, more than its limit", minimum.div_ceil(1 << 20));
+        let help = "raise its `memory`";
+        findings.problems.push(written.problem(&["jobs", name], message, "every attempt ends as out_of_memory", help));
     }
 }
 

@@ -8,7 +8,7 @@ use std::time::Duration;
 use jobq_daemon::api::format::when;
 use jobq_daemon::config::Server;
 use jobq_daemon::server::Certificate;
-use jobq_queue::{OpenError, OpenMode, PostgresOptions, QueueOptions, Timestamp, UnownedFile};
+use jobq_queue::{OpenError, PostgresOptions, QueueOptions, Timestamp, UnownedFile};
 
 use super::memory_limit;
 use super::memory_limit::MemoryLimit;
@@ -97,7 +97,8 @@ fn database_problem(database: &Path) -> Option<String> {
     }
 }
 
-/// Checks that a PostgreSQL database can be used. A missing queue is no obstacle, because the daemon creates it.
+/// Checks that a PostgreSQL database can be used, without changing it. A missing queue is no obstacle, because the daemon
+/// creates it.
 pub(crate) fn server_obstacle(options: &PostgresOptions) -> Option<Obstacle> {
     let unusable = |error: OpenError| Obstacle {
         message: format!("the queue cannot be used: {error}"),
@@ -113,10 +114,7 @@ pub(crate) fn server_obstacle(options: &PostgresOptions) -> Option<Obstacle> {
             help: format!("ask the database owner to run `{}`; see docs/guides/postgres.md", missing.join("; ")),
         });
     }
-    match jobq_queue::open(options.clone(), OpenMode::Existing) {
-        Ok(_) | Err(OpenError::Missing(_)) => None,
-        Err(error) => Some(unusable(error)),
-    }
+    jobq_queue::postgres::check_tables(options).err().map(|error| unusable(error.into()))
 }
 
 /// Tests that `dir` is writable and has space, by writing and syncing a temporary file of 4 KiB.

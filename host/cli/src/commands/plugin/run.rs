@@ -206,7 +206,8 @@ fn find_work(args: &Args, context: &Context) -> anyhow::Result<(PluginFile, Work
 /// Removes every grant that allows side effects outside the sandbox.
 fn without_effects(grants: &Grants) -> Grants {
     // The pattern names every field, so that adding a kind of grant doesn't compile until it is handled here.
-    let Grants { env, secrets, mut dirs, http: _, http_ceiling: _, headers: _, tcp: _, enqueue } = grants.clone();
+    let Grants { env, secrets, mut dirs, http: _, http_ceiling: _, headers: _, tcp: _, private_hosts: _, enqueue } =
+        grants.clone();
     for dir in &mut dirs {
         dir.write = false;
     }

@@ -1,0 +1,90 @@
+//! What `enqueue --wait` says about the job's handler: that a newer file isn't in service yet, or that none can load.
+
+use std::os::unix::fs::MetadataExt;
+use std::time::Duration;
+
+use jobq_daemon::api::fleet::daemons::{self, Service};
+use jobq_daemon::config::Settings;
+use jobq_queue::{ChangeCursor, Daemon, Id, JobType, PluginReport, Status, Store, Timestamp};
+use jobq_worker::is_on_this_host;
+
+use super::wait::{self, MAX_POLL, POLL};
+use crate::exit::{Code, Failure};
+use crate::print::output::{Format, print_stderr};
+
+/// Prints a note if a job of `job_type` may run on an older version than the one in its file.
+pub(super) async fn note_newer_file(store: &dyn Store, job_type: &JobType, settings: &Settings) -> anyhow::Result<()> {
+    let daemons = running(store, job_type, settings).await?;
+    let mut serving = reports(&daemons, job_type).filter(|report| report.digest.is_some());
+    let Some(PluginReport { file, reason, .. }) = serving.find(|report| report.state != "serving") else {
+        return Ok(());
+    };
+    print_stderr(match reason {
+        Some(reason) => {
+            format!("note: the job may run on an earlier version, because `{file}` isn't in service: {reason}")
+        }
+        None => format!(
+            "note: the job may run on an earlier version, because `{file}` is still loading; `jobq reload` waits for it"
+        ),
+    });
+    Ok(())
+}
+
+/// Waits for the job as `jobq wait` does, but fails as soon as no running daemon can load its handler.
+pub(super) async fn await_end(
+    store: &dyn Store,
+    id: &Id,
+    job_type: &JobType,
+    timeout: Option<Duration>,
+    settings: &Settings,
+    format: Format,
+) -> anyhow::Result<Code> {
+    tokio::select! {
+        code = wait::await_end(store, vec![id.clone()], timeout, format) => code,
+        error = await_load_error(store, id, job_type, settings) => {
+            let failure = Failure::new(Code::Problems, error?);
+            Err(failure.hint(format!("the job stays in the queue, and runs once that is fixed: `jobq wait {id}`")).into())
+        }
+    }
+}
+
+async fn await_load_error(
+    store: &dyn Store,
+    id: &Id,
+    job_type: &JobType,
+    settings: &Settings,
+) -> anyhow::Result<String> {
+    let mut seen = ChangeCursor::default();
+    loop {
+        seen = store.wait_for_change(seen, POLL, MAX_POLL).await?;
+        if !store.find(id).await?.is_some_and(|job| matches!(job.status, Status::Pending | Status::Failed)) {
+            continue;
+        }
+        let daemons = running(store, job_type, settings).await?;
+        if Service::of(job_type.as_str(), &daemons) == Service::Broken
+            && let Some(reason) = reports(&daemons, job_type).find_map(|report| report.reason.as_ref())
+        {
+            return Ok(format!("the handler of `{job_type}` doesn't load: {reason}"));
+        }
+    }
+}
+
+/// Returns the running daemons. If the file of `job_type` on this host has changed since a daemon here reported on it,
+/// that report is corrected to say that the file is loading.
+async fn running(store: &dyn Store, job_type: &JobType, settings: &Settings) -> anyhow::Result<Vec<Daemon>> {
+    let mut daemons = daemons::running(store).await?;
+    let local = daemons.iter_mut().filter(|daemon| is_on_this_host(&daemon.worker));
+    for report in local.flat_map(|daemon| &mut daemon.plugins).filter(|report| report.job_type == job_type.as_str()) {
+        let Ok(file) = settings.plugins.dir.join(&report.file).metadata() else { continue };
+        let changed_at = Timestamp::from_millis(file.ctime() * 1000 + file.ctime_nsec() / 1_000_000);
+        if changed_at > report.since {
+            "compiling".clone_into(&mut report.state);
+            report.reason = None;
+        }
+    }
+    Ok(daemons)
+}
+
+fn reports<'d>(daemons: &'d [Daemon], job_type: &JobType) -> impl Iterator<Item = &'d PluginReport> {
+    daemons.iter().flat_map(|daemon| &daemon.plugins).filter(|report| report.job_type == job_type.as_str())
+}
