@@ -111,9 +111,9 @@ fn counting_proxy(project: &TestProject) -> (String, Arc<AtomicUsize>) {
 }
 
 /// Returns the bytes that a daemon with `count` types and schedules exchanges with the server for each job. Each type
-/// has a limit, a start deadline and a job for later.
+/// has a limit, a start deadline and a job for later. As many other types are deployed.
 fn traffic_per_job(count: usize) -> usize {
-    const JOBS: usize = 12;
+    const JOBS: usize = 15;
     let table = |number| {
         format!(
             "[jobs.t{number}]\nplugin = 'echo.wasm'\nmax_running = 9\nstart_within = '1d'\n\
@@ -124,21 +124,26 @@ fn traffic_per_job(count: usize) -> usize {
     project.plugin("echo", "echo");
     let later: String = (0..count).map(|number| format!("{{\"type\": \"t{number}\", \"in\": \"9d\"}}\n")).collect();
     assert_eq!(project.jobq_with_input(&["enqueue", "--bulk", "-"], later.as_bytes()).code, 0);
+    project.execute(&format!(
+        "INSERT INTO jobs__deployments
+         SELECT 'acme.t' || number, 1, sha256(''), now(), 'test', 'js', sha256(''), '{{}}', '', '', ''
+         FROM generate_series(1, {count}) AS number"
+    ));
     let (url, bytes) = counting_proxy(&project);
     let daemon = project.daemon_with(&[("JOBQ_QUEUE__DATABASE", &url), ("JOBQ_SERVER__LISTEN", "127.0.0.1:0")]);
     let served = Served::by(project, daemon);
 
     // The jobs are a second apart, because that is how often the daemon's background tasks may read the queue.
-    let run_jobs = |jobs| {
-        for _ in 0..jobs {
-            let added = served.post("/v1/jobs/bulk", r#"[{"type": "t0", "in": "1s"}]"#).json();
-            served.project.await_status(added["jobs"][0]["id"].as_str().unwrap(), "completed");
-        }
-    };
-    run_jobs(3);
-    let before = bytes.load(Ordering::SeqCst);
-    run_jobs(JOBS);
-    (bytes.load(Ordering::SeqCst) - before) / JOBS
+    let mut traffic = Vec::new();
+    for _ in 0..JOBS {
+        let before = bytes.load(Ordering::SeqCst);
+        let added = served.post("/v1/jobs/bulk", r#"[{"type": "t0", "in": "1s"}]"#).json();
+        served.project.await_status(added["jobs"][0]["id"].as_str().unwrap(), "completed");
+        traffic.push(bytes.load(Ordering::SeqCst) - before);
+    }
+    // The median leaves out the start, and the sample of the backlog that a daemon takes however many jobs it runs.
+    traffic.sort_unstable();
+    traffic[JOBS / 2]
 }
 
 #[slow_test]

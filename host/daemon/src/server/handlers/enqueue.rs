@@ -5,19 +5,20 @@ use std::sync::Arc;
 use axum::Json;
 use axum::extract::State;
 use axum::http::header::{HeaderMap, HeaderName, HeaderValue, LOCATION};
-use jobq_queue::{Dependency, TraceParent, TypePattern};
+use jobq_queue::{Dependency, TraceParent};
 use jobq_worker::authorization::Caller;
 use schemars::JsonSchema;
 use serde::Serialize;
 
 use crate::api::fleet::known_types::KnownTypes;
 use crate::api::format::parse;
-use crate::api::jobs::bulk::{self, Format};
-use crate::api::jobs::new_job::{EnqueuedObject, JobFields, ManyJobs};
+use crate::api::jobs::bulk::Format;
+use crate::api::jobs::new_job::{EnqueuedObject, JobFields};
 use crate::config::Settings;
 use crate::server::app::App;
 use crate::server::problem::Problem;
 use crate::server::request::access::Client;
+use crate::server::request::batch::{Batch, are_served, known_types};
 use crate::server::request::body::{RawBody, require_type};
 use crate::server::request::idempotency;
 use crate::server::request::new_jobs::{Admitted, admit};
@@ -77,8 +78,8 @@ async fn admit_one<'a>(
     let caller = Caller::Client(client.token());
     caller.check_type(&fields.r#type, &settings.worker.job_types)?;
     let mut job = fields.job(fields.payload(), &settings)?;
-    if !force && !settings.names(job.job_type.as_str()) && !app.gate.has_handler(&job.job_type).await? {
-        known(force, FORCE, client, app).await?.require(&job.job_type, &settings)?;
+    if !force && !are_served(std::slice::from_ref(&job), app).await? {
+        known_types(FORCE, client, app).await?.require(&job.job_type, &settings)?;
     }
     for (typed, any_end) in fields.parents() {
         let parent = View::new(app, client).resolve(typed).await?;
@@ -120,22 +121,16 @@ async fn admit_many<'a>(
 ) -> Result<Admitted<'a>, Problem> {
     let form = require_type(&body.headers, &["application/x-ndjson", "application/json"])?;
     let format = if form == "application/json" { Format::Array } else { Format::Lines };
-    let settings = app.settings();
-    let trace = trace_of(&body.headers);
-    let known = known(force, FORCE, client, app).await?;
     let caller = Caller::Client(client.token());
-    let max_jobs = caller.rights().max_jobs;
-    let sender = caller.clone();
-    let parse = move || -> Result<_, Problem> {
-        let mut jobs = bulk::parse(&body.bytes, format, max_jobs, &sender, ManyJobs::new(&settings, &known))?;
-        for job in &mut jobs {
-            if job.trace_parent.is_none() {
-                job.trace_parent.clone_from(&trace);
-            }
+    let batch = Batch { body: body.bytes, format, caller: caller.clone() };
+    let mut jobs =
+        if force { batch.parse_among(KnownTypes::All, app).await? } else { batch.parse(FORCE, client, app).await? };
+    let trace = trace_of(&body.headers);
+    for job in &mut jobs {
+        if job.trace_parent.is_none() {
+            job.trace_parent.clone_from(&trace);
         }
-        Ok(jobs)
-    };
-    let jobs = tokio::task::spawn_blocking(parse).await??;
+    }
     admit(app, &caller, jobs).await
 }
 
@@ -148,23 +143,6 @@ pub(crate) fn max_bulk(settings: &Settings) -> usize {
 /// as the W3C Trace Context standard requires.
 fn trace_of(headers: &HeaderMap) -> Option<TraceParent> {
     TraceParent::parse(headers.get("traceparent")?.to_str().ok()?).ok()
-}
-
-/// Returns the types that may be enqueued. For a token that is limited to some types, every type counts as known,
-/// because the error for an unknown type could suggest a name that the token may not see. The token's own list of types
-/// is checked separately.
-pub(super) async fn known(
-    force: bool,
-    remedy: &'static str,
-    client: &Client,
-    app: &App,
-) -> Result<KnownTypes, Problem> {
-    if force || client.is_limited() {
-        return Ok(KnownTypes::All);
-    }
-    let deployed = app.reads.deployed_types(TypePattern::any()).await?;
-    Ok(KnownTypes::of(&app.settings(), remedy)
-        .with_deployed(deployed.iter().map(|version| version.job_type.to_string())))
 }
 
 fn replay_headers(is_replay: bool) -> HeaderMap {

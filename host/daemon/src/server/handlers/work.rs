@@ -16,19 +16,19 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::value::RawValue;
 
-use super::enqueue::known;
 use super::work_lease::WorkLease;
 use crate::api::fleet::external::is_external;
 use crate::api::fleet::known_types::known_types;
 use crate::api::format::instant::{Instant, millis};
 use crate::api::format::parse;
-use crate::api::jobs::bulk::{self, Format};
-use crate::api::jobs::new_job::{JobFields, ManyJobs, deserialize_some};
+use crate::api::jobs::bulk::Format;
+use crate::api::jobs::new_job::{JobFields, deserialize_some};
 use crate::config::{Role, Settings, suggest};
 use crate::server::app::App;
 use crate::server::paged::{LaterPages, Paged};
 use crate::server::problem::Problem;
 use crate::server::request::access::Client;
+use crate::server::request::batch::Batch;
 use crate::server::request::body::JsonBody;
 use crate::server::request::new_jobs::{Admitted, admit};
 use crate::server::request::parameters::Parameters;
@@ -469,11 +469,9 @@ pub(super) async fn follow_ups<'a>(
         return Ok(Admitted::default());
     }
     client.check(Role::Enqueue)?;
-    let settings = app.settings();
-    let known = known(false, "add it to jobq.toml", client, app).await?;
-    let many = ManyJobs::new(&settings, &known).accepting_ids();
     let caller = Caller::Worker(client.token());
-    let jobs = bulk::parse(array.as_bytes(), Format::Array, caller.rights().max_jobs, &caller, many)?;
+    let batch = Batch { body: array.to_owned().into(), format: Format::Array, caller: caller.clone() };
+    let jobs = batch.parse("add it to jobq.toml", client, app).await?;
 
     let problem = match admit(app, &caller, jobs).await {
         Ok(admitted) => return Ok(admitted),

@@ -3,6 +3,7 @@
 pub(crate) mod access;
 pub(crate) mod admission;
 pub(crate) mod author;
+pub(crate) mod batch;
 pub(crate) mod body;
 pub(crate) mod guard;
 pub(crate) mod idempotency;
