@@ -44,6 +44,24 @@ fn clients_cannot_fill_the_disk_so_far_that_jobs_cannot_finish_or_be_deleted() {
 }
 
 #[test]
+fn results_cannot_fill_the_disk_so_far_that_nothing_can_be_deleted() {
+    let project = TestProject::new("");
+    project.plugin("echo", "echo");
+    let served = on_a_small_disk(project);
+    assert_eq!(served.post("/v1/types/echo/pause", "{}").status, 200);
+    let job = format!(r#"{{"type": "echo", "payload": "{}"}}"#, "x".repeat(20_000));
+    while served.post("/v1/jobs", &job).status == 201 {}
+
+    // Each result is as large as its payload, so they don't all fit.
+    assert_eq!(served.post("/v1/types/echo/resume", "{}").status, 200);
+    eventually("a full disk", || served.send("GET", "/readyz", &[], "").body.contains("disk is full").then_some(()));
+    eventually("every job to complete and be deleted", || {
+        served.post("/v1/jobs/delete", r#"{"filter": {"status": ["completed"]}, "limit": 20}"#);
+        (served.get("/v1/jobs")["jobs"] == json!([])).then_some(())
+    });
+}
+
+#[test]
 fn below_the_reserve_only_new_jobs_of_clients_and_commands_are_refused() {
     let settings = "[jobs.remote]\nhandler = 'external'\n[schedules.yearly]\ntype = 'remote'\ncron = '0 0 1 1 *'\n";
     let served = Served::with(settings, &[]);
@@ -56,7 +74,7 @@ fn below_the_reserve_only_new_jobs_of_clients_and_commands_are_refused() {
 
     served.post("/v1/jobs", r#"{"type": "remote"}"#).problem(429, "too_many_requests");
     served.post("/v1/jobs/bulk", r#"[{"type": "remote"}]"#).problem(429, "too_many_requests");
-    served.project.assert_exit(&["enqueue", "remote"], 4, "must keep 1.0 TiB as `disk_reserve`");
+    served.project.assert_exit(&["enqueue", "remote"], 4, "`disk_reserve` of 1.0 TiB");
     served.project.assert_exit(&["schedule", "run", "yearly"], 4, "jobq cleanup");
 
     let lease = served.post("/v1/work/claim", r#"{"types": ["remote"]}"#).json()["jobs"][0]["lease"].clone();

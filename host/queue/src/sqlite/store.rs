@@ -12,6 +12,7 @@ use super::db::tx::block_on;
 use super::db::{open, tag_indexes};
 use super::dispatch::claim;
 use super::files::db_files::DbFiles;
+use super::files::room;
 use super::readers::Readers;
 use super::retention::foreign_keys::Referrers;
 use super::retention::prune::{CleanerState, Prune};
@@ -81,7 +82,8 @@ impl SqliteStore {
     /// Gives some free pages back to the file system, if there are too many. Returns `true` if it did, in which case
     /// there may be more.
     async fn return_free_pages(&self) -> Result<bool, StoreError> {
-        let is_needed = self.readers.read(vacuum::is_needed).await?;
+        let is_scarce = room::is_scarce(&self.files.sizes());
+        let is_needed = self.readers.read(move |db| vacuum::is_needed(db, is_scarce)).await?;
         if is_needed {
             self.writer.write(BatchOrder::Last, (), |db, ()| vacuum::vacuum(db)).await?;
         }
@@ -196,7 +198,10 @@ impl Engine for SqliteStore {
                 Ok(prune::delete(db, &referrers, jobs, deletion)?)
             }))
         };
-        self.writer.write(BatchOrder::First, (jobs, from), delete).await
+        let deleted = self.writer.write(BatchOrder::First, (jobs, from), delete).await?;
+        // The jobs are gone even if this fails, and the next prune tries again.
+        while room::is_scarce(&self.files.sizes()) && self.return_free_pages().await.unwrap_or(false) {}
+        Ok(deleted)
     }
 
     async fn delete_old_jobs(&self, retention: RetentionByType, limit: usize) -> Result<Pruned, StoreError> {

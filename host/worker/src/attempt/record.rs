@@ -63,9 +63,18 @@ async fn earlier_outcomes(pool: &PoolState, id: &Id) -> Vec<Outcome> {
 /// Records the outcome of an attempt of job `id`, retrying transient errors for as long as they last.
 pub(crate) async fn record(pool: &PoolState, id: &Id, receipt: &Receipt, end: &AttemptEnd, follow_ups: &[NewJob]) {
     let write = move || try_record(pool, id, receipt, end, follow_ups);
-    let report =
-        move |error: &StoreError| pool.health.store_failed(format_args!("record the outcome of job {id}"), error);
+    let mut waits_for_room = false;
+    let report = |error: &StoreError| {
+        pool.health.store_failed(format_args!("record the outcome of job {id}"), error);
+        if matches!(error, StoreError::Full(_)) && !waits_for_room {
+            waits_for_room = true;
+            pool.attempts.waiting_for_room.send_modify(|count| *count += 1);
+        }
+    };
     _ = retry_transient(write, report).await;
+    if waits_for_room {
+        pool.attempts.waiting_for_room.send_modify(|count| *count -= 1);
+    }
 }
 
 /// Records the outcome of an attempt of job `id`, and logs it. If the table refuses a result, the job is recorded as

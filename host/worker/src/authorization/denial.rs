@@ -83,9 +83,7 @@ pub enum Denial {
     #[error("the database's disk is almost full, and has used up most of its `disk_reserve`; free some space")]
     DiskFull,
     /// The database's disk is too full for the jobs of a client or of the command line.
-    #[error(
-        "the database's disk is too full for new jobs: it has {free} free, and must keep {reserve} as `disk_reserve`"
-    )]
+    #[error("the database's disk has {free} free, and new jobs would leave less than its `disk_reserve` of {reserve}")]
     DiskReserve {
         /// The free space, such as `12 MiB`.
         free: String,
@@ -119,7 +117,7 @@ impl Denial {
             }
             Self::FinishedParent(..) => Some("retry it first, or use `--after-settled`".to_owned()),
             Self::DiskReserve { .. } => {
-                Some("free some space, for example with `jobq cleanup --older-than 1d`".to_owned())
+                Some("free some space, or delete finished jobs with `jobq cleanup --older-than AGE`".to_owned())
             }
             Self::NotDeployed(_) => Some("check its name, or deploy it first".to_owned()),
             _ => None,

@@ -92,6 +92,7 @@ impl Dispatcher {
         // The limits must be in the queue before the first claim, which could otherwise exceed them.
         stopping.run_until_cancelled(pool.shared.first_written()).await;
 
+        let mut waiting_for_room = pool.attempts.waiting_for_room.subscribe();
         let mut messages = Vec::new();
         loop {
             self.act();
@@ -110,6 +111,7 @@ impl Dispatcher {
                 Ok(()) = self.deployed.changed() => self.take_capacity(),
                 Ok(()) = self.options.changed() => self.take_capacity(),
                 Ok(()) = self.is_paused.changed() => self.take_capacity(),
+                Ok(()) = waiting_for_room.changed() => self.take_capacity(),
                 () = pool.lifecycle.drain_requested(), if self.drain.is_none() => {
                     self.drain = Some(Drain::default());
                     self.take_capacity();
@@ -265,12 +267,12 @@ async fn sleep_until(instant: Option<Instant>) {
     }
 }
 
-/// Computes what the pool may run from its settings, its handlers and whether it is paused.
+/// Computes what the pool may run from its settings, its handlers and whether it is paused or out of disk space.
 fn capacity(pool: &PoolState, options: &WorkerOptions) -> Capacity {
     let slots = options.concurrency.get() as usize;
     let job_types = pool.job_types.load();
     let mut served = BTreeMap::new();
-    if !pool.lifecycle.is_paused() {
+    if !pool.lifecycle.is_paused() && *pool.attempts.waiting_for_room.borrow() == 0 {
         for serving in pool.deployed.all_serving() {
             served.insert(serving.job_type.clone(), serving.options().clone());
         }

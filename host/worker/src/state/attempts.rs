@@ -5,7 +5,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 
 use futures_util::future::BoxFuture;
 use jobq_sandbox::AttemptHandle;
-use tokio::sync::Notify;
+use tokio::sync::{Notify, watch};
 use tokio_util::task::TaskTracker;
 
 use super::cpu_runtime::CpuRuntime;
@@ -20,6 +20,9 @@ pub(crate) struct Attempts {
     cpu_runtime: CpuRuntime,
     recorded: AtomicU64,
     recorded_changed: Notify,
+    /// How many outcomes are waiting for disk space. No job is claimed meanwhile, because its outcome would wait too,
+    /// and be lost if the daemon stopped.
+    pub(crate) waiting_for_room: watch::Sender<usize>,
 }
 
 impl Attempts {

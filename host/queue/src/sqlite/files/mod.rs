@@ -8,4 +8,5 @@ pub(crate) mod file_change;
 pub(crate) mod import;
 pub(crate) mod integrity;
 pub(crate) mod owner;
+pub(crate) mod room;
 pub(crate) mod wal;

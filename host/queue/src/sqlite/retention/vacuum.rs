@@ -24,13 +24,14 @@ const KEPT: i64 = 1000;
 const INCREMENTAL: i64 = 2;
 
 /// Returns whether the file should be shrunk. Incremental vacuum must be enabled, and the free pages must add up to
-/// more than 4 MB and to more than a tenth of the file.
-pub(crate) fn is_needed(db: &Session<'_>) -> Result<bool> {
+/// more than 4 MB and to more than a tenth of the file. If space `is_scarce`, none is kept, because the log can't use it.
+pub(crate) fn is_needed(db: &Session<'_>, is_scarce: bool) -> Result<bool> {
     let is_needed = db.first(PAGES, [], |row| {
         let mode: i64 = row.get(0)?;
         let free_pages: i64 = row.get(1)?;
         let all_pages: i64 = row.get(2)?;
-        Ok(mode == INCREMENTAL && free_pages > KEPT.max(all_pages / 10))
+        let kept = if is_scarce { 0 } else { KEPT.max(all_pages / 10) };
+        Ok(mode == INCREMENTAL && free_pages > kept)
     })?;
     Ok(is_needed == Some(true))
 }

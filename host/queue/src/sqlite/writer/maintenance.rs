@@ -75,7 +75,7 @@ impl<'c> Maintenance<'c> {
     }
 
     /// Checkpoints the log, however small it is, so that the next transaction reuses its space instead of extending it.
-    /// Call this when the disk is full.
+    /// Call this when the disk is nearly full.
     pub(crate) fn recycle_log(&self, session: &Session<'_>) {
         let now = Instant::now();
         if self.check_file(session, now).is_ok()

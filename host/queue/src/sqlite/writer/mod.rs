@@ -32,6 +32,7 @@ use super::db::lock_wait::{LockWait, LockWaitError};
 use super::db::session::Session;
 use super::dispatch::claim;
 use super::files::db_files::DbFiles;
+use super::files::room;
 use super::options::QueueOptions;
 use super::stats::{activity, upkeep};
 use crate::engine::backend::BatchOrder;
@@ -248,7 +249,7 @@ impl<'c> WriterLoop<'c> {
             if !batch.is_empty() {
                 self.yield_to_other_writers(&mut batch);
                 let committed = self.write(&mut batch);
-                if matches!(committed, Err(StoreError::Full(_))) {
+                if matches!(committed, Err(StoreError::Full(_))) || room::is_scarce(&self.files.sizes()) {
                     self.maintenance.recycle_log(&self.session);
                 }
                 Replies { batch, committed }.send(self.shared.runtime.get());
@@ -385,11 +386,16 @@ impl<'c> WriterLoop<'c> {
     fn run_and_commit(&self, batch: &mut Batch, run: Runner) -> Result<Run, BatchError> {
         self.files.check()?;
         self.detect_external_commits()?;
+        let before = room::size(&self.session)?;
         if run(&self.session, batch)? == Run::RolledBack {
             return Ok(Run::RolledBack);
         }
         activity::write(&self.session)?;
         upkeep::run_if_due(&self.session)?;
+        let after = room::size(&self.session)?;
+        if after > before && !room::may_grow(before, after, &self.files.sizes()) {
+            return Err(StoreError::Full("the database".to_owned()).into());
+        }
         self.session.execute(sql!("COMMIT"), [])?;
         self.files.check()?;
         Ok(Run::Finished)
