@@ -650,7 +650,14 @@ impl Fleet for MemoryStore {
 #[async_trait]
 impl Deployments for MemoryStore {
     async fn deploy(&self, deployment: NewDeployment) -> Result<Deployed, StoreError> {
-        self.write(|state, now| state.table.deploy(deployment, now))
+        self.write(|state, now| {
+            let job_type = deployment.job_type.clone();
+            let deployed = state.table.deploy(deployment, now);
+            if deployed == Deployed::Stored && state.table.lifetimes.remove(job_type.as_str()).is_some() {
+                state.daemons.revise_shared_settings();
+            }
+            deployed
+        })
     }
 
     async fn undeploy(&self, job_type: JobType, newest: Digest) -> Result<bool, StoreError> {

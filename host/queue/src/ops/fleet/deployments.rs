@@ -4,6 +4,7 @@ use super::versions;
 use crate::ops::dispatch::types;
 use crate::ops::lifecycle::changes;
 use crate::ops::locks;
+use crate::ops::retention::lifetimes;
 use crate::sql::{Blob, Params, Result, Row, Sql, Tx, sql};
 use crate::{
     Deployed, DeployedVersion, Deployment, DeploymentSpec, Digest, JobType, NewDeployment, TypeLimits, TypePattern,
@@ -77,6 +78,7 @@ pub(crate) async fn deploy(tx: &dyn Tx, deployment: &NewDeployment) -> Result<De
     ];
     tx.execute(INSERT, row).await?;
     tx.execute(DELETE, &[job_type, &number.saturating_sub(Deployment::KEPT)]).await?;
+    lifetimes::forget(tx, job_type).await?;
 
     versions::activate(tx, &[(job_type.clone(), spec.digest)]).await?;
     changes::add_to_queue(tx, "deployed", &[format!("type {job_type}, version {number}")]).await?;

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use crate::ops::fleet::daemons;
 use crate::sql::{Params, Result, Row, Sql, Tx, column, sql};
-use crate::{Lifetime, Retention, TypePattern};
+use crate::{JobType, Lifetime, Retention, TypePattern};
 
 const ALL: Sql = sql!(r#"SELECT type, start_within_ms, completed_ms, cancelled_ms, dead_ms FROM "jobs__lifetimes""#);
 
@@ -16,6 +16,8 @@ const SET: Sql = sql!(
     ON CONFLICT (type) DO UPDATE SET start_within_ms = excluded.start_within_ms, completed_ms = excluded.completed_ms,
         cancelled_ms = excluded.cancelled_ms, dead_ms = excluded.dead_ms"#
 );
+
+const DELETE: Sql = sql!(r#"DELETE FROM "jobs__lifetimes" WHERE type = $1"#);
 
 /// Returns all lifetimes, except for rows to which another program has given an invalid type.
 pub(crate) async fn all(tx: &dyn Tx) -> Result<BTreeMap<TypePattern, Lifetime>> {
@@ -42,4 +44,12 @@ pub(crate) async fn set(tx: &dyn Tx, lifetimes: &BTreeMap<TypePattern, Lifetime>
     ];
     tx.execute(SET, rows).await?;
     daemons::revise_shared_settings(tx).await
+}
+
+/// Deletes the lifetime that `job_type` had as a file, which would otherwise hide that of its pattern.
+pub(crate) async fn forget(tx: &dyn Tx, job_type: &JobType) -> Result<()> {
+    if tx.execute(DELETE, &[job_type]).await? > 0 {
+        daemons::revise_shared_settings(tx).await?;
+    }
+    Ok(())
 }

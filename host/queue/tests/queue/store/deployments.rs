@@ -3,8 +3,8 @@
 use std::sync::Arc;
 
 use jobq_queue::{
-    Deployed, DeployedVersion, Deployment, DeploymentSpec, Digest, NewDeployment, PauseScope, Quota, Store, TypeLimits,
-    acting_for,
+    Deployed, DeployedVersion, Deployment, DeploymentSpec, Digest, Lifetime, NewDeployment, PauseScope, Quota, Store,
+    TypeLimits, acting_for,
 };
 use tokio::task::JoinSet;
 
@@ -228,4 +228,13 @@ async fn the_newest_secrets_are_those_of_the_last_version_that_has_any() {
     }
     let expected = (job_type("a"), with_secrets("a", 2).spec.sealed_secrets);
     assert_eq!(queue.store.newest_secrets().await.unwrap(), Some(expected));
+}
+
+#[test]
+async fn a_deployment_ends_the_lifetime_that_its_type_had_as_a_file() {
+    let queue = Queue::fresh();
+    let lifetime = |types| (pattern(types), Lifetime::default());
+    queue.store.set_lifetimes(["*", "a", "b"].map(lifetime).into()).await.unwrap();
+    queue.store.deploy(deployment("a", 1)).await.unwrap();
+    assert_eq!(queue.store.lifetimes().await.unwrap(), ["*", "b"].map(lifetime).into());
 }
