@@ -8,7 +8,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::thread;
 
-use jobq_harness::{eventually, postgres};
+use jobq_harness::postgres;
 
 use crate::project::{CommandOutput, Server, TestProject};
 use crate::server::client::Served;
@@ -71,7 +71,7 @@ fn the_password_file_is_read_again_for_each_connection() {
 
     psql(admin, "ALTER ROLE guest PASSWORD 'second'");
     psql(admin, "SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE usename = 'guest'");
-    eventually("a refused login", || server.log().contains("password authentication failed").then_some(()));
+    daemon.await_line("password authentication failed");
     let id = project.enqueue("echo", "1", &[]);
     store("second");
     project.await_status(&id, "completed");

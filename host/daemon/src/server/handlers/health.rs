@@ -60,7 +60,7 @@ const fn describe(error: &StoreError) -> &'static str {
         StoreError::Busy => "the database is locked by another process",
         StoreError::Full(_) => "the database's disk is full",
         StoreError::ReadOnly(_) => "the database is not writable",
-        StoreError::Unreachable(_) => "the database can't be reached",
+        StoreError::Unreachable(_) => "the database can't be reached; see the daemon's log",
         _ => "the database has failed; see the daemon's log",
     }
 }

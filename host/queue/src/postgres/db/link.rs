@@ -21,6 +21,8 @@ pub(crate) struct Outage {
     begun: Cell<Option<Instant>>,
     /// When the previous outage ended.
     ended: Cell<Option<Instant>>,
+    /// Whether the server has refused the password during this outage.
+    is_password_refused: Cell<bool>,
 }
 
 impl Outage {
@@ -36,7 +38,18 @@ impl Outage {
         }
     }
 
+    /// Logs the first refusal of the password. Unlike the other causes of an outage, it doesn't pass by itself.
+    fn refuse_password(&self, error: &Error) {
+        if !self.is_password_refused.replace(true) {
+            tracing::error!(
+                "cannot reconnect: {error}; update the password file, or restart with the new password in the URL or \
+                 PGPASSWORD"
+            );
+        }
+    }
+
     fn end(&self) {
+        self.is_password_refused.set(false);
         if let Some(begun) = self.begun.take() {
             self.ended.set(Some(Instant::now()));
             tracing::info!("reconnected to PostgreSQL after {:.1?}", begun.elapsed());
@@ -85,6 +98,9 @@ impl Link {
                 Err(error) if !error.is_connection_lost() => return Err(error),
                 Err(error) => {
                     self.outage.begin(Instant::now(), &error);
+                    if error.is_wrong_password() {
+                        self.outage.refuse_password(&error);
+                    }
                     if !self.may_retry() {
                         return Err(error);
                     }
