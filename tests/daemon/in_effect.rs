@@ -86,3 +86,12 @@ fn a_wait_ends_with_the_error_of_a_handler_that_does_not_load_unless_it_has_just
     project.plugin("a", "echo");
     assert_eq!(result(&project), "{}\n");
 }
+
+#[test]
+fn a_wait_ends_with_the_error_of_a_missing_file_or_secret() {
+    let project = TestProject::new("[jobs.unbuilt]\n[jobs.a]\nsecrets = { KEY = { env = 'UNSET' } }\n");
+    project.plugin("a", "echo");
+    let _daemon = project.daemon();
+    project.assert_exit(&["enqueue", "unbuilt", "--wait=2m"], 5, "does not exist");
+    project.assert_exit(&["enqueue", "a", "--wait=2m"], 5, "the secret `KEY` of `a` is not set");
+}

@@ -5,7 +5,8 @@ use std::time::Duration;
 
 use jobq_daemon::api::fleet::daemons::{self, Service};
 use jobq_daemon::config::Settings;
-use jobq_queue::{ChangeCursor, Daemon, Id, JobType, PluginReport, Status, Store, Timestamp};
+use jobq_queue::{ChangeCursor, Daemon, Id, JobType, PluginReport, Remedy, Status, Store, Timestamp};
+use jobq_sandbox::plugins::PluginTypes;
 use jobq_worker::is_on_this_host;
 
 use super::wait::{self, MAX_POLL, POLL};
@@ -61,11 +62,30 @@ async fn await_load_error(
             continue;
         }
         let daemons = running(store, job_type, settings).await?;
-        if Service::of(job_type.as_str(), &daemons) == Service::Broken
-            && let Some(reason) = reports(&daemons, job_type).find_map(|report| report.reason.as_ref())
-        {
-            return Ok(format!("the handler of `{job_type}` doesn't load: {reason}"));
+        if let Some(error) = load_error(&daemons, job_type, settings) {
+            return Ok(error);
         }
+    }
+}
+
+/// Explains why none of the running `daemons` can load the handler, if that is so.
+fn load_error(daemons: &[Daemon], job_type: &JobType, settings: &Settings) -> Option<String> {
+    let name = job_type.as_str();
+    match Service::of(name, daemons) {
+        Service::Broken | Service::Refused => {
+            let reason = reports(daemons, job_type).find_map(|report| report.reason.as_ref())?;
+            Some(format!("the handler of `{name}` doesn't load: {reason}"))
+        }
+        Service::Held => {
+            let problems = daemons.iter().flat_map(|daemon| &daemon.settings.problems);
+            let mut rejections = problems.filter(|problem| problem.remedy == Remedy::Fix);
+            Some(rejections.find(|problem| problem.job_type.as_deref() == Some(name))?.message.clone())
+        }
+        // The file may have appeared since the daemons looked for it.
+        Service::Unserved { .. } if reports(daemons, job_type).any(|report| report.state == "missing") => {
+            Some(PluginTypes::read(&settings.plugins).serving(name).err()?.message(name))
+        }
+        Service::Served | Service::Compiling | Service::Unserved { .. } | Service::NoDaemon => None,
     }
 }
 
