@@ -118,3 +118,31 @@ fn a_type_keeps_the_retention_and_start_deadline_of_the_last_daemon_that_served_
     let _owner = project.daemon();
     project.await_count(&format!("SELECT count(*) FROM jobs WHERE completed_at = {long_ago}"), 0);
 }
+
+#[test]
+fn a_daemon_whose_handler_does_not_load_leaves_its_retention() {
+    let project = project();
+    project.configure("[retention]\ncompleted = 'off'\n");
+    assert_eq!(project.jobq(&["run", "--drain"]).code, 0);
+
+    project.configure("");
+    project.plugin_bytes("echo", b"\0asm");
+    project.jobq(&["run", "--drain"]);
+    assert_eq!(project.count("SELECT count(*) FROM jobs__lifetimes WHERE completed_ms IS NULL"), 1);
+}
+
+#[test]
+fn what_a_stopped_daemon_has_left_behind_is_reported() {
+    let project = project();
+    let release = project.daemon_of(OLD);
+    project.await_count(AS_BEFORE, 2);
+    release.stop();
+
+    let _survivor = project.daemon();
+    project.await_settings_problem("add an empty [jobs.echo]");
+    assert_eq!(project.reload().code, 2);
+    assert!(project.jobq(&["schedule", "list"]).stdout.contains("no running daemon defines it"));
+
+    project.configure("[jobs.echo]");
+    assert_eq!(project.reload().code, 0);
+}

@@ -2,6 +2,7 @@
 
 use crate::remote::{Call, Remote};
 use hyper::Method;
+use jobq_daemon::api::fleet::daemons;
 use jobq_daemon::api::new_schedule::ScheduleFields;
 use serde_json::value::RawValue;
 use serde_json::{Value, json};
@@ -205,7 +206,8 @@ fn list(settings: &Settings, context: &Context) -> anyhow::Result<Code> {
         ));
     }
 
-    let rows: Vec<ScheduleObject> = all.into_iter().map(|schedule| ScheduleObject::new(schedule, now)).collect();
+    let running = context.block_on(async { Ok(daemons::running(&*store).await?) })?;
+    let rows: Vec<_> = all.into_iter().map(|schedule| ScheduleObject::among(&running, schedule, now)).collect();
     output::many(context.format(), &rows, || render_text(&rows, now))?;
     Ok(Code::Ok)
 }

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use jiff::tz::TimeZone;
-use jobq_queue::{Due, Enqueued, JobType, Schedule, Scheduler, Store, StoreError, Timestamp};
+use jobq_queue::{Daemon, Due, Enqueued, JobType, Schedule, Scheduler, Store, StoreError, Timestamp};
 use jobq_worker::Plan;
 use schemars::JsonSchema;
 use serde::Serialize;
@@ -85,6 +85,18 @@ impl ScheduleObject {
             upcoming: upcoming.into_iter().map(Instant).collect(),
             clock: plan.map(|plan| plan.zone()),
         }
+    }
+
+    /// Like [`new`](Self::new), but reports an error if the schedule is from the settings of none of the `running`
+    /// daemons.
+    pub fn among(running: &[Daemon], schedule: Schedule, now: Timestamp) -> Self {
+        let name = &schedule.spec.name;
+        let is_defined = running.iter().any(|daemon| daemon.schedules.contains(name));
+        if is_defined || running.is_empty() || !schedule.is_from_settings {
+            return Self::new(schedule, now);
+        }
+        let error = format!("no running daemon defines it; to remove it, run `jobq schedule delete {name}`");
+        Self { error: Some(error), upcoming: Vec::new(), ..Self::new(schedule, now) }
     }
 }
 

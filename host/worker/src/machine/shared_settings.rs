@@ -6,7 +6,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use jobq_queue::{
-    Daemon, JobType, Lifetime, PluginReport, Schedule, ScheduleSpec, TypeLimits, TypePattern, TypeStates,
+    Daemon, JobType, Lifetime, PluginReport, Remedy, Schedule, ScheduleSpec, SettingsProblem, TypeLimits, TypePattern,
+    TypeStates,
 };
 
 use crate::WorkerOptions;
@@ -39,6 +40,8 @@ pub(crate) struct Plan {
     pub(crate) is_overruled: bool,
     /// Describes each stored setting that stays, although this daemon's settings differ.
     pub(crate) warnings: BTreeSet<String>,
+    /// The limits that hold back this daemon's types, although no running daemon defines them.
+    pub(crate) problems: Vec<SettingsProblem>,
 }
 
 impl Member<'_> {
@@ -106,11 +109,13 @@ impl Member<'_> {
             if let Some(job_type) = dropped {
                 plan.limits.push((job_type.clone(), TypeLimits::default()));
             } else if served_types(self.report).any(|served| served == name) {
-                plan.warnings.insert(format!(
+                let message = format!(
                     "`{name}` keeps its limits ({}), although no running daemon defines them; to remove them, add an \
                      empty [jobs.{name}] to the settings",
                     state.limits
-                ));
+                );
+                plan.warnings.insert(message.clone());
+                plan.problems.push(SettingsProblem { remedy: Remedy::Fix, job_type: Some(name.clone()), message });
             }
         }
     }
@@ -158,12 +163,11 @@ pub(crate) fn limited_types(options: &WorkerOptions) -> impl Iterator<Item = &Jo
     in_service.map(|(job_type, _)| job_type).filter(|job_type| options.types.includes(job_type.as_str()))
 }
 
-/// Returns the types that `daemon` has a handler for, unless that has failed to load. Deployed types come and go, so
-/// their pattern stands for them.
+/// Returns the types that `daemon` has a working handler for. Deployed types come and go, so their pattern stands for
+/// them.
 pub(crate) fn served_types(daemon: &Daemon) -> impl Iterator<Item = &str> {
     let is_served = |plugin: &&PluginReport| {
-        let state = plugin.state.as_str();
-        let works = plugin.digest.is_some() || ["compiling", "serving", PluginReport::EXTERNAL].contains(&state);
+        let works = plugin.digest.is_some() || ["serving", PluginReport::EXTERNAL].contains(&plugin.state.as_str());
         works && (plugin.file != PluginReport::DEPLOYED || plugin.job_type.ends_with('*'))
     };
     daemon.plugins.iter().filter(is_served).map(|plugin| plugin.job_type.as_str())

@@ -11,7 +11,7 @@ use super::repeated_error::RepeatedError;
 use crate::WorkerOptions;
 use crate::machine::shared_settings::{limited_types, served_types};
 use crate::state::PoolState;
-use crate::state::shared_settings::Announced;
+use crate::state::shared_settings::{Announced, Written};
 
 /// How often to check whether the status has changed, while the queue is in use.
 const INTERVAL: Duration = Duration::from_secs(5);
@@ -36,6 +36,7 @@ pub(crate) async fn publish(
     let mut load = Load { options: options.borrow().clone(), at: started_at };
     let mut changes = pool.handlers.changes();
     let mut settings_report = pool.reloads.report();
+    let mut shared_settings = pool.shared.written.subscribe();
     let mut written = pool.wakeups.watch_writes();
     loop {
         written.mark_unchanged();
@@ -88,9 +89,26 @@ pub(crate) async fn publish(
             // New settings take effect only once they have been announced, so they don't wait.
             Ok(()) = options.changed() => continue,
             Ok(()) = settings_report.changed() => {}
+            Ok(()) = shared_settings.changed() => {}
             () = next_check(&mut written, refresh_at) => continue,
         }
         sleep(DEBOUNCE).await;
+    }
+}
+
+/// Waits until the lifetimes of the types that the daemon serves are in the queue.
+pub(crate) async fn lifetimes_written(pool: &PoolState) {
+    let is_current = |written: &Written| {
+        let now = pool.store.now();
+        let status = current_status(pool, &Load { options: written.options.clone(), at: now }, now);
+        served_types(&status).eq(&written.served)
+    };
+    let mut written = pool.shared.written.subscribe();
+    loop {
+        let latest = written.borrow_and_update().clone();
+        if latest.as_ref().is_some_and(is_current) || written.changed().await.is_err() {
+            return;
+        }
     }
 }
 
@@ -132,11 +150,14 @@ fn pass_on(pool: &PoolState, new: Announced) {
 fn current_status(pool: &PoolState, load: &Load, started_at: Timestamp) -> Daemon {
     let options = &*load.options;
     // This is read before the plugins, so that a finished reload is never reported with their earlier states.
-    let settings = SettingsReport {
+    let mut settings = SettingsReport {
         loaded_at_ms: load.at.as_millis(),
         limited_types: limited_types(options).map(ToString::to_string).collect(),
         ..pool.reloads.report().borrow().clone()
     };
+    if let Some(written) = &*pool.shared.written.borrow() {
+        settings.problems.extend(written.problems.iter().cloned());
+    }
     let mut plugins = pool.handlers.report();
     plugins.retain(|plugin| {
         options.types.includes(&plugin.job_type) && !options.job_types.of(&plugin.job_type).is_external

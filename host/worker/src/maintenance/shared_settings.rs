@@ -5,11 +5,11 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
-use jobq_queue::{JobType, Lifetime, RetentionByType, ScheduleChanges, StoreError, TypePattern};
+use jobq_queue::{JobType, Lifetime, RetentionByType, ScheduleChanges, SettingsProblem, StoreError, TypePattern};
 
 use super::repeated_error::RepeatedError;
 use crate::WorkerOptions;
-use crate::machine::shared_settings::{Member, Plan, Stored};
+use crate::machine::shared_settings::{Member, Plan, Stored, served_types};
 use crate::retry::retry_transient;
 use crate::state::PoolState;
 use crate::state::shared_settings::{Announced, Written};
@@ -39,7 +39,7 @@ pub(crate) async fn run(pool: Arc<PoolState>) {
             logged = plan.warnings;
             is_overruled = plan.is_overruled;
             previous = Some(announced.options.clone());
-            pool.shared.written.send_replace(Some(written(announced.options, &lifetimes)));
+            pool.shared.written.send_replace(Some(written(announced, plan.problems, &lifetimes)));
             pool.wakeups.wake_heartbeat();
         }
 
@@ -94,8 +94,14 @@ async fn write(pool: &PoolState, plan: &Plan) -> Result<(), StoreError> {
     Ok(())
 }
 
-/// Applies the stored `lifetimes` to their types, and `options` to the types that no daemon has ever served.
-fn written(options: Arc<WorkerOptions>, lifetimes: &BTreeMap<TypePattern, Lifetime>) -> Written {
+/// Applies the stored `lifetimes` to their types, and this daemon's to the types that no daemon has ever served.
+fn written(
+    announced: Announced,
+    problems: Vec<SettingsProblem>,
+    lifetimes: &BTreeMap<TypePattern, Lifetime>,
+) -> Written {
+    let Announced { options, report } = announced;
+    let served = served_types(&report).map(str::to_owned).collect();
     let mut start_within = options.job_types.start_within();
     for (types, lifetime) in lifetimes {
         let Ok(job_type) = JobType::parse(types.as_str()) else { continue };
@@ -104,7 +110,7 @@ fn written(options: Arc<WorkerOptions>, lifetimes: &BTreeMap<TypePattern, Lifeti
             None => start_within.remove(&job_type),
         };
     }
-    Written { retention: RetentionByType::new(options.retention, lifetimes), start_within, options }
+    Written { retention: RetentionByType::new(options.retention, lifetimes), start_within, options, served, problems }
 }
 
 fn log_changes(changes: &ScheduleChanges) {

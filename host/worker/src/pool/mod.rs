@@ -171,6 +171,8 @@ impl Pool {
                 tracing::warn!("cannot check for the jobs of dead daemons, so some may not have run");
             }
             state.lifecycle.drain().await;
+            // The daemon may exit next, and other daemons would then apply their own retention to its jobs.
+            daemon_status::lifetimes_written(&state).await;
         }
     }
 

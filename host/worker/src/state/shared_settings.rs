@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
-use jobq_queue::{Daemon, JobType, RetentionByType};
+use jobq_queue::{Daemon, JobType, RetentionByType, SettingsProblem};
 use tokio::sync::watch;
 
 use crate::WorkerOptions;
@@ -30,6 +30,10 @@ pub(crate) struct Announced {
 #[derive(Clone)]
 pub(crate) struct Written {
     pub(crate) options: Arc<WorkerOptions>,
+    /// The types whose lifetimes are included.
+    pub(crate) served: Vec<String>,
+    /// The stored settings that keep these from being in effect.
+    pub(crate) problems: Vec<SettingsProblem>,
     /// The retention of the last daemon that served each type, or else this daemon's.
     pub(crate) retention: RetentionByType,
     /// Likewise for `start_within`.

@@ -9,6 +9,7 @@ use jobq_queue::{JobType, Schedule};
 use schemars::JsonSchema;
 use serde::Serialize;
 
+use crate::api::fleet::daemons;
 use crate::api::jobs::link::JobLink;
 use crate::api::jobs::new_job::EnqueuedObject;
 use crate::api::new_schedule::{self, ScheduleFields};
@@ -52,6 +53,7 @@ pub(crate) async fn schedules(
     let selected = client.selected_types(&mut parameters)?;
     parameters.end()?;
     let jobq_queue::Schedules { now, all } = app.reads.schedules().await?;
+    let running = daemons::running(&*app.reads).await?;
     let mut schedules = Vec::new();
     for schedule in all {
         if !selected.contains(&schedule.spec.job_type) {
@@ -61,7 +63,7 @@ pub(crate) async fn schedules(
         if schedules.len() < WITH_RECENT {
             recent.extend(app.reads.scheduled_by(&schedule.spec, RECENT).await?.into_iter().map(JobLink::from));
         }
-        schedules.push(ScheduleRow { object: ScheduleObject::new(schedule, now), recent });
+        schedules.push(ScheduleRow { object: ScheduleObject::among(&running, schedule, now), recent });
     }
     Ok(Json(Schedules { schedules }))
 }
