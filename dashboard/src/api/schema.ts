@@ -1381,7 +1381,7 @@ export interface components {
             changed_meanwhile: number;
             /**
              * Format: uint
-             * @description The number of jobs skipped because another job holds their unique key.
+             * @description The number of jobs skipped because another job holds their unique key, or has replaced them.
              */
             key_taken: number;
             /**
