@@ -132,8 +132,8 @@ class TestFiles:
     def test_a_link_is_followed_only_within_the_application(self, app, tmp_path_factory):
         outside = tmp_path_factory.mktemp("outside")
         (outside / "key.py").touch()
-        app.write({"shared/a.txt": "", "data/b.txt": ""})
-        links = {"inside": "../shared", "outside": outside, "key": outside / "key.py", "loop": "loop", "up": "..", "none": "missing"}
+        app.write({"common/a.txt": "", "data/b.txt": ""})
+        links = {"inside": "../common", "outside": outside, "key": outside / "key.py", "loop": "loop", "up": "..", "none": "missing"}
         for name, target in links.items():
             (app.dir / "data" / name).symlink_to(target)
         app.declare("data")
