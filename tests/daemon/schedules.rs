@@ -173,8 +173,7 @@ fn a_missed_slot_survives_another_daemon_starting_first() {
     project.execute(&format!("UPDATE jobs__schedules SET next_at = {missed}"));
     project.configure(&settings.replace("yearly", "other"));
     let mut other = project.daemon_without_auto_reload();
-    other.await_line("configured schedules added: other");
-    assert!(other.log().contains("schedule `yearly` enqueues nothing"), "{}", other.log());
+    other.await_line("schedule `yearly` enqueues nothing");
     project.configure(settings);
     let _owner = project.daemon();
     eventually("the missed job", || (project.count("SELECT count(*) FROM jobs") == 1).then_some(()));
