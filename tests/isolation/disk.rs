@@ -9,7 +9,7 @@ use crate::server::client::Served;
 
 fn start(mount_options: &str, filler: &str) -> Served {
     let project = TestProject::new(
-        "[queue]\ndatabase = 'disk/jobq.db'\n[defaults]\nmax_attempts = 1\n[jobs.follow]\nenqueue = ['unserved']
+        "[queue]\ndatabase = 'disk/jobq.db'\n[defaults]\nmax_attempts = 1\n[jobs.follow]\nconcurrency = 1\nenqueue = ['unserved']
          [jobs.filler]\ndirs = [{ host = 'disk/out', guest = '/out', write = true }]",
     );
     project.plugin("follow", "follow").plugin_bytes("filler", &program("", filler));
@@ -58,7 +58,15 @@ fn empty_files_leave_some_inodes() {
 #[slow_test]
 fn follow_ups_are_denied_before_the_disk_is_full() {
     let served = start("size=64m", "");
-    let mut results = std::iter::repeat_with(|| run(&served, 1, &follow_up())[0]["result"].to_string());
-    let denial = results.find(|result| result.contains("denied")).unwrap();
-    assert!(denial.contains("`disk_reserve`"), "{denial}");
+    assert_eq!(served.post("/v1/types/follow/pause", "{}").status, 200);
+    let mut last = Value::Null;
+    while let Some(id) = served.post("/v1/jobs", &follow_up().to_string()).json().get("id") {
+        last = id.clone();
+    }
+
+    assert_eq!(served.post("/v1/types/follow/resume", "{}").status, 200);
+    let path = format!("/v1/jobs/{}", last.as_str().unwrap());
+    let job = eventually("the last job", || Some(served.get(&path)).filter(|job| job["status"] == "completed"));
+    let result = job["result"].to_string();
+    assert!(result.contains("denied") && result.contains("`disk_reserve`"), "{result}");
 }

@@ -124,9 +124,9 @@ fn check_room(
     Ok(())
 }
 
-/// Returns the bytes that even follow-ups must leave free: a quarter of the reserve, or of the default if that is less.
+/// Returns the bytes that even follow-ups must leave free: half of the reserve, or of the default if that is less.
 fn last_reserve(reserve: DiskReserve, disk: &DiskSpace) -> u64 {
-    reserve.bytes(disk.total).min(DiskReserve::Auto.bytes(disk.total)) / 4
+    reserve.bytes(disk.total).min(DiskReserve::Auto.bytes(disk.total)) / 2
 }
 
 /// Checks that the caller may name a parent, and that the parent doesn't keep the job from ever starting.
