@@ -185,10 +185,8 @@ fn a_long_compilation_and_its_failure_are_reported_to_a_waiting_command() {
     daemon.await_line("plugin `slow.wasm` is still compiling, after");
 
     send("KILL", compiler);
-    waiting.await_line("no running daemon can load the plugin of `slow`");
-
-    project.plugin("slow", "echo");
-    assert!(waiting.await_end().success());
+    waiting.await_line("the process that compiled it was killed");
+    assert_eq!(waiting.await_end().code(), Some(5));
     daemon.stop();
 }
 

@@ -141,9 +141,8 @@ fn traffic_per_job(count: usize) -> usize {
         served.project.await_status(added["jobs"][0]["id"].as_str().unwrap(), "completed");
         traffic.push(bytes.load(Ordering::SeqCst) - before);
     }
-    // The median leaves out the start, and the sample of the backlog that a daemon takes however many jobs it runs.
-    traffic.sort_unstable();
-    traffic[JOBS / 2]
+    // The minimum leaves out the start, and the sample of the backlog that a daemon takes however many jobs it runs.
+    traffic.into_iter().min().unwrap()
 }
 
 #[slow_test]

@@ -116,7 +116,10 @@ fn a_job_that_never_completes_cannot_fill_the_queue() {
         operations.push(json!({ "op": "snooze", "name": format!("after {name}") }));
     }
     operations.push(json!({ "op": "signal", "name": "never" }));
-    project.enqueue("steps", &json!(operations).to_string(), &[]);
     let denied = "SELECT count(*) FROM jobs__logs WHERE message LIKE '%`follow_ups.max_pending` allows (3)%'";
-    eventually("a job to be denied", || (project.count(denied) > 0).then_some(()));
+    // The daemon reuses its count of the backlog for a while, so the first jobs may get all of theirs through.
+    eventually("a job to be denied", || {
+        project.enqueue("steps", &json!(operations).to_string(), &[]);
+        (project.count(denied) > 0).then_some(())
+    });
 }
