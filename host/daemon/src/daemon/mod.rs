@@ -101,10 +101,10 @@ impl Daemon {
 
         let address = if options.is_one_off { None } else { settings.server.listen };
         let (startup, check) = startup_check::begin(store.clone(), registry.clone(), deployments.clone());
-        let startup_check =
-            if options.is_one_off { None } else { Some(AbortOnDropHandle::new(pool.health().spawn(check))) };
         let mut http = Http::at(address, registry.clone(), deployments.clone(), sandbox, startup);
         http.start(&settings, &store, &pool).await;
+        let startup_check =
+            if options.is_one_off { None } else { Some(AbortOnDropHandle::new(pool.health().spawn(check))) };
         Ok(Self {
             slots: settings.worker.concurrency,
             settings,
