@@ -5,6 +5,7 @@
 
 use rusqlite::Result;
 
+use super::db_files::DbFiles;
 use crate::Storage;
 use crate::sql::{Sql, sql};
 use crate::sqlite::db::session::Session;
@@ -19,17 +20,39 @@ pub(crate) fn size(db: &Session<'_>) -> Result<u64> {
     Ok(db.first(SIZE, [], |row| row.get::<_, i64>(0))?.unwrap_or(0).unsigned_abs())
 }
 
-/// Returns whether a transaction may take the database from the size `before` to `after`.
-pub(crate) fn may_grow(before: u64, after: u64, files: &Storage) -> bool {
-    let Some((free, capacity)) = disk(files) else { return true };
-    let for_commit = after.saturating_sub(before);
-    let for_checkpoint = after.saturating_sub(files.database);
-    free >= for_commit + for_checkpoint + MARGIN.min(capacity / 16)
+/// Returns whether the open transaction may commit. `before` is the database's size when it began.
+pub(crate) fn may_commit(db: &Session<'_>, before: u64, files: &DbFiles) -> Result<bool> {
+    let after = size(db)?;
+    if after <= before || spare(after, &files.sizes()).is_some_and(|spare| spare >= 2 * MARGIN) {
+        return Ok(true);
+    }
+    // Only writing the transaction's pages to the log shows how much space they take there.
+    db.connection().cache_flush()?;
+    let sizes = files.sizes();
+    let Some((_, capacity)) = disk(&sizes) else { return Ok(true) };
+    Ok(spare(after, &sizes).is_some_and(|spare| spare >= MARGIN.min(capacity / 16)))
+}
+
+/// Returns whether the next write could take the room that a checkpoint needs. If that room is gone already, waiting
+/// wouldn't help.
+pub(crate) fn needs_checkpoint_first(db: &Session<'_>, files: &Storage) -> Result<bool> {
+    // A checkpoint adds at most what the log holds, so the database needn't be asked while there is plenty of room.
+    if disk(files).is_none_or(|(free, _)| free >= files.log + 2 * MARGIN) {
+        return Ok(false);
+    }
+    let size = size(db)?;
+    Ok(size > files.database && spare(size, files).is_some_and(|spare| spare < 2 * MARGIN))
 }
 
 /// Returns whether the disk is so full that every commit should be checkpointed, and every free page given back.
 pub(crate) fn is_scarce(files: &Storage) -> bool {
     disk(files).is_some_and(|(free, _)| free < 2 * MARGIN)
+}
+
+/// Returns the space that would be free after a checkpoint of a database of this `size`, or `None` if it wouldn't fit.
+fn spare(size: u64, files: &Storage) -> Option<u64> {
+    let free = disk(files).map_or(u64::MAX, |(free, _)| free);
+    free.checked_sub(size.saturating_sub(files.database))
 }
 
 /// Returns the free space and the capacity of the disk. Some FUSE mounts report no size.

@@ -17,7 +17,7 @@ use std::time::Instant;
 use std::{io, thread};
 
 use parking_lot::{Mutex, MutexGuard};
-use rusqlite::{Connection, Result};
+use rusqlite::{Connection, Result, ffi};
 use tokio::runtime::Handle;
 use tokio::sync::oneshot;
 
@@ -392,8 +392,7 @@ impl<'c> WriterLoop<'c> {
         }
         activity::write(&self.session)?;
         upkeep::run_if_due(&self.session)?;
-        let after = room::size(&self.session)?;
-        if after > before && !room::may_grow(before, after, &self.files.sizes()) {
+        if !room::may_commit(&self.session, before, self.files)? {
             return Err(StoreError::Full("the database".to_owned()).into());
         }
         self.session.execute(sql!("COMMIT"), [])?;
@@ -414,7 +413,7 @@ impl<'c> WriterLoop<'c> {
     fn begin(&self, batch: &mut Batch) -> Result<(), BatchError> {
         self.files.check_no_fatal_error()?;
         let try_lock = || {
-            let locked = self.session.execute(sql!("BEGIN IMMEDIATE"), []);
+            let locked = self.lock();
             if locked.is_err() {
                 self.time_out(batch);
             }
@@ -426,6 +425,19 @@ impl<'c> WriterLoop<'c> {
         })?;
         self.session.tick();
         Ok(())
+    }
+
+    /// Tries once to take the write lock. On a nearly full disk, it also counts as taken while a reader keeps the
+    /// database's new pages from being checkpointed.
+    fn lock(&self) -> Result<()> {
+        let needs_checkpoint = || room::needs_checkpoint_first(&self.session, &self.files.sizes());
+        if needs_checkpoint()? {
+            self.maintenance.recycle_log(&self.session);
+            if needs_checkpoint()? {
+                return Err(rusqlite::Error::SqliteFailure(ffi::Error::new(ffi::SQLITE_BUSY), None));
+            }
+        }
+        self.session.execute(sql!("BEGIN IMMEDIATE"), []).map(drop)
     }
 
     /// Fails the commands whose lock timeout has passed, including those that have arrived during the wait, and drops
