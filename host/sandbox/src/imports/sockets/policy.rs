@@ -201,7 +201,7 @@ mod tests {
         assert_eq!(both.add(&host("db.example"), vec![ip("10.0.0.5")]), Ok(vec![ip("10.0.0.5")]));
         assert_eq!(peer(&both, "10.0.0.5:5432"), Ok("db.example:5432".to_owned()));
         let other_port = peer(&both, "10.0.0.5:6432").unwrap_err();
-        assert!(other_port.contains("\"10.0.0.5:6432\"]`"), "{other_port}");
+        assert!(other_port.contains("db.example:6432") && other_port.contains("`private_hosts`"), "{other_port}");
     }
 
     #[test]
