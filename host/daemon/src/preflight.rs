@@ -8,8 +8,8 @@ use crate::api::fleet::external::is_external;
 use crate::config::{Settings, suggest};
 
 /// The remedy for a type without a working plugin.
-pub const HELP_WITH_PLUGIN: &str =
-    "put a working .js, .ts, .py or .wasm file in the plugin directory, or remove the type from the settings";
+pub const HELP_WITH_PLUGIN: &str = "put a working .js, .ts, .py or .wasm file in the plugin directory, run `jobq plugin build` if the \
+     handler is in jobs/, or remove the type from the settings";
 
 /// A type that the settings need and that nothing serves.
 pub struct Unserved<'a> {
@@ -94,7 +94,8 @@ pub fn log_warnings(settings: &Settings) {
     for Unserved { message, help, .. } in unserved(settings, &PluginTypes::read(&settings.plugins)) {
         tracing::warn!("{message}; {help}");
     }
-    if !settings.plugins.dir.is_dir() && settings.worker.job_types.ceilings.is_empty() {
+    let job_types = &settings.worker.job_types;
+    if !settings.plugins.dir.is_dir() && job_types.ceilings.is_empty() && job_types.external().next().is_none() {
         tracing::warn!("there is no plugin directory `{}` yet", settings.plugins.dir.display());
     }
     for (_, message) in unused_plugins(settings).into_iter().chain(missing_directories(settings)) {

@@ -7,6 +7,7 @@ use std::sync::LazyLock;
 use jobq_sandbox::plugins::PluginOptions;
 use jobq_worker::{JobTypeOptions, JobTypes, WorkerOptions};
 
+use super::keys::shared_grants::SharedGrants;
 use super::keys::{defaults, hooks, jobs, schedules, server, tables};
 use super::problem::{ConfigError, Findings, Problem, Scope, UnknownKey, shown};
 use super::section::{DeclaredKey, Section};
@@ -71,8 +72,8 @@ pub fn check_valid_parts(
     Ok((settings, findings.problems))
 }
 
-/// A top-level table of the settings, with the keys that it may have. For `jobs`, `schedules` and `hooks`, these are
-/// the keys of each subtable, such as `[jobs.NAME]`.
+/// A top-level table of the settings, with the keys that it may have. If it [has names](Self::has_names), these
+/// are the keys of each subtable, such as `[jobs.NAME]`.
 #[derive(Debug)]
 pub(super) struct DeclaredTable {
     pub(super) name: &'static str,
@@ -82,7 +83,7 @@ pub(super) struct DeclaredTable {
 impl DeclaredTable {
     /// Returns whether the keys belong to named subtables, such as `[jobs.NAME]`.
     pub(super) fn has_names(&self) -> bool {
-        matches!(self.name, "jobs" | "schedules" | "hooks")
+        matches!(self.name, "jobs" | "grants" | "schedules" | "hooks")
     }
 
     /// The table's name as it is written in a header.
@@ -99,7 +100,7 @@ pub(super) static DECLARED: LazyLock<Vec<DeclaredTable>> = LazyLock::new(collect
 /// There is no separate list of keys: the code that reads a key also declares it. This function therefore reads a
 /// document whose tables are all empty, and collects the declarations.
 fn collect_declarations() -> Vec<DeclaredTable> {
-    let example = "[jobs.NAME]\n[schedules.NAME]\n[hooks.NAME]".to_owned();
+    let example = "[jobs.NAME]\n[grants.NAME]\n[schedules.NAME]\n[hooks.NAME]".to_owned();
     let root = tree::parse(&Source::new(Origin::File, "", example)).unwrap_or_default();
     let mut declared = Vec::new();
     let mut findings = Findings::default();
@@ -140,8 +141,10 @@ impl Reader<'_> {
         let default = self.section("defaults", |section| defaults::read(section, &JobTypeOptions::default()));
         cache.disk_reserve = default.limits.disk_reserve;
         let metering = default.limits.metering();
-        let jobs = jobs::read(self.root.get("jobs").map(|entry| &entry.value), &default, base, self.findings);
+        let shared = self.findings.within(&Scope::Daemon, |findings| SharedGrants::read(self.root, base, findings));
+        let jobs = jobs::read(self.root.get("jobs").map(|entry| &entry.value), &default, &shared, base, self.findings);
         self.declared.push(DeclaredTable { name: "jobs", keys: jobs.keys });
+        self.declared.push(DeclaredTable { name: "grants", keys: shared.keys });
         worker.job_types = JobTypes {
             default: Arc::new(default),
             by_type: jobs.by_type,

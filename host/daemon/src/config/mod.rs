@@ -9,6 +9,7 @@
 //! Loading reads only the settings file and, on request, the secrets that it names ([`Settings::with_secrets`]).
 //! [`Exposure`] and [`preflight`](crate::preflight) check the other files that the settings refer to.
 
+mod as_written;
 mod backend;
 mod before_error;
 mod check;
@@ -32,6 +33,7 @@ pub use self::exposure::Exposure;
 pub use self::keys::ceiling::CEILING_KEYS;
 pub use self::keys::database::Database;
 pub(crate) use self::keys::deployed::DeployedSettings;
+pub use self::keys::jobs::SANDBOX_KEYS;
 pub use self::keys::secrets::SecretSource;
 pub(crate) use self::keys::secrets::is_variable;
 pub use self::keys::server::{AccessToken, Role, Server, TlsFiles};

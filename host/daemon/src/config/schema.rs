@@ -21,6 +21,7 @@ pub fn schema() -> Value {
         let table = table_schema(&keys.iter().map(described).collect::<Vec<_>>());
         let schema = match *name {
             "jobs" => by_name("Job types by name, each with its settings and grants.", TypePattern::PATTERN, &table),
+            "grants" => by_name("Grants that job types share, by name.", ".", &table),
             "schedules" => by_name("Schedules by name: what each enqueues, and when.", JobType::PATTERN, &table),
             "hooks" => by_name("Hooks by name: URLs to notify when something goes wrong.", JobType::PATTERN, &table),
             _ => table,
@@ -47,11 +48,11 @@ fn by_name(description: &str, names: &str, table: &Value) -> Value {
 }
 
 /// Returns every key, such as `queue.database`, `defaults.backoff.base` or `jobs.NAME.plugin`. A `[jobs.NAME]` can have
-/// those of `[defaults]` too.
+/// those of `[defaults]` too, and a `[grants.NAME]` has some of those of `[jobs.NAME]`.
 pub fn keys() -> Vec<String> {
     let defaults = DECLARED.iter().find(|table| table.name == "defaults").map_or(&[][..], |table| &table.keys);
     let mut keys = Vec::new();
-    for table in DECLARED.iter() {
+    for table in DECLARED.iter().filter(|table| table.name != "grants") {
         let is_inherited =
             |key: &DeclaredKey| table.name == "jobs" && defaults.iter().any(|other| other.name == key.name);
         for key in table.keys.iter().filter(|key| !is_inherited(key)) {
@@ -114,7 +115,7 @@ impl Document {
         if let Some(entry) = self.own_entry(table, key.name) {
             schema["description"] = json!(entry.description);
             if let Some(value) = &entry.value {
-                if matches!(table, "jobs" | "schedules" | "hooks") {
+                if matches!(table, "jobs" | "grants" | "schedules" | "hooks") {
                     schema["examples"] = json!([value]);
                 } else {
                     schema["default"] = value.clone();
@@ -140,9 +141,10 @@ impl Document {
                     return None;
                 }
                 // Search the other examples of `[jobs.NAME]`. `handler` is documented in a separate example, because
-                // `handler = "external"` can't be combined with most keys of the main one.
+                // `handler = "external"` can't be combined with some keys of the main one.
                 self.find(key, |section| section.starts_with("jobs."))
             }
+            "grants" => self.own_entry("jobs", key),
             "schedules" | "hooks" => self.find(key, |section| section.split('.').next() == Some(table)),
             _ => self.find(key, |section| section == table),
         }

@@ -279,6 +279,10 @@ impl Settings {
         let mut variables = BTreeMap::<TypePattern, Vec<(String, Secret)>>::new();
         let mut findings = Findings::default();
         for source in &self.secrets.clone() {
+            // A worker has its own environment, so the daemon doesn't need these, and never holds them.
+            if self.worker.job_types.of(source.job_type().as_str()).is_external {
+                continue;
+            }
             let Some(value) = findings.take(source.value(&variable)) else { continue };
             if let Some(origin) = source.origin() {
                 if let Some(header) = findings.take(source.header(origin, &value))

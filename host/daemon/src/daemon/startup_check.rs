@@ -98,7 +98,7 @@ async fn obstacles(store: &dyn Store, registry: &Registry, deployments: &Loader)
                 obstacles.push(Obstacle::Loading);
                 continue;
             }
-            State::Missing => "has no file in the plugin directory",
+            State::Missing => "has no file in the plugin directory (a handler in jobs/ needs `jobq plugin build`)",
             State::Broken(_) => "has a file that doesn't load",
             State::Refused(_) => "has a file that isn't the pinned version",
             State::Held(_) => "has settings that aren't in effect",

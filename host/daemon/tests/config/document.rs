@@ -44,7 +44,10 @@ fn every_commented_key_is_read() {
     assert!(!example.grants.http.is_empty());
     let schedules = settings.worker.schedules.as_ref().unwrap();
     assert_eq!(schedules.iter().map(|spec| spec.every_ms).collect::<Vec<_>>(), [None, Some(900_000)]);
-    assert_eq!(settings.secrets.iter().map(|secret| secret.name()).collect::<Vec<_>>(), ["API_KEY", "TOKEN"]);
+    assert_eq!(
+        settings.secrets.iter().map(|secret| secret.name()).collect::<Vec<_>>(),
+        ["API_KEY", "TOKEN", "DATABASE_URL"]
+    );
 }
 
 #[test]

@@ -12,7 +12,7 @@ pub const CEILING_KEYS: &[&str] = &["max_types", "max_schedules", "max_pending",
 const FOR_ONE_TYPE: &[&str] = &["handler", "plugin", "digest", "args", "stdin", "stdout", "fatal_exit_codes"];
 
 /// The grants that a deployment would be able to read.
-const NEVER_INHERITED: &[&str] = &["env", "dirs", "secrets"];
+const NEVER_INHERITED: &[&str] = &["env", "dirs", "secrets", "grants"];
 
 /// Reads the counts and sizes of a ceiling. Its `options` are left as the default.
 pub(super) fn read(section: &mut Section<'_, '_>) -> Ceiling {

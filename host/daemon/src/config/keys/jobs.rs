@@ -9,11 +9,12 @@ use std::time::Duration;
 
 use jobq_queue::{JobType, TypeLimits, TypePattern};
 use jobq_sandbox::plugins::{TypeOptions, extensions, stem};
-use jobq_sandbox::{UnknownImports, Variables};
+use jobq_sandbox::{Grants, UnknownImports, Variables};
 use jobq_worker::{Ceiling, JobTypeOptions};
 use serde_json::json;
 
 use super::secrets::SecretSource;
+use super::shared_grants::SharedGrants;
 use super::{ceiling, command, defaults, grants, limits, secrets};
 use crate::config::kind;
 use crate::config::kind::{Kind, concurrency, duration};
@@ -29,11 +30,12 @@ const HANDLERS: &[(&str, bool)] = &[("plugin", false), ("external", true)];
 const UNKNOWN_IMPORTS: &[(&str, UnknownImports)] =
     &[("refuse", UnknownImports::Refuse), ("trap", UnknownImports::Trap)];
 
-/// The keys that only apply to plugins, and are therefore refused with `handler = "external"`.
-const FOR_PLUGINS: &[&str] = &[
-    "plugin",
-    "digest",
-    "unknown_imports",
+/// The keys that describe a plugin file, and are therefore refused with `handler = "external"`.
+const FOR_PLUGINS: &[&str] = &["plugin", "digest", "unknown_imports", "args", "stdin", "stdout", "fatal_exit_codes"];
+
+/// The limits and grants that only the sandbox enforces. An external type may keep them, so that moving it in or out of
+/// the sandbox takes one line.
+pub const SANDBOX_KEYS: &[&str] = &[
     "concurrency",
     "fuel",
     "memory",
@@ -51,10 +53,7 @@ const FOR_PLUGINS: &[&str] = &[
     "tcp",
     "private_hosts",
     "enqueue",
-    "args",
-    "stdin",
-    "stdout",
-    "fatal_exit_codes",
+    "grants",
 ];
 
 const START_WITHIN: RangeInclusive<Duration> = Duration::from_secs(1)..=Duration::from_secs(366 * 86_400);
@@ -73,14 +72,20 @@ pub(crate) struct Jobs {
 }
 
 /// Reads `[jobs]`. An absent key keeps its value from `default`.
-pub(crate) fn read(jobs: Option<&Value>, default: &JobTypeOptions, base: &Path, findings: &mut Findings) -> Jobs {
+pub(crate) fn read(
+    jobs: Option<&Value>,
+    default: &JobTypeOptions,
+    shared: &SharedGrants<'_>,
+    base: &Path,
+    findings: &mut Findings,
+) -> Jobs {
     let mut read = Jobs::default();
     let Some(value) = jobs else { return read };
     let setting = Setting { path: "jobs".to_owned(), value };
     let Some(table) = findings.take(setting.table("a [jobs.NAME] table for each job type")) else { return read };
     for entry in &table.entries {
         findings.within(&Scope::Type(shown_name(entry)), |findings| match TypePattern::parse(&entry.key) {
-            Ok(pattern) => read.add(entry, pattern, default, base, findings),
+            Ok(pattern) => read.add(entry, pattern, default, shared, base, findings),
             Err(_) => findings.problems.push(bad_name(entry)),
         });
     }
@@ -93,19 +98,23 @@ impl Jobs {
         entry: &Entry,
         pattern: TypePattern,
         default: &JobTypeOptions,
+        shared: &SharedGrants<'_>,
         base: &Path,
         findings: &mut Findings,
     ) {
-        let mut section = Section::open(subtable_path("jobs", &entry.key), Some(&entry.value), findings);
+        let table =
+            if pattern.prefix().is_none() { shared.add_to(&entry.value, findings) } else { entry.value.clone() };
+        let mut section = Section::open(subtable_path("jobs", &entry.key), Some(&table), findings);
         let is_external = section.optional("handler", kind::word(HANDLERS)).unwrap_or(false);
         let file = section.optional("plugin", plugin());
-        let concurrency = section.optional("concurrency", type_concurrency());
+        let mut concurrency = section.optional("concurrency", type_concurrency());
         let start_within = section.optional("start_within", start_within());
         let queue_limits = limits::read(&mut section, TypeLimits::default());
         let bounds = ceiling::read(&mut section);
         let pin = section.optional("digest", digest());
         let unknown_imports = section.optional("unknown_imports", unknown_imports()).unwrap_or_default();
-        let (grants, headers) = grants::read(&mut section, &pattern, base);
+        let (mut grants, mut headers) = grants::read(&mut section, &pattern, base);
+        section.optional("grants", shared.names());
         let read_results = section.optional("read_results", grants::job_types()).unwrap_or_default();
         let secrets = section.optional("secrets", secrets::kind(&pattern, base, &grants.env)).unwrap_or_default();
         let variables = Variables::new(&grants.env, secrets.iter().map(SecretSource::name));
@@ -123,6 +132,10 @@ impl Jobs {
         }
         if is_external {
             section.without_effect(FOR_PLUGINS, "with handler = \"external\", the jobs don't run in a plugin");
+            // Only `env` and `secrets` are used at all, by `jobq dev`.
+            grants = Grants { env: grants.env, ..Grants::default() };
+            headers.clear();
+            concurrency = None;
         }
         let options = JobTypeOptions {
             is_external,

@@ -13,4 +13,5 @@ pub(crate) mod limits;
 pub(crate) mod schedules;
 pub(crate) mod secrets;
 pub(crate) mod server;
+pub(crate) mod shared_grants;
 pub(crate) mod tables;

@@ -261,7 +261,7 @@ impl SecretSource {
                     // The hint is published with the daemon's status. It omits the name, in case the secret itself was
                     // written in its place.
                     let hint = "start jobq with this variable in its environment; a reload does not change the \
-                                environment of a running daemon";
+                                environment of a running daemon, and only `jobq dev` reads .env";
                     return Err(self.problem("is not set", "no such variable in the environment").with_help(hint));
                 };
                 value.into_encoded_bytes()

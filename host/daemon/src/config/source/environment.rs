@@ -95,8 +95,9 @@ struct NamedTables {
     what: &'static str,
 }
 
-const NAMED: [NamedTables; 3] = [
+const NAMED: [NamedTables; 4] = [
     NamedTables { section: "jobs", what: "job type" },
+    NamedTables { section: "grants", what: "set of grants" },
     NamedTables { section: "schedules", what: "schedule" },
     NamedTables { section: "hooks", what: "hook" },
 ];

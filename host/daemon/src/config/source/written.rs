@@ -13,20 +13,6 @@ pub struct Written {
     root: Table,
 }
 
-impl Settings {
-    /// Reads the settings file again, and returns its keys and values as they were written. Without a file, the object is
-    /// empty.
-    ///
-    /// # Errors
-    ///
-    /// Fails if the file can no longer be read or parsed.
-    pub fn as_written(&self) -> std::io::Result<serde_json::Value> {
-        let text = self.file.as_ref().map(std::fs::read_to_string).transpose()?.unwrap_or_default();
-        toml::from_str(text.trim_start_matches('\u{feff}'))
-            .map_err(|error| std::io::Error::other(error.message().to_owned()))
-    }
-}
-
 impl Written {
     /// Reads the file of `settings`.
     pub fn of(settings: &Settings) -> Self {
@@ -54,11 +40,16 @@ impl Written {
         }
     }
 
+    /// Returns whether the file has the key `key` in the table of a job type.
+    pub fn has_key(&self, job_type: &str, key: &str) -> bool {
+        matches!(self.table_of(job_type), Some(tree::Shape::Table(table)) if table.get(key).is_some())
+    }
+
     fn nearest(&self, path: &[&str]) -> Option<&Span> {
         // If the file has no table for this job type, give no location. The search below would stop at `jobs`, and
         // point at the header of a different type.
         if let ["jobs", job_type, ..] = path
-            && !self.names(job_type)
+            && self.table_of(job_type).is_none()
         {
             return None;
         }
@@ -76,8 +67,8 @@ impl Written {
         nearest
     }
 
-    fn names(&self, job_type: &str) -> bool {
-        let jobs = self.root.get("jobs").map(|entry| &entry.value.shape);
-        matches!(jobs, Some(tree::Shape::Table(jobs)) if jobs.get(job_type).is_some())
+    fn table_of(&self, job_type: &str) -> Option<&tree::Shape> {
+        let tree::Shape::Table(jobs) = &self.root.get("jobs")?.value.shape else { return None };
+        jobs.get(job_type).map(|entry| &entry.value.shape)
     }
 }
