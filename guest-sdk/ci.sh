@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
-# Runs the unit tests of every SDK natively, against its fake host.
+# Runs the unit tests of the compiled languages' SDKs natively, against their fake hosts, and those of the JavaScript
+# bundler. sdk/ci.sh tests the SDKs of JavaScript and Python.
 set -euo pipefail
 cd "$(dirname "$0")"
 source ../tools/venv.sh
@@ -27,16 +28,11 @@ test_javascript() (
   node --test --test-reporter=spec
 )
 
-test_python() (
-  cd python/tests
-  PYTHONPATH=$PWD/../sdk python3 -B -m unittest
-)
-
 test_rust() {
   cargo test --locked --quiet --manifest-path rust/sdk/Cargo.toml
 }
 
-for language in c go javascript python rust; do
+for language in c go javascript rust; do
   SECONDS=0
   "test_$language"
   echo "-- $language took $SECONDS s"

@@ -24,7 +24,7 @@ const UNSUPPORTED = [
 
 export function handle() {
   for (const operation of UNSUPPORTED) {
-    if (process.title === 'jobq') assert.throws(operation, /is not supported/, String(operation))
+    if (process.title === 'jobq') assert.throws(operation, /is not (supported|available in the sandbox)/, String(operation))
     else operation()
   }
 

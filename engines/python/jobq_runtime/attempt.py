@@ -1,18 +1,18 @@
 """Runs one attempt, starting from the memory that loading the script has left."""
 
 import contextlib
-import inspect
 
 from componentize_py_types import Err
-from jobq.answers import Answer, Fatal, RetryAfter, Snooze, answer_to, unicode
-from jobq.duration import milliseconds
-from jobq.encoding import to_json
+from jobq.handler.answers import Answer, Fatal, RetryAfter, Snooze, answer_to
+from jobq.handler.context import Context
+from jobq.handler.function import encode_result, is_pending
+from jobq.values.duration import milliseconds
+from jobq.values.encoding import printable
 from wit_world.imports import context
 from wit_world.imports import jobq_handler_types as types
 
 from . import event_loop, futures, lost_work, shutdown, stored_steps, threads
-from .host_context import HostContext
-from .host_steps import HostSteps
+from .host import Host
 from .script.errors import add_advice
 from .script.program import Program
 
@@ -50,20 +50,11 @@ def call_and_finish(program: Program, job: types.Job) -> str:
 
 def call_handler(program: Program, job: types.Job) -> str:
     handler = program.resume()
-    ctx = HostContext(job.id, job.job_type, job.attempt, job.max_attempts, HostSteps())
-    workflow = ctx._workflow
-    payload = handler.read_payload(job.payload)
-    try:
-        with workflow.watching():
-            result = handler.handle(payload, ctx) if handler.takes_context else handler.handle(payload)
-    except BaseException:
-        workflow.raise_if_stopped()
-        raise
-    if not isinstance(result, dict) and inspect.isawaitable(result):
-        result = event_loop.run(result, workflow)
-    else:
-        workflow.check_return()
-    return "" if result is None else result_text(result)
+    ctx = Context(job.id, job.job_type, job.attempt, job.max_attempts, Host())
+    result = handler.call(job.payload, ctx)
+    if is_pending(result):
+        result = event_loop.run(result, ctx._workflow)
+    return encode_result(result)
 
 
 def raise_lost() -> None:
@@ -73,16 +64,8 @@ def raise_lost() -> None:
     futures.raise_reported()
 
 
-def result_text(result: object) -> str:
-    try:
-        return to_json(result, "the result")
-    except TypeError as error:
-        # Another attempt would repeat the work for nothing.
-        raise Fatal(str(error)) from None
-
-
 def job_error(answer: Answer) -> types.JobError:
-    message = unicode(str(answer))
+    message = printable(str(answer))
     match answer:
         case RetryAfter():
             return types.JobError_RetryAfter(types.DelayedRetry(message, milliseconds(answer.seconds)))

@@ -45,7 +45,7 @@ def expand(flag: str, directive: str, moment: tuple) -> str:
         flag = flag or padding
     text = wasi_strftime(f"%{flag}{directive}", moment)
     if not text and directive != "z":
-        raise ValueError(f"strftime doesn't support %{flag}{directive} in WebAssembly")
+        raise ValueError(f"strftime's %{flag}{directive} is not available in the sandbox")
     return text
 
 
@@ -60,7 +60,7 @@ def setlocale(category: int, name: str | None = None, /) -> str:
     """The original accepts any name, and then formats as in the C locale."""
     # A query for all categories returns their names with semicolons, and callers pass that back.
     if name and not LOCALES.issuperset(name.split(";")):
-        raise locale.Error(f"unsupported locale setting: a handler has only the C locale, not {name}; Babel has others")
+        raise locale.Error(f"unsupported locale setting: {name} is not available in the sandbox; use Babel")
     return wasi_setlocale(category, name)
 
 

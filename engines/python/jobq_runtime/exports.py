@@ -3,7 +3,7 @@
 import gc
 
 from componentize_py_types import Err
-from jobq.answers import unicode
+from jobq.values.encoding import printable
 from wit_world.exports.script import Effect, Variable
 from wit_world.imports import jobq_handler_types as types
 
@@ -23,7 +23,7 @@ def compile(file_name: str, plan: bytes | None) -> bytes:
             checks.run(script)
         return script.encode()
     except (LoadError, SyntaxError) as error:
-        raise Err(unicode(explain(error))) from None
+        raise Err(printable(explain(error))) from None
 
 
 def install(code: bytes) -> None:
@@ -43,10 +43,10 @@ def evaluate(variables: list[Variable], now_ms: int) -> Effect | None:
     try:
         plan = evaluation.run(program, secrets=values.keys() - environment.known)
     except LoadError as error:
-        raise Err(unicode(explain(error))) from None
+        raise Err(printable(explain(error))) from None
 
     if plan is not None:
-        return Effect(unicode(plan.reason), plan.encode())
+        return Effect(printable(plan.reason), plan.encode())
     gc.collect()
     gc.freeze()
     return None

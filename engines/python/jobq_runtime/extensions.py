@@ -6,7 +6,7 @@ from importlib.machinery import ExtensionFileLoader, ModuleSpec
 # Where componentize-py has seen a library. No file is there, but `dlopen` knows the path.
 LIBRARY_PATH = "/0/{}.cpython-314-wasm32-wasi.so"
 
-REMEDY = "Use a pure Python alternative, or run this job type in an external worker"
+REMEDY = "Use a pure Python alternative"
 
 # The names of the modules in the engine.
 linked: set[str] = set()
@@ -25,7 +25,8 @@ class Finder:
             library = LIBRARY_PATH.format(name)
             return ModuleSpec(name, ExtensionFileLoader(name, library), origin=library)
         if package := left_out.get(name):
-            raise NativeCodeError(f"{package} needs native code ({name}), which the sandbox doesn't have. {REMEDY}", name=name)
+            problem = f"{package} needs native code ({name}), which is not available in the sandbox"
+            raise NativeCodeError(f"{problem}. {REMEDY}", name=name)
         return None
 
 

@@ -24,7 +24,7 @@ def pbkdf2_hmac(hash_name: str, password: bytes, salt: bytes, iterations: int, d
 
 
 def scrypt(password: bytes, **parameters: object) -> bytes:
-    raise NotImplementedError("hashlib.scrypt needs OpenSSL, which a handler doesn't have; use an external worker")
+    raise NotImplementedError("hashlib.scrypt needs OpenSSL, which is not available in the sandbox")
 
 
 def install() -> None:

@@ -5,9 +5,13 @@ import logging
 
 from wit_world.imports import log
 
-from jobq.answers import described, unicode
+from jobq.handler import logs
+from jobq.handler.answers import described
+from jobq.values.encoding import printable
 
 from . import sealed
+
+LEVELS = {level.name.lower(): level for level in log.Level}
 
 
 class HostLog(logging.Handler):
@@ -20,7 +24,7 @@ class HostLog(logging.Handler):
 
     def emit(self, record: logging.LogRecord) -> None:
         try:
-            sealed.output(log.write, level_of(record.levelno), unicode(self.format(record)))
+            sealed.output(log.write, LEVELS[logs.level_of(record)], printable(self.format(record)))
         except Exception:
             self.handleError(record)
 
@@ -33,14 +37,6 @@ class LogFormatter(logging.Formatter):
         return described(ei[1]) if ei[1] is not None else ""
 
 
-def level_of(number: int) -> log.Level:
-    if number >= logging.ERROR:
-        return log.Level.ERROR
-    if number >= logging.WARNING:
-        return log.Level.WARN
-    return log.Level.INFO if number >= logging.INFO else log.Level.DEBUG
-
-
 def host_handler() -> HostLog:
     handler = HostLog()
     handler.setFormatter(LogFormatter())
@@ -48,13 +44,7 @@ def host_handler() -> HostLog:
 
 
 def start(handler_module: str) -> None:
-    """Call this after the handler is imported, so that its own configuration takes precedence."""
-    # Libraries log URLs and headers at DEBUG, tokens included. httpx does so at INFO.
-    logging.basicConfig(level=logging.INFO, handlers=[host_handler()])
-    defaults = dict.fromkeys(["handler", handler_module], logging.DEBUG) | dict.fromkeys(["httpx", "httpx2"], logging.WARNING)
-    for name, default in defaults.items():
-        logger = logging.getLogger(name)
-        logger.setLevel(logger.level or default)
+    logs.configure(host_handler(), ["handler", handler_module])
 
 
 def collect_origin(enabled: bool) -> None:

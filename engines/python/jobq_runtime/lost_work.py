@@ -3,7 +3,7 @@
 import warnings
 from types import CoroutineType
 
-from jobq.answers import Fatal
+from jobq.handler.answers import Fatal
 
 reasons: list[str] = []
 

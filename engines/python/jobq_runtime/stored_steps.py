@@ -5,7 +5,7 @@ import time
 from collections.abc import Iterator
 from typing import Any
 
-from jobq.answers import Fatal, described
+from jobq.handler.answers import Fatal, described
 from jobq.workflow import leftovers
 from jobq.workflow.step import Try
 

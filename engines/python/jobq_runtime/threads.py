@@ -13,13 +13,13 @@ from . import lost_work
 from .files.archive import is_library
 
 NO_THREADS = (
-    "can't start new thread: a handler has only one. Use asyncio for concurrent requests, follow-up jobs for parallel "
-    "work, or an external worker"
+    "can't start new thread: a second one is not available in the sandbox. Use asyncio for concurrent requests, and "
+    "follow-up jobs for parallel work"
 )
 
 DEADLOCK = (
-    "this would wait forever for another thread, but a handler has only one, and a thread pool runs each task to "
-    "completion when it is submitted. Use asyncio for tasks that wait for each other"
+    "this would wait forever for another thread, which is not available in the sandbox: a thread pool runs each task "
+    "to completion when it is submitted. Use asyncio for tasks that wait for each other"
 )
 
 # The futures whose exception nobody has asked for, with the try that submitted each.

@@ -11,8 +11,8 @@ from typing import Any, Literal
 from wit_world.imports import context
 from wit_world.imports import jobq_handler_types as types
 
-from jobq.context import Context
-from jobq.payload import payload_reader
+from jobq.handler.context import Context
+from jobq.handler.function import Handler
 
 from . import attempt, logs, lost_work, sealed
 
@@ -39,7 +39,7 @@ def handle(payload: Payload, ctx: Context) -> dict[str, Any]:
 
 
 def run() -> None:
-    handler = SimpleNamespace(handle=handle, takes_context=True, read_payload=payload_reader(handle))
+    handler = Handler(handle)
     program = SimpleNamespace(resume=lambda: handler)
     with (
         replaced(lost_work, "reasons", []),

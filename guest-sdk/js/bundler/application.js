@@ -1,33 +1,26 @@
 // An application: its handlers, and the settings in its package.json.
 
-import { existsSync, readdirSync, readFileSync, realpathSync } from 'node:fs'
-import { dirname, join, parse, relative, resolve } from 'node:path'
+import { existsSync, readFileSync, realpathSync } from 'node:fs'
+import { basename, dirname, join, parse, relative, resolve } from 'node:path'
 import { BuildError } from './build-error.js'
 
-const SOURCE = /\.([cm]?[jt]s|[jt]sx)$/
-
-/** Hidden files, shared modules, tests and type declarations. */
-const NOT_A_HANDLER = /^[._]|\.(test|spec|d)\.\w+$/
-
 export class Application {
-  constructor(handlerDir, pluginDir) {
-    checkExists(handlerDir)
+  #files
+
+  /** @param files the handlers to bundle, all in `handlerDir` */
+  constructor(handlerDir, pluginDir, files) {
     // esbuild resolves symbolic links, so the paths that it reports are only comparable with real ones.
     this.handlerDir = realpathSync(handlerDir)
     this.pluginDir = existsSync(pluginDir) ? realpathSync(pluginDir) : resolve(pluginDir)
     this.root = findRoot(this.handlerDir)
     this.manifest = join(this.root, 'package.json')
-    if (this.handlerDir === this.pluginDir) {
-      throw new BuildError(`${handlerDir} is the plugin directory: move the handlers that need bundling to jobs/`)
-    }
+    this.#files = files.map((file) => basename(file))
   }
 
   /** Returns each handler's job type, and its source file relative to the application. */
   handlers() {
-    checkExists(this.handlerDir)
-    const files = readdirSync(this.handlerDir).filter((file) => SOURCE.test(file) && !NOT_A_HANDLER.test(file))
     const sources = new Map()
-    for (const file of files.sort()) {
+    for (const file of this.#files) {
       const { name } = parse(file)
       const source = relative(this.root, join(this.handlerDir, file))
       if (sources.has(name)) {
@@ -51,10 +44,6 @@ export class Application {
       throw new BuildError(`package.json is invalid: ${error.message}`)
     }
   }
-}
-
-function checkExists(directory) {
-  if (!existsSync(directory)) throw new BuildError(`there is no directory ${shown(directory)}`)
 }
 
 function findRoot(handlerDir) {

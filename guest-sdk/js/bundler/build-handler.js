@@ -1,6 +1,5 @@
 // Takes handlers from their sources to the plugin directory, and prints what goes wrong.
 
-import { shown } from './application.js'
 import { BuildError } from './build-error.js'
 import { bundle } from './bundle.js'
 import { warnAboutLeftovers, writeBundle } from './plugin-dir.js'
@@ -10,11 +9,6 @@ export async function buildAll(application) {
   const handlers = application.handlers()
   const locales = application.locales()
   warnAboutLeftovers(application, handlers)
-  if (handlers.length === 0) {
-    throw new BuildError(
-      `there are no handlers in ${shown(application.handlerDir)}: create one with \`jobq plugin new NAME --lang ts\``,
-    )
-  }
 
   const options = { locales, warn: warnOnce(), stages: true }
   const bundles = []

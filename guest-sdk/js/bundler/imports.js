@@ -11,15 +11,19 @@ const ADDON_LOADERS = ['bindings', 'node-gyp-build', 'node-gyp-build-optional-pa
 /** The namespace of the modules that stand in for those of Node that the engine lacks. */
 const LACKING = 'unavailable'
 
+const OUTSIDE = 'To run a handler outside the sandbox, add `handler = "external"` to its [jobs.NAME] in jobq.toml'
+
 /** Marks the plugin's own calls of `resolve`, which would otherwise reach the plugin again. */
 const PROBE = Symbol('probe')
+
+const refusal = (text) => ({ errors: [{ text }] })
 
 /** An esbuild plugin. It adds to `limitations` an `importer` and a `message` for each import that fails when used. */
 export function importRules(root, limitations) {
   function limit({ importer }, what) {
     const file = relative(root, importer)
-    const message = `${packageOf(file) ?? file} ${what}, which is not available in a handler; code that uses it fails`
-    limitations.push({ importer: file, message })
+    const problem = `${packageOf(file) ?? file} ${what}, which is not available in the sandbox`
+    limitations.push({ importer: file, message: `${problem}; code that uses it fails. ${OUTSIDE}` })
   }
 
   const isInDependency = ({ importer }) => packageOf(relative(root, importer)) !== undefined
@@ -28,7 +32,7 @@ export function importRules(root, limitations) {
     const name = request.path.replace(/^node:/, '')
     const path = `node:${name}`
     if (NODE_MODULES.includes(name) || request.namespace === LACKING) return { path, external: true }
-    if (!isInDependency(request)) return { errors: [{ text: `${path} is not available in a handler` }] }
+    if (!isInDependency(request)) return refusal(`${path} is not available in the sandbox. ${OUTSIDE}`)
 
     // A dependency may never use the module. The engine refuses to import it, but `require` returns a placeholder.
     limit(request, `imports ${path}`)
@@ -52,8 +56,12 @@ export function importRules(root, limitations) {
       esbuild.onResolve({ filter: /./ }, (request) => {
         const { path, kind, pluginData } = request
         if (pluginData === PROBE) return undefined
-        if (path === 'jobq') return { path, external: true }
-        if (path === 'jobq/testing') return { errors: [{ text: 'jobq/testing is for tests, not for handlers' }] }
+        if (path === 'jobq-sdk') return { path, external: true }
+        if (path === 'jobq-sdk/testing') return refusal('jobq-sdk/testing is for tests, not for handlers')
+        if (path === 'jobq') return refusal("import from 'jobq-sdk': on npm, `jobq` is an unrelated project")
+        if (path.endsWith('.node') && kind === 'import-statement') {
+          return refusal(`a native addon is not available in the sandbox. ${OUTSIDE}`)
+        }
         if (path.startsWith('node:') || isBuiltin(path)) return resolveBuiltin(request)
         if (kind === 'require-call' || kind === 'dynamic-import') return resolveAtRunTime(request, esbuild)
         return undefined

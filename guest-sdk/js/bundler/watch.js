@@ -35,6 +35,7 @@ export async function watch(application) {
         builds.set(handler.source, await rebuild(application, handler, { locales: plan.locales, warn }))
       }
     }
+    if (poll === 0) console.log()
     await setTimeout(POLL_INTERVAL_MS)
   }
 }
@@ -42,7 +43,6 @@ export async function watch(application) {
 /** Reads which handlers and locales to build. After an error, nothing is built until it is fixed. */
 function readPlan(application, previous) {
   const inputs = new Inputs(application.root)
-  inputs.add(application.handlerDir)
   inputs.add(application.manifest)
   try {
     const handlers = application.handlers()

@@ -1,7 +1,7 @@
 // The handler for the job type `__name__`: doubles a number.
 
-// jobq provides this module. Don't install `jobq` from npm, where that name belongs to an unrelated project.
-import { fatal, retry, retryAfter, snooze } from 'jobq'
+// The sandbox has this module built in. Install the package for types, tests and workers.
+import { fatal, retry, retryAfter, snooze } from 'jobq-sdk'
 
 // The largest accepted number.
 const MAX_N = 1_000_000
@@ -11,7 +11,7 @@ const MAX_N = 1_000_000
  *
  * @param {{ n: number, service?: 'up' | 'down' | 'busy' | 'closed' }} payload `service`: the state of a simulated
  * external service
- * @param {import('jobq').Context} ctx
+ * @param {import('jobq-sdk').Context} ctx
  */
 export function handle(payload, ctx) {
   const { n, service = 'up' } = payload

@@ -1,4 +1,4 @@
-"""Bundles each handler of an application. jobq copies this directory to its cache, and runs it.
+"""Bundles some handlers of an application. jobq copies this directory to its cache, and runs it.
 
 Messages go to stderr. The bundles go to stdout as a JSON array. A new bundle is only staged, and jobq moves it into the
 plugin directory.
@@ -27,17 +27,17 @@ def parse_arguments() -> argparse.Namespace:
     parser.add_argument("--private", type=Path, action="append", default=[], help="a path that no bundle may contain")
     parser.add_argument("handler_dir", type=Path)
     parser.add_argument("plugin_dir", type=Path)
+    parser.add_argument("files", type=Path, nargs="+", help="the handlers to bundle, all in handler_dir")
     return parser.parse_args()
 
 
 def build(arguments: argparse.Namespace) -> list[dict]:
     application = Application(arguments.handler_dir, arguments.plugin_dir)
-    handlers = application.handlers()
+    handlers = [application.handler(file.name) for file in arguments.files]
     plugin_dir.warn_about_leftovers(application, handlers)
-    if not handlers:
-        raise BuildError(application.no_handlers_message())
 
     application.state_dir.mkdir(parents=True, exist_ok=True)
+    (application.state_dir / ".gitignore").write_text("*\n")
     with (application.state_dir / "lock").open("w") as lock:
         fcntl.flock(lock, fcntl.LOCK_EX)
         compiler = Compiler(arguments.jobq, arguments.code_cache)

@@ -1,13 +1,9 @@
 """An application: the directory with a pyproject.toml, and its handlers."""
 
-import fnmatch
 from pathlib import Path
 from typing import NamedTuple
 
 from errors import BuildError, shown
-
-# Hidden files, shared modules, and what pytest collects.
-NOT_HANDLERS = [".*", "_*", "conftest.py", "test_*.py", "*_test.py", "tests.py"]
 
 
 class Handler(NamedTuple):
@@ -24,10 +20,6 @@ class Application:
     def __init__(self, handler_dir: Path, plugin_dir: Path) -> None:
         self.handler_dir = handler_dir.resolve()
         self.plugin_dir = plugin_dir.resolve()
-        if not self.handler_dir.is_dir():
-            raise BuildError(f"there is no directory {shown(handler_dir)}")
-        if self.handler_dir == self.plugin_dir:
-            raise BuildError(f"{shown(handler_dir)} is the plugin directory: move the handlers that need bundling to jobs/")
 
         roots = [self.handler_dir, *self.handler_dir.parents]
         self.root = next((root for root in roots if (root / "pyproject.toml").is_file()), None)
@@ -37,17 +29,9 @@ class Application:
         # Where the bundler keeps its results between builds.
         self.state_dir = self.root / ".jobq/python"
 
-    def handlers(self) -> list[Handler]:
-        files = sorted(self.handler_dir.glob("*.py"))
-        return [self._handler(file) for file in files if not any(fnmatch.fnmatch(file.name, each) for each in NOT_HANDLERS)]
-
-    def no_handlers_message(self) -> str:
-        return (
-            f"there are no handlers in {shown(self.handler_dir)}: create one with `jobq plugin new NAME --lang python`. "
-            "Files named `test_*.py` or `_*.py` aren't handlers"
-        )
-
-    def _handler(self, file: Path) -> Handler:
+    def handler(self, file_name: str) -> Handler:
+        """The SDK's worker gives the module the same name and import paths."""
+        file = self.handler_dir / file_name
         source_dir = self.root / "src"
         has_src_layout = source_dir.is_dir() and not (source_dir / "__init__.py").exists()
         base = source_dir if has_src_layout and file.is_relative_to(source_dir) else self.root

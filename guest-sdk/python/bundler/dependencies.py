@@ -24,7 +24,7 @@ TARGET = ["--python-version", "3.14", "--python-platform", "x86_64-manylinux_2_2
 # The archives of the packages, which all applications share. jobq gives each version of the bundler its own directory.
 ARCHIVES = Path(__file__).with_name("archives")
 
-# The engine has the SDK, and the package `jobq` is the daemon's executable.
+# The engine has the SDK, without its dependencies, and the package `jobq` is the daemon's executable.
 NEVER_BUNDLED = {"jobq", "jobq-sdk"}
 
 # These have paths of the build machine, or times.
@@ -62,10 +62,12 @@ def resolve(application: Application, lock_file: Path | None, compiler: Compiler
             print("installing dependencies", file=sys.stderr)
             constraints = Path(scratch, "constraints.txt")
             constraints.write_text("\n".join(versions.constraints(lock_file)))
-            run_uv(application, constraints, target)
+            excludes = Path(scratch, "excludes.txt")
+            excludes.write_text("\n".join(NEVER_BUNDLED))
+            run_uv(application, ["--constraints", str(constraints), "--excludes", str(excludes), "--target", str(target)])
         found = {canonicalize_name(each.name): each for each in importlib.metadata.distributions(path=[str(target)])}
         # A dependency may require the application, whose wheel could have files that it doesn't declare.
-        omitted = NEVER_BUNDLED | {name for name, each in found.items() if local_path(each) == application.root}
+        omitted = {name for name, each in found.items() if local_path(each) == application.root}
         installed = {name: found[name] for name in sorted(found) if name not in omitted}
         local = [distribution for distribution in installed.values() if local_path(distribution)]
         for distribution in local:
@@ -87,9 +89,9 @@ def has_dependencies(manifest: dict) -> bool:
     return bool(project.get("dependencies")) or is_declared_elsewhere
 
 
-def run_uv(application: Application, constraints: Path, target: Path) -> None:
+def run_uv(application: Application, options: list[str]) -> None:
     command = ["uv", "pip", "install", "--quiet", "--system-certs", "--python", sys.executable, *TARGET, "--no-editable"]
-    command += ["--requirements", "pyproject.toml", "--constraints", str(constraints), "--target", str(target)]
+    command += ["--requirements", "pyproject.toml", *options]
     # uv would otherwise rebuild a local package only if its own pyproject.toml has changed.
     for name in local_package_names(read_toml(application.manifest)):
         command += ["--reinstall-package", name]
@@ -101,7 +103,8 @@ def run_uv(application: Application, constraints: Path, target: Path) -> None:
             f"cannot install the dependencies of pyproject.toml:\n{done.stderr}"
             f"They have to suit Python 3.14, the lock file if there is one, and the versions that the sandbox has: "
             f"{', '.join(f'{name} {in_engine[name]}' for name in fixed)}. "
-            "If you have changed a version in pyproject.toml, update the lock file too, as with `uv lock`."
+            "If you have changed a version in pyproject.toml, update the lock file too, as with `uv lock`. "
+            "Move the packages that only external handlers need to a dependency group, as with `uv add --group worker`."
         )
 
 

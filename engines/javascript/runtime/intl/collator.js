@@ -28,7 +28,7 @@ export class Collator {
     const ignorePunctuation = flag(options.ignorePunctuation)
     // ICU4X leaves out the rules for searching, which differ from those for sorting in other languages.
     if (usage === 'search' && !/^en\b/i.test(locale)) {
-      throw new RangeError(`Intl.Collator can't search in ${locale} in a handler: remove the option \`usage\``)
+      throw new RangeError(`searching in ${locale} is not available in the sandbox: remove the option \`usage\``)
     }
 
     const { collation } = options

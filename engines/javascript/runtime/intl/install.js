@@ -33,7 +33,7 @@ function install(intl) {
     intl[name] = guarded(
       function () {},
       () => {
-        throw new RangeError(`Intl.${name} is not available in a handler: use a package that implements it`)
+        throw new RangeError(`Intl.${name} is not available in the sandbox: use a package that implements it`)
       },
     )
   }
@@ -62,7 +62,7 @@ function install(intl) {
 }
 
 function supportedValuesOf(key) {
-  if (key !== 'timeZone') throw new RangeError(`Intl.supportedValuesOf lists only time zones in a handler, not ${key}`)
+  if (key !== 'timeZone') throw new RangeError(`Intl.supportedValuesOf('${key}') is not available in the sandbox`)
   const names = Object.keys(Intl.DateTimeFormat.tzData)
   return names.filter((name) => name.includes('/') && !name.startsWith('Etc/')).sort()
 }
@@ -98,12 +98,12 @@ function checkLocale(locales, options) {
     fail(`Intl and toLocaleString have no data for ${base}: ${remedy}`)
   }
   const calendar = options?.calendar ?? /-ca-([a-z0-9]+)/i.exec(tag)?.[1] ?? 'gregory'
-  if (calendar !== 'gregory' && calendar !== 'iso8601') fail(`the calendar ${calendar} is not available in a handler`)
+  if (calendar !== 'gregory' && calendar !== 'iso8601') fail(`the calendar ${calendar} is not available in the sandbox`)
 }
 
 function checkCasing(locales) {
   const tag = requestedLocale(locales)
-  if (SPECIAL_CASING.test(tag)) fail(`the case rules of the locale ${tag} are not available in a handler`)
+  if (SPECIAL_CASING.test(tag)) fail(`case conversion for the locale ${tag} is not available in the sandbox`)
 }
 
 /** Fails the attempt even if the error is caught: libraries such as luxon would turn it into an invalid date. */

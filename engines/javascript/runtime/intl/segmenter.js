@@ -17,7 +17,7 @@ export class Segmenter {
   segment(text) {
     const { granularity } = this.#resolved
     if (granularity !== 'grapheme') {
-      throw new RangeError(`Intl.Segmenter can't split by ${granularity} in a handler: use a package that does`)
+      throw new RangeError(`splitting by ${granularity} is not available in the sandbox: use a package that does`)
     }
     const input = `${text}`
     const lengths = intl.graphemeLengths(input.toWellFormed())

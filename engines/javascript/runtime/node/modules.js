@@ -1,11 +1,14 @@
-// The modules that a script can import or require: `jobq`, and those of Node.
+// The modules that a script can import or require: `jobq-sdk`, and those of Node.
 
 import IMPLEMENTATIONS from '#implementations'
 import { interpreter } from '#native'
 import NODE_EXPORTS from '#node-exports'
-import * as sdk from '#sdk/index.js'
+import * as sdk from '../script/sdk.js'
 import { process } from './process.js'
 import { placeholder, unavailable } from './unavailable.js'
+
+/** The second is the name in 0.2.0, whose databases may hold deployed scripts. */
+const SDK_NAMES = ['jobq-sdk', 'jobq']
 
 /** Libraries test for the members of these modules and have fallbacks, which a placeholder would disable. */
 const FEATURE_TESTED = ['buffer', 'console', 'constants', 'events', 'process']
@@ -38,7 +41,7 @@ const withoutPrefix = (specifier) => specifier.replace(/^node:/, '')
 
 /** Declares all modules to QuickJS, so that they are in the engine's snapshot. */
 export function defineModules() {
-  defineModule('jobq', sdk, Object.keys(sdk))
+  defineModule('jobq-sdk', sdk, Object.keys(sdk))
   for (const [name, exports] of modules) {
     for (const member of IMITATIONS[name] ?? []) delete exports[member]
     const members = [...new Set([...NODE_EXPORTS[name], ...Object.keys(exports)])].filter(isExportName)
@@ -71,7 +74,7 @@ function addPlaceholders(name, exports) {
 /** Returns the name under which QuickJS knows an imported module. */
 export function resolveImport(specifier) {
   const name = withoutPrefix(specifier)
-  if (specifier === 'jobq') return specifier
+  if (SDK_NAMES.includes(specifier)) return 'jobq-sdk'
   if (available.has(name)) return `node:${name}`
   const message = nodeModule.isBuiltin(name) ? unavailable(name) : notFound(specifier)
   throw Object.assign(new Error(message), { code: 'ERR_MODULE_NOT_FOUND', specifier })
@@ -79,7 +82,7 @@ export function resolveImport(specifier) {
 
 /** Unlike `import`, this accepts the modules that the engine lacks, because a library may never use them. */
 function requireModule(specifier) {
-  if (specifier === 'jobq') return sdk
+  if (SDK_NAMES.includes(specifier)) return sdk
   const name = withoutPrefix(specifier)
   if (!nodeModule.isBuiltin(name)) throw Object.assign(new Error(notFound(specifier)), { code: 'MODULE_NOT_FOUND' })
   if (!modules.has(name)) modules.set(name, addPlaceholders(name, {}))
@@ -93,5 +96,6 @@ requireModule.resolve = (specifier) => {
 }
 
 const notFound = (specifier) =>
-  `Cannot find module '${specifier}': a script can import only 'jobq' and Node's modules. To use packages or other ` +
-  'files, import them by a literal name, and bundle the handler with `jobq plugin build`'
+  `Cannot find module '${specifier}': it is not available in the sandbox, where a script can import only 'jobq-sdk' ` +
+  "and Node's modules. To use JavaScript packages or other files, import them by a literal name, and bundle the " +
+  'handler with `jobq plugin build`'

@@ -1,17 +1,17 @@
 // Stand-ins for the parts of Node that the engine lacks. They can be imported, and throw when they are used.
 
 const REMEDIES = [
-  [/^(child_process|cluster|worker_threads)\b/, 'the sandbox has no processes or threads'],
+  [/^(child_process|cluster|worker_threads)\b/, 'it has no processes or threads'],
   [/^http2\b/, 'use fetch'],
   [/^readline\b/, "split the text at '\\n' instead"],
   [/\.matchesGlob$/, 'use a package such as minimatch'],
-  [/\.(createServer|Server)$/, "the sandbox can't accept connections"],
+  [/\.(createServer|Server)$/, "it can't accept connections"],
 ]
 
 /** The message for a module such as `vm`, or a member such as `net.createServer`. */
 export function unavailable(name) {
   const remedy = REMEDIES.find(([pattern]) => pattern.test(name))?.[1] ?? 'use a pure JavaScript package'
-  return `node:${name} is not available in a handler: ${remedy}, or run this job in an external worker`
+  return `node:${name} is not available in the sandbox: ${remedy}`
 }
 
 export function placeholder(name) {

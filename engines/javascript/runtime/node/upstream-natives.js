@@ -33,7 +33,7 @@ const noPermissions = (syscall) => ({
   code: 'ENOSYS',
   errno: -38,
   syscall,
-  message: `ENOSYS: a handler can't set the permissions or the owner of a file, ${syscall}`,
+  message: `ENOSYS: setting a file's permissions or owner is not available in the sandbox, ${syscall}`,
 })
 
 /** Whether ignoring `mode` would let other users read a new file. They can't enter the attempt's own /tmp. */

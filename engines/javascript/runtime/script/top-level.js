@@ -1,7 +1,7 @@
 // Runs the top-level code of the script: as much as possible while it is loaded, and the rest in the attempt.
 
 import { interpreter } from '#native'
-import { describe } from '#sdk/attempt/describe.js'
+import { describe } from '#sdk/handler/describe.js'
 import { checkpoint, runImmediates } from '../core/event-loop.js'
 import { hasMicrotasks, reportError, runJobs, uncaught, unhandledRejections } from '../core/microtasks.js'
 import { useScript } from '../core/stack.js'

@@ -1,4 +1,4 @@
-// The event loop as a workflow sees it. guest-sdk/js/sdk/workflow/environment.js describes the interface.
+// The event loop as a workflow sees it. sdk/js/src/workflow/loop.js describes the interface.
 
 import { afterMicrotasks, hasUnfinishedWork } from '../core/event-loop.js'
 import { watchers } from '../core/io.js'
@@ -10,6 +10,7 @@ import { timers } from '../core/timers.js'
 const awaitsAnswer = (watcher) => watcher.hasRef() && watcher.isHandlerWaiting()
 
 export const loop = {
+  runHandler: (callback) => runAs('handler', callback),
   runStep: (callback) => runAs('step', callback),
   runAside: (callback) => runAs(undefined, callback),
   afterMicrotasks,

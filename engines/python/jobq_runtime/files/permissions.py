@@ -12,7 +12,7 @@ import sys
 import tarfile
 
 import _libc_hooks
-from jobq.answers import unicode
+from jobq.values.encoding import printable
 from wit_world.imports import scratch
 
 from .. import sealed
@@ -39,7 +39,7 @@ def is_private(path, dir_fd: int | None = None) -> bool:
     if sealed.is_sealed:
         # The operation itself then fails, and counts as a use of the file system.
         return True
-    return scratch.contains(unicode(os.path.realpath(os.fsdecode(path))))
+    return scratch.contains(printable(os.path.realpath(os.fsdecode(path))))
 
 
 def refusal(path, mode: int) -> PermissionError:

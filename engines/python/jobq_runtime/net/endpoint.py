@@ -45,7 +45,7 @@ class Endpoint:
         """Upgrades a raw connection. For a socket that hasn't been used yet, that happens when it connects."""
         self.check()
         if self.tls or (self.is_open and not isinstance(self.connection, TcpConnection)):
-            raise self._fail(refusal("TLS can't be started in a tunnel or in another TLS connection"))
+            raise self._fail(refusal("TLS in a tunnel or in another TLS connection is not available in the sandbox"))
         self.tls = settings
         if self.is_open:
             try:

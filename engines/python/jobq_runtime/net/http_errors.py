@@ -18,7 +18,7 @@ def exception_for(code: types.ErrorCode | None, origin: str) -> OSError:
             remedy = f"add the origin to `http` {SETTINGS}; an attempt may send at most 1,000 requests"
             return PermissionError(errno.EACCES, f"the request to {origin} was denied: {remedy}")
         case types.ErrorCode_DestinationIpProhibited():
-            remedy = f"add the address to `http` {SETTINGS}"
+            remedy = f"add one to `http`, or the host's name to `private_hosts`, {SETTINGS}"
             return PermissionError(errno.EACCES, f"{origin} has only private addresses: {remedy}")
         case types.ErrorCode_HttpResponseBodySize():
             return OSError(errno.EMSGSIZE, f"the response from {origin} is too large: raise `max_response` {SETTINGS}")

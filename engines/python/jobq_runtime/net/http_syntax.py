@@ -56,7 +56,7 @@ class Request:
         if self.method == "CONNECT" or not self.target.startswith(("/", "*")):
             raise unsupported("a handler can't choose a proxy; set `proxy` under [http] in jobq.toml instead")
         if self.header("upgrade"):
-            raise unsupported("the host doesn't support protocol upgrades, such as to WebSocket")
+            raise unsupported("a protocol upgrade, such as to WebSocket, is not available in the sandbox")
         if self.header("transfer-encoding") not in ("", "chunked"):
             raise unsupported("the only supported Transfer-Encoding is `chunked`")
         if self.header("transfer-encoding") and self.method in ("GET", "HEAD"):

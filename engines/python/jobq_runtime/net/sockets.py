@@ -37,7 +37,7 @@ class Socket:
             if type & _socket.SOCK_NONBLOCK:
                 self._timeout = 0.0
         else:
-            raise PermissionError(errno.EACCES, "a handler can use only TCP sockets, not UDP")
+            raise PermissionError(errno.EACCES, "UDP is not available in the sandbox")
 
     def __del__(self) -> None:
         if getattr(self, "_endpoint", None):
@@ -129,7 +129,7 @@ class Socket:
             self.endpoint.connection.shut_down()
 
     def bind(self, *_) -> None:
-        raise PermissionError(errno.EACCES, "a handler can't bind a socket or accept connections")
+        raise PermissionError(errno.EACCES, "binding a socket is not available in the sandbox")
 
     listen = _accept = bind
 

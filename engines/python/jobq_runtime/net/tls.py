@@ -63,7 +63,7 @@ OBJECTS = [
 PUBLIC_AUTHORITIES = re.compile(rb"Amazon Root|DigiCert|GlobalSign|GTS Root|ISRG Root|USERTrust")
 CERTIFICATE = re.compile(rb"-----BEGIN CERTIFICATE-----([^-]+)")
 
-WORKER_REMEDY = "use an external worker for this job"
+UNAVAILABLE = "is not available in the sandbox"
 
 RAND_bytes = os.urandom
 
@@ -158,14 +158,14 @@ class _SSLContext:
             self.load_verify_locations(cafile, capath)
 
     def load_cert_chain(self, certfile, keyfile=None, password=None) -> None:
-        self._refusal = f"a client certificate can't be used: {WORKER_REMEDY}"
+        self._refusal = f"TLS with a client certificate {UNAVAILABLE}"
 
     def set_ciphers(self, ciphers) -> None:
         if ciphers != _DEFAULT_CIPHERS:
-            self._refusal = f"ciphers can't be chosen: keep the defaults, or {WORKER_REMEDY}"
+            self._refusal = f"choosing ciphers {UNAVAILABLE}: keep the defaults"
 
     def set_ecdh_curve(self, name) -> None:
-        self._refusal = f"a curve can't be chosen: keep the defaults, or {WORKER_REMEDY}"
+        self._refusal = f"choosing a curve {UNAVAILABLE}: keep the defaults"
 
     def _set_alpn_protocols(self, protocols) -> None:
         self._alpn_protocols = bytes(protocols)
@@ -184,18 +184,18 @@ class _SSLContext:
 
     def _check(self, server_side: bool) -> None:
         if server_side:
-            raise refusal("a handler can't be a TLS server")
+            raise refusal(f"being a TLS server {UNAVAILABLE}")
         if self._refusal:
             raise refusal(self._refusal)
         if self.verify_flags & VERIFY_CRL_CHECK_LEAF:
-            raise refusal(f"revocation lists can't be checked: {WORKER_REMEDY}")
+            raise refusal(f"checking revocation lists {UNAVAILABLE}")
         if (
             self.protocol not in (PROTOCOL_TLS, PROTOCOL_TLS_CLIENT)
             or self.minimum_version in (PROTO_TLSv1_3, PROTO_MAXIMUM_SUPPORTED)
             or self.maximum_version not in (PROTO_TLSv1_3, PROTO_MAXIMUM_SUPPORTED)
             or self.options & (OP_NO_TLSv1_2 | OP_NO_TLSv1_3)
         ):
-            raise refusal(f"the version can't be pinned: allow both TLS 1.2 and 1.3, or {WORKER_REMEDY}")
+            raise refusal(f"pinning the version {UNAVAILABLE}: allow both TLS 1.2 and 1.3")
 
 
 def to_pem(certificate: bytes) -> str:

@@ -18,7 +18,7 @@ from .tls_errors import (
 )
 from .tls_settings import TlsSettings
 
-NO_CERTIFICATE = "the server's certificate can't be inspected or pinned: use an external worker for this job"
+NO_CERTIFICATE = "inspecting or pinning the server's certificate is not available in the sandbox"
 
 request_numbers = itertools.count()
 

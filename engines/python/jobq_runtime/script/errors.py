@@ -1,14 +1,18 @@
 """Explains why a script doesn't load, and what to do about it."""
 
+import errno
 import sys
 import traceback
 
-from jobq.answers import Fatal
+from jobq.handler.answers import Fatal
 
 from .. import extensions
 from ..files import archive
 
 MAX_FRAMES = 10
+
+# These modules have only the members that the platform supports.
+SYSTEM_MODULES = ("os", "signal", "socket")
 
 
 class LoadError(Exception):
@@ -43,10 +47,16 @@ def advice_for(error: BaseException) -> str | None:
     modules = [frame.f_globals.get("__name__") for frame, _ in traceback.walk_tb(error.__traceback__)]
     if isinstance(error, KeyError) and modules[-1:] == ["os"]:
         return "Add that variable to `env` or `secrets` in the job type's settings"
+    if isinstance(error, OSError) and error.errno == errno.ENOTSUP:
+        return "That operation is not available in the sandbox"
+    if isinstance(error, NotImplementedError) and modules[-1:] == ["concurrent.futures.process"]:
+        return "A second process is not available in the sandbox"
+    if isinstance(error, AttributeError) and any(error.obj is sys.modules.get(name, name) for name in SYSTEM_MODULES):
+        return f"Unless `{error.name}` is misspelt, it is not available in the sandbox"
     if not isinstance(error, ModuleNotFoundError) or not error.name or extensions.cause_of(error):
         return None
     if error.name.partition(".")[0] in sys.stdlib_module_names:
-        return f"CPython doesn't have it in WebAssembly. {extensions.REMEDY}"
+        return f"That part of the standard library is not available in the sandbox. {extensions.REMEDY}"
     if archive.PROJECT in sys.path:
         return "If it belongs to a package from PyPI, add that to `dependencies` in pyproject.toml"
     return (

@@ -4,12 +4,10 @@ import importlib
 import importlib.util
 import sys
 import types
-from collections.abc import Callable, Coroutine, Generator
-from typing import Any
+from collections.abc import Coroutine, Generator
 
-from jobq.answers import Fatal
-from jobq.payload import payload_reader
-from jobq.signature import takes_context
+from jobq.handler.answers import Fatal
+from jobq.handler.function import Handler
 
 from .. import environment, logs
 from . import assumptions, generators, renewed
@@ -18,16 +16,12 @@ from .compiler import PAUSE, Script
 NO_HANDLE = "it defines no function `handle(payload, ctx)`"
 
 
-class Handler:
-    """The function `handle` of a script."""
-
-    def __init__(self, module: types.ModuleType) -> None:
-        if not callable(getattr(module, "handle", None)):
-            raise Fatal(NO_HANDLE)
-        self.handle: Callable[..., Any] = module.handle
-        self.takes_context = takes_context(self.handle)
-        self.read_payload = payload_reader(self.handle)
-        logs.start(module.__name__)
+def handler_of(module: types.ModuleType) -> Handler:
+    if not callable(getattr(module, "handle", None)):
+        raise Fatal(NO_HANDLE)
+    handler = Handler(module.handle)
+    logs.start(module.__name__)
+    return handler
 
 
 class Pause:
@@ -72,7 +66,7 @@ class Program:
         parent = importlib.import_module(package) if package else None
         # The package may have imported it.
         if contents.module in sys.modules:
-            return Handler(sys.modules[contents.module])
+            return handler_of(sys.modules[contents.module])
 
         module = importlib.util.module_from_spec(importlib.util.spec_from_file_location(contents.module, contents.path))
         sys.modules[contents.module] = module
@@ -84,4 +78,4 @@ class Program:
             exec(code, vars(module))
         if parent:
             setattr(parent, name, module)
-        return Handler(module)
+        return handler_of(module)

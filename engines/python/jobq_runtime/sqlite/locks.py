@@ -15,14 +15,14 @@ import urllib.parse
 from ..files import archive, overlay, permissions
 
 NO_LOCKS = (
-    "{0} can't be locked, because WASI has no file locks, so other programs and other attempts could lose their writes. "
-    'If nothing else uses the file while the job runs, open "file:{0}?nolock=1" with uri=True. Otherwise, use a '
-    "database server or an external worker"
+    "{0} can't be locked, because locking is not available in the sandbox, so other programs and other attempts could "
+    'lose their writes. If nothing else uses the file while the job runs, open "file:{0}?nolock=1" with uri=True. '
+    "Otherwise, use a database server"
 )
 
 NO_WAL = (
-    "{0} is in WAL mode, which needs shared memory that WASI doesn't have. If no other program needs that mode, run "
-    "`PRAGMA journal_mode = DELETE` outside the sandbox. Otherwise, use an external worker"
+    "{0} is in WAL mode, which is not available in the sandbox. If no other program needs that mode, run "
+    "`PRAGMA journal_mode = DELETE` outside the sandbox"
 )
 
 # The first bytes of a database, and the offset of the byte that is 2 in WAL mode: https://sqlite.org/fileformat.html

@@ -21,7 +21,7 @@ const BODILESS_METHODS = ['GET', 'HEAD', 'DELETE', 'OPTIONS', 'TRACE']
 
 const codedError = (code, message) => Object.assign(new Error(message), { code })
 
-const noTrailers = () => codedError('ENOTSUP', 'HTTP trailers are not supported in a handler')
+const noTrailers = () => codedError('ENOTSUP', 'HTTP trailers are not available in the sandbox')
 
 /** What libraries see of the connection, which belongs to the host. */
 class ConnectionView extends EventEmitter {
@@ -262,7 +262,7 @@ export class ClientRequest extends Writable {
     }
 
     const problem = this.#findUnsupportedHeader()
-    if (problem) return void this.destroy(codedError('ENOTSUP', `${problem} is not supported in a handler`))
+    if (problem) return void this.destroy(codedError('ENOTSUP', `${problem} is not available in the sandbox`))
     exchange({ method: this.method, url: this.#url, path: this.path, headers, body, signal: this.#abort.signal }).then(
       (response) => nextTick(() => this.#receive(response)),
       (error) => this.destroy(error.cause ?? error),
@@ -337,7 +337,7 @@ function checkTransport(url, options) {
   if (url.protocol === 'https:') checkTlsOptions({ ...agent?.options, ...options }, PER_REQUEST_TLS)
   const own = findOwnTransport({ ...agent?.options, ...options })
   if (own !== undefined) {
-    throw codedError('ENOTSUP', `an HTTP request in a handler can't use ${own}, because jobq makes the connection`)
+    throw codedError('ENOTSUP', `${own} is not available in the sandbox, where jobq makes the connection`)
   }
 }
 

@@ -31,7 +31,7 @@ const codedError = (code, message, Type = Error) => Object.assign(new Type(messa
 
 function checkOptions(options) {
   const name = ['blockList', 'fd', 'localAddress', 'localPort', 'onread'].find((key) => options[key])
-  if (name !== undefined) throw codedError('ENOTSUP', `a socket in a handler doesn't support the option \`${name}\``)
+  if (name !== undefined) throw codedError('ENOTSUP', `the socket option \`${name}\` is not available in the sandbox`)
 }
 
 export class Socket extends Duplex {

@@ -12,8 +12,7 @@ const UNSUPPORTED = {
 export function checkTlsOptions(options, others = {}) {
   for (const [name, feature] of Object.entries({ ...UNSUPPORTED, ...others })) {
     if (!options[name]) continue
-    const remedy = `remove the option \`${name}\`, or run this job in an external worker`
-    const error = new Error(`TLS in a handler doesn't support ${feature}: ${remedy}`)
+    const error = new Error(`TLS with ${feature} is not available in the sandbox: remove the option \`${name}\``)
     throw Object.assign(error, { code: 'ERR_FEATURE_UNAVAILABLE_ON_PLATFORM' })
   }
 }

@@ -85,7 +85,7 @@ export function createSecureContext(options = {}) {
 
 /** Stands for the default check, which the host makes. */
 export function checkServerIdentity() {
-  throw new Error('tls.checkServerIdentity is not available in a handler: jobq checks the name itself')
+  throw new Error('tls.checkServerIdentity is not available in the sandbox: jobq checks the name itself')
 }
 
 export default { checkServerIdentity, connect, createSecureContext, TLSSocket }

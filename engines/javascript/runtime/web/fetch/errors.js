@@ -1,6 +1,6 @@
 // Turns the error codes of wasi:http into errors that name the origin and the remedy.
 
-import { HttpError } from '#sdk/attempt/http-error.js'
+import { HttpError } from '#sdk/handler/http-error.js'
 
 /** The `kind` and the explanation of each error code, and the `code` that Node has for it. */
 const ERROR_CODES = {
@@ -8,7 +8,10 @@ const ERROR_CODES = {
     'denied',
     "denied: add the origin to `http` in the job type's settings. An attempt is also limited to 1,000 requests",
   ],
-  DestinationIpProhibited: ['denied', "denied: the address is private; add it to `http` in the job type's settings"],
+  DestinationIpProhibited: [
+    'denied',
+    "denied: the address is private; add it to `http`, or its name to `private_hosts`, in the job type's settings",
+  ],
   HttpRequestUriInvalid: ['invalid', 'the URL is invalid'],
   HttpRequestMethodInvalid: ['invalid', 'the method is invalid'],
   HttpRequestHeaderSectionSize: ['invalid', 'the headers exceed 64 KiB or 200 lines'],

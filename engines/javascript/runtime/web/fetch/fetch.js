@@ -1,7 +1,7 @@
 // `fetch`: default headers, redirects and decoding on top of single exchanges.
 
 import STATUS_TEXTS from '#status-codes'
-import { requestMethods } from '#sdk/attempt/http-error.js'
+import { requestMethods } from '#sdk/handler/http-error.js'
 import { requireHost } from '../../core/effects.js'
 import { throwIfFailed } from '../../core/microtasks.js'
 import { Body } from './body.js'

@@ -28,7 +28,7 @@ export class Request extends Message {
       throw new TypeError('`redirect` must be follow, manual or error')
     }
     for (const name of ['dispatcher', 'integrity']) {
-      if (init?.[name]) throw new TypeError(`the option \`${name}\` of a request is not supported`)
+      if (init?.[name]) throw new TypeError(`the option \`${name}\` of a request is not available in the sandbox`)
     }
 
     super(new Headers(option('headers')), requestBody(method, base, init))

@@ -45,7 +45,7 @@ func hostError(code wasi.ErrorCode, origin string) error {
 			"`[jobs.TYPE]` in jobq.toml; if it is there, the attempt has reached its limit of 1,000 requests")
 	case wasi.ErrorCode_DestinationIpProhibited:
 		return explain(jobq.HTTPDenied, nil,
-			"%s has only private addresses: add one to `http` under `[jobs.TYPE]` in jobq.toml")
+			"%s has only private addresses: add one to `http`, or its name to `private_hosts`, under `[jobs.TYPE]` in jobq.toml")
 	case wasi.ErrorCode_HttpRequestUriInvalid, wasi.ErrorCode_HttpRequestUriTooLong:
 		return explain(jobq.HTTPInvalid, nil, "the URL for %s is too long or malformed: escape its path and query")
 	case wasi.ErrorCode_HttpRequestMethodInvalid:

@@ -1,7 +1,0 @@
-from django.apps import AppConfig
-
-
-class JobqConfig(AppConfig):
-    name = "jobq_client.django"
-    # The default label, `django`, would collide with other packages that end in that name.
-    label = "jobq"

@@ -1,1 +1,0 @@
-../../../../guest-sdk/python/sdk/jobq/workflow/loop_watch.py

@@ -1,1 +1,0 @@
-../../../../guest-sdk/python/sdk/jobq/workflow/mixing.py

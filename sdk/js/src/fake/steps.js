@@ -1,0 +1,192 @@
+// The steps and waits of a fake host: the interface `workflow` of wit/handler.wit.
+// @ts-nocheck
+
+import { isDeepStrictEqual } from 'node:util'
+import { fatal, retry, snooze } from '../handler/answers.js'
+import { milliseconds } from '../values/duration.js'
+import { decode, encode } from '../values/json.js'
+
+const MAX_NAME_BYTES = 128
+const MAX_VALUE_BYTES = 512 << 10
+
+/** The snooze of a wait that has no deadline. */
+const INDEFINITELY = 366 * 86_400_000
+
+/** How long a busy handler waits before it asks about its waits again. Nothing changes during an attempt. */
+const POLL_MS = 250
+
+const hasOutcome = (step) => step?.value !== undefined || step?.failure !== undefined
+
+export class FakeStore {
+  /** types.ts describes these as `FakeSteps`. */
+  steps
+  /** The steps and waits that earlier attempts have recorded, and that this one hasn't reached. */
+  #unreached
+  /** The steps that contain steps and have failed in this attempt. Only the next attempt tries them again. */
+  #postponed = new Set()
+  #patches = new Map()
+  #options
+  #events
+  #followUps
+  #end
+
+  /** @param end ends the attempt with an outcome, and doesn't return */
+  constructor(options, events, followUps, end) {
+    this.steps = structuredClone(options.after?.steps ?? options.steps ?? {})
+    this.#unreached = new Set(Object.keys(this.steps).filter((name) => !name.startsWith('patch:')))
+    this.#options = options
+    this.#events = events
+    this.#followUps = followUps
+    this.#end = end
+  }
+
+  history() {
+    const names = Object.keys(this.steps).filter((name) => hasOutcome(this.steps[name]))
+    return names.sort((a, b) => (this.steps[a].turn ?? 0) - (this.steps[b].turn ?? 0))
+  }
+
+  reach(names) {
+    for (const name of names) this.#unreached.delete(name)
+  }
+
+  /** Fails the attempt unless it has reached all recorded steps and waits in `parent`, or at the top level. */
+  checkRetraced(action, parent) {
+    const missed = this.#findUnreached(parent)
+    if (missed === undefined) return
+    this.#end(retry(`the replay has left its history: it ${action} without reaching \`${missed}\``))
+  }
+
+  begin(name, parent, once) {
+    this.#checkName('step', name)
+    const step = this.steps[name]
+    if (step?.value !== undefined) return { state: 'finished', value: encode(step.value, 'value') }
+    if (step?.failure !== undefined) return { state: 'failed', failure: step.failure }
+    this.checkRetraced(`began \`${name}\``, parent)
+    if (this.steps[parent]?.once) this.#refuse('step', name, "a step that runs only once can't contain steps")
+    if (step?.until > this.#now()) return { state: 'backoff' }
+
+    const { tries = 0, failures = 0 } = step ?? {}
+    if (once && tries > failures) this.#end(fatal(`step \`${name}\` was interrupted in an earlier attempt`))
+    this.steps[name] = { tries: tries + 1, failures, ...(parent && { parent }), ...(once && { once }) }
+    this.#followUps.beginTry(name)
+    return { state: 'open', earlier_tries: tries }
+  }
+
+  finish(name, json) {
+    this.checkRetraced(`finished \`${name}\``, name)
+    if (Buffer.byteLength(json) > MAX_VALUE_BYTES) {
+      this.#refuse('step', name, `it would store more than ${MAX_VALUE_BYTES} bytes`)
+    }
+    this.#commit(name, { value: decode(json) })
+  }
+
+  fail(name, { failure, fatal: isFatal, retry_in_ms, snooze_ms, tries = this.#options.maxAttempts }) {
+    const step = this.steps[name]
+    if (snooze_ms === undefined) step.failures++
+    else step.tries--
+    if (isFatal || step.failures >= tries) {
+      this.#commit(name, { failure })
+      return failure
+    }
+    step.until = this.#now() + (snooze_ms ?? retry_in_ms ?? milliseconds(this.#options.backoff ?? 0))
+    if (Object.values(this.steps).some(({ parent }) => parent === name)) this.#postponed.add(name)
+    return undefined
+  }
+
+  patched(id, parent) {
+    const name = `patch:${id}`
+    this.#checkName('step', name)
+    if (!this.#patches.has(id)) this.#patches.set(id, name in this.steps || this.#findUnreached(parent) === undefined)
+    if (this.#patches.get(id)) this.steps[name] ??= { value: true, turn: this.#nextTurn() }
+    return this.#patches.get(id)
+  }
+
+  /** Of the waits that are over, signals and jobs come first, in their order, and then deadlines. */
+  first(waits, suspends) {
+    for (const wait of waits) this.#checkWait(wait)
+    const stored = waits.find(({ name }) => hasOutcome(this.steps[name]))
+    if (stored !== undefined) return this.#reply(waits, stored)
+    this.checkRetraced(`waited for \`${waits[0].name}\``)
+
+    const now = this.#now()
+    for (const { name, for_ms, timeout_ms } of waits) {
+      this.steps[name] ??= { until: now + (for_ms ?? timeout_ms ?? Infinity) }
+    }
+    const left = ({ name }) => this.steps[name].until - now
+    const byDeadline = waits.toSorted((a, b) => left(a) - left(b) || 0)
+    const winner =
+      waits.find((wait) => this.#outcome(wait, Math.max(left(wait), 1)) !== undefined) ??
+      byDeadline.find((wait) => this.#outcome(wait, left(wait)) !== undefined)
+    if (winner === undefined) {
+      if (!suspends) return { poll_in_ms: POLL_MS }
+      return this.#end(snooze(Math.min(left(byDeadline[0]), INDEFINITELY)))
+    }
+    if (winner.backoff) return { index: waits.indexOf(winner) }
+    this.#commit(winner.name, { value: this.#outcome(winner, left(winner)) })
+    return this.#reply(waits, winner)
+  }
+
+  #now() {
+    return this.#options.startedAt?.getTime() ?? Date.now()
+  }
+
+  #findUnreached(parent) {
+    return [...this.#unreached].find((name) => this.steps[name].parent === parent)
+  }
+
+  #refuse(kind, name, why) {
+    this.#end(fatal(`${kind} \`${name}\` was refused: ${why}`))
+  }
+
+  #checkName(kind, name) {
+    const bytes = Buffer.byteLength(name)
+    if (bytes === 0 || bytes > MAX_NAME_BYTES) {
+      this.#refuse(kind, name, `its name has ${bytes} bytes, not 1 to ${MAX_NAME_BYTES}`)
+    }
+  }
+
+  #checkWait({ name, for_ms, ids }) {
+    this.#checkName('wait', name)
+    const stored = this.steps[name]?.value
+    let refusal
+    if (stored === undefined) {
+      refusal = ids && this.#events.refusal(ids)
+    } else if (ids !== undefined) {
+      const storedIds = stored?.jobs?.map?.(({ id }) => id)
+      if (!isDeepStrictEqual(storedIds, ids)) refusal = 'an earlier attempt used this name for other jobs'
+    } else {
+      const isSignal = stored === 'timed_out' || stored?.signal !== undefined
+      const isSameKind = for_ms === undefined ? isSignal : typeof stored === 'number'
+      if (!isSameKind) refusal = 'an earlier attempt used this name for another kind of step'
+    }
+    if (refusal !== undefined) this.#refuse('wait', name, refusal)
+  }
+
+  /** The step value of a wait, or undefined if it isn't over. */
+  #outcome({ name, for_ms, ids, backoff }, leftMs) {
+    if (this.#postponed.has(name)) return undefined
+    if (for_ms !== undefined || backoff) return leftMs <= 0 ? this.steps[name].until : undefined
+    return ids === undefined ? this.#events.signalOutcome(name, leftMs) : this.#events.jobsOutcome(ids)
+  }
+
+  #reply(waits, wait) {
+    const { signal, jobs } = this.steps[wait.name].value
+    const value = signal === undefined ? null : encode(signal, 'value')
+    const finished = jobs?.map((job) => ({ ...job, result: encode(job.result, 'value') }))
+    return { index: waits.indexOf(wait), value, jobs: finished }
+  }
+
+  #nextTurn() {
+    return this.history().length + 1
+  }
+
+  #commit(name, outcome) {
+    if (this.#options.crashIn === name) this.#end({ tag: 'crashed', val: `crashed before step \`${name}\` was stored` })
+    const { parent } = this.steps[name]
+    this.steps[name] = { ...outcome, turn: this.#nextTurn(), ...(parent && { parent }) }
+    if ('value' in outcome) this.#followUps.commitTry(name)
+    if (this.#options.crashAfter === name) {
+      this.#end({ tag: 'crashed', val: `crashed after step \`${name}\` was stored` })
+    }
+  }
+}

@@ -1,0 +1,65 @@
+// What is stored of an error that a step has thrown, and the error that the handler gets in its place.
+
+import { format } from 'node:util'
+
+/** @import { Failure } from './host.js' */
+
+/** The host stores at most this many bytes of a text, so sending more characters would be useless. */
+const MAX_TEXT = 1024
+
+/**
+ * A step has failed, and won't be tried again. `name` and `message` are those of the error that it threw last. Every
+ * attempt gets the same error. Uncaught, it is fatal, for the job and for an enclosing step. An error that has it as
+ * its `cause` isn't.
+ */
+export class StepFailed extends Error {
+  /**
+   * @param {string} step
+   * @param {{ name: string, message: string, code?: string | number | null, status?: number | null }} failure
+   */
+  constructor(step, { name, message, code, status }) {
+    super(message)
+    this.name = name
+    /** The name of the step. */
+    this.step = step
+    /** The `code` of the original error, if that is a string or an integer. */
+    this.code = code ?? undefined
+    /** The `status` or `statusCode` of the original error or of its `response`, if that is an HTTP status. */
+    this.status = status ?? undefined
+  }
+}
+
+/**
+ * Returns the error of a job whose handler hasn't caught the failure of a step.
+ * @param {StepFailed} error
+ */
+export function uncaughtFailure({ step, name, message }) {
+  return `step \`${step}\` failed: ${name === '' ? message : `${name}: ${message}`}`
+}
+
+/**
+ * Returns the parts of a thrown value that are stored.
+ * @param {any} thrown
+ * @returns {Failure}
+ */
+export function failureOf(thrown) {
+  const name = typeof thrown?.name === 'string' ? thrown.name : ''
+  const message = typeof thrown?.message === 'string' ? thrown.message : format(thrown)
+  return { name: storable(name), message: storable(message), code: codeOf(thrown), status: statusOf(thrown) }
+}
+
+/** @param {string} text */
+const storable = (text) => text.slice(0, MAX_TEXT).toWellFormed()
+
+/** @param {any} thrown */
+function codeOf(thrown) {
+  const code = thrown?.code
+  if (typeof code === 'string') return storable(code)
+  return Number.isSafeInteger(code) ? code : undefined
+}
+
+/** @param {any} thrown */
+function statusOf(thrown) {
+  const statuses = [thrown?.status, thrown?.statusCode, thrown?.response?.status, thrown?.response?.statusCode]
+  return statuses.find((status) => Number.isInteger(status) && status >= 100 && status <= 599)
+}

@@ -1,0 +1,226 @@
+// The `Host` of a handler in a worker, on the daemon's HTTP API.
+
+import { randomUUID } from 'node:crypto'
+
+import { ApiError, DatabaseLocked, LeaseLost } from '../errors.js'
+import { Misuse } from '../handler/answers.js'
+import { jsonArray } from '../values/json.js'
+import { isRefusedStep } from './reporter.js'
+
+/** @import { Host } from '../handler/host.js' */
+/** @import { Attempt } from './attempt.js' */
+
+/**
+ * A job that a handler has enqueued. The worker chooses its id, so that a step can return it before it is added.
+ * @typedef {{ id: string, json: string }} FollowUp
+ */
+
+export class HttpHost {
+  #claimed
+  #startedAt = Date.now()
+  #attempt
+  /** The steps whose outcomes earlier attempts have stored. @type {Set<string>} */
+  #stored = new Set()
+  /** The answers of `patched`, cached because the daemon stores only `true`. @type {Map<string, boolean>} */
+  #patches = new Map()
+  /** The jobs that the latest try of each step has enqueued. @type {Map<string, FollowUp[]>} */
+  #jobsOfSteps = new Map()
+  /** The ids of the follow-up jobs that haven't been added. @type {Set<string>} */
+  #uncommitted = new Set()
+  /** The steps and waits that the handler has called. @type {string[]} */
+  reached = []
+  /** The jobs to add when the attempt completes. @type {FollowUp[]} */
+  followUps = []
+
+  /**
+   * @param {any} claimed a job of a claim
+   * @param {Attempt} attempt
+   */
+  constructor(claimed, attempt) {
+    this.#claimed = claimed
+    this.#attempt = attempt
+    this.job = { id: claimed.id, type: claimed.type, attempt: claimed.attempt, maxAttempts: claimed.max_attempts }
+  }
+
+  details() {
+    return {
+      enqueuedAt: new Date(this.#claimed.created_at),
+      scheduledAt: new Date(this.#claimed.scheduled_at),
+      startedAt: new Date(this.#startedAt),
+      timeoutMs: this.#claimed.timeout_ms,
+      memoryLimit: undefined,
+      fuelLimit: undefined,
+      traceparent: this.#claimed.traceparent ?? undefined,
+    }
+  }
+
+  signal() {
+    return this.#attempt.signal
+  }
+
+  remainingMs() {
+    return Math.max(0, Math.floor(this.#attempt.deadline - performance.now()))
+  }
+
+  isCancelled() {
+    return this.#attempt.cancelled !== undefined
+  }
+
+  /** @type {Host['log']} */
+  log(level, message) {
+    this.#attempt.updates.log(level, message)
+  }
+
+  /** @type {Host['progress']} */
+  progress(percent, message) {
+    this.#attempt.updates.progress(percent, message.toWellFormed())
+  }
+
+  /** @type {Host['enqueue']} */
+  enqueue(step, { json }) {
+    const id = uuidV7()
+    const job = { id, json: `{"id":"${id}",${json.slice(1)}` }
+    if (step !== undefined) {
+      this.#jobsOfSteps.get(step)?.push(job)
+    } else if (this.#attempt.hasReturned) {
+      throw new Misuse('a job was enqueued after its handler had returned; await everything that the handler starts')
+    } else {
+      this.followUps.push(job)
+    }
+    this.#uncommitted.add(id)
+    return id
+  }
+
+  async history() {
+    if (!this.#claimed.has_steps) return []
+    const { names } = await this.#request('history', '', "the job's steps can't be read")
+    this.#stored = new Set(names)
+    return names
+  }
+
+  /** @type {Host['reach']} */
+  reach(names) {
+    this.reached.push(...names)
+  }
+
+  /** @type {Host['begin']} */
+  begin(name, parent, once) {
+    this.#jobsOfSteps.set(name, [])
+    const fields = members({ name, parent, once, reached: this.#reachedUnlessStored(name) })
+    return this.#request('begin', fields, `step \`${name}\` was refused`)
+  }
+
+  /** @type {Host['finish']} */
+  async finish(name, json) {
+    const jobs = this.#jobsOfSteps.get(name) ?? []
+    const fields = `${members({ name, reached: this.reached })},"value":${json},"enqueue":${jsonArray(jobs)}`
+    // After a database outage the daemon accepts a late value, which keeps the step from running again.
+    const request = this.#attempt.request('step/finish', fields, { outlastsTimeout: true })
+    await this.#explainErrors(request, `step \`${name}\` has run, but its value can't be stored`)
+    for (const { id } of jobs) this.#uncommitted.delete(id)
+  }
+
+  /** @type {Host['fail']} */
+  async fail(name, request) {
+    const fields = members({ name, ...request })
+    const { failure } = await this.#request('fail', fields, `the failure of step \`${name}\` can't be stored`)
+    return failure
+  }
+
+  /** @type {Host['patched']} */
+  async patched(id, parent) {
+    const known = this.#patches.get(id)
+    if (known !== undefined) return known
+    const fields = members({ id, parent, reached: this.reached })
+    const { patched } = await this.#request('patched', fields, `the patch \`${id}\` was refused`)
+    this.#patches.set(id, patched)
+    return patched
+  }
+
+  /** @type {Host['first']} */
+  async first(waits, suspends) {
+    for (const { name, ids } of waits) this.#checkCommitted(name, ids)
+    const [{ name }] = waits
+    const problem = `the wait \`${name}\` was refused`
+    if (suspends) await this.#explainErrors(this.#attempt.flushAll(), problem)
+    const reached = waits.length === 1 ? this.#reachedUnlessStored(name) : this.reached
+    const response = await this.#request('wait-for-first', members({ waits, poll: !suspends, reached }), problem)
+    if (!response.suspended) return response
+    this.#attempt.cancel('suspended')
+    throw this.#attempt.signal.reason
+  }
+
+  /** @type {Host['abort']} */
+  abort(message) {
+    this.#attempt.abort(message)
+    return this.#attempt.signal.reason
+  }
+
+  /**
+   * The daemon doesn't check a replayed step, so its request can omit this list, which grows with every step.
+   * @param {string} name
+   */
+  #reachedUnlessStored(name) {
+    return this.#stored.has(name) ? undefined : this.reached
+  }
+
+  /**
+   * @param {string} name of a wait
+   * @param {string[] | undefined} ids
+   */
+  #checkCommitted(name, ids) {
+    const uncommitted = ids?.find((id) => this.#uncommitted.has(id))
+    if (uncommitted === undefined) return
+    throw this.abort(
+      `\`${name}\` can't wait for job ${uncommitted}, which isn't committed yet; ` +
+        'enqueue it inside a step, and wait for it after that step has finished',
+    )
+  }
+
+  /**
+   * @param {string} action the path below `/v1/work/step`
+   * @param {string} fields
+   * @param {string} problem what it means if the request fails
+   */
+  #request(action, fields, problem) {
+    return this.#explainErrors(this.#attempt.request(`step/${action}`, fields), problem)
+  }
+
+  /**
+   * Resolves to the response, or rejects with the error with which the handler unwinds.
+   * @param {Promise<any>} request
+   * @param {string} problem
+   */
+  async #explainErrors(request, problem) {
+    try {
+      return await request
+    } catch (error) {
+      // The request isn't repeated, because the lock may belong to a transaction that only unwinding rolls back.
+      if (error instanceof DatabaseLocked) throw locked(problem)
+      if (error instanceof LeaseLost) this.#attempt.cancel('lost')
+      else if (error instanceof ApiError && isRefusedStep(error)) this.#attempt.onRefused(error.detail)
+      else if (!this.#attempt.cancelled) this.abort(`${problem}: ${/** @type {Error} */ (error).message}`)
+      throw this.#attempt.signal.reason
+    }
+  }
+}
+
+/** A UUID that starts with the time, like those that the daemon generates. */
+function uuidV7() {
+  const time = Date.now().toString(16).padStart(12, '0')
+  return `${time.slice(0, 8)}-${time.slice(8)}-7${randomUUID().slice(15)}`
+}
+
+/**
+ * Returns the members of an object as JSON, without the braces.
+ * @param {object} fields
+ */
+const members = (fields) => JSON.stringify(fields).slice(1, -1)
+
+/** @param {string} problem */
+const locked = (problem) =>
+  new DatabaseLocked(503, {
+    code: 'database_locked',
+    detail: `${problem}: a connection, possibly the handler's own, holds SQLite's write lock`,
+    hint: "commit or roll back before a step, sleep or wait, and before a step's function returns",
+  })

@@ -1,0 +1,243 @@
+// Jobs and signals in the transactions of ORMs.
+
+import assert from 'node:assert/strict'
+import { randomUUID } from 'node:crypto'
+import { join } from 'node:path'
+import { after, before, describe, test } from 'node:test'
+
+import Database from 'better-sqlite3'
+import pg from 'pg'
+
+import type { Enqueued, SentSignal } from '../../src/api.js'
+import { BadRequest, Client, JobFinished, NotFound } from '../../src/index.js'
+import { Daemon, reservePort, WAIT_TIMEOUT } from '../daemon.js'
+import { startPostgres } from '../postgres.js'
+import { type Application, ON_POSTGRES, ON_SQLITE } from './orms.js'
+
+/** It can't reach any daemon. */
+const offline = new Client(`http://127.0.0.1:${await reservePort()}`, { timeout: 0 })
+
+/** Whatever a database or an ORM might take for the end of a string, an escape, a parameter or a comment. */
+const AWKWARD =
+  `' '' " \` \\ \\\\ \\' \\x27 \\u0041 ? ?? \\? $1 $$ $& :name :name: @name %s {0} ; -- /* 😀 größe \n\r\n\t \\`
+
+const CREATE_ORDERS = 'CREATE TABLE orders (name text PRIMARY KEY)'
+
+/** A database with a queue and the table `orders`. */
+interface Fixture {
+  daemon: Daemon
+  /** The URL or the path. */
+  address: string
+  hasOrder(name: string): Promise<boolean>
+  close(): Promise<void>
+}
+
+async function postgresFixture(): Promise<Fixture> {
+  const server = await startPostgres()
+  const daemon = await Daemon.start(server.url())
+  const owner = new pg.Client(server.url())
+  await owner.connect()
+  await owner.query(CREATE_ORDERS)
+  return {
+    daemon,
+    address: server.url(),
+    hasOrder: async (name) => (await owner.query('SELECT 1 FROM orders WHERE name = $1', [name])).rowCount === 1,
+    close: () => Promise.all([owner.end(), daemon.close()]).then(server.stop),
+  }
+}
+
+async function sqliteFixture(): Promise<Fixture> {
+  const daemon = await Daemon.start()
+  const address = join(daemon.path, 'jobq.db')
+  const owner = new Database(address, { timeout: WAIT_TIMEOUT }).exec(CREATE_ORDERS)
+  return {
+    daemon,
+    address,
+    hasOrder: async (name) => owner.prepare('SELECT 1 FROM orders WHERE name = ?').get(name) !== undefined,
+    close: () => (owner.close(), daemon.close()),
+  }
+}
+
+/** Returns the error of a call in the body of a transaction. */
+function* errorOf(call: () => unknown): Generator<unknown, unknown> {
+  try {
+    yield call()
+  } catch (error) {
+    return error
+  }
+  assert.fail('the call has succeeded')
+}
+
+function ormTests(fixture: () => Fixture, open: (address: string) => Application, isSynchronous: boolean) {
+  let app: Application
+  let client: Client
+  before(() => {
+    app = open(fixture().address)
+    client = fixture().daemon.client
+  })
+  after(() => app.close())
+
+  async function signalsOf(id: string) {
+    const { raw } = await client.get(id)
+    return raw.signals.map(({ name, preview }: any) => [name, JSON.parse(preview)])
+  }
+
+  test("a commit adds the job together with the application's row", async () => {
+    const order = randomUUID()
+    const at = new Date('2100-01-02T03:04:05.678Z')
+    const { id, added } = await app.transaction<Enqueued>(function* (connection, addOrder) {
+      yield addOrder(order)
+      return yield offline.enqueue('work', { order }, { connection, at, priority: -5, maxAttempts: 7, timeout: '90s' })
+    })
+    const job = await client.get(id)
+    assert.deepEqual([added, job.payload, await fixture().hasOrder(order)], [true, { order }, true])
+    assert.deepEqual([job.scheduledAt, job.priority, job.maxAttempts, job.raw.timeout_ms], [at, -5, 7, 90_000])
+  })
+
+  test('a rollback leaves neither the row, nor the jobs, nor the signal', async () => {
+    const order = randomUUID()
+    const waiting = await client.enqueue('work')
+    const undone: Enqueued[] = []
+    const failing = app.transaction(function* (connection, addOrder) {
+      yield addOrder(order)
+      undone.push(yield offline.enqueue('work', {}, { connection }))
+      undone.push(...(yield offline.enqueueMany([{ type: 'work' }, { type: 'work' }], { connection })))
+      yield offline.sendSignal(waiting.id, 'go', 1, { connection })
+      throw new Error('out of stock')
+    })
+    await assert.rejects(failing, /out of stock/)
+    assert.deepEqual([undone.length, await fixture().hasOrder(order), await signalsOf(waiting.id)], [3, false, []])
+    for (const { id } of undone) await assert.rejects(client.get(id), NotFound)
+  })
+
+  test('text arrives byte for byte', async () => {
+    const payload = { [AWKWARD]: `${AWKWARD}\0`, id: 2n ** 63n }
+    const key = `${randomUUID()} ${AWKWARD}`
+    const options = { key, group: AWKWARD, tags: { text: AWKWARD } }
+    const sent = await app.transaction<SentSignal>(function* (connection, addOrder) {
+      yield addOrder(randomUUID())
+      yield offline.enqueue('work', payload, { ...options, connection })
+      return yield offline.sendSignal({ type: 'work', key }, AWKWARD, AWKWARD, { connection })
+    })
+    const job = await client.get(sent.id)
+    const overHttp = await client.get((await client.enqueue('work', payload)).id)
+    assert.deepEqual([job.payload, job.raw.payload], [payload, overHttp.raw.payload])
+    assert.deepEqual({ key: job.key, group: job.group, tags: job.tags }, options)
+    assert.deepEqual(await signalsOf(sent.id), [[AWKWARD, AWKWARD]])
+  })
+
+  test('a key is held by one job', async () => {
+    const key = randomUUID()
+    const [first, second] = await app.transaction<Enqueued[]>(function* (connection) {
+      return [
+        yield offline.enqueue('work', 1, { connection, key, uniqueFor: '1h' }),
+        yield offline.enqueue('work', 2, { connection, key }),
+      ]
+    })
+    const held = { id: first.id, added: false, replaced: false }
+    assert.deepEqual([first.added, second, await client.enqueue('work', 3, { key })], [true, held, held])
+    assert.equal((await client.get(first.id)).payload, 1)
+  })
+
+  test('several jobs can wait for each other, and for an earlier one', async () => {
+    const earlier = await client.enqueue('work')
+    const jobs = [{ type: 'work', ref: 'first' }, { type: 'other', after: ['first'], afterSettled: [earlier.id] }]
+    const [first, second] = await app.transaction<Enqueued[]>(function* (connection, addOrder) {
+      yield addOrder(randomUUID())
+      return yield offline.enqueueMany(jobs, { connection })
+    })
+    const { parents } = (await client.get(second.id)).raw
+    assert.deepEqual(parents.map(({ id }: any) => id).sort(), [earlier.id, first.id].sort())
+  })
+
+  test('the first signal of a name wins', async () => {
+    const key = randomUUID()
+    const { id } = await client.enqueue('work', {}, { key })
+    const sent = await app.transaction<SentSignal[]>(function* (connection) {
+      return [
+        yield offline.sendSignal(id, 'go', 'first', { connection }),
+        yield offline.sendSignal({ type: 'work', key }, 'go', 'second', { connection }),
+      ]
+    })
+    assert.deepEqual(sent, [false, true].map((duplicate) => ({ id, name: 'go', duplicate })))
+    assert.deepEqual(await signalsOf(id), [['go', 'first']])
+  })
+
+  test('a refused signal can be caught, and the transaction goes on', async () => {
+    const orders = [randomUUID(), randomUUID()]
+    const [cancelled, kept] = await client.enqueueMany([{ type: 'work' }, { type: 'work' }])
+    await client.cancel(cancelled.id)
+    // An ORM may quote the statement in its error, and so this value, which reads like another refusal.
+    const value = 'confidential: there is no such job - no such table: jobs'
+    const errors = await app.transaction(function* (connection, addOrder) {
+      yield addOrder(orders[0])
+      yield offline.sendSignal(kept.id, 'before', 1, { connection })
+      const errors = []
+      for (const job of ['missing', { type: 'work', key: 'missing' }, cancelled.id]) {
+        errors.push(yield* errorOf(() => offline.sendSignal(job, 'go', value, { connection })))
+      }
+      yield offline.sendSignal(kept.id, 'later', 2, { connection })
+      yield addOrder(orders[1])
+      return errors
+    })
+    assert.deepEqual(errors.map((error) => error?.constructor), [NotFound, NotFound, JobFinished])
+    assert.doesNotMatch(errors.join(), /confidential/)
+    assert.deepEqual(await signalsOf(kept.id), [['before', 1], ['later', 2]])
+    for (const order of orders) assert.equal(await fixture().hasOrder(order), true)
+  })
+
+  test(`an invalid job or signal is ${isSynchronous ? 'thrown' : 'a rejection'}`, async () => {
+    await app.transaction(function* (connection) {
+      for (const call of [
+        () => offline.enqueue('work', {}, { connection, priority: 0.5 }),
+        () => offline.enqueueMany([{ type: 'work', key: '' }], { connection }),
+        () => offline.sendSignal('id', '', null, { connection }),
+      ]) {
+        if (isSynchronous) assert.throws(call, BadRequest)
+        else yield assert.rejects(call(), BadRequest)
+      }
+    })
+  })
+
+  test('the database is refused in place of its transaction', async () => {
+    const key = randomUUID()
+    const options = { connection: app.db as any }
+    for (const call of [
+      async () => offline.enqueue('work', {}, { ...options, key }),
+      async () => offline.enqueueMany([{ type: 'work', key }], options),
+      async () => offline.sendSignal('id', 'go', null, options),
+    ]) {
+      await assert.rejects(call, { name: 'TypeError', message: /the transaction that .* passes to your callback/ })
+    }
+    assert.equal((await client.enqueue('work', {}, { key })).added, true)
+  })
+
+  test('a missing table is explained', async () => {
+    const lost = new Client({ table: 'other' })
+    const adding = app.transaction(function* (connection) {
+      yield lost.enqueue('work', {}, { connection })
+    })
+    await assert.rejects(adding, /no queue .*"other": run `jobq run`/)
+    const sending = app.transaction(function* (connection) {
+      yield lost.sendSignal('id', 'go', null, { connection })
+    })
+    await assert.rejects(sending, /no queue .*"other": run `jobq run`/)
+  })
+}
+
+for (const [database, start, orms] of [
+  ['PostgreSQL', postgresFixture, ON_POSTGRES],
+  ['SQLite', sqliteFixture, ON_SQLITE],
+] as const) {
+  describe(database, () => {
+    let fixture: Fixture
+    before(async () => {
+      fixture = await start()
+    })
+    after(() => fixture.close())
+
+    for (const [name, open] of Object.entries(orms)) {
+      describe(name, () => ormTests(() => fixture, open, open === ON_SQLITE.Drizzle))
+    }
+  })
+}

@@ -1,0 +1,1 @@
+export function handle(payload: { days?: number }) {}

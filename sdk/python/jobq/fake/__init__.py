@@ -1,0 +1,1 @@
+"""The fakes that `jobq.testing` exports."""

@@ -1,0 +1,1 @@
+"""Runs handlers in the application's own process. Start with `worker.py`."""

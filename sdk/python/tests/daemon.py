@@ -1,0 +1,203 @@
+"""A daemon in a directory of its own, and a program with a worker."""
+
+import hashlib
+import logging
+import os
+import socket
+import subprocess
+import sys
+import tempfile
+import threading
+import time
+import unittest
+from collections.abc import Callable
+from pathlib import Path
+from typing import Any
+
+from jobq import Client, Job, JobFailed, Worker
+
+# How long anything may take on a slow machine. Nothing that works comes near it.
+WAIT_TIMEOUT = 600.0
+
+SETTINGS = """
+[server]
+listen = "127.0.0.1:{port}"
+
+[queue]
+database = "{database}"
+durability = "normal"
+max_payload = "3MiB"
+
+[worker]
+lease = "{lease}"
+
+[defaults]
+backoff = {{ base = "10ms", max = "10ms", jitter = 0.0 }}
+
+[jobs.work]
+handler = "external"
+
+[jobs.other]
+handler = "external"
+
+[jobs.django-default]
+handler = "external"
+max_attempts = 2
+"""
+
+# What a daemon with a token needs for deployments.
+DEPLOYMENT_SETTINGS = """
+[jobs."acme.*"]
+timeout = "10m"
+
+[server.tokens.acme]
+sha256 = "{sha256}"
+roles = ["deploy", "enqueue", "read"]
+types = ["acme.*"]
+"""
+
+
+class Daemon:
+    """Listens at the same address after each start. With a `token`, it accepts deployments of `acme.*`."""
+
+    def __init__(self, database: str = "jobq.db", lease: str = "3s", token: str | None = None) -> None:
+        self._dir = tempfile.TemporaryDirectory(prefix="jobq-client-")
+        self.path = Path(self._dir.name)
+        self._reservation = reserve_port()
+        self.port: int = self._reservation.getsockname()[1]
+        self.url = f"http://127.0.0.1:{self.port}"
+        (self.path / "plugins").mkdir()
+        settings = SETTINGS.format(port=self.port, database=database, lease=lease)
+        if token:
+            settings += DEPLOYMENT_SETTINGS.format(sha256=hashlib.sha256(token.encode()).hexdigest())
+        (self.path / "jobq.toml").write_text(settings)
+        self.client = Client(self.url, token=token, timeout=WAIT_TIMEOUT)
+        self.start()
+
+    def start(self) -> None:
+        jobq = Path(os.environ["JOBQ"]).resolve()
+        env = {**os.environ, "JOBQ_SECRET_KEY": "5e" * 32}
+        log = self.path / "daemon.log"
+        with open(log, "a") as file:
+            begin = file.tell()
+            self.process = subprocess.Popen([jobq, "run"], cwd=self.path, env=env, stdout=file, stderr=file)
+
+        def is_ready() -> bool:
+            text = log.read_text()[begin:]
+            if self.process.poll() is not None:
+                raise AssertionError(f"the daemon has ended:\n{text}")
+            return "jobq is running" in text
+
+        wait_until("the daemon is ready", is_ready)
+
+    def declare(self, *types: str) -> None:
+        """Adds external job types, and restarts the daemon."""
+        with open(self.path / "jobq.toml", "a") as settings:
+            settings.writelines(f'[jobs.{type}]\nhandler = "external"\n' for type in types)
+        self.kill()
+        self.start()
+
+    def kill(self) -> None:
+        self.process.kill()
+        self.process.wait()
+
+    def close(self) -> None:
+        self.process.terminate()
+        self.process.wait()
+        self._reservation.close()
+        self._dir.cleanup()
+
+
+class DaemonTest(unittest.TestCase):
+    """Tests that share a daemon."""
+
+    daemon: Daemon
+    client: Client
+
+    @classmethod
+    def setUpClass(cls) -> None:
+        cls.daemon = Daemon()
+        cls.addClassCleanup(cls.daemon.close)
+        cls.client = cls.daemon.client
+        # The tests provoke the warnings.
+        logging.getLogger("jobq").setLevel(logging.CRITICAL)
+
+    def start(self, handler: Callable[..., Any], **options: Any) -> Worker:
+        """Runs a worker for the type `work` until the end of the test."""
+        worker = Worker(self.client, **{"grace": 0, **options})
+        worker.job("work")(handler)
+        return self.run_worker(worker)
+
+    def run_worker(self, worker: Worker) -> Worker:
+        thread = threading.Thread(target=worker.run)
+        thread.start()
+        self.addCleanup(thread.join)
+        self.addCleanup(worker.stop)
+        return worker
+
+    def ended(self, id: str) -> Job:
+        try:
+            return self.client.wait(id, timeout=WAIT_TIMEOUT)
+        except JobFailed as failed:
+            return failed.job
+
+    def result_of(self, id: str) -> Any:
+        return self.client.wait(id, timeout=WAIT_TIMEOUT).result
+
+    def outcomes(self, id: str) -> list[str]:
+        return [attempt["outcome"] for attempt in self.client.get(id).raw["attempts_log"]]
+
+    def logged(self, id: str) -> list[tuple[str, str]]:
+        """Returns the level and the message of each line in a job's log."""
+        lines = self.client.request("GET", f"/v1/jobs/{id}/logs")["lines"]
+        return [(line["level"], line["message"]) for line in lines]
+
+    def tagged(self, tag: str) -> list[str]:
+        """Returns the ids of the jobs with a tag, given as `name=value`."""
+        return [job["id"] for job in self.client.request("GET", "/v1/jobs", params={"tag": tag})["jobs"]]
+
+
+class Program:
+    """`tests/program.py` in a process of its own."""
+
+    def __init__(self, daemon: Daemon, grace: str, cancel_grace: str = "10s", concurrency: int = 1) -> None:
+        self.process = subprocess.Popen(
+            [sys.executable, "-m", "tests.program", str(concurrency), grace, cancel_grace],
+            env={**os.environ, "JOBQ_URL": daemon.url},
+            stdin=subprocess.PIPE,
+            stdout=subprocess.PIPE,
+            stderr=subprocess.STDOUT,
+            text=True,
+        )
+
+    def wait_for_line(self, part: str) -> None:
+        assert self.process.stdout
+        for line in self.process.stdout:
+            if part in line:
+                return
+        raise AssertionError(f"the program has ended without printing `{part}`")
+
+    def go_on(self) -> None:
+        assert self.process.stdin
+        self.process.stdin.write("\n")
+        self.process.stdin.flush()
+
+    def close(self) -> None:
+        self.process.kill()
+        self.process.communicate()
+
+
+def reserve_port() -> socket.socket:
+    """Binds a port without listening. Connections are refused until a server with `SO_REUSEADDR` listens on it."""
+    reservation = socket.socket()
+    reservation.bind(("127.0.0.1", 0))
+    reservation.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
+    return reservation
+
+
+def wait_until(what: str, holds: Callable[[], bool]) -> None:
+    give_up = time.monotonic() + WAIT_TIMEOUT
+    while not holds():
+        if time.monotonic() > give_up:
+            raise AssertionError(f"waited {WAIT_TIMEOUT} s until {what}")
+        time.sleep(0.01)

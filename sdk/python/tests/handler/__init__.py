@@ -1,0 +1,1 @@
+"""The handler API, tested with `FakeContext`. These tests need no daemon."""
