@@ -23,7 +23,7 @@ fn a_payload_may_be_any_json_value() {
 
 #[test]
 fn a_script_imports_the_sdk() {
-    let attempt = run("import { fatal } from 'jobq'\nexport function handle() { throw fatal('no address') }", "{}");
+    let attempt = run("import { fatal } from 'jobq-sdk'\nexport function handle() { throw fatal('no address') }", "{}");
     assert!(attempt.error("failed").contains("no address"), "{attempt:?}");
     assert_eq!(attempt.report()["fatal"], true);
 }

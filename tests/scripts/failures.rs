@@ -47,9 +47,9 @@ fn a_promise_that_can_never_settle_fails_the_attempt() {
 #[test]
 fn a_missing_feature_says_what_it_is() {
     for (code, message) in [
-        ("net.createServer()", "node:net.createServer is not available in a handler"),
-        ("process.getBuiltinModule('child_process').exec('ls')", "the sandbox has no processes"),
-        ("net.connect({ port: 1, onread: {} })", "the option `onread`"),
+        ("net.createServer()", "node:net.createServer is not available in the sandbox"),
+        ("process.getBuiltinModule('child_process').exec('ls')", "add `handler = \"external\"` to [jobs.tested]"),
+        ("net.connect({ port: 1, onread: {} })", "the socket option `onread`"),
         ("process.getBuiltinModule('http').get('http://a/', { lookup() {} })", "the option `lookup`"),
         ("try { (1).toLocaleString('de') } catch {}", "no data for de"),
     ] {

@@ -12,7 +12,7 @@ const SETTINGS: &str = "backoff = { base = '0s', max = '0s' }\n\
     [jobs.flow]\nenqueue = ['child', 'stuck']\n";
 
 /// A child that dies in its first attempt, if its payload says so.
-const CHILD: &str = "import { fatal } from 'jobq'
+const CHILD: &str = "import { fatal } from 'jobq-sdk'
     export function handle({ dies }, ctx) {
       if (dies && ctx.attempt === 1) throw fatal('no such image')
       return 'resized'
@@ -26,7 +26,9 @@ fn flow(body: &str) -> TestProject {
 }
 
 fn source(body: &str) -> String {
-    format!("import {{ StepFailed, fatal }} from 'jobq'\nexport async function handle(payload, ctx) {{\n{body}\n}}\n")
+    format!(
+        "import {{ StepFailed, fatal }} from 'jobq-sdk'\nexport async function handle(payload, ctx) {{\n{body}\n}}\n"
+    )
 }
 
 /// Replaces the handler of `flow`, and waits until the daemon runs it. A job without a payload returns `version`.
@@ -114,7 +116,7 @@ fn steps_behind_a_limiter_are_not_repeated_because_others_fail() {
                if (item % 20 === 7 && earlierTries === 0) throw new Error('reset')
                return earlierTries + 1
              }
-             const count = await ctx.stepN('item', item, send)
+             const count = await ctx.step(`item:${item}`, send)
              runs += count
            }
          }

@@ -19,3 +19,17 @@ fn a_missing_variable_or_module_comes_with_its_remedy() {
     let error = project.python(&handler("    import helpers")).error("failed");
     assert!(error.contains("`jobq plugin build`"), "{error}");
 }
+
+#[test]
+fn what_the_sandbox_lacks_comes_with_the_line_that_leaves_it() {
+    let project = project("");
+    for code in [
+        "import subprocess; subprocess.run(['ls'])",
+        "import os; os.system('ls')",
+        "import concurrent.futures as futures; futures.ProcessPoolExecutor()",
+        "import socket; socket.socket().bind(('', 80))",
+    ] {
+        let error = project.python(&handler(&format!("    {code}"))).error("failed");
+        assert!(error.contains("add `handler = \"external\"`"), "{error}");
+    }
+}

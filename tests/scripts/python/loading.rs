@@ -70,7 +70,7 @@ fn a_script_that_cannot_be_imported_never_replaces_the_working_version() {
         ("import os; int(os.environ['KEY'])\nimport missing_3", "missing_3", "a.py:2"),
         ("open('/data/settings')\nfrom json import missing_4", "missing_4", "a.py:2"),
         ("import socket; socket.create_connection(('db', 1))\nimport missing_5", "missing_5", "a.py:2"),
-        ("import sys; sys.stdin.read()\nimport ctypes", "external worker", "a.py:2"),
+        ("import sys; sys.stdin.read()\nimport ctypes", "add `handler = \"external\"` to [jobs.a]", "a.py:2"),
     ] {
         project.script("a.py", &format!("{top_level}\n{broken}"));
         let reason = await_reason(&project, problem);
@@ -122,5 +122,4 @@ fn the_template_runs() {
     let project = project("");
     assert_eq!(project.jobq(&["plugin", "new", "a", "--lang", "python"]).code, 0);
     assert_eq!(project.attempt("a.py", r#"{"n": 2}"#).result(), json!({"doubled": 4}));
-    assert!(project.path(".jobq/python-sdk/jobq/testing.py").exists());
 }

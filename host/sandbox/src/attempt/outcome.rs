@@ -84,6 +84,14 @@ impl GuestOutcome {
         Self::Failed { message, after: None }
     }
 
+    /// Adds the remedy `handler = "external"` to an error about something that the sandbox lacks. Don't call this for a
+    /// deployment, whose author can't use that setting.
+    pub fn offer_worker(&mut self, job_type: &str) {
+        if let Self::Failed { message, .. } | Self::Fatal(message) = self {
+            crate::script::unavailable::offer_worker(message, job_type);
+        }
+    }
+
     /// Returns whether the handler reported an error that retrying can't fix.
     pub fn is_fatal(&self) -> bool {
         matches!(self, Self::Fatal(_))

@@ -80,7 +80,15 @@ pub fn load_file(
     let options = options.into();
     let name = path.file_name().unwrap_or_default().to_string_lossy();
     if let Some(language) = Language::of(&name) {
-        let loader = ScriptLoader { language, options: &options, max_memory: usize::MAX, sandbox, cache, compiler };
+        let loader = ScriptLoader {
+            language,
+            options: &options,
+            max_memory: usize::MAX,
+            is_upload: false,
+            sandbox,
+            cache,
+            compiler,
+        };
         return Ok(loader.load(&name, &bytes, Instant::now(), Arc::default())?);
     }
 

@@ -8,9 +8,11 @@ use sha2::{Digest, Sha256};
 use super::cache::{Cache, entry_name};
 use super::compiler::stop::Stop;
 use super::compiler::{Compilation, Compiler};
+use super::names::stem;
 use super::version::Version;
 use crate::script::engine::ScriptEngine;
 use crate::script::load::ScriptFile;
+use crate::script::unavailable::offer_worker;
 use crate::{Language, LoadError, LoadOptions, Sandbox, ScriptError};
 
 /// The target of the log message which says that an engine is being compiled or unpacked.
@@ -22,6 +24,8 @@ pub(super) struct ScriptLoader<'a> {
     pub(super) options: &'a LoadOptions,
     /// The most memory that top-level code may use, in bytes.
     pub(super) max_memory: usize,
+    /// Whether the script is a deployment, as opposed to one of the operator's files.
+    pub(super) is_upload: bool,
     pub(super) sandbox: &'a Sandbox,
     pub(super) cache: &'a Cache,
     pub(super) compiler: &'a Compiler,
@@ -46,8 +50,13 @@ impl ScriptLoader<'_> {
         let engine = pool.script_engines.get_or_load(self.language, requested_at, load_engine).map_err(no_engine)?;
 
         let file = ScriptFile { name, source, variables: &self.options.variables, max_memory: self.max_memory };
-        let plugin = self.sandbox.load_script(&engine, &file, Arc::new(move || stop.is_stopped()))?;
-        Ok(Version::new(Sha256::digest(source).into(), self.options.clone(), plugin))
+        let mut loaded = self.sandbox.load_script(&engine, &file, Arc::new(move || stop.is_stopped()));
+        if !self.is_upload
+            && let Err(ScriptError::Invalid(message)) = &mut loaded
+        {
+            offer_worker(message, stem(name).unwrap_or(name));
+        }
+        Ok(Version::new(Sha256::digest(source).into(), self.options.clone(), loaded?))
     }
 
     fn load_engine(&self) -> wasmtime::Result<ScriptEngine> {

@@ -85,6 +85,7 @@ impl Shared {
             language,
             options: &upload.options,
             max_memory: upload.max_memory,
+            is_upload: true,
             sandbox: &self.sandbox,
             cache,
             compiler: &self.compiler,

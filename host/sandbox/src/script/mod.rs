@@ -16,4 +16,5 @@ pub(crate) mod sealed;
 pub(crate) mod shared;
 mod snapshot;
 pub(crate) mod source;
+pub(crate) mod unavailable;
 pub(crate) mod variables;

@@ -145,6 +145,7 @@ impl Runner {
             language,
             options,
             max_memory: usize::MAX,
+            is_upload: false,
             sandbox: &self.sandbox,
             cache: &self.cache,
             compiler: &self.compiler,

@@ -95,7 +95,7 @@ impl RegistryThread {
 
         let ended = std::mem::replace(&mut self.types, types).into_values().map(|wanted| wanted.source.file);
         for file in ended.filter(|file| !self.files.contains_key(file)) {
-            tracing::warn!("plugin `{file}` was removed: its type is not served, and its jobs will wait");
+            tracing::warn!("plugin `{file}` was removed: unless its type is now external, its jobs will wait");
         }
     }
 
@@ -114,6 +114,7 @@ impl RegistryThread {
     /// scan. Returns false while the file is being written.
     fn check_file(&mut self, unit: Unit, known: &BTreeMap<FileName, Result<Fingerprint, String>>) -> bool {
         let has_previous = self.has_previous(&unit);
+        let is_named = self.options.types.values().any(|options| options.file.as_ref() == Some(&unit.0));
 
         let state = self.units.entry(unit.clone()).or_default();
         let (name, options) = unit;
@@ -125,7 +126,12 @@ impl RegistryThread {
                 if state.set(State::Missing) {
                     let effect =
                         if has_previous { STILL_SERVING } else { "its types are not served, and their jobs will wait" };
-                    tracing::warn!("plugin `{name}` does not exist: {effect}");
+                    // A type without any file waits for `NAME.wasm`, but a script would do as well.
+                    let missing = match name.strip_suffix(".wasm") {
+                        Some(stem) if !is_named && !has_previous => format!("the plugin for `{stem}`"),
+                        _ => format!("plugin `{name}`"),
+                    };
+                    tracing::warn!("{missing} does not exist: {effect}");
                 }
             }
             Some(Err(reason)) => {
