@@ -41,7 +41,7 @@ fn scripts_need_no_node_and_each_attempt_is_printed() {
     dev.await_line("try 2 of true");
     dev.await_line("  error: Error: no luck");
     assert_eq!(dev.log().matches("try 1 of true").count(), 1, "{}", dev.log());
-    assert!(project.path("node_modules/jobq/index.d.ts").exists());
+    assert_eq!(dev.log().matches("no luck").count(), 2, "each failure is printed once:\n{}", dev.log());
     dev.stop();
 }
 
@@ -98,6 +98,7 @@ fn it_stops_if_it_cannot_bundle() {
     let project = TestProject::new("");
     fs::write(project.path("package.json"), "{}").unwrap();
     fs::create_dir(project.path("jobs")).unwrap();
+    fs::write(project.path("jobs/a.js"), "").unwrap();
     let output = project.command(&["dev"]).env("PATH", "").output().unwrap();
     let stderr = String::from_utf8_lossy(&output.stderr);
     assert!(output.status.code() == Some(5) && stderr.contains("node is missing"), "{stderr}");

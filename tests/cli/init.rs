@@ -20,7 +20,7 @@ fn init_creates_a_queue_that_checks_without_a_note() {
     let checked = project.command(&["check"]).current_dir(project.path("new/queue")).output().unwrap();
     let checked = String::from_utf8(checked.stdout).unwrap();
     assert_eq!(checked, "0 problems, 0 notes; types that can be served: none\n");
-    assert_eq!(fs::read_to_string(project.path("new/queue/.gitignore")).unwrap(), "/jobq.db*\n/.jobq/\n");
+    assert_eq!(fs::read_to_string(project.path("new/queue/.gitignore")).unwrap(), "/jobq.db*\n/.jobq/\n.env\n");
 }
 
 /// Uncommenting the keys of the generated file must change no setting, except in the example job type at its end.
@@ -63,7 +63,9 @@ fn init_keeps_other_files_that_exist() {
     let output = project.jobq(&["init"]);
     assert_eq!(output.code, 0, "{output:?}");
     assert!(
-        output.stderr.contains("`.gitignore` exists and was not changed; add /jobq.db* and /.jobq/ to it"),
+        output
+            .stderr
+            .contains("`.gitignore` exists and was not changed; make sure that it has /jobq.db*, /.jobq/, .env"),
         "{output:?}"
     );
     assert_eq!(fs::read_to_string(project.path(".gitignore")).unwrap(), "target\n");

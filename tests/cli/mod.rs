@@ -11,6 +11,7 @@ mod dev;
 mod docs;
 mod enqueue;
 mod errors;
+mod external_handlers;
 mod file_modes;
 mod fixture;
 mod follow;

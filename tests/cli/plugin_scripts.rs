@@ -1,14 +1,8 @@
-//! `jobq plugin new` for JavaScript and TypeScript, and the `jobq` package that it installs.
+//! `jobq plugin new` for JavaScript and TypeScript.
 
 use std::fs;
 
 use crate::project::TestProject;
-
-fn new_script(project: &TestProject, name: &str) -> String {
-    let output = project.jobq(&["plugin", "new", name, "--lang", "ts"]);
-    assert_eq!(output.code, 0, "{output:?}");
-    output.stderr
-}
 
 #[test]
 fn a_new_script_runs_without_a_build_and_is_never_overwritten() {
@@ -23,25 +17,9 @@ fn a_new_script_runs_without_a_build_and_is_never_overwritten() {
 }
 
 #[test]
-fn an_application_gets_the_current_package_and_keeps_its_manifest() {
+fn an_application_gets_its_handler_in_jobs() {
     let project = TestProject::new("");
     fs::write(project.path("package.json"), "{}").unwrap();
-    assert!(new_script(&project, "first").contains("npm install --save-dev ./.jobq/sdk"));
+    assert_eq!(project.jobq(&["plugin", "new", "first", "--lang", "ts"]).code, 0);
     assert!(project.path("jobs/first.ts").exists());
-    let types = project.path("node_modules/jobq/index.d.ts");
-    let current = fs::read(&types).unwrap();
-
-    fs::write(&types, "an older version").unwrap();
-    assert_eq!(new_script(&project, "second"), "");
-    assert_eq!(fs::read(&types).unwrap(), current);
-    assert_eq!(fs::read_to_string(project.path(".jobq/.gitignore")).unwrap(), "*\n");
-    assert_eq!(fs::read_to_string(project.path("package.json")).unwrap(), "{}");
-}
-
-#[test]
-fn another_package_named_jobq_is_reported_and_kept() {
-    let project = TestProject::new("");
-    fs::create_dir_all(project.path("node_modules/jobq")).unwrap();
-    assert!(new_script(&project, "first").contains("is not a link to .jobq/sdk"));
-    assert_eq!(fs::read_dir(project.path("node_modules/jobq")).unwrap().count(), 0);
 }

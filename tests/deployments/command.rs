@@ -77,6 +77,62 @@ fn a_project_is_deployed_with_its_settings_secrets_and_schedules() {
 }
 
 #[test]
+fn shared_grants_are_deployed_with_the_types_that_list_them() {
+    let served = start("");
+    let project = project();
+    project.configure(
+        "[grants.api]\nenv = { GREETING = 'shared' }\nsecrets = { API_KEY = { env = 'LOCAL_KEY' } }\n\
+         [jobs.'acme.greet']\ngrants = ['api']\nenv = { OWN = '1' }\n\
+         [jobs.'acme.other']\nplugin = 'shared.wasm'",
+    );
+    let plan = "add    type acme.greet: code, settings.env, secrets.API_KEY\nadd    type acme.other: code\n";
+    assert_eq!(deploy(&served, &project, &[]), plan);
+    assert!(served.result("acme.greet").starts_with("shared 12 "));
+    assert_eq!(
+        served.read("acme", "/v1/types/acme.greet")["settings"]["env"],
+        json!({ "OWN": "1", "GREETING": "shared" })
+    );
+
+    project.configure("[jobs.'acme.greet']\ngrants = []\n[jobs.'acme.other']\nplugin = 'shared.wasm'");
+    let plan = deploy(&served, &project, &[]);
+    assert!(plan.contains("secrets.API_KEY"), "{plan}");
+}
+
+#[test]
+fn a_type_that_has_become_external_never_keeps_its_old_code_silently() {
+    let served = start("");
+    let project = project();
+    deploy(&served, &project, &[]);
+    project.configure("[jobs.'acme.greet']\nhandler = 'external'\n[jobs.'acme.third']\nplugin = 'shared.wasm'");
+    let refused = served.remote(&project, &["deploy"]);
+    assert!(refused.code == 5 && refused.stderr.contains("jobq deployment delete acme.greet"), "{refused:?}");
+    let refused = served.remote(&project, &["deploy", "plugins/acme.greet.ts"]);
+    assert!(refused.code == 2 && refused.stderr.contains("restart its workers"), "{refused:?}");
+
+    // This is the order that the hint gives.
+    let settings = fs::read_to_string(served.project.path("jobq.toml")).unwrap();
+    fs::write(served.project.path("jobq.toml"), settings + "\n[jobs.'acme.greet']\nhandler = 'external'").unwrap();
+    assert_eq!(served.project.reload().code, 0);
+    assert_eq!(served.remote(&project, &["deployment", "delete", "acme.greet"]).code, 0);
+    let deployed = served.remote(&project, &["deploy"]);
+    assert_eq!(deployed.stdout, "add    type acme.third: code\n", "{deployed:?}");
+    assert!(deployed.stderr.contains("`acme.greet` is external, so it isn't deployed"), "{deployed:?}");
+    assert!(deployed.stderr.contains("stay deployed until `jobq deployment delete`: acme.other"), "{deployed:?}");
+}
+
+#[test]
+fn the_author_of_a_deployment_is_not_told_to_leave_the_sandbox() {
+    let served = start("");
+    served.deploy("acme.a", &returning("process.getBuiltinModule('child_process').exec('ls')"));
+    let failed = served.finish("acme.a", &json!({}))["error"].to_string();
+    let source = "import 'node:child_process'\nexport const handle = () => 1";
+    let refused = served.try_deploy("acme.b", &with(returning("1"), "source", json!(source))).json().to_string();
+    for error in [failed, refused] {
+        assert!(error.contains("not available in the sandbox") && !error.contains("external"), "{error}");
+    }
+}
+
+#[test]
 fn one_refused_handler_keeps_the_whole_project_from_being_deployed() {
     let served = start("");
     let project = project();

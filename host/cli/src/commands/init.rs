@@ -27,8 +27,9 @@ const SETTINGS: &str = include_str!("init/jobq.toml");
 
 const AGENT_GUIDE: &str = include_str!("init/AGENTS.md");
 
-/// The `.gitignore` entries: the database files, and the cache of a user without a home directory.
-const IGNORED: &str = "/jobq.db*\n/.jobq/\n";
+/// The `.gitignore` entries: the database files, the cache of a user without a home directory, and the secrets that
+/// `jobq dev` reads.
+const IGNORED: &str = "/jobq.db*\n/.jobq/\n.env\n";
 
 #[derive(Debug, clap::Args)]
 pub(crate) struct Args {
@@ -72,8 +73,8 @@ pub(crate) fn run(args: &Args, context: &Context) -> anyhow::Result<Code> {
     if create(&dir.join(".gitignore"), IGNORED)? {
         files.push(".gitignore");
     } else {
-        let lines = IGNORED.lines().collect::<Vec<_>>().join(" and ");
-        print_stderr(format!("note: `.gitignore` exists and was not changed; add {lines} to it"));
+        let lines = IGNORED.lines().collect::<Vec<_>>().join(", ");
+        print_stderr(format!("note: `.gitignore` exists and was not changed; make sure that it has {lines}"));
     }
     if create(&dir.join("AGENTS.md"), AGENT_GUIDE)? {
         files.push("AGENTS.md");

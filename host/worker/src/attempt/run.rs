@@ -62,7 +62,10 @@ async fn run_and_record(pool: Arc<PoolState>, job: Claimed, source: Source, hand
 
     // 3. Run the handler, and free the slot.
     let invocation = Invocation::new(&pool, &job_types, job, &*handler, type_options, &handle);
-    let (outcome, mut receipt) = invocation.run(&handle).await;
+    let (mut outcome, mut receipt) = invocation.run(&handle).await;
+    if job_types.deployed.is_none() {
+        outcome.offer_worker(job.job_type.as_str());
+    }
     let follow_ups = invocation.finish(&outcome, &mut receipt).await;
     if let GuestOutcome::HostShortage(reason) = &outcome {
         pause_after_shortage(job, reason, &handle).await;

@@ -85,7 +85,7 @@ impl Failures {
 #[derive(Default)]
 pub(crate) struct JobEvents {
     pub(crate) failures: Failures,
-    /// Where to report every recorded attempt, if anywhere.
+    /// Where to report every recorded attempt, if anywhere. Its receiver shows failures, so they aren't logged too.
     pub(crate) ended: OnceLock<broadcast::Sender<EndedAttempt>>,
     /// The rate limit, by kind of event and job type. Events that are logged without a type share one limit per kind.
     limit: Mutex<LogLimit<(Kind, Option<JobType>)>>,
@@ -143,6 +143,7 @@ impl JobEvents {
         if let Some(ended) = self.ended.get() {
             _ = ended.send(EndedAttempt { id: job.clone(), lease: receipt.lease.token });
         }
+        let is_logged = |kind| self.ended.get().is_none() && self.admit(kind, &receipt.job_type);
 
         let Receipt { job_type, attempt, digest, trace_parent, .. } = receipt;
         let trace_id = trace_parent.as_ref().map(|trace| display(trace.trace_id()));
@@ -152,7 +153,7 @@ impl JobEvents {
                 tracing::trace!(job = %id(), "type" = %job_type, attempt, trace_id, "job completed")
             }
             AttemptEnd::Fail(AttemptFailure { outcome, error, next: Next::Dead }) => {
-                if self.admit(Kind::Dead, job_type) {
+                if is_logged(Kind::Dead) {
                     let outcome = outcome.as_str();
                     let digest = short(*digest);
                     let error = one_line(error);
@@ -161,7 +162,7 @@ impl JobEvents {
             }
             AttemptEnd::Fail(AttemptFailure { outcome, error, next: Next::Retry(delay) }) => {
                 self.failures.add(job, job_type, *outcome, error);
-                if tracing::enabled!(Level::INFO) && self.admit(Kind::Retry, job_type) {
+                if tracing::enabled!(Level::INFO) && is_logged(Kind::Retry) {
                     let retry_at = Timestamp::now().after(*delay);
                     let outcome = outcome.as_str();
                     let digest = short(*digest);
@@ -185,7 +186,7 @@ impl JobEvents {
     /// to report.
     pub(crate) fn step_failed(&self, job: &Id, job_type: &JobType, failed: &StepFail) {
         let NextTry::After(delay) = failed.next else { return };
-        if tracing::enabled!(Level::INFO) && self.admit(Kind::StepRetry, job_type) {
+        if tracing::enabled!(Level::INFO) && self.ended.get().is_none() && self.admit(Kind::StepRetry, job_type) {
             let id = one_line(job.as_str());
             let step = one_line(&failed.name);
             let retry_at = Timestamp::now().after(delay);

@@ -192,6 +192,7 @@ fn inspect(settings: &Settings, deployed: &BTreeSet<String>) -> anyhow::Result<F
     check_directories(settings, &written, deployed, &mut findings);
     check_plugins(settings, &written, &types, deployed, &mut findings)?;
     note_unused_files(settings, &written, &types, &mut findings);
+    note_unenforced_keys(settings, &written, &mut findings);
     check_named_types(settings, &written, &types, deployed, &mut findings);
     findings.external = settings.worker.job_types.external().map(ToString::to_string).collect();
     findings.schedules = settings.worker.schedules.iter().flatten().filter_map(next_occurrences).collect();
@@ -394,10 +395,28 @@ fn note_unused_files(settings: &Settings, written: &Written, types: &PluginTypes
     findings.notes.extend(types.unused().iter().map(ToString::to_string));
 }
 
+/// Adds a note for each external type that has grants or limits of the sandbox.
+fn note_unenforced_keys(settings: &Settings, written: &Written, findings: &mut Findings) {
+    for name in settings.worker.job_types.external().map(|name| name.as_str()) {
+        let keys = config::SANDBOX_KEYS.iter().filter(|key| written.has_key(name, key));
+        let keys: Vec<String> = keys.map(|key| format!("`{key}`")).collect();
+        if !keys.is_empty() {
+            let note = format!(
+                "`{name}` is external, so these settings aren't enforced: {}. Its worker has the access and the \
+                 environment of its own process, except that `jobq dev` passes it the type's variables and secrets",
+                keys.join(", ")
+            );
+            findings.notes.push(written.note(&["jobs", name, "handler"], &note));
+        }
+    }
+}
+
 fn check_directories(settings: &Settings, written: &Written, deployed: &BTreeSet<String>, findings: &mut Findings) {
     let plugins = &settings.plugins.dir;
-    let takes_deployments = !deployed.is_empty() || !settings.worker.job_types.ceilings.is_empty();
-    if !plugins.is_dir() && !takes_deployments {
+    let job_types = &settings.worker.job_types;
+    let has_other_handlers =
+        !deployed.is_empty() || !job_types.ceilings.is_empty() || job_types.external().next().is_some();
+    if !plugins.is_dir() && !has_other_handlers {
         let message = format!("there is no plugin directory `{}`", plugins.display());
         let help = "create it and add your plugins: NAME.js, NAME.ts, NAME.py or NAME.wasm serves the type NAME";
         findings.problems.push(written.problem(&["plugins", "dir"], message, "does not exist", help));

@@ -6,14 +6,11 @@ use std::path::{Path, PathBuf};
 use anyhow::Context as _;
 use jobq_daemon::config::Settings;
 
-use crate::commands::plugin::application::{Application, Bundle, Ecosystem, HANDLER_DIR};
+use crate::commands::plugin::application::{Application, Bundle, Ecosystem, HANDLER_DIR, HandlerFile, is_bundle};
 use crate::commands::plugin::build::bundle_all;
 use crate::commands::plugin::target::applications_at;
 use crate::context::Context;
 use crate::exit::{Code, Failure};
-
-/// How a JavaScript bundle begins. `guest-sdk/js/bundler/plugin-dir.js` writes this.
-const JAVASCRIPT_MARKER: &[u8] = b"// Bundled by jobq from ";
 
 /// Whether to bundle a project's handlers.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -37,7 +34,7 @@ impl Bundles {
             return Ok(Self::Any);
         }
         let root = root_of(settings)?;
-        check_has_manifests(&root)?;
+        check_has_manifests(&root, settings)?;
         Ok(Self::Built(bundle_at(&root, context)?))
     }
 
@@ -69,12 +66,11 @@ impl Bundles {
         Ok((Self::Built(bundles), file))
     }
 
-    /// Refuses `file`, which holds `code`, if it is a bundle in the plugin directory whose sources may have changed.
-    pub(super) fn check_is_current(&self, file: &Path, code: &[u8], settings: &Settings) -> Result<(), Failure> {
+    /// Refuses `file` if it is a bundle in the plugin directory whose sources may have changed.
+    pub(super) fn check_is_current(&self, file: &Path, settings: &Settings) -> Result<(), Failure> {
         let Self::Built(built) = self else { return Ok(()) };
-        let is_bundle = code.starts_with(JAVASCRIPT_MARKER) || file.extension().is_some_and(|found| found == "pyz");
         let is_built = built.iter().any(|bundle| bundle.file.file_name() == file.file_name());
-        if !is_bundle || is_built || !is_in(file, &settings.plugins.dir) {
+        if !is_bundle(file) || is_built || !is_in(file, &settings.plugins.dir) {
             return Ok(());
         }
         let message = format!(
@@ -96,9 +92,10 @@ fn bundle_at(root: &Path, context: &Context) -> anyhow::Result<Vec<Bundle>> {
 }
 
 /// Refuses handlers in `jobs/` that can't be bundled, because the project would be deployed without them.
-fn check_has_manifests(root: &Path) -> Result<(), Failure> {
+fn check_has_manifests(root: &Path, settings: &Settings) -> Result<(), Failure> {
     for ecosystem in Ecosystem::ALL {
-        if ecosystem.has_sources_in(&root.join(HANDLER_DIR)) && Application::at(ecosystem, root).is_none() {
+        let handlers = HandlerFile::all_in(&root.join(HANDLER_DIR), ecosystem);
+        if handlers.iter().any(|handler| !handler.is_external(settings)) && Application::at(ecosystem, root).is_none() {
             let manifest = ecosystem.manifest();
             let message = format!("the handlers in {HANDLER_DIR}/ cannot be bundled, because there is no {manifest}");
             let hint = format!("create a {manifest}, or deploy only the plugin directory with `--no-build`");

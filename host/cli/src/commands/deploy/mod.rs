@@ -23,7 +23,8 @@ reaches every other daemon.
 
 Without FILE, deploys the whole project: every handler in the plugin directory,
 after bundling those in jobs/, and every schedule. Types and schedules that the
-project no longer has are left alone.
+project no longer has are left alone. External types aren't deployed, and the
+command fails while a sandboxed version of one still is.
 
 A type's settings come from `[defaults]` and `[jobs.NAME]` in jobq.toml, and its
 secrets are read on this machine. A type without a `secrets` key keeps the
@@ -68,6 +69,10 @@ pub(crate) fn run(args: &Args, context: &Context) -> anyhow::Result<Code> {
 
     context.block_on(async {
         let replaced = plan::deployed_digests(&remote).await?;
+        if args.file.is_none() {
+            left_out::check_external_types(&project, &replaced)?;
+            left_out::note_unreplaced_code(&project, &replaced);
+        }
         if !project.has_settings {
             plan::keep_settings(&mut project, &replaced, &remote).await?;
         }

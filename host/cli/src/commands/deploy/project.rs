@@ -15,18 +15,19 @@ use serde_json::value::{RawValue, to_raw_value};
 use serde_json::{Map, Value};
 
 use super::bundles::{Build, Bundles};
-use super::left_out;
 use crate::context::Context;
 use crate::exit::{Code, Failure};
 use crate::print::output::print_stderr;
 
 /// The keys of `[jobs.NAME]` that say what to send, and aren't sent themselves.
-const LOCAL_KEYS: [&str; 4] = ["handler", "plugin", "digest", "secrets"];
+const LOCAL_KEYS: [&str; 5] = ["handler", "plugin", "digest", "secrets", "grants"];
 
 /// The handlers and schedules to deploy.
 pub(super) struct Project {
     pub(super) types: BTreeMap<JobType, DeploymentFields>,
     pub(super) schedules: Vec<ScheduleSpec>,
+    /// The types that workers run, which aren't deployed.
+    pub(super) external: Vec<JobType>,
     /// Whether there is a jobq.toml. Without one, nothing says what the types' settings should be.
     pub(super) has_settings: bool,
 }
@@ -58,6 +59,8 @@ impl Project {
         context: &Context,
     ) -> anyhow::Result<Self> {
         let source = SettingsFile::read(secrets, context)?;
+        let own_type = file.file_stem().unwrap_or_default().to_string_lossy();
+        source.refuse_external(job_type.as_ref().map_or(&own_type, |job_type| job_type.as_str()))?;
         let (bundles, file) = &Bundles::of_file(file, build, &source.settings, context)?;
         let name = file.file_name().unwrap_or_default().to_string_lossy();
         let Some(own_name) = stem(&name) else {
@@ -80,14 +83,16 @@ impl Project {
         for job_type in job_types {
             types.insert(job_type.clone(), source.deployment(&job_type, file, bundles)?);
         }
-        Ok(Self { types, schedules: Vec::new(), has_settings: source.settings.file.is_some() })
+        Ok(Self { types, schedules: Vec::new(), external: Vec::new(), has_settings: source.settings.file.is_some() })
     }
 
     /// Reads every handler and schedule.
     pub(super) fn whole(build: Build, secrets: Secrets, context: &Context) -> anyhow::Result<Self> {
         let source = SettingsFile::read(secrets, context)?;
         let bundles = Bundles::of_project(build, &source.settings, context)?;
-        left_out::warn_about_hooks(&source.settings);
+        if !source.settings.worker.hooks.is_empty() {
+            print_stderr("warning: `[hooks]` are not deployed; add them to the daemon's jobq.toml");
+        }
 
         let dir = &source.settings.plugins.dir;
         let plugins = PluginTypes::read(&source.settings.plugins);
@@ -95,18 +100,20 @@ impl Project {
             print_stderr(format!("warning: {ignored}"));
         }
         let mut types = BTreeMap::new();
-        for name in plugins.names() {
+        let job_types = &source.settings.worker.job_types;
+        for name in plugins.names().filter(|name| !job_types.of(name).is_external) {
             let served = plugins.serving(name).map_err(|why| Failure::new(Code::NotFound, why.message(name)))?;
             let job_type = JobType::parse(name)?;
             types.insert(job_type.clone(), source.deployment(&job_type, &dir.join(&served.file), &bundles)?);
         }
 
         let schedules = source.settings.worker.schedules.clone().unwrap_or_default();
-        if types.is_empty() && schedules.is_empty() {
+        let external: Vec<JobType> = job_types.external().cloned().collect();
+        if types.is_empty() && schedules.is_empty() && external.is_empty() {
             let failure = Failure::new(Code::NotFound, format!("there is nothing to deploy in `{}`", dir.display()));
             return Err(failure.hint("run this in the project's directory, or name a file").into());
         }
-        Ok(Self { types, schedules, has_settings: source.settings.file.is_some() })
+        Ok(Self { types, schedules, external, has_settings: source.settings.file.is_some() })
     }
 }
 
@@ -116,6 +123,14 @@ impl SettingsFile {
         ConfigError::unless_empty(problems)?;
         let written = settings.as_written().context("cannot read the settings")?;
         Ok(Self { settings, written, secrets })
+    }
+
+    fn refuse_external(&self, job_type: &str) -> Result<(), Failure> {
+        if !self.settings.worker.job_types.of(job_type).is_external {
+            return Ok(());
+        }
+        let message = format!("`{job_type}` cannot be deployed, because it has `handler = \"external\"`");
+        Err(Failure::usage(message).hint("to run its new code, restart its workers"))
     }
 
     /// Returns the types whose `plugin` is the file `name`.
@@ -135,11 +150,12 @@ impl SettingsFile {
         }
         let code = fs::read(file).with_context(|| format!("cannot read `{}`", file.display()))?;
         self.check_digest(job_type, &code)?;
-        bundles.check_is_current(file, &code, &self.settings)?;
+        bundles.check_is_current(file, &self.settings)?;
 
         let table = self.table_of(job_type);
         let settings = merged(&self.written["defaults"], &table);
-        let secrets = if table["secrets"].is_null() { None } else { Some(self.secrets_of(job_type)?) };
+        let lists_secrets = !table["secrets"].is_null() || !table["grants"].is_null();
+        let secrets = if lists_secrets { Some(self.secrets_of(job_type)?) } else { None };
         Ok(DeploymentFields {
             language: CodeLanguage::of_extension(extension_of(&file.file_name().unwrap_or_default().to_string_lossy())),
             source: None,

@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use jobq_daemon::config::Settings;
 
-use super::builds::Builds;
+use super::processes::Processes;
 use crate::commands::plugin::project::Sources;
 use crate::context::Context;
 use crate::exit;
@@ -16,7 +16,7 @@ use crate::print::output::print_stderr;
 
 /// How often the project is scanned for changes. A build starts only once two consecutive scans give the same result,
 /// so that an editor can finish saving several files.
-const POLL_INTERVAL: Duration = Duration::from_millis(100);
+pub(super) const POLL_INTERVAL: Duration = Duration::from_millis(100);
 
 /// The start of the line that is printed before the first build.
 const WATCHING: &str = "watching the project in";
@@ -24,12 +24,12 @@ const WATCHING: &str = "watching the project in";
 /// How much of a file is searched for the `WATCHING` line, which may follow the daemon's first lines.
 const LOG_START_BYTES: u64 = 16 << 10;
 
-/// Calls `build` now and after every change in `dir`, until `builds` is stopped.
+/// Calls `build` now and after every change in `dir`, until `processes` is stopped.
 pub(super) fn watch(
     dir: &Path,
-    builds: &Builds,
+    processes: &Processes,
     context: &Context,
-    build: impl Fn(&Settings) -> anyhow::Result<()>,
+    mut build: impl FnMut(&Settings) -> anyhow::Result<()>,
 ) -> anyhow::Result<()> {
     print_stderr(format!("{WATCHING} {}", dir.display()));
     let (mut settings, _) = context.load_valid_parts()?;
@@ -40,7 +40,7 @@ pub(super) fn watch(
             exit::report(&error);
         }
 
-        let Some(changed) = wait_for_change(dir, &outputs, &sources, builds) else { return Ok(()) };
+        let Some(changed) = wait_for_change(dir, &outputs, &sources, processes) else { return Ok(()) };
         print_stderr(format!("{} changed", changed.strip_prefix(dir).unwrap_or(&changed).display()));
         if let Ok((current, _)) = context.load_valid_parts() {
             settings = current;
@@ -50,7 +50,7 @@ pub(super) fn watch(
 
 /// Returns the directories that handlers and builds write to. Watching them would make every job or build trigger a
 /// build.
-fn output_dirs(settings: &Settings) -> Vec<PathBuf> {
+pub(super) fn output_dirs(settings: &Settings) -> Vec<PathBuf> {
     let types = settings.plugins.types.keys().map(|name| settings.worker.job_types.of(name.as_str()));
     let writable = types.flat_map(|options| &options.grants.dirs).filter(|grant| grant.write);
     let dirs = writable.map(|grant| &grant.host).chain([&settings.plugins.dir]);
@@ -58,10 +58,10 @@ fn output_dirs(settings: &Settings) -> Vec<PathBuf> {
 }
 
 /// Blocks until the files differ from `built`, the snapshot taken for the last build, and have stopped changing.
-/// Returns the path of one changed file, or `None` if `builds` is stopped first.
-fn wait_for_change(dir: &Path, outputs: &[PathBuf], built: &Sources, builds: &Builds) -> Option<PathBuf> {
+/// Returns the path of one changed file, or `None` if `processes` is stopped first.
+fn wait_for_change(dir: &Path, outputs: &[PathBuf], built: &Sources, processes: &Processes) -> Option<PathBuf> {
     let mut previous = Sources::scan(dir, outputs);
-    while !builds.is_stopped() {
+    while !processes.is_stopped() {
         thread::sleep(POLL_INTERVAL);
         let current = Sources::scan(dir, outputs);
         if current == previous

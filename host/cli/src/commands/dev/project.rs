@@ -6,15 +6,15 @@ use std::process::Command;
 
 use anyhow::Context as _;
 
-use super::builds::Builds;
+use super::processes::Processes;
 use crate::commands::plugin::build::Built;
 use crate::print::output::print_stderr;
 
-/// Runs `jobq plugin build` as a child process, so that `builds` can stop it. The child reports its own errors.
-pub(super) fn build_and_deploy(dir: &Path, plugin_dir: &Path, builds: &Builds) -> anyhow::Result<()> {
+/// Runs `jobq plugin build` as a child process, so that `processes` can stop it. The child reports its own errors.
+pub(super) fn build_and_deploy(dir: &Path, plugin_dir: &Path, processes: &Processes) -> anyhow::Result<()> {
     let mut command = Command::new(std::env::current_exe().context("cannot find the jobq executable")?);
     command.args(["plugin", "build", "--output", "json"]).arg(dir);
-    let Some(output) = builds.run(&mut command)? else { return Ok(()) };
+    let Some(output) = processes.run(&mut command)? else { return Ok(()) };
     if !output.status.success() {
         return Ok(());
     }

@@ -162,7 +162,7 @@ impl Setup<'_> {
             }
         };
         tokio::pin!(run);
-        let report = loop {
+        let mut report = loop {
             tokio::select! {
                 report = &mut run => break report,
                 _ = polls.tick() => collect(),
@@ -170,6 +170,7 @@ impl Setup<'_> {
             }
         };
         collect();
+        report.outcome.offer_worker(self.job_type.as_str());
 
         if let GuestOutcome::HostShortage(reason) = report.outcome {
             return Err(Failure::new(Code::TryLater, reason).into());

@@ -26,7 +26,9 @@ In an application with a package.json or a pyproject.toml, bundles each handler
 in DIR with its dependencies, checks that it loads, and writes it to the plugin
 directory: as `NAME.js` for JavaScript and TypeScript, or `NAME.pyz` for Python.
 Subdirectories, tests and files whose names start with `_` aren't handlers. This
-needs Node or Python, and doesn't check types.
+needs Node or Python. It skips the handlers of external types, and adds the
+bundles to the plugin directory's `.gitignore`. If the npm package jobq-sdk is
+installed, it declares the job types in DIR/jobq.d.ts, but doesn't check types.
 
 In a project that `jobq plugin new` created for another language, writes
 `NAME.wasm` to the project's directory. It first updates the project's copy of
@@ -103,8 +105,17 @@ pub(crate) fn bundle_all(applications: &[Application], context: &Context) -> any
 }
 
 fn bundle(application: &Application, settings: &Settings) -> anyhow::Result<Vec<Bundle>> {
-    let mut bundler = application.bundler(settings)?;
-    application.install_sdk()?;
+    let handlers = application.handlers();
+    if handlers.is_empty() {
+        let message = format!("there are no handlers in `{}`", application.handler_dir.display());
+        let hint = "create one with `jobq plugin new NAME --lang LANGUAGE`; tests and files named `_*` aren't handlers";
+        return Err(Failure::new(Code::Problems, message).hint(hint).into());
+    }
+    for handler in handlers.iter().filter(|handler| handler.is_external(settings)) {
+        print_stderr(format!("skipped {}, because its type is external", handler.file_name()));
+    }
+    application.write_declarations(settings)?;
+    let Some(mut bundler) = application.bundler(settings)? else { return Ok(Vec::new()) };
     let output = bundler.stderr(Stdio::inherit()).output().context("cannot start the bundler")?;
     if !output.status.success() {
         return Err(Failure::new(Code::Problems, "the build failed").into());

@@ -7,7 +7,7 @@ use std::path::{Path, PathBuf};
 use anyhow::Context as _;
 use serde::Serialize;
 
-use super::application::{self, Application, Ecosystem};
+use super::application::{Application, Ecosystem};
 use super::project::Language;
 use super::project::template::{self, TemplateFile};
 use crate::context::Context;
@@ -18,8 +18,8 @@ use crate::print::output;
 pub(super) const HELP: &str = "\
 For JavaScript, TypeScript and Python, creates one file: in jobs/ if the current
 directory has a package.json or a pyproject.toml, and otherwise in the plugin
-directory, where it needs no build. It also writes the SDK to .jobq/, for editors
-and tests.
+directory, where it needs no build. For types and tests, install the package
+jobq-sdk.
 
 For other languages, creates a directory with a working handler and a README
 that explains the project. Nothing is downloaded until you build it.
@@ -108,16 +108,12 @@ fn new_script(args: &Args, ecosystem: Ecosystem, script: &TemplateFile, context:
     let real_dir = dir.canonicalize().with_context(|| format!("cannot read `{}`", dir.display()))?;
     let is_served = plugin_dir.canonicalize().is_ok_and(|plugin_dir| plugin_dir == real_dir);
     let next = match Application::containing(ecosystem, &real_dir) {
-        Some(application) if !is_served => {
-            application.install_sdk()?;
+        Some(_) if !is_served => {
             let build = args.dir.as_ref().map_or(String::new(), |dir| format!(" {}", dir.display()));
             let bundle = plugin_dir.join(format!("{}.{}", args.name, ecosystem.bundle_extension()));
             vec![format!("jobq plugin build{build}"), format!("jobq plugin run {} {PAYLOAD}", bundle.display())]
         }
-        _ => {
-            application::install_sdks_for_scripts(&real_dir)?;
-            vec![format!("jobq plugin run {} {PAYLOAD}", path.display())]
-        }
+        _ => vec![format!("jobq plugin run {} {PAYLOAD}", path.display())],
     };
     Ok(Report { dir: dir.display().to_string(), files: vec![script.path.clone()], next })
 }

@@ -60,7 +60,7 @@ pub(crate) fn applications_at(root: &Path) -> Vec<Application> {
 
 /// Leaves out the languages without handlers, because a repository may have manifests for other purposes.
 fn with_handlers(mut applications: Vec<Application>) -> Vec<Application> {
-    let has_handlers = |application: &Application| application.ecosystem.has_sources_in(&application.handler_dir);
+    let has_handlers = |application: &Application| !application.handlers().is_empty();
     if applications.iter().any(has_handlers) {
         applications.retain(has_handlers);
     }

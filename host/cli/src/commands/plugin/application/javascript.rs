@@ -1,20 +1,9 @@
-//! The bundler and the SDK of a JavaScript application.
+//! The bundler and the worker of a JavaScript application.
 
-use std::os::unix::fs::symlink;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::process::Command;
-use std::{fs, io};
 
-use anyhow::Context as _;
-
-use super::sdk_copy::{self, ignore_in_git};
-use crate::commands::plugin::project::{lock, require, template, unpack};
-use crate::print::output::print_stderr;
-
-pub(super) const MANIFEST: &str = "package.json";
-
-/// The directory of the package `jobq`, relative to the application.
-const SDK_DIR: &str = ".jobq/sdk";
+use crate::commands::plugin::project::{require, template, unpack};
 
 /// Returns the command that runs `guest-sdk/js/bundler/build.js`, without its arguments.
 pub(super) fn bundler() -> anyhow::Result<Command> {
@@ -25,44 +14,12 @@ pub(super) fn bundler() -> anyhow::Result<Command> {
     Ok(command)
 }
 
-/// Writes the package `jobq` below `root`, and links it into `node_modules`.
-///
-/// jobq doesn't edit package.json, because the lock file would then be out of date, and only the user knows which
-/// package manager writes it.
-pub(super) fn install_sdk(root: &Path) -> anyhow::Result<()> {
-    let installed = sdk_copy::write(root, "guest-sdk/js/sdk/", SDK_DIR).and_then(|_| link(root));
-    let is_new_link = installed
-        .with_context(|| format!("cannot install the `jobq` package in `{}`", root.join(SDK_DIR).display()))?;
-
-    let is_unlisted = fs::read_to_string(root.join(MANIFEST)).is_ok_and(|manifest| !manifest.contains(SDK_DIR));
-    if is_new_link && is_unlisted {
-        print_stderr(format!(
-            "note: linked node_modules/jobq, for types and tests. To keep your package manager from removing it, \
-             run\n  `npm install --save-dev ./{SDK_DIR}`, or add `jobq@link:{SDK_DIR}` with pnpm or Yarn"
-        ));
-    }
-    Ok(())
+/// Returns the executable of the package `jobq-sdk`, if the application in `root` has installed it.
+pub(super) fn sdk_command(root: &Path) -> Option<PathBuf> {
+    root.ancestors().map(|dir| dir.join("node_modules/.bin/jobq-sdk")).find(|file| file.exists())
 }
 
-/// Returns whether the link is new.
-fn link(root: &Path) -> io::Result<bool> {
-    let _lock = lock(root)?;
-    let modules = root.join("node_modules");
-    if !modules.exists() {
-        fs::create_dir(&modules)?;
-        ignore_in_git(&modules)?;
-    }
-
-    let link = modules.join("jobq");
-    if link.symlink_metadata().is_err() {
-        symlink(Path::new("..").join(SDK_DIR), &link)?;
-        return Ok(true);
-    }
-    if link.canonicalize().ok() != Some(root.join(SDK_DIR).canonicalize()?) {
-        print_stderr(format!(
-            "warning: `{}` is not a link to {SDK_DIR}, so types and tests may not match this jobq; uninstall it",
-            link.display()
-        ));
-    }
-    Ok(false)
+/// Returns the directories that change when a package is installed.
+pub(super) fn package_dirs(root: &Path) -> Vec<PathBuf> {
+    root.ancestors().map(|dir| dir.join("node_modules")).collect()
 }

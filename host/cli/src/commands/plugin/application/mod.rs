@@ -1,76 +1,32 @@
-//! An application: one package.json or pyproject.toml, and a directory of handlers that are bundled into scripts.
+//! An application: one package.json or pyproject.toml, and a directory of handlers. Each is bundled into a script, or
+//! run by a worker if its type is external.
 
 mod bundle;
+mod declarations;
+mod ecosystem;
+mod handlers;
 mod javascript;
+mod plugin_dir;
 mod python;
-mod sdk_copy;
 
 use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
+use anyhow::Context as _;
 use jobq_daemon::config::Settings;
 
 pub(crate) use self::bundle::{Bundle, lock_staging};
-use super::project::Language;
+pub(crate) use self::ecosystem::Ecosystem;
+pub(crate) use self::handlers::HandlerFile;
+pub(crate) use self::plugin_dir::is_bundle;
+use crate::exit::{Code, Failure};
+use crate::print::output::print_stderr;
 
 /// Where an application keeps its handlers, unless a command is given another directory.
 pub(crate) const HANDLER_DIR: &str = "jobs";
 
-/// The languages that have a bundler.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Ecosystem {
-    JavaScript,
-    Python,
-}
-
-impl Ecosystem {
-    pub(crate) const ALL: [Self; 2] = [Self::JavaScript, Self::Python];
-
-    /// Returns `None` for a language whose handlers are compiled projects.
-    pub(crate) fn of(language: Language) -> Option<Self> {
-        match language {
-            Language::Js | Language::Ts => Some(Self::JavaScript),
-            Language::Python => Some(Self::Python),
-            Language::C | Language::Go | Language::Rust | Language::Zig => None,
-        }
-    }
-
-    pub(crate) fn manifest(self) -> &'static str {
-        match self {
-            Self::JavaScript => javascript::MANIFEST,
-            Self::Python => python::MANIFEST,
-        }
-    }
-
-    /// Whether `dir` has a source file in this language.
-    pub(crate) fn has_sources_in(self, dir: &Path) -> bool {
-        let extensions: &[&str] = match self {
-            Self::JavaScript => &["js", "ts", "jsx", "tsx", "mjs", "mts", "cjs", "cts"],
-            Self::Python => &["py"],
-        };
-        let mut files = fs::read_dir(dir).into_iter().flatten().flatten();
-        files.any(|file| file.path().extension().is_some_and(|found| extensions.iter().any(|known| found == *known)))
-    }
-
-    /// Returns the file extension of a bundle.
-    pub(crate) fn bundle_extension(self) -> &'static str {
-        match self {
-            Self::JavaScript => "js",
-            Self::Python => "pyz",
-        }
-    }
-
-    /// Installs or updates the copy of the SDK below `root`.
-    fn install_sdk(self, root: &Path) -> anyhow::Result<()> {
-        match self {
-            Self::JavaScript => javascript::install_sdk(root),
-            Self::Python => python::install_sdk(root),
-        }
-    }
-}
-
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub(crate) struct Application {
     pub(crate) ecosystem: Ecosystem,
     /// The directory with the manifest.
@@ -93,28 +49,87 @@ impl Application {
         Some(Self { handler_dir: handler_dir.to_owned(), ..application })
     }
 
-    /// Returns the command that bundles the handlers. It prints a JSON array of [`Bundle`]s.
-    pub(crate) fn bundler(&self, settings: &Settings) -> anyhow::Result<Command> {
+    pub(crate) fn handlers(&self) -> Vec<HandlerFile> {
+        HandlerFile::all_in(&self.handler_dir, self.ecosystem)
+    }
+
+    /// Prepares the plugin directory for a build, and returns the command that bundles the sandboxed handlers, or `None`
+    /// if there are none. The command prints a JSON array of [`Bundle`]s.
+    pub(crate) fn bundler(&self, settings: &Settings) -> anyhow::Result<Option<Command>> {
+        let dir = &settings.plugins.dir;
+        if dir.canonicalize().is_ok_and(|dir| dir == self.handler_dir) {
+            let message = format!("`{}` is the plugin directory", dir.display());
+            return Err(Failure::new(Code::Problems, message)
+                .hint("move the handlers that need bundling to jobs/")
+                .into());
+        }
+        let bundle_name = |handler: &HandlerFile| format!("{}.{}", handler.job_type, self.ecosystem.bundle_extension());
+        let (external, sandboxed): (Vec<_>, Vec<_>) =
+            self.handlers().into_iter().partition(|it| it.is_external(settings));
+
+        // If its type returned to the sandbox, an old bundle would run jobs until it is rebuilt.
+        for file in external.iter().map(|handler| dir.join(bundle_name(handler))).filter(|file| is_bundle(file)) {
+            fs::remove_file(&file).with_context(|| format!("cannot delete `{}`", file.display()))?;
+            print_stderr(format!("deleted {}, because its type is external", file.display()));
+        }
+        if sandboxed.is_empty() {
+            return Ok(None);
+        }
+        let ignored = plugin_dir::ignore_bundles(dir, sandboxed.iter().map(bundle_name));
+        ignored.with_context(|| format!("cannot write to `{}`", dir.display()))?;
+
         let mut command = match self.ecosystem {
             Ecosystem::JavaScript => javascript::bundler()?,
             Ecosystem::Python => python::bundler(settings)?,
         };
-        command.arg(&self.handler_dir).arg(&settings.plugins.dir);
+        command.arg(&self.handler_dir).arg(dir);
+        command.args(sandboxed.iter().map(|handler| self.handler_dir.join(handler.file_name())));
+        Ok(Some(command))
+    }
+
+    /// Brings `jobq.d.ts` up to date, if this is a JavaScript application that has installed `jobq-sdk`.
+    pub(crate) fn write_declarations(&self, settings: &Settings) -> anyhow::Result<()> {
+        if self.ecosystem != Ecosystem::JavaScript || javascript::sdk_command(&self.root).is_none() {
+            return Ok(());
+        }
+        let file = self.handler_dir.join(declarations::FILE);
+        let text = declarations::render(&self.handler_dir, settings);
+        if fs::read_to_string(&file).is_ok_and(|old| declarations::is_same(&old, &text)) {
+            return Ok(());
+        }
+        fs::write(&file, text).with_context(|| format!("cannot write `{}`", file.display()))
+    }
+
+    /// Returns the worker command of the application's own `jobq-sdk`, without options.
+    pub(crate) fn worker(&self) -> Result<Command, Failure> {
+        let not_installed = |place: &Path| {
+            let message =
+                format!("external handlers need the package jobq-sdk, which `{}` doesn't have", place.display());
+            Failure::new(Code::NotFound, message).hint("install it as docs/install.md describes")
+        };
+        let mut command = match self.ecosystem {
+            Ecosystem::JavaScript => {
+                Command::new(javascript::sdk_command(&self.root).ok_or_else(|| not_installed(&self.root))?)
+            }
+            Ecosystem::Python => {
+                let interpreter = python::interpreter(&self.root);
+                if !python::has_sdk(&interpreter) {
+                    return Err(not_installed(&interpreter));
+                }
+                let mut command = Command::new(interpreter);
+                command.args(["-u", "-m", "jobq"]);
+                command
+            }
+        };
+        command.arg("worker").arg("--dir").arg(&self.handler_dir).current_dir(&self.root);
         Ok(command)
     }
 
-    pub(crate) fn install_sdk(&self) -> anyhow::Result<()> {
-        self.ecosystem.install_sdk(&self.root)
-    }
-}
-
-/// Installs the SDK of each language that has scripts in `plugin_dir` next to that directory, where editors find it.
-pub(crate) fn install_sdks_for_scripts(plugin_dir: &Path) -> anyhow::Result<()> {
-    let Some(parent) = plugin_dir.parent() else { return Ok(()) };
-    for ecosystem in Ecosystem::ALL {
-        if ecosystem.has_sources_in(plugin_dir) {
-            ecosystem.install_sdk(parent)?;
+    /// Returns the directories that change when a package is installed. They may not exist.
+    pub(crate) fn package_dirs(&self) -> Vec<PathBuf> {
+        match self.ecosystem {
+            Ecosystem::JavaScript => javascript::package_dirs(&self.root),
+            Ecosystem::Python => python::package_dirs(&self.root),
         }
     }
-    Ok(())
 }

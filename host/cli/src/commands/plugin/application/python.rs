@@ -1,19 +1,13 @@
-//! The bundler and the SDK of a Python application.
+//! The bundler and the worker of a Python application.
 
-use std::path::Path;
-use std::process::Command;
+use std::path::{Path, PathBuf};
+use std::process::{Command, Stdio};
+use std::{env, fs};
 
 use anyhow::Context as _;
 use jobq_daemon::config::Settings;
 
-use super::sdk_copy;
 use crate::commands::plugin::project::{python_with, template, unpack};
-use crate::print::output::print_stderr;
-
-pub(super) const MANIFEST: &str = "pyproject.toml";
-
-/// The directory of the SDK's package, relative to the application.
-const SDK_DIR: &str = ".jobq/python-sdk";
 
 /// Returns the command that runs `guest-sdk/python/bundler/`, without the directories that it takes as arguments.
 pub(super) fn bundler(settings: &Settings) -> anyhow::Result<Command> {
@@ -45,15 +39,29 @@ fn private_paths(settings: &Settings) -> Vec<&Path> {
     paths
 }
 
-/// Writes the SDK's package below `root`. Only the user knows which environment to install it in.
-pub(super) fn install_sdk(root: &Path) -> anyhow::Result<()> {
-    let written = sdk_copy::write(root, "guest-sdk/python/sdk/", SDK_DIR);
-    let is_new = written.with_context(|| format!("cannot write the SDK to `{}`", root.join(SDK_DIR).display()))?;
-    if is_new {
-        print_stderr(format!(
-            "note: to import `jobq` in tests and editors, run `pip install --editable {SDK_DIR}`\n  \
-             or `uv add --dev --editable {SDK_DIR}`"
-        ));
-    }
-    Ok(())
+/// Returns the application's interpreter: that of its virtual environment, or else the one on the `PATH`.
+pub(super) fn interpreter(root: &Path) -> PathBuf {
+    virtual_environment(root).map_or_else(|| "python3".into(), |dir| dir.join("bin/python"))
+}
+
+/// Whether `interpreter` can import the package `jobq`.
+pub(super) fn has_sdk(interpreter: &Path) -> bool {
+    let mut command = Command::new(interpreter);
+    // `-P` keeps a directory named `jobq` from being taken for the package.
+    command.args(["-P", "-c", "import importlib.util; assert importlib.util.find_spec('jobq')"]);
+    command.stdin(Stdio::null()).stderr(Stdio::null()).status().is_ok_and(|status| status.success())
+}
+
+/// Returns the directories that change when a package is installed.
+pub(super) fn package_dirs(root: &Path) -> Vec<PathBuf> {
+    let Some(environment) = virtual_environment(root) else { return Vec::new() };
+    let versions = fs::read_dir(environment.join("lib")).into_iter().flatten().flatten();
+    versions.map(|version| version.path().join("site-packages")).collect()
+}
+
+/// Returns the active environment, or else the nearest `.venv`.
+fn virtual_environment(root: &Path) -> Option<PathBuf> {
+    let active = env::var_os("VIRTUAL_ENV").map(PathBuf::from);
+    let nearest = root.ancestors().map(|dir| dir.join(".venv"));
+    active.into_iter().chain(nearest).find(|dir| dir.join("bin/python").exists())
 }

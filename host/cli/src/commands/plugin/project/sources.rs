@@ -30,11 +30,11 @@ const IGNORED_FILES: [&str; 2] = ["Cargo.lock", "package-lock.json"];
 const PACKED_FILES: &str = "python/packed.json";
 
 /// A snapshot of the files that a build may depend on.
-#[derive(Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Sources(BTreeMap<PathBuf, Stamp>);
 
 /// Metadata that changes whenever a file is written or replaced.
-#[derive(Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct Stamp {
     inode: u64,
     size: u64,
@@ -73,6 +73,18 @@ impl Sources {
             }
         }
         Self(stamps)
+    }
+
+    /// Keeps only the files for which `keep` returns true.
+    pub(crate) fn retain(&mut self, keep: impl Fn(&Path) -> bool) {
+        self.0.retain(|path, _| keep(path));
+    }
+
+    /// Adds a directory, if it exists. It counts as changed when an entry is added, replaced or removed.
+    pub(crate) fn add_dir(&mut self, dir: PathBuf) {
+        if let Ok(metadata) = fs::metadata(&dir) {
+            self.0.insert(dir, Stamp::of(&metadata));
+        }
     }
 
     /// Returns the files that were added, changed or removed since the `earlier` snapshot.

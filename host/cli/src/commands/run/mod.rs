@@ -1,5 +1,7 @@
 //! `jobq run`: the daemon.
 
+pub(crate) mod dev;
+
 use std::time::Duration;
 
 use anyhow::Context as _;
@@ -10,6 +12,7 @@ use tokio::runtime::Runtime;
 use tokio::signal::unix::{Signal, SignalKind, signal};
 use tokio_util::sync::CancellationToken;
 
+use self::dev::Dev;
 use crate::context::{self, Context};
 use crate::exit::{Code, Failure};
 use crate::print::attempts::print_attempts;
@@ -88,8 +91,8 @@ pub(crate) enum Role {
     Service,
     /// It exits once no job is due.
     Drain,
-    /// It prints every attempt, and also stops when `stop` is cancelled.
-    Dev { stop: CancellationToken },
+    /// It prints every attempt, and runs beside the builds and workers of a project.
+    Dev(Dev),
 }
 
 pub(crate) fn run(args: &Args, listening: Listening, context: &Context) -> anyhow::Result<Code> {
@@ -106,6 +109,12 @@ pub(crate) fn run_as(role: Role, listening: Listening, context: &Context) -> any
 }
 
 async fn serve(role: &Role, mut signals: Signals, context: &Context) -> anyhow::Result<()> {
+    if let Role::Dev(dev) = role {
+        tokio::select! {
+            () = dev.wait_for_first_builds() => {}
+            () = signals.stop() => return Ok(()),
+        }
+    }
     let Some(loaded) = load_settings(context, &mut signals).await else { return Ok(()) };
     let startup = loaded?;
     let settings = startup.settings();
@@ -117,7 +126,7 @@ async fn serve(role: &Role, mut signals: Signals, context: &Context) -> anyhow::
         () = signals.stop() => return Ok(()),
     };
     let ended_attempts = match role {
-        Role::Dev { .. } => Some(print_attempts(store.clone())),
+        Role::Dev(_) => Some(print_attempts(store.clone())),
         Role::Service | Role::Drain => None,
     };
     let options = DaemonOptions { compiler: compiler::child_process(settings), is_one_off, ended_attempts };
@@ -133,6 +142,12 @@ async fn serve(role: &Role, mut signals: Signals, context: &Context) -> anyhow::
     let has_rejected_type = job_types.values().any(|options| options.is_out_of_service);
     let force = CancellationToken::new();
     let health = daemon.health();
+    if let Role::Dev(dev) = role {
+        tokio::select! {
+            () = dev.stop_workers() => {}
+            () = signals.stop() => force.cancel(),
+        }
+    }
     let stopped = daemon.stop(force.clone());
 
     match end {
@@ -179,14 +194,18 @@ async fn run_to_end(daemon: &mut Daemon, role: &Role, signals: &mut Signals) -> 
                 drained.await;
                 End::Drained
             }
-            Role::Dev { stop } => {
-                stop.cancelled().await;
+            Role::Dev(dev) => {
+                dev.stop.cancelled().await;
                 End::Stopped
             }
         }
     });
     loop {
+        if let Role::Dev(dev) = role {
+            dev.publish(daemon);
+        }
         tokio::select! {
+            () = tokio::time::sleep(dev::PUBLISH_INTERVAL), if matches!(role, Role::Dev(_)) => {}
             error = daemon.supervise() => return End::Failed(error),
             end = &mut finished => return end,
             request = signals.next() => match request {

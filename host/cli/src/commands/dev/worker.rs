@@ -1,0 +1,145 @@
+//! Runs an application's external handlers in its own worker, and replaces that when anything that it uses changes.
+
+use std::collections::BTreeMap;
+use std::path::Path;
+use std::thread;
+use std::time::Duration;
+
+use jobq_daemon::config::Settings;
+
+use super::changes::{POLL_INTERVAL, output_dirs};
+use super::processes::{Process, Processes};
+use crate::commands::plugin::application::Application;
+use crate::commands::plugin::project::Sources;
+use crate::commands::run::dev::{Phase, Phases};
+use crate::exit::{self, Code, Failure};
+use crate::print::output::print_stderr;
+
+/// The exit code of a worker that can't start, which only a change can fix.
+const CANNOT_START: i32 = 2;
+
+/// How long a worker that has crashed stays down, so that one that crashes at once doesn't flood the terminal.
+const RESTART_DELAY: Duration = Duration::from_secs(1);
+
+/// What a worker is started from.
+#[derive(Clone, PartialEq)]
+struct Inputs {
+    job_types: Vec<String>,
+    /// The variables and secrets of these types, or why they can't be given.
+    variables: Result<BTreeMap<String, String>, String>,
+    url: Option<String>,
+    grace: Duration,
+    sources: Sources,
+}
+
+/// Runs until the daemon begins to stop, and the workers have exited.
+pub(super) fn supervise(application: &Application, phases: &Phases, processes: &Processes) {
+    let mut previous = None;
+    let mut started: Option<Inputs> = None;
+    let mut worker: Option<Process<'_>> = None;
+    // Like the sandbox, a replaced worker finishes its running jobs with the old code.
+    let mut replaced: Vec<Process<'_>> = Vec::new();
+    while !processes.is_stopped() {
+        thread::sleep(POLL_INTERVAL);
+        let inputs = match phases.current() {
+            Phase::Starting => continue,
+            Phase::Running { settings, url } => Inputs::read(application, &settings, url),
+            Phase::Stopping => return,
+        };
+        // An editor may be saving several files.
+        if inputs == previous && inputs != started {
+            if let Some((current, old)) = inputs.as_ref().zip(started.as_ref()) {
+                current.print_changed_file(old, &application.root);
+            }
+            if let Some(mut old) = worker.take() {
+                old.ask_to_exit();
+                replaced.push(old);
+            }
+            worker = inputs.as_ref().and_then(|inputs| start_or_report(application, inputs, processes));
+            started.clone_from(&inputs);
+        }
+        previous = inputs;
+
+        replaced.retain_mut(|old| old.status().is_none());
+        let Some(status) = worker.as_mut().and_then(Process::status) else { continue };
+        worker = None;
+        let name = application.ecosystem.name();
+        if status.code() == Some(CANNOT_START) {
+            print_stderr(format!("the {name} worker starts again after the next change"));
+        } else if !processes.is_stopped() {
+            print_stderr(format!("the {name} worker has ended with {status}"));
+            thread::sleep(RESTART_DELAY);
+            started = None;
+        }
+    }
+}
+
+fn start_or_report<'a>(application: &Application, inputs: &Inputs, processes: &'a Processes) -> Option<Process<'a>> {
+    start(application, inputs, processes).unwrap_or_else(|error| {
+        exit::report(&error.context(format!("cannot start the {} worker", application.ecosystem.name())));
+        None
+    })
+}
+
+fn start<'a>(
+    application: &Application,
+    inputs: &Inputs,
+    processes: &'a Processes,
+) -> anyhow::Result<Option<Process<'a>>> {
+    let Some(url) = &inputs.url else {
+        let failure = Failure::new(Code::Problems, "this daemon doesn't serve its HTTP API");
+        return Err(failure.hint("set `server.listen` to a free address").into());
+    };
+    let variables = inputs.variables.clone().map_err(anyhow::Error::msg)?;
+    let mut command = application.worker()?;
+    command.args(["--dev", "--grace", &format!("{}ms", inputs.grace.as_millis()), "--"]).args(&inputs.job_types);
+    // Whatever JOBQ_URL says, the jobs of another daemon must never run on code that is being edited.
+    command.envs(variables).env("JOBQ_URL", url);
+    print_stderr(format!("starting a {} worker for {}", application.ecosystem.name(), inputs.job_types.join(", ")));
+    processes.start(&mut command)
+}
+
+impl Inputs {
+    /// Returns `None` if the application has no external handler.
+    fn read(application: &Application, settings: &Settings, url: Option<String>) -> Option<Self> {
+        let external = application.handlers().into_iter().filter(|handler| handler.is_external(settings));
+        let job_types: Vec<String> = external.map(|handler| handler.job_type).collect();
+        if job_types.is_empty() {
+            return None;
+        }
+        let mut sources = Sources::scan(&application.root, &output_dirs(settings));
+        // The handlers may write any other file.
+        sources.retain(|file| application.ecosystem.is_source(file));
+        application.package_dirs().into_iter().for_each(|dir| sources.add_dir(dir));
+        let variables = variables_of(&job_types, settings);
+        Some(Self { job_types, variables, url, grace: settings.worker.shutdown_grace, sources })
+    }
+
+    fn print_changed_file(&self, old: &Self, root: &Path) {
+        if let Some(file) = self.sources.changed_since(&old.sources).next() {
+            print_stderr(format!("{} changed", file.strip_prefix(root).unwrap_or(file).display()));
+        }
+    }
+}
+
+/// The types share one process, as they do in production, so they must agree on each value.
+fn variables_of(job_types: &[String], settings: &Settings) -> Result<BTreeMap<String, String>, String> {
+    let mut variables = BTreeMap::new();
+    for job_type in job_types {
+        let mut own = settings.worker.job_types.of(job_type).grants.env.clone();
+        for secret in settings.secret_variables(job_type) {
+            let value = secret.value(|name| std::env::var_os(name)).map_err(|problem| problem.summary())?;
+            own.insert(secret.name().to_owned(), value);
+        }
+        for (name, value) in own {
+            if variables.get(&name).is_some_and(|other| *other != value) {
+                return Err(format!(
+                    "`{job_type}` and another external type give {name} different values, but share one process; \
+                     rename one of the variables"
+                ));
+            }
+            variables.insert(name, value);
+        }
+    }
+    Ok(variables)
+}
