@@ -1,0 +1,97 @@
+"""The handlers of one language in a directory of their own, with a daemon and a worker."""
+
+import os
+import re
+import shutil
+import subprocess
+import sys
+import time
+import unittest
+from collections.abc import Callable
+from pathlib import Path
+from tempfile import TemporaryDirectory
+
+from jobq import Client
+
+HERE = Path(__file__).resolve().parent
+SDK = HERE.parent.parent / "sdk"
+
+# Seconds. Compiling an engine takes minutes on a busy machine.
+TIMEOUT = 900
+
+EXTENSIONS = {"js": "ts", "python": "py"}
+WORKERS = {"js": ["node", SDK / "js/src/command/main.js"], "python": [sys.executable, "-B", "-m", "jobq"]}
+
+SETTINGS = """
+[server]
+listen = "127.0.0.1:0"
+
+[defaults]
+timeout = "10m"
+max_attempts = 2
+backoff = {{ base = "1ms", max = "1ms" }}
+
+[grants.all]
+env = {{ GREETING = "hello" }}
+http = ["{origin}"]
+enqueue = ["answers"]
+"""
+
+
+class Application:
+    """Its processes end with the test."""
+
+    def __init__(self, test: unittest.TestCase, language: str, origin: str = "https://example.com") -> None:
+        self.dir = Path(test.enterContext(TemporaryDirectory()))
+        self.env = os.environ | {"GREETING": "hello", "PYTHONPATH": str(SDK / "python")}
+        self._test = test
+        self._language = language
+        self._origin = origin
+        for directory in ("jobs", "plugins", "node_modules"):
+            (self.dir / directory).mkdir()
+        (self.dir / "package.json").write_text('{"type": "module"}')
+        (self.dir / "node_modules/jobq-sdk").symlink_to(SDK / "js")
+        self._files = sorted(HERE.glob(f"jobs/*.{EXTENSIONS[language]}"))
+        for file in self._files:
+            shutil.copy(file, self.dir / "jobs")
+
+    def start(self, place: str) -> Client:
+        """Starts a daemon that runs the handlers in the `sandbox` or in a `worker`."""
+        for file in self._files:
+            shutil.copy(file, self.dir / "plugins")
+        self._configure(place)
+        log = self.dir / "daemon.log"
+        with log.open("w") as output:
+            self._start([os.environ["JOBQ"], "run"], stderr=output)
+        url = wait_for("the daemon", lambda: re.search(r"dashboard at (\S+)", log.read_text()))[1]
+        self.env["JOBQ_URL"] = url
+        if place == "worker":
+            self._start_worker()
+        return Client(url, timeout=TIMEOUT)
+
+    def move_to(self, place: str) -> None:
+        """Changes one line of each job type, while the daemon runs."""
+        self._configure(place)
+        subprocess.run([os.environ["JOBQ"], "reload"], cwd=self.dir, env=self.env, check=True, capture_output=True)
+        if place == "worker":
+            self._start_worker()
+
+    def _configure(self, place: str) -> None:
+        handler = 'handler = "external"\n' if place == "worker" else ""
+        tables = "".join(f'[jobs.{file.stem}]\ngrants = ["all"]\n{handler}' for file in self._files)
+        (self.dir / "jobq.toml").write_text(SETTINGS.format(origin=self._origin) + tables)
+
+    def _start_worker(self) -> None:
+        self._start([*WORKERS[self._language], "worker", "--dev"], stdin=subprocess.PIPE)
+
+    def _start(self, command: list, **streams) -> None:
+        process = self._test.enterContext(subprocess.Popen(command, cwd=self.dir, env=self.env, **streams))
+        self._test.addCleanup(process.kill)
+
+
+def wait_for(what: str, find: Callable):
+    deadline = time.monotonic() + TIMEOUT
+    while not (found := find()):
+        assert time.monotonic() < deadline, f"timed out waiting for {what}"
+        time.sleep(0.02)
+    return found

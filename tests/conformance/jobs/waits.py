@@ -1,0 +1,25 @@
+from jobq import Context, SignalTimeout, waits
+
+
+def handle(payload: dict[str, str], ctx: Context):
+    def enqueue():
+        return [ctx.enqueue("answers", {"do": each}) for each in ("nothing", "fatal", "retry")]
+
+    match payload["do"]:
+        case "signal":
+            return ctx.wait_for_signal("approved")
+        case "catch":
+            try:
+                return ctx.wait_for_signal("approved", timeout="50ms")
+            except SignalTimeout as error:
+                return error.signal
+        case "uncaught":
+            return ctx.wait_for_signal("approved", timeout="50ms")
+        case "race":
+            return ctx.wait_for_first(waits.signal("approved"), waits.sleep("deadline", "50ms")).name
+        case "past":
+            ctx.sleep("until", -5)
+            return "awake"
+        case "children":
+            jobs = ctx.wait_for_jobs("children", ctx.step("enqueue", enqueue))
+            return [[job.status, job.result] for job in jobs]

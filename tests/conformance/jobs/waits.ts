@@ -1,0 +1,27 @@
+import { type Context, SignalTimeout } from 'jobq-sdk'
+
+export async function handle(payload: { do: string }, ctx: Context) {
+  switch (payload.do) {
+    case 'signal':
+      return await ctx.waitForSignal('approved')
+    case 'catch':
+      try {
+        return await ctx.waitForSignal('approved', { timeout: '50ms' })
+      } catch (error) {
+        if (!(error instanceof SignalTimeout)) throw error
+        return error.signal
+      }
+    case 'uncaught':
+      return await ctx.waitForSignal('approved', { timeout: '50ms' })
+    case 'race':
+      return await Promise.race([ctx.waitForSignal('approved'), ctx.sleep('deadline', '50ms').then(() => 'deadline')])
+    case 'past':
+      await ctx.sleep('until', -5000)
+      return 'awake'
+    case 'children': {
+      const enqueue = () => ['nothing', 'fatal', 'retry'].map((each) => ctx.enqueue('answers', { do: each }))
+      const jobs = await ctx.waitForJobs('children', await ctx.step('enqueue', enqueue))
+      return jobs.map(({ status, result }) => [status, result])
+    }
+  }
+}
