@@ -25,8 +25,8 @@ run_cluster() {
 run_replay() {
   need_python_engine
   install_test_tools
-  need_venv clients "$(<clients/python/requirements-dev.txt)"
-  [[ -d clients/node/node_modules ]] || (cd clients/node && npm ci --no-audit --no-fund --ignore-scripts)
+  need_venv clients "$(<sdk/python/requirements-dev.txt)"
+  [[ -d sdk/js/node_modules ]] || (cd sdk/js && npm ci --no-audit --no-fund --ignore-scripts)
   "$tools/bin/python" -B tests/replay/run --jobq "$JOBQ" --seeds "$1"
   pg_virtualenv -t "$tools/bin/python" -B tests/replay/run --jobq "$JOBQ" --seeds "$1" --database postgres://
 }

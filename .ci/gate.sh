@@ -21,7 +21,7 @@ step_clippy() {
   cargo clippy --locked --profile ci --workspace --all-targets -- -D warnings
 }
 
-step sdks "run the unit tests of the SDKs"
+step sdks "run the unit tests of the SDKs for compiled languages"
 step_sdks() {
   guest-sdk/ci.sh
 }
@@ -50,11 +50,12 @@ step_test() {
   mark_binaries_built
 }
 
-step client-units "run the unit tests of the Python and Node clients"
+step client-units "run the quick tests of jobq-sdk for Python and Node"
 step_client_units() {
   need_binaries
+  need_python_engine
   command -v c++ >/dev/null || apt_install g++
-  clients/ci.sh --unit
+  sdk/ci.sh --unit
 }
 
 step api-types "check that the dashboard's API types match the OpenAPI document"

@@ -249,7 +249,7 @@ class Checker:
         """Whether the attempt may have ended without storing this run, in a step that may then run again."""
         if following is not None and following.start == run.start:
             return False
-        if node["is_once"] and self.run.target != "node-worker":
+        if node["is_once"]:
             return False
         if run.attempt in self.run.crashes:
             return True

@@ -45,14 +45,20 @@ http = ["{effects}"]
 enqueue = ["child"]
 """
 
-EXTENSIONS = {"javascript": "js", "python": "py"}
-
-WORKERS = {
-    "node-worker": ["node", HANDLERS / "node-worker.js"],
-    "python-worker": [sys.executable, "-B", HANDLERS / "python_worker.py"],
+# Each target gets a copy of its language's handler, because the name of the file is the job type.
+FILES = {
+    "javascript": ("workflow.js", "plugins/javascript.js"),
+    "python": ("workflow.py", "plugins/python.py"),
+    "node-worker": ("workflow.js", "external/node-worker.mjs"),
+    "python-worker": ("workflow.py", "external/python-worker.py"),
 }
 
-TARGETS = [*EXTENSIONS, *WORKERS]
+WORKERS = {
+    "node-worker": ["node", "node_modules/jobq-sdk/src/command/main.js"],
+    "python-worker": [sys.executable, "-B", "-m", "jobq"],
+}
+
+TARGETS = list(FILES)
 
 
 class Process:
@@ -83,24 +89,26 @@ class Process:
 
 class Cluster:
     def __init__(self, options, effects: str):
+        self.sdk = options.sdk.resolve()
         self.home = pathlib.Path(tempfile.mkdtemp(prefix="jobq-replay-"))
         with socket.create_server(("127.0.0.1", 0)) as free:
             self.address = f"127.0.0.1:{free.getsockname()[1]}"
         self.write_project(options.targets, effects)
         self.daemon = self.start_daemon(options.jobq.resolve(), options.database)
-        workers = [self.start_worker(name, options.clients.resolve()) for name in options.targets if name in WORKERS]
+        workers = [self.start_worker(name) for name in options.targets if name in WORKERS]
         self.processes = [self.daemon, *workers]
 
     def write_project(self, targets: list[str], effects: str) -> None:
-        plugins = self.home / "plugins"
-        plugins.mkdir()
-        shutil.copy(HANDLERS / "child.js", plugins)
+        for name in ("plugins", "external", "node_modules"):
+            (self.home / name).mkdir()
+        (self.home / "node_modules/jobq-sdk").symlink_to(self.sdk / "js")
+        shutil.copy(HANDLERS / "child.js", self.home / "plugins")
         settings = SETTINGS
-        for target, extension in EXTENSIONS.items():
-            if target in targets:
+        for target in targets:
+            source, copy = FILES[target]
+            shutil.copy(HANDLERS / source, self.home / copy)
+            if target not in WORKERS:
                 settings += SANDBOXED.format(type=target, effects=effects)
-                sources = [(HANDLERS / f"{name}.{extension}").read_text() for name in ("workflow", "sandboxed")]
-                (plugins / f"{target}.{extension}").write_text("\n".join(sources))
         (self.home / "jobq.toml").write_text(settings)
 
     def start_daemon(self, jobq: pathlib.Path, database: str) -> Process:
@@ -110,13 +118,9 @@ class Cluster:
         subprocess.run(check, cwd=self.home, env=os.environ | environment, check=True, stdout=subprocess.DEVNULL)
         return Process("daemon", [jobq, "run"], self.home, environment)
 
-    def start_worker(self, name: str, clients: pathlib.Path) -> Process:
-        environment = {
-            "JOBQ_URL": f"http://{self.address}",
-            "CLIENTS": str(clients),
-            "PYTHONPATH": str(clients / "python"),
-        }
-        return Process(name, WORKERS[name], self.home, environment)
+    def start_worker(self, name: str) -> Process:
+        environment = {"JOBQ_URL": f"http://{self.address}", "PYTHONPATH": str(self.sdk / "python")}
+        return Process(name, [*WORKERS[name], "worker", "--dir", "external"], self.home, environment)
 
     def request(self, path: str, body: dict | None = None, key: str | None = None) -> dict:
         """Repeats the request until the daemon is there to answer it."""

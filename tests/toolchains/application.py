@@ -2,6 +2,7 @@
 
 import contextlib
 import json
+import shutil
 import subprocess
 from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
@@ -53,6 +54,15 @@ class Application:
     def plugins(self) -> list[str]:
         return sorted(file.name for file in self.dir.glob("plugins/[!.]*"))
 
+    def clone(self, dir: Path) -> list[str]:
+        """Copies the files that Git would track, and returns their paths."""
+        self.execute("git", "init")
+        tracked = self.execute("git", "ls-files", "--others", "--exclude-standard").stdout.split()
+        for path in tracked:
+            (dir / path).parent.mkdir(parents=True, exist_ok=True)
+            shutil.copy(self.dir / path, dir / path)
+        return tracked
+
     @contextlib.contextmanager
     def dev(self) -> Iterator[subprocess.Popen]:
         """Runs `jobq dev`, with its output in dev.log."""
@@ -62,6 +72,17 @@ class Application:
                     yield process
                 finally:
                     process.terminate()
+
+
+# A worker needs the HTTP API, on any port.
+EXTERNAL = """
+[server]
+listen = "127.0.0.1:0"
+
+[jobs.native]
+handler = "external"
+secrets = { KEY = { env = "LOCAL_KEY" } }
+"""
 
 
 def wait_for_log(app: Application, dev: subprocess.Popen, text: str) -> None:

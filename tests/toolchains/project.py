@@ -7,6 +7,7 @@ import re
 import shutil
 from pathlib import Path
 
+import sdk
 from tools import REPO, TOOLS, environment, execute
 
 
@@ -37,7 +38,7 @@ PYPI = Ecosystem(
     "pyz",
     {
         "Build": "jobq plugin build",
-        "Test": "PYTHONPATH=.jobq/python-sdk python3 -m unittest; jobq plugin run plugins/*.pyz @cases.ndjson",
+        "Test": '"$PYTHON_WITH_SDK" -m unittest; jobq plugin run plugins/*.pyz @cases.ndjson',
     },
 )
 
@@ -115,6 +116,10 @@ class Project:
         return self.follow_readme("Build", self.build_environment(), check)
 
     def test(self, env: dict):
+        if self.template.lang == "python":
+            env = env | {"PYTHON_WITH_SDK": str(sdk.installed_for_python())}
+        elif self.template.is_script:
+            sdk.link_for_node(self.dir)
         return self.follow_readme("Test", self.test_environment() | env)
 
     def test_environment(self) -> dict:

@@ -8,7 +8,8 @@ from pathlib import Path
 
 import pytest
 
-from application import Application, enqueue, wait_for_log, wait_for_result
+import sdk
+from application import EXTERNAL, Application, enqueue, wait_for_log, wait_for_result
 from daemon import wait
 from project import NPM
 from tools import HERE, REPO, TIMEOUT
@@ -146,33 +147,62 @@ class TestPluginDirectory:
 
 class TestSdkPackage:
     def test_types(self, app):
-        app.execute("npm", "install", "--save-dev", "typescript@7.1.2", "@types/node@20.19.25")
+        app.execute("npm", "install", sdk.tarball(), "typescript@7.1.2", "@types/node@20.19.25")
         app.execute(app.jobq, "plugin", "new", "double", "--lang", "ts")
-        shutil.copy(HERE / "languages/ts/jobs/__name__.ts", app.dir / "jobs/hostile.ts")
+        shutil.copy(HERE / "languages/ts/jobs/__name__.ts", app.dir / "hostile.ts")
         app.write({"jobs/double.test.ts": """
-            import { attempt, fake } from 'jobq/testing'
+            import { Client } from 'jobq-sdk'
+            import { attempt, fake } from 'jobq-sdk/testing'
             import { handle } from './double.js'
             await attempt(handle, { n: 2 }, fake())
             // @ts-expect-error
             await attempt(handle, { n: '2' }, fake())
+
+            const client = new Client()
+            const job = await client.enqueue('double', { n: 2 })
+            const { doubled } = (await client.wait(job.id)).result
+            // @ts-expect-error
+            doubled.length
+            // @ts-expect-error
+            await client.enqueue('double', { n: '2' })
+            // @ts-expect-error
+            await client.enqueue('triple', { n: 2 })
         """})
+        app.build()
         options = ["--noEmit", "--strict", "--module", "nodenext", "--types", "node"]
         app.execute("npx", "tsc", *options, *app.dir.glob("jobs/*.ts"))
+        # This one takes job types from its payload, which only works without jobq.d.ts.
+        app.execute("npx", "tsc", *options, "hostile.ts")
 
     def test_a_fresh_clone(self, app, tmp_path_factory):
-        app.write({"jobs/a.js": HANDLER, "a.test.js": "import 'jobq/testing'"})
-        assert "npm install --save-dev ./.jobq/sdk" in app.build().stderr
-        app.execute("npm", "install", "--save-dev", "./.jobq/sdk")
-        app.execute("git", "init")
-        tracked = app.execute("git", "ls-files", "--others", "--exclude-standard").stdout.split()
-        assert tracked == ["a.test.js", "jobq.toml", "jobs/a.js", "package-lock.json", "package.json", "plugins/a.js"]
+        app.write({"jobs/a.js": HANDLER, "a.test.js": "import 'jobq-sdk/testing'", ".gitignore": "node_modules"})
+        package = sdk.vendor(sdk.tarball(), app.dir)
+        app.execute("npm", "install", package)
+        app.build()
 
         clone = Application(app.jobq, NPM, tmp_path_factory.mktemp("clone"))
-        clone.write({path: (app.dir / path).read_text() for path in tracked})
-        clone.execute("npm", "ci", "--offline")
-        assert "note:" not in clone.build().stderr
-        clone.execute("npm", "install", "--offline")
+        tracked = app.clone(clone.dir)
+        assert [path for path in tracked if path.startswith(("jobs", "plugins"))] == ["jobs/a.js", "jobs/jobq.d.ts"]
+        clone.execute("npm", "ci")
         clone.execute("node", "--test")
+        clone.build()
+        assert clone.result("a") == 1
+
+    def test_an_external_handler_under_dev(self, app):
+        app.execute("npm", "install", sdk.tarball())
+        app.write({"jobq.toml": EXTERNAL, ".env": "LOCAL_KEY=0123456789", "jobs/a.js": HANDLER})
+        app.write({"lib/word.ts": "export const word: string = 'one'", "jobs/native.ts": """
+            import { execSync } from 'node:child_process'
+            import { word } from '../lib/word'
+            export const handle = () => execSync(`printf "${word} $KEY"`, { encoding: 'utf8' })
+        """})
+        with app.dev() as dev:
+            wait_for_result(app, dev, "a", 1)
+            assert enqueue(app, "native") == "one 0123456789"
+            app.write({"lib/word.ts": "export const word = 'two'"})
+            wait("the new code to run", lambda: enqueue(app, "native") == "two 0123456789")
+        assert app.plugins() == ["a.js"]
+        wait("the worker to exit", lambda: not processes_in(app.dir))
 
 
 class TestDev:

@@ -11,6 +11,7 @@ from pathlib import Path
 
 import pytest
 
+import sdk
 from project import ECOSYSTEMS, TEMPLATES, Project
 from tools import HERE, REPO, UV, environment, execute, python_with
 
@@ -37,6 +38,7 @@ class Application:
     def build(self, check=True):
         if self.language == "js":
             execute("npm", "install", "--ignore-scripts", cwd=self.dir)
+            sdk.link_for_node(self.dir)
         else:
             self.install_natively()
         return execute(self.jobq, "plugin", "build", cwd=self.dir, check=check)
@@ -45,7 +47,7 @@ class Application:
         """Installs the dependencies for CPython, with the engine's versions of those that have native code."""
         command = [python_with(UV), "-m", "uv", "pip", "install", "--system-certs", "--python", sys.executable, "--no-editable"]
         command += ["--requirements", "pyproject.toml", "--constraints", REPO / "engines/python/packages.txt"]
-        execute(*command, "--target", ".jobq/native", cwd=self.dir)
+        execute(*command, sdk.wheel(), "--target", ".jobq/native", cwd=self.dir)
 
 
 def plugin_of(project: Project | Application, check: str) -> Path:

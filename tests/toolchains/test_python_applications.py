@@ -7,7 +7,9 @@ import zipfile
 
 import pytest
 
-from application import Application, enqueue, wait_for_log, wait_for_result
+import sdk
+from application import EXTERNAL, Application, enqueue, wait_for_log, wait_for_result
+from daemon import wait
 from project import PYPI
 from tools import REPO, UV, python_with
 
@@ -305,18 +307,18 @@ class TestVersions:
         app.depend_on("bcrypt", "argon2-cffi")
         app.write({"jobs/a.py": source})
         error = app.build_error()
-        assert "bcrypt (required by pyproject.toml) needs native code" in error and "external worker" in error
+        assert "bcrypt (required by pyproject.toml) needs native code" in error and 'handler = "external"' in error
         assert "argon2-cffi-bindings (required by argon2-cffi)" in error
 
 
 class TestSdkPackage:
-    def test_the_guide(self, app):
+    def test_the_guide(self, app, tmp_path_factory):
         """Follows docs/guides/pypi.md."""
         guide = (REPO / "docs/guides/pypi.md").read_text()
         blocks = re.findall(r"^```(?:toml|python)\n(.*?)^```", guide, re.M | re.S)
         manifest, handler, shared, manifest_with_data, test = blocks
         app.write({"pyproject.toml": manifest})
-        assert ".jobq/python-sdk" in app.execute(app.jobq, "plugin", "new", "invoice", "--lang", "python").stderr
+        app.execute(app.jobq, "plugin", "new", "invoice", "--lang", "python")
         app.write({"jobs/invoice.py": handler, "shop/vat.py": shared, "test_invoice.py": test})
         app.build()
         assert app.execute(app.jobq, "plugin", "run", "plugins/invoice.pyz", '{"cents": 5000}').stdout == '"VAT: 950 cents"\n'
@@ -325,13 +327,29 @@ class TestSdkPackage:
         app.build()
         assert {"templates/mail.html", "shop/rates.json"} <= set(app.bundled_files("invoice"))
 
-        app.execute("git", "init")
-        untracked = app.execute("git", "ls-files", "--others", "--exclude-standard", ".jobq").stdout
-        assert untracked == ""
+        app.uv("add", sdk.vendor(sdk.wheel(), app.dir))
         app.uv("add", "--dev", "pytest")
-        app.uv("add", "--dev", "--editable", ".jobq/python-sdk")
-        app.execute(app.dir / ".venv/bin/pytest")
         app.build()
+
+        clone = PythonApplication(app.jobq, PYPI, tmp_path_factory.mktemp("clone"))
+        tracked = app.clone(clone.dir)
+        assert not [path for path in tracked if path.startswith(("plugins", ".jobq"))]
+        clone.uv("sync", "--locked")
+        clone.execute(clone.dir / ".venv/bin/pytest")
+
+    def test_an_external_handler_under_dev(self, app):
+        app.depend_on()
+        app.uv("add", sdk.vendor(sdk.wheel(), app.dir))
+        app.write({"jobq.toml": EXTERNAL, ".env": "LOCAL_KEY=0123456789", "shop.py": "WORD = 'one'"})
+        shell = """subprocess.getoutput(f'printf "{shop.WORD} $KEY"')"""
+        app.write({"jobs/native.py": "import shop, subprocess\n" + returning(shell)})
+        app.write({"jobs/a.py": "from jobq import Client\n" + returning("1")})
+        with app.dev() as dev:
+            wait_for_result(app, dev, "a", 1)
+            assert enqueue(app, "native") == "one 0123456789"
+            app.write({"shop.py": "WORD = 'another'"})
+            wait("the new code to run", lambda: enqueue(app, "native") == "another 0123456789")
+        assert app.plugins() == ["a.pyz"]
 
 
 class TestDev:

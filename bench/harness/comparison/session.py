@@ -28,8 +28,8 @@ class Session:
         self._api = stack.enter_context(slow_api.serve()) if workload.waits else None
         origin = self._api and self._api.origin
         self._settings = vars(row) | _payload(row, origin) | {"batch": workload.batch, "connections": CONNECTIONS}
-        clients = install.REPO / "clients"
-        self._env = os.environ | {"JOBQ_CLIENTS": clients, "PYTHONPATH": f"{install.CACHE}/peers:{clients}/python"}
+        sdk = install.REPO / "sdk"
+        self._env = os.environ | {"JOBQ_SDK": sdk, "PYTHONPATH": f"{install.CACHE}/peers:{sdk}/python"}
         if postgres:
             self._env |= postgres.environment
         if row.store == "Redis":

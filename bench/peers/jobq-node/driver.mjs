@@ -1,6 +1,6 @@
 import { drive } from "../common/driver.mjs";
 
-const { Client, Worker } = await import(`${process.env.JOBQ_CLIENTS}/node/src/index.js`);
+const { Client, Worker } = await import(`${process.env.JOBQ_SDK}/js/src/index.js`);
 const client = new Client();
 
 await drive({
@@ -9,7 +9,7 @@ await drive({
   startWorker(handle, concurrency) {
     // Standard output is reserved for the protocol.
     const worker = new Worker(client, { concurrency, logger: { ...console, info: console.error } });
-    worker.handle("bench", (job) => handle(job.payload));
+    worker.handle("bench", handle);
     worker.run();
   },
   // The harness reads the queue's table itself.

@@ -6,12 +6,12 @@ import sqlite3
 import threading
 
 from common.driver import drive, handle, settings
-from jobq_client import AsyncClient, Client, Worker
+from jobq import AsyncClient, Client, Worker
 
 
 def start_worker(concurrency: int) -> None:
     worker = Worker(Client(), concurrency=concurrency)
-    worker.job("bench")(lambda job: handle(job.payload))
+    worker.job("bench")(handle)
     threading.Thread(target=worker.run, daemon=True).start()
 
 

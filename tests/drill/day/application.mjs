@@ -4,7 +4,7 @@ import { randomUUID } from 'node:crypto'
 import { appendFileSync } from 'node:fs'
 import { setTimeout as sleep } from 'node:timers/promises'
 
-import { Client, Worker } from '../../../clients/node/src/index.js'
+import { Client, Worker } from '../../../sdk/js/src/index.js'
 
 const client = new Client()
 
@@ -27,7 +27,7 @@ async function produce(type) {
 for (const type of ['script', 'python', 'node']) produce(type)
 
 const worker = new Worker(client)
-worker.handle('node', async ({ payload }) => {
+worker.handle('node', async (payload) => {
   await sleep(payload.seconds * 1000)
   appendFileSync('done', `${payload.name}\n`)
 })

@@ -14,7 +14,7 @@ import threading
 import time
 import uuid
 
-import jobq_client
+import jobq
 from services import Service
 from waiting import wait
 
@@ -30,7 +30,7 @@ class Application:
         for name in ["acknowledged", "done", "failed"]:
             (self.directory / name).touch()
         self.url = url
-        self.client = jobq_client.Client(url)
+        self.client = jobq.Client(url)
         self.python = Service(home / "python.log")
         self.node = Service(home / "node.log")
 
@@ -88,7 +88,7 @@ def append(path, line: str) -> None:
         file.write(f"{line}\n")
 
 
-def produce(client: jobq_client.Client, job_type: str) -> None:
+def produce(client: jobq.Client, job_type: str) -> None:
     """Enqueues jobs for ever. Those for the script wait for a signal."""
     while True:
         name = f"{job_type}-python-{uuid.uuid4()}"
@@ -98,18 +98,18 @@ def produce(client: jobq_client.Client, job_type: str) -> None:
             if has_signal:
                 client.send_signal(job.id, "go")
             append("acknowledged", name)
-        except jobq_client.JobqError as error:
+        except jobq.JobqError as error:
             append("failed", f"python: {error!r}")
         time.sleep(0.3)
 
 
 def main() -> None:
-    client = jobq_client.Client()
-    worker = jobq_client.Worker(client)
+    client = jobq.Client()
+    worker = jobq.Worker(client)
 
     @worker.job("python")
-    def handle(job):
-        job.step("effect", lambda: work(job.payload))
+    def handle(payload, ctx):
+        ctx.step("effect", lambda: work(payload))
 
     for job_type in TYPES:
         threading.Thread(target=produce, args=(client, job_type), daemon=True).start()

@@ -1,4 +1,4 @@
-import { fatal } from 'jobq'
+import { fatal } from 'jobq-sdk'
 
 export function handle({ index, dies }) {
   if (dies) throw fatal('this child dies')

@@ -1,5 +1,7 @@
 // Runs a generated workflow with the language's own constructs, in the sandbox or in a worker.
 
+import { SignalTimeout, StepFailed, fatal, retryAfter, snooze } from 'jobq-sdk'
+
 /** Returns a function that runs at most `slots` tasks at once, as p-limit does. */
 function limiter(slots) {
   const waiting = []
@@ -32,8 +34,8 @@ function failureOf(error, name) {
   return outcome
 }
 
-/** Returns the path and the choices. `sdk` holds what differs between the sandbox and a worker. */
-export async function runWorkflow({ world, workflow, effects, delay_ms }, job, sdk) {
+/** Returns the path and the choices. */
+export async function handle({ world, workflow, effects, delay_ms }, ctx) {
   async function ask(action, parameters = {}) {
     const body = JSON.stringify({ number: world, action, arguments: parameters })
     const response = await fetch(effects, { method: 'POST', body })
@@ -49,14 +51,14 @@ export async function runWorkflow({ world, workflow, effects, delay_ms }, job, s
 
   async function haveEffect(node, step, scope) {
     const report = { scope: scope.name, path: scope.path, is_late: scope.hasEnded, choices }
-    const outcome = await ask('effect', { step, attempt: job.attempt, start, ...report })
+    const outcome = await ask('effect', { step, attempt: ctx.attempt, start, ...report })
     if (outcome === 'crash') process.exit(70)
     await delay(node.ms)
     const [verdict] = outcome.split(' ')
     if (verdict === 'error') throw new Declined(outcome)
-    if (verdict === 'fatal') throw sdk.fatal(outcome)
-    if (verdict === 'retry-after') throw sdk.retryAfter(outcome, `${delay_ms}ms`)
-    if (verdict === 'snooze') throw sdk.snooze(`${delay_ms}ms`)
+    if (verdict === 'fatal') throw fatal(outcome)
+    if (verdict === 'retry-after') throw retryAfter(outcome, `${delay_ms}ms`)
+    if (verdict === 'snooze') throw snooze(`${delay_ms}ms`)
     return { outcome, date: new Date(0) }
   }
 
@@ -74,37 +76,37 @@ export async function runWorkflow({ world, workflow, effects, delay_ms }, job, s
   const kinds = {
     async step(node, place) {
       const { name, scope } = place
-      const begin = node.is_once ? sdk.stepOnce : (...parameters) => job.step(...parameters)
+      const method = node.is_once ? 'stepOnce' : 'step'
       try {
-        const { outcome, date } = await begin(name, () => work(node, place), { tries: node.tries ?? undefined })
+        const { outcome, date } = await ctx[method](name, () => work(node, place), { tries: node.tries ?? undefined })
         scope.path.push([name, typeof date === 'string' ? outcome : `an unstored ${outcome}`])
       } catch (error) {
-        if (error instanceof sdk.StepFailed) scope.path.push([name, failureOf(error, name)])
+        if (error instanceof StepFailed) scope.path.push([name, failureOf(error, name)])
         throw error
       }
     },
 
     async sleep({ ms }, { name, scope }) {
-      await job.sleep(name, `${ms}ms`)
+      await ctx.sleep(name, `${ms}ms`)
       scope.path.push([name, 'elapsed'])
     },
 
     async signal({ timeout_ms }, { name, scope }) {
       const options = timeout_ms === null ? {} : { timeout: `${timeout_ms}ms` }
       try {
-        scope.path.push([name, await job.waitForSignal(name, options)])
+        scope.path.push([name, await ctx.waitForSignal(name, options)])
       } catch (error) {
-        if (!(error instanceof sdk.SignalTimeout)) throw error
+        if (!(error instanceof SignalTimeout)) throw error
         scope.path.push([name, 'timed out'])
       }
     },
 
     async children({ dies }, { name, scope }) {
-      const ids = await job.step(name, () =>
-        dies.map((each, index) => job.enqueue('child', { name, index, dies: each })),
+      const ids = await ctx.step(name, () =>
+        dies.map((each, index) => ctx.enqueue('child', { name, index, dies: each })),
       )
       scope.path.push([name, 'started'])
-      const children = await job.waitForJobs(`${name}-join`, ids)
+      const children = await ctx.waitForJobs(`${name}-join`, ids)
       scope.path.push([`${name}-join`, children.map(({ result, status }) => result ?? status).join(' ')])
     },
 
@@ -120,7 +122,7 @@ export async function runWorkflow({ world, workflow, effects, delay_ms }, job, s
       try {
         await run(node.body, suffix, scope)
       } catch (error) {
-        if (!(error instanceof sdk.StepFailed)) throw error
+        if (!(error instanceof StepFailed)) throw error
         scope.path.push([name, `caught ${error.step}`])
         await run(node.catch, suffix, scope)
         if (node.rethrows) throw error
@@ -139,7 +141,7 @@ export async function runWorkflow({ world, workflow, effects, delay_ms }, job, s
 
     async change(node, { suffix, scope }) {
       let isNew = is_changed
-      if (isNew && node.cause === 'patched') isNew = await job.patched(node.name)
+      if (isNew && node.cause === 'patched') isNew = await ctx.patched(node.name)
       choices[node.name] = isNew ? 'new' : 'old'
       await run(node[choices[node.name]], suffix, scope)
     },
@@ -162,7 +164,7 @@ export async function runWorkflow({ world, workflow, effects, delay_ms }, job, s
     },
 
     async unawaited({ body }, { name, suffix, scope }) {
-      job.sleep(name, '1d')
+      ctx.sleep(name, '1d')
       await run(body, suffix, scope)
     },
   }
@@ -172,7 +174,7 @@ export async function runWorkflow({ world, workflow, effects, delay_ms }, job, s
     await run(workflow, '', handler)
     return { path: handler.path, choices }
   } catch (error) {
-    if (error instanceof sdk.StepFailed) sdk.log(JSON.stringify({ path: handler.path, choices }))
+    if (error instanceof StepFailed) ctx.log.info(JSON.stringify({ path: handler.path, choices }))
     throw error
   } finally {
     handler.hasEnded = true

@@ -1,26 +1,14 @@
 """Runs a generated workflow with the language's own constructs, in the sandbox or in a worker."""
 
 import asyncio
-import inspect
 import json
+import logging
 import os
 import re
 import urllib.parse
-from collections.abc import Callable
 from dataclasses import dataclass, field
 
-
-@dataclass
-class Sdk:
-    """What differs between the sandbox and a worker."""
-
-    SignalTimeout: type[Exception]
-    StepFailed: type[Exception]
-    fatal: Callable
-    retry_after: Callable
-    snooze: Callable
-    step_once: Callable
-    log: Callable
+import jobq
 
 
 @dataclass
@@ -37,7 +25,7 @@ class Declined(Exception):
     status = 402
 
 
-def failure_of(error, name: str) -> str:
+def failure_of(error: jobq.StepFailed, name: str) -> str:
     """Returns the outcome that a step has failed with, and checks rule 3."""
     found = re.search(r"([\w-]+) (step\S+) #\d+", error.message)
     outcome, verdict, origin = found.group(0, 1, 2)
@@ -47,11 +35,14 @@ def failure_of(error, name: str) -> str:
     return outcome
 
 
+async def handle(payload: dict, ctx: jobq.Context) -> dict:
+    return await Run(payload, ctx).to_end()
+
+
 class Run:
-    def __init__(self, payload: dict, job, sdk: Sdk):
+    def __init__(self, payload: dict, ctx: jobq.Context):
         self.payload = payload
-        self.job = job
-        self.sdk = sdk
+        self.ctx = ctx
         self.choices = {}
         self.world = {}
 
@@ -62,8 +53,8 @@ class Run:
         try:
             await self.run(self.payload["workflow"], "", handler)
             return {"path": handler.path, "choices": self.choices}
-        except self.sdk.StepFailed:
-            self.sdk.log(json.dumps({"path": handler.path, "choices": self.choices}))
+        except jobq.StepFailed:
+            logging.info(json.dumps({"path": handler.path, "choices": self.choices}))
             raise
         finally:
             handler.has_ended = True
@@ -82,7 +73,7 @@ class Run:
 
     async def have_effect(self, node: dict, step: str, scope: Scope) -> dict:
         report = {"scope": scope.name, "path": scope.path, "is_late": scope.has_ended, "choices": self.choices}
-        outcome = await self.ask("effect", step=step, attempt=self.job.attempt, start=self.world["start"], **report)
+        outcome = await self.ask("effect", step=step, attempt=self.ctx.attempt, start=self.world["start"], **report)
         if outcome == "crash":
             os._exit(70)
         await asyncio.sleep(node["ms"] / 1000)
@@ -91,11 +82,11 @@ class Run:
             case "error":
                 raise Declined(outcome)
             case "fatal":
-                raise self.sdk.fatal(outcome)
+                raise jobq.Fatal(outcome)
             case "retry-after":
-                raise self.sdk.retry_after(outcome, delay)
+                raise jobq.RetryAfter(outcome, seconds=delay)
             case "snooze":
-                raise self.sdk.snooze(delay)
+                raise jobq.Snooze(seconds=delay)
         return {"outcome": outcome, "pair": (1, 2)}
 
     async def run(self, node: dict, suffix: str, scope: Scope) -> None:
@@ -114,34 +105,34 @@ class Run:
 
         try:
             if node["is_once"]:
-                value = await self.sdk.step_once(name, work)
+                value = await self.ctx.step_once(name, work)
             else:
-                value = await self.job.step(name, work, tries=node["tries"])
-        except self.sdk.StepFailed as error:
+                value = await self.ctx.step(name, work, tries=node["tries"])
+        except jobq.StepFailed as error:
             scope.path.append([name, failure_of(error, name)])
             raise
         is_stored = value["pair"] == [1, 2]
         scope.path.append([name, value["outcome"] if is_stored else f"an unstored {value['outcome']}"])
 
     async def run_sleep(self, node: dict, name: str, _suffix: str, scope: Scope) -> None:
-        await self.job.sleep(name, f"{node['ms']}ms")
+        await self.ctx.sleep(name, f"{node['ms']}ms")
         scope.path.append([name, "elapsed"])
 
     async def run_signal(self, node: dict, name: str, _suffix: str, scope: Scope) -> None:
         timeout = None if node["timeout_ms"] is None else f"{node['timeout_ms']}ms"
         try:
-            scope.path.append([name, await self.job.wait_for_signal(name, timeout=timeout)])
-        except self.sdk.SignalTimeout:
+            scope.path.append([name, await self.ctx.wait_for_signal(name, timeout=timeout)])
+        except jobq.SignalTimeout:
             scope.path.append([name, "timed out"])
 
     async def run_children(self, node: dict, name: str, _suffix: str, scope: Scope) -> None:
         async def start() -> list[str]:
             payloads = [{"name": name, "index": index, "dies": dies} for index, dies in enumerate(node["dies"])]
-            return [self.job.enqueue("child", payload) for payload in payloads]
+            return [self.ctx.enqueue("child", payload) for payload in payloads]
 
-        ids = await self.job.step(name, start)
+        ids = await self.ctx.step(name, start)
         scope.path.append([name, "started"])
-        children = await self.job.wait_for_jobs(f"{name}-join", ids)
+        children = await self.ctx.wait_for_jobs(f"{name}-join", ids)
         outcomes = [str(child.result) if child.status == "completed" else child.status for child in children]
         scope.path.append([f"{name}-join", " ".join(outcomes)])
 
@@ -156,7 +147,7 @@ class Run:
     async def run_try(self, node: dict, name: str, suffix: str, scope: Scope) -> None:
         try:
             await self.run(node["body"], suffix, scope)
-        except self.sdk.StepFailed as error:
+        except jobq.StepFailed as error:
             scope.path.append([name, f"caught {error.step}"])
             await self.run(node["catch"], suffix, scope)
             if node["rethrows"]:
@@ -194,9 +185,7 @@ class Run:
     async def run_change(self, node: dict, _name: str, suffix: str, scope: Scope) -> None:
         is_new = self.world["is_changed"]
         if is_new and node["cause"] == "patched":
-            is_new = self.job.patched(node["name"])
-            if inspect.isawaitable(is_new):
-                is_new = await is_new
+            is_new = self.ctx.patched(node["name"])
         choice = "new" if is_new else "old"
         self.choices[node["name"]] = choice
         await self.run(node[choice], suffix, scope)
@@ -215,5 +204,5 @@ class Run:
             scope.path.append([name, "expired"])
 
     async def run_unawaited(self, node: dict, name: str, suffix: str, scope: Scope) -> None:
-        self.job.sleep(name, "1d")
+        self.ctx.sleep(name, "1d")
         await self.run(node["body"], suffix, scope)

@@ -1,7 +1,7 @@
 // Does what no handler should, and what the template's does not:
 // {"do": DEED, "type", "url", "id", "ms"}, where DEED is one of the cases in `handle`.
 
-import { ensureOk, fatal, retryAfter, SignalTimeout, StepFailed } from 'jobq'
+import { ensureOk, fatal, retryAfter, SignalTimeout, StepFailed } from 'jobq-sdk'
 
 export async function handle(payload, ctx) {
   switch (payload.do) {

@@ -44,7 +44,7 @@ export function buffers() {
     written: encodings.map((encoding) => buffer.toString(encoding, 0, 10)),
     read: encodings.map((encoding) => hex(Buffer.from(buffer.toString(encoding), encoding))),
     lenient: ['YQ', 'Y Q=\n=YQ', 'YWJjZ', '-_+/'].map((base64) => hex(Buffer.from(base64, 'base64'))),
-    json: Buffer.concat([Buffer.from('a'), Buffer.alloc(1, 7)]),
+    json: Buffer.concat([Buffer.from('a'), Buffer.alloc(1, 7)]).toJSON(),
   }
 }
 
@@ -185,7 +185,7 @@ export function python_dates() {
   const times = ['10:00:00', '10:00:00.123456']
   const offsets = ['', '-05:00', '-0500', '+00:00', '+05:30', '+0530', ' +0100', ' UTC', 'Z']
   return [' ', 'T'].flatMap((separator) =>
-    times.flatMap((time) => offsets.map((offset) => new Date(`2024-03-05${separator}${time}${offset}`))),
+    times.flatMap((time) => offsets.map((offset) => new Date(`2024-03-05${separator}${time}${offset}`).toJSON())),
   )
 }
 

@@ -4,7 +4,7 @@ export const answer = 42
 
 export function overlapping_steps({ servers, run }, ctx) {
   const meet = async () => (await fetch(`${servers.probe}/barrier/${run}/3`)).json()
-  return Promise.all([0, 1, 2].map((i) => ctx.stepN('meet', i, meet)))
+  return Promise.all([0, 1, 2].map((i) => ctx.step(`meet:${i}`, meet)))
 }
 
 export async function enqueue_after_step(_, ctx) {
@@ -23,7 +23,7 @@ export function step_as_condition(_, ctx) {
 
 export function steps_in_for_each(_, ctx) {
   const values = []
-  ;[1, 2].forEach(async (n) => values.push(await ctx.stepN('double', n, () => n * 2)))
+  ;[1, 2].forEach(async (n) => values.push(await ctx.step(`double:${n}`, () => n * 2)))
   return values
 }
 
@@ -70,7 +70,7 @@ export async function sleep_as_timeout(_, ctx) {
 }
 
 export function many_sleeps(_, ctx) {
-  const remind = (_, i) => ctx.stepN('mail', i, () => delay(1)).then(() => ctx.sleep(`pause ${i}`, '1d'))
+  const remind = (_, i) => ctx.step(`mail:${i}`, () => delay(1)).then(() => ctx.sleep(`pause ${i}`, '1d'))
   return Promise.all(Array.from({ length: 30 }, remind))
 }
 

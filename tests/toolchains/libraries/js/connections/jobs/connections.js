@@ -41,7 +41,7 @@ function stalled() {
 }
 
 async function sleepAfterQueries(select, ctx) {
-  await Promise.all([1, 2].map((n) => ctx.stepN('select', n, () => select(n))))
+  await Promise.all([1, 2].map((n) => ctx.step(`select:${n}`, () => select(n))))
   await select(3)
   await ctx.sleep('nap', '1d')
 }
@@ -71,7 +71,7 @@ const checks = {
     const failure = await client.query('SELECT 1 / 0').catch(({ code, message }) => [code, message])
     const encryption = await client.query(ENCRYPTION)
     await client.end()
-    return [inserted.rows, many.rowCount, many.rows.at(-1), echoed.rows, failure, encryption.rows]
+    return [JSON.stringify(inserted.rows), many.rowCount, many.rows.at(-1), echoed.rows, failure, encryption.rows]
   },
 
   async pg_pool(servers) {

@@ -1,6 +1,6 @@
 // `fetch`: its semantics, its limits and its failures.
 
-import { ensureOk } from 'jobq'
+import { ensureOk } from 'jobq-sdk'
 
 const HUNDRED_MB = 100_000_000
 

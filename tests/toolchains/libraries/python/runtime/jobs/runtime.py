@@ -227,7 +227,7 @@ async def async_steps(_, ctx):
         return number
 
     barrier = asyncio.Barrier(3)
-    return await asyncio.gather(*(ctx.step_n("part", n, functools.partial(work, n)) for n in range(3)))
+    return await asyncio.gather(*(ctx.step(f"part:{n}", functools.partial(work, n)) for n in range(3)))
 
 
 async def forgotten_task(*_):
