@@ -1,7 +1,7 @@
 // The web application. It has no database, because jobq stores the scripts, secrets, schedules and runs.
 
 import express from 'express'
-import { ApiError } from 'jobq-client'
+import { ApiError } from 'jobq-sdk'
 
 import { Customer } from './customer.js'
 import { customerPage, indexPage, runPage } from './pages.js'

@@ -1,6 +1,6 @@
 // Everything that the application asks of jobq.
 
-import { Client } from 'jobq-client'
+import { Client } from 'jobq-sdk'
 
 /**
  * A customer's scripts. The script `ping` of `acme` is the job type `acme.ping`, and has a schedule of the same name.

@@ -1,10 +1,7 @@
-import Database from 'better-sqlite3'
 import express from 'express'
-import { Client, NotFound } from 'jobq-client'
+import { Client, NotFound } from 'jobq-sdk'
 
-// The queue is a table in the application's own database.
-const db = new Database('app.db')
-db.exec('CREATE TABLE IF NOT EXISTS report_requests (month TEXT NOT NULL, job_id TEXT NOT NULL)')
+import { db } from './database.js'
 
 const client = new Client()
 const app = express().use(express.json())

@@ -2,7 +2,7 @@
 
 import { createHmac } from 'node:crypto'
 
-import { ensureOk } from 'jobq'
+import { ensureOk } from 'jobq-sdk'
 
 export async function handle(payload, ctx) {
   const body = `ping ${ctx.jobId}`

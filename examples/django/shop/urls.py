@@ -2,4 +2,4 @@ from django.urls import path
 
 from . import views
 
-urlpatterns = [path("orders", views.create), path("orders/<int:id>", views.show)]
+urlpatterns = [path("orders", views.create), path("orders/<int:id>", views.show), path("report", views.report)]

@@ -3,7 +3,7 @@
 // Each step is recorded when it has finished. If the attempt fails or the daemon dies, the next attempt resumes after
 // the last step that was recorded. A step that throws is retried by itself.
 
-import { ensureOk, fatal, SignalTimeout } from 'jobq'
+import { ensureOk, fatal, SignalTimeout } from 'jobq-sdk'
 
 // How long a service may take, in milliseconds.
 const TIMEOUT = 2_000
@@ -13,7 +13,7 @@ const APPROVAL_LIMIT = 50_000
 
 /**
  * @param {{ order: number }} payload
- * @param {import('jobq').Context} ctx
+ * @param {import('jobq-sdk').Context} ctx
  */
 export async function handle({ order: number }, ctx) {
   if (!Number.isInteger(number)) throw fatal('bad payload: `order` is not an integer')

@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { handle } from './checkout.js'
-import { attempt, fake } from 'jobq/testing'
+import { attempt, fake } from 'jobq-sdk/testing'
 
 const env = { SHOP_URL: 'https://shop.example', PAY_KEY: 'key', REMIND_SECONDS: '0', APPROVAL_SECONDS: '3600' }
 const order = {
