@@ -39,6 +39,9 @@ fn scripts_need_no_node_and_each_attempt_is_printed() {
     let id = project.enqueue("luck", r#"{"fails": true}"#, &[]);
     assert!(dev.await_line(&format!("luck {id}: attempt 2 failed")).ends_with("the job is dead"));
     dev.await_line("try 2 of true");
+    // Once a later job is printed, so is everything about this one.
+    let id = project.enqueue("luck", r#"{"fails": false}"#, &[]);
+    dev.await_line(&format!("luck {id}: attempt 1 completed"));
     dev.await_line("  error: Error: no luck");
     assert_eq!(dev.log().matches("try 1 of true").count(), 1, "{}", dev.log());
     assert_eq!(dev.log().matches("no luck").count(), 2, "each failure is printed once:\n{}", dev.log());

@@ -72,7 +72,7 @@ fn dev_restarts_the_worker_after_a_change_or_a_crash() {
     dev.await_line("started one");
     fs::write(project.path("rates.json"), "{}").unwrap();
     dev.await_line("rates.json changed");
-    dev.await_line("started one");
+    eventually("a new worker", || (dev.log().matches("started one").count() == 2).then_some(()));
 
     fs::write(project.path("jobs/report.js"), "broken").unwrap();
     dev.await_line("the Node worker starts again after the next change");
