@@ -8,7 +8,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::thread;
 
-use jobq_harness::postgres;
+use jobq_harness::{eventually, postgres};
 
 use crate::project::{CommandOutput, Server, TestProject};
 use crate::server::client::Served;
@@ -110,10 +110,9 @@ fn counting_proxy(project: &TestProject) -> (String, Arc<AtomicUsize>) {
     (format!("postgres://jobq@{}/postgres", postgres::encode(&project.path("").to_string_lossy())), bytes)
 }
 
-/// Returns the bytes that a daemon with `count` types and schedules exchanges with the server for each job. Each type
-/// has a limit, a start deadline and a job for later. As many other types are deployed.
-fn traffic_per_job(count: usize) -> usize {
-    const JOBS: usize = 15;
+/// Runs jobs on a daemon with `count` types and schedules, and yields the bytes that it exchanges with the server during
+/// each. Each type has a limit, a start deadline and a job for later. As many other types are deployed.
+fn traffic_per_job(count: usize) -> impl Iterator<Item = usize> {
     let table = |number| {
         format!(
             "[jobs.t{number}]\nplugin = 'echo.wasm'\nmax_running = 9\nstart_within = '1d'\n\
@@ -134,21 +133,19 @@ fn traffic_per_job(count: usize) -> usize {
     let served = Served::by(project, daemon);
 
     // The jobs are a second apart, because that is how often the daemon's background tasks may read the queue.
-    let mut traffic = Vec::new();
-    for _ in 0..JOBS {
+    std::iter::repeat_with(move || {
         let before = bytes.load(Ordering::SeqCst);
         let added = served.post("/v1/jobs/bulk", r#"[{"type": "t0", "in": "1s"}]"#).json();
         served.project.await_status(added["jobs"][0]["id"].as_str().unwrap(), "completed");
-        traffic.push(bytes.load(Ordering::SeqCst) - before);
-    }
-    // The minimum leaves out the start, and the sample of the backlog that a daemon takes however many jobs it runs.
-    traffic.into_iter().min().unwrap()
+        bytes.load(Ordering::SeqCst) - before
+    })
 }
 
 #[slow_test]
 fn the_traffic_of_a_job_does_not_grow_with_the_types_and_schedules() {
-    let few = traffic_per_job(10);
-    let many = traffic_per_job(1000);
-    eprintln!("bytes per job: {few} with 10 types and schedules, {many} with 1,000");
-    assert!(many < few * 3 / 2);
+    // Only the cheapest job counts. The others overlap with the daemon's start or its periodic work, for longer on a
+    // busy machine.
+    let few = traffic_per_job(10).take(15).min().unwrap();
+    let mut many = traffic_per_job(1000).inspect(|bytes| eprintln!("{bytes} bytes with 1,000 types, {few} with 10"));
+    eventually("a job that is about as cheap", || many.next().filter(|bytes| *bytes < few * 3 / 2));
 }
