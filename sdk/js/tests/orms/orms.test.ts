@@ -186,6 +186,22 @@ function ormTests(fixture: () => Fixture, open: (address: string) => Application
     for (const order of orders) assert.equal(await fixture().hasOrder(order), true)
   })
 
+  test('a refused signal spares the statements that run beside it', { skip: isSynchronous }, async () => {
+    const orders = Array.from({ length: 20 }, () => randomUUID())
+    const { id } = await client.enqueue('work')
+    const outcomes = await app.transaction<PromiseSettledResult<any>[]>(function* (connection: any, addOrder) {
+      async function addOrders() {
+        for (const order of orders) await addOrder(order)
+      }
+      const signals = ['missing', id, id].map((job) => offline.sendSignal(job, 'go', 1, { connection }))
+      return yield Promise.allSettled([addOrders(), ...signals])
+    })
+    const [added, refused, ...sent] = outcomes.map((outcome: any) => outcome.reason ?? outcome.value)
+    assert.deepEqual([added, refused.constructor], [undefined, NotFound])
+    assert.deepEqual(sent.map(({ duplicate }) => duplicate).sort(), [false, true])
+    for (const order of orders) assert.equal(await fixture().hasOrder(order), true)
+  })
+
   test(`an invalid job or signal is ${isSynchronous ? 'thrown' : 'a rejection'}`, async () => {
     await app.transaction(function* (connection) {
       for (const call of [

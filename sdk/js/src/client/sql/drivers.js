@@ -1,6 +1,8 @@
 // Runs statements on the application's own connection or transaction, through its library's public methods.
 
-/** @typedef {{ text: string, values?: unknown[], inSavepoint?: boolean }} Statement with `?` for each value */
+import { setImmediate } from 'node:timers/promises'
+
+/** @typedef {{ text: string, values?: unknown[], needsLiterals?: boolean }} Statement with `?` for each value */
 
 /** @typedef {'sqlite' | 'postgres'} Database */
 
@@ -8,8 +10,7 @@
  * @typedef {object} Driver
  * @property {Database} [database] unknown for an ORM
  * @property {boolean} [isSynchronous] whether its callers may need the result at once
- * @property {(statement: Statement, database?: Database) => any[] | PromiseLike<any[]>} run returns the rows. With
- *   `inSavepoint`, a failure leaves the savepoint `jobq` open.
+ * @property {(statement: Statement, database?: Database) => any[] | PromiseLike<any[]>} run returns the rows
  * @property {<T>(body: () => T) => T} [atomically] runs several statements in a transaction or savepoint
  */
 
@@ -34,7 +35,7 @@
  */
 const ORMS = [
   // Prisma
-  { method: '$queryRawUnsafe', isTransaction: (tx) => !tx.$connect, query: (tx, sql) => tx.$queryRawUnsafe(sql) },
+  { method: '$queryRawUnsafe', isTransaction: (tx) => !tx.$connect, query: queryWithPrisma },
   // Kysely
   { method: 'executeQuery', isTransaction: (tx) => tx.isTransaction, query: (tx, sql) => tx.executeQuery(raw(sql)) },
   // Knex
@@ -103,11 +104,7 @@ const sqliteDriver = (database) => ({
 const pgDriver = (client) => ({
   database: 'postgres',
   async run(statement) {
-    if (statement.inSavepoint) {
-      // This is a single query, so no concurrent statement of the caller can end up inside the savepoint.
-      const results = await client.query(`SAVEPOINT jobq; ${withLiterals(statement, 'postgres')}; RELEASE jobq`)
-      return results[1].rows
-    }
+    if (statement.needsLiterals) return (await client.query(withLiterals(statement, 'postgres'))).rows
     let count = 0
     const text = statement.text.replaceAll('?', () => `$${++count}`)
     const { rows } = await client.query(text, statement.values)
@@ -121,18 +118,21 @@ const pgDriver = (client) => ({
  * @returns {Driver['run']}
  */
 function ormRunner(query) {
-  /** @param {string} sql */
-  async function runInSavepoint(sql) {
-    await query('SAVEPOINT jobq')
-    const result = await query(sql)
-    await query('RELEASE jobq')
-    return result
-  }
   return (statement, database) => {
-    const sql = withLiterals(statement, database)
-    const result = statement.inSavepoint ? runInSavepoint(sql) : query(sql)
+    const result = query(withLiterals(statement, database))
     return typeof result.then === 'function' ? result.then(rowsOf) : rowsOf(result)
   }
+}
+
+/**
+ * Prisma sends the queries of one tick as a batch. If one fails, it skips the rest and resolves them to `undefined`, so
+ * a statement that may be refused needs a tick of its own.
+ * @param {any} tx
+ * @param {string} sql
+ */
+async function queryWithPrisma(tx, sql) {
+  await setImmediate()
+  return tx.$queryRawUnsafe(sql)
 }
 
 /** @param {any} result */
@@ -166,6 +166,7 @@ function literal(value, database) {
   if (Number.isSafeInteger(value)) return String(value)
   const text = String(value)
   if (database === 'sqlite') return `'${text.replaceAll("'", "''")}'`
-  // This form doesn't depend on `standard_conforming_strings`. Knex would take a `?` for a parameter.
-  return `E'${text.replace(/['\\?]/g, (character) => `\\x${character.charCodeAt(0).toString(16)}`)}'`
+  // This form doesn't depend on `standard_conforming_strings`. Knex would take a `?` for a parameter, and a `$`
+  // could end the body of a `DO` block.
+  return `E'${text.replace(/['\\?$]/g, (character) => `\\x${character.charCodeAt(0).toString(16)}`)}'`
 }

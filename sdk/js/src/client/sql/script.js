@@ -110,7 +110,7 @@ export function databaseError(error) {
   if (ofPrisma?.originalMessage) return { code: ofPrisma.originalCode, message: ofPrisma.originalMessage }
   const { code, message } = error.cause ?? error
   // Knex puts the statement in front of the message.
-  return { code, message: String(message).replace(/^(INSERT|SELECT) .* - /s, '') }
+  return { code, message: String(message).replace(/^(DO|INSERT|SELECT) .* - /s, '') }
 }
 
 /**

@@ -1,5 +1,7 @@
 // The SQL that sends a signal.
 
+import { randomUUID } from 'node:crypto'
+
 import { JobqError } from '../../errors.js'
 import { refusal } from '../refusals.js'
 import { UNFINISHED } from './jobs.js'
@@ -28,11 +30,12 @@ export function* sendSignal(dialect, { job, name, value }) {
     const id = typeof job === 'string' ? job : yield* findHolder(dialect, job, name)
     const insert = {
       text: `INSERT INTO ${table('__signals')} (seq, name, value) VALUES ((SELECT seq FROM ${table()} WHERE id = ?), ?, ?)
-        ON CONFLICT DO NOTHING RETURNING 1`,
+        ON CONFLICT DO NOTHING`,
       values: [id, name, value],
     }
-    const rows = dialect.isPostgres ? yield* insertOnPostgres(insert, name) : yield insert
-    return { id, name, duplicate: rows.length === 0 }
+    const isInTransaction = dialect.isPostgres && (yield* transactionId()) === (yield* transactionId())
+    const isAdded = yield* (isInTransaction ? insertWithoutAborting(insert) : insertDirectly(insert))
+    return { id, name, duplicate: !isAdded }
   } catch (error) {
     const grants =
       `SELECT (seq, id, type, status, unique_key, next_key) on ${table()}, ` +
@@ -43,23 +46,46 @@ export function* sendSignal(dialect, { job, name, value }) {
 }
 
 /**
- * Runs the insert so that a refusal doesn't abort the caller's transaction.
- * @param {Statement} insert
- * @param {string} name
- * @returns {Script<unknown[]>}
+ * @param {Required<Pick<Statement, 'text' | 'values'>>} insert
+ * @returns {Script<boolean>} whether it has added a row
  */
-function* insertOnPostgres(insert, name) {
-  const isInTransaction = (yield* transactionId()) === (yield* transactionId())
-  if (!isInTransaction) return yield insert
-  try {
-    return yield { ...insert, inSavepoint: true }
-  } catch (error) {
-    if (refusalOf(error, name)) {
-      yield { text: 'ROLLBACK TO jobq' }
-      yield { text: 'RELEASE jobq' }
-    }
-    throw error
+function* insertDirectly({ text, values }) {
+  const rows = yield { text: `${text} RETURNING 1`, values }
+  return rows.length > 0
+}
+
+/**
+ * Catches a refusal in the server, so that it doesn't abort the caller's PostgreSQL transaction. Rolling back to a
+ * savepoint would also undo any statement that the caller has run concurrently.
+ *
+ * A `DO` block returns nothing, so it leaves its outcome in a setting of the transaction, under the id of the call.
+ * @param {Required<Pick<Statement, 'text' | 'values'>>} insert
+ * @returns {Script<boolean>} whether it has added a row
+ */
+function* insertWithoutAborting({ text, values }) {
+  const call = randomUUID()
+  const outcomes = "coalesce(nullif(current_setting('jobq.signals', true), ''), '{}')::jsonb"
+  yield {
+    text: `DO $jobq$ DECLARE outcome text; BEGIN
+      BEGIN
+        ${text};
+        outcome := FOUND::text;
+      EXCEPTION WHEN OTHERS THEN
+        IF SQLERRM !~ ? THEN RAISE; END IF;
+        outcome := SQLERRM;
+      END;
+      PERFORM set_config('jobq.signals', (${outcomes} || jsonb_build_object(?, outcome))::text, true);
+    END $jobq$`,
+    values: [...values, REFUSALS.map(([part]) => part).join('|'), call],
+    needsLiterals: true,
   }
+  const [{ outcome }] = yield {
+    text: `WITH earlier AS MATERIALIZED (SELECT ${outcomes} AS outcomes)
+      SELECT outcomes ->> ?::text AS outcome, set_config('jobq.signals', (outcomes - ?::text)::text, true) FROM earlier`,
+    values: [call, call],
+  }
+  if (outcome !== 'true' && outcome !== 'false') throw new Error(outcome)
+  return outcome === 'true'
 }
 
 /**
