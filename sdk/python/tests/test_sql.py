@@ -8,6 +8,7 @@ from functools import wraps
 from itertools import count
 from typing import Any
 
+import aiosqlite
 import psycopg
 
 from jobq import (
@@ -58,6 +59,36 @@ class SqliteTest(DaemonTest):
 
     def autocommit(self) -> Any:
         return self.enterContext(closing(sqlite3.connect(self.database, WAIT_TIMEOUT, isolation_level=None)))
+
+    def connect_async(self) -> Any:
+        """With a library that lets several tasks share the connection."""
+        return aiosqlite.connect(self.database, timeout=WAIT_TIMEOUT)
+
+    def test_a_refusal_spares_the_statements_that_run_beside_it(self) -> None:
+        async def add_rows(db: Any) -> None:
+            for number in range(50):
+                await db.execute(f"INSERT INTO beside VALUES ({number})")
+
+        async def count_rows_beside(refused: Callable[[Any], Any]) -> Any:
+            db = await self.connect_async()
+            try:
+                await db.execute("CREATE TEMPORARY TABLE beside (number integer)")
+                outcomes = await asyncio.gather(add_rows(db), refused(db), return_exceptions=True)
+                await db.commit()
+                cursor = await db.execute("SELECT count(*) FROM beside")
+                return [type(outcome) for outcome in outcomes], await cursor.fetchone()
+            finally:
+                await db.close()
+
+        client = AsyncClient(self.daemon.url)
+        jobs = [NewJob("other"), NewJob("other", after=["missing"])]
+        calls: dict[str, Callable[[Any], Any]] = {
+            "signal": lambda db: client.send_signal("missing", "go", connection=db),
+            "parent": lambda db: client.enqueue_many(jobs, connection=db),
+        }
+        for name, call in calls.items():
+            with self.subTest(name):
+                self.assertEqual(asyncio.run(count_rows_beside(call)), ([type(None), NotFound], (50,)))
 
     @with_each_library
     def test_a_job_exists_only_if_its_transaction_commits(self, db: Library, name: str) -> None:
@@ -290,6 +321,9 @@ class PostgresTest(SqliteTest):
 
     def autocommit(self) -> Any:
         return self.enterContext(psycopg.connect(self.database, autocommit=True))
+
+    def connect_async(self) -> Any:
+        return psycopg.AsyncConnection.connect(self.database)
 
     def test_the_documented_grants_are_enough(self) -> None:
         admin = self.autocommit()

@@ -91,6 +91,11 @@ class Statements:
             raise
 
     def _atomically(self, script: Script[T]) -> Script[T]:
+        """Undoes `script` if it is interrupted or the database fails.
+
+        A rollback also undoes what the caller's other tasks have run meanwhile. So `script` must raise a refusal before
+        it has written anything, and without aborting the transaction.
+        """
         begin, commit = "SAVEPOINT jobq", "RELEASE SAVEPOINT jobq"
         rollback = ["ROLLBACK TO SAVEPOINT jobq", commit]
         # An interrupted `begin` or `commit` may or may not have run, and must not leave a transaction of ours open.
@@ -115,6 +120,8 @@ class Statements:
         except GeneratorExit:
             raise
         except BaseException as error:
+            if isinstance(error, ApiError):
+                undo = [commit]
             try:
                 for statement in undo:
                     yield statement, {}
@@ -124,6 +131,7 @@ class Statements:
         return result
 
     def _add_all(self, jobs: Sequence[NewJob]) -> Script[list[Enqueued]]:
+        yield from self._check_parents(jobs)
         results = []
         refs: dict[str | None, str] = {}
         for job in jobs:
@@ -186,7 +194,15 @@ class Statements:
             f" AND unique_until IS NOT NULL AND unique_until > {self._time(self._now)}"
         )
 
-    def _add_dependency(self, child: str, parent: str, any_end: bool) -> Script[None]:
+    def _check_parents(self, jobs: Sequence[NewJob]) -> Script[None]:
+        refs = set()
+        for job in jobs:
+            for parent, any_end in job.parents():
+                if parent not in refs:
+                    yield from self._check_parent(parent, any_end)
+            refs.add(job.ref)
+
+    def _check_parent(self, parent: str, any_end: bool) -> Script[None]:
         rows = yield f"SELECT status FROM {self._jobs} WHERE id = :parent", {"parent": parent}
         if not rows:
             problem = {"code": "not_found", "detail": f"no job has the id `{parent}`"}
@@ -194,6 +210,8 @@ class Statements:
         if rows[0][0] in ("dead", "cancelled") and not any_end:
             problem = {"code": "wrong_state", "detail": f"job {parent} is {rows[0][0]} and won't complete"}
             raise api_error(409, {**problem, "hint": "retry it first, or use `after_settled`"})
+
+    def _add_dependency(self, child: str, parent: str, any_end: bool) -> Script[None]:
         yield (
             f"INSERT INTO {self._after} (seq, parent, any_end)"
             f" SELECT child.seq, parent.seq, {'true' if any_end else 'false'}"
@@ -203,18 +221,46 @@ class Statements:
 
     def _add_signal(self, signal: NewSignal) -> Script[SentSignal]:
         id = signal.target.get("id") or (yield from self._find_recipient(signal))
-        sql = (
-            f"INSERT INTO {self._signals} (seq, name, value)"
-            f" VALUES ((SELECT seq FROM {self._jobs} WHERE id = :id), :name, {self._json(':value', 'json')})"
-            " ON CONFLICT DO NOTHING RETURNING 1"
-        )
+        values = {"id": id, "name": signal.name, "value": signal.value.decode()}
+        insert = self._insert_signal_on_sqlite if self._is_sqlite else self._insert_signal_on_postgres
         try:
-            rows = yield sql, {"id": id, "name": signal.name, "value": signal.value.decode()}
+            is_added = yield from insert(values)
         except Exception as error:
             if refusal := _signal_refusal(error, signal.name):
                 raise refusal from error
             raise
-        return SentSignal(id, signal.name, duplicate=not rows)
+        return SentSignal(id, signal.name, duplicate=not is_added)
+
+    def _signal_insert(self, id: str, name: str, value: str) -> str:
+        """Takes SQL expressions."""
+        return (
+            f"INSERT INTO {self._signals} (seq, name, value)"
+            f" VALUES ((SELECT seq FROM {self._jobs} WHERE id = {id}), {name}, {self._json(value, 'json')})"
+            " ON CONFLICT DO NOTHING"
+        )
+
+    def _insert_signal_on_sqlite(self, signal: dict[str, str]) -> Script[bool]:
+        rows = yield f"{self._signal_insert(':id', ':name', ':value')} RETURNING 1", signal
+        return bool(rows)
+
+    def _insert_signal_on_postgres(self, signal: dict[str, str]) -> Script[bool]:
+        """Catches a refusal in the server, so that it doesn't abort the transaction.
+
+        A `DO` block has neither parameters nor a result, so settings of the transaction stand in for them.
+        """
+        yield "SELECT " + ", ".join(f"set_config('jobq.{key}', :{key}, true)" for key in signal), signal
+        insert = self._signal_insert(**{key: f"current_setting('jobq.{key}')" for key in signal})
+        refusals = "|".join(part for part, *_ in _SIGNAL_REFUSALS)
+        block = (
+            f"DO $$ BEGIN {insert}; PERFORM set_config('jobq.outcome', CAST(FOUND AS text), true);"
+            f" EXCEPTION WHEN OTHERS THEN IF SQLERRM !~ '{refusals}' THEN RAISE; END IF;"
+            " PERFORM set_config('jobq.outcome', SQLERRM, true); END $$"
+        )
+        yield block, {}
+        [(outcome,)] = yield "SELECT current_setting('jobq.outcome')", {}
+        if outcome not in ("true", "false"):
+            raise JobqError(outcome)
+        return bool(outcome == "true")
 
     def _find_recipient(self, signal: NewSignal) -> Script[str]:
         """Returns the holder of the signal's key, or else the latest dead job with that key.
