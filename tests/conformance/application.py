@@ -70,7 +70,10 @@ class Application:
         return Client(url, timeout=TIMEOUT)
 
     def move_to(self, place: str) -> None:
-        """Changes one line of each job type, while the daemon runs."""
+        """Changes one line of each job type, while the daemon runs, and starts or stops the worker."""
+        if place == "sandbox":
+            # A long poll that began before the change could still claim a job. Closing stdin stops the worker.
+            self._worker.communicate(timeout=TIMEOUT)
         self._configure(place)
         subprocess.run([os.environ["JOBQ"], "reload"], cwd=self.dir, env=self.env, check=True, capture_output=True)
         if place == "worker":
@@ -82,11 +85,12 @@ class Application:
         (self.dir / "jobq.toml").write_text(SETTINGS.format(origin=self._origin) + tables)
 
     def _start_worker(self) -> None:
-        self._start([*WORKERS[self._language], "worker", "--dev"], stdin=subprocess.PIPE)
+        self._worker = self._start([*WORKERS[self._language], "worker", "--dev"], stdin=subprocess.PIPE)
 
-    def _start(self, command: list, **streams) -> None:
+    def _start(self, command: list, **streams) -> subprocess.Popen:
         process = self._test.enterContext(subprocess.Popen(command, cwd=self.dir, env=self.env, **streams))
         self._test.addCleanup(process.kill)
+        return process
 
 
 def wait_for(what: str, find: Callable):
