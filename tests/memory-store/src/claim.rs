@@ -123,6 +123,7 @@ impl Table {
                 lease_length: claim.lease,
                 id: job.id.clone(),
                 job_type: want.job_type.clone(),
+                group: job.group.clone(),
                 payload: Ok(job.payload.clone()),
                 attempt: job.attempts.saturating_add(1),
                 max_attempts: job.max_attempts,

@@ -80,6 +80,7 @@ impl History {
         entry.duration = whole_millis(receipt.duration);
         entry.fuel = receipt.fuel;
         entry.peak_memory = receipt.peak_memory;
+        entry.warm = receipt.warm;
         entry.digest = receipt.digest;
         self.log(token, receipt.attempt, receipt.lines.clone());
         true
@@ -106,7 +107,7 @@ impl History {
 impl Row {
     /// Records an attempt that its worker has just ended, with its last log lines.
     pub(crate) fn end_attempt(&mut self, receipt: Receipt, outcome: Outcome, error: Option<String>, now: Timestamp) {
-        let Receipt { lease, attempt, duration, fuel, peak_memory, digest, lines, .. } = receipt;
+        let Receipt { lease, attempt, duration, fuel, peak_memory, warm, digest, lines, .. } = receipt;
         self.history.log(lease.token, attempt, lines);
         let started_at = now.before(duration);
         let duration = whole_millis(duration);
@@ -122,6 +123,7 @@ impl Row {
             duration,
             fuel,
             peak_memory,
+            warm,
             digest,
             worker,
             denied: false,
@@ -141,6 +143,7 @@ impl Row {
             duration: now.since(started_at),
             fuel: None,
             peak_memory: None,
+            warm: false,
             digest: None,
             worker: self.job.worker.clone(),
             denied: false,

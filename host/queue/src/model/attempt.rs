@@ -32,6 +32,8 @@ pub struct AttemptRecord {
     pub fuel: Option<u64>,
     /// Peak memory in bytes; `None` if unknown.
     pub peak_memory: Option<u64>,
+    /// Whether the attempt ran in an instance that an earlier attempt had used.
+    pub warm: bool,
     /// The digest of the plugin file that ran.
     pub digest: Option<Digest>,
     /// The worker that ran the attempt, or `None` if it is unknown.
@@ -62,6 +64,8 @@ pub struct Receipt {
     pub fuel: Option<u64>,
     /// The peak combined size of the guest's memories and tables in bytes, or `None` if no guest ran.
     pub peak_memory: Option<u64>,
+    /// Whether the guest ran in an instance that an earlier attempt had used.
+    pub warm: bool,
     /// The digest of the plugin file that ran, if any.
     pub digest: Option<Digest>,
     /// Log lines since the last `Executor::save_progress`.
@@ -85,6 +89,7 @@ impl Receipt {
             duration,
             fuel: None,
             peak_memory: None,
+            warm: false,
             digest: None,
             lines: Vec::new(),
             drops_steps: false,

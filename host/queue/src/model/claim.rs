@@ -99,6 +99,8 @@ pub struct Claimed {
     pub id: Id,
     /// The job's type.
     pub job_type: JobType,
+    /// The job's group, if it has one.
+    pub group: Option<String>,
     /// The input of the handler; `Err` if another process stored bytes that are not UTF-8.
     pub payload: Result<String, std::str::Utf8Error>,
     /// The number of the attempt that this lease is for, starting at 1.

@@ -93,6 +93,7 @@ impl Lost {
             duration: now.since(self.started_at.unwrap_or(now)),
             fuel: None,
             peak_memory: None,
+            warm: false,
             digest: None,
             lines: Vec::new(),
             drops_steps: false,

@@ -51,6 +51,7 @@ pub(crate) async fn end(
         duration: pool.store.now().since(job.started_at),
         fuel: None,
         peak_memory: None,
+        warm: false,
         digest: None,
         lines: Vec::new(),
         drops_steps: job.has_steps && !type_options.keep_steps,

@@ -10,7 +10,7 @@ use crate::{Claim, Claimed, JobRef, JobType, Lease, Timestamp};
 macro_rules! claimed_columns {
     () => {
         "job.seq, job.id, job.payload, job.attempts, job.max_attempts, job.timeout_ms, job.created_at, job.scheduled_at, \
-         job.has_steps, job.start_by, job.traceparent, job.crashes"
+         job.has_steps, job.group_key, job.start_by, job.traceparent, job.crashes"
     };
 }
 pub(crate) use claimed_columns;
@@ -27,6 +27,7 @@ pub(crate) fn read(row: &dyn Row, job_type: &JobType, claim: &Claim, now: Timest
         lease_length: claim.lease,
         id: row.get("id")?,
         job_type: job_type.clone(),
+        group: row.get("group_key")?,
         payload: row.get("payload")?,
         attempt: row.get::<u32>("attempts")?.saturating_add(1),
         max_attempts: row.get("max_attempts")?,

@@ -10,11 +10,11 @@ use crate::{AttemptPage, AttemptRecord, Id, JobRef, Lease, Outcome, Receipt, Tim
 const INSERT: Sql = sql!(
     r#"
     INSERT INTO "jobs__attempts" (seq, lease, attempt, outcome, error, started_at, duration_ms, fuel, peak_memory_bytes, digest,
-        worker)
-    VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11)
+        worker, warm)
+    VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, $12)
     ON CONFLICT (seq, lease) DO UPDATE
-    SET (attempt, outcome, error, started_at, duration_ms, fuel, peak_memory_bytes, digest, worker) =
-        ($3, $4, $5, $6, $7, $8, $9, $10, $11)"#
+    SET (attempt, outcome, error, started_at, duration_ms, fuel, peak_memory_bytes, digest, worker, warm) =
+        ($3, $4, $5, $6, $7, $8, $9, $10, $11, $12)"#
 );
 
 const WORKER: Sql = sql!(r#"SELECT worker FROM "jobs" WHERE seq = $1"#);
@@ -23,7 +23,7 @@ const WORKER: Sql = sql!(r#"SELECT worker FROM "jobs" WHERE seq = $1"#);
 /// to `$3` are the job, token and worker of the attempt's lease.
 const COMPLETE_CANCELLED: Sql = sql!(
     r#"
-    UPDATE "jobs__attempts" SET started_at = $4, duration_ms = $5, fuel = $6, peak_memory_bytes = $7, digest = $8
+    UPDATE "jobs__attempts" SET started_at = $4, duration_ms = $5, fuel = $6, peak_memory_bytes = $7, digest = $8, warm = $9
     WHERE seq = $1 AND lease = $2 AND outcome = 'cancelled' AND digest IS NULL
       AND EXISTS (SELECT 1 FROM "jobs" WHERE seq = $1 AND lease = $2 AND worker = $3 AND status = 'cancelled')"#
 );
@@ -45,7 +45,7 @@ const SIZES: Sql = sql!(
 /// Lists the attempts of the job with the id `$1` whose fencing tokens are above `$2` and at most `$3`.
 const OF_JOB: Sql = sql!(
     r#"
-    SELECT attempt, outcome, error, lease, started_at, duration_ms, fuel, peak_memory_bytes, digest, worker,
+    SELECT attempt, outcome, error, lease, started_at, duration_ms, fuel, peak_memory_bytes, digest, worker, warm,
         EXISTS (SELECT 1 FROM "jobs__logs" AS line {sqlite: INDEXED BY "jobs__denials"}
                 WHERE line.seq = ended.seq AND line.lease = ended.lease AND line.level = 'denial') AS denied
     FROM "jobs__attempts" AS ended
@@ -57,12 +57,12 @@ const OUTCOMES: Sql = sql!(r#"SELECT outcome FROM "jobs__attempts" WHERE seq = $
 
 /// Records the attempt that a worker has just ended, with its last log lines.
 pub(crate) async fn add_receipt(tx: &dyn Tx, receipt: &Receipt, outcome: Outcome, error: Option<&str>) -> Result<()> {
-    let Receipt { lease, attempt, duration, fuel, peak_memory, digest, .. } = receipt;
+    let Receipt { lease, attempt, duration, fuel, peak_memory, warm, digest, .. } = receipt;
     let Lease { job, token, worker } = lease;
     let error = error.map(AnyText);
     let started_at = started_at(tx, receipt);
     let row: Params<'_> =
-        &[job, token, attempt, &outcome, &error, &started_at, duration, fuel, peak_memory, digest, worker];
+        &[job, token, attempt, &outcome, &error, &started_at, duration, fuel, peak_memory, digest, worker, warm];
     tx.execute(INSERT, row).await?;
     finish(tx, receipt, outcome).await
 }
@@ -98,7 +98,20 @@ impl Interrupted<'_> {
         let worker = tx.first(WORKER, &[job], |row| row.get::<Option<String>>("worker")).await?.flatten();
         tx.execute(
             INSERT,
-            &[job, token, &attempt, &outcome, &error, &started_at, &duration, &unknown, &unknown, &unknown, &worker],
+            &[
+                job,
+                token,
+                &attempt,
+                &outcome,
+                &error,
+                &started_at,
+                &duration,
+                &unknown,
+                &unknown,
+                &unknown,
+                &worker,
+                &false,
+            ],
         )
         .await?;
         tx.tally().end_without_receipt(job_type, outcome, tx.now());
@@ -109,10 +122,10 @@ impl Interrupted<'_> {
 /// Adds the resource usage and the last log lines to an attempt that ended because its job was cancelled. Does nothing
 /// if the lease ended for any other reason.
 pub(crate) async fn complete_cancelled(tx: &dyn Tx, receipt: &Receipt) -> Result<()> {
-    let Receipt { lease, attempt, duration, fuel, peak_memory, digest, lines, .. } = receipt;
+    let Receipt { lease, attempt, duration, fuel, peak_memory, warm, digest, lines, .. } = receipt;
     let started_at = started_at(tx, receipt);
     let usage: Params<'_> =
-        &[&lease.job, &lease.token, &lease.worker, &started_at, duration, fuel, peak_memory, digest];
+        &[&lease.job, &lease.token, &lease.worker, &started_at, duration, fuel, peak_memory, digest, warm];
     if tx.execute(COMPLETE_CANCELLED, usage).await? > 0 {
         tx.tally().add_cancelled(receipt, tx.now());
         logs::append(tx, lease, *attempt, lines).await?;
@@ -160,6 +173,7 @@ fn read(row: &dyn Row) -> Result<AttemptRecord> {
         duration: row.get("duration_ms")?,
         fuel: row.get("fuel")?,
         peak_memory: row.get("peak_memory_bytes")?,
+        warm: row.get("warm")?,
         digest: row.get("digest")?,
         worker: row.get("worker")?,
         denied: row.get("denied")?,

@@ -16,18 +16,18 @@ const COMPLETE_MANY: Sql = sql!(
         UPDATE "jobs" AS job SET status = 'completed', completed_at = $now, started_at = new.started_at,
             attempts = new.attempt, result = new.result, error = NULL, lease_until = NULL
         FROM unnest($1::bigint[], $2::bigint[], $3::text[], $4::bigint[], $5::text[], $6::timestamptz[], $7::bigint[],
-                    $8::bigint[], $9::bigint[], $10::bytea[])
-            WITH ORDINALITY AS new (seq, lease, worker, attempt, result, started_at, duration_ms, fuel, peak_memory_bytes, digest, call)
+                    $8::bigint[], $9::bigint[], $10::bytea[], $11::boolean[])
+            WITH ORDINALITY AS new (seq, lease, worker, attempt, result, started_at, duration_ms, fuel, peak_memory_bytes, digest, warm, call)
         WHERE job.seq = new.seq AND job.lease = new.lease AND job.worker = new.worker AND job.status = 'running'
         RETURNING new.seq, new.lease, new.attempt, new.started_at, new.duration_ms, new.fuel, new.peak_memory_bytes, new.digest,
-            new.worker, call),
+            new.worker, new.warm, call),
     recorded AS (
-        INSERT INTO "jobs__attempts" (seq, lease, attempt, outcome, started_at, duration_ms, fuel, peak_memory_bytes, digest, worker)
-        SELECT seq, lease, attempt, 'completed', started_at, duration_ms, fuel, peak_memory_bytes, digest, worker FROM ended
+        INSERT INTO "jobs__attempts" (seq, lease, attempt, outcome, started_at, duration_ms, fuel, peak_memory_bytes, digest, worker, warm)
+        SELECT seq, lease, attempt, 'completed', started_at, duration_ms, fuel, peak_memory_bytes, digest, worker, warm FROM ended
         ON CONFLICT (seq, lease) DO UPDATE
-        SET (attempt, outcome, error, started_at, duration_ms, fuel, peak_memory_bytes, digest, worker) =
+        SET (attempt, outcome, error, started_at, duration_ms, fuel, peak_memory_bytes, digest, worker, warm) =
             (excluded.attempt, excluded.outcome, NULL, excluded.started_at, excluded.duration_ms, excluded.fuel,
-             excluded.peak_memory_bytes, excluded.digest, excluded.worker))
+             excluded.peak_memory_bytes, excluded.digest, excluded.worker, excluded.warm))
     SELECT call FROM ended"#
 );
 
@@ -50,6 +50,7 @@ pub(crate) async fn many(tx: &dyn Tx, calls: &[(Receipt, String)]) -> Result<Vec
         &column(&receipts, |receipt| receipt.fuel),
         &column(&receipts, |receipt| receipt.peak_memory),
         &column(&receipts, |receipt| receipt.digest),
+        &column(&receipts, |receipt| receipt.warm),
     ];
 
     // A job can be in the batch twice, with a stale lease and a valid one. The statement therefore identifies what it

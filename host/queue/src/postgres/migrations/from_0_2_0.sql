@@ -131,6 +131,8 @@ CREATE TABLE "jobs__lifetimes" (
   dead_ms         bigint
 );
 
+ALTER TABLE "jobs__attempts" ADD COLUMN warm boolean NOT NULL DEFAULT false;
+
 -- This combination is now refused. It ran one of the missed occurrences, as `last` does.
 UPDATE "jobs__schedules" SET missed = 'last' WHERE missed = 'all' AND overlap = 'skip';
 

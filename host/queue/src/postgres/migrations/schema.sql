@@ -169,6 +169,7 @@ CREATE TABLE "jobs__attempts" (
   peak_memory_bytes bigint,                           -- NULL: not known
   digest            bytea,                            -- SHA-256 of the .wasm that ran
   worker            text,
+  warm              boolean NOT NULL DEFAULT false,   -- whether an earlier attempt had used the instance
   PRIMARY KEY (seq, lease)
 );
 

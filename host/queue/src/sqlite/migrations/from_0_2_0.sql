@@ -83,6 +83,8 @@ CREATE TABLE "jobs__lifetimes" (
   dead_ms         INTEGER
 ) STRICT, WITHOUT ROWID;
 
+ALTER TABLE "jobs__attempts" ADD COLUMN warm INTEGER NOT NULL DEFAULT 0;
+
 -- This combination is now refused. It ran one of the missed occurrences, as `last` does.
 UPDATE "jobs__schedules" SET missed = 'last' WHERE missed = 'all' AND overlap = 'skip';
 

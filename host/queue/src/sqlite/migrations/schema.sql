@@ -164,6 +164,7 @@ CREATE TABLE "jobs__attempts" (
   peak_memory_bytes INTEGER,                          -- NULL: not known
   digest            BLOB,                             -- SHA-256 of the .wasm that ran
   worker            TEXT,
+  warm              INTEGER NOT NULL DEFAULT 0,       -- whether an earlier attempt had used the instance
   PRIMARY KEY (seq, lease)
 ) STRICT, WITHOUT ROWID;
 

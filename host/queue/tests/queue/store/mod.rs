@@ -307,6 +307,7 @@ pub(crate) fn receipt(claimed: &Claimed) -> Receipt {
         duration: Duration::ZERO,
         fuel: Some(1_000),
         peak_memory: Some(65_536),
+        warm: true,
         digest: Some(Digest([7; 32])),
         lines: vec![line("goodbye")],
         drops_steps: false,

@@ -89,6 +89,7 @@ impl Pool {
             created_at: Timestamp::from_millis(0),
             scheduled_at: Timestamp::from_millis(0),
             claimed_at: Timestamp::from_millis(0),
+            group: None,
             has_steps: false,
             has_started: false,
             start_by: None,
